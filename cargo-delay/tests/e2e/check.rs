@@ -107,3 +107,17 @@ fn an_observer_is_no_test() {
     let asked = project.cargo_test(&[], &["--lib", "--", "--ignored", "--nocapture"]).ends_with(0);
     assert!(asked.stdout.contains("it checks recordings: cargo delay check FILE.."), "{}", asked.stdout);
 }
+
+#[test]
+fn an_edited_recording_is_read_and_huge_numbers_do_not_overflow() {
+    let check = |text: String| {
+        OBSERVED.write("edited.jsonl", &text);
+        OBSERVED.delay(&["check", "edited.jsonl", "--observer", "atomic"])
+    };
+    let with = |rest: &str| recording("alpha", &[(10, AGREED), (20, COMMITTED)], rest);
+    let lost = |seq: u64| format!("{{\"seq\":{seq},\"type\":\"lost\",\"at\":[1,0],\"count\":{}}}\n", u64::MAX);
+    check(format!("\u{feff}\r\n\n{}", with("END"))).ends_with(0).does_not_say("gaps");
+    check("\u{feff}\n".to_owned()).ends_with(96).says(&["the file is empty"]);
+    check(with(&(lost(3) + &lost(4)))).ends_with(0).says(&["18446744073709551615 events found no room"]);
+    check(with(&lost(u64::MAX))).ends_with(96).says(&["edited.jsonl:4: `seq` is", "damaged"]);
+}

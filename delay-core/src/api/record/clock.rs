@@ -16,6 +16,9 @@ use std::{
 /// Bits of c.
 const COUNT_BITS: u32 = 12;
 
+/// The latest physical time: half of what a stamp holds, which leaves room to count on.
+const MICROS_MAX: u64 = (1 << 51) - 1;
+
 /// A time. Zero is before every event.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default)]
 pub(crate) struct Stamp(u64);
@@ -93,7 +96,14 @@ pub(super) fn disbelieved() -> u64 {
 
 /// A process that goes on with a recording is not earlier than what it recorded.
 pub(crate) fn not_before(stamp: Stamp) {
-    LAST.fetch_max(stamp.0, Ordering::Relaxed);
+    resume(&LAST, stamp);
+}
+
+/// A time that no clock gives comes from a damaged file, and counting on from it could overflow.
+fn resume(last: &AtomicU64, stamp: Stamp) {
+    if stamp.parts().0 <= MICROS_MAX {
+        last.fetch_max(stamp.0, Ordering::Relaxed);
+    }
 }
 
 fn tick_of(last: &AtomicU64, micros: u64) -> Stamp {
@@ -118,7 +128,7 @@ fn hear_of(last: &AtomicU64, carried: u64, micros: u64) -> bool {
 #[expect(clippy::disallowed_methods, reason = "never in a controlled execution: recordings are of production")]
 fn micros() -> u64 {
     let since = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
-    u64::try_from(since.as_micros()).unwrap_or(u64::MAX).min((1 << 51) - 1)
+    u64::try_from(since.as_micros()).unwrap_or(u64::MAX).min(MICROS_MAX)
 }
 
 #[cfg(test)]
@@ -129,6 +139,14 @@ mod tests {
 
     fn stamp(micros: u64, count: u64) -> Stamp {
         Stamp::of_parts((micros, count)).unwrap()
+    }
+
+    #[test]
+    fn the_largest_time_in_a_file_does_not_overflow_the_clock() {
+        let last = AtomicU64::new(0);
+        resume(&last, Stamp(7 << COUNT_BITS));
+        resume(&last, Stamp(u64::MAX));
+        assert_eq!(tick_of(&last, 5).parts(), (7, 1));
     }
 
     #[test]

@@ -23,6 +23,9 @@ use std::{
 /// How every recording begins.
 pub(super) const BEGINNING: &str = "{\"seq\":0,\"type\":\"recording\",";
 
+/// Some editors put it at the start of a file.
+const BYTE_ORDER_MARK: &[u8] = "\u{feff}".as_bytes();
+
 /// Something that happened, as it was recorded.
 pub(super) struct Entry {
     pub(super) at: Stamp,
@@ -229,6 +232,9 @@ impl Source {
         if line.last() == Some(&b'\n') {
             line.pop();
         }
+        if self.number == 1 && line.starts_with(BYTE_ORDER_MARK) {
+            line.drain(..BYTE_ORDER_MARK.len());
+        }
         Ok(Some(line))
     }
 
@@ -254,12 +260,16 @@ impl Source {
     }
 
     fn lacks(&self, seen: &mut Seen, process: &str, what: Lack, count: u64) {
-        *seen.gaps.entry((self.path.to_path_buf(), process.to_owned(), what)).or_default() += count;
+        let sum = seen.gaps.entry((self.path.to_path_buf(), process.to_owned(), what)).or_default();
+        *sum = sum.saturating_add(count);
     }
 
     /// What happened next in this file.
     fn next(&mut self, seen: &mut Seen) -> Result<Option<Entry>, Unreadable> {
         while let Some(text) = self.line()? {
+            if matches!(self.run, Run::None) && text.trim_ascii().is_empty() {
+                continue;
+            }
             let Some(numbered) = self.understood(&text, seen)? else { continue };
             if let Line::Recording { process, run } = numbered.line {
                 self.begin(&process, &run, seen)?;
@@ -267,14 +277,14 @@ impl Source {
                 return Ok(Some(entry));
             }
         }
-        self.unended(seen);
-        if self.number == 0 {
+        if matches!(self.run, Run::None) {
             return Err(Unreadable {
                 recording: self.path.to_path_buf(),
                 line: None,
                 why: "the file is empty: was anything recorded into it?".to_owned(),
             });
         }
+        self.unended(seen);
         Ok(None)
     }
 
@@ -323,8 +333,11 @@ impl Source {
 
     /// What happened, if the line is about something that did.
     fn take(&mut self, Numbered { seq, at, line }: Numbered<'_>, seen: &mut Seen) -> Result<Option<Entry>, Unreadable> {
+        let Some(next) = seq.checked_add(1) else {
+            return Err(self.unreadable(format!("`seq` is {seq}, and no recording is that long: the file is damaged")));
+        };
         let (process, expected) = match &mut self.run {
-            Run::Going { process, seq } => (Rc::clone(process), std::mem::replace(seq, *seq + 1)),
+            Run::Going { process, seq } => (Rc::clone(process), std::mem::replace(seq, next)),
             Run::None => return Err(self.unreadable("a recording begins with a line of type `recording`")),
             Run::Ended => return Err(self.unreadable("this recording has ended before")),
         };
@@ -333,7 +346,6 @@ impl Source {
         }
         if seq > expected {
             self.lacks(seen, &process, Lack::Missing, seq - expected);
-            self.run = Run::Going { process: Rc::clone(&process), seq: seq + 1 };
         }
         let (name, message, data) = match line {
             Line::Event { name, data } => (name, None, data),
