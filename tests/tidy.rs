@@ -270,11 +270,11 @@ fn arrows() -> BTreeMap<String, BTreeSet<String>> {
     .collect()
 }
 
-/// The rooms a file of core names: `crate::room`, alone or in the braces of an import.
-fn named_rooms(code: &str) -> BTreeSet<String> {
+/// The rooms of core that a file names after `root`, such as `crate::`, alone or in the braces of an import.
+fn named_rooms(code: &str, root: &str) -> BTreeSet<String> {
     let mut rooms = BTreeSet::new();
-    for at in positions(code, "crate").filter(|at| code[at + 5..].starts_with("::")) {
-        let rest = &code[at + 7..];
+    for at in positions(code, root) {
+        let rest = &code[at + root.len()..];
         if rest.starts_with('{') {
             let mut depth = 0;
             let mut item = String::new();
@@ -301,7 +301,7 @@ fn first_word(text: &str) -> String {
 #[test]
 fn rooms_are_read_from_imports() {
     let code = "use crate::{\n    a::{b, c},\n    d,\n};\nfn f() { crate::e::g(); crate::bug!() }";
-    assert_eq!(Vec::from_iter(named_rooms(code)), ["a", "bug", "d", "e"]);
+    assert_eq!(Vec::from_iter(named_rooms(code, "crate::")), ["a", "bug", "d", "e"]);
 }
 
 #[test]
@@ -314,7 +314,9 @@ fn the_arrows_of_the_map_are_those_of_the_code() {
         };
         let room = inside.split(['/', '.']).next().unwrap_or_default();
         let arrows = used.entry(room.to_owned()).or_default();
-        for other in named_rooms(source.without_tests()).into_iter().filter(|other| other != room && other != "bug") {
+        for other in
+            named_rooms(source.without_tests(), "crate::").into_iter().filter(|other| other != room && other != "bug")
+        {
             arrows.entry(other).or_insert_with(|| source.path.clone());
         }
     }
@@ -342,12 +344,9 @@ fn the_arrows_of_the_map_are_those_of_the_code() {
 fn the_command_knows_core_by_its_protocol() {
     let mut problems = Vec::new();
     for source in sources().iter().filter(|source| source.path.starts_with("cargo-delay/")) {
-        for at in positions(&source.code, "delay_core::") {
-            let room = first_word(&source.code[at + "delay_core::".len()..]);
-            if !SEEN_BY_THE_COMMAND.contains(&room.as_str()) {
-                problems.push(format!("{} uses delay_core::{room}", source.path));
-            }
-        }
+        let rooms = named_rooms(&source.code, "delay_core::").into_iter();
+        let hidden = rooms.filter(|room| !SEEN_BY_THE_COMMAND.contains(&room.as_str()));
+        problems.extend(hidden.map(|room| format!("{} uses delay_core::{room}", source.path)));
     }
     none(&problems, &format!("cargo-delay may use {SEEN_BY_THE_COMMAND:?} of core"));
 }
@@ -426,4 +425,14 @@ fn nothing_is_left_over() {
         }
     }
     none(&problems, "nothing is left over, and a file's name says what is in it");
+}
+
+#[test]
+fn every_published_crate_has_the_licences() {
+    // Copies, because a checkout on Windows turns a symbolic link into a file that holds its target's name.
+    for package in ["cargo-delay", "delay-core", "delay-explorers", "delay-macros"] {
+        for licence in ["LICENSE-APACHE", "LICENSE-MIT"] {
+            assert!(read(&format!("{package}/{licence}")) == read(licence), "copy {licence} to {package}/");
+        }
+    }
 }
