@@ -4,6 +4,7 @@
 
 use crate::{
     cargo_args::CargoArgs,
+    cargo_config::CargoConfig,
     cli::OutputArgs,
     error::Error,
     workspace::{Workspace, cargo},
@@ -41,6 +42,7 @@ pub(crate) struct TestBinary {
     pub(crate) path: Utf8PathBuf,
     /// The package's name.
     pub(crate) package: String,
+    config: CargoConfig,
     directory: Utf8PathBuf,
     variables: Vec<(String, OsString)>,
 }
@@ -53,8 +55,8 @@ impl TestBinary {
 
     /// A command that starts the binary as cargo would.
     pub(crate) fn command(&self) -> Command {
-        let Self { id: _, path, package: _, directory, variables } = self;
-        let mut command = Command::new(path);
+        let Self { id: _, path, package: _, config, directory, variables } = self;
+        let mut command = config.command(path.as_std_path());
         command.current_dir(directory).envs(variables.iter().map(|(name, value)| (name, value)));
         command
     }
@@ -79,7 +81,7 @@ pub(crate) fn build(
     for artifact in &products.tests {
         // Only members are tested, and the metadata has all members.
         if let Some(package) = workspace.package(&artifact.package_id) {
-            binaries.extend(test_binary(artifact, package, workspace.root(), &products));
+            binaries.extend(test_binary(artifact, package, workspace, &products));
         }
     }
     binaries.sort_by(|a, b| a.id.cmp(&b.id));
@@ -143,12 +145,18 @@ fn strip_kind(path: &Utf8Path) -> &Utf8Path {
     }
 }
 
-fn test_binary(artifact: &Artifact, package: &Package, root: &Utf8Path, products: &Products) -> Option<TestBinary> {
+fn test_binary(
+    artifact: &Artifact,
+    package: &Package,
+    workspace: &Workspace,
+    products: &Products,
+) -> Option<TestBinary> {
     let path = artifact.executable.clone()?;
     let directory = package.manifest_path.parent()?.to_owned();
     let mut variables = package_variables(package, &directory);
-    variables.push(("INSTA_WORKSPACE_ROOT".to_owned(), root.into()));
-    if env::var_os(INSTA_OUTPUT).is_none() {
+    let config = workspace.config.clone();
+    variables.push(("INSTA_WORKSPACE_ROOT".to_owned(), workspace.root().into()));
+    if config.variable(INSTA_OUTPUT).is_none() {
         // A pinned trace that differs is told by the test; insta's picture of it would be the same once more.
         variables.push((INSTA_OUTPUT.to_owned(), "none".into()));
     }
@@ -159,7 +167,7 @@ fn test_binary(artifact: &Artifact, package: &Package, root: &Utf8Path, products
     variables.extend(products.script_variables.get(&package.id.repr).cloned().unwrap_or_default());
     variables.push((LIBRARY_PATH.to_owned(), library_path(&path, &products.library_directories)));
     let id = binary_id(&package.name, &artifact.target.name, &artifact.target.kind);
-    Some(TestBinary { id, path, package: package.name.to_string(), directory, variables })
+    Some(TestBinary { id, path, package: package.name.to_string(), config, directory, variables })
 }
 
 /// nextest's name for a binary, the same in its output and in ours.

@@ -168,6 +168,11 @@ impl Words {
 }
 
 impl CargoArgs {
+    /// The value of `--target`.
+    pub(crate) fn target(&self) -> Option<&str> {
+        self.compilation.target.as_deref()
+    }
+
     /// The words for `cargo test`, but for the packages.
     pub(crate) fn build_words(&self) -> Vec<OsString> {
         let Self { packages: _, targets, features, compilation, manifest, other } = self;

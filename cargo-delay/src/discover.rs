@@ -88,7 +88,8 @@ fn list(binary: &TestBinary, options: &[&str]) -> Result<BTreeSet<String>, Error
     let failed = |why: String| Error::List { path: binary.path.clone(), why };
     let mut command = binary.command();
     command.args(["--list", "--format", "terse"]).args(options).stdin(Stdio::null());
-    let output = command.output().map_err(|error| failed(error.to_string()))?;
+    let output =
+        command.output().map_err(|error| failed(format!("cannot run {}: {error}", command.get_program().display())))?;
     if !output.status.success() {
         let text = String::from_utf8_lossy(&output.stderr);
         return Err(failed(format!("{}\n{}", output.status, text.trim_end())));

@@ -2,9 +2,12 @@
 //!
 //! Invariant: a failing test is no error; it is an outcome and stands in `outcome.rs`.
 
-use crate::{exit_code::Code, saved_report::ReportError, trace_header::TraceError};
+use crate::{exit_code::Code, saved_report::ReportError};
 use cargo_metadata::camino::Utf8PathBuf;
-use delay_core::protocol::{RecordError, RequestError};
+use delay_core::{
+    protocol::{RecordError, RequestError},
+    trace::pin::PinError,
+};
 use std::{fmt, io, path::PathBuf};
 
 /// A reason to stop.
@@ -14,6 +17,8 @@ pub(crate) enum Error {
     Usage(String),
     /// `cargo metadata` failed.
     Metadata(cargo_metadata::Error),
+    /// cargo's configuration cannot be read.
+    Config(cargo_config2::Error),
     /// A program could not be started or talked to.
     Process { program: String, error: io::Error },
     /// cargo has said why.
@@ -31,7 +36,7 @@ pub(crate) enum Error {
     /// A file or directory of ours cannot be used.
     File { path: PathBuf, error: io::Error },
     /// A trace cannot be read.
-    Trace(TraceError),
+    Trace(PinError),
     /// A trace fits no test, or several.
     TraceTest(String),
     /// A report cannot be read, or does not fit the others.
@@ -54,6 +59,7 @@ impl Error {
             | Self::List { path: _, why: _ } => Code::ListFailed,
             Self::NoTests(_) => Code::NoTests,
             Self::Process { program: _, error: _ }
+            | Self::Config(_)
             | Self::Request(_)
             | Self::File { path: _, error: _ }
             | Self::Trace(_)
@@ -82,6 +88,10 @@ impl fmt::Display for Error {
             }
             Self::Metadata(error) => write!(f, "cargo metadata failed: {error}"),
             Self::Process { program, error } => write!(f, "cannot run {program}: {error}"),
+            Self::Config(error) => {
+                write!(f, "cannot read cargo's configuration: {error}")?;
+                std::error::Error::source(error).map_or(Ok(()), |cause| write!(f, ": {cause}"))
+            }
             Self::BuildFailed => f.write_str("the build failed"),
             Self::Binary { path, error } => write!(f, "cannot read the test binary {path}: {error}"),
             Self::Record { path, error } => write!(f, "in the test binary {path}: {error}"),
@@ -98,8 +108,8 @@ impl fmt::Display for Error {
 
 impl std::error::Error for Error {}
 
-impl From<TraceError> for Error {
-    fn from(error: TraceError) -> Self {
+impl From<PinError> for Error {
+    fn from(error: PinError) -> Self {
         Self::Trace(error)
     }
 }

@@ -64,12 +64,30 @@ impl Filter {
         Ok(())
     }
 
+    /// The tests that are meant, and how many are not.
+    pub(crate) fn select(mut self, mut tests: Vec<Test>) -> (Vec<Test>, usize) {
+        // The shell splits a name that was pasted as it is printed, `BINARY NAME`; as two words it would match the whole binary.
+        self.words.dedup_by(|name, binary| {
+            let label = format!("{binary} {name}");
+            let is_label = tests.iter().any(|test| test.label() == label);
+            if is_label {
+                *binary = label;
+            }
+            is_label
+        });
+        let all = tests.len();
+        tests.retain(|test| self.admits(test));
+        let skipped = all - tests.len();
+        (tests, skipped)
+    }
+
     /// Whether `test` is meant.
-    pub(crate) fn admits(&self, test: &Test) -> bool {
+    fn admits(&self, test: &Test) -> bool {
         let Self { words, skipped, comparison, ignored } = self;
+        let names = names(test);
         let matches = |word: &String| match comparison {
-            Comparison::Exact => *word == test.record.path || *word == test.label(),
-            Comparison::Substring => test.label().contains(word.as_str()),
+            Comparison::Exact => names.contains(word),
+            Comparison::Substring => names.contains(word) || test.label().contains(word.as_str()),
         };
         let wanted = match ignored {
             RunIgnored::Default => !test.ignored,
@@ -78,6 +96,13 @@ impl Filter {
         };
         wanted && (words.is_empty() || words.iter().any(matches)) && !skipped.iter().any(matches)
     }
+}
+
+/// The whole names of a test, as libtest, this command, error messages and the files of traces write them.
+fn names(test: &Test) -> [String; 5] {
+    let path = &test.record.path;
+    let in_crate = format!("{}::{path}", test.record.krate);
+    [path.clone(), test.label(), format!("{}::{path}", test.binary.id), in_crate.replace("::", "__"), in_crate]
 }
 
 #[cfg(test)]
@@ -94,6 +119,18 @@ mod tests {
         let filter = filter(words, behind).unwrap();
         let all = [("ex::ring", "elects", false), ("ex::ring", "elects_late", false), ("ex", "a::votes", true)];
         all.iter().filter(|(id, name, ignored)| filter.admits(&test(id, name, *ignored))).map(|test| test.1).collect()
+    }
+
+    #[test]
+    fn a_name_selects_its_test_in_every_form_that_is_printed() {
+        for line in ["ex::ring elects", "ex::ring::elects", "ring::elects", "ring__elects"] {
+            for behind in [&[][..], &["--exact"]] {
+                let all = [("ex::ring", "elects"), ("ex::ring", "votes"), ("ex::star", "elects")];
+                let all = all.map(|(id, name)| test(id, name, false)).to_vec();
+                let (tests, skipped) = filter(&Vec::from_iter(line.split(' ')), behind).unwrap().select(all);
+                assert_eq!((tests[0].label().as_str(), skipped), ("ex::ring elects", 2), "{line}");
+            }
+        }
     }
 
     #[test]

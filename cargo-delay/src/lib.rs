@@ -7,6 +7,7 @@
 
 mod build;
 mod cargo_args;
+mod cargo_config;
 mod cli;
 mod command;
 mod discover;
@@ -19,7 +20,9 @@ mod output;
 mod report;
 mod run;
 mod saved_report;
+mod saving;
 mod trace_header;
+mod watchdog;
 mod workspace;
 
 use crate::{

@@ -9,6 +9,7 @@ use crate::{
     interrupt::{Interrupt, Wish},
     outcome::{End, Leave, Story, TestRun},
     output::Output,
+    watchdog::Watchdog,
 };
 use delay_core::protocol::{Command as Request, EVENTS_ENV, Overrides, Progress, REQUEST_ENV};
 use std::{
@@ -145,8 +146,7 @@ fn work(
         let Some(test) = plan.tests.get(index) else { return };
         tell(Ok(Happening::Started(index)));
         let request = delay_core::protocol::Request::new(plan.request.clone(), plan.overrides.clone());
-        let files =
-            Files { request: scratch.join(format!("{index}.json")), events: scratch.join(format!("{index}.ndjson")) };
+        let files = Files::new(scratch, index);
         let on_progress = |progress| tell(Ok(Happening::Progress(index, progress)));
         match request
             .save(&files.request)
@@ -172,6 +172,15 @@ fn work(
 struct Files {
     request: PathBuf,
     events: PathBuf,
+    /// The run's temporary directory, which holds them.
+    scratch: PathBuf,
+}
+
+impl Files {
+    fn new(scratch: &Path, index: usize) -> Self {
+        let file = |extension| scratch.join(format!("{index}.{extension}"));
+        Self { request: file("json"), events: file("ndjson"), scratch: scratch.to_owned() }
+    }
 }
 
 /// Runs one test to its end.
@@ -186,7 +195,7 @@ fn execute(
     let mut events = EventFile { file: File::open(&files.events).map_err(unusable)?, pending: Vec::new() };
     let started = Instant::now();
     let failed = |error| Error::Process { program: test.binary.path.to_string(), error };
-    let (mut child, output) = start(test, files).map_err(failed)?;
+    let (mut child, output, watchdog) = start(test, files).map_err(failed)?;
     let mut story = Story::default();
     let mut stop = Stop::default();
     let status = loop {
@@ -199,6 +208,7 @@ fn execute(
         }
         stop.enact(control.wish(), &mut child, files).map_err(failed)?;
     };
+    drop(watchdog);
     output.wait(LEAK);
     events.read(&mut story).map_err(unusable)?;
     let leave = if stop.since.is_some() { Leave::Stopped } else { Leave::Undisturbed };
@@ -210,7 +220,7 @@ fn end(status: ExitStatus) -> End {
 }
 
 /// Starts the test's process, its output captured.
-fn start(test: &Test, files: &Files) -> io::Result<(Child, Output)> {
+fn start(test: &Test, files: &Files) -> io::Result<(Child, Output, Option<Watchdog>)> {
     let (reader, writer) = io::pipe()?;
     let mut command = test.binary.command();
     command.args(["--exact", &test.record.path, "--nocapture"]);
@@ -220,10 +230,11 @@ fn start(test: &Test, files: &Files) -> io::Result<(Child, Output)> {
     command.env(REQUEST_ENV, &files.request).env(EVENTS_ENV, &files.events);
     command.stdin(Stdio::null()).stdout(writer.try_clone()?).stderr(writer);
     detach(&mut command);
+    let watchdog = Watchdog::over(&mut command, &files.scratch, GRACE);
     let child = command.spawn()?;
     // The command holds our ends for writing; with them open, the end of the output would never be seen.
     drop(command);
-    Ok((child, Output::capture(reader)))
+    Ok((child, Output::capture(reader), watchdog))
 }
 
 /// Keeps the terminal's signals from the child: a stop is asked for through the request file, and with a report.
@@ -400,7 +411,7 @@ mod tests {
         assert!(run_all(&tests, 1, OnFailure::GoOn, &interrupt).is_empty(), "nothing starts after a signal");
         let control =
             Control { interrupt: &interrupt, halted: AtomicBool::new(false), abandoned: AtomicBool::new(false) };
-        let files = Files { request: directory.path().join("r"), events: directory.path().join("e") };
+        let files = Files::new(directory.path(), 0);
         let run = execute(&tests[0], &files, &control, &|_| {}).unwrap();
         assert_eq!(run.status(), Status::Stopped);
     }

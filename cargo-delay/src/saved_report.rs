@@ -5,16 +5,11 @@
 
 use crate::{
     discover::Test,
-    error::Error,
     outcome::{Status, TestRun},
 };
 use delay_core::protocol::{Finding, Finished, Shard, TestRecord};
 use serde::{Deserialize, Serialize};
-use std::{
-    fmt, fs,
-    io::{self, Write as _},
-    path::{Path, PathBuf},
-};
+use std::{fmt, fs, path::Path};
 
 /// The version of the file. A change of any field, here, of [`Status`] or in what the protocol says of a test, is a new one.
 const VERSION: u32 = 4;
@@ -83,17 +78,23 @@ impl SavedReport {
         self.shard.unwrap_or(Shard::WHOLE)
     }
 
+    /// The text of the file.
+    pub(crate) fn to_json(&self) -> String {
+        serde_json::to_string_pretty(self).expect("a report holds nothing that JSON cannot") + "\n"
+    }
+
     /// Reads a report.
     pub(crate) fn load(path: &Path) -> Result<Self, ReportError> {
         let at = |why: String| ReportError(format!("cannot use the report {}: {why}", path.display()));
         let text = fs::read_to_string(path).map_err(|error| at(error.to_string()))?;
+        let text = text.trim_start_matches('\u{feff}');
         let no_report = |error: serde_json::Error| at(format!("it is none of `cargo delay test --report`: {error}"));
-        let Versioned { report_version } = serde_json::from_str(&text).map_err(no_report)?;
+        let Versioned { report_version } = serde_json::from_str(text).map_err(no_report)?;
         if report_version != VERSION {
             let advice = "use the cargo-delay that wrote it";
             return Err(at(format!("it is of version {report_version}, this cargo-delay reads {VERSION}: {advice}")));
         }
-        serde_json::from_str(&text).map_err(no_report)
+        serde_json::from_str(text).map_err(no_report)
     }
 }
 
@@ -119,35 +120,6 @@ struct Versioned {
     report_version: u32,
 }
 
-/// A report that is being made: the place for it is there.
-#[derive(Debug)]
-pub(crate) struct Saving {
-    file: tempfile::NamedTempFile,
-    path: PathBuf,
-}
-
-impl Saving {
-    /// Makes sure that a report can be written to `path`.
-    pub(crate) fn begin(path: &Path) -> Result<Self, Error> {
-        let unusable = |error| Error::File { path: path.to_owned(), error };
-        if path.is_dir() {
-            return Err(unusable(io::Error::other("it is a directory, a report is a file")));
-        }
-        let file = delay_core::trace::pin::beside(path).map_err(unusable)?;
-        Ok(Self { file, path: path.to_owned() })
-    }
-
-    /// Writes the report.
-    pub(crate) fn finish(mut self, report: &SavedReport) -> Result<(), Error> {
-        let mut text = serde_json::to_string_pretty(report).expect("a report holds nothing that JSON cannot");
-        text.push('\n');
-        let written = self.file.write_all(text.as_bytes());
-        let written = written.and_then(|()| self.file.as_file().sync_all());
-        let persisted = written.and_then(|()| Ok(self.file.persist(&self.path).map(drop)?));
-        persisted.map_err(|error| Error::File { path: self.path, error })
-    }
-}
-
 /// A report that cannot be read, or does not fit the others.
 #[derive(Debug)]
 pub(crate) struct ReportError(pub(crate) String);
@@ -169,6 +141,7 @@ mod tests {
             End,
             tests::{finding, finished, run},
         },
+        saving::Saving,
     };
     use delay_core::protocol::Verdict;
 
@@ -180,7 +153,7 @@ mod tests {
             SavedReport::of(Some(Shard::new(2, 3).unwrap()), &[test("ex", "a", false), test("ex", "b", false)]);
         report.tests[1].end(&run(vec![finding("lost", "3 events"), finished(Verdict::Failed)], End::Success));
         for _ in 0..2 {
-            Saving::begin(&path).unwrap().finish(&report).unwrap();
+            Saving::begin(&path).unwrap().finish(&format!("\u{feff}\n{}", report.to_json())).unwrap();
             assert_eq!(SavedReport::load(&path).unwrap(), report);
         }
         assert_eq!((&report.tests[0].end, &report.tests[1].end), (&None, &Some(Status::ExpectedFailure)));

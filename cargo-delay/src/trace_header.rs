@@ -1,15 +1,12 @@
-//! The first lines of a saved trace: which test it belongs to. The rest is the test's own business.
+//! Which test a saved trace belongs to.
 //!
-//! A trace is a plain file or an insta snapshot, whose text stands below a header between two lines `---`. The text begins
-//! with `delay trace 1`, and a line `test: PACKAGE CRATE NAME` follows. Line numbers in errors are those of the file.
+//! Invariant: the whole file goes through the reader that the test uses, so a damaged trace is refused before anything is built.
 
-use std::{
-    fmt, fs, io,
-    path::{Path, PathBuf},
+use delay_core::trace::{
+    TestName,
+    pin::{self, PinError},
 };
-
-/// The version of the trace's text that this command can hand on.
-const VERSION: u32 = 1;
+use std::{fs, path::Path};
 
 /// Which test a trace belongs to.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -25,134 +22,34 @@ pub(crate) struct TraceHeader {
 }
 
 impl TraceHeader {
-    /// Reads the header of the trace in the file `path`.
-    pub(crate) fn load(path: &Path) -> Result<Self, TraceError> {
-        let at = |kind| TraceError { path: path.to_owned(), kind };
-        let bytes = fs::read(path).map_err(|error| at(TraceErrorKind::Read(error)))?;
-        let text = String::from_utf8(bytes).map_err(|_| at(TraceErrorKind::Text))?;
-        Self::parse(&text).map_err(at)
-    }
-
-    fn parse(text: &str) -> Result<Self, TraceErrorKind> {
-        let mut lines = (1..).zip(text.lines()).peekable();
-        let mut source = None;
-        if lines.next_if(|(_, line)| line.trim_end() == "---").is_some() {
-            loop {
-                let (_, line) = lines.next().ok_or(TraceErrorKind::OpenHeader)?;
-                if line.trim_end() == "---" {
-                    break;
-                }
-                source = source.or(line.strip_prefix("source: ").map(|path| path.trim_matches('"').to_owned()));
-            }
-            while lines.next_if(|(_, line)| line.trim().is_empty()).is_some() {}
-        }
-        let (first, line) = lines.next().ok_or(TraceErrorKind::Empty)?;
-        check_version(line).map_err(|why| TraceErrorKind::Line { line: first, why })?;
-        let (at, test) = lines
-            .find_map(|(at, line)| line.strip_prefix("test: ").map(|test| (at, test.trim())))
-            .ok_or(TraceErrorKind::NoTest { after: first })?;
-        let mut words = test.splitn(3, ' ').map(str::trim);
-        let (Some(package), Some(krate), Some(test)) = (words.next(), words.next(), words.next()) else {
-            let why = format!("expected `test: PACKAGE CRATE NAME`, found `test: {}`", shorten(test));
-            return Err(TraceErrorKind::Line { line: at, why });
-        };
-        Ok(Self { package: package.to_owned(), krate: krate.to_owned(), test: test.to_owned(), source })
+    /// Reads the trace in the file `path`.
+    pub(crate) fn load(path: &Path) -> Result<Self, PinError> {
+        let TestName { package, krate, path: test } = pin::load(path)?.test;
+        let source = fs::read_to_string(path).ok().and_then(|text| source(&text));
+        Ok(Self { package, krate, test, source })
     }
 }
 
-/// Whether a trace's first line is one this command understands; else why not.
-fn check_version(line: &str) -> Result<(), String> {
-    let version = line.strip_prefix("delay trace ").and_then(|version| version.trim().parse::<u32>().ok());
-    match version {
-        Some(VERSION) => Ok(()),
-        Some(other) => Err(format!("the trace is of version {other}, this cargo-delay reads version {VERSION}")),
-        None => Err(format!("expected `delay trace {VERSION}`, found `{}`", shorten(line))),
-    }
+/// Only insta's header can have such a line: a trace indents all text of the user's.
+fn source(text: &str) -> Option<String> {
+    let path = text.lines().find_map(|line| line.strip_prefix("source: "))?;
+    Some(path.trim_end().trim_matches('"').to_owned())
 }
-
-/// At most 60 characters of `line`: the file may be anything.
-fn shorten(line: &str) -> String {
-    match line.char_indices().nth(60) {
-        Some((end, _)) => format!("{}..", &line[..end]),
-        None => line.to_owned(),
-    }
-}
-
-/// A file that is no trace.
-#[derive(Debug)]
-pub(crate) struct TraceError {
-    path: PathBuf,
-    kind: TraceErrorKind,
-}
-
-#[derive(Debug)]
-enum TraceErrorKind {
-    Read(io::Error),
-    Text,
-    Empty,
-    OpenHeader,
-    Line { line: u32, why: String },
-    NoTest { after: u32 },
-}
-
-impl fmt::Display for TraceError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { path, kind } = self;
-        let path = path.display();
-        match kind {
-            TraceErrorKind::Read(error) => write!(f, "cannot read the trace {path}: {error}"),
-            TraceErrorKind::Text => write!(f, "{path}: not a trace: not UTF-8"),
-            TraceErrorKind::Empty => {
-                write!(f, "{path}: not a trace: expected `delay trace {VERSION}`, found the end of the file")
-            }
-            TraceErrorKind::OpenHeader => write!(f, "{path}:1: the snapshot's header has no second line `---`"),
-            TraceErrorKind::Line { line, why } => write!(f, "{path}:{line}: {why}"),
-            TraceErrorKind::NoTest { after } => write!(f, "{path}:{after}: no line `test: PACKAGE CRATE NAME` follows"),
-        }
-    }
-}
-
-impl std::error::Error for TraceError {}
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    fn error(text: &str) -> String {
-        TraceError { path: "t.snap".into(), kind: TraceHeader::parse(text).unwrap_err() }.to_string()
-    }
-
     #[test]
-    fn plain_traces_and_snapshots_name_their_test() {
-        let plain = TraceHeader::parse(
-            "delay trace 1\ntest: delay-examples protocols two_phase::counts_votes\nexplorer: rtc\n",
-        );
-        let votes = TraceHeader {
-            package: "delay-examples".to_owned(),
-            krate: "protocols".to_owned(),
-            test: "two_phase::counts_votes".to_owned(),
-            source: None,
-        };
-        assert_eq!(plain.unwrap(), votes);
-        let header = "---\nsource: examples/tests/two_phase.rs\ndescription: \"a --- b\"\n---\n";
-        let snapshot =
-            format!("{header}delay trace 1\nverdict: fail\ntest: delay-examples protocols two_phase::counts_votes\n");
-        let source = Some("examples/tests/two_phase.rs".to_owned());
-        assert_eq!(TraceHeader::parse(&snapshot).unwrap(), TraceHeader { source, ..votes });
-    }
-
-    #[test]
-    fn malformed_files_are_named_with_their_line() {
-        let all = [
-            "",
-            "---\nsource: a.rs\n",
-            "---\nsource: a.rs\n---\ndelay trace 2\n",
-            "---\nsource: a.rs\n---\n\nfn main() {}\n",
-            "delay trace one\n",
-            "delay trace 1\nexplorer: rtc\n",
-            "delay trace 1\ntest: lonely\n",
-            "delay trace 1\ntest: package name\n",
-        ];
-        insta::assert_snapshot!(all.map(error).join("\n"));
+    fn a_byte_order_mark_and_blank_lines_do_not_hide_the_test() {
+        let trace = include_str!("../tests/traces/crash.trace");
+        let file = tempfile::NamedTempFile::new().unwrap();
+        for start in ["", "\u{feff}", "\n", "\u{feff} \r\n"] {
+            for (header, source) in [("", None), ("---\nsource: tests/a.rs\n---\n", Some("tests/a.rs"))] {
+                fs::write(&file, [start, header, trace].concat()).unwrap();
+                let read = TraceHeader::load(file.path()).unwrap();
+                assert_eq!((read.test.as_str(), read.source.as_deref()), ("counts_once", source));
+            }
+        }
     }
 }

@@ -3,7 +3,7 @@
 //! Invariant: a package that does not name `delay-test` among its dependencies is not built unless the command line names it;
 //! it cannot hold a delay test. Dependencies are not resolved for that, which keeps this at a few milliseconds.
 
-use crate::{cargo_args::CargoArgs, error::Error};
+use crate::{cargo_args::CargoArgs, cargo_config::CargoConfig, error::Error};
 use cargo_metadata::{Metadata, MetadataCommand, Package, camino::Utf8Path};
 use std::{
     env,
@@ -21,6 +21,8 @@ const SNAPSHOTS: &str = "delay-snapshots";
 #[derive(Debug)]
 pub(crate) struct Workspace {
     metadata: Metadata,
+    /// How its tests are started.
+    pub(crate) config: CargoConfig,
 }
 
 /// The cargo that called us.
@@ -36,7 +38,8 @@ impl Workspace {
         if let Some(path) = &arguments.manifest.manifest_path {
             command.manifest_path(path);
         }
-        Ok(Self { metadata: command.exec().map_err(Error::Metadata)? })
+        let metadata = command.exec().map_err(Error::Metadata)?;
+        Ok(Self { metadata, config: CargoConfig::load(arguments.target())? })
     }
 
     /// The workspace's directory.

@@ -1,6 +1,6 @@
 //! `cargo delay list`: the delay tests there are, for people or as JSON.
 
-use super::{find_tests, select};
+use super::find_tests;
 use crate::{
     cli::{ListArgs, MessageFormat, OutputArgs},
     discover::Test,
@@ -22,7 +22,7 @@ pub(crate) fn list(arguments: &ListArgs, output: &OutputArgs) -> Result<Code, Er
     let ListArgs { filter, message_format, cargo } = arguments;
     let filter = Filter::new(filter)?;
     let workspace = Workspace::load(cargo)?;
-    let (tests, _skipped) = select(find_tests(&workspace, cargo, output)?, &filter);
+    let (tests, _skipped) = filter.select(find_tests(&workspace, cargo, output)?);
     let text = match message_format {
         MessageFormat::Human => human(&tests),
         MessageFormat::Json => format!("{}\n", json(&tests)),

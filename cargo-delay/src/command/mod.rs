@@ -13,7 +13,6 @@ use crate::{
     cli::OutputArgs,
     discover::{self, Test},
     error::Error,
-    filter::Filter,
     report::Verbosity,
     workspace::Workspace,
 };
@@ -30,14 +29,6 @@ fn find(kind: Kind, workspace: &Workspace, arguments: &CargoArgs, output: &Outpu
     let mut found = discover::discover(build::build(workspace, &packages, arguments, output)?)?;
     found.retain(|test| test.record.kind == kind);
     Ok(found)
-}
-
-/// The tests that `filter` admits, and how many it does not.
-fn select(tests: Vec<Test>, filter: &Filter) -> (Vec<Test>, usize) {
-    let all = tests.len();
-    let selected: Vec<Test> = tests.into_iter().filter(|test| filter.admits(test)).collect();
-    let skipped = all - selected.len();
-    (selected, skipped)
 }
 
 fn verbosity(output: &OutputArgs) -> Verbosity {

@@ -1,6 +1,6 @@
 //! `cargo delay replay`: finds the test of a saved trace and has it follow the trace.
 //!
-//! Invariant: the trace is judged by the test alone; here only its header is read.
+//! Invariant: whether the program follows the trace is judged by the test alone.
 
 use super::{find_tests, verbosity};
 use crate::{

@@ -1,7 +1,8 @@
 //! `cargo delay test`: builds, finds, runs, reports.
 
-use super::{find_tests, select, verbosity};
+use super::{find_tests, verbosity};
 use crate::{
+    cargo_config::CargoConfig,
     cli::{NoTests, OutputArgs, RunnerArgs, SearchArgs, TestArgs},
     error::Error,
     exit_code::Code,
@@ -9,11 +10,12 @@ use crate::{
     interrupt::Interrupt,
     report::{Report, progress::Meter, style::WARNING, terminal::Terminal},
     run::{self, Happening, OnFailure, Plan},
-    saved_report::{SavedReport, Saving},
+    saved_report::SavedReport,
+    saving::Saving,
     workspace::Workspace,
 };
 use delay_core::protocol::{Command, Overrides, Shard};
-use std::{env, io::Write as _, thread};
+use std::{io::Write as _, thread};
 
 /// The variables by which a person sets the threads of a search, and its part, without this command.
 const JOBS_ENV: &str = "DELAY_JOBS";
@@ -23,11 +25,11 @@ const SHARD_ENV: &str = "DELAY_SHARD";
 pub(crate) fn test(arguments: &TestArgs, output: &OutputArgs) -> Result<Code, Error> {
     let TestArgs { filter, search, runner, cargo } = arguments;
     let filter = Filter::new(filter)?;
-    let shard = shard(search)?;
     // Before anything is built and run: to lose the report of a long run helps nobody.
     let saving = runner.report.as_deref().map(Saving::begin).transpose()?;
     let workspace = Workspace::load(cargo)?;
-    let (tests, skipped) = select(find_tests(&workspace, cargo, output)?, &filter);
+    let shard = shard(search, &workspace.config)?;
+    let (tests, skipped) = filter.select(find_tests(&workspace, cargo, output)?);
     if tests.is_empty() {
         return without_tests(runner.no_tests, skipped);
     }
@@ -36,7 +38,7 @@ pub(crate) fn test(arguments: &TestArgs, output: &OutputArgs) -> Result<Code, Er
     let plan = Plan {
         tests: &tests,
         request: Command::Test,
-        overrides: overrides(search, threads.min(tests.len())),
+        overrides: overrides(search, &workspace.config, threads.min(tests.len())),
         threads,
         on_failure: on_failure(runner),
         interrupt: &interrupt,
@@ -52,7 +54,7 @@ pub(crate) fn test(arguments: &TestArgs, output: &OutputArgs) -> Result<Code, Er
         report.tell(happening)
     });
     if let Some(saving) = saving {
-        saving.finish(&saved)?;
+        saving.finish(&saved.to_json())?;
     }
     let summary = report.finish()?;
     result?;
@@ -60,8 +62,8 @@ pub(crate) fn test(arguments: &TestArgs, output: &OutputArgs) -> Result<Code, Er
 }
 
 /// Which part of the run this is, if somebody divided it.
-fn shard(search: &SearchArgs) -> Result<Option<Shard>, Error> {
-    let variable = env::var(SHARD_ENV).ok().filter(|text| !text.is_empty());
+fn shard(search: &SearchArgs, config: &CargoConfig) -> Result<Option<Shard>, Error> {
+    let variable = config.variable(SHARD_ENV).and_then(|text| text.into_string().ok()).filter(|text| !text.is_empty());
     match (search.shard, variable) {
         (Some(shard), _) => Ok(Some(shard)),
         (None, Some(text)) => {
@@ -95,9 +97,9 @@ fn on_failure(runner: &RunnerArgs) -> OnFailure {
 
 /// The overrides, with the cores shared between `tests_at_a_time` unless somebody has said how many to use. More threads
 /// change no result, only the time.
-fn overrides(search: &SearchArgs, tests_at_a_time: usize) -> Overrides {
+fn overrides(search: &SearchArgs, config: &CargoConfig, tests_at_a_time: usize) -> Overrides {
     let mut overrides = search.overrides();
-    if overrides.jobs.is_none() && env::var_os(JOBS_ENV).is_none() {
+    if overrides.jobs.is_none() && config.variable(JOBS_ENV).is_none() {
         let cores = thread::available_parallelism().map_or(1, usize::from);
         overrides.jobs = u32::try_from((cores / tests_at_a_time.max(1)).max(1)).ok();
     }

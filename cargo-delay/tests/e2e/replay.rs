@@ -32,10 +32,10 @@ fn a_trace_replays_the_same_each_time_until_the_program_changes() {
 fn what_cannot_be_replayed_is_said() {
     let project = Project::votes();
     project.delay(&["replay"]).ends_with(2).says(&["which trace? `cargo delay test` saves one for each failure"]);
-    project.delay(&["replay", "no.trace"]).ends_with(96).says(&["cannot read the trace no.trace: "]);
+    project.delay(&["replay", "no.trace"]).ends_with(96).says(&["cannot read no.trace: "]);
     project.write("target/foreign.trace", "fn main() {}\n");
     let outcome = project.delay(&["replay", "target/foreign.trace"]).ends_with(96);
-    outcome.says(&["target/foreign.trace:1: expected `delay trace 1`, found `fn main() {}`"]);
+    outcome.says(&["target/foreign.trace:1: not a delay trace: it begins with \"fn main() {}\""]);
 
     project.delay_in_ci(&["test", "--lib", "--exact", "deadlocks"]).ends_with(100);
     let trace = std::fs::read_to_string(Project::trace("votes", "votes__deadlocks")).unwrap();
@@ -44,9 +44,9 @@ fn what_cannot_be_replayed_is_said() {
         project.write("target/damaged.trace", &trace.replace(from, to));
         project.delay(&["replay", "target/damaged.trace"])
     };
-    let outcome = replay("seed: 0", "seed: zero").ends_with(100);
-    outcome.says(&["ERROR", "target/damaged.trace:4: expected a number up to", "found \"zero\""]);
-    replay("end of trace", "").ends_with(100).says(&["ERROR", "the file ends here, expected", "it is truncated"]);
+    let outcome = replay("seed: 0", "seed: zero").ends_with(96);
+    outcome.says(&["target/damaged.trace:4: expected a number up to", "found \"zero\""]);
+    replay("end of trace", "").ends_with(96).says(&["the file ends here, expected", "it is truncated"]);
     replay("test: votes votes", "test: other votes")
         .ends_with(96)
         .says(&["package `other`, which is not in this workspace"]);

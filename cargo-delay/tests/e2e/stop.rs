@@ -1,4 +1,4 @@
-//! Ctrl-C.
+//! Ctrl-C, and a kill.
 
 #![cfg(unix)]
 
@@ -37,4 +37,30 @@ fn an_interrupted_search_says_what_it_covered() {
         "2 tests of 3 run",
         "1 stopped",
     ]);
+}
+
+#[test]
+fn a_killed_command_ends_its_search_and_leaves_no_files() {
+    // The search inherits a named pipe, so the pipe's end is the search's end.
+    let votes = Project::votes();
+    let runner = r#"["sh", "-c", '[ -z "$CARGO_DELAY_REQUEST" ] || exec 9> "$ALIVE"; exec "$@"', "sh"]"#;
+    votes.write("killed/.cargo/config.toml", &format!("[target.'cfg(unix)']\nrunner = {runner}\n"));
+    let directory = tempfile::tempdir().unwrap();
+    let alive = directory.path().join("alive");
+    assert!(Command::new("mkfifo").arg(&alive).status().unwrap().success());
+    votes.delay(&["list", "--lib"]).ends_with(0);
+    let mut command = votes.command(&["test", "--quiet", "--lib", "--exact", "takes_long", "--jobs=1"]);
+    command.arg("--report").arg(directory.path().join("report.json"));
+    command.current_dir(votes.path("killed")).env("ALIVE", &alive).env("TMPDIR", directory.path());
+    let mut child = command.spawn().unwrap();
+    let mut pipe = std::fs::File::open(&alive).unwrap();
+    child.kill().unwrap();
+    child.wait().unwrap();
+    pipe.read_to_end(&mut Vec::new()).unwrap();
+    // The search ends when its request is gone, which may be before the directory is.
+    let is_clean = |_| {
+        std::thread::sleep(std::time::Duration::from_millis(10));
+        std::fs::read_dir(directory.path()).unwrap().count() == 1
+    };
+    assert!((0..6_000).any(is_clean));
 }

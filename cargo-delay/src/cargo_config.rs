@@ -1,0 +1,41 @@
+//! What cargo's configuration says about starting a test: the table `[env]` and the target's runner.
+
+use crate::error::Error;
+use cargo_config2::{Config, PathAndArgs};
+use std::{env, ffi::OsString, path::Path, process::Command};
+
+/// The settings of `.cargo/config.toml` and of `CARGO_*` variables that apply to a test process.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct CargoConfig {
+    variables: Vec<(String, OsString)>,
+    runner: Option<PathAndArgs>,
+}
+
+impl CargoConfig {
+    /// Reads the configuration of the current directory; `target` is the value of `--target`.
+    pub(crate) fn load(target: Option<&str>) -> Result<Self, Error> {
+        let config = Config::load().map_err(Error::Config)?;
+        let runner = match config.build_target_for_config(target).map_err(Error::Config)?.as_slice() {
+            [target] => config.runner(target).map_err(Error::Config)?,
+            _ => return Err(Error::Usage("`build.target` names several targets: choose one with --target".to_owned())),
+        };
+        let applied = config.env.into_iter().filter(|(name, entry)| entry.force || env::var_os(name).is_none());
+        Ok(Self { variables: applied.map(|(name, entry)| (name, entry.value)).collect(), runner })
+    }
+
+    /// The value that a test finds in the variable `name`.
+    pub(crate) fn variable(&self, name: &str) -> Option<OsString> {
+        let configured = self.variables.iter().find(|(key, _)| key == name);
+        configured.map(|(_, value)| value.clone()).or_else(|| env::var_os(name))
+    }
+
+    /// A command that starts `executable`.
+    pub(crate) fn command(&self, executable: &Path) -> Command {
+        let mut command = Command::new(self.runner.as_ref().map_or(executable, |runner| &runner.path));
+        if let Some(runner) = &self.runner {
+            command.args(&runner.args).arg(executable);
+        }
+        command.envs(self.variables.iter().cloned());
+        command
+    }
+}
