@@ -10,6 +10,7 @@ mod cargo_args;
 mod cargo_config;
 mod cli;
 mod command;
+mod diagram;
 mod discover;
 mod error;
 mod exit_code;
@@ -17,6 +18,7 @@ mod filter;
 mod interrupt;
 mod outcome;
 mod output;
+mod printable;
 mod report;
 mod run;
 mod saved_report;
@@ -45,6 +47,7 @@ pub fn run(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
         Subcommand::Test(test) => command::test::test(&test, &output),
         Subcommand::Merge(merge) => command::merge::merge(&merge, &output),
         Subcommand::Replay(replay) => command::replay::replay(&replay, &output),
+        Subcommand::Show(show) => command::show::show(&show, &output),
         Subcommand::Check(check) => command::check::check(&check, &output),
         Subcommand::Help { topic } => command::help::help(topic),
     };

@@ -47,6 +47,11 @@ impl Workspace {
         &self.metadata.workspace_root
     }
 
+    /// Where cargo puts what it builds.
+    pub(crate) fn target_directory(&self) -> &Path {
+        self.metadata.target_directory.as_std_path()
+    }
+
     /// The member with the identity `id`.
     pub(crate) fn package(&self, id: &cargo_metadata::PackageId) -> Option<&Package> {
         self.metadata.packages.iter().find(|package| package.id == *id)

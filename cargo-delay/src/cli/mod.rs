@@ -61,6 +61,11 @@ pub(crate) enum Subcommand {
     /// code is 0 if the replay did as recorded, 100 if it ended with another verdict, 120 if the program no longer follows
     /// the trace.
     Replay(ReplayArgs),
+    /// Draw a saved trace as a diagram.
+    ///
+    /// Each task and node has a lane, messages are arrows, and delays and faults are marked. Only the file is read: nothing is
+    /// built or run. The exit code is 96 if the trace cannot be read.
+    Show(ShowArgs),
     /// Check recordings of production against the monitors of the tests.
     ///
     /// Takes the recordings of all processes of one run (`delay::record` writes them), merges them by their clocks, and tells what was
@@ -85,6 +90,8 @@ pub(crate) enum Topic {
     Merge,
     /// `cargo delay replay`.
     Replay,
+    /// `cargo delay show`.
+    Show,
     /// `cargo delay check`.
     Check,
     /// What the exit codes mean.
@@ -196,6 +203,31 @@ pub(crate) struct ReplayArgs {
     pub(crate) trace: Option<PathBuf>,
     #[command(flatten)]
     pub(crate) cargo: CargoArgs,
+}
+
+/// `cargo delay show`.
+#[derive(Debug, Args)]
+pub(crate) struct ShowArgs {
+    /// The file of the trace: a plain one, or a snapshot such as delay-snapshots/NAME.snap.
+    pub(crate) trace: PathBuf,
+    /// The form of the diagram.
+    #[arg(long, value_enum, default_value_t, value_name = "FORMAT")]
+    pub(crate) format: DiagramFormat,
+    /// The file to write, or `-` for standard output [default: target/delay/TRACE.html for html, else `-`].
+    #[arg(short, long, value_name = "PATH")]
+    pub(crate) output: Option<PathBuf>,
+}
+
+/// The form of a diagram.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, ValueEnum)]
+pub(crate) enum DiagramFormat {
+    /// One self-contained page, to step through in a browser.
+    #[default]
+    Html,
+    /// A Mermaid sequence diagram, for issues and pull requests.
+    Mermaid,
+    /// Lanes for a terminal.
+    Text,
 }
 
 /// `cargo delay check`.

@@ -31,6 +31,7 @@ fn help_is_whole() {
     insta::assert_snapshot!("help_test", help_of(&["test"]));
     insta::assert_snapshot!("help_merge", help_of(&["merge"]));
     insta::assert_snapshot!("help_replay", help_of(&["replay"]));
+    insta::assert_snapshot!("help_show", help_of(&["show"]));
     insta::assert_snapshot!("help_check", help_of(&["check"]));
 }
 

@@ -47,7 +47,7 @@ pub(crate) fn replay(arguments: &ReplayArgs, output: &OutputArgs) -> Result<Code
 }
 
 /// The file meant by `trace`: a test names its trace from the workspace's directory, and a person may be in another.
-fn found(trace: &Path, workspace: &Workspace) -> PathBuf {
+pub(super) fn found(trace: &Path, workspace: &Workspace) -> PathBuf {
     let from_root = workspace.root().as_std_path().join(trace);
     if !trace.exists() && from_root.exists() { from_root } else { trace.to_owned() }
 }

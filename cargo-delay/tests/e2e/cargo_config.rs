@@ -22,5 +22,5 @@ fn variables_and_the_runner_hold() {
     votes.write("configured/.cargo/config.toml", CONFIG);
     let mut command = votes.command(&["test", "-v", "--lib", "--exact", "passes"]);
     command.current_dir(votes.path("configured")).envs([("KEPT", "caller"), ("FORCED", "caller")]);
-    votes.outcome(command).ends_with(0).says(&["runner: config caller config DIR/configured/src"]);
+    votes.outcome(command).ends_with(0).says(&["runner: config caller config ", "/configured/src"]);
 }

@@ -15,4 +15,5 @@ mod quiet;
 mod replay;
 mod run;
 mod shards;
+mod show;
 mod stop;

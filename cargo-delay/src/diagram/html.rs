@@ -1,0 +1,164 @@
+//! A diagram as one HTML page: an SVG of lanes and arrows, laid over a list of rows of equal height.
+//!
+//! Invariants: the page loads nothing; the user's text is only ever escaped text, never part of the script; the script adds
+//! the stepping, and the picture is whole without it.
+
+use super::{Diagram, Kind, Row, messages::Message};
+use maud::{DOCTYPE, Markup, PreEscaped, html};
+
+/// In pixels: a row, the column of step numbers, and what the lanes share unless they are very few or very many.
+const ROW_HEIGHT: usize = 24;
+const STEP_WIDTH: usize = 56;
+const LANES_WIDTH: usize = 420;
+
+const POLICY: &str = "default-src 'none'; style-src 'unsafe-inline'; script-src 'unsafe-inline'";
+
+/// The page.
+pub(crate) fn draw(diagram: &Diagram) -> String {
+    let page = html! {
+        (DOCTYPE)
+        html lang="en" {
+            head {
+                meta charset="utf-8";
+                meta name="viewport" content="width=device-width";
+                meta http-equiv="Content-Security-Policy" content=(POLICY);
+                title { (diagram.test) }
+                style { (PreEscaped(include_str!("page.css"))) }
+            }
+            body {
+                header {
+                    h1 { (diagram.test) }
+                    p { (diagram.summary) }
+                    pre { (diagram.violation.join("\n")) }
+                }
+                (picture(diagram))
+                (panel())
+                script { (PreEscaped(include_str!("page.js"))) }
+            }
+        }
+    };
+    page.into_string() + "\n"
+}
+
+fn picture(diagram: &Diagram) -> Markup {
+    let Diagram { lanes, rows, messages, .. } = diagram;
+    let (width, height) = (STEP_WIDTH + lanes.len() * lane_width(diagram), rows.len() * ROW_HEIGHT);
+    html! {
+        main style={ "--row:" (ROW_HEIGHT) "px;--lanes:" (width) "px" } {
+            div #names {
+                @for (lane, name) in lanes.iter().enumerate() {
+                    span title=(name) style={ "left:" (x(diagram, lane)) "px" } { (name) }
+                }
+            }
+            svg width=(width) height=(height) aria-hidden="true" {
+                marker #head viewBox="0 0 8 8" refX="12" refY="4" markerWidth="9" markerHeight="9"
+                    markerUnits="userSpaceOnUse" orient="auto" { path d="M0 0L8 4L0 8z" {} }
+                @for lane in 0..lanes.len() {
+                    path.lane d={ "M" (x(diagram, lane)) " 0V" (height) } {}
+                    path.alive d=(lifeline(diagram, lane)) {}
+                }
+                @for message in messages { (arrow(diagram, message)) }
+                @for (at, row) in rows.iter().enumerate() {
+                    @if let Some(lane) = row.lane { (mark(row, x(diagram, lane), y(at))) }
+                }
+            }
+            ol #rows {
+                @for row in rows {
+                    li class=(class(row.kind)) data-step=(row.step) { b { (row.subject()) } " " span { (row.text) } }
+                }
+            }
+        }
+    }
+}
+
+/// The script fills it for the selected row.
+fn panel() -> Markup {
+    html! {
+        aside {
+            h2 #step {}
+            p #event aria-live="polite" {}
+            h2 { "Sent and not yet received" }
+            ul #mail {}
+            h2 { "Told to monitors and invariants" }
+            ul #told {}
+            h2 { "Keys" }
+            p.keys {
+                kbd { "↓" } kbd { "↑" } " next, previous row" br;
+                kbd { "n" } kbd { "p" } " next, previous delay or fault" br;
+                kbd { "←" } kbd { "→" } " to the send, to the receive" br;
+                kbd { "Home" } kbd { "End" } " first, last row" br;
+                "A dashed arrow is one of several equal messages. A short stub was never received."
+            }
+        }
+    }
+}
+
+/// The parts of a lane in which its task or node is up.
+fn lifeline(diagram: &Diagram, lane: usize) -> String {
+    let name = diagram.lanes[lane].as_str();
+    let x = x(diagram, lane);
+    let mut parts = Vec::new();
+    let mut since = None;
+    for (at, row) in diagram.rows.iter().enumerate() {
+        let does = |verb: &str| row.text.strip_prefix(verb) == Some(name);
+        if does("crashes ") || (row.actor == name && ["ends", "is aborted"].contains(&row.text.as_str())) {
+            parts.extend(since.take().map(|since| format!("M{x} {since}V{}", y(at))));
+        } else if ["spawns ", "starts node ", "restarts "].into_iter().any(does)
+            || (row.actor == name && parts.is_empty())
+        {
+            since.get_or_insert(y(at));
+        }
+    }
+    parts.extend(since.map(|since| format!("M{x} {since}V{}", diagram.rows.len() * ROW_HEIGHT)));
+    parts.concat()
+}
+
+fn arrow(diagram: &Diagram, message: &Message) -> Markup {
+    let Message { value, mailbox, sent, since, ended, is_guess } = message;
+    let point = |at: usize| (x(diagram, diagram.rows[at].lane.unwrap_or(0)), y(at));
+    let (x0, y0) = point(*sent);
+    let path = match ended.map(point) {
+        // A straight line would hide in the lane.
+        Some((x1, y1)) if x1 == x0 => format!("M{x0} {y0}Q{} {} {x1} {y1}", x0 + 30, y0.midpoint(y1)),
+        Some((x1, y1)) => format!("M{x0} {y0}L{x1} {y1}"),
+        None => format!("M{x0} {y0}l14 9"),
+    };
+    let is_lost = ended.is_some_and(|at| diagram.rows[at].kind == Kind::Fault);
+    html! {
+        path.message.guess[*is_guess].fault[is_lost] d=(path) data-sent=(sent) data-since=(since) data-ended=[ended]
+            data-mailbox=(mailbox) data-value=(value) {}
+    }
+}
+
+fn mark(row: &Row, x: usize, y: usize) -> Markup {
+    html! {
+        @if row.kind == Kind::Fault && !row.text.starts_with("restarts ") {
+            path.cross.fault d={ "M" (x - 5) " " (y - 5) "l10 10m0 -10l-10 10" } {}
+        } @else {
+            circle class=(class(row.kind)) cx=(x) cy=(y) r="4" {}
+        }
+    }
+}
+
+fn class(kind: Kind) -> &'static str {
+    match kind {
+        Kind::Event => "event",
+        Kind::Announcement => "announcement",
+        Kind::Delay => "delay",
+        Kind::Fault => "fault",
+        Kind::Loop => "loop",
+        Kind::Failure => "failure",
+    }
+}
+
+fn lane_width(diagram: &Diagram) -> usize {
+    (LANES_WIDTH / diagram.lanes.len()).clamp(26, 90)
+}
+
+fn x(diagram: &Diagram, lane: usize) -> usize {
+    STEP_WIDTH + lane * lane_width(diagram) + lane_width(diagram) / 2
+}
+
+fn y(row: usize) -> usize {
+    row * ROW_HEIGHT + ROW_HEIGHT / 2
+}

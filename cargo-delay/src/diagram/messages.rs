@@ -1,0 +1,149 @@
+//! Pairs each receive with its send. A trace has no message ids, so this goes by the wording of events.
+//!
+//! Invariant: where several sends fit and the order of a channel does not decide, the oldest is taken and marked as a guess.
+
+use super::{Kind, Row};
+use std::collections::{BTreeMap, VecDeque};
+
+/// One copy of a message.
+#[derive(Debug, Clone)]
+pub(super) struct Message {
+    pub(super) value: String,
+    pub(super) mailbox: String,
+    /// The row that sent it.
+    pub(super) sent: usize,
+    /// The row from which this copy exists: later than `sent` for a duplicate.
+    pub(super) since: usize,
+    /// The row that received or lost it.
+    pub(super) ended: Option<usize>,
+    pub(super) is_guess: bool,
+}
+
+/// The messages of one value to one mailbox.
+#[derive(Default)]
+struct Equal {
+    /// Oldest first.
+    pending: VecDeque<usize>,
+    latest: usize,
+}
+
+/// What is known about which of several equal messages is meant.
+#[derive(Clone, Copy)]
+enum Clue<'a> {
+    /// A channel keeps its order.
+    Oldest,
+    /// It comes from this endpoint.
+    From(&'a str),
+    /// A fault in the step of a send hits that send.
+    Step(u64),
+}
+
+#[derive(Default)]
+struct Matcher<'a> {
+    rows: &'a [Row],
+    messages: Vec<Message>,
+    /// By `VALUE to MAILBOX`, unsplit, because both parts may hold ` to `.
+    equal: BTreeMap<&'a str, Equal>,
+    /// The task that receives on an endpoint of another name.
+    owners: BTreeMap<&'a str, &'a Row>,
+}
+
+/// Finds the messages, and notes in each row the one that ends there.
+pub(super) fn connect(rows: &mut [Row]) -> Vec<Message> {
+    let receives = rows.iter().filter(|row| row.text.starts_with("receives "));
+    let owners = receives.filter_map(|row| Some((row.text.rsplit_once(" on ")?.1, row))).collect();
+    let mut matcher = Matcher { rows, owners, ..Matcher::default() };
+    for at in 0..rows.len() {
+        matcher.read(at);
+    }
+    let Matcher { messages, owners, .. } = matcher;
+    let named = rows.iter().filter(|row| row.kind == Kind::Event).map(|row| (row.actor.as_str(), row));
+    let lanes: BTreeMap<_, _> = named.chain(owners).map(|(name, row)| (name.to_owned(), row.lane)).collect();
+    for (index, message) in messages.iter().enumerate() {
+        let Some(at) = message.ended else { continue };
+        // A loss is drawn where the message was going, or else at its sender.
+        rows[at].lane = rows[at].lane.or(lanes.get(&message.mailbox).copied().flatten()).or(rows[message.sent].lane);
+        rows[at].message = Some(index);
+    }
+    messages
+}
+
+impl<'a> Matcher<'a> {
+    fn read(&mut self, at: usize) -> Option<()> {
+        let row = &self.rows[at];
+        match (row.kind, row.text.split_once(' ')?) {
+            (Kind::Event, ("sends", key)) => self.send(key, at),
+            (Kind::Event, ("receives", rest)) => self.receive(rest, at),
+            (Kind::Fault, ("loses", key)) => self.end(key, Clue::Step(row.step), at),
+            (Kind::Fault, ("duplicates", key)) => self.duplicate(key, at),
+            _ => None,
+        }
+    }
+
+    fn send(&mut self, key: &'a str, at: usize) -> Option<()> {
+        let (value, mailbox) = key.rsplit_once(" to ").filter(|(value, _)| !value.ends_with(" in vain"))?;
+        let equal = self.equal.entry(key).or_default();
+        equal.latest = self.messages.len();
+        equal.pending.push_back(equal.latest);
+        // Each receiver of a broadcast has a position of its own, which a trace does not tell.
+        let is_guess = mailbox.starts_with("broadcast ");
+        let (value, mailbox) = (value.to_owned(), mailbox.to_owned());
+        self.messages.push(Message { value, mailbox, sent: at, since: at, ended: None, is_guess });
+        Some(())
+    }
+
+    /// `rest` is `VALUE from ENDPOINT on MAILBOX`, `VALUE from ENDPOINT` or `VALUE from CHANNEL`.
+    fn receive(&mut self, rest: &str, at: usize) -> Option<()> {
+        let actor = self.rows[at].actor.as_str();
+        rest.rmatch_indices(" from ").find_map(|(split, word)| {
+            let (value, source) = (&rest[..split], &rest[split + word.len()..]);
+            let named = source.rsplit_once(" on ").map(|(source, mailbox)| (mailbox, Clue::From(source)));
+            let mut readings = named.into_iter().chain([(actor, Clue::From(source)), (source, Clue::Oldest)]);
+            readings.find_map(|(mailbox, clue)| self.end(&format!("{value} to {mailbox}"), clue, at))
+        })
+    }
+
+    fn duplicate(&mut self, key: &str, at: usize) -> Option<()> {
+        let equal = self.equal.get(key)?;
+        let chosen = self.choose(equal, Clue::Step(self.rows[at].step));
+        let (original, is_guess) = chosen.map_or((equal.latest, true), |(place, guess)| (equal.pending[place], guess));
+        self.equal.get_mut(key)?.pending.push_back(self.messages.len());
+        self.messages.push(Message { since: at, ended: None, is_guess, ..self.messages[original].clone() });
+        Some(())
+    }
+
+    fn end(&mut self, key: &str, clue: Clue<'_>, at: usize) -> Option<()> {
+        if self.equal.get(key)?.pending.is_empty() {
+            // Received more often than sent, as a broadcast is.
+            self.duplicate(key, at)?;
+        }
+        let (place, is_guess) = self.choose(self.equal.get(key)?, clue)?;
+        let pending = &mut self.equal.get_mut(key)?.pending;
+        if is_guess {
+            // If this guess is wrong, so is what it leaves for later receives.
+            for message in &*pending {
+                self.messages[*message].is_guess = true;
+            }
+        }
+        self.messages[pending.remove(place)?].ended = Some(at);
+        Some(())
+    }
+
+    /// A place among the pending messages, and whether another send fits as well.
+    fn choose(&self, equal: &Equal, clue: Clue<'_>) -> Option<(usize, bool)> {
+        let sent = |place: usize| self.messages[equal.pending[place]].sent;
+        let fits = |place: &usize| {
+            let row = &self.rows[sent(*place)];
+            match clue {
+                Clue::Oldest => true,
+                Clue::From(source) => row.actor == self.owners.get(source).map_or(source, |owner| &owner.actor),
+                Clue::Step(step) => row.step == step,
+            }
+        };
+        let places = 0..equal.pending.len();
+        let clue_helps = places.clone().any(|place| fits(&place));
+        let mut candidates = places.filter(|place| !clue_helps || fits(place));
+        let first = candidates.next()?;
+        Some((first, !matches!(clue, Clue::Oldest) && candidates.any(|other| sent(other) != sent(first))))
+    }
+}

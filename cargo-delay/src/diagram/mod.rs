@@ -1,0 +1,173 @@
+//! A trace as a space-time diagram: a lane for each task and node, a row for each event. One file a format draws it.
+//!
+//! Invariants: only the trace is read, and no test runs; an event whose wording is not known here is still a row with its
+//! text; no text in a diagram has control characters.
+
+pub(crate) mod html;
+pub(crate) mod mermaid;
+mod messages;
+pub(crate) mod text;
+
+use crate::printable::printable;
+use delay_core::{
+    coverage::count,
+    trace::{Line, Trace, Verdict},
+};
+use messages::Message;
+
+/// Further tasks share one lane: a wider picture shows nothing, and each row names its task anyway.
+const LANES_MAX: usize = 40;
+
+/// What a trace calls the actor of faults, and of the marks around a loop.
+const FAULTS: &str = "faults";
+const LOOP: &str = "--";
+
+/// What all formats show.
+#[derive(Debug)]
+pub(crate) struct Diagram {
+    test: String,
+    /// The verdict and the size of the execution.
+    summary: String,
+    violation: Vec<String>,
+    /// In order of their first event; never empty.
+    lanes: Vec<String>,
+    rows: Vec<Row>,
+    messages: Vec<Message>,
+}
+
+/// An event, or a deviation from the explorer's order.
+#[derive(Debug)]
+struct Row {
+    step: u64,
+    /// Empty if no task did it.
+    actor: String,
+    text: String,
+    kind: Kind,
+    /// None if it concerns all lanes.
+    lane: Option<usize>,
+    /// The message that is received or lost here.
+    message: Option<usize>,
+}
+
+/// How a row is marked.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Kind {
+    Event,
+    /// An event for monitors or invariants.
+    Announcement,
+    Delay,
+    Fault,
+    Loop,
+    /// The last event of a failing execution.
+    Failure,
+}
+
+impl Diagram {
+    /// The diagram of `trace`.
+    pub(crate) fn of(trace: &Trace) -> Self {
+        let mut rows = rows(trace);
+        let lanes = assign_lanes(&mut rows);
+        let messages = messages::connect(&mut rows);
+        // A loop fails as a whole, and a fault keeps its own mark.
+        if let Some(last) = rows.last_mut().filter(|row| matches!(row.kind, Kind::Event | Kind::Announcement))
+            && trace.verdict == Verdict::Fail
+        {
+            last.kind = Kind::Failure;
+        }
+        let (steps, delays) = (count(trace.steps, "step"), count(trace.delays, "delay"));
+        let summary = format!("{}: {steps} and {delays} of explorer {}", trace.verdict, trace.explorer);
+        Self {
+            test: printable(&trace.test.to_string()),
+            summary: printable(&summary),
+            violation: trace.violation.iter().map(|line| printable(line)).collect(),
+            lanes,
+            rows,
+            messages,
+        }
+    }
+
+    /// The message that ends in `row`, and the row that sent it.
+    fn arrival(&self, row: &Row) -> Option<(&Message, &Row)> {
+        let message = &self.messages[row.message?];
+        Some((message, &self.rows[message.sent]))
+    }
+
+    /// When the message of `row` was sent, for formats whose arrows cannot slope.
+    fn sent_at(&self, row: &Row) -> String {
+        let words = |(message, sent): (&Message, &Row)| {
+            format!(" (sent at {}{})", sent.step, if message.is_guess { "?" } else { "" })
+        };
+        self.arrival(row).map(words).unwrap_or_default()
+    }
+}
+
+impl Row {
+    fn of(line: &Line) -> Self {
+        let begins = |words: [&str; 2]| words.iter().any(|word| line.text.starts_with(word));
+        let (kind, actor) = match line.process.as_str() {
+            FAULTS => (Kind::Fault, ""),
+            LOOP => (Kind::Loop, ""),
+            actor if begins(["crashes ", "restarts "]) => (Kind::Fault, actor),
+            actor if begins(["announces ", "observes "]) => (Kind::Announcement, actor),
+            actor => (Kind::Event, actor),
+        };
+        Self::new(line.step, kind, actor, &line.text)
+    }
+
+    fn new(step: u64, kind: Kind, actor: &str, text: &str) -> Self {
+        Self { step, actor: printable(actor), text: printable(text), kind, lane: None, message: None }
+    }
+
+    /// The node that crashes or restarts here.
+    fn node(&self) -> Option<&str> {
+        self.text.strip_prefix("crashes ").or_else(|| self.text.strip_prefix("restarts "))
+    }
+
+    /// What stands before its text.
+    fn subject(&self) -> &str {
+        match (self.actor.as_str(), self.kind) {
+            ("", Kind::Fault) => "fault:",
+            ("", _) => "--",
+            (actor, _) => actor,
+        }
+    }
+}
+
+/// The events, with each deviation before the step that it chose.
+fn rows(trace: &Trace) -> Vec<Row> {
+    let mut rows = Vec::new();
+    // An execution that left its trace was not made by the trace's deviations.
+    let is_followed = matches!(trace.verdict, Verdict::Fail | Verdict::Pass);
+    let mut deviations = trace.schedule.iter().filter(|_| is_followed).peekable();
+    for line in &trace.events {
+        while let Some(deviation) = deviations.next_if(|deviation| u64::from(deviation.step) < line.step) {
+            let text = format!("{}: now {}", count(deviation.delays.into(), "delay"), deviation.process);
+            rows.push(Row::new(u64::from(deviation.step) + 1, Kind::Delay, "", &text));
+        }
+        rows.push(Row::of(line));
+    }
+    rows
+}
+
+/// Puts each row in its lane and returns the names of the lanes.
+fn assign_lanes(rows: &mut [Row]) -> Vec<String> {
+    let mut lanes: Vec<String> = Vec::new();
+    for row in rows {
+        let name = row.node().unwrap_or(&row.actor);
+        if name.is_empty() {
+            continue;
+        }
+        let lane = lanes.iter().position(|lane| lane == name).unwrap_or(lanes.len()).min(LANES_MAX);
+        if lane == lanes.len() {
+            lanes.push(if lane == LANES_MAX { "(others)" } else { name }.to_owned());
+        }
+        row.lane = Some(lane);
+    }
+    if lanes.is_empty() {
+        lanes.push("main".to_owned());
+    }
+    lanes
+}
+
+#[cfg(test)]
+mod tests;
