@@ -41,7 +41,7 @@ const NOT_IN_THE_INNER_RING: [&str; 9] =
     ["String", "format!", "Box<dyn", "Rc<", "Arc<", "HashMap", "Mutex", "println!", "Instant"];
 
 /// Rooms of core that the command line tool may look into.
-const SEEN_BY_THE_COMMAND: [&str; 4] = ["coverage", "protocol", "trace", "verdict"];
+const SEEN_BY_THE_COMMAND: [&str; 5] = ["coverage", "limits", "protocol", "trace", "verdict"];
 
 struct Source {
     /// From the workspace's root, with `/`.

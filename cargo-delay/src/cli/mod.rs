@@ -115,7 +115,7 @@ pub(crate) struct OutputArgs {
     /// Show failures and the summary only.
     #[arg(short, long, global = true, conflicts_with = "verbose")]
     pub(crate) quiet: bool,
-    /// Show the output of passing tests too.
+    /// Also show the schedules of expected failures and the output of passing tests.
     #[arg(short, long, global = true)]
     pub(crate) verbose: bool,
 }
@@ -363,7 +363,7 @@ impl SearchArgs {
 }
 
 /// The milliseconds of `10s` and the like.
-fn parse_budget(text: &str) -> Result<u64, String> {
+pub(crate) fn parse_budget(text: &str) -> Result<u64, String> {
     let digits = text.bytes().take_while(u8::is_ascii_digit).count();
     let (number, unit) = text.split_at(digits);
     let number: u64 = number.parse().map_err(|_| "expected a number with a unit, such as 10s".to_owned())?;

@@ -3,7 +3,7 @@
 use super::{find_tests, verbosity};
 use crate::{
     cargo_config::CargoConfig,
-    cli::{NoTests, OutputArgs, RunnerArgs, SearchArgs, TestArgs},
+    cli::{NoTests, OutputArgs, RunnerArgs, SearchArgs, TestArgs, parse_budget},
     error::Error,
     exit_code::Code,
     filter::Filter,
@@ -17,9 +17,10 @@ use crate::{
 use delay_core::protocol::{Command, Overrides, Shard};
 use std::{io::Write as _, thread};
 
-/// The variables by which a person sets the threads of a search, and its part, without this command.
+/// The variables by which a person sets the threads of a search, its part and its time, without this command.
 const JOBS_ENV: &str = "DELAY_JOBS";
 const SHARD_ENV: &str = "DELAY_SHARD";
+const BUDGET_ENV: &str = "DELAY_BUDGET";
 
 /// Runs the tests that the filter admits.
 pub(crate) fn test(arguments: &TestArgs, output: &OutputArgs) -> Result<Code, Error> {
@@ -44,7 +45,9 @@ pub(crate) fn test(arguments: &TestArgs, output: &OutputArgs) -> Result<Code, Er
         interrupt: &interrupt,
     };
     let terminal = Terminal::new(anstream::stderr(), verbosity(output));
-    let mut report = Report::new(&tests, skipped, terminal, Meter::new(runner.show_progress, tests.len()));
+    let meter = Meter::new(runner.show_progress, tests.len());
+    let budget = search.budget.or_else(|| parse_budget(workspace.config.variable(BUDGET_ENV)?.to_str()?).ok());
+    let mut report = Report::new(&tests, skipped, terminal, meter).with_budget(budget);
     report.begin()?;
     let mut saved = SavedReport::of(shard, &tests);
     let result = run::run(&plan, |happening| {

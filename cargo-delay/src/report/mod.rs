@@ -2,8 +2,10 @@
 //!
 //! Invariant: numbers and promises about a search are the test's own sentences; this side counts tests and seconds.
 
+mod footnotes;
 mod libtest;
 pub(crate) mod progress;
+mod schedule;
 pub(crate) mod style;
 pub(crate) mod terminal;
 
@@ -65,6 +67,8 @@ pub(crate) struct Report<'a, W> {
     terminal: Terminal<W>,
     meter: Meter,
     running: BTreeMap<usize, Option<Progress>>,
+    /// The time in milliseconds that all tests have in place of their own.
+    budget: Option<u64>,
     started: Instant,
     summary: Summary,
 }
@@ -73,7 +77,12 @@ impl<'a, W: Write> Report<'a, W> {
     /// A report about `tests`, `skipped` further ones being left out.
     pub(crate) fn new(tests: &'a [Test], skipped: usize, terminal: Terminal<W>, meter: Meter) -> Self {
         let summary = Summary { meant: tests.len(), skipped, ..Summary::default() };
-        Self { tests, terminal, meter, running: BTreeMap::new(), started: Instant::now(), summary }
+        Self { tests, terminal, meter, running: BTreeMap::new(), budget: None, started: Instant::now(), summary }
+    }
+
+    /// For a run that overrides the budgets of its tests.
+    pub(crate) fn with_budget(self, budget: Option<u64>) -> Self {
+        Self { budget, ..self }
     }
 
     /// Says what will run.
@@ -117,9 +126,10 @@ impl<'a, W: Write> Report<'a, W> {
     }
 
     fn show_progress(&mut self) -> io::Result<()> {
-        let Self { tests, terminal, meter, running, started, summary } = self;
-        match meter.show(tests, running, summary, started.elapsed()) {
-            Some(line) => terminal.running(&line, started.elapsed()),
+        let Self { tests, terminal, meter, running, budget, started, summary } = self;
+        let line = progress::line(tests, running, summary, *budget);
+        match meter.show(line, summary.run(), started.elapsed()) {
+            Some(line) => terminal.running(&line),
             None => Ok(()),
         }
     }

@@ -2,8 +2,16 @@
 //!
 //! Invariant: only a bar redraws; whatever else is written goes through [`Meter::hidden`], so that it never lands in one.
 
-use crate::{cli::ShowProgress, discover::Test, report::Summary};
-use delay_core::protocol::Progress;
+use crate::{
+    cli::{ShowProgress, parse_budget},
+    discover::Test,
+    report::Summary,
+};
+use delay_core::{
+    coverage::{count, grouped},
+    limits::BUDGET_DEFAULT_SECONDS,
+    protocol::Progress,
+};
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 use std::{
     collections::BTreeMap,
@@ -50,23 +58,17 @@ impl Meter {
         }
     }
 
-    /// Shows where the run is, `elapsed` after its start. Returns a line if one is due.
-    pub(crate) fn show(
-        &mut self,
-        tests: &[Test],
-        running: &BTreeMap<usize, Option<Progress>>,
-        summary: &Summary,
-        elapsed: Duration,
-    ) -> Option<String> {
+    /// Shows `line`, with `ended` tests done, `elapsed` after the start. Returns the line if it is due to be printed.
+    pub(crate) fn show(&mut self, line: String, ended: usize, elapsed: Duration) -> Option<String> {
         match self {
             Self::Bar(bar) => {
-                bar.set_position(summary.run() as u64);
-                bar.set_message(line(tests, running));
+                bar.set_position(ended as u64);
+                bar.set_message(line);
                 None
             }
             Self::Lines(last) if elapsed.saturating_sub(*last) >= HEARTBEAT => {
                 *last = elapsed;
-                Some(format!("{}/{}: {}", summary.run(), summary.meant, line(tests, running)))
+                Some(line)
             }
             Self::Lines(_) | Self::Silent => None,
         }
@@ -82,25 +84,58 @@ impl Meter {
 }
 
 fn bar(total: usize) -> ProgressBar {
-    let style = ProgressStyle::with_template("     Running [{elapsed_precise}] {bar:20} {pos}/{len}: {wide_msg}");
+    let style = ProgressStyle::with_template("     Running {wide_msg} [{bar:8}]");
     let bar = ProgressBar::with_draw_target(Some(total as u64), ProgressDrawTarget::stderr());
     bar.set_style(style.expect("the template is fixed and valid").progress_chars("=> "));
     bar.enable_steady_tick(Duration::from_millis(250));
     bar
 }
 
-/// The running tests and where they are.
-fn line(tests: &[Test], running: &BTreeMap<usize, Option<Progress>>) -> String {
-    let one = |(index, progress): (&usize, &Option<Progress>)| match progress {
-        Some(progress) => format!("{} ({})", tests[*index].label(), words(progress)),
-        None => tests[*index].label(),
-    };
-    running.iter().map(one).collect::<Vec<_>>().join(", ")
+/// Where the oldest running test is. What matters most comes first, because the end is cut to fit.
+pub(crate) fn line(
+    tests: &[Test],
+    running: &BTreeMap<usize, Option<Progress>>,
+    summary: &Summary,
+    budget: Option<u64>,
+) -> String {
+    let Some((index, progress)) = running.first_key_value() else { return String::new() };
+    let test = &tests[*index];
+    let mut parts = Vec::new();
+    if let Some(Progress { executions, states, delays, elapsed_ms, .. }) = *progress {
+        parts.push(format!("bound {delays}"));
+        parts.push(match budget.or_else(|| own_budget(&test.record.config)) {
+            Some(budget) => format!("{} left", time(budget.saturating_sub(elapsed_ms))),
+            None => format!("{} so far", time(elapsed_ms)),
+        });
+        parts.push(if states > 0 { count(states, "state") } else { count(executions, "execution") });
+    }
+    parts.push(format!("{}/{} {}", summary.run() + 1, summary.meant, test.record.path));
+    if running.len() > 1 {
+        parts.push(format!("{} more", running.len() - 1));
+    }
+    parts.join(", ")
+}
+
+/// The budget in an attribute's settings; none if it may stand in a shared `config`, which only the test can read.
+fn own_budget(settings: &str) -> Option<u64> {
+    let value = |key: &str| settings.split(';').find_map(|setting| setting.strip_prefix(key));
+    match (value("budget="), value("config=")) {
+        (Some(budget), _) => parse_budget(budget).ok(),
+        (None, Some(_)) => None,
+        (None, None) => Some(BUDGET_DEFAULT_SECONDS * 1_000),
+    }
+}
+
+fn time(milliseconds: u64) -> String {
+    match milliseconds.div_ceil(1_000) {
+        seconds @ ..60 => format!("{seconds}s"),
+        seconds @ 60..3_600 => format!("{}m{:02}s", seconds / 60, seconds % 60),
+        seconds => format!("{}h{:02}m", seconds / 3_600, seconds / 60 % 60),
+    }
 }
 
 /// A search's position in words.
 pub(crate) fn words(progress: &Progress) -> String {
-    use delay_core::coverage::grouped;
     let Progress { executions, steps, states, frontier, delays, elapsed_ms: _ } = *progress;
     let counted = |number: u64, word: &str| {
         if number == 0 { String::new() } else { format!(", {} {word}", grouped(number)) }
@@ -121,20 +156,26 @@ mod tests {
     use crate::discover::tests::test;
 
     #[test]
-    fn a_line_comes_now_and_then() {
+    fn the_line_begins_with_the_bound_and_the_time_left() {
         let tests = [test("ex::ring", "elects", false), test("ex", "votes", false)];
         let progress =
             Progress { executions: 1_234_567, steps: 999, states: 1_000, frontier: 12, delays: 2, elapsed_ms: 5 };
         let running = BTreeMap::from([(0, Some(progress)), (1, None)]);
         let summary = Summary { meant: 5, passed: 3, ..Summary::default() };
-        let mut meter = Meter::Lines(Duration::ZERO);
-        let mut at = |seconds| meter.show(&tests, &running, &summary, Duration::from_secs(seconds));
-        assert_eq!(at(29), None);
-        let line =
-            "3/5: ex::ring elects (1,234,567 executions, 999 steps, 1,000 states, bound 2, 12 waiting), ex votes";
-        assert_eq!(at(31).as_deref(), Some(line));
-        assert_eq!(at(60), None);
-        assert!(at(61).is_some());
-        assert_eq!(Meter::Silent.show(&tests, &running, &summary, Duration::from_secs(99)), None);
+        let with = |budget| line(&tests, &running, &summary, budget);
+        assert_eq!(with(None), "bound 2, 10s left, 1,000 states, 4/5 elects, 1 more");
+        for (budget, left) in [(1, "0s"), (65_000, "1m05s"), (7_260_000, "2h01m")] {
+            assert!(with(Some(budget)).starts_with(&format!("bound 2, {left} left")));
+        }
+        assert_eq!((own_budget("config=A;budget=2m"), own_budget("config=A")), (Some(120_000), None));
+    }
+
+    #[test]
+    fn a_line_comes_now_and_then() {
+        let due = |mut meter: Meter| {
+            [29, 31, 60, 61].map(|at| meter.show(String::new(), 0, Duration::from_secs(at)).is_some())
+        };
+        assert_eq!(due(Meter::Lines(Duration::ZERO)), [false, true, false, true]);
+        assert_eq!(due(Meter::Silent), [false; 4]);
     }
 }

@@ -5,12 +5,16 @@
 use crate::{
     discover::Test,
     outcome::{Leave, Status, TestRun},
+    printable::printable,
     report::{
-        Summary, Verbosity, libtest,
-        style::{BINARY, COUNT, ERROR, GOOD, NAME, WARNING},
+        Summary, Verbosity,
+        footnotes::Footnotes,
+        libtest, schedule,
+        style::{BINARY, COLUMNS, COUNT, ERROR, GOOD, NAME, WARNING},
     },
 };
 use anstyle::Style;
+use console::truncate_str;
 use delay_core::protocol::{Finding, Pin, PinVerdict, ReplayOutcome, Replayed, TestRecord};
 use std::{
     collections::BTreeSet,
@@ -23,6 +27,12 @@ use std::{
 /// Where details of a test begin: under its time.
 const INDENT: &str = "             ";
 
+/// In a run of more tests than fit a screen, what a test covered goes on the line of its name.
+const ROOMY_TESTS_MAX: usize = 10;
+
+/// How much is shown of the title of an expected failure.
+const TITLE_COLUMNS_MAX: usize = 100;
+
 /// Writes to `W`.
 #[derive(Debug)]
 pub(crate) struct Terminal<W> {
@@ -30,16 +40,20 @@ pub(crate) struct Terminal<W> {
     verbosity: Verbosity,
     /// The directory that paths are shown from; empty if there is none.
     here: PathBuf,
+    /// How many tests the run has; 0 outside a run.
+    tests: usize,
+    footnotes: Footnotes,
 }
 
 impl<W: Write> Terminal<W> {
     /// A terminal that writes to `out`.
     pub(crate) fn new(out: W, verbosity: Verbosity) -> Self {
-        Self { out, verbosity, here: env::current_dir().unwrap_or_default() }
+        Self { out, verbosity, here: env::current_dir().unwrap_or_default(), tests: 0, footnotes: Footnotes::default() }
     }
 
     /// What will run.
     pub(crate) fn starting(&mut self, tests: &[Test], skipped: usize) -> io::Result<()> {
+        self.tests = tests.len();
         if self.verbosity == Verbosity::Quiet {
             return Ok(());
         }
@@ -50,15 +64,17 @@ impl<W: Write> Terminal<W> {
     }
 
     /// Where a long test is.
-    pub(crate) fn running(&mut self, line: &str, elapsed: Duration) -> io::Result<()> {
-        writeln!(self.out, "{} {} {line}", label("Running", GOOD), time(elapsed))
+    pub(crate) fn running(&mut self, line: &str) -> io::Result<()> {
+        writeln!(self.out, "{} {}", label("Running", GOOD), truncate_str(line, COLUMNS - INDENT.len(), ".."))
     }
 
     /// How a test ended: its line, what it covers, what it found, what it printed.
     pub(crate) fn ended(&mut self, test: &Test, run: &TestRun) -> io::Result<()> {
         let status = run.status();
-        if self.verbosity == Verbosity::Quiet && status.is_success() {
-            return Ok(());
+        match self.verbosity {
+            Verbosity::Quiet if status.is_success() => return Ok(()),
+            Verbosity::Normal if status.is_success() => return self.succeeded(test, &status, run),
+            Verbosity::Quiet | Verbosity::Normal | Verbosity::Verbose => {}
         }
         self.status_line(test, &status, run.elapsed)?;
         let why = match &status {
@@ -72,7 +88,8 @@ impl<W: Write> Terminal<W> {
             let how = format!("cargo test -p {package} -- {path} --nocapture");
             self.details(&format!("its last prints may be missing here; they show in: {how}"))?;
         }
-        self.statements(run, why)?;
+        self.coverage(run, why)?;
+        self.notes(run, why)?;
         for finding in &run.story.findings {
             self.finding(test, finding)?;
         }
@@ -85,20 +102,32 @@ impl<W: Write> Terminal<W> {
         if prints { self.output(test, run) } else { Ok(()) }
     }
 
-    fn status_line(&mut self, test: &Test, status: &Status, elapsed: Duration) -> io::Result<()> {
-        let (word, style) = match status {
-            Status::Passed => ("PASS", GOOD),
-            Status::Unfinished => ("OPEN", WARNING),
-            Status::ExpectedFailure => ("XFAIL", GOOD),
-            Status::Failed => ("FAIL", ERROR),
-            Status::Error(_) => ("ERROR", ERROR),
-            Status::Stopped => ("STOP", WARNING),
-        };
-        writeln!(self.out, "{} {} {}", label(word, style), time(elapsed), name(test))
+    /// A test that needs no attention, in as few lines as hold what it says.
+    fn succeeded(&mut self, test: &Test, status: &Status, run: &TestRun) -> io::Result<()> {
+        let head = head(test, status, run.elapsed);
+        if let (Status::ExpectedFailure, Some(finding)) = (status, run.story.findings.last()) {
+            writeln!(self.out, "{head}: {}", truncate_str(&printable(&finding.title), TITLE_COLUMNS_MAX, ".."))?;
+            return self.notes(run, "");
+        }
+        let coverage = run.story.finished.as_ref().map_or("", |finished| &finished.coverage);
+        let coverage = if self.tests > 1 { self.footnotes.shorten(coverage) } else { coverage.to_owned() };
+        if self.tests > ROOMY_TESTS_MAX {
+            let (first, rest) = coverage.split_once('\n').unwrap_or((&coverage, ""));
+            writeln!(self.out, "{head}: {first}")?;
+            self.details(rest)?;
+        } else {
+            writeln!(self.out, "{head}")?;
+            self.details(&coverage)?;
+        }
+        self.notes(run, "")
     }
 
-    /// What the test says about its search, its notes and its warnings, but for what `said` holds already.
-    fn statements(&mut self, run: &TestRun, said: &str) -> io::Result<()> {
+    fn status_line(&mut self, test: &Test, status: &Status, elapsed: Duration) -> io::Result<()> {
+        writeln!(self.out, "{}", head(test, status, elapsed))
+    }
+
+    /// What the test says about its search, but for what `said` holds already.
+    fn coverage(&mut self, run: &TestRun, said: &str) -> io::Result<()> {
         let story = &run.story;
         match (&story.finished, &story.progress) {
             (Some(finished), _) if said.contains(&finished.coverage) => {}
@@ -106,6 +135,12 @@ impl<W: Write> Terminal<W> {
             (None, Some(progress)) => self.details(&format!("until then: {}", super::progress::words(progress)))?,
             (None, None) => {}
         }
+        Ok(())
+    }
+
+    /// The test's notes, warnings and pins, but for what `said` holds already.
+    fn notes(&mut self, run: &TestRun, said: &str) -> io::Result<()> {
+        let story = &run.story;
         for note in &story.notes {
             self.details(&format!("note: {note}"))?;
         }
@@ -133,7 +168,7 @@ impl<W: Write> Terminal<W> {
         if !report.contains(title.as_str()) {
             writeln!(self.out, "{title}")?;
         }
-        self.block(report)?;
+        self.block(&schedule::coloured(report))?;
         if !replay.is_empty() && !report.contains(replay.as_str()) {
             writeln!(self.out, "replay with: {replay}")?;
         }
@@ -164,7 +199,7 @@ impl<W: Write> Terminal<W> {
             self.finding(test, finding)?;
         }
         if !report.trim().is_empty() && findings.iter().all(|finding| !finding.report.contains(report.trim())) {
-            self.block(report)?;
+            self.block(&schedule::coloured(report))?;
         }
         let (word, style) = match outcome {
             ReplayOutcome::AsRecorded => ("REPLAYED", GOOD),
@@ -187,7 +222,12 @@ impl<W: Write> Terminal<W> {
     /// The summary, and the failures once more.
     pub(crate) fn finish(&mut self, tests: &[Test], summary: &Summary, elapsed: Duration) -> io::Result<()> {
         let style = if summary.failures.is_empty() { GOOD } else { ERROR };
-        writeln!(self.out, "{}\n{} {} {}", "-".repeat(12), label("Summary", style), time(elapsed), counts(summary))?;
+        writeln!(self.out, "{}", "-".repeat(12))?;
+        self.details(&self.footnotes.lines().join("\n"))?;
+        if summary.expected > 0 && self.verbosity == Verbosity::Normal {
+            self.details("XFAIL is a bug that the test expects: -v shows its schedule")?;
+        }
+        writeln!(self.out, "{} {} {}", label("Summary", style), time(elapsed), counts(summary))?;
         for (index, took, status) in &summary.failures {
             self.status_line(&tests[*index], status, *took)?;
         }
@@ -220,6 +260,18 @@ impl<W: Write> Terminal<W> {
     fn block(&mut self, text: &str) -> io::Result<()> {
         writeln!(self.out, "{}", text.trim_end())
     }
+}
+
+fn head(test: &Test, status: &Status, elapsed: Duration) -> String {
+    let (word, style) = match status {
+        Status::Passed => ("PASS", GOOD),
+        Status::Unfinished => ("OPEN", WARNING),
+        Status::ExpectedFailure => ("XFAIL", GOOD),
+        Status::Failed => ("FAIL", ERROR),
+        Status::Error(_) => ("ERROR", ERROR),
+        Status::Stopped => ("STOP", WARNING),
+    };
+    format!("{} {} {}", label(word, style), time(elapsed), name(test))
 }
 
 fn label(word: &str, style: Style) -> String {
@@ -332,6 +384,25 @@ mod tests {
         insta::assert_snapshot!("normal", whole_run(Verbosity::Normal));
         insta::assert_snapshot!("quiet", whole_run(Verbosity::Quiet));
         insta::assert_snapshot!("verbose", whole_run(Verbosity::Verbose));
+    }
+
+    #[test]
+    fn a_large_run_has_a_line_a_test_and_each_general_remark_once() {
+        let tests = vec![test("ex", "a", false); ROOMY_TESTS_MAX + 1];
+        let show = |terminal: &mut Terminal<&mut Vec<u8>>| {
+            terminal.starting(&tests, 0)?;
+            for remarks in ["", "\n  ops are merged", "\n  warning: no choice\n  3 cut\n  (so far)\n  ops are merged"] {
+                let mut run = run(vec![finished(Verdict::Passed)], End::Success);
+                run.story.finished.as_mut().unwrap().coverage = format!("40 states{remarks}");
+                terminal.ended(&tests[0], &run)?;
+            }
+            terminal.running(&format!("bound 2, 9s left, {}", "長い".repeat(40)))?;
+            terminal.ended(&tests[0], &runs()[1])?;
+            terminal.finish(&tests, &Summary { meant: 4, passed: 3, expected: 1, ..Summary::default() }, Duration::ZERO)
+        };
+        let text = text_of(show, Verbosity::Normal);
+        assert!(text.lines().all(|line| console::measure_text_width(line) <= COLUMNS), "{text}");
+        insta::assert_snapshot!("large", text);
     }
 
     #[test]

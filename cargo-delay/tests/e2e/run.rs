@@ -13,7 +13,9 @@ fn a_failure_is_told_with_its_schedule_and_how_to_replay_it() {
 #[test]
 fn passing_and_expected_failures_are_success() {
     let words = ["test", "--lib", "--exact", "passes", "fails_as_expected", "panics", "deadlocks", "--skip=deadlocks"];
-    let outcome = Project::votes().delay_in_ci(&words).ends_with(0);
+    let calm = Project::votes().delay_in_ci(&words).ends_with(0);
+    calm.says(&["XFAIL", "votes fails_as_expected: panic in main", "-v shows its schedule"]).does_not_say("FINDING");
+    let outcome = Project::votes().delay_in_ci(&[&words[..], &["-v"]].concat()).ends_with(0);
     outcome
         .says(&["PASS", "votes passes\n", "states and", "transitions visited within 3 delays"])
         .says(&["XFAIL", "votes fails_as_expected\n", "--- FINDING: votes fails_as_expected ---", "replay it with: "])

@@ -26,7 +26,7 @@ fn merge(reports: &[&str]) -> Outcome {
 fn the_shards_of_a_run_are_put_together() {
     let words = ["every_order", "sampled", "breaks"];
     let reports = ["1/3", "2/3", "3/3"].map(|part| report(part, &words));
-    let merged = merge(&[&reports[2], &reports[0], &reports[1]]).ends_with(0);
+    let merged = merge(&["-v", &reports[2], &reports[0], &reports[1]]).ends_with(0);
     let told: Vec<String> = merged.stderr.lines().map(crate::project::without_time).collect();
     insta::assert_snapshot!(
         told.iter().take_while(|line| !line.contains("XFAIL")).cloned().collect::<Vec<_>>().join("\n")
