@@ -14,6 +14,7 @@ mod diagram;
 mod discover;
 mod error;
 mod exit_code;
+mod export;
 mod filter;
 mod interrupt;
 mod outcome;

@@ -165,13 +165,13 @@ pub(crate) struct ListArgs {
     pub(crate) cargo: CargoArgs,
 }
 
-/// The form of a list.
+/// The form of standard output.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, ValueEnum)]
 pub(crate) enum MessageFormat {
     /// For people.
     #[default]
     Human,
-    /// One JSON object.
+    /// For programs.
     Json,
 }
 
@@ -185,6 +185,8 @@ pub(crate) struct TestArgs {
     #[command(flatten)]
     pub(crate) runner: RunnerArgs,
     #[command(flatten)]
+    pub(crate) export: ExportArgs,
+    #[command(flatten)]
     pub(crate) cargo: CargoArgs,
 }
 
@@ -194,6 +196,8 @@ pub(crate) struct MergeArgs {
     /// The reports of all shards of one run, in any order.
     #[arg(value_name = "REPORT", required = true)]
     pub(crate) reports: Vec<PathBuf>,
+    #[command(flatten)]
+    pub(crate) export: ExportArgs,
 }
 
 /// `cargo delay replay`.
@@ -409,6 +413,33 @@ pub(crate) struct RunnerArgs {
     /// How to show progress.
     #[arg(long, value_enum, default_value_t, value_name = "HOW")]
     pub(crate) show_progress: ShowProgress,
+}
+
+/// What is written for other programs.
+#[derive(Debug, Clone, Args)]
+#[command(next_help_heading = "Output for other programs")]
+pub(crate) struct ExportArgs {
+    /// With json, write one object a line to standard output as tests start and end.
+    #[arg(long, value_enum, default_value_t, value_name = "FORMAT")]
+    pub(crate) message_format: MessageFormat,
+    /// Write a JUnit report to this file.
+    #[arg(long, value_name = "PATH")]
+    pub(crate) junit: Option<PathBuf>,
+    /// Have the CI system show failures beside their tests.
+    #[arg(long, value_enum, default_value_t, value_name = "KIND")]
+    pub(crate) annotations: Annotations,
+}
+
+/// Which annotations to print.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, ValueEnum)]
+pub(crate) enum Annotations {
+    /// GitHub's in GitHub Actions, else none.
+    #[default]
+    Auto,
+    /// GitHub's.
+    Github,
+    /// None.
+    None,
 }
 
 /// What to do without tests.

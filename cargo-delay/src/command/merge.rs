@@ -10,6 +10,7 @@ use crate::{
     discover::Test,
     error::Error,
     exit_code::Code,
+    export::Export,
     outcome::{End, Leave, Status, Story, TestRun},
     report::{Report, progress::Meter, terminal::Terminal},
     run::Happening,
@@ -26,7 +27,8 @@ type Read = (PathBuf, SavedReport);
 
 /// Puts the reports named on the command line together.
 pub(crate) fn merge(arguments: &MergeArgs, output: &OutputArgs) -> Result<Code, Error> {
-    let MergeArgs { reports } = arguments;
+    let MergeArgs { reports, export } = arguments;
+    let mut export = Export::new(export, &PathBuf::new())?;
     let read = |path: &PathBuf| Ok((path.clone(), SavedReport::load(path)?));
     let mut reports: Vec<Read> = reports.iter().map(read).collect::<Result<_, ReportError>>()?;
     reports.sort_by_key(|(_, report)| report.part());
@@ -35,13 +37,17 @@ pub(crate) fn merge(arguments: &MergeArgs, output: &OutputArgs) -> Result<Code, 
     let tests: Vec<Test> = first.tests.iter().map(named).collect();
     let terminal = Terminal::new(anstream::stderr(), verbosity(output));
     let mut report = Report::new(&tests, 0, terminal, Meter::Silent);
+    export.begin(&tests)?;
     report.begin()?;
     for index in 0..tests.len() {
         let shards: Vec<(Shard, &SavedTest)> =
             reports.iter().map(|(_, report)| (report.part(), &report.tests[index])).collect();
-        report.tell(Happening::Ended(index, Box::new(together(&shards))))?;
+        let ended = Happening::Ended(index, Box::new(together(&shards)));
+        export.tell(&tests, &ended)?;
+        report.tell(ended)?;
     }
     let summary = report.finish()?;
+    export.finish(&tests, &summary)?;
     Ok(if summary.failures.is_empty() { Code::Ok } else { Code::TestFailed })
 }
 

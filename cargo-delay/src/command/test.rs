@@ -6,9 +6,10 @@ use crate::{
     cli::{NoTests, OutputArgs, RunnerArgs, SearchArgs, TestArgs, parse_budget},
     error::Error,
     exit_code::Code,
+    export::Export,
     filter::Filter,
     interrupt::Interrupt,
-    report::{Report, progress::Meter, style::WARNING, terminal::Terminal},
+    report::{Report, Summary, progress::Meter, style::WARNING, terminal::Terminal},
     run::{self, Happening, OnFailure, Plan},
     saved_report::SavedReport,
     saving::Saving,
@@ -24,14 +25,17 @@ const BUDGET_ENV: &str = "DELAY_BUDGET";
 
 /// Runs the tests that the filter admits.
 pub(crate) fn test(arguments: &TestArgs, output: &OutputArgs) -> Result<Code, Error> {
-    let TestArgs { filter, search, runner, cargo } = arguments;
+    let TestArgs { filter, search, runner, export, cargo } = arguments;
     let filter = Filter::new(filter)?;
     // Before anything is built and run: to lose the report of a long run helps nobody.
     let saving = runner.report.as_deref().map(Saving::begin).transpose()?;
     let workspace = Workspace::load(cargo)?;
     let shard = shard(search, &workspace.config)?;
+    let mut export = Export::new(export, workspace.root().as_std_path())?;
     let (tests, skipped) = filter.select(find_tests(&workspace, cargo, output)?);
+    export.begin(&tests)?;
     if tests.is_empty() {
+        export.finish(&tests, &Summary { skipped, ..Summary::default() })?;
         return without_tests(runner.no_tests, skipped);
     }
     let interrupt = Interrupt::listen()?;
@@ -54,12 +58,14 @@ pub(crate) fn test(arguments: &TestArgs, output: &OutputArgs) -> Result<Code, Er
         if let Happening::Ended(index, run) = &happening {
             saved.tests[*index].end(run);
         }
+        export.tell(&tests, &happening)?;
         report.tell(happening)
     });
     if let Some(saving) = saving {
         saving.finish(&saved.to_json())?;
     }
     let summary = report.finish()?;
+    export.finish(&tests, &summary)?;
     result?;
     Ok(if summary.failures.is_empty() && summary.run() == summary.meant { Code::Ok } else { Code::TestFailed })
 }

@@ -7,6 +7,7 @@
 mod cargo_config;
 mod check;
 mod checkpoints;
+mod export;
 mod list;
 mod pins;
 mod plain;

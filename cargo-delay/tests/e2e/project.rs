@@ -127,7 +127,7 @@ impl Project {
         let mut command = Command::new(program);
         command.current_dir(&self.directory).stdin(Stdio::null());
         let foreign = |name: &str| {
-            ["DELAY_", "INSTA_", "CARGO_DELAY_", "NEXTEST", "RUST_BACKTRACE", "RUST_TEST_"]
+            ["DELAY_", "INSTA_", "CARGO_DELAY_", "GITHUB_", "NEXTEST", "RUST_BACKTRACE", "RUST_TEST_"]
                 .iter()
                 .any(|start| name.starts_with(start))
                 || ["CI", "TF_BUILD", "RUSTFLAGS", "NO_COLOR", "CLICOLOR_FORCE"].contains(&name)

@@ -1,0 +1,136 @@
+//! A run as other programs read it: JSON lines, JUnit, GitHub annotations. `docs/ci.md` is their prose.
+//!
+//! Invariants: standard output holds JSON only; in no format does a search that ran out of budget look like a pass.
+
+mod github;
+mod json;
+mod junit;
+
+use crate::{
+    cli::{Annotations, ExportArgs, MessageFormat},
+    discover::Test,
+    error::Error,
+    outcome::{Status, TestRun},
+    report::Summary,
+    run::Happening,
+    saving::Saving,
+};
+use junit::Junit;
+use std::{
+    env,
+    io::{self, Write as _},
+    path::{Path, PathBuf},
+};
+
+/// Follows a run and writes the formats that were asked for.
+#[derive(Debug)]
+pub(crate) struct Export {
+    format: MessageFormat,
+    junit: Option<(Saving, Junit)>,
+    /// The workspace's directory within the repository, if annotations are wanted.
+    annotated: Option<PathBuf>,
+    /// Kept for the end, so that none lands in a progress bar.
+    annotations: String,
+}
+
+impl Export {
+    /// Fails at once if a file cannot be written. The tests' source files are relative to `root`.
+    pub(crate) fn new(arguments: &ExportArgs, root: &Path) -> Result<Self, Error> {
+        let ExportArgs { message_format, junit, annotations } = arguments;
+        let annotates = match annotations {
+            Annotations::Auto => env::var("GITHUB_ACTIONS").is_ok_and(|value| value == "true"),
+            Annotations::Github => true,
+            Annotations::None => false,
+        };
+        let within = env::var_os("GITHUB_WORKSPACE").and_then(|repository| root.strip_prefix(repository).ok());
+        Ok(Self {
+            format: *message_format,
+            junit: junit.as_deref().map(Saving::begin).transpose()?.map(|saving| (saving, Junit::default())),
+            annotated: annotates.then(|| within.map(Path::to_owned).unwrap_or_default()),
+            annotations: String::new(),
+        })
+    }
+
+    /// Says what will run.
+    pub(crate) fn begin(&self, tests: &[Test]) -> Result<(), Error> {
+        self.print(&json::run_started(tests))
+    }
+
+    /// Takes in what happened to one of `tests`.
+    pub(crate) fn tell(&mut self, tests: &[Test], happening: &Happening) -> Result<(), Error> {
+        match happening {
+            Happening::Started(index) => self.print(&json::test_started(&tests[*index])),
+            Happening::Ended(index, run) => {
+                let test = &tests[*index];
+                if let Some((_, junit)) = &mut self.junit {
+                    junit.add(*index, test, run);
+                }
+                self.annotations.extend(self.annotated.as_ref().and_then(|root| github::annotation(root, test, run)));
+                self.print(&json::test_finished(test, run))
+            }
+            Happening::Progress(_, _) | Happening::Quiet => Ok(()),
+        }
+    }
+
+    /// Writes what waited for the end.
+    pub(crate) fn finish(mut self, tests: &[Test], summary: &Summary) -> Result<(), Error> {
+        if let Some((saving, junit)) = self.junit.take() {
+            saving.finish(&junit.into_xml(tests))?;
+        }
+        io::stderr().write_all(self.annotations.as_bytes()).map_err(Error::Output)?;
+        self.print(&json::run_finished(summary))
+    }
+
+    fn print(&self, line: &serde_json::Value) -> Result<(), Error> {
+        match self.format {
+            MessageFormat::Json => writeln!(io::stdout(), "{line}").map_err(Error::Output),
+            MessageFormat::Human => Ok(()),
+        }
+    }
+}
+
+/// What all formats call a status.
+fn word(status: &Status) -> &'static str {
+    match status {
+        Status::Passed => "passed",
+        Status::Unfinished => "open",
+        Status::ExpectedFailure => "expected-failure",
+        Status::Failed => "failed",
+        Status::Error(_) => "error",
+        Status::Stopped => "stopped",
+    }
+}
+
+fn coverage(run: &TestRun) -> &str {
+    run.story.finished.as_ref().map_or("", |finished| &finished.coverage)
+}
+
+/// Why the test has its status.
+fn message(run: &TestRun) -> String {
+    match (run.status(), run.story.findings.last()) {
+        (Status::Error(why), _) => why,
+        (Status::Stopped, _) => "stopped before it had an answer".to_owned(),
+        (Status::Unfinished, _) => "nothing found yet: the search did not finish".to_owned(),
+        (Status::Failed | Status::ExpectedFailure, Some(finding)) => finding.title.clone(),
+        (Status::Passed, _) | (_, None) => coverage(run).lines().next().unwrap_or_default().to_owned(),
+    }
+}
+
+/// The message, the schedules, what was covered and the warnings, each once.
+fn description(run: &TestRun) -> String {
+    let mut parts: Vec<&str> = run.story.findings.iter().map(|finding| finding.report.trim_end()).collect();
+    let message = message(run);
+    let is_new = |parts: &[&str], text: &str| !parts.iter().any(|part| part.contains(text));
+    if is_new(&parts, &message) && !coverage(run).starts_with(&message) {
+        parts.insert(0, &message);
+    }
+    for text in [coverage(run)].into_iter().chain(run.story.warnings.iter().map(String::as_str)) {
+        if is_new(&parts, text) {
+            parts.push(text);
+        }
+    }
+    parts.join("\n")
+}
+
+#[cfg(test)]
+mod tests;
