@@ -20,7 +20,7 @@ pub(crate) fn draw(diagram: &Diagram) -> String {
         });
         match background(row.kind) {
             Some(colour) => {
-                lines.extend([format!("rect rgba({colour}, 0.2)"), format!("    {line}"), "end".to_owned()])
+                lines.extend([format!("rect rgba({colour}, 0.2)"), format!("    {line}"), "end".to_owned()]);
             }
             None => lines.push(line),
         }
