@@ -354,7 +354,7 @@ fn the_command_knows_core_by_its_protocol() {
 #[test]
 fn what_the_maps_name_exists() {
     let mut problems = Vec::new();
-    for map in ["ARCHITECTURE.md", "CONTRIBUTING.md", "README.md"] {
+    for map in ["ARCHITECTURE.md", "CONTRIBUTING.md", "README.md", "docs/reference.md"] {
         let text = read(map);
         let names = text.split('`').skip(1).step_by(2).filter(|name| is_path(name));
         let lost = names.filter(|name| {
@@ -435,4 +435,13 @@ fn every_published_crate_has_the_licences() {
             assert!(read(&format!("{package}/{licence}")) == read(licence), "copy {licence} to {package}/");
         }
     }
+}
+
+#[test]
+fn the_readme_is_short_and_its_links_lead_somewhere() {
+    let readme = read("README.md");
+    assert!(readme.lines().count() < 150, "details belong in docs/");
+    let links = readme.split("](").skip(1).filter_map(|rest| rest.split([')', '#']).next());
+    let dead = links.filter(|link| !link.starts_with("https:") && !root().join(link).exists());
+    none(&dead.map(str::to_owned).collect::<Vec<_>>(), "a link of the README names a file");
 }

@@ -13,6 +13,7 @@ mod pins;
 mod plain;
 mod project;
 mod quiet;
+mod readme;
 mod replay;
 mod run;
 mod shards;
