@@ -127,7 +127,7 @@ mod tests {
             for behind in [&[][..], &["--exact"]] {
                 let all = [("ex::ring", "elects"), ("ex::ring", "votes"), ("ex::star", "elects")];
                 let all = all.map(|(id, name)| test(id, name, false)).to_vec();
-                let (tests, skipped) = filter(&Vec::from_iter(line.split(' ')), behind).unwrap().select(all);
+                let (tests, skipped) = filter(&line.split(' ').collect::<Vec<_>>(), behind).unwrap().select(all);
                 assert_eq!((tests[0].label().as_str(), skipped), ("ex::ring elects", 2), "{line}");
             }
         }

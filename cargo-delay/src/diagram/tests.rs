@@ -63,7 +63,7 @@ fn a_receive_finds_its_send_or_says_that_it_guesses() {
 #[test]
 fn no_events_and_very_many_tasks_can_be_drawn() {
     for (tasks, lanes) in [(0, 1), (200, LANES_MAX + 1)] {
-        let diagram = with_events(&Vec::from_iter((0..tasks).map(|task| format!("t{task}: goes on"))));
+        let diagram = with_events(&(0..tasks).map(|task| format!("t{task}: goes on")).collect::<Vec<_>>());
         assert_eq!(diagram.lanes.len(), lanes);
         for drawn in [html::draw(&diagram), mermaid::draw(&diagram), text::draw(&diagram, 0)] {
             assert_eq!(drawn.matches("goes on").count(), tasks);

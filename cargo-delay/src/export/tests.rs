@@ -38,7 +38,7 @@ fn json_lines_look_like_this_and_are_documented() {
     for key in lines.iter().flat_map(|line| line.as_object().unwrap().keys()) {
         assert!(include_str!("../../../docs/ci.md").contains(&format!("`{key}`")), "{key}");
     }
-    insta::assert_snapshot!("json", Vec::from_iter(lines.iter().map(ToString::to_string)).join("\n"));
+    insta::assert_snapshot!("json", lines.iter().map(ToString::to_string).collect::<Vec<_>>().join("\n"));
 }
 
 #[test]

@@ -9,7 +9,7 @@ fn a_run_and_its_merge_are_written_for_other_programs() {
     let test = ["test", "--lib", "--exact", "passes", "returns_an_error", "--shard=1/1", "--report=out/1.json"];
     let check = |stdout: &str| {
         let lines: Vec<serde_json::Value> = stdout.lines().map(|line| line.parse().unwrap()).collect();
-        assert_eq!(Vec::from_iter(lines.iter().filter_map(|line| line["status"].as_str())), ["passed", "failed"]);
+        assert_eq!(lines.iter().filter_map(|line| line["status"].as_str()).collect::<Vec<_>>(), ["passed", "failed"]);
         assert_eq!(lines.last().unwrap()["type"], "run-finished");
         assert!(votes.read("out/junit.xml").contains("<failure message=\"the test body returned an error"));
         std::fs::remove_file(votes.path("out/junit.xml")).unwrap();
