@@ -27,7 +27,7 @@ pub use delay_core::{
 };
 #[cfg(feature = "controlled")]
 pub use delay_core::{
-    harness::{Expect, Outcome, Report, conformance},
+    harness::{Expect, Flavor, Outcome, Report, conformance},
     live::{End, Waiting},
     search::{Cache, Execution, Fingerprints, Mode, Reduction, Stop},
     world::Granularity,

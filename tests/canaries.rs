@@ -301,7 +301,10 @@ fn is_never_claimed(run: impl Fn(Checker) -> Report) {
 #[test]
 fn shared_memory_never_passes_for_every_reachable_state() {
     is_never_claimed(|checker| checker.check(shares_an_arc));
-    is_never_claimed(|checker| checker.check(shares_an_rc));
+    // A correct program is not red for it: the search goes on without merging.
+    let (report, unmerged) = (Checker::new().check(shares_an_rc), Checker::new().cache(Cache::Off).check(shares_an_rc));
+    assert!(report.is_complete() && report.sentences().contains("no states were merged"), "{}", report.sentences());
+    assert_eq!(report.coverage.executions, unmerged.coverage.executions);
 }
 
 #[test]

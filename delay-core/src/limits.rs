@@ -19,6 +19,12 @@ pub const ALTERNATIVES_MAX: u32 = 1 << 16;
 /// How often a process may wake itself within one step before it counts as spinning (`FuturesUnordered` wakes itself
 /// once per 32 futures; nothing legitimate does it a thousand times without an op).
 pub const SELF_WAKES_MAX: u32 = 1_000;
+/// Polls of eager futures after which a task that nothing interrupts has to yield: tokio's cooperative budget.
+pub const POLL_BUDGET: u32 = 128;
+/// Bytes of the stack of a task that can be interrupted; only what is used takes memory. Past it the test dies of a segmentation fault.
+pub const STACK_BYTES: usize = 8 << 20;
+/// Steps that a search goes on for although it lacks splits: most bugs need none, and are found sooner without.
+pub const UNSPLIT_STEPS: u64 = 1 << 21;
 /// Most acts of processes that learned execution keeps, about 100 bytes each. Past it nothing more is learnt: what is not known is
 /// executed live each time.
 pub const ACTS_MAX: usize = 1 << 24;

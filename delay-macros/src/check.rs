@@ -92,6 +92,7 @@ const KEYS: &[(&str, Takes)] = &[
     ("samples", COUNT),
     ("expect", Takes::Word(&EXPECTATIONS)),
     ("waiting", Takes::Word(&WAITINGS)),
+    ("flavor", Takes::Word(&FLAVORS)),
     ("faults", Takes::Faults),
     ("time", Takes::Word(&TIMES)),
     ("skew", Takes::Duration),
@@ -110,6 +111,8 @@ const CACHES: Words =
 const REDUCTIONS: Words = Words { of: "Reduction", variants: &[("none", "None"), ("dpor", "Dpor")] };
 const EXECUTIONS: Words = Words { of: "Execution", variants: &[("learned", "Learned"), ("live", "Live")] };
 const EXPECTATIONS: Words = Words { of: "Expect", variants: &[("pass", "Pass"), ("fail", "Fail")] };
+const FLAVORS: Words =
+    Words { of: "Flavor", variants: &[("multi_thread", "MultiThread"), ("current_thread", "CurrentThread")] };
 const TIMES: Words = Words { of: "Time", variants: &[("any", "Any"), ("ordered", "Ordered")] };
 const WAITINGS: Words = Words { of: "Waiting", variants: &[("allow", "Allow"), ("deny", "Deny")] };
 

@@ -87,16 +87,20 @@ type Net = Network<MessageOf<HashTable>>;
 /// Two clients, one of which asks for what the other one does.
 fn two_clients() -> Net {
     let net = Net::with_payload(Delivery::PerSender, Payload::visible());
+    start_clients(&net);
+    net
+}
+
+fn start_clients(net: &Net) {
     let ops = [("ada", table::Op::Put("k".into(), "a".into())), ("bob", table::Op::Get("k".into()))];
     for (name, op) in ops {
-        let mut client = client::<HashTable>(&net, name, "dispatcher");
+        let mut client = client::<HashTable>(net, name, "dispatcher");
         task::spawn_named(name, async move {
             announce(Event::Asks(name));
             let answer = client.call(op).await.expect("it is answered");
             announce(Event::Gets(name, answer));
         });
     }
-    net
 }
 
 /// A dispatcher and these replicas in place of the single node.
@@ -153,7 +157,7 @@ fn multi_paxos_does_nothing_a_single_node_does_not() {
     let checker = Checker::new().time(Time::Ordered).granularity(Granularity::Macro).max_delays(1);
     let report = checker.check(|| async {
         register(allowed.monitor());
-        let net = two_clients();
+        let net = Net::with_payload(Delivery::PerSender, Payload::visible());
         let group = group(&net, &["r0", "r1", "r2"]);
         for (id, name) in [(0, "r0"), (1, "r1"), (2, "r2")] {
             let (there, group) = (net.clone(), group.clone());
@@ -163,6 +167,9 @@ fn multi_paxos_does_nothing_a_single_node_does_not() {
                 replica::run(there.endpoint(name), replica, Settings::small(ticks))
             });
         }
+        // The clients ask only once, and a request that comes before there is a leader is dropped.
+        delay::time::sleep(std::time::Duration::from_nanos(1)).await;
+        start_clients(&net);
     });
     report.assert_passed();
 }

@@ -10,6 +10,7 @@ use delay::{
     sync::Mutex,
     task, time,
 };
+use delay_core::world::split::Splits;
 use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
 #[derive(Clone, Copy, Debug)]
@@ -161,7 +162,8 @@ async fn run(me: usize, ops: Vec<Op>, shared: Shared) {
 fn outcomes(program: &Program, checker: Checker, somebody_looks: bool) -> Option<BTreeSet<String>> {
     let all = Outcomes::default();
     let checker = checker.faults(program.faults).time(program.time).budget(Duration::from_secs(20)).max_steps(400);
-    let report = checker.check(|| {
+    // The search alone: a probe could hide what it misses.
+    let report = checker.search_from(&Splits::NONE).check(|| {
         let all = all.clone();
         async move {
             let net = Network::builder(program.delivery).payload(Payload::visible().cloned()).build();
@@ -189,6 +191,7 @@ fn outcomes(program: &Program, checker: Checker, somebody_looks: bool) -> Option
     });
     assert!(!report.is_failure(), "{program:?}: {:?}", report.stop);
     assert!(!matches!(report.stop, delay::Stop::Nondeterministic(_)), "{program:?} {checker:?}: {:?}", report.stop);
+    assert!(!report.sentences().contains("no states were merged"), "{program:?} {checker:?}");
     report.is_complete().then(|| all.set())
 }
 

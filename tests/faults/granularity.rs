@@ -12,7 +12,7 @@ use delay::{
 use std::{
     collections::BTreeSet,
     future::{Future, pending},
-    sync::Arc,
+    
     time::Duration,
 };
 
@@ -189,22 +189,22 @@ fn a_macro_step_ends_before_a_send_that_others_look_for() {
     assert_eq!(seen.len(), 3, "{seen:?}");
 }
 
-/// What two tasks do to a lock without waiting for it, with nothing but turns between.
+/// What two tasks do to a watched value, with nothing but turns between.
 #[test]
 fn a_macro_step_ends_before_what_others_can_see() {
     let seen = same(Checker::new(), Granularity::Macro, |all| async move {
-        let shared = Arc::new(delay::sync::mutex_with(Vec::new(), Payload::visible()));
+        let shared = delay::sync::watch::channel_with(Vec::new(), Payload::visible()).0;
         let other = shared.clone();
         task::spawn(async move {
             task::yield_now().await;
-            other.try_lock().unwrap().push(3);
+            other.send_modify(|all| all.push(3));
         });
         for number in 1..=2 {
             task::yield_now().await;
-            shared.try_lock().unwrap().push(number);
+            shared.send_modify(|all| all.push(number));
         }
         task::yield_now().await;
-        all.note(&*shared.try_lock().unwrap());
+        all.note(&*shared.borrow());
     });
     assert_eq!(seen.len(), 4, "{seen:?}");
 }

@@ -179,7 +179,7 @@ fn a_duplicate_comes_to_one_who_does_not_wait_too() {
         let mut poll = || receiver.try_recv().map(|envelope| envelope.message);
         all.note(&(poll(), poll(), poll()));
     });
-    assert_eq!(seen, ["(Some(1), None, None)", "(Some(1), Some(1), None)"]);
+    assert_eq!(seen, ["(Some(1), None, None)", "(Some(1), None, Some(1))", "(Some(1), Some(1), None)"]);
 }
 
 /// Three messages of one sender, looked for three times: with a turn between, or at once.

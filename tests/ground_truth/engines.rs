@@ -12,7 +12,7 @@ use crate::{
     wire::{Counts, Ledger, Wiring},
 };
 use delay::{Cache, Checker, Execution, Report, net::Delivery};
-use delay_core::{coverage::Coverage, search::Delta};
+use delay_core::{coverage::Coverage, search::Delta, world::split::Splits};
 use std::{collections::BTreeSet, time::Duration};
 
 /// The explorers whose definition the notes have, by their names there.
@@ -72,7 +72,12 @@ impl Subject {
             Granularity::Op => delay::Granularity::Op,
             Granularity::Macro => delay::Granularity::Macro,
         };
-        Checker::new().explorer(explorer).granularity(granularity).budget(Duration::from_mins(10))
+        // No probe: the ledger counts executions, and takes an op and its entry for one step.
+        Checker::new()
+            .search_from(&Splits::NONE)
+            .explorer(explorer)
+            .granularity(granularity)
+            .budget(Duration::from_mins(10))
     }
 
     /// Runs a check in which the first declared process is the explorer's first.

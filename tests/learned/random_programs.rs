@@ -5,6 +5,7 @@ use crate::{
     shared_programs,
 };
 use delay::{Checker, Execution, Report, Stop};
+use delay_core::world::split::Splits;
 use std::{fmt::Debug, time::Duration};
 
 /// What a search comes to: states, transitions, executions, states for each bound, and the longest execution.
@@ -32,12 +33,13 @@ fn numbers_of_shared(program: &shared_programs::Program, execution: Execution) -
 }
 
 fn bounded(checker: Checker, execution: Execution) -> Checker {
-    checker.execution(execution).max_states(3_000).budget(Duration::from_mins(1)).seed(3)
+    checker.search_from(&Splits::NONE).execution(execution).max_states(3_000).budget(Duration::from_mins(1)).seed(3)
 }
 
 fn numbers_of(report: &Report, program: &impl Debug, execution: Execution) -> Option<Numbers> {
     assert!(!report.is_failure(), "{program:?} {execution:?}: {:?}", report.stop);
     assert!(!matches!(report.stop, Stop::Nondeterministic(_)), "{program:?} {execution:?}: {:?}", report.stop);
+    assert_ne!(report.coverage.cache, delay::Cache::Off, "{program:?} {execution:?}: merged states differed");
     let coverage = &report.coverage;
     let strata = coverage.states_per_bound.clone();
     let numbers = (coverage.states, coverage.transitions, coverage.executions, strata, coverage.longest);

@@ -75,8 +75,10 @@ fn a_destructor_may_use_channels() {
     }
     let report = Checker::new().check(|| async {
         let (sender, mut receiver) = mpsc::unbounded_channel();
+        // Made out here: a task may be aborted before it starts.
+        let farewell = Farewell(sender);
         let handle = task::spawn_named("leaves", async move {
-            let _farewell = Farewell(sender);
+            let _farewell = farewell;
             std::future::pending::<()>().await;
         });
         task::yield_now().await;

@@ -1,6 +1,7 @@
 //! A send that was granted and never looked at: what it did is undone, and what is queued after that is as if it had not been.
 
 use delay::{Checker, Execution, Payload, select, sync::mpsc, task};
+use delay_core::world::split::{Class, Splits};
 use std::{future, mem, task::Poll};
 
 /// Is ready the second time.
@@ -25,8 +26,10 @@ async fn sends_to_itself() {
 
 #[test]
 fn a_send_that_was_withdrawn_leaves_the_queue_as_it_was() {
+    /// Only the op of a lazy future is granted before it is polled.
+    const LAZY: Splits = Splits::NONE.everywhere(Class::Shuffled);
     let check = |execution| {
-        Checker::new().execution(execution).check(|| async {
+        Checker::new().search_from(&LAZY).execution(execution).check(|| async {
             let tasks =
                 [task::spawn(sends_to_itself()), task::spawn(sends_to_itself()), task::spawn(sends_to_itself())];
             for task in tasks {

@@ -26,6 +26,7 @@ use delay::{
     Checker, Granularity, Mode, Report,
     explorer::{Event, Explorer, Process},
 };
+use delay_core::world::split::Splits;
 use programs::program;
 use reference::{Graph, Mailbox, Semantics};
 use std::{
@@ -140,7 +141,8 @@ fn assert_fits<K: Ord + Debug>(observed: &BTreeMap<K, u64>, expected: &BTreeMap<
 fn random_draws_as_a_random_walk() {
     for (seed, name) in (1..).zip(["ORDER(3)", "FANIN(2x2)", "TRIANGLE", "RELAY", "REGISTER", "FANIN(3)", "2PCVOTE(2)"])
     {
-        let (counts, report) = sampled(name, checker().mode(Mode::Random).seed(seed), |_| true);
+        let (counts, report) =
+            sampled(name, checker().mode(Mode::Random).seed(seed).search_from(&Splits::NONE), |_| true);
         assert_eq!(report.coverage.executions, SAMPLES, "{name}");
         assert_eq!(counts.outcomes.values().sum::<u64>(), SAMPLES, "{name}");
         assert_fits(&counts.outcomes, &graph(name).random_walk(), name);

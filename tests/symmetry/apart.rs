@@ -116,12 +116,15 @@ fn an_id_that_is_asked_for() {
 }
 
 #[test]
-fn joins_in_the_order_of_spawning() {
-    is_told_apart("in the order in which they were spawned", |spawned| async move {
+fn joins_by_completion_tell_nothing_apart() {
+    let body = |spawned: Spawned| async move {
         let mut tasks = spawned.spawn(3, task::yield_now);
         task::yield_now().await;
         tasks.try_join_next();
-    });
+    };
+    let [identical, each] =
+        [Spawned::Identical, Spawned::Each].map(|spawned| visited(&checker().check(|| body(spawned))));
+    assert!(identical < each, "{identical:?}, {each:?}");
 }
 
 #[test]

@@ -10,6 +10,7 @@ use delay::{
     sync::{mpsc, oneshot},
     task,
 };
+use delay_core::world::split::{Class, Splits};
 
 /// A violation: a client that has seen this.
 type Wrong = Option<&'static [u32]>;
@@ -63,7 +64,9 @@ const SCRIPTS: [&[Op]; 7] = [
 const STATES_MAX: usize = 8_000;
 
 fn states(checker: &Checker, count: usize, spawned: Spawned, script: &'static [Op]) -> (u64, u64) {
-    visited(&checker.check(|| serve(count, spawned, script, None)))
+    /// The steps of the model run from one await to the next. `random.rs` has those that are split.
+    const UNSPLIT: Splits = Splits::NONE.everywhere(Class::Pinned);
+    visited(&checker.search_from(&UNSPLIT).check(|| serve(count, spawned, script, None)))
 }
 
 #[test]

@@ -8,6 +8,7 @@ use delay::{
     sync::{mpsc, oneshot},
     task,
 };
+use delay_core::world::split::Splits;
 use std::{
     collections::BTreeSet,
     sync::{Arc, Mutex},
@@ -209,7 +210,8 @@ fn random_programs_come_to_the_same_outcomes() {
         let program = program(&mut random);
         let search = |spawned, explorer, execution| {
             let outcomes = Outcomes::default();
-            let checker = checker().explorer(explorer).execution(execution).max_states(STATES_MAX);
+            let checker =
+                checker().search_from(&Splits::NONE).explorer(explorer).execution(execution).max_states(STATES_MAX);
             let report = checker.check(|| start(program.clone(), spawned, &outcomes));
             assert!(!report.is_failure(), "{program:?}: {:?}", report.stop);
             (report, outcomes.into_inner().expect("nobody panics in here"))

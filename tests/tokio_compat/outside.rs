@@ -150,7 +150,7 @@ fn a_panic_in_a_task_is_a_violation() {
 }
 
 #[test]
-fn ticks_are_not_missed_on_virtual_time() {
+fn missed_ticks_are_made_up_for_as_on_tokio() {
     let ticks = |behavior: on_ours::MissedTickBehavior| {
         every_schedule(move || async move {
             let mut interval = delay::time::interval(delay::time::Duration::from_millis(10));
@@ -161,9 +161,13 @@ fn ticks_are_not_missed_on_virtual_time() {
             other - one
         })
     };
-    let behaviors = [on_ours::MissedTickBehavior::Burst, on_ours::MissedTickBehavior::Delay];
-    let [burst, delay] = behaviors.map(ticks);
-    assert_eq!(burst, delay);
+    for (behavior, millis) in [
+        (on_ours::MissedTickBehavior::Burst, 10),
+        (on_ours::MissedTickBehavior::Delay, 35),
+        (on_ours::MissedTickBehavior::Skip, 30),
+    ] {
+        assert_eq!(ticks(behavior).into_keys().collect::<Vec<_>>(), [delay::time::Duration::from_millis(millis)]);
+    }
 }
 
 #[test]

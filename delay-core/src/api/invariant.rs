@@ -2,6 +2,7 @@
 
 pub use crate::live::observed::Observed;
 use crate::{
+    api::point::{self, Class},
     hash::{Domain, Print},
     live::{context, observed::Value},
 };
@@ -32,6 +33,7 @@ pub fn invariant(name: impl Into<Cow<'static, str>>, holds: impl Fn(&Observed) -
     let name = name.into();
     let of_name = Print::of_text(Domain::Monitor, &name).and(Print::of_text(Domain::Monitor, "an invariant"));
     context::with(|context| {
+        context.specifies();
         let is_first = context.observations.is_empty();
         context.world.note_invariant(of_name, is_first);
         context.observations.add(name, Box::new(holds));
@@ -53,6 +55,7 @@ pub fn observe<T: Hash + fmt::Debug + 'static>(name: impl Into<Cow<'static, str>
     else {
         return;
     };
+    let _op = looked_at.then(|| point::op(Class::Observe));
     let name = name.into();
     if recorded {
         // Shown outside the borrow: `Debug` is the user's code.

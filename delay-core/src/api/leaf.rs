@@ -2,9 +2,13 @@
 
 use super::backend;
 use crate::{
-    ids::{Object, Process, Slot},
-    live::context::Context,
-    world::op::{Observation, Op, Site},
+    api::point::{self, Class},
+    ids::{Process, Slot},
+    live::context::{Context, Left},
+    world::{
+        op::{Observation, Op, Outcomes, Site},
+        split::Origin,
+    },
 };
 use std::task::{self, Poll, Waker};
 
@@ -14,6 +18,8 @@ pub(crate) struct Leaf {
     execution: u64,
     site: Site,
     state: State,
+    /// A poll takes what is ready: see `world/split/eager.rs`.
+    is_eager: bool,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -25,7 +31,7 @@ enum State {
 
 impl Leaf {
     pub(crate) fn new(execution: u64, site: Site) -> Self {
-        Self { execution, site, state: State::New }
+        Self { execution, site, state: State::New, is_eager: false }
     }
 
     #[inline]
@@ -50,51 +56,130 @@ impl Leaf {
         op: impl FnOnce() -> Op,
         then: impl FnOnce(&mut Context, Observation) -> R,
     ) -> Poll<R> {
-        if self.is_new() {
-            self.begin(cx, op);
-            return Poll::Pending;
+        let mut then = Some(then);
+        let mut look = |leaf: &mut Self, context: &mut Context| {
+            let seen = leaf.look(context)?;
+            Some(then.take()?(context, seen))
+        };
+        // The op that an eager future has yet to register.
+        let mut unasked = None;
+        let output = backend::within(self.execution, |context| {
+            if !matches!(self.state, State::Waiting(process, _) if process == context.world.actor()) {
+                unasked = self.begin(context, cx, op());
+                return None;
+            }
+            let output = look(self, context);
+            if output.is_some() {
+                context.polling.grants += 1;
+            } else if !self.is_eager {
+                self.pend(context, cx, Left::Waiting);
+            }
+            output
+        });
+        if output.is_some() || !self.is_eager {
+            return output.map_or(Poll::Pending, Poll::Ready);
         }
-        let Self { execution, site, state } = self;
-        backend::within(*execution, |context| match *state {
-            State::Waiting(process, slot) if process == context.world.actor() => {
-                if let Some(seen) = context.world.look_at(process, slot) {
-                    *state = State::Done;
-                    return Poll::Ready(then(context, seen));
-                }
-                context.asked |= slot.bit();
-                remember_waker(context, process, slot, cx);
-                Poll::Pending
+        self.attempt(unasked);
+        backend::within(self.execution, |context| {
+            let output = look(self, context);
+            if output.is_none() {
+                self.pend(context, cx, Left::Waiting);
             }
-            State::Waiting(process, slot) => {
-                // It was moved to another task, which waits from here on.
-                context.world.cancel(process, slot);
-                *state = wait(context, cx, op(), site);
-                Poll::Pending
-            }
-            State::New | State::Done => panic!("a future of delay was polled after it had completed"),
+            output.map_or(Poll::Pending, Poll::Ready)
         })
     }
 
-    /// Asks for `op`: the first poll.
-    #[inline]
-    fn begin(&mut self, cx: &task::Context<'_>, op: impl FnOnce() -> Op) {
-        self.state = backend::within(self.execution, |context| wait(context, cx, op(), self.site));
+    /// The actor polls it for the first time. Gives the op back if it is to be attempted.
+    #[inline(always)]
+    #[expect(clippy::inline_always, reason = "which op it is, is known where it is called")]
+    fn begin(&mut self, context: &mut Context, cx: &task::Context<'_>, op: Op) -> Option<Op> {
+        match self.state {
+            State::New => {}
+            // It was moved to another task, which waits from here on.
+            State::Waiting(process, slot) => {
+                context.world.cancel(process, slot);
+                self.state = State::New;
+            }
+            State::Done => panic!("a future of delay was polled after it had completed"),
+        }
+        if context.survey.is_some() {
+            context.survey_poll(op, self.site);
+        }
+        let is_local = context.world.is_local(&op);
+        let class = if matches!(op, Op::Sleep(_)) { Some(Class::Expire) } else { is_local.then_some(Class::Poll) };
+        self.is_eager = context.world.has_splits()
+            && class.is_some_and(|class| context.world.splits(class.at(Origin::of(self.site))));
+        if self.is_eager {
+            return Some(op);
+        }
+        self.state = State::Waiting(context.world.actor(), context.world.wait(op, self.site));
+        self.pend(context, cx, if is_local { Left::Untried } else { Left::Waiting });
+        None
     }
 
-    /// Asks for a receive. A function of its own for what tasks wait for most, whatever is received.
-    pub(crate) fn begin_receive(&mut self, cx: &task::Context<'_>, from: Object) {
-        self.begin(cx, || Op::Receive(from));
+    #[inline(never)]
+    fn attempt(&mut self, unasked: Option<Op>) {
+        if let Some(timer @ Op::Sleep(_)) = unasked {
+            let has_run_out = point::choose(Outcomes { count: 2, is_fair: false }, self.site) == Some(1);
+            return backend::within(self.execution, |Context { world, .. }| {
+                let slot = world.wait(timer, self.site);
+                (self.state, self.is_eager) = (State::Waiting(world.actor(), slot), false);
+                if has_run_out {
+                    world.expire(slot);
+                }
+            });
+        }
+        let _op = point::op(Class::Attempt);
+        backend::within(self.execution, |Context { world, .. }| {
+            if let Some(op) = unasked {
+                self.state = State::Waiting(world.actor(), world.wait(op, self.site));
+            }
+            if let State::Waiting(_, slot) = self.state {
+                world.attempt(slot);
+            }
+        });
+    }
+
+    /// What it was granted, if anything: then it is done.
+    #[inline(always)]
+    #[expect(clippy::inline_always, reason = "once for every op")]
+    fn look(&mut self, context: &mut Context) -> Option<Observation> {
+        let State::Waiting(process, slot) = self.state else { return None };
+        let seen = context.world.look_at(process, slot)?;
+        self.state = State::Done;
+        if self.is_eager {
+            // It may be ready without having been woken, and another future may get its slot.
+            context.spent_wakers.extend(take_waker(&mut context.leaf_wakers, process, slot));
+        }
+        if context.polling.left != Left::Nothing {
+            context.world.doubt_lazy(process);
+        }
+        Some(seen)
+    }
+
+    /// Its poll returns pending.
+    #[inline(always)]
+    #[expect(clippy::inline_always, reason = "once for every op")]
+    fn pend(&self, context: &mut Context, cx: &task::Context<'_>, left: Left) {
+        let State::Waiting(process, slot) = self.state else { return };
+        if context.polling.left != Left::Nothing {
+            context.world.doubt_lazy(process);
+        }
+        context.polling.left = context.polling.left.max(left);
+        context.polling.asked |= slot.bit();
+        remember_waker(context, process, slot, cx);
+    }
+
+    /// Whether its op is performed in the middle of a poll.
+    #[inline]
+    pub(crate) fn is_eager(&self) -> bool {
+        self.is_eager
     }
 }
 
-#[inline(always)]
-#[expect(clippy::inline_always, reason = "which op it is, is known where it is called")]
-fn wait(context: &mut Context, cx: &task::Context<'_>, op: Op, site: Site) -> State {
-    let process = context.world.actor();
-    let slot = context.world.wait(op, site);
-    context.asked |= slot.bit();
-    remember_waker(context, process, slot, cx);
-    State::Waiting(process, slot)
+fn take_waker(wakers: &mut Vec<(Process, Slot, Waker)>, process: Process, slot: Slot) -> Option<Waker> {
+    let at = wakers.iter().position(|(p, s, _)| (*p, *s) == (process, slot))?;
+    Some(wakers.swap_remove(at).2)
 }
 
 /// A leaf polled by a combinator has another waker than its process: it must be called before the next poll.
@@ -125,10 +210,16 @@ impl Drop for Leaf {
 
 /// An op is waited for no more.
 fn give_up(execution: u64, process: Process, slot: Slot) {
+    let is_queued = backend::within_if(execution, |context| {
+        if context.polling.has_points {
+            context.acts();
+        }
+        context.world.is_queued(process, slot)
+    });
+    let _op = (is_queued == Some(true)).then(|| point::op(Class::Release));
     let waker = backend::within_if(execution, |context| {
         context.world.cancel(process, slot);
-        let known = context.leaf_wakers.iter().position(|(p, s, _)| (*p, *s) == (process, slot));
-        known.map(|at| context.leaf_wakers.swap_remove(at).2)
+        take_waker(&mut context.leaf_wakers, process, slot)
     });
     // Dropped outside the borrow: a waker's destructor is somebody else's code.
     drop(waker);

@@ -13,8 +13,6 @@ pub(crate) mod backend;
 pub mod checkpoint;
 pub mod choose;
 pub mod collections;
-#[cfg(feature = "controlled")]
-pub mod in_order;
 pub mod inbox;
 #[cfg_attr(not(feature = "controlled"), path = "plain/invariant.rs")]
 pub mod invariant;
@@ -28,6 +26,10 @@ pub mod node;
 pub(crate) mod owned;
 #[cfg_attr(not(feature = "controlled"), path = "plain/payload.rs")]
 pub mod payload;
+#[cfg(feature = "controlled")]
+pub(crate) mod point;
+#[cfg(feature = "controlled")]
+pub mod race;
 pub mod random;
 pub mod record;
 #[cfg(feature = "controlled")]

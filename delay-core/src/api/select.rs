@@ -1,7 +1,4 @@
-//! `select!`: tokio's, which polls its branches in order in a controlled execution.
-//!
-//! tokio's own begins with a random one. That is no choice of the search's: where several branches are ready without waiting for
-//! anything controlled, or two waits stand in one place of the program, an execution could not be repeated.
+//! `select!`: tokio's, but the search says with which branch it begins (`race.rs`). tokio draws that, so that no execution could be repeated.
 
 // Exported macros live at the root of their crate.
 pub use super::super::delay_select as select;
@@ -30,45 +27,42 @@ pub fn polls_in_order() -> bool {
 #[doc(hidden)]
 #[macro_export]
 macro_rules! delay_select {
+    // tokio's own rule that takes the first branch as an expression, evaluated in each poll. It has no public way to do that.
+    (@wrap $select:ident $biased:tt ($count:expr) {$($done:tt)*} $(else => $($otherwise:tt)*)?) => {
+        match $crate::api::race::Select::new($biased, $count) {
+            $select => $crate::api::select::tokio::select!(@{ start=$select.start(); () } $($done)* $(else => $($otherwise)*)?),
+        }
+    };
+    // Branches are read as tokio reads them.
+    (@wrap $select:ident $biased:tt ($count:expr) {$($done:tt)*} $pattern:pat = $future:expr $(, if $condition:expr)? => $then:block, $($rest:tt)*) => {
+        $crate::api::select::select!(@wrap $select $biased ($count + 1) {
+            $($done)* $pattern = $crate::api::race::Branch { select: &$select, future: $future } $(, if $condition)? => $then,
+        } $($rest)*)
+    };
+    (@wrap $select:ident $biased:tt ($count:expr) {$($done:tt)*} $pattern:pat = $future:expr $(, if $condition:expr)? => $then:block $($rest:tt)*) => {
+        $crate::api::select::select!(@wrap $select $biased ($count + 1) {
+            $($done)* $pattern = $crate::api::race::Branch { select: &$select, future: $future } $(, if $condition)? => $then,
+        } $($rest)*)
+    };
+    (@wrap $select:ident $biased:tt ($count:expr) {$($done:tt)*} $pattern:pat = $future:expr $(, if $condition:expr)? => $then:expr $(, $($rest:tt)*)?) => {
+        $crate::api::select::select!(@wrap $select $biased ($count + 1) {
+            $($done)* $pattern = $crate::api::race::Branch { select: &$select, future: $future } $(, if $condition)? => { $then }
+        } $($($rest)*)?)
+    };
+    ($(biased;)? else => $($otherwise:tt)*) => { $crate::api::select::tokio::select! { else => $($otherwise)* } };
     (biased; $pattern:pat = $($branches:tt)*) => {
         if $crate::api::select::polls_in_order() {
-            match $crate::api::in_order::InOrder::default() {
-                order => $crate::api::select::select!(@in_order order {} $pattern = $($branches)*),
-            }
+            $crate::api::select::select!(@wrap select true (0) {} $pattern = $($branches)*)
         } else {
             $crate::api::select::tokio::select! { biased; $pattern = $($branches)* }
         }
     };
-    (biased; $($branches:tt)*) => {
-        $crate::api::select::tokio::select! { biased; $($branches)* }
-    };
-    // Each branch is told which it comes after; read as tokio's own reads them.
-    (@in_order $order:ident {$($done:tt)*}) => {
-        $crate::api::select::tokio::select! { biased; $($done)* }
-    };
-    (@in_order $order:ident {$($done:tt)*} else => $($otherwise:tt)*) => {
-        $crate::api::select::tokio::select! { biased; $($done)* else => $($otherwise)* }
-    };
-    (@in_order $order:ident {$($done:tt)*} $pattern:pat = $future:expr $(, if $condition:expr)? => $then:block, $($rest:tt)*) => {
-        $crate::api::select::select!(@in_order $order { $($done)*
-            $pattern = $crate::api::in_order::Branch { order: &$order, future: $future } $(, if $condition)? => $then,
-        } $($rest)*)
-    };
-    (@in_order $order:ident {$($done:tt)*} $pattern:pat = $future:expr $(, if $condition:expr)? => $then:block $($rest:tt)*) => {
-        $crate::api::select::select!(@in_order $order { $($done)*
-            $pattern = $crate::api::in_order::Branch { order: &$order, future: $future } $(, if $condition)? => $then,
-        } $($rest)*)
-    };
-    (@in_order $order:ident {$($done:tt)*} $pattern:pat = $future:expr $(, if $condition:expr)? => $then:expr $(, $($rest:tt)*)?) => {
-        $crate::api::select::select!(@in_order $order { $($done)*
-            $pattern = $crate::api::in_order::Branch { order: &$order, future: $future } $(, if $condition)? => { $then }
-        } $($($rest)*)?)
-    };
-    ($($branches:tt)*) => {
+    ($pattern:pat = $($branches:tt)*) => {
         if $crate::api::select::polls_in_order() {
-            $crate::api::select::tokio::select! { biased; $($branches)* }
+            $crate::api::select::select!(@wrap select false (0) {} $pattern = $($branches)*)
         } else {
-            $crate::api::select::tokio::select! { $($branches)* }
+            $crate::api::select::tokio::select! { $pattern = $($branches)* }
         }
     };
+    () => { $crate::api::select::tokio::select! {} };
 }

@@ -386,7 +386,7 @@ impl Coverage {
             ));
         }
         if self.totals.merged_ops {
-            add("ops that do not wait (try_send, unbounded send, announce, ..) are part of the step they stand in"
+            add("still open: other tasks were not tried between some ops that do not wait (guide 02, \"Limits\")"
                 .to_owned());
         }
         if self.totals.foreign_wakes > 0 {
@@ -419,6 +419,9 @@ impl Coverage {
     fn executed_live(&self) -> Option<String> {
         let names: Vec<&str> = self.totals.reasons_to_execute().collect();
         let (last, others) = names.split_last()?;
+        if self.cache == Cache::Off {
+            return Some("no states were merged: tasks share memory that delay does not see".to_owned());
+        }
         let all = if others.is_empty() { (*last).to_owned() } else { format!("{} and {last}", others.join(", ")) };
         Some(format!("executed live: learned execution does not cover {all}"))
     }

@@ -43,7 +43,9 @@ impl Coverage {
             return Some(one.clone());
         }
         let is_divided = |(coverage, _): &(Self, Stop)| coverage.shared.is_some() || coverage.mode != Mode::Ses;
-        let (mut all, stop) = if shards.iter().any(is_divided) {
+        let (mut all, stop) = if let Some(whole) = shards.iter().find(|shard| !is_divided(shard) && shard.1.is_end()) {
+            whole.clone()
+        } else if shards.iter().any(is_divided) {
             Self::summed(shards)?
         } else {
             // Each has done the same: the one that came farthest has done all that was done.

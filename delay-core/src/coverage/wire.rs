@@ -7,6 +7,7 @@ use crate::{
     live::{Alike, Totals},
     protocol::{self, covered as wire},
     search::{Cache, Fingerprints, Looked, Mode, Reduction, Shard, Stop, budget::Limits},
+    world::split::Splits,
 };
 use std::{collections::BTreeMap, fmt, str::FromStr};
 
@@ -196,6 +197,9 @@ fn noticed(totals: &Totals) -> wire::Noticed {
         executions,
         steps,
         merged_ops,
+        // What the search does next depends on these; what it has covered does not.
+        lacks: _,
+        has_checkpoints: _,
         foreign_wakes,
         woken_first,
         unheard,
@@ -250,6 +254,8 @@ fn totals(noticed: wire::Noticed) -> Totals {
         executions,
         steps,
         merged_ops,
+        lacks: Splits::NONE,
+        has_checkpoints: false,
         foreign_wakes,
         woken_first,
         unheard,

@@ -1,7 +1,7 @@
 //! `Checker`: configures a check and runs it. The attribute macro expands to it.
 
 use super::{
-    Erased, Report,
+    Erased, Flavor, Report,
     config::{Config, Expect},
     outcome::Outcome,
     registry::Registry,
@@ -245,6 +245,15 @@ impl<R> Checker<R> {
         self
     }
 
+    /// For our own tests: the search begins with these splits, and no probe follows it.
+    #[doc(hidden)]
+    #[cfg(feature = "test-hooks")]
+    #[must_use]
+    pub const fn search_from(mut self, splits: &'static crate::world::split::Splits) -> Self {
+        self.config.first_splits = Some(splits);
+        self
+    }
+
     /// Has messages carried as another checker's network does: for this repository's own tests.
     #[cfg(feature = "test-hooks")]
     #[must_use]
@@ -259,6 +268,13 @@ impl<R> Checker<R> {
     #[must_use]
     pub const fn temperature(mut self, choices: u32) -> Self {
         self.config.temperature = Some(choices);
+        self
+    }
+
+    /// Which of tokio's runtimes is explored.
+    #[must_use]
+    pub const fn flavor(mut self, flavor: Flavor) -> Self {
+        self.config.flavor = flavor;
         self
     }
 

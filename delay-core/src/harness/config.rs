@@ -13,6 +13,7 @@ use crate::{
         Granularity,
         fault::{Faults, Time},
         premises::Premises,
+        split::Splits,
     },
 };
 use std::{env, fmt, str::FromStr, time::Duration};
@@ -25,6 +26,16 @@ pub enum Expect {
     Pass,
     /// That a bug is found: a known or seeded one.
     Fail,
+}
+
+/// Which of tokio's runtimes is explored.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub enum Flavor {
+    /// Other tasks can come in between any two operations.
+    #[default]
+    MultiThread,
+    /// Tasks switch only where a poll returns pending.
+    CurrentThread,
 }
 
 /// The settings of one test.
@@ -51,10 +62,13 @@ pub(super) struct Config {
     pub(super) shard: Shard,
     pub(super) expect: Expect,
     pub(super) waiting: Waiting,
+    pub(super) flavor: Flavor,
     pub(super) faults: Faults,
     pub(super) time: Time,
     pub(super) skew: Duration,
     pub(super) temperature: Option<u32>,
+    #[cfg(feature = "test-hooks")]
+    pub(super) first_splits: Option<&'static Splits>,
     #[cfg(feature = "test-hooks")]
     pub(super) masked: Option<crate::world::masked::Part>,
     #[cfg(feature = "test-hooks")]
@@ -84,12 +98,15 @@ impl Config {
         shard: Shard::WHOLE,
         expect: Expect::Pass,
         waiting: Waiting::Allow,
+        flavor: Flavor::MultiThread,
         faults: Faults::NONE,
         time: Time::Any,
         skew: Duration::ZERO,
         temperature: None,
         #[cfg(feature = "test-hooks")]
         masked: None,
+        #[cfg(feature = "test-hooks")]
+        first_splits: None,
         #[cfg(feature = "test-hooks")]
         wire: None,
     };
@@ -195,11 +212,18 @@ impl Resolved {
             faults,
             premises: Premises::default(),
             premises_are_given: false,
+            splits: match self.config.flavor {
+                Flavor::MultiThread => Splits::NONE,
+                Flavor::CurrentThread => Splits::CURRENT_THREAD,
+            },
+            patience: u64::MAX,
             time,
             skew: u64::try_from(skew.as_nanos()).unwrap_or(u64::MAX),
             temperature,
             #[cfg(feature = "test-hooks")]
             masked: self.config.masked,
+            #[cfg(feature = "test-hooks")]
+            first_splits: self.config.first_splits,
             #[cfg(feature = "test-hooks")]
             wire: self.config.wire,
         }
@@ -211,6 +235,7 @@ impl Resolved {
         let Config { budget, max_states, max_cache, jobs, deterministic, shard, .. } = self.config;
         let limits = Limits { time: Some(budget), states: max_states, cache: max_cache };
         Settings {
+            divides: true,
             mode,
             max_delays,
             delta,

@@ -16,6 +16,7 @@ mod observe;
 mod outcome;
 mod pins;
 mod quiet;
+mod refine;
 pub mod registry;
 mod session;
 mod streams;
@@ -39,7 +40,7 @@ use crate::{
 pub use checker::Checker;
 use checkpoint::Checkpoint;
 use config::Resolved;
-pub use config::{ConfigError, Expect, parse_duration};
+pub use config::{ConfigError, Expect, Flavor, parse_duration};
 pub use observe::observe;
 pub use outcome::Outcome;
 use quiet::Prints;
@@ -194,6 +195,7 @@ fn work(setup: &Setup<'_, '_>, runner: &Runner<'_>, explorer: &str, work: Work) 
             checkpoint: setup.checkpoint,
             work,
             done: None,
+            expect: resolved.config.expect,
         };
         runner(explorer, seed, Job { session: &mut session })?;
         session.done

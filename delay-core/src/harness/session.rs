@@ -1,7 +1,7 @@
 //! What a test does with an explorer at hand: explore, confirm, minimise; or replay a trace.
 
 use super::{
-    Checkpoint,
+    Checkpoint, Expect,
     quiet::{self, Prints},
 };
 use crate::{
@@ -17,7 +17,7 @@ use crate::{
     },
     trace::{TestName, Trace, Verdict},
     verdict::{Divergence, Violation},
-    world::{fault::Kind, premises::Premises},
+    world::{Choice, fault::Kind, split::Splits},
 };
 
 /// What is asked for.
@@ -45,6 +45,14 @@ pub struct Failure {
     pub violation: Violation,
 }
 
+/// A finding, run once more.
+pub(super) struct Recorded {
+    pub(super) failure: Failure,
+    pub(super) path: Vec<Choice>,
+    /// For want of these splits it may be an execution that tokio cannot show.
+    pub(super) doubts: Splits,
+}
+
 /// What came of it.
 #[derive(Debug)]
 #[expect(clippy::large_enum_variant, reason = "there is one a session, handed on by value")]
@@ -63,6 +71,7 @@ pub(super) struct Session<'s, 'b> {
     /// Called with each form of a failure, before it is minimised and after.
     pub(super) on_failure: &'s (dyn Fn(&Failure) + Sync),
     pub(super) work: Work,
+    pub(super) expect: Expect,
     pub(super) prints: Prints,
     /// Where the search is saved, and what it goes on from.
     pub(super) checkpoint: Option<&'s Checkpoint>,
@@ -78,18 +87,7 @@ impl std::fmt::Debug for Session<'_, '_> {
 impl Session<'_, '_> {
     pub(super) fn run<E: Explorer>(&mut self, explorer: &E) {
         let done = match self.work.clone() {
-            Work::Explore => {
-                let mut from = self.checkpoint.and_then(Checkpoint::take).map(|(premises, saved)| {
-                    self.program.options.premises = premises;
-                    saved
-                });
-                loop {
-                    match self.explore(explorer, from.take()) {
-                        Ok(done) => break done,
-                        Err(premises) => self.program.options.premises = premises,
-                    }
-                }
-            }
+            Work::Explore => self.explore(explorer),
             Work::Replay(trace, shown) => Done::Replayed(self.replay(explorer, &trace, shown)),
         };
         self.done = Some(done);
@@ -113,13 +111,11 @@ impl Session<'_, '_> {
         replayed
     }
 
-    /// # Errors
-    /// What has to be taken for granted, if that is something else.
-    fn explore<E: Explorer>(&mut self, explorer: &E, from: Option<Saved>) -> Result<Done, Premises> {
+    fn explore<E: Explorer>(&mut self, explorer: &E) -> Done {
         let silence = self.prints.silence();
         self.warm_up(explorer);
-        let mut outcome = self.search(explorer, from);
-        let Stop::Found(finding) = outcome.stop.clone() else {
+        let (mut outcome, first) = self.refine(explorer);
+        let (Stop::Found(finding), Some(first)) = (outcome.stop.clone(), first) else {
             let impossible = self.impossible(&outcome);
             if self.settings.shard.is_whole() {
                 outcome.stop = impossible.map_or(outcome.stop, Stop::Impossible);
@@ -127,30 +123,19 @@ impl Session<'_, '_> {
                 // What this shard did not meet the others may have met.
                 outcome.coverage.unmet = impossible;
             }
-            return Ok(Done::Explored { outcome, failure: None });
+            return Done::Explored { outcome, failure: None };
         };
-        if let Violation::Premises(premises) = finding.violation {
-            return Err(premises);
-        }
         // From here on it is about this execution, which a replay must find under the same.
-        self.program.options.premises_are_given = true;
-        Ok(match self.record(explorer, &finding) {
-            Ok(first) => {
-                (self.on_failure)(&first);
-                let (finding, failure) = self.minimise(explorer, finding, first);
-                drop(silence);
-                self.show(explorer, &finding);
-                Done::Explored { outcome, failure: Some(failure) }
-            }
-            Err(divergence) => {
-                outcome.stop = Stop::Nondeterministic(divergence);
-                Done::Explored { outcome, failure: None }
-            }
-        })
+        (self.program.options.premises_are_given, self.program.options.patience) = (true, u64::MAX);
+        (self.on_failure)(&first);
+        let (finding, failure) = self.minimise(explorer, finding, first);
+        drop(silence);
+        self.show(explorer, &finding);
+        Done::Explored { outcome, failure: Some(failure) }
     }
 
-    fn search<E: Explorer>(&self, explorer: &E, from: Option<Saved>) -> Outcome {
-        let premises = self.program.options.premises;
+    pub(super) fn search<E: Explorer>(&self, explorer: &E, from: Option<Saved>) -> Outcome {
+        let premises = &(self.program.options.premises, self.program.options.splits);
         let save = |saved: &Saved| {
             if let Some(checkpoint) = self.checkpoint {
                 checkpoint.save(premises, saved);
@@ -205,16 +190,16 @@ impl Session<'_, '_> {
             return (finding, first);
         }
         match self.record(explorer, &smallest) {
-            Ok(failure) => {
+            Ok(Recorded { failure, doubts, .. }) if doubts.is_empty() => {
                 (self.on_failure)(&failure);
                 (smallest, failure)
             }
-            Err(_) => (finding, first),
+            _ => (finding, first),
         }
     }
 
     /// Runs a finding once more, with its events in words. A finding that does not show again is nondeterminism.
-    fn record<E: Explorer>(&self, explorer: &E, finding: &Finding) -> Result<Failure, Divergence> {
+    pub(super) fn record<E: Explorer>(&self, explorer: &E, finding: &Finding) -> Result<Recorded, Divergence> {
         let mut live = self.program.live();
         let unlimited = self.unlimited();
         live.set_recording(true);
@@ -237,6 +222,7 @@ impl Session<'_, '_> {
             max_steps: options.max_steps,
             faults: options.faults,
             premises: options.premises,
+            splits: live.world().applied_splits(),
             time: options.time,
             skew: options.skew,
             verdict: Verdict::Fail,
@@ -247,7 +233,8 @@ impl Session<'_, '_> {
             schedule,
             events: live.events().iter().map(Into::into).collect(),
         };
-        Ok(Failure { trace, events: live.events().to_vec(), violation })
+        let failure = Failure { trace, events: live.events().to_vec(), violation };
+        Ok(Recorded { failure, path: live.path().to_vec(), doubts: live.world().doubts() })
     }
 }
 

@@ -2,7 +2,10 @@
 //!
 //! Invariant: whatever decides which executions are visited is in it. What only decides how fast, or which of several findings is told, is not.
 
-use super::config::{Config, Expect, Resolved};
+use super::{
+    Flavor,
+    config::{Config, Expect, Resolved},
+};
 use crate::{
     search::{Delta, Execution},
     trace::{end_word, granularity_word, waiting_word},
@@ -35,12 +38,15 @@ impl Resolved {
             shard: _,
             expect,
             waiting,
+            flavor,
             faults,
             time,
             skew,
             temperature,
             #[cfg(feature = "test-hooks")]
                 masked: _,
+            #[cfg(feature = "test-hooks")]
+                first_splits: _,
             #[cfg(feature = "test-hooks")]
                 wire: _,
         } = self.config;
@@ -67,6 +73,7 @@ impl Resolved {
             ("end", word(end_word(end))),
             ("waiting", word(waiting_word(waiting))),
             ("faults", (!budgets.is_empty()).then(|| budgets.join(", "))),
+            ("flavor", (flavor == Flavor::CurrentThread).then(|| "current_thread".to_owned())),
             ("time", word(time.name())),
             ("skew", Some(format!("{skew:?}"))),
             ("temperature", temperature.and_then(|most| number(most.into()))),

@@ -3,7 +3,13 @@
 //! While a process is polled, its execution's `Context` stands here, and the controlled ops of `api/` find it. A
 //! borrow never lasts while user code runs: user values are hashed, shown and dropped outside `with`.
 
-use super::{labels::Labels, observed::Observations};
+use super::{
+    interrupted::Unwound,
+    labels::Labels,
+    native::stack::{self, Pause, Resume},
+    observed::Observations,
+    survey::Survey,
+};
 use crate::{
     api::monitor::ear::Monitors,
     ids::{Process, Slot},
@@ -36,6 +42,34 @@ pub(crate) struct OpenStore {
     pub(crate) values: Arc<dyn Any + Send + Sync>,
 }
 
+/// What has happened in the present poll.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct Polling {
+    /// Granted ops of the execution when it began: tells it from other polls of its process.
+    pub(crate) began: u64,
+    /// Ops have points before them: this is a poll, and no op is under way.
+    pub(crate) has_points: bool,
+    /// The lazy ops that it has asked for and waits for.
+    pub(crate) asked: Slots,
+    pub(crate) left: Left,
+    /// Ops that it has performed without waiting, and grants that it has seen.
+    pub(crate) ops: u32,
+    pub(crate) grants: u32,
+    /// The sum of the deadlines that it has fixed and that the World does not have.
+    pub(crate) deadlines: u64,
+}
+
+/// What a poll has left pending so far.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
+pub(crate) enum Left {
+    #[default]
+    Nothing,
+    /// A future that had its chance to be ready.
+    Waiting,
+    /// A lazy future in its first poll, which tokio might have completed.
+    Untried,
+}
+
 /// What ops see of the execution they run in.
 pub(crate) struct Context {
     pub(crate) world: World,
@@ -47,8 +81,8 @@ pub(crate) struct Context {
     pub(crate) links: Vec<(String, bool)>,
     /// What is stored, by node and name.
     pub(crate) stores: Vec<OpenStore>,
-    /// What the process being polled has asked for and waits for.
-    pub(crate) asked: Slots,
+    pub(crate) polling: Polling,
+    pub(crate) survey: Option<Survey>,
     /// Unique among all executions of this process: handles of another one are refused.
     pub(crate) execution: u64,
     pub(crate) labels: Labels,
@@ -60,6 +94,8 @@ pub(crate) struct Context {
     pub(crate) wakers: Vec<Waker>,
     /// Wakers of leaf futures that are polled by a combinator with a waker of its own.
     pub(crate) leaf_wakers: Vec<(Process, Slot, Waker)>,
+    /// Such wakers that nothing needs any more. Their destructors are user code, and run with the rest of the execution's.
+    pub(crate) spent_wakers: Vec<Waker>,
     /// The first violation of this execution.
     pub(crate) violation: Option<Violation>,
     /// Events in words; only a confirming replay records them.
@@ -78,6 +114,30 @@ pub(crate) struct Context {
 }
 
 impl Context {
+    /// A poll begins.
+    #[inline]
+    pub(super) fn begin_poll(&mut self) {
+        self.polling = Polling { began: self.world.steps(), has_points: true, ..Polling::default() };
+    }
+
+    /// A poll ends or pauses: the deadlines that it keeps to itself become part of its history.
+    #[inline]
+    fn hold_deadlines(&mut self) {
+        if self.polling.deadlines != 0 {
+            self.world.hold_time(self.polling.deadlines);
+        }
+    }
+
+    /// The actor does something, perhaps because a future was pending.
+    #[inline]
+    pub(crate) fn acts(&mut self) {
+        match self.polling.left {
+            Left::Nothing => {}
+            Left::Waiting => self.world.doubt_lazy(self.world.actor()),
+            Left::Untried => self.world.need_eager(),
+        }
+    }
+
     /// Notes what an op did, if this execution is being recorded.
     #[inline]
     pub(crate) fn record(&mut self, site: Site, text: impl FnOnce(&Self) -> String) {
@@ -195,20 +255,50 @@ pub(crate) enum Further {
 #[inline(always)]
 #[expect(clippy::inline_always, reason = "once in every step of every execution")]
 pub(crate) fn after_pending(further: Further) -> Option<After> {
-    if further == Further::Nothing {
-        return Some(After::Outside);
-    }
-    here(|current| match current.context.borrow_mut().as_deref_mut() {
-        // Else these come first.
-        Some(context) if context.violation.is_none() && !current.self_woken.get() => {
-            match context.world.after_poll() {
-                // Nobody has to be woken for it.
-                After::Took if context.leaf_wakers.is_empty() => None,
-                after => Some(after),
-            }
+    here(|current| {
+        let mut context = current.context.borrow_mut();
+        let Some(context) = context.as_deref_mut() else { return Some(After::Outside) };
+        context.hold_deadlines();
+        // These come first.
+        if further == Further::Nothing
+            || context.violation.is_some()
+            || context.world.is_draining()
+            || current.self_woken.get()
+        {
+            return Some(After::Outside);
         }
-        _ => Some(After::Outside),
+        match context.world.after_poll() {
+            // Nobody has to be woken for it.
+            After::Took if context.leaf_wakers.is_empty() => {
+                context.begin_poll();
+                None
+            }
+            after => Some(after),
+        }
     })
+}
+
+/// Whether an execution is in place and user code runs.
+pub(super) fn is_free() -> bool {
+    here(|current| current.context.try_borrow_mut().is_ok_and(|context| context.is_some()))
+}
+
+/// Leaves the present poll where it is, until its process goes on.
+#[inline(never)]
+pub(crate) fn pause(why: Pause) {
+    let (polling, self_woken) = (with(|context| context.polling), here(|current| current.self_woken.get()));
+    with(Context::hold_deadlines);
+    if stack::pause(why) == Resume::Unwind {
+        unwind();
+    }
+    with(|context| context.polling = polling.unwrap_or_default());
+    here(|current| current.self_woken.set(self_woken));
+}
+
+/// Ends the present poll here.
+pub(crate) fn unwind() -> ! {
+    with(|context| context.polling.has_points = false);
+    std::panic::resume_unwind(Box::new(Unwound))
 }
 
 /// Who calls a process's waker.

@@ -138,7 +138,7 @@ impl Labels {
     pub(crate) fn op(&self, world: &World, op: Op) -> String {
         match op {
             Op::Start => "its start".to_owned(),
-            Op::Yield => "its turn".to_owned(),
+            Op::Yield | Op::Ready | Op::Turn(_) => "its turn".to_owned(),
             Op::Send { to, .. } => format!("room in {}", self.object(world, to)),
             Op::Reserve(to) => format!("a permit of {}", self.object(world, to)),
             Op::Receive(from) => format!("a message on {}", self.object(world, from)),

@@ -152,6 +152,12 @@ impl Live<'_> {
         if self.path.len() == length {
             return;
         }
+        if !self.paused.is_empty() {
+            self.fingerprint();
+            self.outside_mut().world.begin_kept_step();
+            self.run_out();
+            self.outside_mut().world.step_back_from_anywhere();
+        }
         let back = self.path.len() - length;
         self.path.truncate(length);
         self.status = Status::Running;
@@ -172,7 +178,10 @@ impl Live<'_> {
             learning.looks = true;
         }
         let status = self.step(choice);
-        let units = self.learning.as_mut().map(|learning| std::mem::take(&mut learning.units));
+        let units = self.learning.as_mut().map(|learning| {
+            learning.looks = false;
+            std::mem::take(&mut learning.units)
+        });
         (status, units.filter(|units| !units.is_empty()))
     }
 
@@ -180,7 +189,8 @@ impl Live<'_> {
     pub(super) fn step_learning(&mut self, choice: Choice) -> Status {
         self.fingerprint();
         let before = self.world().steps();
-        if !self.step_known(choice) {
+        // The World must not leave interrupted polls behind.
+        if !self.paused.is_empty() || !self.step_known(choice) {
             if !self.attach() {
                 return self.differs();
             }
@@ -192,10 +202,15 @@ impl Live<'_> {
                 return self.differs();
             }
         }
-        let (steps, merged) = (self.world().steps(), self.world().notes().merged_ops);
-        self.totals.steps += steps - before;
-        self.totals.merged_ops |= merged;
+        self.totals.steps += self.world().steps() - before;
         self.status
+    }
+
+    /// A task has waited for a lock that the World does not know: steps that are looked up would run through it.
+    pub(super) fn note_contention(&mut self) {
+        if let Some(learning) = &mut self.learning {
+            learning.differs = true;
+        }
     }
 
     fn differs(&mut self) -> Status {

@@ -12,15 +12,18 @@
 
 pub mod context;
 mod end;
+mod interrupted;
 mod labels;
 mod lasso;
 mod learning;
+pub(crate) mod native;
 mod nodes;
 pub(crate) mod observed;
 pub(crate) mod panics;
 mod poll;
 mod reduction;
 mod reexecute;
+mod survey;
 mod task;
 mod totals;
 pub(crate) mod traced;
@@ -36,6 +39,7 @@ use crate::{
         Choice, Granularity, World,
         fault::{Faults, Time},
         premises::Premises,
+        split::{Applied, Splits},
     },
 };
 use context::{Context, TaskFuture};
@@ -111,6 +115,10 @@ pub struct Options {
     pub faults: Faults,
     /// What is taken for granted of the program.
     pub premises: Premises,
+    /// Where steps end besides.
+    pub splits: Splits,
+    /// For how many steps a search goes on although it lacks splits.
+    pub patience: u64,
     /// Right or wrong: a path is executed that was found under them.
     pub premises_are_given: bool,
     /// Which timers may fire when.
@@ -122,6 +130,9 @@ pub struct Options {
     /// What a test leaves out of the fingerprint.
     #[cfg(feature = "test-hooks")]
     pub masked: Option<crate::world::masked::Part>,
+    /// The splits that a test has the search begin with; no probe follows then.
+    #[cfg(feature = "test-hooks")]
+    pub first_splits: Option<&'static Splits>,
     /// How a test has messages carried.
     #[cfg(feature = "test-hooks")]
     pub wire: Option<crate::world::as_set::Wire>,
@@ -138,11 +149,15 @@ impl Default for Options {
             faults: Faults::NONE,
             premises: Premises::default(),
             premises_are_given: false,
+            splits: Splits::NONE,
+            patience: u64::MAX,
             time: Time::Any,
             skew: 0,
             temperature: None,
             #[cfg(feature = "test-hooks")]
             masked: None,
+            #[cfg(feature = "test-hooks")]
+            first_splits: None,
             #[cfg(feature = "test-hooks")]
             wire: None,
         }
@@ -172,6 +187,7 @@ pub struct Live<'b> {
     context: Option<Box<Context>>,
     tasks: Vec<Option<TaskFuture<'b>>>,
     handles: Vec<Handle>,
+    paused: interrupted::Paused<'b>,
     inbox: Arc<Inbox>,
     path: Vec<Choice>,
     status: Status,
@@ -209,13 +225,15 @@ impl<'b> Live<'b> {
             world.carry(options.wire);
         }
         world.set_environment(options.faults, options.premises, options.time, options.skew);
+        world.set_splits(&options.splits);
         let context = Context {
             world,
             owner: QCellOwner::new(),
             nodes: Vec::new(),
             stores: Vec::new(),
             links: Vec::new(),
-            asked: 0,
+            polling: context::Polling::default(),
+            survey: None,
             execution: 0,
             labels: labels::Labels::default(),
             monitors: Vec::new(),
@@ -223,6 +241,7 @@ impl<'b> Live<'b> {
             spawned: Vec::new(),
             wakers: Vec::new(),
             leaf_wakers: Vec::new(),
+            spent_wakers: Vec::new(),
             violation: None,
             recorder: None,
             seed: options.seed,
@@ -238,6 +257,7 @@ impl<'b> Live<'b> {
             context: Some(Box::new(context)),
             tasks: Vec::new(),
             handles: Vec::new(),
+            paused: interrupted::Paused::default(),
             inbox: Arc::default(),
             path: Vec::new(),
             status: Status::Finished,
@@ -303,12 +323,23 @@ impl<'b> Live<'b> {
     /// Sums over all executions.
     pub fn totals(&mut self) -> Totals {
         self.absorb();
-        self.totals.clone()
+        Totals { lacks: *self.world().lacking_splits(), ..self.totals.clone() }
     }
 
     /// From the next execution on, events are recorded in words and the program's panics and prints are let through.
     pub fn set_recording(&mut self, recording: bool) {
         self.recording = recording;
+    }
+
+    /// From the next execution on, splits steps as a trace says.
+    pub fn follow_splits(&mut self, applied: &Applied) {
+        self.outside_mut().world.follow_splits(applied);
+    }
+
+    /// Whether the search should begin anew with the splits that it lacks, after so many steps that were not made here.
+    #[inline]
+    pub fn wants_splits(&self, steps: u64) -> bool {
+        !self.world().lacking_splits().is_empty() && self.totals.steps + steps >= self.options.patience
     }
 
     /// The events of this execution, if they were recorded.
@@ -347,6 +378,7 @@ impl<'b> Live<'b> {
             context.recorder = recording.then(Vec::new);
             (context.violation, context.unheard, context.unseen, context.foreign_wakes) = (None, 0, 0, 0);
             context.world.reset();
+            context.world.rewind_splits(recording);
             context.labels.forget_messages();
             // Pitfall B.18: no execution continues a clone of another.
             let body = self.installed(Process::BODY, |live| live.body.make()).0;
@@ -414,7 +446,9 @@ impl<'b> Live<'b> {
         self.totals.add(&Totals {
             executions: 0,
             steps,
-            merged_ops: context.world.notes().merged_ops,
+            merged_ops: context.world.has_refused_splits(),
+            lacks: Splits::NONE,
+            has_checkpoints: context.world.notes().forgotten,
             foreign_wakes: std::mem::take(&mut context.foreign_wakes),
             woken_first: context.woken_first.take(),
             unheard: std::mem::take(&mut context.unheard),
@@ -439,11 +473,22 @@ impl<'b> Live<'b> {
         (result, context::uninstall(&mut self.context))
     }
 
+    /// The same for a poll.
+    #[inline]
+    fn polling<R>(&mut self, process: Process, f: impl FnOnce(&mut Self) -> R) -> (R, bool) {
+        self.outside_mut().begin_poll();
+        let result = self.installed(process, f);
+        self.outside_mut().polling.has_points = false;
+        result
+    }
+
     /// Drops what is left of the execution. Destructors may perform ops; the World they act on is about to be reset.
     fn tear_down(&mut self) {
+        self.run_out();
+        self.outside_mut().spent_wakers.clear();
         let context = self.outside();
         let nothing_to_see = context.monitors.is_empty() && context.observations.is_empty();
-        let nothing_kept = context.nodes.is_empty() && context.stores.is_empty();
+        let nothing_kept = context.nodes.is_empty() && context.stores.is_empty() && context.spawned.is_empty();
         if self.tasks.iter().all(Option::is_none) && nothing_to_see && nothing_kept {
             return;
         }

@@ -13,6 +13,10 @@ impl Live<'_> {
         let actor = then.map_or(Process::FAULTS, |(process, _)| process);
         self.record_of(actor, |live| format!("crashes {}", live.label(root)));
         let members = self.outside_mut().world.crash(root);
+        for process in &members {
+            self.outside_mut().world.dropping(*process);
+            self.unwind(*process);
+        }
         for process in members {
             self.outside_mut().world.dropping(process);
             self.drop_task(process);

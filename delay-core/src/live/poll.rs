@@ -3,6 +3,8 @@
 use super::{
     Handle, Live, Status,
     context::{self, Context, Further, TaskFuture},
+    interrupted::Unwound,
+    native::stack::Pause,
     panics,
 };
 use crate::{
@@ -31,7 +33,9 @@ pub(super) fn guarded<R>(f: impl FnOnce() -> R) -> Result<R, Box<dyn Any + Send>
 
 /// What polling a process came to.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-enum Polled {
+pub(super) enum Polled {
+    /// It stands in the middle of its poll.
+    Paused(Pause),
     /// It is pending, and took another message in the World's lane.
     Took,
     /// It is pending, and settled by the World's lane.
@@ -47,7 +51,7 @@ enum Polled {
 /// Polls a process whose execution is in place.
 #[inline(always)]
 #[expect(clippy::inline_always, reason = "once in every step of every execution")]
-fn poll_on(task: &mut TaskFuture<'_>, waker: &Waker, further: Further) -> Polled {
+pub(super) fn poll_on(task: &mut TaskFuture<'_>, waker: &Waker, further: Further) -> Polled {
     loop {
         if task.as_mut().poll(&mut std::task::Context::from_waker(waker)).is_ready() {
             return Polled::Over;
@@ -230,11 +234,11 @@ impl<'b> Live<'b> {
     pub(super) fn poll(&mut self, process: Process, further: Further) -> After {
         let mut rounds = 0;
         loop {
-            let (polled, self_woken) = self.installed(process, |live| {
-                let waker = &live.handles[process.index()].waker;
-                let task = live.tasks.get_mut(process.index()).and_then(Option::as_mut);
-                task.map_or(Ok(Polled::Gone), |task| guarded(|| poll_on(task, waker, further)))
-            });
+            let (polled, self_woken) = if self.world().has_splits() {
+                self.poll_stacked(process, further)
+            } else {
+                self.poll_here(process, further)
+            };
             match polled {
                 Ok(Polled::Settled) => return After::Settled,
                 Ok(Polled::Took) => return After::Took,
@@ -247,7 +251,7 @@ impl<'b> Live<'b> {
                     self.finished(process);
                     return After::Outside;
                 }
-                Ok(Polled::Gone) => return After::Outside,
+                Ok(Polled::Gone | Polled::Paused(_)) => return After::Outside,
                 Err(payload) => {
                     self.panicked(process, payload.as_ref());
                     return After::Outside;
@@ -263,13 +267,39 @@ impl<'b> Live<'b> {
         }
     }
 
+    /// Polls a process that cannot be interrupted. Says too whether it woke itself.
+    #[inline(always)]
+    #[expect(clippy::inline_always, reason = "once in every step of every execution")]
+    fn poll_here(&mut self, process: Process, further: Further) -> (Result<Polled, Box<dyn Any + Send>>, bool) {
+        let is_surveyed = self.outside().survey.is_some();
+        self.polling(process, |live| {
+            let waker = &live.handles[process.index()].waker;
+            let task = live.tasks.get_mut(process.index()).and_then(Option::as_mut);
+            if is_surveyed {
+                context::with(Context::survey_start);
+            }
+            let polled = task.map_or(Ok(Polled::Gone), |task| guarded(|| poll_on(task, waker, further)));
+            if is_surveyed && polled.is_ok() {
+                context::with(Context::survey_end);
+            }
+            polled
+        })
+    }
+
     fn finished(&mut self, process: Process) {
+        self.outside_mut().acts();
         self.drop_task(process);
         self.record("ends");
         self.outside_mut().world.finish(process);
     }
 
     fn panicked(&mut self, process: Process, payload: &(dyn Any + Send)) {
+        self.outside_mut().acts();
+        if payload.is::<Unwound>() {
+            let name = self.label(process);
+            self.outside_mut().violate(Violation::Spinning { process: name });
+            return self.drop_task(process);
+        }
         self.totals.panics += 1;
         let (message, place) = context::take_panic().unwrap_or_else(|| (panics::text_of(payload), String::new()));
         let message = match panics::hint_for(&message) {
@@ -289,7 +319,11 @@ impl<'b> Live<'b> {
         let Some(task) = self.tasks.get_mut(process.index()).and_then(Option::take) else {
             return;
         };
-        let (dropped, _) = self.installed(process, |_| guarded(|| drop(task)));
+        let dropped = if self.paused.is_empty() || self.world().is_draining() {
+            self.installed(process, |_| guarded(|| drop(task))).0
+        } else {
+            self.drop_beside(process, task)
+        };
         self.wake_heirs(process);
         if let Err(payload) = dropped {
             self.panicked(process, payload.as_ref());

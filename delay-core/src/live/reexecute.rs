@@ -152,14 +152,16 @@ impl Live<'_> {
         let state = world.process(process);
         let waits_for = state.waiting().next().map(|pending| pending.op);
         // In no order: a combinator may ask in any.
-        let shape = state.waiting().fold(Print::default(), |bag, pending| {
+        let shape = state.waiting().filter(|pending| pending.op != Op::Woken).fold(Print::default(), |bag, pending| {
             bag.plus(Print::of_value(Domain::Process, &std::mem::discriminant(&pending.op)))
         });
         Footprint {
             history: world.history(process).of(world.names.process_print(process)).short(),
             shape: shape.with(state.status() as u64).short(),
             waits_for,
-            is_foreign: state.status() == ProcessStatus::Cancelled || state.is_live() && waits_for.is_none(),
+            is_foreign: state.status() == ProcessStatus::Cancelled
+                || state.is_aborted()
+                || state.is_live() && waits_for.is_none(),
         }
     }
 }

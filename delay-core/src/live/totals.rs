@@ -1,6 +1,9 @@
 //! What is counted and noticed over all executions, for the coverage statement.
 
-use crate::{name::Copies, world::beyond::Beyond};
+use crate::{
+    name::Copies,
+    world::{beyond::Beyond, split::Splits},
+};
 
 /// Sums over all executions of one `Live`.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
@@ -9,8 +12,12 @@ pub struct Totals {
     pub executions: u64,
     /// Steps made, re-executed ones included.
     pub steps: u64,
-    /// Some step held several ops on shared objects.
+    /// Some ops that race with other tasks were not steps of their own.
     pub merged_ops: bool,
+    /// The splits that the search lacked.
+    pub lacks: Splits,
+    /// The program calls `checkpoint`.
+    pub has_checkpoints: bool,
     /// Wakes by code the engine does not control.
     pub foreign_wakes: u64,
     /// The process that was woken so first, and where it was spawned.
@@ -70,6 +77,8 @@ impl Totals {
             executions,
             steps,
             merged_ops,
+            lacks,
+            has_checkpoints,
             foreign_wakes,
             woken_first,
             unheard,
@@ -86,6 +95,8 @@ impl Totals {
         self.executions += executions;
         self.steps += steps;
         self.merged_ops |= merged_ops;
+        self.lacks.extend(lacks);
+        self.has_checkpoints |= has_checkpoints;
         self.foreign_wakes += foreign_wakes;
         self.unheard += unheard;
         self.possible_faults |= possible_faults;

@@ -133,6 +133,12 @@ impl Meter<'_> {
         if self.left > 0 { None } else { self.look(&progress()) }
     }
 
+    /// So many steps were made again, to come back to a state.
+    #[inline]
+    pub fn retraced(&mut self, steps: usize) {
+        self.left = self.left.saturating_sub(steps as u32).max(1);
+    }
+
     #[cold]
     fn look(&mut self, progress: &Progress) -> Option<Spent> {
         let now = self.budget.elapsed();

@@ -22,6 +22,7 @@ mod resume;
 mod round;
 mod run;
 pub mod saved;
+pub mod scout;
 mod ses;
 mod shard;
 mod ss;
@@ -219,6 +220,8 @@ pub struct Settings {
     pub deterministic: bool,
     /// Which part of it.
     pub shard: Shard,
+    /// An exhaustive search leaves their parts to the other shards.
+    pub divides: bool,
     /// When to stop.
     pub limits: Limits,
 }
@@ -238,6 +241,7 @@ impl Default for Settings {
             jobs: 1,
             deterministic: false,
             shard: Shard::WHOLE,
+            divides: true,
             limits: Limits::default(),
         }
     }
@@ -261,6 +265,11 @@ impl Finding {
     pub(crate) fn of(live: &Live<'_>, deviations: Vec<Deviation>) -> Self {
         let Some(violation) = live.violation().cloned() else { crate::bug!("violated without a violation") };
         Self { deviations, violation, faults: live.world().faults(), steps: live.path().len() as u64 }
+    }
+
+    /// Not one: the search ends so that it can begin anew with the splits that it lacks.
+    pub(crate) fn lack_of_splits(live: &Live<'_>) -> Self {
+        Self { deviations: Vec::new(), violation: Violation::Premises(live.options().premises), faults: 0, steps: 0 }
     }
 
     /// Delays spent in all.

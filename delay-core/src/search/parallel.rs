@@ -161,6 +161,7 @@ impl Shared {
                 break;
             }
             let stop = match sampler(&mut worker, number) {
+                Sample::Taken if worker.live.wants_splits(0) => Stop::Found(Finding::lack_of_splits(&worker.live)),
                 Sample::Taken => continue,
                 Sample::Found(deviations) => Stop::Found(Finding::of(&worker.live, deviations)),
                 Sample::Diverged(step) => Stop::Nondeterministic(diverged(&worker.live, step)),

@@ -1,7 +1,7 @@
 //! The random baseline: a uniform choice at each step, of all of Choices(s).
 
 use super::{
-    Finding, Outcome, Program, Settings, Stop,
+    Outcome, Program, Settings, Stop,
     budget::Budget,
     cursor::Cursor,
     parallel::{self, Numbers, Sample, Worker},
@@ -31,39 +31,12 @@ pub(super) fn search<E: Explorer>(
     Outcome { coverage: sampled.coverage, stop }
 }
 
-/// Steps that are spent on looking for what a search cannot see, for each of its transitions, and at most.
-const PROBED_FOR_EACH: u64 = 64;
-const PROBED_MAX: u64 = 1 << 14;
-
-/// Where states are merged, memory that tasks share unseen can make a difference that is merged, too. So after such a search some executions are
-/// looked at as they come: a violation among them is one, whatever the search has claimed.
-pub(super) fn probe<E: Explorer>(
-    program: Program<'_>,
+pub(super) fn sample<E: Explorer>(
+    worker: &mut Worker<'_, '_>,
     explorer: &E,
     settings: &Settings,
-    budget: &Budget<'_>,
-    transitions: u64,
-) -> Option<Finding> {
-    let mut worker = Worker::new(program, settings, budget);
-    if !worker.live.is_unmasked() {
-        return None;
-    }
-    let mut left = transitions.saturating_mul(PROBED_FOR_EACH).min(PROBED_MAX);
-    let mut number = 0;
-    while left > 0 {
-        match sample(&mut worker, explorer, settings, number) {
-            Sample::Found(deviations) => return Some(Finding::of(&worker.live, deviations)),
-            // Those who run on nodes share no memory.
-            Sample::Taken if !worker.live.world().has_nodes() => {}
-            _ => return None,
-        }
-        left = left.saturating_sub(worker.live.world().choices() + 1);
-        number += 1;
-    }
-    None
-}
-
-fn sample<E: Explorer>(worker: &mut Worker<'_, '_>, explorer: &E, settings: &Settings, number: u64) -> Sample {
+    number: u64,
+) -> Sample {
     let mut random = ss::generator(settings.seed, u32::MAX, number);
     let mut deviations = Vec::new();
     let mut choices = 0;

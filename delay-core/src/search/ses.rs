@@ -17,7 +17,7 @@ use super::{
     cursor::Unsound,
     divide::divide,
     frontier::Frontier,
-    parallel, random,
+    parallel,
     round::{Round, Sums, locked},
     saved::Keep,
     visited::{Nothing, Pairs, States, Visited},
@@ -43,15 +43,7 @@ pub(super) fn search<E: Explorer>(
     budget: &Budget<'_>,
     keep: &Keep<'_>,
 ) -> Outcome {
-    let (mut outcome, _) = explore(program, explorer, settings, budget, keep);
-    let has_merged = settings.cache != Cache::Off || settings.execution == Execution::Learned;
-    if outcome.stop == Stop::Exhausted && outcome.coverage.truncated == 0 && has_merged && settings.shard.is_whole() {
-        let transitions = outcome.coverage.transitions;
-        if let Some(finding) = random::probe(program, explorer, settings, budget, transitions) {
-            outcome.stop = Stop::Found(finding);
-        }
-    }
-    outcome
+    explore(program, explorer, settings, budget, keep).0
 }
 
 /// Runs SES and hands out what is left in the frontiers.
@@ -397,7 +389,7 @@ impl<'a, 'b, V: Visited> Search<'a, 'b, V> {
             let mut coverage = locked(&self.coverage);
             coverage.completed_bound = Some(bound);
             coverage.states_per_bound.push(so_far.states);
-            if so_far.shared.is_none() {
+            if so_far.shared.is_none() && self.settings.divides {
                 so_far.shared = divide(self.settings.shard, bound, so_far, &mut frontiers);
                 coverage.shared = so_far.shared;
             }

@@ -192,11 +192,11 @@ impl<'s, 'b> Walk<'s, 'b> {
     #[cold]
     fn step_unknown(&mut self, choice: Choice) -> Result<Status, Divergence> {
         self.here()?.fingerprint();
-        debug_assert_eq!(
-            self.numbers.as_ref().map(|numbers| numbers.state.print()),
-            Some(self.live.world().sum_of_parts()),
-            "the World stands where the numbers do"
-        );
+        // Tasks that share memory unseen may do otherwise than was learnt.
+        let expected = self.numbers.as_ref().map(|numbers| numbers.state.print());
+        if self.live.status() != Status::Running || expected != Some(self.live.world().sum_of_parts()) {
+            return Err(self.live.divergence_here("the state it came to before", "another state"));
+        }
         let Some(mut numbers) = self.numbers.take() else { crate::bug!("asks numbers that are not there") };
         let (status, units) = self.live.step_looking(choice);
         self.live.fingerprint();

@@ -155,7 +155,7 @@ impl<'s, 'b, E: Explorer> Worker<'s, 'b, E> {
     fn resume(&mut self, frontier: &Frontier, number: u32, index: usize) -> Result<(), Halt> {
         let entry = frontier.entries[index];
         self.trail.go_to(frontier, number, entry.node)?;
-        self.trail.stand()?;
+        self.stand()?;
         let state = self.trail.walk.fingerprint();
         if !entry.may_be(state) {
             return Err(self.trail.diverged_here("the state it came to before", "another state"));
@@ -199,10 +199,19 @@ impl<'s, 'b, E: Explorer> Worker<'s, 'b, E> {
     /// Brings the live execution to the top of the stack, if that is what makes the next step.
     #[inline]
     fn stand_at(&mut self, state: Print) -> Result<(), Halt> {
-        if self.trail.stand()? && self.trail.walk.fingerprint() != state {
+        if self.stand()? && self.trail.walk.fingerprint() != state {
             return Err(self.trail.diverged_here("the state it came to before", "another state"));
         }
         Ok(())
+    }
+
+    #[inline]
+    fn stand(&mut self) -> Result<bool, Halt> {
+        let was_brought = self.trail.stand()?;
+        if was_brought {
+            self.meter.retraced(self.trail.walk.path().len());
+        }
+        Ok(was_brought)
     }
 
     /// Executes one transition of the top state and arrives at its successor.
@@ -321,6 +330,10 @@ impl<'s, 'b, E: Explorer> Worker<'s, 'b, E> {
 
     #[inline]
     fn tick<V: Visited>(&mut self, round: &Round, visited: &V) -> Result<(), Halt> {
+        if self.live().wants_splits(self.coverage.transitions) {
+            self.found = Some(Finding::lack_of_splits(self.live()));
+            return Err(Halt::Found);
+        }
         let Self { meter, coverage, told, waiting, .. } = self;
         let progress = || {
             let Sums { executions, transitions } = round.tell(coverage, told);

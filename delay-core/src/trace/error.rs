@@ -141,8 +141,8 @@ mod tests {
     fn the_message_says_where_what_and_what_to_do() {
         let error = TraceErrorKind::unexpected("polite", "`fail` or `pass`").hint("write it small").at(12);
         assert_eq!(error.to_string(), "line 12: expected `fail` or `pass`, found \"polite\" (write it small)");
-        let error = TraceErrorKind::Newer { version: 2 }.at(1);
-        assert!(error.to_string().starts_with("line 1: written by a newer delay: version 2; this one reads 1"));
+        let error = TraceErrorKind::Newer { version: 3 }.at(1);
+        assert!(error.to_string().starts_with("line 1: written by a newer delay: version 3; this one reads 2"));
     }
 
     #[test]

@@ -19,6 +19,7 @@ use crate::{
         Granularity,
         fault::{Faults, Time},
         premises::Premises,
+        split::Applied,
     },
 };
 pub use error::{TraceError, TraceErrorKind};
@@ -47,6 +48,8 @@ pub struct Trace {
     pub faults: Faults,
     /// What the search took for granted of the program.
     pub premises: Premises,
+    /// Where steps were split.
+    pub splits: Applied,
     /// Which timers could fire when.
     pub time: Time,
     /// How far the clocks of two nodes could differ, in nanoseconds.
@@ -139,7 +142,7 @@ impl From<&Event> for Line {
 #[cfg(test)]
 pub(crate) mod samples {
     use super::*;
-    use crate::world::{fault::Kind, premises::Fates};
+    use crate::world::{fault::Kind, premises::Fates, split::Class};
     use proptest::{prelude::*, test_runner::RngSeed};
 
     /// Always the same cases, and no regression files in the source tree.
@@ -165,6 +168,7 @@ pub(crate) mod samples {
             max_steps: 100_000,
             faults: Faults::NONE,
             premises: Premises::default(),
+            splits: Vec::new(),
             time: Time::Any,
             skew: 0,
             verdict: Verdict::Fail,
@@ -252,6 +256,8 @@ pub(crate) mod samples {
                 max_steps,
                 faults,
                 premises: Premises { fates, reads_clock },
+                splits: vec![(Class::Send, 1..=1), (Class::Send, 3..=9), (Class::Poll, 2..=2)][..seed as usize % 4]
+                    .to_vec(),
                 time,
                 skew,
                 verdict,

@@ -62,7 +62,7 @@ impl<'t> Lines<'t> {
         };
         let version = line.strip_prefix("delay trace ").map(read_u64);
         match version {
-            Some(Ok(version)) if version == u64::from(readable) => Ok(()),
+            Some(Ok(version)) if (1..=u64::from(readable)).contains(&version) => Ok(()),
             Some(Ok(version)) if version > u64::from(readable) => Err(TraceErrorKind::Newer { version }.at(at)),
             Some(Ok(_) | Err(_)) | None => Err(TraceErrorKind::Foreign { found: excerpt(line) }.at(at)),
         }

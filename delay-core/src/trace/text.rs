@@ -13,7 +13,8 @@ use super::{
     reader::Lines,
     value::{
         end_word, faults_text, granularity_word, read_deviation, read_event, read_faults, read_lasso, read_rest,
-        read_test, read_u32, read_u64, read_verdict, read_violation, read_word, waiting_word, write_process,
+        read_splits, read_test, read_u32, read_u64, read_verdict, read_violation, read_word, waiting_word,
+        write_process, write_splits,
     },
 };
 use crate::{
@@ -30,7 +31,9 @@ use std::{
 };
 
 /// The version of the grammar.
-pub const VERSION: u32 = 1;
+///
+/// Version 2 adds the line `splits`. A trace without it is written as version 1, so that pins of that version stay as they are.
+pub const VERSION: u32 = 2;
 
 /// The value of `clock`.
 const READ: &str = "read";
@@ -65,6 +68,7 @@ fn write_trace(out: &mut impl Write, trace: &Trace) -> fmt::Result {
         max_steps,
         faults,
         premises,
+        splits,
         time,
         skew,
         verdict,
@@ -76,7 +80,7 @@ fn write_trace(out: &mut impl Write, trace: &Trace) -> fmt::Result {
         events,
     } = trace;
     let TestName { package, krate, path } = test;
-    writeln!(out, "delay trace {VERSION}")?;
+    writeln!(out, "delay trace {}", if splits.is_empty() { 1 } else { VERSION })?;
     writeln!(
         out,
         "test: {} {} {}",
@@ -92,6 +96,7 @@ fn write_trace(out: &mut impl Write, trace: &Trace) -> fmt::Result {
     writeln!(out, "max_steps: {max_steps}")?;
     write_environment(out, *faults, *time, *skew)?;
     write_premises(out, *premises)?;
+    write_splits(out, splits)?;
     writeln!(out, "verdict: {verdict}")?;
     writeln!(out, "violation:")?;
     for line in violation {
@@ -118,6 +123,7 @@ fn write_decisions(out: &mut impl Write, trace: &Trace) -> fmt::Result {
         max_steps: _,
         faults,
         premises,
+        splits,
         time,
         skew,
         verdict: _,
@@ -132,6 +138,7 @@ fn write_decisions(out: &mut impl Write, trace: &Trace) -> fmt::Result {
     writeln!(out, "{} {}", granularity_word(*granularity), end_word(*end))?;
     write_environment(out, *faults, *time, *skew)?;
     write_premises(out, *premises)?;
+    write_splits(out, splits)?;
     write_lasso(out, *lasso)?;
     write_schedule(out, schedule)
 }
@@ -218,6 +225,7 @@ pub fn parse(text: &str) -> Result<Trace, TraceError> {
     let skew = lines.field_if("skew", read_u64)?.unwrap_or_default();
     let fates = lines.field_if("fates", |value| read_word(value, &[Fates::AtReceive, Fates::AtSend], Fates::name))?;
     let reads_clock = lines.field_if("clock", |value| read_word(value, &[true], |_| READ))?;
+    let splits = lines.field_if("splits", read_splits)?.unwrap_or_default();
     let verdict = lines.field("verdict", read_verdict)?;
     let violation = lines.section("violation", read_violation)?.into_iter().map(|(_, line)| line).collect();
     let delays = lines.field("delays", read_u64)?;
@@ -237,6 +245,7 @@ pub fn parse(text: &str) -> Result<Trace, TraceError> {
         max_steps,
         faults,
         premises: Premises { fates: fates.unwrap_or_default(), reads_clock: reads_clock.unwrap_or_default() },
+        splits,
         time: time.unwrap_or_default(),
         skew,
         verdict,
@@ -344,7 +353,7 @@ end of trace
             ("fn main() {}\n", "line 1: not a delay trace: it begins with \"fn main() {}\""),
             ("delay trace one\n", "line 1: not a delay trace"),
             ("delay trace 0\n", "line 1: not a delay trace"),
-            ("delay trace 2\nanything", "line 1: written by a newer delay: version 2; this one reads 1"),
+            ("delay trace 3\nanything", "line 1: written by a newer delay: version 3; this one reads 2"),
             ("---\nsource: a.rs\n", "line 1: the snapshot's header has no second line"),
             (&snapshot("fn main() {}"), "line 8: not a delay trace: it begins with"),
             (&snapshot("delay trace 7"), "line 8: written by a newer delay: version 7"),

@@ -12,6 +12,7 @@ use crate::{
     world::{
         Granularity,
         fault::{Faults, Kind},
+        split::{Applied, Class},
     },
 };
 use std::{borrow::Cow, fmt};
@@ -57,6 +58,28 @@ pub(super) fn read_faults(value: &str) -> Result<Faults, TraceErrorKind> {
         let most = read_u32(most).ok().filter(|most| *most > 0 && all.left(kind) == 0).ok_or_else(wrong)?;
         Ok(all.with(kind, most))
     })
+}
+
+pub(super) fn write_splits(out: &mut impl fmt::Write, splits: &Applied) -> fmt::Result {
+    if splits.is_empty() {
+        return Ok(());
+    }
+    let words: Vec<String> =
+        splits.iter().map(|(class, range)| format!("{} {}-{}", class.name(), range.start(), range.end())).collect();
+    writeln!(out, "splits: {}", words.join(", "))
+}
+
+pub(super) fn read_splits(value: &str) -> Result<Applied, TraceErrorKind> {
+    let read = |split: &str| {
+        let (name, range) = split.split_once(' ')?;
+        let (class, _) = Class::ALL.into_iter().find(|(_, other)| *other == name)?;
+        let (from, to) = range.split_once('-')?;
+        Some((class, read_u32(from).ok()?..=read_u32(to).ok()?)).filter(|(_, range)| !range.is_empty())
+    };
+    let splits: Option<Applied> = value.split(", ").map(read).collect();
+    splits
+        .filter(|splits| splits.is_sorted_by(|one, next| (one.0, one.1.end()) < (next.0, next.1.start())))
+        .ok_or_else(|| TraceErrorKind::unexpected(value, "ascending splits such as `send 1-3, poll 2-2`".to_owned()))
 }
 
 impl fmt::Display for Verdict {

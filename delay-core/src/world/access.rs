@@ -27,6 +27,10 @@ pub struct Place(u32);
 impl Place {
     /// The monitors, as a list.
     pub const MONITORS: Self = Self(3);
+    /// The time of day.
+    pub const CLOCK: Self = Self(7);
+    /// The values that invariants look at.
+    pub const OBSERVED: Self = Self(11);
 
     /// A mailbox, or what tasks share.
     pub const fn object(object: Object) -> Self {
@@ -39,7 +43,7 @@ impl Place {
     }
 
     /// A monitor, by number.
-    const fn monitor(number: usize) -> Self {
+    pub(super) const fn monitor(number: usize) -> Self {
         Self((number as u32) << 2 | 2)
     }
 
@@ -388,6 +392,8 @@ impl World {
                 // Nobody else decides these, or they are refused.
                 Op::Start
                 | Op::Yield
+                | Op::Ready
+                | Op::Turn(_)
                 | Op::Woken
                 | Op::Cancel
                 | Op::Choose(_)

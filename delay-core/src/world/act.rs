@@ -10,130 +10,18 @@ use super::{
     mailbox::{Mailbox, Queued},
     network::Fate,
     note_stale,
-    op::{Immediate, Observation, Op, Site},
-    process::Status,
+    op::{Immediate, Observation, Op, Pending},
+    split::race::{Aspect, Use},
     step::{RECEIVE, RESERVE, SEND, kind_now},
     words::Delivery,
 };
 use crate::{
     explorer::Event,
     hash::{Domain, Print},
-    ids::{Message, Object, Process, Slot},
-    name::Point,
+    ids::{Message, Object, Process},
 };
 
 impl World {
-    /// Spawns a process from the actor. It is polled to its first op right after the actor, unless its start is a step of its
-    /// own: then it waits for that.
-    pub fn spawn(&mut self, site: Site) -> Process {
-        self.journal.note(|| Act::Spawn(site));
-        let parent = self.actor;
-        let history = &mut self.histories[parent.index()];
-        let k = history.spawned;
-        history.spawned += 1;
-        // With the counters: a child may hold what its parent drew or created.
-        let local = Print::of(Domain::Process).and(history.of(Print::default())).with(u64::from(k));
-        let history = *history;
-        self.touch_print(parent);
-        let child = self.names.child(parent, k);
-        self.follow_start(child, history, k, local);
-        self.touch_process(child, Kind::Spawn);
-        self.begin(child, local);
-        self.histories[child.index()].inherit(&history);
-        let node = self.processes[parent.index()].node;
-        self.processes[child.index()].node = node;
-        if self.names.is_apart(Point::Start(local)) {
-            self.processes[child.index()].insert(Op::Start, site);
-            self.refresh(child);
-        }
-        child
-    }
-
-    /// A freshly spawned process is about to be polled within its spawner's step.
-    pub fn begin_first_poll(&mut self, child: Process) {
-        self.actor = child;
-        self.first_poll = child != Process::BODY;
-        self.inside = self.first_poll.then(|| Point::Start(self.local_of(child)));
-    }
-
-    /// Its first poll is over.
-    pub fn end_first_poll(&mut self, child: Process, spawner: Process) {
-        (self.first_poll, self.inside) = (false, None);
-        // Whoever could not run before can now because of the spawner's step.
-        self.actor = spawner;
-        if self.processes[child.index()].is_live() {
-            self.touch_waits(child);
-            self.refresh(child);
-        }
-    }
-
-    /// The actor has returned.
-    pub fn finish(&mut self, process: Process) {
-        if self.first_poll && self.processes[process.index()].handles > 0 {
-            self.visible();
-        }
-        self.end(process, Status::Finished);
-    }
-
-    pub(super) fn end(&mut self, process: Process, status: Status) {
-        self.touch_process(process, Kind::End);
-        let mut pending = std::mem::take(&mut self.processes[process.index()].pending);
-        for (index, op) in pending.iter().enumerate() {
-            self.withdraw(process, Slot(index as u32), *op);
-        }
-        pending.clear();
-        let state = &mut self.processes[process.index()];
-        (state.pending, state.in_use, state.unseen, state.status) = (pending, 0, 0, status);
-        state.lane = None;
-        self.touch_print(process);
-        self.refresh(process);
-        self.events.push(Event::Finish(process));
-        let joiners = std::mem::take(&mut self.processes[process.index()].joiners);
-        for joiner in &joiners {
-            self.refresh(*joiner);
-        }
-        self.processes[process.index()].joiners = joiners;
-    }
-
-    /// A handle that can abort the process exists: an abort can hit it between any two of its ops.
-    pub fn add_handle(&mut self, process: Process) {
-        self.journal.note(|| Act::AddHandle(process));
-        self.processes[process.index()].handles += 1;
-    }
-
-    /// Such a handle is gone. Returns whether the process is over.
-    pub fn release_handle(&mut self, process: Process) -> bool {
-        self.journal.note(|| Act::ReleaseHandle(process));
-        // Whoever ends last drops the result.
-        self.touch_process(process, Kind::Read);
-        let state = &mut self.processes[process.index()];
-        // The process may belong to an execution that is being dropped after its state was reset.
-        state.handles = state.handles.saturating_sub(1);
-        let is_over = state.status.is_over();
-        self.journal.note(|| Act::Answered(u64::from(is_over)));
-        is_over
-    }
-
-    /// Aborts a process: from now on its only step is to be dropped.
-    pub fn abort(&mut self, target: Process, site: Site) {
-        self.journal.note(|| Act::Abort(target, site));
-        self.touch_process(target, Kind::Abort);
-        self.shared_op();
-        let state = &mut self.processes[target.index()];
-        if !state.is_live() || state.cancelled {
-            return;
-        }
-        state.cancelled = true;
-        state.insert(Op::Cancel, site);
-        // It never runs on, whatever its timers do.
-        self.sleepers.retain(|(process, _)| *process != target);
-        self.choosing.retain(|(process, ..)| *process != target);
-        self.touch_print(target);
-        if target != self.actor {
-            self.refresh(target);
-        }
-    }
-
     /// Creates a mailbox on behalf of the actor.
     pub fn create(&mut self, delivery: Delivery, capacity: u32, one_message: bool) -> Object {
         self.journal.note(|| Act::Create { delivery, capacity, one_message });
@@ -173,7 +61,6 @@ impl World {
     #[inline(always)]
     #[expect(clippy::inline_always, reason = "a few flags")]
     pub(super) fn visible(&mut self) {
-        self.notes.merged_ops |= self.notes.ops_in_step > 0;
         self.apart_from_inside();
     }
 
@@ -245,6 +132,7 @@ impl World {
         rule: Rule,
         fate: Fate,
     ) -> Observation {
+        self.uses(to, Aspect::Contents, Use::Write);
         let message = self.next_message();
         if self.is_lost(from, to) {
             return Observation::Lost(message);
@@ -311,6 +199,7 @@ impl World {
         self.shared_op_on(to);
         self.touch_room(to);
         self.touch_room_now(to);
+        self.asks_for_room(to);
         let mailbox = &self.mailboxes[to.index()];
         // What a destructor says while its node crashes is not said.
         let result = if mailbox.closed || self.is_crashing() {
@@ -325,6 +214,17 @@ impl World {
         result
     }
 
+    /// The actor wants room in a mailbox, and would not wait for it.
+    fn asks_for_room(&mut self, to: Object) {
+        let mailbox = &self.mailboxes[to.index()];
+        if mailbox.closed {
+            self.uses(to, Aspect::Receivers, Use::Settled);
+        } else if mailbox.capacity != u32::MAX {
+            self.uses(to, Aspect::Room, Use::Write);
+            self.uses(to, Aspect::Receivers, Use::Read);
+        }
+    }
+
     /// Takes a permit without waiting.
     ///
     /// # Errors
@@ -333,6 +233,7 @@ impl World {
         self.journal.note(|| Act::ReserveNow(to));
         self.touch_object(to, Kind::Write);
         self.touch_room_now(to);
+        self.asks_for_room(to);
         self.shared_op_on(to);
         let actor = self.actor;
         let mailbox = &mut self.mailboxes[to.index()];
@@ -373,6 +274,11 @@ impl World {
     /// Room that was granted is free again.
     pub(super) fn give_back(&mut self, object: Object) {
         self.touch_object(object, Kind::Write);
+        self.uses(object, Aspect::Room, Use::Give);
+        if !self.mailboxes[object.index()].has_room() {
+            self.frees_room(object);
+        }
+        self.uses(object, Aspect::Senders, Use::Give);
         self.visible_on(object);
         let mailbox = &mut self.mailboxes[object.index()];
         // A permit may be dropped with its execution, while the World stands elsewhere.
@@ -393,8 +299,17 @@ impl World {
         self.touch_order(from);
         let taken = self.take(from, 0, |_| ());
         match &taken {
-            Some(queued) => self.touch_taking(from, queued, false),
-            None => self.touch_object(from, Kind::Miss),
+            Some(queued) => {
+                self.touch_taking(from, queued, false);
+                // On a network a later message may overtake this one.
+                let how = if self.mailboxes[from.index()].is_networked { Use::Read } else { Use::Settled };
+                self.uses(from, Aspect::Contents, how);
+            }
+            None => {
+                self.touch_object(from, Kind::Miss);
+                self.uses(from, Aspect::Contents, Use::Read);
+                self.uses(from, Aspect::Senders, Use::Read);
+            }
         }
         let (result, seen) = match taken {
             Some(queued) => (Immediate::Done(queued.message), queued.id),
@@ -421,38 +336,13 @@ impl World {
         self.observe_of_kind(self.actor, about, op << 8 | kind_now(result), seen);
     }
 
-    /// Looks at how far a process has come: an observation.
-    pub fn look_at_process(&mut self, process: Process) -> Status {
-        self.journal.note(|| Act::LookAtProcess(process));
-        self.touch_process(process, Kind::Read);
-        self.shared_op();
-        let status = self.processes[process.index()].status;
-        self.follow_value(Print::default().with(status as u64));
-        self.observe_of(self.names.process_print(process), Print::default().with(status as u64));
-        self.journal.note(|| Act::Answered(status as u64));
-        status
-    }
-
-    /// Joins a process without waiting; returns whether it has ended.
-    pub fn join_now(&mut self, child: Process) -> bool {
-        self.journal.note(|| Act::JoinNow(child));
-        self.touch_process(child, Kind::Read);
-        self.shared_op();
-        let over = !self.processes[child.index()].is_live();
-        let seen = if over { self.result_of(child) } else { Print::default() };
-        let actor = self.actor;
-        self.observe(actor, Op::Join(child), Observation::Done, Some(seen));
-        let seen = self.local_of(actor);
-        self.journal.note(|| Act::Answered(seen.short()));
-        over
-    }
-
     /// The future of the actor depends only on `state`: its history is forgotten.
     ///
     /// Returns false, and changes nothing, if another op of the process is pending: that op is part of its state too.
     pub fn checkpoint(&mut self, state: Print) -> bool {
         self.journal.note(|| Act::Checkpoint(state));
-        if self.processes[self.actor.index()].in_use > 0 {
+        let is_its_own = |pending: &Pending| pending.is_in_use() && !matches!(pending.op, Op::Cancel | Op::Woken);
+        if self.processes[self.actor.index()].pending.iter().any(is_its_own) {
             return false;
         }
         self.histories[self.actor.index()].local = state;

@@ -111,6 +111,17 @@ impl World {
         }
     }
 
+    /// What follows are no steps, and is taken back. The result is for [`World::end_run_out`].
+    pub(crate) fn begin_run_out(&mut self) -> u32 {
+        self.journal.is_over = true;
+        self.journal.cannot
+    }
+
+    /// Steps count again.
+    pub(crate) fn end_run_out(&mut self, cannot: u32) {
+        (self.journal.is_over, self.journal.cannot) = (false, cannot);
+    }
+
     /// The actor drops messages that were lost, of which nothing tells that they were, and has done something since so many acts.
     pub(crate) fn dropped_lost(&mut self, acts: usize) {
         if self.journal.acts() > acts {

@@ -7,7 +7,7 @@
 
 use super::{
     World,
-    op::{Grant, Op, Pending},
+    op::{Grant, Manner, Op, Pending},
     process::ProcessState,
 };
 use crate::ids::{Process, Slot};
@@ -86,7 +86,12 @@ impl World {
         }
         match state.pending.first() {
             // What most wait for.
-            Some(only) if state.in_use == 1 && only.state == Grant::Waiting && !state.cancelled => {
+            Some(only)
+                if state.in_use == 1
+                    && only.state == Grant::Waiting
+                    && only.manner == Manner::Lazy
+                    && !state.cancelled =>
+            {
                 self.ready_op(process, &only.op)
             }
             _ => self.count_all(process, state),
@@ -102,10 +107,18 @@ impl World {
         if pending.state != Grant::Waiting || pending.behind != 0 {
             return 0;
         }
-        if self.processes[process.index()].cancelled {
+        let state = &self.processes[process.index()];
+        if state.is_interrupted {
+            return u32::from(matches!(pending.op, Op::Turn(_) | Op::Choose(_)));
+        }
+        if state.cancelled && !(state.lingers && self.is_deferred(pending)) {
             return u32::from(pending.op == Op::Cancel);
         }
-        self.ready_op(process, &pending.op)
+        match pending.manner {
+            Manner::Lazy => self.ready_op(process, &pending.op),
+            Manner::Eager | Manner::Lone => self.ready_eager(process, pending),
+            Manner::Woken => 0,
+        }
     }
 
     /// How many alternatives an op has that its process waits for.
@@ -124,6 +137,8 @@ impl World {
         match op {
             Op::Start
             | Op::Yield
+            | Op::Ready
+            | Op::Turn(_)
             | Op::Woken
             | Op::Cancel
             | Op::Choose(_)
@@ -194,7 +209,7 @@ impl World {
                 Op::Cancel => 0,
                 Op::Woken => 1,
                 Op::Start => 2,
-                Op::Yield => 3,
+                Op::Yield | Op::Ready | Op::Turn(_) => 3,
                 Op::Choose(_) => 4,
                 Op::Join(_) => 5,
                 Op::Receive(_) => 6,
@@ -229,10 +244,9 @@ impl World {
         })
     }
 
-    /// What tells an op from the others of its process: its place, and its number among those of that place.
+    /// See [`Pending::mark`].
     pub(super) fn op_mark(&self, process: Process, slot: Slot) -> u64 {
-        let Pending { site, number, .. } = self.processes[process.index()].pending[slot.index()];
-        u64::from(site.line()) << 32 ^ u64::from(site.column()) << 16 ^ u64::from(number)
+        self.processes[process.index()].pending[slot.index()].mark()
     }
 
     /// Order of a process's ops that are equal otherwise: by place, and by their numbers there.

@@ -1,8 +1,8 @@
 //! Time: the timers that may fire, in what order, and the messages that were held back. The moves of [`Process::CLOCK`].
 
 use super::{
-    World, beyond::Beyond, environment::Happened, fault::Time, mailbox::Queued, node::Node, op::Op, step::Next,
-    words::Delivery,
+    World, access::Place, beyond::Beyond, environment::Happened, fault::Time, mailbox::Queued, node::Node, op::Op,
+    split::race::Use, step::Next, words::Delivery,
 };
 use crate::{
     hash::{Domain, Print},
@@ -23,6 +23,7 @@ impl World {
     /// The actor looked at the clock.
     pub fn look_at_clock(&mut self) -> u64 {
         self.beyond_journal(Beyond::Time);
+        self.uses_place(Place::CLOCK, Use::Read);
         let now = self.actors_now();
         self.see_time(now);
         now
@@ -102,7 +103,7 @@ impl World {
     #[inline]
     pub(super) fn timer_choices(&self) -> u32 {
         match self.environment.time {
-            Time::Any if self.has_order => {
+            Time::Any if self.has_order || self.has_splits() => {
                 self.sleepers.iter().filter(|sleeper| self.may_fire(**sleeper)).count() as u32
             }
             Time::Any => self.sleepers.len() as u32,
@@ -141,6 +142,11 @@ impl World {
     /// A timer fires. One that comes after its time shows that the clock of its node is slow.
     pub(super) fn reach(&mut self, process: Process, deadline: u64) {
         self.now = self.now.max(deadline);
+        if !self.lets_time_pass() {
+            self.doubt_all_lazy();
+        } else if self.reads_clock() {
+            self.uses_place(Place::CLOCK, Use::Write);
+        }
         if self.environment.skew > 0
             && !self.lets_time_pass()
             && let Some(root) = self.node_of(process)

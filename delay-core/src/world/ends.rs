@@ -1,6 +1,12 @@
 //! The ends of a channel: who can send, who receives, and what others see when the last one goes.
 
-use super::{World, access::Kind, journal::Act, mailbox::Reception};
+use super::{
+    World,
+    access::{Kind, Place},
+    journal::Act,
+    mailbox::Reception,
+    split::race::{Aspect, Use},
+};
 use crate::ids::Object;
 
 impl World {
@@ -8,6 +14,8 @@ impl World {
     pub fn close(&mut self, object: Object) {
         self.journal.note(|| Act::Close(object));
         self.shared_op_on(object);
+        self.uses(object, Aspect::Contents, Use::Read);
+        self.uses(object, Aspect::Receivers, Use::Give);
         self.end_receiver(object);
     }
 
@@ -35,6 +43,11 @@ impl World {
         }
         if reception == Reception::Open {
             self.drops_end(object);
+            self.uses(object, Aspect::Receivers, Use::Give);
+            if !self.mailboxes[object.index()].queue.is_empty() {
+                // What is dropped here could have been refused instead.
+                self.uses(object, Aspect::Contents, Use::Settled);
+            }
         }
         self.mailboxes[object.index()].queue.clear();
         self.end_receiver(object);
@@ -56,6 +69,7 @@ impl World {
     pub fn add_sender(&mut self, object: Object) {
         self.journal.note(|| Act::AddSender(object));
         self.touch_object(object, Kind::Gain);
+        self.note_use(Place::object(object), Aspect::Handles, Use::Give);
         self.mailboxes[object.index()].senders += 1;
     }
 
@@ -64,6 +78,7 @@ impl World {
     pub fn drop_sender(&mut self, object: Object) {
         self.journal.note(|| Act::DropSender(object));
         self.touch_object(object, Kind::Loss);
+        self.uses(object, Aspect::Senders, Use::Give);
         self.drops_end(object);
         let senders = &mut self.mailboxes[object.index()].senders;
         // The mailbox may belong to an execution that is being dropped after its state was reset.

@@ -158,6 +158,8 @@ impl World {
             before: _,
             looked: _,
             looks: _,
+            // Constant for a search, or of the running step.
+            splitting: _,
             // A function of who watches.
             is_lane_open: _,
             // Constant for a search.
@@ -207,7 +209,9 @@ impl World {
         // Pitfall B.11: deadlines are relative, since absolute time would make every state different.
         self.sleepers.iter().fold(Print::default(), |bag, sleeper| {
             let who = self.names.process_print(sleeper.0);
-            let timer = Print::of(Domain::Clock).and(who).with(self.op_mark(sleeper.0, sleeper.1));
+            let timer = Print::of(Domain::Clock)
+                .and(who)
+                .with(self.op_mark(sleeper.0, sleeper.1) ^ u64::from(!self.may_fire(*sleeper)) << 63);
             bag.plus(timer.with(self.deadline(*sleeper).wrapping_sub(self.now)))
         })
     }

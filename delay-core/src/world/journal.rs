@@ -11,6 +11,7 @@ use super::{
     op::{Immediate, Op, Site},
     order::Slots,
     shared::again::SharedAct,
+    split::Class,
     words::Delivery,
 };
 use crate::{
@@ -29,6 +30,16 @@ pub enum Act {
     LookAtWait(Slot),
     /// It asked for some ops before others.
     AskInOrder(Slots, Slots),
+    /// It came to a point before an op; where there are splits, it saw whether it was interrupted.
+    Point(Class),
+    /// It polled an eager future, and saw what came of it.
+    Attempt(Slot),
+    /// It found a timer run out.
+    Expire(Slot),
+    /// It waits for a choice in the middle of a poll.
+    Interrupt,
+    /// It had the end of a process reported to a mailbox.
+    ReportTo(Process, Object),
     /// It stopped waiting.
     Cancel(Slot),
     /// It spawned.
@@ -198,6 +209,19 @@ impl World {
             }
             // Only where that made no difference.
             Act::AskInOrder(..) => {}
+            Act::Point(class) => {
+                let is_interrupted = self.point(class);
+                if self.has_splits() {
+                    return Told::Answer(u64::from(is_interrupted));
+                }
+            }
+            Act::Attempt(slot) => {
+                self.attempt(slot);
+                return Told::Answer(self.local_of(actor).short());
+            }
+            Act::Expire(slot) => self.expire(slot),
+            Act::Interrupt => self.interrupt(),
+            Act::ReportTo(process, object) => self.report_to(process, object),
             Act::Cancel(slot) => self.cancel(actor, slot),
             Act::Spawn(site) => return Told::Spawned(self.spawn(site)),
             Act::Copies(count) => self.declare_copies(count),

@@ -11,7 +11,8 @@ use super::{
     history::History,
     mailbox::Queued,
     note_stale,
-    op::{Grant, Immediate, Observation, Op, Pending, Site},
+    op::{Grant, Immediate, Manner, Observation, Op, Pending, Site},
+    split::race::{Aspect, Use},
     step::{RECEIVE, SEND, kind, kind_now},
 };
 use crate::{
@@ -105,8 +106,17 @@ impl World {
         match state.pending.first_mut() {
             Some(place) => {
                 (place.op, place.site, place.state, place.taken, place.number) = (op, site, waiting, None, 0);
+                place.manner = Manner::Lazy;
             }
-            None => state.pending.push(Pending { op, site, state: waiting, taken: None, number: 0, behind: 0 }),
+            None => state.pending.push(Pending {
+                op,
+                site,
+                state: waiting,
+                taken: None,
+                number: 0,
+                behind: 0,
+                manner: Manner::Lazy,
+            }),
         }
         let mailbox = self.mailboxes.plain_mut(from.index());
         (state.in_use, state.lane) = (1, mailbox.is_straight.then_some(from));
@@ -153,6 +163,7 @@ impl World {
         if !mailbox.readers.unnoted().is_empty() {
             self.refresh_readers(from);
         }
+        self.begin_phase(false);
         true
     }
 
@@ -203,6 +214,7 @@ impl World {
             return None;
         }
         self.shared_op_on(to);
+        self.uses(to, Aspect::Contents, Use::Write);
         let (from, message) = (self.actor, self.next_message());
         // Where no histories are kept nobody asks what it is.
         let id = if self.names.keeps_histories() { self.observe_send(from, to, content) } else { Print::default() };

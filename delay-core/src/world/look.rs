@@ -1,6 +1,13 @@
 //! Looking at a mailbox without changing it.
 
-use super::{World, access::Kind, beyond::Beyond, journal::Act, mailbox::Mailbox};
+use super::{
+    World,
+    access::Kind,
+    beyond::Beyond,
+    journal::Act,
+    mailbox::Mailbox,
+    split::race::{Aspect, Use},
+};
 use crate::{hash::Print, ids::Object};
 
 /// What a process looks at, of what can be said of a mailbox in a number.
@@ -23,6 +30,17 @@ pub enum Look {
 }
 
 impl Look {
+    fn aspects(self) -> &'static [Aspect] {
+        match self {
+            Self::Room => &[Aspect::Room],
+            Self::Queued | Self::IsEmpty => &[Aspect::Contents],
+            Self::Senders => &[Aspect::Senders, Aspect::Handles],
+            Self::HasSenders => &[Aspect::Senders],
+            Self::IsClosed => &[Aspect::Receivers],
+            Self::IsOver => &[Aspect::Senders, Aspect::Receivers],
+        }
+    }
+
     /// What is to be seen.
     fn at(self, mailbox: &Mailbox) -> u64 {
         match self {
@@ -42,6 +60,9 @@ impl World {
     pub fn look(&mut self, object: Object, look: Look) -> u64 {
         self.journal.note(|| Act::LookAt(object, look));
         let seen = look.at(&self.mailboxes[object.index()]);
+        for aspect in look.aspects() {
+            self.uses(object, *aspect, Use::Read);
+        }
         self.see(object, seen);
         self.journal.note(|| Act::Answered(seen));
         seen

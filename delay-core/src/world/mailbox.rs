@@ -73,6 +73,8 @@ pub struct Mailbox {
     pub(super) readers: Waiters,
     /// Processes that wait for room in it or for its end, each once per op.
     pub(super) writers: Waiters,
+    /// See `backlog.rs`.
+    pub(super) backlog: Vec<(Process, u64)>,
     /// Cached part of the state's fingerprint, and whether it must be computed anew.
     pub(super) print: Print,
     pub(super) stale: bool,
@@ -96,12 +98,14 @@ impl Assign for Mailbox {
             reader,
             readers,
             writers,
+            backlog,
             print,
             stale,
         } = self;
         queue.assign(&other.queue);
         readers.assign(&other.readers);
         writers.assign(&other.writers);
+        backlog.clone_from(&other.backlog);
         (*delivery, *capacity, *senders, *reserved) = (other.delivery, other.capacity, other.senders, other.reserved);
         (*closed, *abandoned, *is_bound, *host) = (other.closed, other.abandoned, other.is_bound, other.host);
         (*is_networked, *copies, *reader) = (other.is_networked, other.copies, other.reader);
@@ -128,6 +132,7 @@ impl Mailbox {
             reader: None,
             readers: Waiters::new(Line::readers(object), looked.clone()),
             writers: Waiters::new(Line::writers(object), looked),
+            backlog: Vec::new(),
             print: Print::default(),
             stale: false,
         }
@@ -150,6 +155,7 @@ impl Mailbox {
             reader,
             readers,
             writers,
+            backlog,
             print,
             stale,
         } = self;
@@ -160,13 +166,14 @@ impl Mailbox {
         queue.clear();
         readers.reset();
         writers.reset();
+        backlog.clear();
     }
 
     /// Whether another message fits.
     #[inline]
     pub fn has_room(&self) -> bool {
         // One without bounds is not asked how much it holds.
-        self.capacity == u32::MAX || (self.queue.len() as u32).saturating_add(self.reserved) < self.capacity
+        self.capacity == u32::MAX || self.room() > 0
     }
 
     /// Whether the receiver was closed or dropped.
@@ -196,6 +203,11 @@ impl Mailbox {
 
     /// How many more messages fit.
     pub fn room(&self) -> u32 {
+        self.unused().saturating_sub(self.backlog.len() as u32)
+    }
+
+    /// The same, with the room that belongs to sends that wait.
+    pub(super) fn unused(&self) -> u32 {
         self.capacity.saturating_sub(self.queued()).saturating_sub(self.reserved)
     }
 
@@ -356,6 +368,7 @@ impl Mailbox {
             reader: _,
             readers: _,
             writers: _,
+            backlog,
             print: _,
             stale: _,
         } = self;
@@ -363,6 +376,8 @@ impl Mailbox {
         let flags =
             u64::from(*closed) | u64::from(*abandoned) << 1 | u64::from(*is_bound) << 2 | u64::from(*reserved) << 3;
         let print = Print::of(Domain::Mailbox).and(name).with(flags);
+        let print =
+            backlog.iter().fold(print, |print, (process, mark)| print.and(names.process_print(*process)).with(*mark));
         host.map_or(print, |node| print.and(names.process_print(node)))
     }
 }

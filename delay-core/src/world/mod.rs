@@ -15,6 +15,7 @@ pub mod access;
 mod act;
 #[cfg(feature = "test-hooks")]
 pub mod as_set;
+mod backlog;
 pub mod beyond;
 mod choice;
 mod clock;
@@ -46,8 +47,10 @@ mod queue;
 mod refresh;
 mod refused;
 pub mod shared;
+pub mod split;
 mod step;
 pub mod store;
+mod task;
 mod tracked;
 mod undo;
 mod wait;
@@ -147,6 +150,7 @@ pub struct World {
     /// The start, or the last op, that was taken inside the running step: what others can see must not follow it there.
     inside: Option<Point>,
     notes: Notes,
+    splitting: split::Splitting,
     /// Whether nobody watches what is done: see `lane.rs`.
     is_lane_open: bool,
     /// Some op of this execution is, or was, behind another.
@@ -183,8 +187,7 @@ pub struct World {
 pub struct Notes {
     /// Ops on shared objects in the current step so far.
     ops_in_step: u32,
-    /// Some step held more than one op on shared objects.
-    pub merged_ops: bool,
+
     /// Something others can see happened in a first poll, or after an op inside the step: that start, or that op, must be a
     /// step of its own.
     pub early: Option<Point>,
@@ -197,7 +200,7 @@ pub struct Notes {
     /// A FIFO mailbox was created under `macro` granularity.
     pub fifo_in_macro: bool,
     /// Some process has forgotten in a step what it had seen.
-    forgotten: bool,
+    pub forgotten: bool,
 }
 
 impl World {
@@ -234,6 +237,7 @@ impl World {
             first_poll: false,
             inside: None,
             notes: Notes::default(),
+            splitting: split::Splitting::default(),
             is_lane_open: false,
             has_order: false,
             tells_sent: true,

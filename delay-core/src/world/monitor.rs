@@ -8,6 +8,7 @@ use super::{
     beyond::Beyond,
     journal::Act,
     parts::{Part, PartState, Seen},
+    split::race::Use,
 };
 use crate::hash::{Domain, Print};
 
@@ -71,6 +72,7 @@ impl World {
     /// In which state a monitor is before it hears what the actor announces.
     pub fn ask_monitor(&mut self, monitor: usize) -> u64 {
         self.journal.note(|| Act::AskMonitor(monitor));
+        self.uses_place(Place::monitor(monitor), Use::Write);
         self.look_at_monitor(monitor);
         let state = self.monitors[monitor].short();
         self.journal.note(|| Act::Answered(state));

@@ -38,6 +38,10 @@ impl World {
         let mailbox = &mut self.mailboxes[object.index()];
         (mailbox.is_networked, mailbox.copies, mailbox.is_straight) = (true, copies, false);
         let is_ordered = mailbox.delivery != Delivery::Unordered;
+        if mailbox.delivery == Delivery::PerSender && self.decides_at_send(object) {
+            // Where a message may land depends on the order of all that are queued.
+            self.names.remember_arrival(object);
+        }
         self.make_possible(&[Kind::Drop, Kind::Delay]);
         if is_ordered {
             self.make_possible(&[Kind::Reorder]);

@@ -114,6 +114,7 @@ impl World {
         self.beyond_journal(Beyond::Nodes);
         let is_up = self.node(root).is_up;
         self.shared_op();
+        self.need_own_step();
         self.observe_of(self.names.process_print(root), Print::default().with(u64::from(is_up)));
         is_up
     }
@@ -201,6 +202,7 @@ impl World {
     /// A process asks for the crash or the restart of a node.
     pub(super) fn perform_on_node(&mut self, process: Process, slot: Slot, op: Op) -> Next {
         self.conclude(process, slot, Observation::Done, None);
+        self.commit();
         let then = Some((process, slot));
         match op {
             Op::Crash(root) if self.node(root).is_up => Next::Crash(root, then),

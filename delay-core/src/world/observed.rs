@@ -4,9 +4,11 @@
 
 use super::{
     World,
+    access::Place,
     beyond::Beyond,
     journal::Act,
     parts::{Part, PartState, Seen},
+    split::race::Use,
 };
 use crate::hash::{Domain, IdMap, IdSet, Print};
 
@@ -51,6 +53,7 @@ impl World {
         self.journal.note(|| Act::Observe(name, value));
         self.cannot_reduce("observe(..) (an invariant looks at states, of which it leaves some out)");
         self.shared_op();
+        self.uses_place(Place::OBSERVED, Use::Write);
         let shown = &mut self.shown;
         let next = shown.names.len() as u32;
         let number = *shown.names.entry(name).or_insert(next) as usize;

@@ -5,6 +5,7 @@ use super::{
     mailbox::Queued,
     order::Slots,
     shared::Ask,
+    split::Class,
     store::{Access, Store},
 };
 use crate::{
@@ -24,6 +25,10 @@ pub enum Op {
     Start,
     /// `yield_now`.
     Yield,
+    /// An await that never has to wait.
+    Ready,
+    /// Going on in the middle of a poll, with an op of this class.
+    Turn(Class),
     /// Sending to a mailbox; `content` is the value's fingerprint if the user gave one.
     Send {
         /// The mailbox.
@@ -116,9 +121,28 @@ pub struct Pending {
     pub(super) number: u32,
     /// The ops of its process that are ahead of it: it is not granted before them.
     pub(super) behind: Slots,
+    pub(super) manner: Manner,
+}
+
+/// How a future comes by its op: see `split/eager.rs`.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Manner {
+    /// The op is granted, then the future is polled.
+    Lazy,
+    /// The future is woken when the op is ready, and its poll performs it.
+    Eager,
+    /// An eager one that was woken and not polled since.
+    Woken,
+    /// An eager one that is all its process waits for: its op is granted with the wake.
+    Lone,
 }
 
 impl Pending {
+    /// What tells it from the other ops of its process: its place, and its number among those of that place.
+    pub(super) fn mark(&self) -> u64 {
+        u64::from(self.site.line()) << 32 ^ u64::from(self.site.column()) << 16 ^ u64::from(self.number)
+    }
+
     #[inline]
     pub(super) fn is_in_use(&self) -> bool {
         self.state != Grant::Free
@@ -129,7 +153,7 @@ impl Pending {
     pub(super) fn stage(&self) -> u64 {
         match self.state {
             Grant::Free => 0,
-            Grant::Waiting => 1,
+            Grant::Waiting => 1 | (self.manner as u64) << 3,
             Grant::Granted(_) => 2,
             Grant::Dormant => 3,
             Grant::Held => 4,

@@ -4,12 +4,7 @@
 //! An op keeps which others are ahead of it: those that were ready when their process last asked, until they no longer are. What gets
 //! ready while the process waits is a race with the rest, as it is on a real machine.
 
-use super::{
-    World,
-    beyond::Beyond,
-    journal::Act,
-    op::{Grant, Op, Pending},
-};
+use super::{World, beyond::Beyond, journal::Act, op::Pending, split::race::Use};
 use crate::ids::{Process, Slot};
 
 /// Some of the ops that a process waits for, a bit for each slot. Those past the last bit are never ahead, nor behind.
@@ -37,6 +32,10 @@ impl World {
         self.cannot_reduce("a timeout, or a biased select!, of what is ready at once");
         self.beyond_journal(Beyond::Order);
         self.has_order = true;
+        for slot in (0..Slots::BITS).filter(|slot| ahead & Slot(*slot).bit() != 0) {
+            // Had it become ready later, the others could have won.
+            self.asks_whether_ready(self.processes[process.index()].pending[slot as usize].op, Use::Settled);
+        }
         for (index, pending) in self.processes[process.index()].pending.iter_mut().enumerate() {
             if then & Slot(index as u32).bit() != 0 {
                 pending.behind |= ahead;
@@ -55,19 +54,11 @@ impl World {
     /// Which of these ops of a process would be ready if it were polled now. What takes time, or comes by the network, is not.
     fn ready_at_once(&self, process: Process, among: Slots) -> Slots {
         let state = &self.processes[process.index()];
-        let is_ready = |op: Op| {
-            let is_local = match op {
-                Op::Send { to: object, .. } | Op::Reserve(object) | Op::Receive(object) | Op::Closed(object) => {
-                    !self.mailboxes[object.index()].is_networked
-                }
-                Op::Join(_) | Op::Shared { .. } => true,
-                _ => false,
-            };
-            is_local && self.ready_op(process, &op) > 0
-        };
+
         let ops = state.pending.iter().enumerate().map(|(index, pending)| (Slot(index as u32).bit() & among, pending));
-        let is_ready =
-            |(slot, pending): &(Slots, &Pending)| *slot != 0 && pending.state == Grant::Waiting && is_ready(pending.op);
+        let is_ready = |(slot, pending): &(Slots, &Pending)| {
+            *slot != 0 && self.is_deferred(pending) && self.ready_op(process, &pending.op) > 0
+        };
         ops.filter(is_ready).fold(0, |slots, (slot, _)| slots | slot)
     }
 
@@ -100,6 +91,7 @@ impl World {
     /// Whether a timer may fire before what else its process waits for.
     #[inline]
     pub(super) fn may_fire(&self, (process, slot): (Process, Slot)) -> bool {
-        !self.has_order || self.processes.unnoted(process.index()).pending[slot.index()].behind == 0
+        let state = self.processes.unnoted(process.index());
+        !state.is_interrupted && state.pending[slot.index()].behind == 0
     }
 }

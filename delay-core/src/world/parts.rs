@@ -347,7 +347,7 @@ impl World {
     pub fn rest_of_parts(&self) -> Rest {
         let off = |sleeper: (Process, Slot)| self.deadline(sleeper).wrapping_sub(self.now);
         let is_ordered = self.environment.time == Time::Ordered;
-        let may_fire = |sleeper: &&(Process, Slot)| !is_ordered || self.is_due(**sleeper);
+        let may_fire = |sleeper: &&(Process, Slot)| self.may_fire(**sleeper) && (!is_ordered || self.is_due(**sleeper));
         Rest {
             choosing: self.choosing.clone(),
             sleepers: self.sleepers.iter().map(|sleeper| (sleeper.0, sleeper.1, off(*sleeper))).collect(),
@@ -388,6 +388,11 @@ impl World {
             lane: _,
             alternatives: _,
             cancelled,
+            lingers,
+            is_interrupted,
+            origin,
+            reports_to,
+            report: _,
             node,
             handles,
             joiners,
@@ -398,7 +403,7 @@ impl World {
             Alternatives::Queued(object) => (true, object.index() as u32),
         };
         let counted = (alternatives, in_use, unseen, handles);
-        let flags = (*status as u8, cancelled, node.map(Process::number));
+        let flags = (*status as u8, cancelled, node.map(Process::number), lingers, is_interrupted, origin, reports_to);
         let mut identity = Print::of_value(Domain::Part, &(process.number(), flags, counted));
         for pending in pending {
             identity = identity.and(identity_of_op(pending));
@@ -440,6 +445,8 @@ impl World {
             reader,
             readers: _,
             writers: _,
+            // In its print.
+            backlog: _,
             print: _,
             stale: _,
         } = mailbox;
@@ -449,7 +456,7 @@ impl World {
         let identity = Print::of_value(Domain::Part, &(counted, flags, of));
         let print = mailbox.fingerprint(self.names.object_print(object), &self.names);
         let is_peculiar = *is_networked && !is_bound && host.is_none();
-        PartState { is_peculiar, ..PartState::of(identity, print) }
+        PartState { is_peculiar, ..PartState::of(identity.and(print), print) }
     }
 }
 
@@ -488,7 +495,7 @@ pub fn identity_of_message(queued: &Queued) -> Print {
 
 fn identity_of_op(pending: &Pending) -> Print {
     // Where something is behind something else, nothing is learnt.
-    let Pending { op, site, state, taken, number, behind: _ } = pending;
+    let Pending { op, site, state, taken, number, behind: _, manner: _ } = pending;
     if *state == Grant::Free {
         return Print::of(Domain::Part);
     }

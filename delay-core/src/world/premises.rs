@@ -61,7 +61,7 @@ impl World {
 
     /// Whether what time it is, is part of the state.
     #[inline]
-    pub(super) fn reads_clock(&self) -> bool {
+    pub(crate) fn reads_clock(&self) -> bool {
         self.environment.premises.reads_clock
     }
 

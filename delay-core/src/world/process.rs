@@ -1,12 +1,13 @@
 //! The state of one process but for its history: what it waits for, and how far it has come.
 
 use super::{
-    op::{Grant, Op, Pending, Site},
+    op::{Grant, Manner, Op, Pending, Site},
+    split::Origin,
     tracked::Assign,
 };
 use crate::{
     hash::{Domain, Print},
-    ids::{Object, Process, Slot},
+    ids::{Message, Object, Process, Slot},
 };
 use std::mem::take;
 
@@ -46,6 +47,15 @@ pub struct ProcessState {
     /// between steps, for every process but the actor within one too.
     pub(super) alternatives: u32,
     pub(super) cancelled: bool,
+    /// It was aborted, and may go on with lazy ops that are ready.
+    pub(super) lingers: bool,
+    /// It stands in the middle of a poll. A function of its history.
+    pub(super) is_interrupted: bool,
+    /// Where it was spawned.
+    pub(super) origin: Origin,
+    /// The mailbox that is told of its end, and the message that did.
+    pub(super) reports_to: Option<Object>,
+    pub(crate) report: Option<Message>,
     /// The node it belongs to, by the node's first process.
     pub(super) node: Option<Process>,
     /// Handles through which it can be aborted. A function of the states of those who hold them.
@@ -75,6 +85,11 @@ impl ProcessState {
             lane: None,
             alternatives: 0,
             cancelled: false,
+            lingers: false,
+            is_interrupted: false,
+            origin: Origin::default(),
+            reports_to: None,
+            report: None,
             node: None,
             handles: 0,
             joiners: Vec::new(),
@@ -93,6 +108,11 @@ impl ProcessState {
             lane,
             alternatives,
             cancelled,
+            lingers,
+            is_interrupted,
+            origin,
+            reports_to,
+            report,
             node,
             handles,
             joiners: _,
@@ -100,6 +120,23 @@ impl ProcessState {
         } = self;
         (*status, *in_use, *unseen, *alternatives, *cancelled) = (Status::Live, 0, 0, 0, false);
         (*handles, *node, *print, *lane) = (0, None, Print::default(), None);
+        (*lingers, *is_interrupted, *origin, *reports_to, *report) = (false, false, Origin::default(), None, None);
+    }
+
+    /// Goes on from the turn in this slot.
+    pub(super) fn resume(&mut self, slot: Slot) {
+        self.pending[slot.index()].state = Grant::Free;
+        (self.in_use, self.is_interrupted) = (self.in_use - 1, false);
+    }
+
+    /// Whether it stands in the middle of a poll.
+    pub fn is_interrupted(&self) -> bool {
+        self.is_interrupted
+    }
+
+    /// Whether it was aborted.
+    pub fn is_aborted(&self) -> bool {
+        self.cancelled
     }
 
     /// Starts again.
@@ -171,10 +208,18 @@ impl ProcessState {
             && let Some(place) = self.pending.get_mut(free)
         {
             (place.op, place.site, place.state, place.taken) = (op, site, Grant::Waiting, None);
-            place.number = number;
+            (place.number, place.manner) = (number, Manner::Lazy);
             return Slot(free as u32);
         }
-        self.pending.push(Pending { op, site, state: Grant::Waiting, taken: None, number, behind: 0 });
+        self.pending.push(Pending {
+            op,
+            site,
+            state: Grant::Waiting,
+            taken: None,
+            number,
+            behind: 0,
+            manner: Manner::Lazy,
+        });
         Slot(self.pending.len() as u32 - 1)
     }
 
@@ -189,6 +234,12 @@ impl ProcessState {
             lane: _,
             alternatives: _,
             cancelled,
+            // Functions of the histories, its own and its spawner's.
+            lingers: _,
+            is_interrupted: _,
+            origin: _,
+            reports_to: _,
+            report: _,
             // The nearest ancestor, by name, that is the root of a node: those stand in the environment's part.
             node: _,
             handles: _,

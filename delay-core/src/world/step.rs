@@ -12,8 +12,9 @@ use super::{
     mailbox::{Mailbox, Queued},
     network::Fate,
     note_stale,
-    op::{Grant, Immediate, Observation, Op},
+    op::{Grant, Immediate, Manner, Observation, Op},
     process::Status,
+    split::race::{Aspect, Use},
     store::Access,
     waiters::leave,
     words::Delivery,
@@ -104,6 +105,7 @@ impl World {
         self.happened.clear();
         self.taken.clear();
         self.notes.ops_in_step = 0;
+        self.begin_phase(false);
         self.inside = None;
         self.accesses.begin();
     }
@@ -120,6 +122,9 @@ impl World {
             return None;
         }
         self.choosing.remove(0);
+        // Nothing has come between the step before and this one.
+        self.commit();
+        self.processes[process.index()].is_interrupted = false;
         self.begin_step(process);
         self.steps += 1;
         let seen = Print::default().with(u64::from(choice.alternative));
@@ -137,12 +142,31 @@ impl World {
         }
     }
 
+    /// Grants what a process waits for.
+    #[inline]
+    pub(super) fn perform(&mut self, process: Process, slot: Slot, alternative: u32) -> Next {
+        let state = &self.processes[process.index()];
+        let pending = &state.pending[slot.index()];
+        match (pending.op, pending.manner) {
+            (Op::Turn(class), _) => self.perform_turn(process, slot, class),
+            (_, Manner::Eager) => self.wake_eager(process, slot),
+            _ => {
+                if state.cancelled {
+                    self.doubt_lazy(process);
+                }
+                return self.perform_op(process, slot, alternative);
+            }
+        }
+        self.steps += 1;
+        Next::Poll(process, slot)
+    }
+
     #[inline(always)]
     #[expect(
         clippy::inline_always,
         reason = "what is performed is nearly always a receive, whose result then need not pass through memory"
     )]
-    pub(super) fn perform(&mut self, process: Process, slot: Slot, alternative: u32) -> Next {
+    pub(super) fn perform_op(&mut self, process: Process, slot: Slot, alternative: u32) -> Next {
         self.steps += 1;
         self.touch_others(process, slot);
         match self.processes[process.index()].pending[slot.index()].op {
@@ -156,14 +180,16 @@ impl World {
 
     /// Performs what is no receive of a message.
     fn perform_other(&mut self, process: Process, slot: Slot, alternative: u32) -> Next {
-        let op = self.processes[process.index()].pending[slot.index()].op;
+        let pending = self.processes[process.index()].pending[slot.index()];
+        let op = pending.op;
         // First, so that its value is named by it: two that send at once send different values.
         if op.has_value() && self.names.keeps_histories() && self.processes[process.index()].in_use > 1 {
             self.observe_which(process, slot);
         }
         let (observation, seen) = match op {
-            Op::Start | Op::Yield | Op::Woken => (Observation::Done, None),
+            Op::Start | Op::Yield | Op::Ready | Op::Woken => (Observation::Done, None),
             Op::Down(root) => {
+                self.commit();
                 leave(&mut self.node_mut(root).watchers, process);
                 (Observation::Done, None)
             }
@@ -200,7 +226,7 @@ impl World {
                 self.sleepers.retain(|sleeper| *sleeper != (process, slot));
                 (Observation::Done, None)
             }
-            Op::Choose(_) => crate::bug!("an explicit choice is resolved before anything else"),
+            Op::Choose(_) | Op::Turn(_) => crate::bug!("{op:?} is granted elsewhere"),
             Op::Shared { object, ask } => {
                 let Some(performed) = self.perform_shared(process, slot, object, ask) else {
                     self.notes.ops_in_step += 1;
@@ -209,7 +235,8 @@ impl World {
                 performed
             }
         };
-        if !matches!(op, Op::Yield | Op::Start | Op::Woken) {
+        self.leave_backlog(process, &pending);
+        if !matches!(op, Op::Yield | Op::Ready | Op::Start | Op::Woken) {
             self.notes.ops_in_step += 1;
         }
         self.conclude(process, slot, observation, seen);
@@ -236,7 +263,7 @@ impl World {
 
     /// Which of several ops it was, decides what is left: two may look alike otherwise.
     #[cold]
-    fn observe_which(&mut self, process: Process, slot: Slot) {
+    pub(super) fn observe_which(&mut self, process: Process, slot: Slot) {
         let mark = self.op_mark(process, slot);
         let what = Print::of(Domain::Observation).with(mark);
         if self.looks.follow() {
@@ -257,7 +284,7 @@ impl World {
         }
         let tag = match op {
             Op::Start => 1,
-            Op::Yield => 2,
+            Op::Yield | Op::Ready | Op::Turn(_) => 2,
             Op::Send { .. } => SEND,
             Op::Reserve(_) => RESERVE,
             Op::Receive(_) => RECEIVE,
@@ -284,7 +311,9 @@ impl World {
             Op::Join(child) | Op::Crash(child) | Op::Restart(child) | Op::Down(child) => {
                 self.names.process_print(child).short()
             }
-            Op::Start | Op::Yield | Op::Sleep(_) | Op::Choose(_) | Op::Woken | Op::Cancel => 0,
+            Op::Start | Op::Ready | Op::Turn(_) | Op::Yield | Op::Sleep(_) | Op::Choose(_) | Op::Woken | Op::Cancel => {
+                0
+            }
         };
         self.observe_of_kind(process, about, tag << 8 | kind(observation), seen);
     }
@@ -353,7 +382,11 @@ impl World {
         mailbox.writers.forget(process);
         if mailbox.closed {
             self.touch_object(to, Kind::SeeClosed);
+            self.uses(to, Aspect::Receivers, Use::Settled);
             return (Observation::Closed, None);
+        }
+        if mailbox.capacity != u32::MAX {
+            self.uses(to, Aspect::Room, Use::Take);
         }
         let fate = if self.decides_at_send(to) {
             let fate = self.fates(sender, to, rule).nth(alternative as usize);
@@ -370,9 +403,11 @@ impl World {
         let mailbox = &mut self.mailboxes[to.index()];
         mailbox.writers.forget(actor);
         if mailbox.closed {
+            self.uses(to, Aspect::Receivers, Use::Settled);
             return (Observation::Closed, None);
         }
         mailbox.reserved += 1;
+        self.uses(to, Aspect::Room, Use::Take);
         self.touch_mailbox_print(to);
         self.refresh_writers(to);
         (Observation::Done, None)
@@ -421,6 +456,9 @@ impl World {
         }
         let slot = state.sole()?;
         let pending = &state.pending[slot.index()];
+        if pending.manner != Manner::Lazy || state.is_interrupted {
+            return None;
+        }
         match (self.granularity, &pending.op) {
             (Granularity::Send, Op::Receive(from)) => {
                 let mailbox = &self.mailboxes[from.index()];
@@ -432,7 +470,7 @@ impl World {
                 goes_on.then_some(Further::Receive(slot, *from))
             }
             (Granularity::Macro, Op::Send { to, .. }) if !self.commutes_with_others(*to) => None,
-            (Granularity::Macro, Op::Send { .. } | Op::Yield) => {
+            (Granularity::Macro, Op::Send { .. } | Op::Yield | Op::Ready) => {
                 (self.ready(process, pending) == 1).then_some(Further::Other(slot))
             }
             _ => None,
@@ -455,6 +493,7 @@ impl World {
             return None;
         }
         self.inside = Some(point);
+        self.begin_phase(false);
         self.touch_process(process, Kind::Inside);
         match further {
             Further::Receive(slot, from) => {
@@ -486,11 +525,16 @@ impl World {
         let queued = mailbox.take(alternative)?;
         note_stale(&mut mailbox.stale, &mut self.stale_mailboxes, from);
         self.taken.push((from, queued.id));
+        let is_bounded = mailbox.capacity != u32::MAX;
         if mailbox.is_waited_for() {
             self.refresh_readers(from);
             if !had_room {
+                self.frees_room(from);
                 self.refresh_writers(from);
             }
+        }
+        if is_bounded {
+            self.uses(from, Aspect::Room, Use::Give);
         }
         Some(queued)
     }

@@ -120,6 +120,7 @@ impl World {
         store: Store,
         access: Access,
     ) -> (Observation, Option<Print>) {
+        self.commit();
         match access {
             Access::Write(content) => {
                 let message = self.next_message();

@@ -160,6 +160,14 @@ impl World {
         self.first_poll = false;
     }
 
+    /// Takes back a kept step that may have done what is not kept. There was none of that before, or no step would be kept.
+    pub(crate) fn step_back_from_anywhere(&mut self) {
+        self.environment.nodes.clear();
+        self.environment.decisions.clear();
+        self.stores.clear();
+        self.step_back();
+    }
+
     /// Whether the last kept step has shown values of which it is not known that the invariants hold.
     pub(crate) fn shows_news(&self) -> bool {
         let before = self.before.steps.last().map(|kept| kept.bag);

@@ -9,7 +9,8 @@ use super::{
     beyond::Beyond,
     journal::Act,
     network::Fate,
-    op::{Grant, Observation, Op, Pending, Site},
+    op::{Grant, Manner, Observation, Op, Pending, Site},
+    shared::Ask,
     store::Access,
     waiters::leave,
 };
@@ -85,7 +86,9 @@ impl World {
             Op::Reserve(object) | Op::Closed(object) => self.mailboxes[object.index()].writers.push(process),
             Op::Join(child) => self.processes[child.index()].joiners.push(process),
             Op::Sleep(_) => {
-                self.sleepers.push((process, slot));
+                if !self.processes[process.index()].cancelled {
+                    self.sleepers.push((process, slot));
+                }
                 self.meets_time();
             }
             Op::Shared { object, .. } => self.wait_shared(process, object),
@@ -101,6 +104,8 @@ impl World {
             | Op::Send { .. }
             | Op::Start
             | Op::Yield
+            | Op::Ready
+            | Op::Turn(_)
             | Op::Woken
             | Op::Cancel
             | Op::Crash(_)
@@ -173,6 +178,10 @@ impl World {
     /// mailbox, a send has its room.
     #[inline]
     pub fn set_aside(&mut self, process: Process) {
+        if self.processes[process.index()].is_interrupted {
+            return;
+        }
+        self.forget_lone_miss(process);
         if self.processes[process.index()].unseen > 0 {
             self.set_aside_unseen(process);
         }
@@ -211,6 +220,14 @@ impl World {
         }
     }
 
+    /// Whether others can tell that the op in a slot is given up: it may stand in a queue.
+    pub(crate) fn is_queued(&self, process: Process, slot: Slot) -> bool {
+        self.processes[process.index()].pending.get(slot.index()).is_some_and(|pending| match pending.op {
+            Op::Send { .. } | Op::Reserve(_) => pending.manner != Manner::Lazy,
+            op => matches!(op, Op::Shared { ask: Ask::Acquire(_) | Ask::Queued(_) | Ask::Woken(_), .. }),
+        })
+    }
+
     /// The future of an op was dropped: nobody waits for it any more, and what it was granted goes back.
     pub fn cancel(&mut self, process: Process, slot: Slot) {
         if process == self.actor {
@@ -240,7 +257,10 @@ impl World {
     pub(super) fn withdraw(&mut self, process: Process, slot: Slot, was: Pending) {
         match (was.state, was.op) {
             (_, Op::Shared { object, ask }) => self.withdraw_shared(process, slot, was, object, ask),
-            (Grant::Waiting, op) => self.stop_waiting(process, slot, op),
+            (Grant::Waiting, op) => {
+                self.stop_waiting(process, slot, op);
+                self.leave_backlog(process, &was);
+            }
             (Grant::Granted(Observation::Received(_)), Op::Receive(from)) => {
                 self.touch_object(from, Kind::Write);
                 if let Some(queued) = was.taken {
@@ -281,7 +301,15 @@ impl World {
                 leave(&mut self.node_mut(root).watchers, process);
             }
             Op::Shared { object, ask } => self.stop_waiting_shared(process, slot, object, ask),
-            Op::Start | Op::Yield | Op::Woken | Op::Cancel | Op::Crash(_) | Op::Restart(_) | Op::Store(..) => {}
+            Op::Start
+            | Op::Yield
+            | Op::Ready
+            | Op::Turn(_)
+            | Op::Woken
+            | Op::Cancel
+            | Op::Crash(_)
+            | Op::Restart(_)
+            | Op::Store(..) => {}
         }
     }
 }

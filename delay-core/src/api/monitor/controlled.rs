@@ -5,6 +5,7 @@ use super::{
     ear::{Listener, Registered, Tell, short_type_name},
 };
 use crate::{
+    api::point::{self, Class},
     limits,
     live::{context, panics},
     verdict::Violation,
@@ -24,6 +25,7 @@ pub(super) fn register<M: Monitor>(monitor: M) -> Option<(u64, usize)> {
         if context.monitors.len() == limits::MONITORS_MAX {
             return None;
         }
+        context.specifies();
         context.monitors.extend(registered.take());
         Some((context.execution, context.world.add_monitor(state, is_hot)))
     })
@@ -44,6 +46,7 @@ where
 
 /// Tells the monitors of the execution.
 pub(super) fn announce<E: fmt::Debug + 'static>(event: &E, site: Site) {
+    let _op = point::op(Class::Announce);
     // What a destructor says while its node crashes is not said.
     let Some(count) =
         context::with(|context| (!context.world.is_crashing()).then(|| context.world.count_monitors())).flatten()

@@ -1,7 +1,11 @@
 //! Nodes under test: the World has them, and a search may crash them.
 
 use crate::{
-    api::{backend, leaf::Leaf},
+    api::{
+        backend,
+        leaf::Leaf,
+        point::{self, Class},
+    },
     ids::Process,
     live::context::{self, Init, TaskFuture},
     world::{
@@ -80,6 +84,7 @@ impl Controlled {
 
     #[track_caller]
     pub(super) fn is_up(&self) -> bool {
+        let _op = point::op(Class::Look);
         backend::within(self.execution, |context| context.world.look_at_node(self.root))
     }
 

@@ -8,6 +8,7 @@ use crate::{
     api::{
         backend::{self, Side},
         payload::Payload,
+        point::{self, Class},
     },
     world::op::Site,
 };
@@ -74,6 +75,7 @@ impl Barrier {
 
 impl Gate {
     async fn wait(&self, site: Site) -> bool {
+        let op = point::op(Class::Send);
         let opened = self.opened.subscribe();
         let mut is_leader = false;
         self.arrived.send_modify(|arrived| {
@@ -82,7 +84,9 @@ impl Gate {
         });
         if is_leader {
             self.opened.send_modify(|times| *times += 1);
-        } else if opened.into_change(site).await.is_err() {
+        }
+        drop(op);
+        if !is_leader && opened.into_change(site).await.is_err() {
             crate::bug!("a barrier is gone while somebody waits at it");
         }
         is_leader

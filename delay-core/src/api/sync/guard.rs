@@ -8,6 +8,7 @@ use crate::{
     api::{
         backend::{self, Side},
         payload::Payload,
+        point::{self, Class},
     },
     hash::Print,
     world::shared::Change,
@@ -133,8 +134,11 @@ impl<G: Deref> Guarded<G> {
 impl<G: Deref> Drop for Guarded<G> {
     fn drop(&mut self) {
         if let Some(held) = &mut self.held {
+            let _op = point::op(Class::Release);
             let (guard, print, access) = (self.guard.as_deref(), self.print, self.access);
             held.release(held.count, || Self::change(guard, print, access));
+            // Within the op: the next holder may run right after it.
+            self.guard = None;
         }
     }
 }

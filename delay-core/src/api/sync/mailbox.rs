@@ -11,6 +11,7 @@ use crate::{
         leaf::Leaf,
         owned::Owned,
         payload::{Payload, View},
+        point::{self, Class},
     },
     hash::Print,
     ids::{Message, Object, Process},
@@ -139,14 +140,14 @@ impl<T, V: View<T>> Core<T, V> {
             }
         ));
         let value = match (seen, value.take()) {
-            (Observation::Sent(_), None) => return Poll::Ready(Ok(())),
+            (Observation::Sent(_), None) => return sent(leaf),
             (_, Some(value)) => value,
             (_, None) => crate::bug!("a send without a value"),
         };
         if let Observation::Sent(message) = seen {
             self.record_departure(recording, site, message, &value, "to");
             backend::within(self.execution, |context| self.put(context, message, value));
-            return Poll::Ready(Ok(()));
+            return sent(leaf);
         }
         if let Observation::Lost(message) = seen {
             self.record_departure(recording, site, message, &value, "in vain to");
@@ -157,17 +158,8 @@ impl<T, V: View<T>> Core<T, V> {
     }
 
     /// Polls a receive; none means that nothing can come any more.
-    #[inline(always)]
-    #[expect(clippy::inline_always, reason = "half of all polls go no further than this")]
+    #[inline]
     pub(crate) fn poll_receive(&self, leaf: &mut Leaf, cx: &task::Context<'_>) -> Poll<Option<T>> {
-        if leaf.is_new() {
-            leaf.begin_receive(cx, self.object);
-            return Poll::Pending;
-        }
-        self.poll_receive_again(leaf, cx)
-    }
-
-    fn poll_receive_again(&self, leaf: &mut Leaf, cx: &task::Context<'_>) -> Poll<Option<T>> {
         let (from, site) = (self.object, leaf.site());
         let arrived = task::ready!(leaf.poll_with(
             cx,
@@ -226,6 +218,7 @@ impl<T, V: View<T>> Core<T, V> {
     /// Sends without waiting; what cannot be sent comes back.
     #[track_caller]
     pub(crate) fn send_now(&self, value: T, site: Site) -> Result<(), (T, Immediate)> {
+        let _op = point::op(Class::Send);
         let content = self.view.content(&value);
         let mut value = Some(value);
         let (sent, recording) = self.sent_now(&mut value, |world| world.send_now(self.object, content));
@@ -241,6 +234,7 @@ impl<T, V: View<T>> Core<T, V> {
     /// Takes a permit without waiting.
     #[track_caller]
     pub(crate) fn reserve_now(&self, site: Site) -> Result<(), Immediate> {
+        let _op = point::op(Class::Look);
         let (reserved, recording) = self.now(|context| context.world.reserve_now(self.object));
         let what = if reserved.is_ok() { "gets a permit of" } else { "gets no permit of" };
         self.record(recording, site, || what.to_owned());
@@ -250,6 +244,7 @@ impl<T, V: View<T>> Core<T, V> {
     /// Sends through a permit.
     #[track_caller]
     pub(crate) fn send_reserved(&self, value: T, site: Site) {
+        let _op = point::op(Class::Send);
         let content = self.view.content(&value);
         let mut value = Some(value);
         let (sent, _) = self.sent_now(&mut value, |world| world.send_reserved(self.object, content));
@@ -280,6 +275,7 @@ impl<T, V: View<T>> Core<T, V> {
     /// Receives without waiting.
     #[track_caller]
     pub(crate) fn receive_now(&self, site: Site) -> Result<T, Immediate> {
+        let _op = point::op(Class::Look);
         let ((received, taken), recording) = self.now(|context| {
             let received = context.world.receive_now(self.object);
             let Immediate::Done(message) = received else { return (received, None) };
@@ -366,18 +362,30 @@ fn told(context: &mut Context, seen: Observation) -> (Observation, bool) {
     (seen, context.recorder.is_some())
 }
 
+/// A send is complete, and its value is in the mailbox.
+#[inline]
+fn sent<T>(leaf: &Leaf) -> Poll<Result<(), T>> {
+    if leaf.is_eager() {
+        point::after();
+    }
+    Poll::Ready(Ok(()))
+}
+
 impl<T, V> Core<T, V> {
     pub(crate) fn add_sender(&self) {
+        let _op = point::op(Class::Clone);
         backend::within_if(self.execution, |context| context.world.add_sender(self.object));
     }
 
     pub(crate) fn drop_sender(&self) {
+        let _op = point::op(Class::Drop);
         backend::within_if(self.execution, |context| context.world.drop_sender(self.object));
     }
 
     /// A weak sender becomes a sender, unless none is left: an observation.
     #[track_caller]
     pub(crate) fn revive_sender(&self) -> bool {
+        let _op = point::op(Class::Look);
         let revived = self.look(Look::HasSenders) != 0;
         if revived {
             self.add_sender();
@@ -410,6 +418,8 @@ impl<T, V> Core<T, V> {
     /// endpoint that was moved elsewhere: then what is queued is the network's. Dropped where its execution is not, what is queued stays
     /// until the last handle is gone.
     pub(crate) fn drop_receiver(&self, reception: Reception) {
+        // With what is queued: which values those are is not in the history of the task.
+        let _op = (reception == Reception::Open).then(|| point::op(Class::Close));
         let dropped = context::with(|context| {
             let is_there = context.execution == self.execution;
             let is_owned = self.values.is_owned_by(context);
@@ -427,6 +437,7 @@ impl<T, V> Core<T, V> {
             (gone, has_lost.then(|| context.world.journal.acts()))
         });
         let Some((gone, has_lost)) = dropped else { return };
+
         // Outside any borrow: destructors are the user's code.
         drop(gone);
         if let Some(acts) = has_lost {
@@ -437,12 +448,14 @@ impl<T, V> Core<T, V> {
     /// The receiver is closed explicitly; what is queued can still be received.
     #[track_caller]
     pub(crate) fn close(&self) {
+        let _op = point::op(Class::Close);
         backend::within(self.execution, |context| context.world.close(self.object));
     }
 
     /// Looks at the mailbox: an observation of the actor.
     #[track_caller]
     pub(crate) fn look(&self, look: Look) -> u64 {
+        let _op = point::op(Class::Look);
         backend::within(self.execution, |context| context.world.look(self.object, look))
     }
 
@@ -454,6 +467,7 @@ impl<T, V> Core<T, V> {
 
     /// Gives a permit back.
     pub(crate) fn release(&self) {
+        let _op = point::op(Class::Release);
         backend::within_if(self.execution, |context| context.world.release(self.object));
     }
 }

@@ -7,6 +7,7 @@ use crate::{
     api::{
         backend::{self, Side},
         leaf::Leaf,
+        point::{self, Class},
     },
     ids::Object,
     world::{
@@ -82,6 +83,7 @@ impl Notify {
     fn notify(&self, controlled: impl FnOnce(&mut crate::world::World, Object), theirs: fn(&theirs::Notify)) {
         match &self.inner {
             Side::Controlled(control) => {
+                let _op = point::op(Class::Send);
                 backend::within(control.execution, |context| controlled(&mut context.world, control.object));
             }
             Side::Tokio(notify) => theirs(notify),
@@ -125,6 +127,7 @@ impl Listening {
     fn new(of: &Side<Control, Arc<theirs::Notify>>, site: Site) -> Self {
         let inner = match of {
             Side::Controlled(of) => {
+                let _op = point::op(Class::Look);
                 let ticket = backend::within(of.execution, |context| context.world.listen(of.object));
                 Side::Controlled(Asking { of: *of, ticket, leaf: Leaf::new(of.execution, site), over: false })
             }
@@ -139,6 +142,7 @@ impl Listening {
             Side::Tokio(notified) => notified.as_mut().enable(),
             Side::Controlled(asking) if asking.over => true,
             Side::Controlled(asking) => {
+                let _op = point::op(Class::Look);
                 let Control { object, execution } = asking.of;
                 asking.over = backend::within(execution, |context| {
                     let notified = context.world.ask_now(object, asking.ticket);
@@ -178,6 +182,7 @@ impl Listening {
 impl Drop for Asking {
     fn drop(&mut self) {
         if !self.over {
+            let _op = point::op(Class::Release);
             // Nobody waits any more; then what it was notified of goes on.
             self.leaf = Leaf::new(self.of.execution, self.leaf.site());
             backend::within_if(self.of.execution, |context| {

@@ -9,6 +9,7 @@ use super::{Semaphore, TryAcquireError, watch};
 use crate::api::{
     backend::{self, Side},
     payload::Payload,
+    point::{self, Class},
 };
 use std::{convert::Infallible, fmt, future::Future, sync::OnceLock};
 use tokio::sync as theirs;
@@ -66,6 +67,7 @@ impl<T> Cell<T> {
     /// Sets the value on behalf of whoever has the permit.
     #[track_caller]
     fn complete(&self, value: T) -> &T {
+        let _op = point::op(Class::Send);
         self.fill(value);
         self.is_set.send_modify(|is_set| *is_set = true);
         self.turn.close();
@@ -74,6 +76,7 @@ impl<T> Cell<T> {
 
     #[track_caller]
     fn set(&self, value: T) -> Result<(), SetError<T>> {
+        let _op = point::op(Class::Send);
         if *self.is_set.borrow() {
             return Err(SetError::AlreadyInitializedError(value));
         }

@@ -8,6 +8,7 @@ use crate::{
         backend::{self, Side},
         leaf::Leaf,
         payload::Payload,
+        point::{self, Class},
     },
     world::{
         look::Look,
@@ -132,7 +133,12 @@ impl<T> Sender<T> {
     #[inline]
     pub fn send(self, value: T) -> Result<(), T> {
         match self.inner {
-            Side::Controlled(sender) => sender.core.send_now(value, Location::caller()).map_err(|(value, _)| value),
+            Side::Controlled(sender) => {
+                let _op = point::op(Class::Send);
+                let sent = sender.core.send_now(value, Location::caller());
+                drop(sender);
+                sent.map_err(|(value, _)| value)
+            }
             Side::Tokio(sender) => sender.send(value),
         }
     }

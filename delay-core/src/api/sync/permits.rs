@@ -3,7 +3,11 @@
 //! Invariant: a [`Held`] gives its permits back exactly once, with what became of the value they protect.
 
 use crate::{
-    api::{backend, leaf::Leaf},
+    api::{
+        backend,
+        leaf::Leaf,
+        point::{self, Class},
+    },
     ids::{Object, Process},
     live::context::Context,
     world::{
@@ -51,6 +55,7 @@ impl Permits {
     /// Takes permits without waiting.
     #[track_caller]
     pub(super) fn try_acquire(self, count: u32, site: Site) -> Result<Held, Refused> {
+        let _op = point::op(Class::Look);
         backend::within(self.execution, |context| {
             let taken = context.world.acquire_now(self.object, count);
             self.record(context, site, if taken.is_ok() { "acquires" } else { "cannot acquire" });
@@ -68,21 +73,25 @@ impl Permits {
 
     #[track_caller]
     pub(super) fn add(self, count: u64) {
+        let _op = point::op(Class::Release);
         backend::within(self.execution, |context| context.world.add_permits(self.object, count));
     }
 
     #[track_caller]
     pub(super) fn forget_free(self, count: u64) -> u64 {
+        let _op = point::op(Class::Look);
         backend::within(self.execution, |context| context.world.forget_free(self.object, count))
     }
 
     #[track_caller]
     pub(super) fn close(self) {
+        let _op = point::op(Class::Close);
         backend::within(self.execution, |context| context.world.close_semaphore(self.object));
     }
 
     #[track_caller]
     pub(super) fn look(self, look: SharedLook) -> u64 {
+        let _op = point::op(Class::Look);
         backend::within(self.execution, |context| context.world.look_at_shared(self.object, look))
     }
 
@@ -103,6 +112,7 @@ impl Held {
         let Permits { object, execution } = self.of;
         let there = backend::within_if(execution, |_| ()).is_some();
         if there {
+            let _op = point::op(Class::Release);
             let change = if std::thread::panicking() { Change::Opaque } else { change() };
             backend::within_if(execution, |context| context.world.release_permits(object, self.holder, count, change));
         }

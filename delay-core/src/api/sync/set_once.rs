@@ -9,6 +9,7 @@ use super::watch;
 use crate::api::{
     backend::{self, Side},
     payload::Payload,
+    point::{self, Class},
 };
 use std::{fmt, future::Future, panic::Location, sync::OnceLock};
 use tokio::sync as theirs;
@@ -46,6 +47,7 @@ impl<T> Cell<T> {
 
     #[track_caller]
     fn set(&self, value: T) -> Result<(), SetOnceError<T>> {
+        let _op = point::op(Class::Send);
         if *self.is_set.borrow() {
             return Err(SetOnceError(value));
         }

@@ -6,6 +6,7 @@ use crate::{
         backend::{self, Side},
         leaf::Leaf,
         owned::Owned,
+        point::{self, Class},
     },
     ids::Process,
     live::context,
@@ -23,7 +24,7 @@ use std::{
 /// A task of a controlled execution that can be aborted as long as this exists: the World counts them.
 #[derive(Debug)]
 pub(super) struct Target {
-    process: Process,
+    pub(super) process: Process,
     execution: u64,
 }
 
@@ -46,6 +47,7 @@ impl Target {
     }
 
     pub(super) fn abort(&self, site: Site) {
+        let _op = point::op(Class::Abort);
         backend::within_if(self.execution, |context| {
             context.record(site, |context| format!("aborts {}", context.labels.process(&context.world, self.process)));
             context.world.abort(self.process, site);
@@ -53,6 +55,7 @@ impl Target {
     }
 
     fn is_finished(&self) -> bool {
+        let _op = point::op(Class::Look);
         backend::within_if(self.execution, |context| context.world.look_at_process(self.process).is_over())
             .unwrap_or(true)
     }

@@ -1,10 +1,10 @@
 //! A set of tasks that are joined in the order in which they end. Mirrors `tokio::task::JoinSet`.
 
-use super::{AbortHandle, Id, JoinError, JoinHandle, handle::Joining, spawn, spawn_blocking, spawn_local, spawn_named};
+use super::{AbortHandle, Id, JoinError, members::Members, spawn, spawn_blocking, spawn_local, spawn_named};
 use crate::{
     api::{
         backend::{self, Side},
-        node,
+        node, point,
     },
     live::context,
     world::op::Site,
@@ -34,7 +34,7 @@ use std::{
 /// }
 /// ```
 pub struct JoinSet<T> {
-    inner: Side<Vec<Joining<T>>, tokio::task::JoinSet<T>>,
+    inner: Side<Members<T>, tokio::task::JoinSet<T>>,
 }
 
 // Nothing in a set is pinned: the tasks are elsewhere.
@@ -56,13 +56,13 @@ impl<T> JoinSet<T> {
     /// An empty set.
     #[must_use]
     pub fn new() -> Self {
-        Self { inner: backend::choose(|_| Vec::new(), tokio::task::JoinSet::new) }
+        Self { inner: backend::choose(Members::new, tokio::task::JoinSet::new) }
     }
 
     /// How many tasks have not been joined.
     pub fn len(&self) -> usize {
         match &self.inner {
-            Side::Controlled(tasks) => tasks.len(),
+            Side::Controlled(members) => members.tasks.len(),
             Side::Tokio(set) => set.len(),
         }
     }
@@ -82,7 +82,7 @@ impl<T: 'static> JoinSet<T> {
         T: Send,
     {
         match &mut self.inner {
-            Side::Controlled(tasks) => insert(tasks, spawn(task)),
+            Side::Controlled(members) => members.insert(point::spawning(), spawn(task)),
             Side::Tokio(set) => spawn_on_tokio(set, task),
         }
     }
@@ -95,7 +95,7 @@ impl<T: 'static> JoinSet<T> {
         T: Send,
     {
         match &mut self.inner {
-            Side::Controlled(tasks) => insert(tasks, spawn_named(name, task)),
+            Side::Controlled(members) => members.insert(point::spawning(), spawn_named(name, task)),
             Side::Tokio(set) => spawn_on_tokio(set, task),
         }
     }
@@ -107,7 +107,7 @@ impl<T: 'static> JoinSet<T> {
         F: Future<Output = T> + 'static,
     {
         match &mut self.inner {
-            Side::Controlled(tasks) => insert(tasks, spawn_local(task)),
+            Side::Controlled(members) => members.insert(point::spawning(), spawn_local(task)),
             Side::Tokio(set) => AbortHandle::tokio(match node::here() {
                 None => set.spawn_local(task),
                 Some(node) => node.adopted(set.spawn_local(node.within(task))),
@@ -123,7 +123,7 @@ impl<T: 'static> JoinSet<T> {
         T: Send,
     {
         match &mut self.inner {
-            Side::Controlled(tasks) => insert(tasks, spawn_blocking(f)),
+            Side::Controlled(members) => members.insert(point::spawning(), spawn_blocking(f)),
             Side::Tokio(set) => {
                 let abort = set.spawn_blocking(f);
                 AbortHandle::tokio(match node::here() {
@@ -159,18 +159,7 @@ impl<T: 'static> JoinSet<T> {
     #[track_caller]
     fn try_next(&mut self) -> Option<Result<(Id, T), JoinError>> {
         match &mut self.inner {
-            Side::Controlled(tasks) => {
-                for task in tasks.iter() {
-                    task.target().asked_in_order();
-                }
-                for index in 0..tasks.len() {
-                    if let Some(joined) = tasks[index].join_now() {
-                        let id = tasks.remove(index).target().id();
-                        return Some(joined.map(|result| (id, result)));
-                    }
-                }
-                None
-            }
+            Side::Controlled(members) => members.try_next(),
             Side::Tokio(set) => set.try_join_next_with_id().map(of_tokio),
         }
     }
@@ -187,16 +176,7 @@ impl<T: 'static> JoinSet<T> {
 
     fn poll_next(&mut self, cx: &mut task::Context<'_>) -> Poll<Option<Result<(Id, T), JoinError>>> {
         match &mut self.inner {
-            Side::Controlled(tasks) if tasks.is_empty() => Poll::Ready(None),
-            Side::Controlled(tasks) => {
-                for index in 0..tasks.len() {
-                    if let Poll::Ready(joined) = tasks[index].poll(cx) {
-                        let id = tasks.remove(index).target().id();
-                        return Poll::Ready(Some(joined.map(|result| (id, result))));
-                    }
-                }
-                Poll::Pending
-            }
+            Side::Controlled(members) => members.poll_next(cx),
             Side::Tokio(set) => set.poll_join_next_with_id(cx).map(|next| next.map(of_tokio)),
         }
     }
@@ -235,11 +215,7 @@ impl<T: 'static> JoinSet<T> {
 
     fn abort_all_at(&mut self, site: Site) {
         match &mut self.inner {
-            Side::Controlled(tasks) => {
-                for task in tasks {
-                    task.target().abort(site);
-                }
-            }
+            Side::Controlled(members) => members.abort_all(Some(site)),
             Side::Tokio(set) => set.abort_all(),
         }
     }
@@ -247,7 +223,7 @@ impl<T: 'static> JoinSet<T> {
     /// Forgets them all: they go on by themselves.
     pub fn detach_all(&mut self) {
         match &mut self.inner {
-            Side::Controlled(tasks) => tasks.clear(),
+            Side::Controlled(members) => members.tasks.clear(),
             Side::Tokio(set) => set.detach_all(),
         }
     }
@@ -276,18 +252,6 @@ where
         None => set.spawn(task),
         Some(node) => node.adopted(set.spawn(node.within(task))),
     })
-}
-
-#[track_caller]
-fn insert<T>(tasks: &mut Vec<Joining<T>>, handle: JoinHandle<T>) -> AbortHandle {
-    match handle.into_side() {
-        Side::Controlled(joining) => {
-            let abort = joining.abort_handle();
-            tasks.push(joining);
-            abort
-        }
-        Side::Tokio(_) => backend::misplaced(),
-    }
 }
 
 /// Spawns `count` tasks that do the same: each runs its own clone of `task`, which is told no number.
@@ -321,6 +285,7 @@ where
 {
     // All clones first: a clone may do something that its parent then has seen, and the tasks are to be spawned alike.
     let tasks = vec![task; count];
+    let _op = point::spawning();
     let mut set = JoinSet::new();
     context::with(|context| context.world.declare_copies(count as u32));
     for task in tasks {
@@ -333,11 +298,8 @@ where
 impl<T> Drop for JoinSet<T> {
     fn drop(&mut self) {
         // Tokio's own set does the same by itself.
-        if let Side::Controlled(tasks) = &self.inner {
-            // Nobody can say where a set is dropped: each task is shown with the place where it was put in.
-            for task in tasks {
-                task.target().abort(task.site());
-            }
+        if let Side::Controlled(members) = &self.inner {
+            members.abort_all(None);
         }
     }
 }
@@ -406,12 +368,10 @@ impl<T: 'static> Future for JoinNextWithId<'_, T> {
 impl<T> Drop for JoinNext<'_, T> {
     fn drop(&mut self) {
         // Otherwise the joins would stay pending while the task does something else.
-        if let Side::Controlled(tasks) = &mut self.set.inner
+        if let Side::Controlled(members) = &mut self.set.inner
             && context::is_controlled()
         {
-            for joining in tasks {
-                joining.give_up();
-            }
+            members.give_up();
         }
     }
 }

@@ -4,6 +4,7 @@ mod blocking;
 mod error;
 mod handle;
 mod join_set;
+mod members;
 
 use super::{
     backend::{self, Side},
@@ -12,8 +13,12 @@ use super::{
     owned::Owned,
 };
 use crate::{
+    api::point::{self, Class},
     live::context::{self, Context},
-    world::op::{Op, Site},
+    world::{
+        op::{Op, Site},
+        split::Origin,
+    },
 };
 pub use blocking::{block_in_place, spawn_blocking};
 pub use error::JoinError;
@@ -85,6 +90,11 @@ where
 {
     let site = Location::caller();
     if context::is_controlled() {
+        // It shares the thread of its spawner.
+        context::with(|context| {
+            context.pin(context.world.origin());
+            context.pin(Origin::of(site));
+        });
         return controlled_spawn(None, future, site);
     }
     let Some(node) = node::here() else { return JoinHandle::tokio(tokio::task::spawn_local(future)) };
@@ -98,12 +108,14 @@ where
     F: Future + 'static,
     F::Output: 'static,
 {
+    let _op = point::spawning();
     let cell = context::with(|context| Arc::new(Owned::new(context, None)));
     let Some(cell) = cell else { crate::bug!("spawned without an execution") };
     let result = Arc::clone(&cell);
     // Boxed before the execution is borrowed: nothing of the user's runs inside the borrow.
     let task = Box::pin(async move {
         let output = future.await;
+        let _op = point::op(Class::End);
         context::with(|context| *result.of(context) = Some(output));
     });
     let spawned = context::with(|context| {
@@ -156,7 +168,11 @@ pub fn yield_now() -> impl Future<Output = ()> + Send + Sync + use<> {
     async move {
         match side {
             Side::Controlled(mut leaf) => {
-                let goes_on = |context: &mut Context, _| context.record(site, |_| "goes on".to_owned());
+                let goes_on = |context: &mut Context, _| {
+                    // What was ready beside it would have come first.
+                    context.world.doubt_lazy(context.world.actor());
+                    context.record(site, |_| "goes on".to_owned());
+                };
                 poll_fn(|cx| leaf.poll_with(cx, || Op::Yield, goes_on)).await;
             }
             Side::Tokio(()) => tokio::task::yield_now().await,

@@ -1,7 +1,10 @@
 //! Points in time: virtual ones inside a controlled execution, tokio's outside.
 
 use super::{Duration, nanos};
-use crate::live::context;
+use crate::{
+    api::point::{self, Class},
+    live::context,
+};
 use std::{
     cmp::Ordering,
     fmt,
@@ -42,6 +45,7 @@ impl Instant {
     /// The present. Inside a controlled execution an observation.
     #[must_use]
     pub fn now() -> Self {
+        let _op = point::op(Class::Clock);
         match context::with(|context| context.world.look_at_clock()) {
             Some(now) => Self::seen(now),
             None => Self(At::Real(tokio::time::Instant::now())),

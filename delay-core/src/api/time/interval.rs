@@ -111,7 +111,7 @@ impl Ticking {
                 let site = leaf.site();
                 task::ready!(leaf.poll_with(
                     cx,
-                    || Op::Yield,
+                    || Op::Ready,
                     |context, _| {
                         context.record(site, |_| "sees its interval start".to_owned());
                         let now = context.world.actors_now();
@@ -121,15 +121,28 @@ impl Ticking {
                 ))
             }
         };
-        self.set(Due::After(nanos(self.period)));
+        self.set(self.after(time));
         Poll::Ready(Instant::unseen(time))
+    }
+
+    /// When the tick after the one at this time is due. A tick can be late only where the time of day is known.
+    fn after(&self, tick: u64) -> Due {
+        /// By so much a tick may be late and not count as missed, as in tokio.
+        const GRACE: u64 = 5_000_000;
+        let period = nanos(self.period);
+        let now =
+            backend::within(self.execution, |context| context.world.reads_clock().then(|| context.world.actors_now()));
+        match (now.map_or(0, |now| now.saturating_sub(tick)), self.behavior) {
+            (1..=GRACE, _) | (1.., MissedTickBehavior::Burst) => Due::At(tick.saturating_add(period)),
+            (0, _) | (_, MissedTickBehavior::Delay) => Due::After(period),
+            (late, MissedTickBehavior::Skip) => Due::After(period - late % period),
+        }
     }
 }
 
 /// Ticks again and again.
 ///
-/// Inside a controlled execution a tick may come at any moment after the wait for it has begun, and is never missed:
-/// [`MissedTickBehavior`] makes no difference there.
+/// Inside a controlled execution a tick may come at any moment after the wait for it has begun, unless time is ordered.
 pub struct Interval {
     inner: Side<Ticking, tokio::time::Interval>,
 }

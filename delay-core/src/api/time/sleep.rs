@@ -32,7 +32,7 @@ pub fn sleep_until(deadline: Instant) -> Sleep {
 
 /// Waits for some time. A scheduling point.
 ///
-/// Inside a controlled execution the time counts from the first poll.
+/// The time counts from this call, not from the first poll.
 ///
 /// ```
 /// # use delay_core::api::{time::{self, Duration}, task};
@@ -60,7 +60,7 @@ pub fn sleep(duration: Duration) -> Sleep {
 /// When a virtual timer is due.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Due {
-    /// So long after it is first polled. Until then it depends on nothing, and nothing depends on it.
+    /// So long from now.
     After(u64),
     /// At this time since the start.
     At(u64),
@@ -74,20 +74,37 @@ pub(super) struct Timer {
     due: Due,
     /// The time since the start it is due, from its first poll on.
     settled: Option<u64>,
-    /// When it was due as it was set aside, and in which step.
+    /// Its deadline while the World does not have it, and the poll in which it was put there.
     aside: Option<(u64, u64)>,
     fired: bool,
+    was_polled: bool,
+}
+
+/// A deadline is kept outside the World, from this poll on.
+fn keep(context: &mut Context, deadline: u64) -> (u64, u64) {
+    context.polling.deadlines = context.polling.deadlines.wrapping_add(deadline);
+    (deadline, context.polling.began)
+}
+
+impl Due {
+    /// A span counts from where it is given.
+    fn fixed(self, context: &mut Context) -> Option<(u64, u64)> {
+        let Self::After(span) = self else { return None };
+        let deadline = context.world.actors_now().saturating_add(span);
+        Some(keep(context, deadline))
+    }
 }
 
 impl Timer {
-    pub(super) fn new(context: &Context, due: Due, site: Site) -> Self {
+    pub(super) fn new(context: &mut Context, due: Due, site: Site) -> Self {
         Self {
             execution: context.execution,
             leaf: Leaf::new(context.execution, site),
             due,
             settled: None,
-            aside: None,
+            aside: due.fixed(context),
             fired: false,
+            was_polled: false,
         }
     }
 
@@ -106,10 +123,12 @@ impl Timer {
     /// Sets it anew.
     pub(super) fn set(&mut self, due: Due) {
         self.give_up();
-        (self.due, self.aside, self.fired) = (due, None, false);
+        self.was_polled = false;
+        (self.due, self.aside, self.fired) =
+            (due, backend::within_if(self.execution, |context| due.fixed(context)).flatten(), false);
     }
 
-    /// Stops waiting. A span starts over at the next poll.
+    /// Stops waiting.
     pub(super) fn give_up(&mut self) {
         self.leaf = Leaf::new(self.execution, self.leaf.site());
         self.settled = None;
@@ -120,16 +139,25 @@ impl Timer {
     pub(super) fn set_aside(&mut self) {
         let settled = self.settled.filter(|_| !self.fired);
         self.give_up();
-        self.aside = settled.and_then(|deadline| {
-            let step = context::with(|context| (!context.world.lets_time_pass()).then(|| context.world.steps()));
-            Some((deadline, step??))
-        });
+        if let Some(deadline) = settled {
+            self.aside = context::with(|context| keep(context, deadline));
+        }
     }
 
-    /// Takes up a wait that was set aside.
-    fn take_up(&mut self, context: &Context) {
-        let aside = self.aside.take().filter(|(_, step)| *step == context.world.steps());
-        self.settled = self.settled.or(aside.map(|(deadline, _)| deadline));
+    /// Takes up a deadline that was fixed before. Where timers fire in any order and no clock is read, it makes no difference.
+    fn take_up(&mut self, context: &mut Context) {
+        let Some((deadline, poll)) = self.aside.take() else { return };
+        let is_ordered = !context.world.lets_time_pass();
+        if poll == context.polling.began {
+            context.polling.deadlines = context.polling.deadlines.wrapping_sub(deadline);
+        } else if is_ordered || context.world.reads_clock() {
+            // Time may have passed, and no timer of the World says how much.
+            context.world.see_time(deadline);
+        }
+        let counts = context.world.reads_clock() || is_ordered && poll == context.polling.began;
+        if counts && (self.was_polled || deadline != self.time(context)) {
+            self.settled = Some(deadline);
+        }
     }
 
     /// The time it is due if it is polled now, at the latest.
@@ -154,7 +182,7 @@ impl Timer {
             }
             self.time(context)
         });
-        self.settled = Some(deadline);
+        (self.settled, self.was_polled) = (Some(deadline), true);
         let fires = |context: &mut Context, _| {
             context.world.hold_time(deadline);
             context.record(site, |_| "sees its timer fire".to_owned());
@@ -191,7 +219,7 @@ impl Sleep {
         match &self.inner {
             Inner::Virtual { timer } => {
                 let time = backend::within(timer.execution, |context| {
-                    let time = timer.time(context);
+                    let time = timer.aside.map_or_else(|| timer.time(context), |(deadline, _)| deadline);
                     context.world.see_time(time);
                     time
                 });
@@ -220,7 +248,7 @@ impl Sleep {
 }
 
 impl Sleep {
-    /// Sets it anew, for so long: virtual time counts from the next poll.
+    /// Sets it anew, for so long from now.
     pub(crate) fn reset_after(self: Pin<&mut Self>, duration: Duration) {
         match self.project().inner.project() {
             InnerPinned::Virtual { timer } => timer.set(Due::After(nanos(duration))),

@@ -1,7 +1,10 @@
 //! Giving up on a future.
 
 use super::{Duration, Instant, Sleep, sleep, sleep_until};
-use crate::{api::in_order::InOrder, live::context};
+use crate::{
+    api::race::{Order, Round},
+    live::context,
+};
 use std::{
     future::{Future, IntoFuture},
     pin::Pin,
@@ -124,10 +127,10 @@ impl<F: Future> Future for Timeout<F> {
         match self.project().inner.project() {
             // The future first: one that is ready at the deadline has made it.
             InnerPinned::Virtual { future, timer } => {
-                let order = InOrder::default();
-                match order.poll_next(|| future.poll(cx)) {
+                let mut round = Round::new(Order::Timeout);
+                match round.poll(|| future.poll(cx)) {
                     Poll::Ready(output) => Poll::Ready(Ok(output)),
-                    Poll::Pending => order.poll_next(|| timer.poll(cx)).map(|()| Err(Elapsed(()))),
+                    Poll::Pending => round.poll(|| timer.poll(cx)).map(|()| Err(Elapsed(()))),
                 }
             }
             InnerPinned::Real { timeout } => timeout.poll(cx).map_err(|_| Elapsed(())),

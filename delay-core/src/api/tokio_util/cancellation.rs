@@ -8,6 +8,8 @@ use crate::{
     api::{
         backend::{self, Side},
         payload::Payload,
+        point::{self, Class},
+        race::{Order, Round},
         sync::watch::{self, error::RecvError},
     },
     world::op::Site,
@@ -63,6 +65,7 @@ impl Flag {
 
     #[track_caller]
     fn is_cancelled(self: &Arc<Self>) -> bool {
+        let _op = point::op(Class::Look);
         self.line().any(|flag| *flag.is_cancelled.borrow())
     }
 
@@ -93,7 +96,8 @@ impl Future for Waits {
     type Output = ();
 
     fn poll(mut self: Pin<&mut Self>, cx: &mut task::Context<'_>) -> Poll<()> {
-        let is_over = self.changes.iter_mut().any(|change| change.as_mut().poll(cx).is_ready());
+        let mut round = Round::new(Order::Alike);
+        let is_over = self.changes.iter_mut().any(|change| round.poll(|| change.as_mut().poll(cx)).is_ready());
         if is_over { Poll::Ready(()) } else { Poll::Pending }
     }
 }

@@ -10,6 +10,7 @@
 use crate::api::{
     backend::{self, Side},
     payload::Payload,
+    point::{self, Class},
     sync::watch,
     task::{self as tasks, JoinHandle},
 };
@@ -56,6 +57,7 @@ impl Tracked {
     /// Closes or opens it; whether it was not so before.
     #[track_caller]
     fn set(&self, closed: bool) -> bool {
+        let _op = point::op(Class::Send);
         let is_new = self.is_closed.send_if_modified(|now| std::mem::replace(now, closed) != closed);
         if is_new {
             self.is_closed.hold(!closed);
@@ -65,6 +67,7 @@ impl Tracked {
 
     #[track_caller]
     fn len(&self) -> usize {
+        let _op = point::op(Class::Look);
         self.is_closed.receiver_count() - usize::from(!*self.is_closed.borrow())
     }
 }

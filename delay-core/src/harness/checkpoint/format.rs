@@ -17,7 +17,10 @@ use crate::{
         visited::Prints,
     },
     trace::pin,
-    world::premises::{Fates, Premises},
+    world::{
+        premises::{Fates, Premises},
+        split::Splits,
+    },
 };
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 use std::{
@@ -28,7 +31,7 @@ use std::{
 };
 
 const MAGIC: [u8; 8] = *b"\xdd\x02dlysav";
-const VERSION: u32 = 5;
+const VERSION: u32 = 6;
 const HEADER_BYTES: u64 = 8 + 4 + 8 + 4;
 
 /// Bytes of head or entries are read in pieces of so many: a length that is damage must not cost memory.
@@ -81,6 +84,7 @@ struct Front {
     head: Head,
     at_send: bool,
     reads_clock: bool,
+    splits: Vec<u32>,
     covered: Covered,
     search: Search,
 }
@@ -117,7 +121,7 @@ struct SavedEntry {
 }
 
 /// Saves a search.
-pub(super) fn save(path: &Path, head: &Head, premises: Premises, saved: &Saved) -> io::Result<()> {
+pub(super) fn save(path: &Path, head: &Head, (premises, splits): &(Premises, Splits), saved: &Saved) -> io::Result<()> {
     let file = pin::beside(path)?;
     let mut out = Checked { inner: BufWriter::new(file), bytes: 0, checksum: 0 };
     out.inner.write_all(&[0; HEADER_BYTES as usize])?;
@@ -125,8 +129,15 @@ pub(super) fn save(path: &Path, head: &Head, premises: Premises, saved: &Saved) 
         Saved::Exhaustive(position) => exhaustive(position, head),
         Saved::Sampling(sampled) => sampling(sampled, head),
     };
-    let Premises { fates, reads_clock } = premises;
-    let front = Front { head: head.clone(), at_send: fates == Fates::AtSend, reads_clock, covered, search };
+    let Premises { fates, reads_clock } = *premises;
+    let front = Front {
+        head: head.clone(),
+        at_send: fates == Fates::AtSend,
+        reads_clock,
+        splits: splits.to_words(),
+        covered,
+        search,
+    };
     out.write_part(&front)?;
     out.write_part(&entries)?;
     if let Saved::Exhaustive(position) = saved {
@@ -190,7 +201,7 @@ fn sampling(sampled: &Sampled, head: &Head) -> (Covered, Search, Vec<SavedEntry>
 }
 
 /// Reads a checkpoint: what it is of, what it took for granted, and how far it had come.
-pub(super) fn load(path: &Path) -> Result<(Head, Premises, Saved), FormatError> {
+pub(super) fn load(path: &Path) -> Result<(Head, (Premises, Splits), Saved), FormatError> {
     let file = fs::File::open(path)?;
     let length = file.metadata()?.len();
     let mut inner = BufReader::new(file);
@@ -250,8 +261,12 @@ fn read(from: &mut Checked<BufReader<fs::File>>, bytes: u64) -> Result<Parts, Fo
     Ok((front, entries, visited))
 }
 
-fn taken_up(front: Front, entries: Vec<SavedEntry>, visited: Prints) -> Result<(Head, Premises, Saved), FormatError> {
-    let Front { head, at_send, reads_clock, covered, search } = front;
+fn taken_up(
+    front: Front,
+    entries: Vec<SavedEntry>,
+    visited: Prints,
+) -> Result<(Head, (Premises, Splits), Saved), FormatError> {
+    let Front { head, at_send, reads_clock, splits, covered, search } = front;
     let premises = Premises { fates: if at_send { Fates::AtSend } else { Fates::AtReceive }, reads_clock };
     let coverage =
         |covered| Coverage::from_wire(covered).map(|(coverage, _)| coverage).map_err(|_| FormatError::Damaged);
@@ -289,7 +304,7 @@ fn taken_up(front: Front, entries: Vec<SavedEntry>, visited: Prints) -> Result<(
             })
         }
     };
-    Ok((head, premises, saved))
+    Ok((head, (premises, Splits::from_words(&splits).ok_or(FormatError::Damaged)?), saved))
 }
 
 /// Counts and sums up what passes.

@@ -15,7 +15,7 @@ use crate::{
     protocol::Shard,
     search::{Reduction, saved::Saved},
     trace::{TestName, pin},
-    world::premises::Premises,
+    world::{premises::Premises, split::Splits},
 };
 pub(super) use format::{FormatError, Head};
 use std::{
@@ -64,7 +64,7 @@ pub(super) struct Checkpoint {
     pub(super) every: Duration,
     head: Head,
     /// What lay there, until a search goes on from it.
-    found: Mutex<Option<(Premises, Saved)>>,
+    found: Mutex<Option<((Premises, Splits), Saved)>>,
     /// Why it could not be saved the last time.
     problem: Mutex<Option<io::Error>>,
 }
@@ -110,12 +110,12 @@ impl Checkpoint {
     }
 
     /// What to go on from, once.
-    pub(super) fn take(&self) -> Option<(Premises, Saved)> {
+    pub(super) fn take(&self) -> Option<((Premises, Splits), Saved)> {
         self.found.lock().unwrap_or_else(PoisonError::into_inner).take()
     }
 
     /// Saves a search.
-    pub(super) fn save(&self, premises: Premises, saved: &Saved) {
+    pub(super) fn save(&self, premises: &(Premises, Splits), saved: &Saved) {
         let problem = format::save(&self.path, &self.head, premises, saved).err();
         *self.problem.lock().unwrap_or_else(PoisonError::into_inner) = problem;
     }

@@ -77,7 +77,7 @@ fn sampling() -> Saved {
     })
 }
 
-const PREMISES: Premises = Premises { fates: Fates::AtSend, reads_clock: true };
+const PREMISES: (Premises, Splits) = (Premises { fates: Fates::AtSend, reads_clock: true }, Splits::ALL);
 
 /// Opens a checkpoint in a directory, to go on from it.
 fn open(directory: &Path, subject: &Subject) -> Result<Checkpoint, String> {
@@ -88,7 +88,7 @@ fn open(directory: &Path, subject: &Subject) -> Result<Checkpoint, String> {
 fn saved(directory: &Path, what: &Saved) -> PathBuf {
     let checkpoint = open(directory, &subject()).unwrap();
     assert!(!checkpoint.is_resumed());
-    checkpoint.save(PREMISES, what);
+    checkpoint.save(&PREMISES, what);
     assert_eq!(checkpoint.warning(&Coverage::new(&Settings::default())), None);
     checkpoint.path
 }
@@ -153,7 +153,7 @@ fn another_version_and_another_file_are_named() {
     newer[8] = 9;
     std::fs::write(&path, newer).unwrap();
     let error = open(directory.path(), &subject()).unwrap_err();
-    assert!(error.ends_with("it was written by a newer delay: version 9; this one reads 5"), "{error}");
+    assert!(error.ends_with("it was written by a newer delay: version 9; this one reads 6"), "{error}");
     std::fs::write(&path, "a letter to a friend, longer than a header").unwrap();
     assert!(open(directory.path(), &subject()).unwrap_err().ends_with("it is no checkpoint of delay"));
 }
@@ -194,7 +194,7 @@ fn a_checkpoint_of_another_binary_is_refused() {
     let path = saved(directory.path(), &sampling());
     let mut binary = Binary::own().unwrap();
     binary.checksum ^= 1;
-    save(&path, &Head::of(&subject(), binary), PREMISES, &sampling()).unwrap();
+    save(&path, &Head::of(&subject(), binary), &PREMISES, &sampling()).unwrap();
     let error = open(directory.path(), &subject()).unwrap_err();
     assert!(error.starts_with("the test binary is another one than when the checkpoint"), "{error}");
 }

@@ -157,6 +157,8 @@ pub enum SharedLook {
     IsClosed,
     /// How many receivers there are.
     Receivers,
+    /// Whether there is one.
+    HasReceivers,
     /// How many senders there are.
     Senders,
     /// Whether every sender is gone.
@@ -178,6 +180,7 @@ impl SharedLook {
             (Kind::Semaphore(semaphore), Self::Free) => semaphore.free(),
             (Kind::Semaphore(semaphore), Self::IsClosed) => u64::from(semaphore.is_closed()),
             (Kind::Watch(watch), Self::Receivers) => watch.receivers() as u64,
+            (Kind::Watch(watch), Self::HasReceivers) => u64::from(watch.receivers() > 0),
             (Kind::Watch(watch), Self::Senders) => u64::from(watch.senders()),
             (Kind::Watch(watch), Self::IsAbandoned) => u64::from(watch.is_abandoned()),
             (Kind::Watch(watch), Self::News(_)) if watch.is_abandoned() => 2,

@@ -16,6 +16,7 @@ pub mod notify;
 mod roster;
 pub mod semaphore;
 mod senders;
+mod uses;
 pub mod watch;
 
 use super::{
@@ -180,6 +181,11 @@ impl World {
             self.beyond_step(Beyond::Handles);
         }
         self.journal.note(|| Act::Shared(act));
+        if let Some(object) = act.object() {
+            for (aspect, how) in act.uses() {
+                self.uses(object, *aspect, *how);
+            }
+        }
     }
 
     /// Whether an act cannot be done again here, whatever follows it: what it is about was not made, since its process has got at it by memory that the
@@ -314,6 +320,8 @@ impl World {
         ask: Ask,
     ) -> Option<(Observation, Option<Print>)> {
         self.touch_object(object, access::Kind::Read);
+        let (aspect, how) = ask.uses();
+        self.uses(object, aspect, how);
         let result = match ask {
             Ask::Acquire(permits) => self.perform_attempt(process, slot, object, permits),
             Ask::Queued(permits) | Ask::Woken(permits) => Some(self.perform_woken(process, slot, object, permits)),

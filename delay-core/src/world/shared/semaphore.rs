@@ -8,7 +8,11 @@ use crate::{
     hash::{Domain, Print},
     ids::{Object, Process, Slot},
     name::Names,
-    world::{World, op::Observation},
+    world::{
+        World,
+        op::Observation,
+        split::race::{Aspect, Use},
+    },
 };
 use std::collections::VecDeque;
 
@@ -240,6 +244,7 @@ impl World {
     pub(super) fn leave_queue(&mut self, process: Process, slot: Slot, object: Object) {
         if let Some(waiter) = self.semaphore_mut(object).leave(process, slot) {
             self.visible_on(object);
+            self.uses(object, Aspect::Contents, Use::Give);
             self.give(object, u64::from(waiter.wanted - waiter.missing));
         }
     }

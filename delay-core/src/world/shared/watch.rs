@@ -188,6 +188,7 @@ impl World {
     /// What a receiver has seen is so much from now on.
     pub fn mark_watcher(&mut self, object: Object, ticket: Ticket, seen: Seen) {
         self.note_shared(SharedAct::MarkWatcher(object, ticket, seen));
+        self.visible_on(object);
         self.watch_mut(object).receivers.set(ticket, seen);
         self.update(object);
     }

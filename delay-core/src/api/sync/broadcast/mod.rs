@@ -9,6 +9,7 @@ use crate::{
         backend::{self, Side},
         leaf::Leaf,
         payload::{Payload, View},
+        point::{self, Class},
     },
     ids::{Message, Object},
     world::{
@@ -84,10 +85,12 @@ impl<T> Core<T> {
 
     #[track_caller]
     fn look(&self, look: SharedLook) -> usize {
+        let _op = point::op(Class::Look);
         self.now(|world, object| world.look_at_shared(object, look)) as usize
     }
 
     fn add_sender(&self) {
+        let _op = point::op(Class::Clone);
         backend::within_if(self.execution, |context| context.world.add_shared_sender(self.object));
     }
 
@@ -122,6 +125,7 @@ impl<T> Core<T> {
 
     #[track_caller]
     fn send(&self, value: T, site: Site) -> Result<usize, SendError<T>> {
+        let _op = point::op(Class::Send);
         let content = self.payload.content(&value);
         let sent = self.now(|world, object| world.send_to_all(object, content));
         let Some((message, receivers)) = sent else {
@@ -322,6 +326,7 @@ impl<T> Clone for Sender<T> {
 impl<T> Drop for Sender<T> {
     fn drop(&mut self) {
         if let Side::Controlled(core) = &self.inner {
+            let _op = point::op(Class::Drop);
             backend::within_if(core.execution, |context| context.world.drop_shared_sender(core.object));
         }
     }
@@ -344,6 +349,7 @@ impl<T> WeakSender<T> {
     pub fn upgrade(&self) -> Option<Sender<T>> {
         let inner = match &self.inner {
             Side::Controlled(core) => {
+                let _op = point::op(Class::Look);
                 if !core.now(World::revive_shared_sender) {
                     return None;
                 }

@@ -9,6 +9,7 @@ use crate::{
         backend::{self, Side},
         leaf::Leaf,
         payload::View,
+        point::{self, Class},
     },
     world::{
         World,
@@ -28,6 +29,7 @@ pub(super) struct Listener<T> {
 impl<T> Listener<T> {
     #[track_caller]
     pub(super) fn new(core: &Arc<Core<T>>) -> Self {
+        let _op = point::op(Class::Look);
         let ticket = core.now(World::add_listener);
         Self { core: Arc::clone(core), ticket }
     }
@@ -68,6 +70,7 @@ impl<T: Clone> Listener<T> {
 
 impl<T> Drop for Listener<T> {
     fn drop(&mut self) {
+        let _op = point::op(Class::Close);
         let Self { core, ticket } = self;
         backend::within_if(core.execution, |context| context.world.remove_listener(core.object, *ticket));
         core.trim();
@@ -186,6 +189,7 @@ impl<T: Clone> Receiver<T> {
     pub fn try_recv(&mut self) -> Result<T, TryRecvError> {
         match &mut self.inner {
             Side::Controlled(listener) => {
+                let _op = point::op(Class::Look);
                 let taken = listener.core.now(|world, object| world.take_next_now(object, listener.ticket));
                 listener.deliver(taken, Location::caller())
             }

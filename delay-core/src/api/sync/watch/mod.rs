@@ -8,9 +8,10 @@ use crate::{
         backend::{self, Side},
         leaf::Leaf,
         payload::Payload,
+        point::{self, Class},
     },
     ids::Object,
-    live::context::Context,
+    live::{context::Context, native::stack},
     world::{
         World,
         op::{Observation, Op, Site},
@@ -90,14 +91,17 @@ impl<T> Core<T> {
 
     #[track_caller]
     fn look(&self, look: SharedLook) -> u64 {
+        let _op = point::op(Class::Look);
         self.now(|world, object| world.look_at_shared(object, look))
     }
 
     fn add_sender(&self) {
+        let _op = point::op(Class::Clone);
         backend::within_if(self.execution, |context| context.world.add_shared_sender(self.object));
     }
 
     fn drop_sender(&self) {
+        let _op = point::op(Class::Drop);
         backend::within_if(self.execution, |context| context.world.drop_shared_sender(self.object));
     }
 
@@ -115,6 +119,10 @@ impl<T> Core<T> {
         match self.value.try_write() {
             Ok(value) => value,
             Err(TryLockError::Poisoned(poisoned)) => poisoned.into_inner(),
+            Err(TryLockError::WouldBlock) if stack::may_stall() => {
+                stack::stall();
+                self.write()
+            }
             Err(TryLockError::WouldBlock) => panic!(
                 "a watched value is changed while it is borrowed, which would block the thread: drop what borrow() returned before the next await"
             ),
@@ -131,6 +139,7 @@ impl<T> Core<T> {
     /// Changes the value; tells the receivers if `modify` says so.
     #[track_caller]
     fn modify(&self, site: Site, modify: impl FnOnce(&mut T) -> bool) -> bool {
+        let _op = point::op(Class::Send);
         let mut value = self.write();
         self.now(World::see_watched);
         let changed = modify(&mut value);
@@ -220,7 +229,8 @@ impl<T> Sender<T> {
     pub fn send(&self, value: T) -> Result<(), SendError<T>> {
         match &self.inner {
             Side::Controlled(core) => {
-                if core.look(SharedLook::Receivers) == 0 {
+                let _op = point::op(Class::Send);
+                if core.look(SharedLook::HasReceivers) == 0 {
                     return Err(SendError(value));
                 }
                 let mut now = core.write();
@@ -266,6 +276,7 @@ impl<T> Sender<T> {
     pub fn borrow(&self) -> Ref<'_, T> {
         match &self.inner {
             Side::Controlled(core) => {
+                let _op = point::op(Class::Look);
                 core.now(World::see_watched);
                 Ref { inner: Side::Controlled((core.read(), false)) }
             }

@@ -5,6 +5,7 @@ use crate::{
     api::{
         backend::{self, Side},
         leaf::Leaf,
+        point::{self, Class},
     },
     world::{
         op::{Observation, Op, Site},
@@ -31,12 +32,14 @@ pub(super) struct Watcher<T> {
 impl<T> Watcher<T> {
     #[track_caller]
     pub(super) fn new(core: &Arc<Core<T>>, seen: Seen) -> Self {
+        let _op = point::op(Class::Look);
         let ticket = core.now(|world, object| world.add_watcher(object, seen));
         Self { core: Arc::clone(core), ticket, is_part: false }
     }
 
     #[track_caller]
     fn borrow(&self, mark: bool) -> (RwLockReadGuard<'_, T>, bool) {
+        let _op = point::op(Class::Look);
         let has_changed = self.core.now(|world, object| {
             let has_changed = world.look_at_shared(object, SharedLook::Seen(self.ticket)) != 0;
             world.see_watched(object);
@@ -67,6 +70,7 @@ impl<T> Watcher<T> {
 impl<T> Drop for Watcher<T> {
     fn drop(&mut self) {
         if !self.is_part {
+            let _op = point::op(Class::Close);
             let (object, ticket) = (self.core.object, self.ticket);
             backend::within_if(self.core.execution, |context| context.world.remove_watcher(object, ticket));
         }
@@ -128,6 +132,7 @@ impl<T> Receiver<T> {
     pub fn mark_changed(&mut self) {
         match &mut self.inner {
             Side::Controlled(watcher) => {
+                let _op = point::op(Class::Look);
                 watcher.core.now(|world, object| world.mark_watcher(object, watcher.ticket, Seen::Older));
             }
             Side::Tokio(receiver) => receiver.mark_changed(),
@@ -139,6 +144,7 @@ impl<T> Receiver<T> {
     pub fn mark_unchanged(&mut self) {
         match &mut self.inner {
             Side::Controlled(watcher) => {
+                let _op = point::op(Class::Look);
                 watcher.core.now(|world, object| world.mark_watcher(object, watcher.ticket, Seen::Last));
             }
             Side::Tokio(receiver) => receiver.mark_unchanged(),
@@ -168,7 +174,7 @@ impl<T> Receiver<T> {
             let inner = match &mut self.inner {
                 Side::Controlled(watcher) => {
                     let mut turn = Leaf::new(watcher.core.execution, site);
-                    poll_fn(|cx| turn.poll_with(cx, || Op::Yield, |_, _| ())).await;
+                    poll_fn(|cx| turn.poll_with(cx, || Op::Ready, |_, _| ())).await;
                     let mut closed = false;
                     loop {
                         let found = {
@@ -226,6 +232,7 @@ impl<T> Clone for Receiver<T> {
     fn clone(&self) -> Self {
         let inner = match &self.inner {
             Side::Controlled(watcher) => {
+                let _op = point::op(Class::Clone);
                 let ticket = watcher.core.now(|world, object| world.clone_watcher(object, watcher.ticket));
                 Side::Controlled(Watcher { core: Arc::clone(&watcher.core), ticket, is_part: false })
             }

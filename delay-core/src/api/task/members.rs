@@ -1,0 +1,137 @@
+//! The tasks of a controlled `JoinSet`.
+//!
+//! Any task that has ended may be joined next: as a rule nothing orders their ends. Where something may (`Class::Join`), each end is
+//! a message to a mailbox of the set, which keeps their order.
+
+use super::{AbortHandle, Id, JoinError, JoinHandle, handle::Joining};
+use crate::{
+    api::{
+        backend::{self, Side},
+        leaf::Leaf,
+        point::{self, Class},
+        race::{Order, Round},
+    },
+    ids::{Message, Object},
+    live::context::Context,
+    world::{
+        op::{Immediate, Observation, Op, Site},
+        split::Key,
+        words::Delivery,
+    },
+};
+use std::task::{self, Poll};
+
+type Joined<T> = Result<(Id, T), JoinError>;
+
+pub(super) struct Members<T> {
+    pub(super) tasks: Vec<Joining<T>>,
+    execution: u64,
+    split: Key,
+    ends: Option<Object>,
+    /// Waits for the next end.
+    leaf: Option<Leaf>,
+}
+
+impl<T> Members<T> {
+    pub(super) fn new(context: &mut Context) -> Self {
+        let split = Class::Join.at(context.world.origin());
+        let ends = context.world.splits(split).then(|| {
+            let ends = context.world.create(Delivery::Fifo, u32::MAX, true);
+            context.labels.name_object(ends, "JoinSet", None);
+            ends
+        });
+        Self { tasks: Vec::new(), execution: context.execution, split, ends, leaf: None }
+    }
+
+    /// Takes in the task that is spawned, before it can run.
+    #[track_caller]
+    pub(super) fn insert(&mut self, _spawning: point::Atomic, handle: JoinHandle<T>) -> AbortHandle {
+        let Side::Controlled(joining) = handle.into_side() else { backend::misplaced() };
+        if let Some(ends) = self.ends {
+            backend::within(self.execution, |context| context.world.report_to(joining.target().process, ends));
+        }
+        let abort = joining.abort_handle();
+        self.tasks.push(joining);
+        abort
+    }
+
+    #[track_caller]
+    pub(super) fn try_next(&mut self) -> Option<Joined<T>> {
+        let _op = point::op(Class::Look);
+        if let Some(ends) = self.ends {
+            self.leaf = None;
+            while let Immediate::Done(end) = backend::within(self.execution, |context| context.world.receive_now(ends))
+            {
+                if let Some(joined) = self.join_reported(end) {
+                    return Some(joined);
+                }
+            }
+            return None;
+        }
+        if self.tasks.len() > 1 {
+            backend::within(self.execution, |Context { world, .. }| world.need(self.split, world.origin()));
+        }
+        for task in &self.tasks {
+            task.target().asked_in_order();
+        }
+        for index in 0..self.tasks.len() {
+            if let Some(joined) = self.tasks[index].join_now() {
+                return Some(self.remove(index, joined));
+            }
+        }
+        None
+    }
+
+    pub(super) fn poll_next(&mut self, cx: &task::Context<'_>) -> Poll<Option<Joined<T>>> {
+        let Some(site) = self.tasks.first().map(Joining::site) else { return Poll::Ready(None) };
+        while let Some(ends) = self.ends {
+            let leaf = self.leaf.get_or_insert_with(|| Leaf::new(self.execution, site));
+            let seen = task::ready!(leaf.poll_with(cx, || Op::Receive(ends), |_, seen| seen));
+            self.leaf = None;
+            let Observation::Received(end) = seen else { crate::bug!("the mailbox of a JoinSet is closed") };
+            if let Some(joined) = self.join_reported(end) {
+                return Poll::Ready(Some(joined));
+            }
+        }
+        let mut round = Round::new(Order::Open(self.split));
+        for index in 0..self.tasks.len() {
+            if let Poll::Ready(joined) = round.poll(|| self.tasks[index].poll(cx)) {
+                return Poll::Ready(Some(self.remove(index, joined)));
+            }
+        }
+        Poll::Pending
+    }
+
+    /// Joins the task whose end this is, unless it was detached.
+    fn join_reported(&mut self, end: Message) -> Option<Joined<T>> {
+        let index = backend::within(self.execution, |context| {
+            self.tasks.iter().position(|task| context.world.process(task.target().process).report == Some(end))
+        })?;
+        let joined = self.tasks[index].join_now()?;
+        Some(self.remove(index, joined))
+    }
+
+    fn remove(&mut self, index: usize, joined: Result<T, JoinError>) -> Joined<T> {
+        let id = self.tasks.remove(index).target().id();
+        backend::within(self.execution, |Context { world, recorder, .. }| {
+            if recorder.is_some() && self.tasks.iter().any(|other| !world.is_live(other.target().process)) {
+                world.doubt(self.split, world.origin());
+            }
+        });
+        joined.map(|result| (id, result))
+    }
+
+    /// Aborts all in one op. A drop has no place: then each task is shown with the one where it was put in.
+    pub(super) fn abort_all(&self, site: Option<Site>) {
+        let _op = (!self.tasks.is_empty()).then(|| point::op(Class::Abort));
+        for task in &self.tasks {
+            task.target().abort(site.unwrap_or(task.site()));
+        }
+    }
+
+    /// Stops waiting.
+    pub(super) fn give_up(&mut self) {
+        self.leaf = None;
+        self.tasks.iter_mut().for_each(Joining::give_up);
+    }
+}

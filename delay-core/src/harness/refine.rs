@@ -1,0 +1,182 @@
+//! Assume, notice, begin anew: searches with the cheapest assumptions first, until one search has broken none of its own.
+//!
+//! Invariant: each round gives up an assumption for good, and a program has finitely many.
+
+use super::{
+    Checkpoint, Expect, Failure,
+    session::{Recorded, Session},
+};
+use crate::{
+    explorer::Explorer,
+    limits,
+    search::{
+        Cache, Execution, Finding, Mode, Outcome, Reduction, Stop,
+        budget::{Budget, Limits},
+        scout,
+    },
+    verdict::{Divergence, Violation},
+    world::{
+        beyond::Beyond,
+        split::{Class, Splits},
+    },
+};
+
+impl<'s> Session<'s, '_> {
+    /// The last search, and what it has found, recorded.
+    pub(super) fn refine<E: Explorer>(&mut self, explorer: &E) -> (Outcome, Option<Failure>) {
+        let cache = self.settings.cache;
+        // What is lacking is neither saved nor told to other shards.
+        let is_patient = self.checkpoint.is_none() && self.settings.shard.is_whole();
+        self.program.options.patience = if is_patient { limits::UNSPLIT_STEPS } else { 0 };
+        #[cfg(feature = "test-hooks")]
+        if let Some(splits) = self.program.options.first_splits {
+            self.program.options.splits.extend(splits);
+        }
+        if !self.program.options.splits.is_empty() {
+            self.survey(explorer);
+        }
+        let mut from = self.checkpoint.and_then(Checkpoint::take).map(|(assumed, saved)| {
+            (self.program.options.premises, self.program.options.splits) = assumed;
+            saved
+        });
+        loop {
+            let premises = self.program.options.premises;
+            let mut outcome = self.search(explorer, from.take());
+            let lacks = outcome.coverage.totals.lacks;
+            // If there is another round, the other shards have divided another search.
+            self.settings.divides &= outcome.coverage.shared.is_none();
+            if let Stop::Found(finding) = &mut outcome.stop {
+                let confirmed = if let Violation::Premises(premises) = finding.violation {
+                    self.program.options.premises = premises;
+                    Ok(None)
+                } else {
+                    self.confirm(explorer, finding)
+                };
+                match confirmed {
+                    Ok(Some(failure)) => return (outcome, Some(failure)),
+                    // A search that ended for its premises has not had its time without splits.
+                    Ok(None) => {
+                        if self.program.options.premises == premises {
+                            self.split(explorer, &lacks);
+                        }
+                        continue;
+                    }
+                    Err(divergence) => outcome.stop = Stop::Nondeterministic(divergence),
+                }
+            }
+            if self.gives_up_assumption(explorer, &outcome, &lacks) {
+                continue;
+            }
+            let totals = &mut outcome.coverage.totals;
+            totals.merged_ops |= !lacks.is_empty();
+            if self.settings.cache != cache {
+                totals.beyond_learning |= Beyond::Differences.bit();
+            }
+            let failure = self.probe(explorer, &mut outcome, cache);
+            return (outcome, failure);
+        }
+    }
+
+    /// Makes sure that tokio can show a finding, or one like it. None if that takes another search, with the splits that were added.
+    fn confirm<E: Explorer>(&mut self, explorer: &E, finding: &mut Finding) -> Result<Option<Failure>, Divergence> {
+        loop {
+            let Recorded { failure, path, doubts } = self.record(explorer, finding)?;
+            if doubts.is_empty() {
+                return Ok(Some(failure));
+            }
+            self.split(explorer, &doubts);
+            let Some(near) = scout::retrace(self.program, explorer, &path, &finding.violation) else { return Ok(None) };
+            *finding = near;
+        }
+    }
+
+    fn split<E: Explorer>(&mut self, explorer: &E, more: &Splits) {
+        if self.program.options.splits.is_empty() {
+            self.survey(explorer);
+            self.program.options.patience /= 8;
+        }
+        self.program.options.splits.extend(more);
+    }
+
+    /// Changes what the next search assumes, if there is to be one.
+    fn gives_up_assumption<E: Explorer>(&mut self, explorer: &E, outcome: &Outcome, lacks: &Splits) -> bool {
+        let splits = self.program.options.splits;
+        let may_unmerge = self.merges() && self.checkpoint.is_none() && !outcome.coverage.totals.has_checkpoints;
+        let lazy = splits.everywhere(Class::Shuffled);
+        match outcome.stop {
+            Stop::Exhausted | Stop::Delays | Stop::Samples | Stop::States | Stop::Memory if !lacks.is_empty() => {
+                self.split(explorer, lacks);
+            }
+            // Equal states had different futures. With checkpoints it is likelier that one of them leaves something out.
+            Stop::Nondeterministic(_) if may_unmerge => self.settings.cache = Cache::Off,
+            // A `select!` of another crate that the survey did not reach.
+            Stop::Nondeterministic(_) if splits.has_class(Class::Poll) && lazy != splits => {
+                self.program.options.splits = lazy
+            }
+            // The bound was chosen for longer steps.
+            Stop::Delays if self.expect == Expect::Fail && !splits.is_empty() && self.settings.max_delays.is_some() => {
+                self.settings.max_delays = None;
+            }
+            _ => return false,
+        }
+        true
+    }
+
+    /// The budget and a tenth, for what follows a search.
+    fn overtime(&self) -> Budget<'s> {
+        let limits = self.budget.limits();
+        self.budget.with_limits(Limits {
+            time: limits.time.map(|time| time.max(self.budget.elapsed()).saturating_add(time / 10)),
+            ..limits
+        })
+    }
+
+    fn merges(&self) -> bool {
+        let settings = &self.settings;
+        matches!(settings.mode, Mode::Ses | Mode::SesSs)
+            && settings.cache != Cache::Off
+            && settings.reduction == Reduction::None
+    }
+
+    fn survey<E: Explorer>(&mut self, explorer: &E) {
+        let found = scout::survey(self.program, explorer, &self.settings, &self.overtime());
+        self.program.options.splits.extend(&found);
+    }
+
+    /// After a search that has found nothing: some schedules at random.
+    fn probe<E: Explorer>(&mut self, explorer: &E, outcome: &mut Outcome, cache: Cache) -> Option<Failure> {
+        #[cfg(feature = "test-hooks")]
+        if self.program.options.first_splits.is_some() || self.program.options.wire.is_some() {
+            return None;
+        }
+        let settings = self.settings;
+        let is_due = match settings.mode {
+            // A test that asks for each execution once, live, gets no others.
+            Mode::Ses
+                if cache == Cache::Off && settings.execution == Execution::Live
+                    || settings.reduction != Reduction::None =>
+            {
+                false
+            }
+            Mode::Ses if outcome.stop == Stop::Time => settings.max_delays.is_none() && self.checkpoint.is_none(),
+            Mode::Ses | Mode::SesSs => outcome.stop == Stop::Exhausted && outcome.coverage.truncated == 0,
+            Mode::Random => outcome.stop == Stop::Samples,
+            Mode::Ss => false,
+        };
+        if !is_due || !settings.shard.is_whole() || !self.program.live().is_unmasked() {
+            return None;
+        }
+        self.program.options.premises_are_given = true;
+        let budget = self.overtime();
+        // Long steps first: each order of them is likelier.
+        [false, true].into_iter().find_map(|is_split| {
+            if is_split {
+                self.split(explorer, &Splits::ALL);
+            }
+            let mut finding = scout::probe(self.program, explorer, &settings, &budget, outcome)?;
+            let failure = self.confirm(explorer, &mut finding).ok()??;
+            outcome.stop = Stop::Found(finding);
+            Some(failure)
+        })
+    }
+}

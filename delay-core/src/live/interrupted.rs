@@ -1,0 +1,138 @@
+//! Polls that can be interrupted: each runs on a stack of its own, which is kept until its process goes on.
+//!
+//! Invariant: an interrupted poll is run to its end while the World still stands where it does. Only a crash unwinds one: a destructor
+//! that panics during an unwind would abort the test.
+
+use super::{
+    Live,
+    context::{Further, TaskFuture},
+    native::stack::{Pause, Resume, Stacked},
+    poll::{Polled, guarded, poll_on},
+};
+use crate::{ids::Process, verdict::Violation};
+use std::{any::Any, mem};
+
+type Outcome = Result<Polled, Box<dyn Any + Send>>;
+
+/// How often stalled tasks try again without any getting on before they count as deadlocked. `parking_lot` must not run out of its
+/// seven yields: it would queue this thread twice.
+const RETRIES_MAX: u32 = 2;
+
+/// The payload with which a poll is unwound.
+pub(crate) struct Unwound;
+
+/// The polls that are paused, oldest first.
+#[derive(Default)]
+pub(super) struct Paused<'b> {
+    polls: Vec<(Process, Stacked<'b, (TaskFuture<'b>, Outcome)>)>,
+}
+
+impl Paused<'_> {
+    #[inline]
+    pub(super) fn is_empty(&self) -> bool {
+        self.polls.is_empty()
+    }
+
+    fn position(&self, process: Process) -> Option<usize> {
+        self.polls.iter().position(|(other, _)| *other == process)
+    }
+}
+
+impl Live<'_> {
+    /// Polls a process on a stack of its own, or goes on with its poll. Says too whether it woke itself.
+    #[inline(never)]
+    pub(super) fn poll_stacked(&mut self, process: Process, further: Further) -> (Outcome, bool) {
+        let polled = self.resume(process, further, None);
+        if matches!(polled.0, Ok(Polled::Paused(Pause::Stalled))) && !self.world().is_draining() {
+            self.note_contention();
+            self.drain();
+            self.outside_mut().world.drain(process);
+            return (Ok(Polled::Gone), false);
+        }
+        polled
+    }
+
+    fn resume(&mut self, process: Process, further: Further, how: Option<Resume>) -> (Outcome, bool) {
+        let poll = if let Some(at) = self.paused.position(process) {
+            self.paused.polls.remove(at).1
+        } else if let Some(mut task) = self.tasks.get_mut(process.index()).and_then(Option::take) {
+            let waker = self.handles[process.index()].waker.clone();
+            Stacked::new(move || {
+                let polled = guarded(|| poll_on(&mut task, &waker, further));
+                (task, polled)
+            })
+        } else {
+            return (Ok(Polled::Gone), false);
+        };
+        let how = how.unwrap_or(if self.paused.is_empty() { Resume::Alone } else { Resume::Beside });
+        let (resumed, self_woken) = self.polling(process, |_| poll.resume(how));
+        match resumed {
+            Ok((task, polled)) => {
+                self.tasks[process.index()] = Some(task);
+                (polled, self_woken)
+            }
+            Err((poll, why)) => {
+                self.paused.polls.push((process, poll));
+                (Ok(Polled::Paused(why)), false)
+            }
+        }
+    }
+
+    /// Runs all paused polls to their ends, so that they hold no lock any more. That is one of the schedules: the search has the others.
+    fn drain(&mut self) {
+        self.outside_mut().world.set_draining(true);
+        let mut retries = 0;
+        while !self.paused.is_empty() && retries < RETRIES_MAX {
+            let round: Vec<Process> = self.paused.polls.iter().map(|(process, _)| *process).collect();
+            for process in &round {
+                self.outside_mut().world.drain(*process);
+                self.poll(*process, Further::Nothing);
+                self.outside_mut().world.settle(*process);
+            }
+            retries = if self.paused.polls.len() < round.len() { 0 } else { retries + 1 };
+        }
+        if !self.paused.is_empty() {
+            let names: Vec<String> = self.paused.polls.iter().map(|(process, _)| self.label(*process)).collect();
+            let message =
+                format!("deadlock: {} block their threads on locks that they hold among them", names.join(" and "));
+            self.outside_mut().violate(Violation::Refused { message });
+            // They stand in foreign calls, which cannot be unwound.
+            mem::forget(mem::take(&mut self.paused.polls));
+        }
+        self.outside_mut().world.set_draining(false);
+    }
+
+    /// The execution is given up: what its interrupted polls still do counts for nothing.
+    pub(super) fn run_out(&mut self) {
+        if self.paused.is_empty() {
+            return;
+        }
+        let (panics, recording) = (self.totals.panics, mem::take(&mut self.recording));
+        let before = self.outside_mut().world.begin_run_out();
+        self.drain();
+        self.outside_mut().world.end_run_out(before);
+        self.inbox.take();
+        (self.totals.panics, self.recording) = (panics, recording);
+    }
+
+    /// Ends the poll of a process whose node crashes, if it is interrupted.
+    pub(super) fn unwind(&mut self, process: Process) {
+        if self.paused.position(process).is_some() {
+            drop(self.resume(process, Further::Nothing, Some(Resume::Unwind)));
+        }
+    }
+
+    /// Drops a future whose destructors may want a lock that an interrupted process holds.
+    pub(super) fn drop_beside(&mut self, process: Process, task: TaskFuture<'_>) -> Result<(), Box<dyn Any + Send>> {
+        let (mut dropping, mut how) = (Stacked::new(|| guarded(|| drop(task))), Resume::Beside);
+        loop {
+            match self.installed(process, |_| dropping.resume(how)).0 {
+                Ok(dropped) => return dropped,
+                Err((stalled, _)) => (dropping, how) = (stalled, Resume::Alone),
+            }
+            self.note_contention();
+            self.drain();
+            self.outside_mut().world.drain(process);
+        }
+    }
+}

@@ -1,0 +1,7 @@
+//! Where `linux.rs` does not apply. No task runs in the middle of another's poll there, so there is nothing to look at.
+
+pub(in crate::live) fn watch_waits() {}
+
+pub(in crate::live) fn thread_locals() -> Vec<usize> {
+    Vec::new()
+}

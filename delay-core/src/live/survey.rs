@@ -1,0 +1,103 @@
+//! What has to be known of tasks before their steps are split: which depend on their thread, and which poll in random order.
+//!
+//! All tasks share one thread's thread-locals. A task that changes one, performs an op and changes it back (`task_local!`, a borrowed
+//! `RefCell`) would show its value to others if it were interrupted there.
+
+use super::{Context, Live, native::platform::thread_locals};
+use crate::{
+    hash::{Domain, Print},
+    ids::Process,
+    world::{
+        op::{Op, Site},
+        split::{Class, Origin, Splits},
+    },
+};
+use std::collections::BTreeMap;
+
+/// What is noted of executions without splits.
+#[derive(Debug, Default)]
+pub(crate) struct Survey {
+    /// The thread-locals when the poll began, and which words differed from that at an op.
+    before: Vec<usize>,
+    changed: Vec<bool>,
+    /// Of each task, its futures in the order of their first polls.
+    polled: BTreeMap<Process, (Origin, Print)>,
+    found: Splits,
+}
+
+impl Context {
+    /// A poll begins.
+    #[cold]
+    pub(super) fn survey_start(&mut self) {
+        if let Some(survey) = &mut self.survey {
+            survey.before = thread_locals();
+            survey.changed = vec![false; survey.before.len()];
+        }
+    }
+
+    /// The actor could be interrupted here.
+    #[cold]
+    pub(crate) fn survey_point(&mut self) {
+        if let Some(Survey { before, changed, .. }) = &mut self.survey {
+            for ((changed, before), now) in changed.iter_mut().zip(before).zip(thread_locals()) {
+                *changed |= *before != now;
+            }
+        }
+    }
+
+    /// The actor polls a future for the first time.
+    #[cold]
+    pub(crate) fn survey_poll(&mut self, op: Op, site: Site) {
+        self.survey_point();
+        if let Some(survey) = &mut self.survey {
+            let (_, order) = survey.polled.entry(self.world.actor()).or_insert((self.world.origin(), Print::default()));
+            *order = order.and(Print::of_value(Domain::Process, &(op, site)));
+        }
+    }
+
+    /// The poll has returned.
+    #[cold]
+    pub(super) fn survey_end(&mut self) {
+        let Some(Survey { before, changed, .. }) = &self.survey else { return };
+        if changed.iter().zip(before).zip(thread_locals()).any(|((changed, before), now)| *changed && *before == now) {
+            self.pin(self.world.origin());
+        }
+    }
+
+    /// Tasks that are spawned there depend on their thread.
+    pub(crate) fn pin(&mut self, origin: Origin) {
+        if let Some(survey) = &mut self.survey {
+            survey.found.insert(Class::Pinned.at(origin));
+            // Else what it spawns would be polled while a `select!` of it waits for its choice.
+            survey.found.insert(Class::Start.at(origin));
+        }
+    }
+
+    /// The actor registers a monitor or an invariant, which must not miss what tasks spawned before it do.
+    pub(crate) fn specifies(&mut self) {
+        if let Some(survey) =
+            self.survey.as_mut().filter(|_| self.world.choices() == 0 && self.world.processes().len() > 1)
+        {
+            survey.found.insert(Class::SetUp.at(self.world.origin()));
+        }
+    }
+}
+
+impl Live<'_> {
+    /// Executes the present path twice more. Returns the splits that rule others out.
+    pub fn survey(&mut self) -> Splits {
+        let path = self.path.clone();
+        let [mut first, second] = [(); 2].map(|()| {
+            self.outside_mut().survey = Some(Survey::default());
+            // A program that does not repeat itself is reported by the search.
+            let _ = self.go_to(&path, 0, &[]);
+            self.outside_mut().survey.take().unwrap_or_default()
+        });
+        for (process, polled) in &first.polled {
+            if second.polled.get(process) != Some(polled) {
+                first.found.insert(Class::Shuffled.at(polled.0));
+            }
+        }
+        first.found
+    }
+}

@@ -1,0 +1,125 @@
+//! A few executions at random beside a search: before it splits steps, and after it has ended. Both are bounded by counts, so they
+//! are the same on every machine.
+
+use super::{
+    Deviation, Finding, Outcome, Program, Settings, Stop,
+    budget::Budget,
+    cursor::Cursor,
+    parallel::{Sample, Worker},
+    random::sample,
+    ss::generator,
+};
+use crate::{
+    explorer::Explorer,
+    live::{Live, Status},
+    random::SplitMix64,
+    verdict::Violation,
+    world::{
+        Choice,
+        split::{Class, Splits},
+    },
+};
+
+/// Most executions and steps of a survey. A `select!` that each execution reaches hides its random order with probability 2^-32.
+const SURVEYED_MAX: u64 = 32;
+const SURVEYED_STEPS_MAX: u64 = 1 << 13;
+
+/// Steps of a probe for each transition of the search, and at most.
+const PROBED_FOR_EACH: u64 = 128;
+const PROBED_MAX: u64 = 1 << 14;
+
+/// Most steps of one execution, so that one that never ends leaves some to others.
+const STEPS_MAX: u32 = 1 << 10;
+
+fn scout<'b, 'm>(mut program: Program<'b>, settings: &Settings, budget: &'m Budget<'_>) -> Worker<'b, 'm> {
+    program.options.max_steps = program.options.max_steps.min(STEPS_MAX);
+    // It counts steps, of which these executions have others.
+    program.options.temperature = None;
+    Worker::new(program, settings, budget)
+}
+
+/// Looks at the program without splits. Returns those that it needs, and those that rule others out.
+pub fn survey<E: Explorer>(mut program: Program<'_>, explorer: &E, settings: &Settings, budget: &Budget<'_>) -> Splits {
+    (program.options.splits, program.options.premises_are_given) = (Splits::NONE, true);
+    let mut worker = scout(program, settings, budget);
+    let mut found = Splits::NONE;
+    for number in 0..SURVEYED_MAX {
+        let is_spent = matches!(sample(&mut worker, explorer, settings, number), Sample::Spent(_));
+        found.extend(&worker.live.survey());
+        let is_slow = matches!(worker.live.violation(), Some(Violation::Uncontrolled { .. }));
+        if is_spent || is_slow || worker.coverage.transitions > SURVEYED_STEPS_MAX {
+            break;
+        }
+    }
+    found.extend(worker.live.world().lacking_splits());
+    found
+}
+
+/// Looks for what a search cannot see: orders that differ only in memory which tasks share unseen. Or for what it had no time for.
+pub fn probe<E: Explorer>(
+    program: Program<'_>,
+    explorer: &E,
+    settings: &Settings,
+    budget: &Budget<'_>,
+    outcome: &Outcome,
+) -> Option<Finding> {
+    let mut worker = scout(program, settings, budget);
+    worker.live.restart();
+    // Nodes share no memory.
+    if worker.live.world().has_nodes() && (outcome.stop != Stop::Time || program.options.splits.has_class(Class::After))
+    {
+        return None;
+    }
+    let steps = (outcome.coverage.transitions + 4).saturating_mul(PROBED_FOR_EACH).min(PROBED_MAX);
+    for number in 0.. {
+        match sample(&mut worker, explorer, settings, number) {
+            Sample::Found(deviations) => return Some(Finding::of(&worker.live, deviations)),
+            Sample::Taken if worker.coverage.transitions + number < steps => {}
+            _ => break,
+        }
+    }
+    None
+}
+
+/// Looks for a violation near a path that was found with fewer splits. A search from the start might take long to come there again.
+pub fn retrace<E: Explorer>(program: Program<'_>, explorer: &E, path: &[Choice], like: &Violation) -> Option<Finding> {
+    let mut live = program.live();
+    (0..=PROBED_MAX / (path.len() as u64 + 16)).find_map(|number| {
+        let deviations = walk_near(&mut live, explorer, path, &mut generator(0, 0, number))?;
+        live.violation()?.is_like(like).then(|| Finding::of(&live, deviations))
+    })
+}
+
+/// One execution that makes the choices of the path where it can, and strays a few times.
+fn walk_near<E: Explorer>(
+    live: &mut Live<'_>,
+    explorer: &E,
+    path: &[Choice],
+    random: &mut SplitMix64,
+) -> Option<Vec<Deviation>> {
+    let (mut cursor, mut deviations, mut ahead) = (Cursor::before(explorer.clone()), Vec::new(), path.iter().copied());
+    let persists = random.below(5);
+    live.restart();
+    for step in 0..8 * path.len() as u32 + 64 {
+        if live.status() != Status::Running {
+            return Some(deviations);
+        }
+        let world = live.world();
+        cursor.tell(world.events());
+        cursor.come_to(world).ok()?;
+        let actor = world.actor();
+        let is_interrupted = world.is_live(actor) && world.process(actor).is_interrupted();
+        let wanted = match world.choosing() {
+            _ if random.below(path.len() + 2) == 0 => None,
+            Some(_) if is_interrupted => None,
+            Some((process, _)) => ahead.find(|choice| choice.process == process),
+            None if is_interrupted && random.below(4) < persists => Some(Choice { process: actor, alternative: 0 }),
+            None => ahead.find(|choice| choice.alternative < world.alternatives_of(choice.process)),
+        };
+        let most = if wanted.is_some() { u32::MAX } else { random.below(world.choice_count() as usize) as u32 };
+        while Some(cursor.choice()) != wanted && cursor.spent() < most && cursor.delay(world).ok()? {}
+        deviations.extend((cursor.spent() > 0).then_some(Deviation { step, delays: cursor.spent() }));
+        live.step(cursor.choice());
+    }
+    None
+}

@@ -1,0 +1,156 @@
+//! Splits: where a step ends before an op that does not wait, and which futures are polled exactly as tokio polls them.
+//!
+//! A search begins with no splits: a step runs from one await to the next. That loses nothing as long as the ops inside a step are
+//! left-movers (Lipton 1975). `race.rs` notices those that are not, and the search begins anew with a split there.
+//! `docs/design/steps.md` has the argument.
+//!
+//! Invariant: splits never change during a search, so the steps of a path do not depend on other paths.
+
+mod eager;
+mod point;
+pub(super) mod race;
+mod set;
+
+use super::World;
+pub use set::{Class, Key, Origin, Splits};
+use std::ops::RangeInclusive;
+
+/// The splits of one execution, free of line numbers: of each class, at which of its occasions (from 1) it applied. Ascending.
+pub type Applied = Vec<(Class, RangeInclusive<u32>)>;
+
+/// What a search has of splits, and what it has found lacking.
+#[derive(Debug, Default)]
+pub(super) struct Splitting {
+    has: Splits,
+    /// Without these, executions may be missed.
+    lacks: Splits,
+    /// Whether anything can be split at all.
+    is_any: bool,
+    /// Some split that was needed is ruled out.
+    is_refused: bool,
+    /// Interrupted processes are run to the end of their polls.
+    is_draining: bool,
+    races: race::Races,
+    phase: point::Phase,
+    /// The splits of a trace, which stand in for `has`.
+    followed: Option<Applied>,
+    record: Option<Record>,
+}
+
+/// What is written down of an execution that is recorded or replayed.
+#[derive(Debug, Default)]
+struct Record {
+    occasions: [u32; Class::ALL.len()],
+    applied: Applied,
+    /// Without these, the execution may be one that tokio cannot show.
+    doubts: Splits,
+}
+
+impl World {
+    /// Sets the splits of a search.
+    pub fn set_splits(&mut self, splits: &Splits) {
+        (self.splitting.has, self.splitting.is_any) = (*splits, !splits.is_empty());
+    }
+
+    /// Splits as a trace says, from the next execution on.
+    pub fn follow_splits(&mut self, applied: &Applied) {
+        (self.splitting.followed, self.splitting.is_any) = (Some(applied.clone()), !applied.is_empty());
+    }
+
+    /// An execution begins.
+    pub fn rewind_splits(&mut self, is_recorded: bool) {
+        self.splitting.record = (is_recorded || self.splitting.followed.is_some()).then(Record::default);
+        self.begin_phase(false);
+    }
+
+    /// Whether a process can be interrupted in the middle of a poll.
+    #[inline]
+    pub fn has_splits(&self) -> bool {
+        self.splitting.is_any
+    }
+
+    /// The splits without which this search may miss executions.
+    #[inline]
+    pub fn lacking_splits(&self) -> &Splits {
+        &self.splitting.lacks
+    }
+
+    /// Whether a split was needed where there can be none.
+    pub fn has_refused_splits(&self) -> bool {
+        self.splitting.is_refused
+    }
+
+    /// The splits without which this recorded execution may be one that tokio cannot show.
+    pub fn doubts(&self) -> Splits {
+        self.splitting.record.as_ref().map_or(Splits::NONE, |record| record.doubts)
+    }
+
+    /// The splits of this recorded execution.
+    pub fn applied_splits(&self) -> Applied {
+        let mut applied = self.splitting.record.as_ref().map(|record| record.applied.clone()).unwrap_or_default();
+        applied.sort_by_key(|(class, _)| *class);
+        applied
+    }
+
+    /// Where the actor was spawned.
+    #[inline]
+    pub(crate) fn origin(&self) -> Origin {
+        self.processes[self.actor.index()].origin
+    }
+
+    /// Whether a split applies to what the actor does now.
+    #[inline]
+    pub(crate) fn splits(&mut self, key: Key) -> bool {
+        self.splitting.is_any && self.decide_split(key, self.origin())
+    }
+
+    fn decide_split(&mut self, key: Key, task: Origin) -> bool {
+        let Splitting { has, followed, record, .. } = &mut self.splitting;
+        let class = key.class();
+        let applies = has.contains(key) && !has.rules_out(class, task);
+        let Some(Record { occasions, applied, .. }) = record else { return applies };
+        occasions[class as usize] += 1;
+        let now = occasions[class as usize];
+        let applies = followed.as_ref().map_or(applies, |followed| {
+            let at = followed.partition_point(|(other, range)| (*other, *range.end()) < (class, now));
+            followed.get(at).is_some_and(|(other, range)| *other == class && range.contains(&now))
+        });
+        if applies {
+            match applied.iter_mut().rfind(|(other, _)| *other == class) {
+                Some((_, range)) if *range.end() + 1 == now => *range = *range.start()..=now,
+                _ => applied.push((class, now..=now)),
+            }
+        }
+        applies
+    }
+
+    /// Executions may be missed unless a task that was spawned there has this split.
+    pub(crate) fn need(&mut self, key: Key, task: Origin) {
+        // The other checker runs a handler as one step.
+        #[cfg(feature = "test-hooks")]
+        if self.is_carried() {
+            return;
+        }
+        let Splitting { has, lacks, is_refused, .. } = &mut self.splitting;
+        if self.journal.is_over {
+            return;
+        }
+        if has.rules_out(key.class(), task) {
+            // On one thread nothing comes between the ops of a poll.
+            *is_refused |= !(key.class().interrupts() && has.is_current_thread());
+        } else if !has.contains(key) {
+            lacks.insert(key);
+        }
+    }
+
+    /// This execution may be impossible for want of this split. That matters only if it fails.
+    pub(crate) fn doubt(&mut self, key: Key, task: Origin) {
+        let Splitting { has, record, .. } = &mut self.splitting;
+        if let Some(record) = record
+            && !has.rules_out(key.class(), task)
+            && !has.contains(key)
+        {
+            record.doubts.insert(key);
+        }
+    }
+}

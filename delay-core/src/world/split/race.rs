@@ -1,0 +1,140 @@
+//! Races: notices that an op which was joined to a step does not commute with an op of another process.
+//!
+//! The table lives as long as the search and ignores the order of uses. Each distinct step is made on the World at least once,
+//! so the table is whole even where steps are looked up and states are merged.
+
+use super::{Class, Key, Origin};
+use crate::{
+    ids::{Object, Process},
+    world::{
+        World,
+        access::Place,
+        op::{Manner, Op, Pending},
+    },
+};
+
+/// The part of an object that an op uses. Uses of different parts commute.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(in crate::world) enum Aspect {
+    /// Messages, permits, a value.
+    Contents,
+    /// Room for more.
+    Room,
+    Senders,
+    Receivers,
+    /// How many handles there are, beyond whether there is one.
+    Handles,
+}
+
+/// How it is used.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(in crate::world) enum Use {
+    Read,
+    /// A read whose result no other process can change any more.
+    Settled,
+    Write,
+    /// A change that at most enables an op that waits.
+    Give,
+    /// A change by an op that waits until it is possible.
+    Take,
+}
+
+impl Use {
+    /// Whether it matters that a later use by another process cannot come before this one.
+    fn races_with(self, later: Self) -> bool {
+        match self {
+            Self::Settled => false,
+            Self::Read => !matches!(later, Self::Read | Self::Settled),
+            Self::Give => !matches!(later, Self::Give | Self::Take),
+            Self::Write | Self::Take => true,
+        }
+    }
+}
+
+#[derive(Clone, Copy, Debug)]
+struct Entry {
+    aspect: Aspect,
+    how: Use,
+    joined: Option<Key>,
+    /// None for several processes.
+    by: Option<Process>,
+}
+
+/// The uses of each place.
+#[derive(Debug, Default)]
+pub(super) struct Races(Vec<Vec<Entry>>);
+
+impl World {
+    /// The actor uses an object, which commits its step.
+    #[inline]
+    pub(in crate::world) fn uses(&mut self, object: Object, aspect: Aspect, how: Use) {
+        self.note_use(Place::object(object), aspect, how);
+        self.commit();
+    }
+
+    /// The same, of what is no object.
+    #[inline]
+    pub(in crate::world) fn uses_place(&mut self, place: Place, how: Use) {
+        self.note_use(place, Aspect::Contents, how);
+        self.commit();
+    }
+
+    /// Notes a use that commits nothing.
+    #[inline]
+    pub(in crate::world) fn note_use(&mut self, place: Place, aspect: Aspect, how: Use) {
+        let new = Entry { aspect, how, joined: self.splitting.phase.joined, by: Some(self.actor) };
+        let covers = |known: &Entry| known.is_like(new) && (known.by.is_none() || known.by == new.by);
+        if !self.splitting.races.0.get(place.index()).is_some_and(|entries| entries.iter().any(covers)) {
+            self.add_use(place, new);
+        }
+    }
+
+    /// Room comes free for lazy sends. In tokio it is theirs at once, which shows if anything asks whether there is room.
+    pub(in crate::world) fn frees_room(&mut self, object: Object) {
+        let mut at = 0;
+        while let Some(writer) = self.mailboxes[object.index()].writers.all().get(at).copied() {
+            let waits = |pending: &&Pending| {
+                matches!(pending.op, Op::Send { to, .. } | Op::Reserve(to) if to == object)
+                    && pending.manner == Manner::Lazy
+            };
+            let site = self.process(writer).waiting().find(waits).map(|pending| pending.site);
+            if let Some(site) = site {
+                let joined = Some(Class::Poll.at(Origin::of(site)));
+                self.add_use(Place::object(object), Entry { aspect: Aspect::Room, how: Use::Give, joined, by: None });
+            }
+            at += 1;
+        }
+    }
+
+    #[inline(never)]
+    fn add_use(&mut self, place: Place, new: Entry) {
+        // Before the first spawn nothing races.
+        if self.journal.is_over || self.choices == 0 && self.is_alone() {
+            return;
+        }
+        let places = &mut self.splitting.races.0;
+        places.resize_with(places.len().max(place.index() + 1), Vec::new);
+        let mut entries = std::mem::take(&mut places[place.index()]);
+        for known in
+            entries.iter().filter(|known| known.aspect == new.aspect && (known.by != new.by || new.by.is_none()))
+        {
+            for (first, later) in [(known, &new), (&new, known)] {
+                if let Some(key) = first.joined.filter(|_| first.how.races_with(later.how)) {
+                    self.need(key, key.origin());
+                }
+            }
+        }
+        match entries.iter_mut().find(|known| known.is_like(new)) {
+            Some(known) => known.by = None,
+            None => entries.push(new),
+        }
+        self.splitting.races.0[place.index()] = entries;
+    }
+}
+
+impl Entry {
+    #[inline]
+    fn is_like(&self, other: Self) -> bool {
+        (self.aspect, self.how, self.joined) == (other.aspect, other.how, other.joined)
+    }
+}

@@ -1,0 +1,149 @@
+//! What the random programs do not have: plain memory, specifications, crashes, sets of tasks, time.
+
+use crate::{CHECKER, finds, passes};
+use delay::{
+    Faults, Flavor, Mode, Time,
+    prelude::*,
+    sync::{Notify, mpsc, oneshot},
+    time::{Duration, Instant},
+};
+use std::sync::{
+    Arc,
+    atomic::{AtomicBool, Ordering::SeqCst},
+};
+
+const SECOND: Duration = Duration::from_secs(1);
+
+async fn two_pairs() {
+    let (sender, mut receiver) = mpsc::unbounded_channel();
+    for name in ["a", "b"] {
+        let sender = sender.clone();
+        task::spawn(async move { sender.send(name).and_then(|()| sender.send(name)) });
+    }
+    assert_eq!(receiver.recv().await, receiver.recv().await, "torn");
+}
+
+#[test]
+fn every_search_comes_between_two_sends() {
+    for mode in Mode::ALL {
+        finds(&CHECKER.mode(mode).samples(200).max_delays(4), "torn", two_pairs);
+    }
+    finds(&CHECKER.jobs(2), "torn", two_pairs);
+    finds(&CHECKER.reduction(delay::Reduction::Dpor), "torn", two_pairs);
+}
+
+#[delay_test(flavor = "current_thread")]
+async fn on_one_thread_nothing_does() {
+    two_pairs().await;
+}
+
+#[test]
+fn a_wake_between_a_look_at_memory_and_the_wait_is_lost() {
+    let body = || async {
+        let shared = Arc::new((AtomicBool::new(false), Notify::new()));
+        let theirs = Arc::clone(&shared);
+        let waits = task::spawn(async move {
+            if !theirs.0.load(SeqCst) {
+                theirs.1.notified().await;
+            }
+        });
+        shared.0.store(true, SeqCst);
+        shared.1.notify_waiters();
+        waits.await.expect("it ends");
+    };
+    finds(&CHECKER, "deadlock", body);
+    passes(&CHECKER.flavor(Flavor::CurrentThread), body);
+}
+
+#[test]
+fn memory_may_be_written_after_it_was_said_to_be() {
+    finds(&CHECKER, "too early", || async {
+        let (is_set, (done, told)) = (Arc::new(AtomicBool::new(false)), oneshot::channel());
+        let theirs = Arc::clone(&is_set);
+        task::spawn(async move {
+            let _ = done.send(());
+            theirs.store(true, SeqCst);
+        });
+        told.await.expect("it is told");
+        assert!(is_set.load(SeqCst), "too early");
+    });
+}
+
+#[test]
+fn an_invariant_sees_the_values_on_both_sides_of_an_op() {
+    let body = |is_apart: bool| async move {
+        delay::invariant(
+            "equal",
+            |seen| if seen.get::<u8>("a") == seen.get("b") { Ok(()) } else { Err("differ".into()) },
+        );
+        task::spawn(async move {
+            delay::observe("a", 1_u8);
+            if is_apart {
+                Notify::new().notify_one();
+            }
+            delay::observe("b", 1_u8);
+        });
+    };
+    passes(&CHECKER, || body(false));
+    finds(&CHECKER, "differ", || body(true));
+}
+
+#[test]
+fn a_node_crashes_between_two_sends() {
+    finds(&CHECKER.faults(Faults::NONE.crash(1)).time(Time::Ordered), "half", || async {
+        let (sender, receiver) = mpsc::unbounded_channel();
+        Node::start("node", move || {
+            let sender = sender.clone();
+            async move { _ = (sender.send(1), sender.send(2)) }
+        });
+        time::sleep(SECOND).await;
+        assert_ne!(receiver.len(), 1, "half");
+    });
+}
+
+#[test]
+fn tasks_are_joined_in_the_order_in_which_they_ended() {
+    passes(&CHECKER.time(Time::Ordered), || async {
+        let sleeps = |seconds| async move {
+            time::sleep(SECOND * seconds).await;
+            seconds
+        };
+        let mut set: task::JoinSet<u32> = [3, 1, 2].map(sleeps).into_iter().collect();
+        sleeps(4).await;
+        assert_eq!(set.try_join_next().and_then(Result::ok), Some(1));
+        assert_eq!(set.join_all().await, [2, 3]);
+    });
+}
+
+#[test]
+fn timers_count_from_where_they_are_made() {
+    passes(&CHECKER.time(Time::Ordered), || async {
+        let early = time::sleep(SECOND * 10);
+        time::sleep(SECOND * 8).await;
+        time::timeout(SECOND * 3, early).await.expect("two seconds are left");
+    });
+    passes(&CHECKER.time(Time::Ordered), || async {
+        let (start, mut interval) = (Instant::now(), time::interval(SECOND * 10));
+        for tick in 0..3 {
+            interval.tick().await;
+            assert_eq!(start.elapsed(), SECOND * 10 * tick);
+            time::sleep(SECOND).await;
+        }
+    });
+}
+
+#[test]
+fn a_branch_is_not_cancelled_where_it_does_not_wait() {
+    let body = |is_full: bool| async move {
+        let ((input, mut inputs), (output, outputs)) = (mpsc::channel(1), mpsc::channel(1));
+        input.try_send(1).expect("there is room");
+        let _held = is_full.then(|| output.try_reserve());
+        delay::select! {
+            _ = async { output.send(inputs.recv().await).await } => {}
+            () = time::sleep(SECOND) => {}
+        }
+        assert_eq!(inputs.len() + outputs.len(), 1, "lost");
+    };
+    passes(&CHECKER, || body(false));
+    finds(&CHECKER, "lost", || body(true));
+}
