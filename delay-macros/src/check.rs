@@ -96,6 +96,8 @@ const KEYS: &[(&str, Takes)] = &[
     ("faults", Takes::Faults),
     ("time", Takes::Word(&TIMES)),
     ("skew", Takes::Duration),
+    ("drift", Takes::Number { least: 0, most: 1_000_000 }),
+    ("horizon", Takes::Duration),
     ("temperature", Takes::Number { least: 1, most: u32::MAX as u64 }),
     ("config", Takes::Config),
     ("crate", Takes::Facade),

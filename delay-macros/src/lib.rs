@@ -50,6 +50,9 @@ use proc_macro::TokenStream;
 /// | `max_cache` | `"512MiB"`, `"2GiB"` | memory for the states that were seen, after which the search stops; `ses` and `ses+ss` only |
 /// | `samples` | number, at least 1 | executions to sample; not with `ses` |
 /// | `expect` | `"pass"`, `"fail"` | `"fail"`: the test passes when it finds a violation |
+/// | `flavor` | `"multi_thread"`, `"current_thread"` | which of tokio's runtimes is explored |
+/// | `drift` | number | by how many parts per million the clock of a node may run fast |
+/// | `horizon` | `"2s"` | the virtual time after which no timer fires |
 /// | `waiting` | `"allow"`, `"deny"` | whether a task may be left waiting at the end |
 /// | `temperature` | number, at least 1 | for how many choices a monitor may be hot without a break; a heuristic, `random` only |
 /// | `config` | path of a `const` checker | the settings to start from |

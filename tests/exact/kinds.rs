@@ -77,11 +77,11 @@ fn an_invariant_sees_the_values_on_both_sides_of_an_op() {
             |seen| if seen.get::<u8>("a") == seen.get("b") { Ok(()) } else { Err("differ".into()) },
         );
         task::spawn(async move {
-            delay::observe("a", 1_u8);
+            observe("a", 1_u8);
             if is_apart {
                 Notify::new().notify_one();
             }
-            delay::observe("b", 1_u8);
+            observe("b", 1_u8);
         });
     };
     passes(&CHECKER, || body(false));
@@ -146,4 +146,47 @@ fn a_branch_is_not_cancelled_where_it_does_not_wait() {
     };
     passes(&CHECKER, || body(false));
     finds(&CHECKER, "lost", || body(true));
+}
+
+#[test]
+fn a_lease_needs_a_margin_for_drift() {
+    let body = |margin: u32| async move {
+        let (held, holder) = sync::watch::channel(true);
+        Node::start("holder", move || {
+            let held = held.clone();
+            async move {
+                time::sleep(SECOND * 100).await;
+                held.send_replace(false);
+            }
+        });
+        Node::start("heir", move || {
+            let holder = holder.clone();
+            async move {
+                let start = Instant::now();
+                time::sleep(SECOND * (100 + margin)).await;
+                assert_eq!(start.elapsed().as_secs(), u64::from(100 + margin));
+                assert!(!*holder.borrow(), "two holders");
+            }
+        });
+    };
+    let checker = CHECKER.time(Time::Ordered);
+    passes(&checker, || body(1));
+    finds(&checker.drift(20_000), "two holders", || body(1));
+    passes(&checker.drift(20_000), || body(3));
+}
+
+#[test]
+fn ticks_end_at_the_horizon() {
+    let ticks = || async {
+        for tick in 1.. {
+            time::sleep(SECOND).await;
+            assert!(tick < 4, "the fourth");
+        }
+    };
+    let beside = || async move { drop(task::spawn(ticks())) };
+    passes(&CHECKER.horizon(SECOND * 3), beside);
+    finds(&CHECKER.horizon(SECOND * 4), "the fourth", beside);
+    // A body that waits past it is neither deadlocked nor done.
+    let report = CHECKER.horizon(SECOND * 3).check(ticks);
+    assert!(!report.is_failure() && !report.is_complete(), "{}", report.sentences());
 }

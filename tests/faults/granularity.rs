@@ -12,7 +12,6 @@ use delay::{
 use std::{
     collections::BTreeSet,
     future::{Future, pending},
-    
     time::Duration,
 };
 

@@ -35,7 +35,7 @@ fn a_truncated_run_never_claims_everything() {
     assert_eq!(report.coverage.truncated, 1);
     assert!(!report.is_complete());
     let said = report.sentences();
-    assert!(said.contains("1 execution cut at max_steps: nothing is claimed of what follows"), "{said}");
+    assert!(said.contains("1 execution cut at max_steps or the horizon: nothing is claimed of what follows"), "{said}");
     assert!(!said.contains("every"), "{said}");
 }
 

@@ -52,7 +52,9 @@ fn delivery_says_which_orders_there_are() {
 fn only_delivery_decides_where_the_merge_is_a_choice() {
     // With one queue the order of arrival is fixed by the sends; with one queue a sender it is chosen at the receive,
     // so that the order of the sends makes no difference to the state.
-    assert!(states(|| arrivals(Delivery::PerSender)) < states(|| arrivals(Delivery::Fifo)));
+    let checker = delay::Checker::new().granularity(delay::Granularity::Op);
+    let states = |delivery| checker.check(|| async move { drop(arrivals(delivery).await) }).coverage.states;
+    assert!(states(Delivery::PerSender) < states(Delivery::Fifo));
 }
 
 async fn endpoints_come_and_go() -> Vec<String> {

@@ -128,7 +128,7 @@ impl Select {
         // tokio draws it, so no branch is put off for ever.
         let branch = point::choose(Outcomes { count: self.branches, is_fair: true }, self.site).unwrap_or(0);
         context::with(|context| {
-            context.record(self.site, |_| format!("polls branch {} of its select! first", branch + 1))
+            context.record(self.site, |_| format!("polls branch {} of its select! first", branch + 1));
         });
         branch
     }

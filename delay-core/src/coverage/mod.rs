@@ -363,7 +363,10 @@ impl Coverage {
             add(line);
         }
         if self.truncated > 0 {
-            add(format!("{} cut at max_steps: nothing is claimed of what follows", count(self.truncated, "execution")));
+            add(format!(
+                "{} cut at max_steps or the horizon: nothing is claimed of what follows",
+                count(self.truncated, "execution")
+            ));
         }
         if let Some(Alike { count, apart: Some(why) }) = &self.totals.copies {
             add(format!("{count} identical tasks are told apart in all states: {why}"));
@@ -385,6 +388,11 @@ impl Coverage {
                 probability(self.collision_chance())
             ));
         }
+        self.remarks(stop, add);
+    }
+
+    /// What was noticed of the program.
+    fn remarks(&self, stop: &Stop, mut add: impl FnMut(String)) {
         if self.totals.merged_ops {
             add("still open: other tasks were not tried between some ops that do not wait (guide 02, \"Limits\")"
                 .to_owned());

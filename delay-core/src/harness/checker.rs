@@ -237,6 +237,20 @@ impl<R> Checker<R> {
         self
     }
 
+    /// By how many parts per million the clock of a node may run fast.
+    #[must_use]
+    pub const fn drift(mut self, ppm: u32) -> Self {
+        self.config.drift = ppm;
+        self
+    }
+
+    /// The time since the start after which no timer fires: an end for ticks that never stop.
+    #[must_use]
+    pub const fn horizon(mut self, horizon: Duration) -> Self {
+        self.config.horizon = Some(horizon);
+        self
+    }
+
     /// Leaves a part of the state out of its fingerprint: for this repository's own tests.
     #[cfg(feature = "test-hooks")]
     #[must_use]

@@ -10,7 +10,7 @@ use crate::{
     protocol::{JOBS_MAX, MODES, Overrides, REDUCTIONS, shard},
     search::{Cache, Delta, Execution, Fingerprints, Mode, Reduction, Settings, Shard, budget::Limits},
     world::{
-        Granularity,
+        Clocks, Granularity,
         fault::{Faults, Time},
         premises::Premises,
         split::Splits,
@@ -66,6 +66,8 @@ pub(super) struct Config {
     pub(super) faults: Faults,
     pub(super) time: Time,
     pub(super) skew: Duration,
+    pub(super) drift: u32,
+    pub(super) horizon: Option<Duration>,
     pub(super) temperature: Option<u32>,
     #[cfg(feature = "test-hooks")]
     pub(super) first_splits: Option<&'static Splits>,
@@ -102,6 +104,8 @@ impl Config {
         faults: Faults::NONE,
         time: Time::Any,
         skew: Duration::ZERO,
+        drift: 0,
+        horizon: None,
         temperature: None,
         #[cfg(feature = "test-hooks")]
         masked: None,
@@ -203,6 +207,7 @@ impl Resolved {
 
     pub(super) fn options(&self) -> Options {
         let Config { granularity, end, waiting, max_steps, seed, faults, time, skew, temperature, .. } = self.config;
+        let nanos = |time: Duration| u64::try_from(time.as_nanos()).unwrap_or(u64::MAX);
         Options {
             granularity,
             end,
@@ -218,7 +223,8 @@ impl Resolved {
             },
             patience: u64::MAX,
             time,
-            skew: u64::try_from(skew.as_nanos()).unwrap_or(u64::MAX),
+            skew: nanos(skew),
+            clocks: Clocks { drift: self.config.drift, horizon: self.config.horizon.map(nanos) },
             temperature,
             #[cfg(feature = "test-hooks")]
             masked: self.config.masked,

@@ -111,7 +111,7 @@ impl<'s> Session<'s, '_> {
             Stop::Nondeterministic(_) if may_unmerge => self.settings.cache = Cache::Off,
             // A `select!` of another crate that the survey did not reach.
             Stop::Nondeterministic(_) if splits.has_class(Class::Poll) && lazy != splits => {
-                self.program.options.splits = lazy
+                self.program.options.splits = lazy;
             }
             // The bound was chosen for longer steps.
             Stop::Delays if self.expect == Expect::Fail && !splits.is_empty() && self.settings.max_delays.is_some() => {

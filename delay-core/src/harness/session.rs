@@ -225,6 +225,7 @@ impl Session<'_, '_> {
             splits: live.world().applied_splits(),
             time: options.time,
             skew: options.skew,
+            clocks: options.clocks,
             verdict: Verdict::Fail,
             violation: violation.lines(),
             delays: u64::from(finding.delays()),

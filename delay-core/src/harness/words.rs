@@ -42,6 +42,8 @@ impl Resolved {
             faults,
             time,
             skew,
+            drift,
+            horizon,
             temperature,
             #[cfg(feature = "test-hooks")]
                 masked: _,
@@ -76,6 +78,8 @@ impl Resolved {
             ("flavor", (flavor == Flavor::CurrentThread).then(|| "current_thread".to_owned())),
             ("time", word(time.name())),
             ("skew", Some(format!("{skew:?}"))),
+            ("drift", (drift > 0).then(|| drift.to_string())),
+            ("horizon", horizon.map(|horizon| format!("{horizon:?}"))),
             ("temperature", temperature.and_then(|most| number(most.into()))),
             ("expect", word(if expect == Expect::Fail { "fail" } else { "pass" })),
         ];

@@ -89,6 +89,18 @@ impl Live<'_> {
             return Status::Violated;
         }
         let waits = self.waits();
+        let world = self.world();
+        let is_owed = !body_ended || world.hot().is_some() || self.options.waiting == Waiting::Deny;
+        if is_owed
+            && world
+                .processes()
+                .iter()
+                .flat_map(|process| world.process(*process).waiting())
+                .any(|pending| world.is_past_horizon(pending.op))
+        {
+            // It might have come later.
+            return Status::Truncated;
+        }
         // Pitfall B.20: only the body must come to its end; a server that waits is no deadlock.
         if !body_ended {
             self.outside_mut().violate(Violation::Deadlock { waits });

@@ -19,6 +19,7 @@ mod learning;
 pub(crate) mod native;
 mod nodes;
 pub(crate) mod observed;
+mod options;
 pub(crate) mod panics;
 mod poll;
 mod reduction;
@@ -32,13 +33,10 @@ use crate::{
     api::monitor,
     hash::Print,
     ids::Process,
-    limits,
     trace::event::Event,
     verdict::{Divergence, Violation},
     world::{
-        Choice, Granularity, World,
-        fault::{Faults, Time},
-        premises::Premises,
+        Choice, World,
         split::{Applied, Splits},
     },
 };
@@ -47,6 +45,7 @@ pub use lasso::Lasso;
 use lasso::Watch;
 pub use learning::GaveUp;
 use learning::Learning;
+pub use options::{End, Options, Waiting};
 use qcell::QCellOwner;
 pub use reexecute::Footprint;
 use std::{
@@ -75,92 +74,6 @@ impl<'b, F: Fn() -> BodyFuture<'b> + Send + Sync> Make<'b> for F {
     fn make(&self) -> TaskFuture<'b> {
         let body = self();
         Box::pin(async move { context::returned(body.await) })
-    }
-}
-
-/// What ends an execution whose body has returned while other processes can still run.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Hash, Default)]
-pub enum End {
-    /// It goes on until nothing can happen any more.
-    #[default]
-    Quiescent,
-    /// It ends with the body; the rest is dropped.
-    Body,
-}
-
-/// Whether processes other than the body may be left waiting at the end.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Hash, Default)]
-pub enum Waiting {
-    /// Servers may wait for ever.
-    #[default]
-    Allow,
-    /// Any waiting process is a violation.
-    Deny,
-}
-
-/// How an execution is run.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct Options {
-    /// Where scheduling points stand.
-    pub granularity: Granularity,
-    /// What ends an execution.
-    pub end: End,
-    /// Whether processes may be left waiting.
-    pub waiting: Waiting,
-    /// Most steps of one execution.
-    pub max_steps: u32,
-    /// Seed of `delay::rng`.
-    pub seed: u64,
-    /// What may go wrong, and how often.
-    pub faults: Faults,
-    /// What is taken for granted of the program.
-    pub premises: Premises,
-    /// Where steps end besides.
-    pub splits: Splits,
-    /// For how many steps a search goes on although it lacks splits.
-    pub patience: u64,
-    /// Right or wrong: a path is executed that was found under them.
-    pub premises_are_given: bool,
-    /// Which timers may fire when.
-    pub time: Time,
-    /// How far the clocks of two nodes may differ, in nanoseconds.
-    pub skew: u64,
-    /// For how many choices at most a monitor may be hot without a break; a heuristic.
-    pub temperature: Option<u32>,
-    /// What a test leaves out of the fingerprint.
-    #[cfg(feature = "test-hooks")]
-    pub masked: Option<crate::world::masked::Part>,
-    /// The splits that a test has the search begin with; no probe follows then.
-    #[cfg(feature = "test-hooks")]
-    pub first_splits: Option<&'static Splits>,
-    /// How a test has messages carried.
-    #[cfg(feature = "test-hooks")]
-    pub wire: Option<crate::world::as_set::Wire>,
-}
-
-impl Default for Options {
-    fn default() -> Self {
-        Self {
-            granularity: Granularity::Send,
-            end: End::Quiescent,
-            waiting: Waiting::Allow,
-            max_steps: limits::STEPS_DEFAULT,
-            seed: 0,
-            faults: Faults::NONE,
-            premises: Premises::default(),
-            premises_are_given: false,
-            splits: Splits::NONE,
-            patience: u64::MAX,
-            time: Time::Any,
-            skew: 0,
-            temperature: None,
-            #[cfg(feature = "test-hooks")]
-            masked: None,
-            #[cfg(feature = "test-hooks")]
-            first_splits: None,
-            #[cfg(feature = "test-hooks")]
-            wire: None,
-        }
     }
 }
 
@@ -225,6 +138,7 @@ impl<'b> Live<'b> {
             world.carry(options.wire);
         }
         world.set_environment(options.faults, options.premises, options.time, options.skew);
+        world.set_clocks(options.clocks);
         world.set_splits(&options.splits);
         let context = Context {
             world,

@@ -100,6 +100,9 @@ impl Context {
                 let side: Vec<String> = world.cut_off().map(|root| labels.process(world, root)).collect();
                 format!("cuts {} off from the other nodes", side.join(", "))
             }
+            Happened::Drifts(root, drift) => {
+                format!("lets the clock of {} run fast by {drift} ppm", labels.process(world, root))
+            }
             Happened::Healed => "heals the partition".to_owned(),
             Happened::Skewed(root, 0) => format!("sets the clock of {}", labels.process(world, root)),
             Happened::Skewed(root, ahead) => {

@@ -29,7 +29,7 @@ pub fn minimise<E: Explorer>(program: Program<'_>, explorer: &E, finding: Findin
         return finding;
     }
     let program = Program { options: Options { temperature: None, ..program.options }, ..program };
-    let finding = fewer_delays(program, explorer, finding, budget);
+    let finding = fewer_delays(&program, explorer, finding, budget);
     let mut smaller = Smaller { live: program.live(), explorer, meter: budget.meter(), best: finding };
     smaller.drop_deviations();
     smaller.spend_less();
@@ -38,11 +38,11 @@ pub fn minimise<E: Explorer>(program: Program<'_>, explorer: &E, finding: Findin
 }
 
 /// The execution with the fewest delays, if an exhaustive search below the finding's number meets one in time.
-fn fewer_delays<E: Explorer>(program: Program<'_>, explorer: &E, finding: Finding, budget: &Budget<'_>) -> Finding {
+fn fewer_delays<E: Explorer>(program: &Program<'_>, explorer: &E, finding: Finding, budget: &Budget<'_>) -> Finding {
     let Some(below) = finding.delays().checked_sub(1) else { return finding };
     let settings = Settings { mode: Mode::Ses, cache: Cache::State, max_delays: Some(below), ..Settings::default() };
     let limits = Limits { states: Some(STATES_MAX), ..budget.limits() };
-    match search(program, explorer, &settings, &budget.with_limits(limits), &Keep::nowhere()).stop {
+    match search(*program, explorer, &settings, &budget.with_limits(limits), &Keep::nowhere()).stop {
         Stop::Found(found) if found.violation.is_like(&finding.violation) => found,
         _ => finding,
     }

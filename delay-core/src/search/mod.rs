@@ -6,6 +6,8 @@
 //! Reading order: `cursor.rs` (Choices(s) in the explorer's order), `ses.rs` (strata), `worker.rs` (Figure 5), `trail.rs`, `walk.rs`, `ss.rs` (Figure 7),
 //! `lasso/mod.rs` (what goes on for ever).
 
+#![expect(clippy::large_types_passed_by_value, reason = "a `Program` is copied once for each worker")]
+
 mod audit;
 pub mod budget;
 pub mod cache;

@@ -16,7 +16,7 @@ mod value;
 use crate::{
     live::{End, Lasso, Waiting},
     world::{
-        Granularity,
+        Clocks, Granularity,
         fault::{Faults, Time},
         premises::Premises,
         split::Applied,
@@ -54,6 +54,8 @@ pub struct Trace {
     pub time: Time,
     /// How far the clocks of two nodes could differ, in nanoseconds.
     pub skew: u64,
+    /// How fast clocks could run, and how far.
+    pub clocks: Clocks,
     /// What came of it when it was saved.
     pub verdict: Verdict,
     /// The lines of the violation's text; none if there was no violation.
@@ -171,6 +173,7 @@ pub(crate) mod samples {
             splits: Vec::new(),
             time: Time::Any,
             skew: 0,
+            clocks: Clocks::default(),
             verdict: Verdict::Fail,
             violation: vec!["panic in coordinator: votes differ".to_owned(), "  left: 1".to_owned()],
             delays: 3,
@@ -258,6 +261,7 @@ pub(crate) mod samples {
                 premises: Premises { fates, reads_clock },
                 splits: vec![(Class::Send, 1..=1), (Class::Send, 3..=9), (Class::Poll, 2..=2)][..seed as usize % 4]
                     .to_vec(),
+                clocks: Clocks { drift: max_steps % 3, horizon: (steps % 2 == 0).then_some(skew) },
                 time,
                 skew,
                 verdict,

@@ -20,7 +20,7 @@ use super::{
 use crate::{
     live::{End, Lasso, Waiting},
     world::{
-        Granularity,
+        Clocks, Granularity,
         fault::{Faults, Time},
         premises::{Fates, Premises},
     },
@@ -32,7 +32,7 @@ use std::{
 
 /// The version of the grammar.
 ///
-/// Version 2 adds the line `splits`. A trace without it is written as version 1, so that pins of that version stay as they are.
+/// Version 2 adds the lines `drift`, `horizon` and `splits`. A trace without them is written as version 1, so that pins of that version stay as they are.
 pub const VERSION: u32 = 2;
 
 /// The value of `clock`.
@@ -71,6 +71,7 @@ fn write_trace(out: &mut impl Write, trace: &Trace) -> fmt::Result {
         splits,
         time,
         skew,
+        clocks,
         verdict,
         violation,
         delays,
@@ -80,7 +81,7 @@ fn write_trace(out: &mut impl Write, trace: &Trace) -> fmt::Result {
         events,
     } = trace;
     let TestName { package, krate, path } = test;
-    writeln!(out, "delay trace {}", if splits.is_empty() { 1 } else { VERSION })?;
+    writeln!(out, "delay trace {}", if splits.is_empty() && *clocks == Clocks::default() { 1 } else { VERSION })?;
     writeln!(
         out,
         "test: {} {} {}",
@@ -95,6 +96,7 @@ fn write_trace(out: &mut impl Write, trace: &Trace) -> fmt::Result {
     writeln!(out, "waiting: {}", waiting_word(*waiting))?;
     writeln!(out, "max_steps: {max_steps}")?;
     write_environment(out, *faults, *time, *skew)?;
+    write_clocks(out, *clocks)?;
     write_premises(out, *premises)?;
     write_splits(out, splits)?;
     writeln!(out, "verdict: {verdict}")?;
@@ -126,6 +128,7 @@ fn write_decisions(out: &mut impl Write, trace: &Trace) -> fmt::Result {
         splits,
         time,
         skew,
+        clocks,
         verdict: _,
         violation: _,
         delays: _,
@@ -137,6 +140,7 @@ fn write_decisions(out: &mut impl Write, trace: &Trace) -> fmt::Result {
     writeln!(out, "{} {seed}", quote::write(explorer, Place::Word))?;
     writeln!(out, "{} {}", granularity_word(*granularity), end_word(*end))?;
     write_environment(out, *faults, *time, *skew)?;
+    write_clocks(out, *clocks)?;
     write_premises(out, *premises)?;
     write_splits(out, splits)?;
     write_lasso(out, *lasso)?;
@@ -155,6 +159,13 @@ fn write_environment(out: &mut impl Write, faults: Faults, time: Time, skew: u64
         writeln!(out, "skew: {skew}")?;
     }
     Ok(())
+}
+
+fn write_clocks(out: &mut impl Write, Clocks { drift, horizon }: Clocks) -> fmt::Result {
+    if drift > 0 {
+        writeln!(out, "drift: {drift}")?;
+    }
+    horizon.map_or(Ok(()), |horizon| writeln!(out, "horizon: {horizon}"))
 }
 
 fn write_premises(out: &mut impl Write, premises: Premises) -> fmt::Result {
@@ -223,6 +234,10 @@ pub fn parse(text: &str) -> Result<Trace, TraceError> {
     let faults = lines.field_if("faults", read_faults)?.unwrap_or_default();
     let time = lines.field_if("time", |value| read_word(value, &[Time::Any, Time::Ordered], Time::name))?;
     let skew = lines.field_if("skew", read_u64)?.unwrap_or_default();
+    let clocks = Clocks {
+        drift: lines.field_if("drift", read_u32)?.unwrap_or_default(),
+        horizon: lines.field_if("horizon", read_u64)?,
+    };
     let fates = lines.field_if("fates", |value| read_word(value, &[Fates::AtReceive, Fates::AtSend], Fates::name))?;
     let reads_clock = lines.field_if("clock", |value| read_word(value, &[true], |_| READ))?;
     let splits = lines.field_if("splits", read_splits)?.unwrap_or_default();
@@ -248,6 +263,7 @@ pub fn parse(text: &str) -> Result<Trace, TraceError> {
         splits,
         time: time.unwrap_or_default(),
         skew,
+        clocks,
         verdict,
         violation,
         delays,

@@ -298,18 +298,15 @@ impl World {
         }
         self.touch_order(from);
         let taken = self.take(from, 0, |_| ());
-        match &taken {
-            Some(queued) => {
-                self.touch_taking(from, queued, false);
-                // On a network a later message may overtake this one.
-                let how = if self.mailboxes[from.index()].is_networked { Use::Read } else { Use::Settled };
-                self.uses(from, Aspect::Contents, how);
-            }
-            None => {
-                self.touch_object(from, Kind::Miss);
-                self.uses(from, Aspect::Contents, Use::Read);
-                self.uses(from, Aspect::Senders, Use::Read);
-            }
+        if let Some(queued) = &taken {
+            self.touch_taking(from, queued, false);
+            // On a network a later message may overtake this one.
+            let how = if self.mailboxes[from.index()].is_networked { Use::Read } else { Use::Settled };
+            self.uses(from, Aspect::Contents, how);
+        } else {
+            self.touch_object(from, Kind::Miss);
+            self.uses(from, Aspect::Contents, Use::Read);
+            self.uses(from, Aspect::Senders, Use::Read);
         }
         let (result, seen) = match taken {
             Some(queued) => (Immediate::Done(queued.message), queued.id),

@@ -10,12 +10,66 @@ use crate::{
 };
 use std::cmp::Ordering;
 
+/// How fast clocks run, and how far. With either, the time of day is part of the state.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub struct Clocks {
+    /// By how many parts per million the clock of a node may run fast.
+    pub drift: u32,
+    /// Nanoseconds since the start after which no timer fires.
+    pub horizon: Option<u64>,
+}
+
+const MILLION: u128 = 1_000_000;
+
+impl Node {
+    /// What its clock shows at a time.
+    fn shows(&self, time: u64) -> u64 {
+        let run = u128::from(time) * (MILLION + u128::from(self.drift)) / MILLION;
+        u64::try_from(run).unwrap_or(u64::MAX).saturating_add(self.ahead)
+    }
+
+    /// The first time at which it shows that much.
+    fn reaches(&self, shown: u64) -> u64 {
+        (u128::from(shown.saturating_sub(self.ahead)) * MILLION).div_ceil(MILLION + u128::from(self.drift)) as u64
+    }
+}
+
 impl World {
+    /// Constant for a search.
+    pub fn set_clocks(&mut self, clocks: Clocks) {
+        self.environment.clocks = clocks;
+        if clocks != Clocks::default() {
+            self.environment.premises.reads_clock = true;
+            self.beyond_journal(Beyond::Time);
+        }
+    }
+
+    /// In how many ways the clock of a node may be set when it starts: ahead or not, fast or not.
+    pub(super) fn clock_settings(&self) -> u32 {
+        (1 + u32::from(self.environment.skew > 0)) * (1 + u32::from(self.environment.clocks.drift > 0))
+    }
+
+    /// Sets the clock of a node in one of these.
+    pub(super) fn set_clock(&mut self, root: Process, setting: u32) {
+        let ahead = self.environment.skew * u64::from(setting % 2);
+        let drift = self.environment.clocks.drift * (2 * setting / self.clock_settings());
+        let node = self.node_mut(root);
+        (node.ahead, node.drift) = (ahead, drift);
+        self.happened.push(Happened::Skewed(root, ahead));
+        self.happened.extend((drift > 0).then_some(Happened::Drifts(root, drift)));
+    }
+
+    /// Whether an op is a timer that never fires.
+    pub(crate) fn is_past_horizon(&self, op: Op) -> bool {
+        matches!((op, self.environment.clocks.horizon), (Op::Sleep(deadline), Some(horizon)) if deadline > horizon)
+    }
+
     /// The program takes up what time it is, without looking: it matters if others can let time pass before that, and somebody
     /// looks.
     #[inline]
     pub(super) fn meets_time(&mut self) {
-        if self.reads_clock() && self.lets_time_pass() {
+        // The rate of a clock is chosen after the step that starts its node.
+        if self.reads_clock() && (self.lets_time_pass() || self.environment.clocks.drift > 0) {
             self.apart_from_inside();
         }
     }
@@ -131,12 +185,12 @@ impl World {
 
     /// What the clock of the actor's node shows.
     pub fn actors_now(&self) -> u64 {
-        self.clock_of(self.actor).map_or(self.now, |node| self.now.saturating_sub(node.slow).saturating_add(node.ahead))
+        self.clock_of(self.actor).map_or(self.now, |node| node.shows(self.now.saturating_sub(node.slow)))
     }
 
     /// The node by whose clock a process goes, where clocks differ.
     fn clock_of(&self, process: Process) -> Option<&Node> {
-        if self.environment.skew == 0 { None } else { self.node_of(process).map(|root| self.node(root)) }
+        if self.clock_settings() == 1 { None } else { self.node_of(process).map(|root| self.node(root)) }
     }
 
     /// A timer fires. One that comes after its time shows that the clock of its node is slow.
@@ -155,9 +209,9 @@ impl World {
         }
     }
 
-    /// How far the clock of a process is ahead.
-    pub(super) fn ahead(&self, process: Process) -> u64 {
-        self.clock_of(process).map_or(0, |node| node.ahead)
+    /// When the clock of a process shows a time.
+    pub(super) fn when_shown(&self, process: Process, shown: u64) -> u64 {
+        self.clock_of(process).map_or(shown, |node| node.reaches(shown))
     }
 
     /// The n-th timer in order of deadline, then of its process's name.

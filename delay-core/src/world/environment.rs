@@ -8,7 +8,7 @@
 //! Invariant: what is left of each budget is part of the state.
 
 use super::{
-    Choice, World,
+    Choice, Clocks, World,
     beyond::Beyond,
     fault::{Faults, Kind, Rule, Time},
     mailbox::Queued,
@@ -44,6 +44,7 @@ pub(super) struct Environment {
     pub(super) premises: Premises,
     /// How far the clocks of two nodes may differ, in nanoseconds.
     pub(super) skew: u64,
+    pub(super) clocks: Clocks,
     /// The budget of the test, in full.
     asked: Faults,
     /// What is left of it, then of those of rules, each with its name.
@@ -97,6 +98,7 @@ impl Environment {
             time: _,
             premises: _,
             skew: _,
+            clocks: _,
             asked,
             budgets,
             is_hostile,
@@ -242,7 +244,7 @@ impl World {
     #[inline]
     pub(super) fn deciding(&self) -> Option<u32> {
         self.environment.decisions.front().map(|decision| match decision {
-            Decision::Skew(_) => 2,
+            Decision::Skew(_) => self.clock_settings(),
             Decision::Lose(store) => self.ways_to_lose(*store),
         })
     }
@@ -377,11 +379,7 @@ impl World {
         self.steps += 1;
         match decision {
             Decision::Lose(store) => self.lose_writes(store, outcome),
-            Decision::Skew(root) => {
-                let ahead = if outcome == 0 { 0 } else { self.environment.skew };
-                self.node_mut(root).ahead = ahead;
-                self.happened.push(Happened::Skewed(root, ahead));
-            }
+            Decision::Skew(root) => self.set_clock(root, outcome),
         }
         Some(Next::Stay(Process::FAULTS))
     }
@@ -406,6 +404,7 @@ impl World {
             time: _,
             premises: _,
             skew: _,
+            clocks: _,
             asked: _,
             budgets,
             is_hostile: _,
@@ -434,8 +433,9 @@ impl World {
         }
         for node in nodes {
             // Its mail and its budget are what its spawner said, which is in `initial`; who watches or has a handle, histories tell.
-            let Node { root, initial, is_up, side, mail: _, rule: _, watchers: _, handles: _, ahead, slow } = node;
-            let flags = u64::from(*is_up) | u64::from(*is_cut && *side != nodes[0].side) << 1;
+            let Node { root, initial, is_up, side, mail: _, rule: _, watchers: _, handles: _, ahead, drift, slow } =
+                node;
+            let flags = u64::from(*is_up) | u64::from(*is_cut && *side != nodes[0].side) << 1 | u64::from(*drift) << 2;
             let name = self.names.process_print(*root);
             // A restart begins with what its spawner knew, whatever was forgotten since.
             bag = bag.plus(Print::of(Domain::Node).and(name).and(*initial).with(flags).with(*ahead).with(*slow));
@@ -468,6 +468,8 @@ pub enum Happened {
     Healed,
     /// The clock of a node is ahead by so many nanoseconds.
     Skewed(Process, u64),
+    /// The clock of a node runs fast by so many parts per million.
+    Drifts(Process, u32),
     /// A store lost so many of its last writes; one of them may be torn.
     Lost(Store, u32, bool),
 }

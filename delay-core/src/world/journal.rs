@@ -198,15 +198,9 @@ impl World {
     pub fn do_again(&mut self, act: Act) -> Told {
         let actor = self.actor;
         match act {
-            Act::Wait(op, site) => {
-                self.wait(op, site);
-            }
-            Act::Sleep(span, site) => {
-                self.wait(Op::Sleep(self.actors_now().saturating_add(span)), site);
-            }
-            Act::LookAtWait(slot) => {
-                self.look_at(actor, slot);
-            }
+            Act::Wait(op, site) => _ = self.wait(op, site),
+            Act::Sleep(span, site) => _ = self.wait(Op::Sleep(self.actors_now().saturating_add(span)), site),
+            Act::LookAtWait(slot) => _ = self.look_at(actor, slot),
             // Only where that made no difference.
             Act::AskInOrder(..) => {}
             Act::Point(class) => {
@@ -228,17 +222,13 @@ impl World {
             Act::AddHandle(process) => self.add_handle(process),
             Act::ReleaseHandle(process) => return Told::Answer(u64::from(self.release_handle(process))),
             Act::Abort(process, site) => self.abort(process, site),
-            Act::Create { delivery, capacity, one_message } => {
-                self.create(delivery, capacity, one_message);
-            }
+            Act::Create { delivery, capacity, one_message } => _ = self.create(delivery, capacity, one_message),
             Act::Bind(object) => return Told::Answer(u64::from(self.bind(object))),
             Act::AddSender(object) => self.add_sender(object),
             Act::DropSender(object) => self.drop_sender(object),
             Act::SendNow(to, content) => return Told::Answer(told(self.send_now(to, content))),
             Act::ReserveNow(to) => return Told::Answer(self.reserve_now(to).err().map_or(0, told)),
-            Act::SendReserved(to, content) => {
-                self.send_reserved(to, content);
-            }
+            Act::SendReserved(to, content) => _ = self.send_reserved(to, content),
             Act::Release(object) => self.release(object),
             Act::ReceiveNow(from) => {
                 self.receive_now(from);
@@ -255,12 +245,8 @@ impl World {
                 let gone = self.receiver_gone(object, reception);
                 return Told::Answer(queued ^ u64::from(gone));
             }
-            Act::Checkpoint(state) => {
-                self.checkpoint(state);
-            }
-            Act::Draw(seed) => {
-                self.draw(seed);
-            }
+            Act::Checkpoint(state) => _ = self.checkpoint(state),
+            Act::Draw(seed) => _ = self.draw(seed),
             Act::Call(process, value) => self.call(process, value),
             Act::CountMonitors => return Told::Answer(self.count_monitors() as u64),
             Act::AskMonitor(monitor) => return Told::Answer(self.ask_monitor(monitor)),

@@ -65,6 +65,7 @@ use crate::{
 };
 use access::Accesses;
 pub use choice::Choice;
+pub use clock::Clocks;
 use copies::Looks;
 use environment::{Environment, Happened};
 pub use fair::{Demand, Lacking};

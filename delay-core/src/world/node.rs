@@ -38,6 +38,8 @@ pub(super) struct Node {
     pub(super) handles: u32,
     /// How far its clock is ahead, in nanoseconds.
     pub(super) ahead: u64,
+    /// By how many parts per million it runs fast.
+    pub(super) drift: u32,
     /// By how much its last timer fired after its time by the others: its clock is that much slow.
     pub(super) slow: u64,
 }
@@ -58,7 +60,19 @@ impl World {
         state.node = Some(root);
         let initial = self.local_of(root);
         let (watchers, handles) = (Vec::new(), 0);
-        let node = Node { root, initial, is_up: true, side: false, mail, rule, watchers, handles, ahead: 0, slow: 0 };
+        let node = Node {
+            root,
+            initial,
+            is_up: true,
+            side: false,
+            mail,
+            rule,
+            watchers,
+            handles,
+            ahead: 0,
+            drift: 0,
+            slow: 0,
+        };
         let nodes = &self.environment.nodes;
         let at = nodes.partition_point(|other| self.names.cmp_processes(other.root, root).is_lt());
         self.environment.nodes.insert(at, node);
@@ -69,7 +83,7 @@ impl World {
         if self.environment.nodes.len() > 1 {
             self.make_possible(&[Kind::Partition]);
         }
-        if self.environment.skew > 0 {
+        if self.clock_settings() > 1 {
             self.environment.decisions.push_back(Decision::Skew(root));
         }
         root

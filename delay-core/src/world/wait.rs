@@ -78,7 +78,7 @@ impl World {
         }
         let op = match op {
             // Asked for by the clock of its node.
-            Op::Sleep(deadline) => Op::Sleep(deadline.saturating_sub(self.ahead(process))),
+            Op::Sleep(deadline) => Op::Sleep(self.when_shown(process, deadline)),
             op => op,
         };
         let slot = self.processes[process.index()].insert(op, site);
@@ -86,7 +86,7 @@ impl World {
             Op::Reserve(object) | Op::Closed(object) => self.mailboxes[object.index()].writers.push(process),
             Op::Join(child) => self.processes[child.index()].joiners.push(process),
             Op::Sleep(_) => {
-                if !self.processes[process.index()].cancelled {
+                if !self.processes[process.index()].cancelled && !self.is_past_horizon(op) {
                     self.sleepers.push((process, slot));
                 }
                 self.meets_time();
