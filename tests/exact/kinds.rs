@@ -190,3 +190,42 @@ fn ticks_end_at_the_horizon() {
     let report = CHECKER.horizon(SECOND * 3).check(ticks);
     assert!(!report.is_failure() && !report.is_complete(), "{}", report.sentences());
 }
+
+#[test]
+fn a_deadline_that_has_passed_is_ready_at_once() {
+    passes(&CHECKER.time(Time::Ordered), || async {
+        let early = time::sleep(SECOND);
+        time::sleep(SECOND * 2).await;
+        delay::select! { biased; () = early => {} () = async {} => panic!("it is over") }
+    });
+}
+
+#[test]
+fn a_task_that_spins_lets_others_run() {
+    finds(&CHECKER.max_steps(50), "went round", || async {
+        let (stop, mut stopped) = oneshot::channel();
+        let spins = task::spawn_blocking(move || {
+            std::iter::repeat_with(|| stopped.try_recv()).take_while(Result::is_err).count()
+        });
+        task::yield_now().await;
+        let _ = stop.send(());
+        assert_ne!(spins.await.ok(), Some(2), "went round");
+    });
+}
+
+#[test]
+fn a_select_of_another_crate_changes_nothing_beside_it() {
+    use futures::FutureExt;
+    passes(&CHECKER, || async {
+        let shared = Arc::new((sync::Mutex::new(()), Notify::new()));
+        let theirs = Arc::clone(&shared);
+        task::spawn(async move {
+            for _ in 0..2 {
+                tokio::select! { _ = theirs.0.lock() => {} () = theirs.1.notified() => {} () = time::sleep(SECOND) => {} }
+            }
+            assert!(sync::Semaphore::new(1).acquire().now_or_never().is_some());
+        });
+        let _guard = shared.0.try_lock();
+        shared.1.notify_one();
+    });
+}

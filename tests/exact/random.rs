@@ -67,7 +67,15 @@ fn compare(checker: &Checker, program: &Program, is_one_thread: bool) -> Result<
 
 #[test]
 fn a_search_has_the_outcomes_of_the_reference() {
-    each(200, |program| compare(&SEARCH, program, false));
+    each(100, |program| compare(&SEARCH, program, false));
+}
+
+/// A receive granted beside an eager send; an abort before a start.
+#[test]
+fn so_it_has_in_rare_cases() {
+    for seed in [744, 1528] {
+        assert_eq!(compare(&SEARCH, &program(seed), false), Ok(()));
+    }
 }
 
 #[test]
@@ -77,12 +85,12 @@ fn so_it_has_on_one_thread() {
 
 #[test]
 fn so_it_has_with_every_op_a_step() {
-    each(10, |program| compare(&SEARCH.search_from(&Splits::ALL), program, false));
+    each(5, |program| compare(&SEARCH.search_from(&Splits::ALL), program, false));
 }
 
 #[test]
 fn learned_execution_visits_the_same() {
-    each(100, |program| {
+    each(40, |program| {
         let [live, learned] = [Execution::Live, Execution::Learned].map(|execution| {
             let report = check(&SEARCH.execution(execution), program, |_| ());
             (

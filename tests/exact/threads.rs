@@ -144,3 +144,34 @@ fn an_execution_that_is_given_up_unwinds_nothing() {
         pairs(|number, sender| async move { drop(Guard(number, sender)) }).await;
     });
 }
+
+#[test]
+fn a_crash_poisons_no_lock() {
+    passes(&CHECKER.faults(delay::Faults::NONE.crash(1)), || async {
+        let (sender, _receiver) = mpsc::unbounded_channel();
+        let shared = Arc::new(Mutex::new(sender));
+        let theirs = Arc::clone(&shared);
+        delay::node::Node::start("node", move || {
+            let theirs = Arc::clone(&theirs);
+            async move { twice(1, &theirs.lock().expect("not poisoned")) }
+        });
+        task::yield_now().await;
+        assert!(!shared.is_poisoned());
+    });
+}
+
+#[test]
+fn a_task_local_on_a_rare_path_is_its_tasks_too() {
+    tokio::task_local!(static NUMBER: u8);
+    passes(&CHECKER, || async {
+        if delay::choose(500).await == 499 {
+            pairs(|number, sender| {
+                NUMBER.scope(number, async move {
+                    twice(number, &sender);
+                    assert_eq!(NUMBER.get(), number);
+                })
+            })
+            .await;
+        }
+    });
+}

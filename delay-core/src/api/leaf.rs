@@ -120,7 +120,7 @@ impl Leaf {
     #[inline(never)]
     fn attempt(&mut self, unasked: Option<Op>) {
         if let Some(timer @ Op::Sleep(_)) = unasked {
-            let has_run_out = point::choose(Outcomes { count: 2, is_fair: false }, self.site) == Some(1);
+            let has_run_out = point::choose(Outcomes::new(2, false), self.site) == Some(1);
             return backend::within(self.execution, |Context { world, .. }| {
                 let slot = world.wait(timer, self.site);
                 (self.state, self.is_eager) = (State::Waiting(world.actor(), slot), false);
@@ -166,6 +166,12 @@ impl Leaf {
             context.world.doubt_lazy(process);
         }
         context.polling.left = context.polling.left.max(left);
+        // Polled twice, or with a waker that wakes nothing: its task looks, and does not wait.
+        let is_again =
+            left == Left::Waiting && context.polling.asked & slot.bit() != 0 && context.polling.left == Left::Untried;
+        if is_again || cx.waker().data().is_null() {
+            context.world.need_eager();
+        }
         context.polling.asked |= slot.bit();
         remember_waker(context, process, slot, cx);
     }

@@ -5,9 +5,12 @@ use crate::{
     limits,
     live::{
         context::{self, Context},
-        native::stack::Pause,
+        native::{stack, stack::Pause},
     },
-    world::op::{Observation, Outcomes, Site},
+    world::{
+        op::{Observation, Outcomes, Site},
+        split::Key,
+    },
 };
 use std::thread;
 
@@ -18,10 +21,21 @@ pub(crate) struct Atomic(Option<Class>);
 /// Begins an op. Outside a poll of a controlled task it does nothing.
 #[inline]
 pub(crate) fn op(class: Class) -> Atomic {
-    Atomic(context::with(|context| enter(context, class)).flatten().map(|then| {
-        then.follow();
-        class
-    }))
+    let Some(is_interrupted) = context::with(|context| enter(context, class)).flatten() else { return Atomic(None) };
+    if is_interrupted {
+        context::pause(Pause::Interrupted);
+    }
+    match class {
+        Class::Look => spin(
+            context::with(|context| class.at(context.world.origin())).unwrap_or_else(|| crate::bug!("it is polled")),
+        ),
+        // A poll that a crash cuts short is run out with its sends and announcements muted. These cannot be.
+        Class::Signal | Class::Observe if context::with(|context| context.world.is_crashing()) == Some(true) => {
+            context::unwind()
+        }
+        _ => {}
+    }
+    Atomic(Some(class))
 }
 
 /// Begins a spawn, which needs no point: nothing can tell that it came early.
@@ -37,26 +51,27 @@ pub(crate) fn spawning() -> Atomic {
     Atomic((has_points == Some(true)).then_some(Class::Start))
 }
 
-/// What a task does at a point.
-#[derive(Clone, Copy)]
-enum Then {
-    GoOn,
-    Pause,
-    Unwind,
-}
-
-impl Then {
-    #[inline]
-    fn follow(self) {
-        match self {
-            Self::GoOn => {}
-            Self::Pause => context::pause(Pause::Interrupted),
-            Self::Unwind => context::unwind(),
+/// The task goes round once more. If it never stops, the execution is given up for a search with this split.
+pub(crate) fn spin(key: Key) {
+    let spins = context::with(|context| {
+        context.polling.spins = context.polling.spins.saturating_add(1);
+        (context.polling.spins, context.world.is_draining())
+    });
+    match spins {
+        // What it waits for may be up to a poll that is drained later.
+        Some((limits::POLL_BUDGET, true)) if stack::may_stall() => context::pause(Pause::Stalled),
+        Some((limits::SPINS_MAX, is_draining))
+            if is_draining
+                || context::with(|Context { world, .. }| !world.is_alone() && world.demand(key)) == Some(true) =>
+        {
+            context::unwind()
         }
+        _ => {}
     }
 }
 
-fn enter(context: &mut Context, class: Class) -> Option<Then> {
+/// Whether the task is interrupted first; none where the op has no point.
+fn enter(context: &mut Context, class: Class) -> Option<bool> {
     // A thread has one count of panics: another task would see this one's.
     if !context.polling.has_points || thread::panicking() {
         return None;
@@ -69,14 +84,11 @@ fn enter(context: &mut Context, class: Class) -> Option<Then> {
     if context.survey.is_some() {
         context.survey_point();
     }
-    Some(if context.world.point(class) {
-        Then::Pause
-    } else if context.world.is_draining() && context.polling.ops > limits::STEPS_DEFAULT {
-        // It spins for something that no task will do any more.
-        Then::Unwind
-    } else {
-        Then::GoOn
-    })
+    let is_interrupted = context.world.point(class);
+    if is_interrupted {
+        context.polling.spins = 0;
+    }
+    Some(is_interrupted)
 }
 
 impl Drop for Atomic {

@@ -76,9 +76,9 @@ impl Round {
             if self.has_acted {
                 world.need_eager();
                 if let Order::Open(key) = self.order {
-                    world.need(key, world.origin());
+                    world.need(key);
                 }
-            } else if self.has_advanced || is_ready && self.order == Order::Biased && self.asked != 0 {
+            } else if self.has_advanced || self.order == Order::Biased && self.asked != 0 {
                 world.doubt_lazy(world.actor());
             }
         }
@@ -123,10 +123,11 @@ impl Select {
         *self.round() = Round::new(order);
         let Order::Open(key) = order else { return 0 };
         if context::with(|context| context.world.splits(key)) != Some(true) {
+            point::spin(key);
             return 0;
         }
         // tokio draws it, so no branch is put off for ever.
-        let branch = point::choose(Outcomes { count: self.branches, is_fair: true }, self.site).unwrap_or(0);
+        let branch = point::choose(Outcomes::new(self.branches, true), self.site).unwrap_or(0);
         context::with(|context| {
             context.record(self.site, |_| format!("polls branch {} of its select! first", branch + 1));
         });

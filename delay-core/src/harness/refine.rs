@@ -81,10 +81,15 @@ impl<'s> Session<'s, '_> {
     fn confirm<E: Explorer>(&mut self, explorer: &E, finding: &mut Finding) -> Result<Option<Failure>, Divergence> {
         loop {
             let Recorded { failure, path, doubts } = self.record(explorer, finding)?;
-            if doubts.is_empty() {
+            let before = self.program.options.splits;
+            if !doubts.is_empty() {
+                self.split(explorer, &doubts);
+            } else if !failure.trace.splits.is_empty() {
+                self.split(explorer, &scout::survey_near(self.program, explorer, &path));
+            }
+            if self.program.options.splits == before {
                 return Ok(Some(failure));
             }
-            self.split(explorer, &doubts);
             let Some(near) = scout::retrace(self.program, explorer, &path, &finding.violation) else { return Ok(None) };
             *finding = near;
         }

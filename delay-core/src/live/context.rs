@@ -6,7 +6,7 @@
 use super::{
     interrupted::Unwound,
     labels::Labels,
-    native::stack::{self, Pause, Resume},
+    native::stack::{self, Pause},
     observed::Observations,
     survey::Survey,
 };
@@ -55,6 +55,8 @@ pub(crate) struct Polling {
     /// Ops that it has performed without waiting, and grants that it has seen.
     pub(crate) ops: u32,
     pub(crate) grants: u32,
+    /// Looks and rounds of `select!` since it was last interrupted.
+    pub(crate) spins: u32,
     /// The sum of the deadlines that it has fixed and that the World does not have.
     pub(crate) deadlines: u64,
 }
@@ -288,9 +290,7 @@ pub(super) fn is_free() -> bool {
 pub(crate) fn pause(why: Pause) {
     let (polling, self_woken) = (with(|context| context.polling), here(|current| current.self_woken.get()));
     with(Context::hold_deadlines);
-    if stack::pause(why) == Resume::Unwind {
-        unwind();
-    }
+    stack::pause(why);
     with(|context| context.polling = polling.unwrap_or_default());
     here(|current| current.self_woken.set(self_woken));
 }

@@ -26,6 +26,11 @@ impl Live<'_> {
     pub(super) fn decide(&mut self) -> Status {
         let (end, max_steps) = (self.options.end, u64::from(self.options.max_steps));
         let context = self.outside();
+        // First: what else went wrong may be due to them.
+        if let Some(premises) = context.world.lacks().filter(|_| !self.options.premises_are_given) {
+            self.outside_mut().violation = Some(Violation::Premises(premises));
+            return Status::Violated;
+        }
         if context.violation.is_some() {
             return Status::Violated;
         }
@@ -34,10 +39,7 @@ impl Live<'_> {
             self.outside_mut().violate(Violation::Refused { message });
             return Status::Violated;
         }
-        if let Some(premises) = context.world.lacks().filter(|_| !self.options.premises_are_given) {
-            self.outside_mut().violate(Violation::Premises(premises));
-            return Status::Violated;
-        }
+
         if context.world.notes().fifo_in_macro {
             let message = "granularity \"macro\" loses interleavings of FIFO mailboxes: use granularity \"send\", or endpoints with per-sender or unordered delivery".to_owned();
             self.outside_mut().violate(Violation::Refused { message });

@@ -1,7 +1,7 @@
 //! Polls that can be interrupted: each runs on a stack of its own, which is kept until its process goes on.
 //!
-//! Invariant: an interrupted poll is run to its end while the World still stands where it does. Only a crash unwinds one: a destructor
-//! that panics during an unwind would abort the test.
+//! Invariant: an interrupted poll is run to its end while the World still stands where it does. Unwinding it is the last resort:
+//! that poisons locks, and a destructor that panics then aborts the test.
 
 use super::{
     Live,
@@ -33,6 +33,10 @@ impl Paused<'_> {
         self.polls.is_empty()
     }
 
+    fn processes(&self) -> Vec<Process> {
+        self.polls.iter().map(|(process, _)| *process).collect()
+    }
+
     fn position(&self, process: Process) -> Option<usize> {
         self.polls.iter().position(|(other, _)| *other == process)
     }
@@ -42,7 +46,7 @@ impl Live<'_> {
     /// Polls a process on a stack of its own, or goes on with its poll. Says too whether it woke itself.
     #[inline(never)]
     pub(super) fn poll_stacked(&mut self, process: Process, further: Further) -> (Outcome, bool) {
-        let polled = self.resume(process, further, None);
+        let polled = self.resume(process, further);
         if matches!(polled.0, Ok(Polled::Paused(Pause::Stalled))) && !self.world().is_draining() {
             self.note_contention();
             self.drain();
@@ -52,7 +56,7 @@ impl Live<'_> {
         polled
     }
 
-    fn resume(&mut self, process: Process, further: Further, how: Option<Resume>) -> (Outcome, bool) {
+    fn resume(&mut self, process: Process, further: Further) -> (Outcome, bool) {
         let poll = if let Some(at) = self.paused.position(process) {
             self.paused.polls.remove(at).1
         } else if let Some(mut task) = self.tasks.get_mut(process.index()).and_then(Option::take) {
@@ -64,7 +68,7 @@ impl Live<'_> {
         } else {
             return (Ok(Polled::Gone), false);
         };
-        let how = how.unwrap_or(if self.paused.is_empty() { Resume::Alone } else { Resume::Beside });
+        let how = if self.paused.is_empty() { Resume::Alone } else { Resume::Beside };
         let (resumed, self_woken) = self.polling(process, |_| poll.resume(how));
         match resumed {
             Ok((task, polled)) => {
@@ -83,7 +87,7 @@ impl Live<'_> {
         self.outside_mut().world.set_draining(true);
         let mut retries = 0;
         while !self.paused.is_empty() && retries < RETRIES_MAX {
-            let round: Vec<Process> = self.paused.polls.iter().map(|(process, _)| *process).collect();
+            let round = self.paused.processes();
             for process in &round {
                 self.outside_mut().world.drain(*process);
                 self.poll(*process, Further::Nothing);
@@ -115,20 +119,33 @@ impl Live<'_> {
         (self.totals.panics, self.recording) = (panics, recording);
     }
 
-    /// Ends the poll of a process whose node crashes, if it is interrupted.
-    pub(super) fn unwind(&mut self, process: Process) {
-        if self.paused.position(process).is_some() {
-            drop(self.resume(process, Further::Nothing, Some(Resume::Unwind)));
+    /// Ends the interrupted polls of a node that crashes. What they send or announce is lost, and a panic counts for nothing.
+    pub(super) fn cut_short(&mut self, root: Process) {
+        let recorder = self.outside_mut().recorder.take();
+        self.outside_mut().world.set_draining(true);
+        for _ in 0..=RETRIES_MAX {
+            for process in self.paused.processes() {
+                let world = &mut self.outside_mut().world;
+                if world.node_of(process) == Some(root) {
+                    world.drain(process);
+                    drop(self.resume(process, Further::Nothing));
+                }
+            }
         }
+        self.outside_mut().world.set_draining(false);
+        self.outside_mut().recorder = recorder;
     }
 
-    /// Drops a future whose destructors may want a lock that an interrupted process holds.
-    pub(super) fn drop_beside(&mut self, process: Process, task: TaskFuture<'_>) -> Result<(), Box<dyn Any + Send>> {
-        let (mut dropping, mut how) = (Stacked::new(|| guarded(|| drop(task))), Resume::Beside);
+    /// Runs user code outside a poll. It may want a lock that an interrupted process holds, and must not panic.
+    pub(super) fn call<R>(&mut self, process: Process, f: impl FnOnce() -> R) -> R {
+        if self.paused.is_empty() || self.world().is_draining() {
+            return self.installed(process, |_| f()).0;
+        }
+        let (mut call, mut how) = (Stacked::new(f), Resume::Beside);
         loop {
-            match self.installed(process, |_| dropping.resume(how)).0 {
-                Ok(dropped) => return dropped,
-                Err((stalled, _)) => (dropping, how) = (stalled, Resume::Alone),
+            match self.installed(process, |_| call.resume(how)).0 {
+                Ok(result) => return result,
+                Err((stalled, _)) => (call, how) = (stalled, Resume::Alone),
             }
             self.note_contention();
             self.drain();

@@ -252,7 +252,7 @@ impl Live<'_> {
         if self.is_attached() {
             return true;
         }
-        let expected = (self.status, self.fingerprint());
+        let expected = (self.status, self.fingerprint(), self.world().named_slots());
         let path = std::mem::take(&mut self.path);
         self.outside_mut().world.keep_nothing();
         let in_place = self.learning.as_ref().is_some_and(|learning| learning.in_place);
@@ -268,7 +268,7 @@ impl Live<'_> {
             learning.in_place = in_place;
         }
         let agrees = self.learning.as_ref().is_none_or(|learning| !learning.differs);
-        agrees && self.path == path && (self.status, self.fingerprint()) == expected
+        agrees && self.path == path && (self.status, self.fingerprint(), self.world().named_slots()) == expected
     }
 
     /// Makes a choice if all that follows is known.

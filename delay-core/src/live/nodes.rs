@@ -12,11 +12,11 @@ impl Live<'_> {
     pub(super) fn crash(&mut self, root: Process, then: Option<(Process, Slot)>) -> Option<(Process, Slot)> {
         let actor = then.map_or(Process::FAULTS, |(process, _)| process);
         self.record_of(actor, |live| format!("crashes {}", live.label(root)));
+        self.outside_mut().world.begin_crash();
+        self.cut_short(root);
+        self.outside_mut().world.dropping(actor);
         let members = self.outside_mut().world.crash(root);
-        for process in &members {
-            self.outside_mut().world.dropping(*process);
-            self.unwind(*process);
-        }
+
         for process in members {
             self.outside_mut().world.dropping(process);
             self.drop_task(process);
@@ -30,7 +30,9 @@ impl Live<'_> {
         for (process, task) in gone {
             let world = &mut self.outside_mut().world;
             world.dropping(process);
-            world.finish(process);
+            if world.is_live(process) {
+                world.finish(process);
+            }
             self.add_task(process, task);
             self.drop_task(process);
         }

@@ -116,7 +116,7 @@ impl Live<'_> {
         let actor = context.world.actor();
         let mut observations = std::mem::take(&mut context.observations);
         observations.changed = false;
-        let (broken, _) = self.installed(actor, |_| observations.broken());
+        let broken = self.call(actor, || observations.broken());
         let context = self.outside_mut();
         context.observations = observations;
         if let Some((name, message)) = broken {

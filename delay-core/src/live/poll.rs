@@ -319,11 +319,7 @@ impl<'b> Live<'b> {
         let Some(task) = self.tasks.get_mut(process.index()).and_then(Option::take) else {
             return;
         };
-        let dropped = if self.paused.is_empty() || self.world().is_draining() {
-            self.installed(process, |_| guarded(|| drop(task))).0
-        } else {
-            self.drop_beside(process, task)
-        };
+        let dropped = self.call(process, || guarded(|| drop(task)));
         self.wake_heirs(process);
         if let Err(payload) = dropped {
             self.panicked(process, payload.as_ref());

@@ -1,11 +1,10 @@
-//! What has to be known of tasks before their steps are split: which depend on their thread, and which poll in random order.
+//! What has to be known of tasks before their steps are split: which depend on their thread, and which futures are polled in random order.
 //!
 //! All tasks share one thread's thread-locals. A task that changes one, performs an op and changes it back (`task_local!`, a borrowed
 //! `RefCell`) would show its value to others if it were interrupted there.
 
 use super::{Context, Live, native::platform::thread_locals};
 use crate::{
-    hash::{Domain, Print},
     ids::Process,
     world::{
         op::{Op, Site},
@@ -21,7 +20,7 @@ pub(crate) struct Survey {
     before: Vec<usize>,
     changed: Vec<bool>,
     /// Of each task, its futures in the order of their first polls.
-    polled: BTreeMap<Process, (Origin, Print)>,
+    polled: BTreeMap<Process, Vec<(Op, Site)>>,
     found: Splits,
 }
 
@@ -50,8 +49,7 @@ impl Context {
     pub(crate) fn survey_poll(&mut self, op: Op, site: Site) {
         self.survey_point();
         if let Some(survey) = &mut self.survey {
-            let (_, order) = survey.polled.entry(self.world.actor()).or_insert((self.world.origin(), Print::default()));
-            *order = order.and(Print::of_value(Domain::Process, &(op, site)));
+            survey.polled.entry(self.world.actor()).or_default().push((op, site));
         }
     }
 
@@ -94,8 +92,11 @@ impl Live<'_> {
             self.outside_mut().survey.take().unwrap_or_default()
         });
         for (process, polled) in &first.polled {
-            if second.polled.get(process) != Some(polled) {
-                first.found.insert(Class::Shuffled.at(polled.0));
+            let again = second.polled.get(process).map_or(&[][..], Vec::as_slice);
+            for at in (0..polled.len().max(again.len())).filter(|at| polled.get(*at) != again.get(*at)) {
+                for (_, site) in polled.get(at).into_iter().chain(again.get(at)) {
+                    first.found.insert(Class::Shuffled.at(Origin::of(site)));
+                }
             }
         }
         first.found

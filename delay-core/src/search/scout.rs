@@ -46,13 +46,32 @@ pub fn survey<E: Explorer>(mut program: Program<'_>, explorer: &E, settings: &Se
     for number in 0..SURVEYED_MAX {
         let is_spent = matches!(sample(&mut worker, explorer, settings, number), Sample::Spent(_));
         found.extend(&worker.live.survey());
-        let is_slow = matches!(worker.live.violation(), Some(Violation::Uncontrolled { .. }));
-        if is_spent || is_slow || worker.coverage.transitions > SURVEYED_STEPS_MAX {
+
+        if is_spent || is_slow(&worker.live) || worker.coverage.transitions > SURVEYED_STEPS_MAX {
             break;
         }
     }
     found.extend(worker.live.world().lacking_splits());
     found
+}
+
+/// The same near a failing path, which may lead where no random execution did. Returns only what rules splits out.
+pub fn survey_near<E: Explorer>(mut program: Program<'_>, explorer: &E, path: &[Choice]) -> Splits {
+    (program.options.splits, program.options.premises_are_given) = (Splits::NONE, true);
+    let (mut live, mut found) = (program.live(), Splits::NONE);
+    for number in 0..(SURVEYED_STEPS_MAX / (path.len() as u64 + 1)).clamp(1, SURVEYED_MAX) {
+        walk_near(&mut live, explorer, path, &mut generator(0, 0, number));
+        found.extend(&live.survey());
+        if is_slow(&live) {
+            break;
+        }
+    }
+    found
+}
+
+/// Whether an execution has ended in a way that takes long.
+fn is_slow(live: &Live<'_>) -> bool {
+    matches!(live.violation(), Some(Violation::Uncontrolled { .. } | Violation::Spinning { .. }))
 }
 
 /// Looks for what a search cannot see: orders that differ only in memory which tasks share unseen. Or for what it had no time for.

@@ -178,6 +178,9 @@ impl World {
 
     #[inline]
     fn enqueue_now(&mut self, to: Object, content: Option<Print>) -> Immediate {
+        if self.is_crashing() && self.is_draining() {
+            return Immediate::Done(self.next_message());
+        }
         match self.enqueue(self.actor, self.actor, to, content, Rule::TEST, Fate::AheadOf(0)) {
             Observation::Sent(message) => Immediate::Done(message),
             _ => crate::bug!("only messages of a network are lost"),
@@ -202,7 +205,7 @@ impl World {
         self.asks_for_room(to);
         let mailbox = &self.mailboxes[to.index()];
         // What a destructor says while its node crashes is not said.
-        let result = if mailbox.closed || self.is_crashing() {
+        let result = if mailbox.closed || self.is_crashing() && !self.is_draining() {
             Immediate::Closed
         } else if !mailbox.has_room() {
             Immediate::Full

@@ -199,7 +199,10 @@ impl World {
         let mut print = sum;
         for (process, _, outcomes) in choosing {
             let who = name(*process);
-            print = Print::of(Domain::Choosing).and(print).and(who).with(u64::from(outcomes.count));
+            print = Print::of(Domain::Choosing)
+                .and(print)
+                .and(who)
+                .with(u64::from(outcomes.count) | u64::from(outcomes.is_committed) << 32);
         }
         print
     }

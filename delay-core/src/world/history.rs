@@ -11,6 +11,8 @@ use crate::hash::{Domain, Print};
 pub struct History {
     /// Hash of everything observed since the start, or of the last checkpoint and everything since.
     pub(super) local: Print,
+    /// What that was at its start, shortened.
+    pub(super) initial: u32,
     pub(super) spawned: u32,
     pub(super) created: u32,
     pub(super) drawn: u32,
@@ -35,7 +37,7 @@ impl Assign for History {
 impl History {
     /// Nothing was seen yet.
     pub(super) fn begin(local: Print) -> Self {
-        Self { local, ..Self::default() }
+        Self { local, initial: local.short() as u32, ..Self::default() }
     }
 
     /// The same of one that was spawned by another with this history.
@@ -44,6 +46,11 @@ impl History {
         if from.made != Print::default() {
             self.made = from.made.and(self.local);
         }
+    }
+
+    /// Whether it may have seen nothing yet.
+    pub(super) fn is_fresh(&self) -> bool {
+        self.initial == self.local.short() as u32
     }
 
     /// It made a handle that an object tells apart; its number. Those of the set-up are the same in each execution.
@@ -95,7 +102,18 @@ impl History {
     /// What the future of the process with this name depends on.
     pub(super) fn fingerprint(&self, name: Print) -> Print {
         // A handle is named by its rank among those that are left: how many there were tells nothing.
-        let Self { local, spawned: _, created: _, drawn, handed: _, made: _, inherited: _, print: _, stale: _ } = self;
+        let Self {
+            local,
+            initial: _,
+            spawned: _,
+            created: _,
+            drawn,
+            handed: _,
+            made: _,
+            inherited: _,
+            print: _,
+            stale: _,
+        } = self;
         // Pitfall B.8: a checkpoint replaces `local`, and leaves what is counted here.
         Print::of(Domain::History).and(name).and(*local).with(u64::from(*drawn)).with(self.counted())
     }

@@ -279,6 +279,14 @@ impl World {
         queue.iter().fold(Print::of(Domain::Mailbox), |print, queued| print.and(queued.id)).short()
     }
 
+    /// Which slots timers and queues name. A combinator that polls in random order fills others each time.
+    pub(crate) fn named_slots(&self) -> Print {
+        let slots = self.present.iter().flat_map(|process| self.process(*process).pending.iter().zip(0..));
+        let named =
+            slots.filter(|(pending, _)| pending.is_in_use() && matches!(pending.op, Op::Sleep(_) | Op::Shared { .. }));
+        named.fold(Print::default(), |print, (pending, slot)| print.with(pending.mark()).with(slot))
+    }
+
     /// Where a process stands, as far as it can tell: all it has seen, and where it keeps what it waits for. What it does next is a
     /// function of this.
     #[inline]

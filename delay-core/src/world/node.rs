@@ -163,9 +163,13 @@ impl World {
         self.environment.nodes.iter().filter(|node| node.side).map(|node| node.root)
     }
 
+    /// From here on, what is sent or announced is lost.
+    pub fn begin_crash(&mut self) {
+        self.environment.is_crashing = true;
+    }
+
     /// A node crashes: its processes end here and now. They are to be dropped, each as the actor, before [`World::crashed`].
     pub fn crash(&mut self, root: Process) -> Vec<Process> {
-        self.environment.is_crashing = true;
         self.node_mut(root).is_up = false;
         let members: Vec<Process> =
             self.present.iter().copied().filter(|p| self.is_live(*p) && self.node_of(*p) == Some(root)).collect();

@@ -88,6 +88,15 @@ pub struct Outcomes {
     pub count: u32,
     /// Whoever chooses again and again takes each outcome at last.
     pub is_fair: bool,
+    /// The step that came to the choice was committed. Nothing comes between the two, so that of the choice is too.
+    pub(super) is_committed: bool,
+}
+
+impl Outcomes {
+    /// So many.
+    pub const fn new(count: u32, is_fair: bool) -> Self {
+        Self { count, is_fair, is_committed: false }
+    }
 }
 
 /// The result of a granted op, as the process observes it.

@@ -422,7 +422,7 @@ impl World {
     }
 
     fn look_at_history(process: Process, history: &History) -> PartState {
-        let History { local, spawned, created, drawn, handed, made, inherited, print, stale: _ } = history;
+        let History { local, initial: _, spawned, created, drawn, handed, made, inherited, print, stale: _ } = history;
         let counted = (spawned, created, drawn, handed, inherited);
         let identity = Print::of_value(Domain::History, &(process.number(), counted)).and(*local).and(*made);
         PartState::of(identity, *print)

@@ -122,8 +122,7 @@ impl World {
             return None;
         }
         self.choosing.remove(0);
-        // Nothing has come between the step before and this one.
-        self.commit();
+        self.begin_phase(outcomes.is_committed);
         self.processes[process.index()].is_interrupted = false;
         self.begin_step(process);
         self.steps += 1;

@@ -39,7 +39,10 @@ impl World {
         let state = &mut self.processes[child.index()];
         (state.node, state.origin) = (node, Origin::of(site));
         self.commit();
-        if self.splits(Class::Start.at(self.origin())) || self.names.is_apart(Point::Start(local)) {
+        if self.splits(Class::Start.at(self.origin()))
+            || self.splits(Class::Begin.at(Origin::of(site)))
+            || self.names.is_apart(Point::Start(local))
+        {
             self.processes[child.index()].insert(Op::Start, site);
             self.refresh(child);
         }

@@ -9,7 +9,7 @@ use super::{
     beyond::Beyond,
     journal::Act,
     network::Fate,
-    op::{Grant, Manner, Observation, Op, Pending, Site},
+    op::{Grant, Manner, Observation, Op, Outcomes, Pending, Site},
     shared::Ask,
     store::Access,
     waiters::leave,
@@ -96,7 +96,7 @@ impl World {
                 if self.choosing.iter().any(|(other, ..)| *other == process) {
                     (self.notes.two_choices, self.notes.is_remarkable) = (true, true);
                 }
-                self.choosing.push((process, slot, outcomes));
+                self.choosing.push((process, slot, Outcomes { is_committed: self.is_committed(), ..outcomes }));
             }
             Op::Down(root) => self.node_mut(root).watchers.push(process),
             // Receives and sends stand above.

@@ -16,7 +16,7 @@ pub(super) struct Asking {
 impl Asking {
     pub(super) fn new(count: u32, is_fair: bool, site: Site) -> Self {
         let execution = context::with(|context| context.execution).unwrap_or_else(|| backend::misplaced());
-        Self { outcomes: Outcomes { count, is_fair }, leaf: Leaf::new(execution, site) }
+        Self { outcomes: Outcomes::new(count, is_fair), leaf: Leaf::new(execution, site) }
     }
 
     pub(super) fn poll(&mut self, cx: &task::Context<'_>, words: impl Fn(u32) -> String) -> Poll<u32> {

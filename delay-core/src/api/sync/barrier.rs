@@ -75,7 +75,7 @@ impl Barrier {
 
 impl Gate {
     async fn wait(&self, site: Site) -> bool {
-        let op = point::op(Class::Send);
+        let op = point::op(Class::Signal);
         let opened = self.opened.subscribe();
         let mut is_leader = false;
         self.arrived.send_modify(|arrived| {

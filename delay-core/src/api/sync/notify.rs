@@ -83,7 +83,7 @@ impl Notify {
     fn notify(&self, controlled: impl FnOnce(&mut crate::world::World, Object), theirs: fn(&theirs::Notify)) {
         match &self.inner {
             Side::Controlled(control) => {
-                let _op = point::op(Class::Send);
+                let _op = point::op(Class::Signal);
                 backend::within(control.execution, |context| controlled(&mut context.world, control.object));
             }
             Side::Tokio(notify) => theirs(notify),

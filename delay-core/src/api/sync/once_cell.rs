@@ -67,7 +67,7 @@ impl<T> Cell<T> {
     /// Sets the value on behalf of whoever has the permit.
     #[track_caller]
     fn complete(&self, value: T) -> &T {
-        let _op = point::op(Class::Send);
+        let _op = point::op(Class::Signal);
         self.fill(value);
         self.is_set.send_modify(|is_set| *is_set = true);
         self.turn.close();
@@ -76,7 +76,7 @@ impl<T> Cell<T> {
 
     #[track_caller]
     fn set(&self, value: T) -> Result<(), SetError<T>> {
-        let _op = point::op(Class::Send);
+        let _op = point::op(Class::Signal);
         if *self.is_set.borrow() {
             return Err(SetError::AlreadyInitializedError(value));
         }

@@ -47,7 +47,7 @@ impl<T> Cell<T> {
 
     #[track_caller]
     fn set(&self, value: T) -> Result<(), SetOnceError<T>> {
-        let _op = point::op(Class::Send);
+        let _op = point::op(Class::Signal);
         if *self.is_set.borrow() {
             return Err(SetOnceError(value));
         }

@@ -69,7 +69,7 @@ impl<T> Members<T> {
             return None;
         }
         if self.tasks.len() > 1 {
-            backend::within(self.execution, |Context { world, .. }| world.need(self.split, world.origin()));
+            backend::within(self.execution, |Context { world, .. }| world.need(self.split));
         }
         for task in &self.tasks {
             task.target().asked_in_order();
@@ -115,7 +115,7 @@ impl<T> Members<T> {
         let id = self.tasks.remove(index).target().id();
         backend::within(self.execution, |Context { world, recorder, .. }| {
             if recorder.is_some() && self.tasks.iter().any(|other| !world.is_live(other.target().process)) {
-                world.doubt(self.split, world.origin());
+                world.doubt(self.split);
             }
         });
         joined.map(|result| (id, result))

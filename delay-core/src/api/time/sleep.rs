@@ -7,7 +7,10 @@ use crate::{
         leaf::Leaf,
     },
     live::context::{self, Context},
-    world::op::{Op, Site},
+    world::{
+        op::{Op, Site},
+        split::{Class, Origin},
+    },
 };
 use std::{
     future::Future,
@@ -168,17 +171,31 @@ impl Timer {
         })
     }
 
+    /// Whether it is ready at once, since its deadline has passed.
+    fn is_due(&self, context: &mut Context) -> bool {
+        let (now, key) = (context.world.actors_now(), Class::Due.at(Origin::of(self.leaf.site())));
+        let has_passed = self.fired || context.world.reads_clock() && self.time(context) <= now;
+        if !has_passed {
+            return false;
+        }
+        context.world.demand(key);
+        context.world.hold_time(now);
+        context.world.splits(key)
+    }
+
     /// Polls until it fires; tells its deadline. Polled again after it has fired, it waits for its turn again.
     pub(super) fn poll(&mut self, cx: &task::Context<'_>) -> Poll<u64> {
         let site = self.leaf.site();
         if self.fired && self.leaf.is_done() {
             self.leaf = Leaf::new(self.execution, site);
         }
+        let mut is_due = false;
         let deadline = backend::within(self.execution, |context| {
             self.take_up(context);
             let is_known_before = self.settled.is_some() || matches!(self.due, Due::At(_));
             if is_known_before && self.leaf.is_new() {
                 context.world.waits_until();
+                is_due = self.is_due(context);
             }
             self.time(context)
         });
@@ -187,7 +204,7 @@ impl Timer {
             context.world.hold_time(deadline);
             context.record(site, |_| "sees its timer fire".to_owned());
         };
-        task::ready!(self.leaf.poll_with(cx, || Op::Sleep(deadline), fires));
+        task::ready!(self.leaf.poll_with(cx, || if is_due { Op::Ready } else { Op::Sleep(deadline) }, fires));
         self.fired = true;
         Poll::Ready(deadline)
     }

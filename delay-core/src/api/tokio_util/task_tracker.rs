@@ -57,7 +57,7 @@ impl Tracked {
     /// Closes or opens it; whether it was not so before.
     #[track_caller]
     fn set(&self, closed: bool) -> bool {
-        let _op = point::op(Class::Send);
+        let _op = point::op(Class::Signal);
         let is_new = self.is_closed.send_if_modified(|now| std::mem::replace(now, closed) != closed);
         if is_new {
             self.is_closed.hold(!closed);

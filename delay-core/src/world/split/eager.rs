@@ -48,7 +48,7 @@ impl World {
         self.asks_whether_ready(pending.op, Use::Read);
         self.commit();
         self.splitting.phase.attempts += 1;
-        let has_budget = self.splitting.phase.attempts <= limits::POLL_BUDGET;
+        let has_budget = self.splitting.phase.attempts <= limits::POLL_BUDGET && !self.is_crashing();
         let is_ready = has_budget && self.ready_eager(actor, &pending) > 0;
         if !is_ready || self.perform_op(actor, slot, 0) == Next::Stay(actor) {
             let before = self.local_of(actor);
@@ -120,7 +120,14 @@ impl World {
 
     /// Whether tokio might not have left this op pending.
     pub(in crate::world) fn is_deferred(&self, pending: &Pending) -> bool {
-        pending.state == Grant::Waiting && pending.manner == Manner::Lazy && self.is_local(&pending.op)
+        pending.state == Grant::Waiting && self.is_lazy(pending)
+    }
+
+    /// The same, or it was granted ahead of its poll.
+    fn is_lazy(&self, pending: &Pending) -> bool {
+        matches!(pending.state, Grant::Waiting | Grant::Granted(_))
+            && pending.manner == Manner::Lazy
+            && self.is_local(&pending.op)
     }
 
     /// The actor has acted on a lazy future's being pending: what it does if that is ready would never be seen.
@@ -137,7 +144,9 @@ impl World {
         }
         // A send that waits would have a place in a queue.
         let matters = |op: &Op| matches!(op, Op::Send { .. } | Op::Reserve(_)) || self.ready_op(process, op) > 0;
-        if self.process(process).waiting().any(|pending| self.is_deferred(pending) && matters(&pending.op)) {
+        let is_wrong =
+            |pending: &Pending| self.is_lazy(pending) && (pending.state != Grant::Waiting || matters(&pending.op));
+        if self.process(process).pending.iter().any(is_wrong) {
             self.for_deferred(process, Self::doubt);
         }
     }
@@ -151,17 +160,19 @@ impl World {
         }
     }
 
-    fn for_deferred(&mut self, process: Process, note: fn(&mut Self, super::Key, Origin)) {
-        for slot in 0..self.process(process).pending.len() {
-            let state = self.process(process);
-            if self.is_deferred(&state.pending[slot]) {
-                note(self, Class::Poll.at(Origin::of(state.pending[slot].site)), state.origin);
-                for at in 0..slot {
-                    let Pending { op, site, state, .. } = self.process(process).pending[at];
-                    if matches!(op, Op::Sleep(_)) && state == Grant::Waiting && self.lets_time_pass() {
-                        note(self, Class::Expire.at(Origin::of(site)), self.process(process).origin);
-                    }
-                }
+    /// Notes the splits that make the lazy futures of a process eager, and let the timers before them keep up.
+    fn for_deferred(&mut self, process: Process, note: fn(&mut Self, super::Key)) {
+        let mut is_before_one = false;
+        for slot in (0..self.process(process).pending.len()).rev() {
+            let pending = self.process(process).pending[slot];
+            if self.is_lazy(&pending) {
+                is_before_one = true;
+                note(self, Class::Poll.at(Origin::of(pending.site)));
+            } else if is_before_one
+                && matches!((pending.op, pending.state), (Op::Sleep(_), Grant::Waiting))
+                && self.lets_time_pass()
+            {
+                note(self, Class::Expire.at(Origin::of(pending.site)));
             }
         }
     }
@@ -177,13 +188,19 @@ impl World {
                 && (matches!(pending.op, Op::Sleep(_)) && self.lets_time_pass() || self.ready(target, pending) > 0)
         };
         let has_begun = !state.is_interrupted && state.waiting().any(may_run);
-        let goes_on =
-            target == self.actor || state.is_interrupted || state.waiting().any(|pending| self.is_deferred(pending));
+
+        let goes_on = has_begun
+            || target == self.actor
+            || state.is_interrupted
+            || state.waiting().any(|pending| self.is_deferred(pending));
+        if self.history(target).is_fresh() {
+            self.need(Class::Begin.at(origin));
+        }
         if has_begun {
-            self.need(Class::Before.at(origin), origin);
+            self.need(Class::Before.at(origin));
         }
         if goes_on {
-            self.need(key, origin);
+            self.need(key);
         }
         self.splits(key)
     }

@@ -101,13 +101,13 @@ impl World {
     /// Whether a split applies to what the actor does now.
     #[inline]
     pub(crate) fn splits(&mut self, key: Key) -> bool {
-        self.splitting.is_any && self.decide_split(key, self.origin())
+        self.splitting.is_any && self.decide_split(key)
     }
 
-    fn decide_split(&mut self, key: Key, task: Origin) -> bool {
+    fn decide_split(&mut self, key: Key) -> bool {
         let Splitting { has, followed, record, .. } = &mut self.splitting;
         let class = key.class();
-        let applies = has.contains(key) && !has.rules_out(class, task);
+        let applies = has.contains(key) && !has.rules_out(key);
         let Some(Record { occasions, applied, .. }) = record else { return applies };
         occasions[class as usize] += 1;
         let now = occasions[class as usize];
@@ -124,8 +124,8 @@ impl World {
         applies
     }
 
-    /// Executions may be missed unless a task that was spawned there has this split.
-    pub(crate) fn need(&mut self, key: Key, task: Origin) {
+    /// Executions may be missed without this split.
+    pub(crate) fn need(&mut self, key: Key) {
         // The other checker runs a handler as one step.
         #[cfg(feature = "test-hooks")]
         if self.is_carried() {
@@ -135,7 +135,7 @@ impl World {
         if self.journal.is_over {
             return;
         }
-        if has.rules_out(key.class(), task) {
+        if has.rules_out(key) {
             // On one thread nothing comes between the ops of a poll.
             *is_refused |= !(key.class().interrupts() && has.is_current_thread());
         } else if !has.contains(key) {
@@ -143,11 +143,18 @@ impl World {
         }
     }
 
+    /// Without this split the actor does what it cannot do on tokio, in place of what it can. Returns whether a search could add it.
+    pub(crate) fn demand(&mut self, key: Key) -> bool {
+        self.need(key);
+        self.doubt(key);
+        !self.splitting.has.rules_out(key) && !self.splitting.has.contains(key)
+    }
+
     /// This execution may be impossible for want of this split. That matters only if it fails.
-    pub(crate) fn doubt(&mut self, key: Key, task: Origin) {
+    pub(crate) fn doubt(&mut self, key: Key) {
         let Splitting { has, record, .. } = &mut self.splitting;
         if let Some(record) = record
-            && !has.rules_out(key.class(), task)
+            && !has.rules_out(key)
             && !has.contains(key)
         {
             record.doubts.insert(key);

@@ -48,9 +48,14 @@ impl World {
         (self.splitting.phase.is_committed, self.splitting.phase.missed) = (true, None);
     }
 
+    /// Whether the running step may have done what is no right-mover.
+    pub(in crate::world) fn is_committed(&self) -> bool {
+        self.splitting.phase.is_committed || self.inside.is_some()
+    }
+
     /// Whether the actor is the only process there ever was.
     #[inline]
-    pub(super) fn is_alone(&self) -> bool {
+    pub(crate) fn is_alone(&self) -> bool {
         self.actor == Process::BODY && self.histories[Process::BODY.index()].spawned == 0
     }
 
@@ -90,7 +95,8 @@ impl World {
         // A clone commits nothing, so that it costs nothing where handles are not counted.
         phase.joined = (phase.is_committed || class == Class::Clone).then_some(key);
         let hides_values = class == Class::Observe && std::mem::replace(&mut phase.has_observed, true);
-        let outlives = matches!(class, Class::Send | Class::Announce | Class::Observe) && self.has_nodes();
+        let outlives =
+            matches!(class, Class::Signal | Class::Send | Class::Announce | Class::Observe) && self.has_nodes();
         if hides_values || outlives && self.node_of(self.actor).is_some_and(|root| self.may_crash(root)) {
             self.need_own_step();
         }
@@ -100,7 +106,7 @@ impl World {
     /// The present op commutes with nothing.
     pub(in crate::world) fn need_own_step(&mut self) {
         if let Some(key) = self.splitting.phase.joined {
-            self.need(key, key.origin());
+            self.need(key);
         }
         self.commit();
     }
@@ -175,6 +181,9 @@ impl World {
     pub(crate) fn drain(&mut self, process: Process) {
         self.apart_from_inside();
         self.actor = process;
+        if process.is_environment() {
+            return;
+        }
         let state = &mut self.processes[process.index()];
         state.is_interrupted = false;
         let turn = (0..).zip(&state.pending).find_map(|(slot, pending)| match pending.op {

@@ -120,7 +120,7 @@ impl World {
         {
             for (first, later) in [(known, &new), (&new, known)] {
                 if let Some(key) = first.joined.filter(|_| first.how.races_with(later.how)) {
-                    self.need(key, key.origin());
+                    self.need(key);
                 }
             }
         }

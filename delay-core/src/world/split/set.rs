@@ -12,8 +12,10 @@ const KEYS_MAX: usize = 62;
 /// What is split. Its place is where the task was spawned, unless said otherwise.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum Class {
-    /// A step ends before a send or a notification.
+    /// A step ends before a send to a mailbox.
     Send,
+    /// Before a notification, a broadcast, or a change of a watched value.
+    Signal,
     /// Before `try_recv`, `try_lock`, `borrow`, `len` and the like.
     Look,
     /// Before a handle is cloned.
@@ -46,13 +48,17 @@ pub enum Class {
     Select,
     /// The start of each task that this one spawns is a step.
     Start,
+    /// Its own start is: an abort may come before it.
+    Begin,
     /// Once aborted, the task may go on with what is ready.
     Linger,
     /// Its `JoinSet`s keep the order in which tasks end.
     Join,
+    /// The timer set at this place is ready at once if its deadline has passed.
+    Due,
     /// Rules splits out: the task is never interrupted, since it depends on its thread.
     Pinned,
-    /// Rules splits out: the task polls in random order, so its futures cannot be eager.
+    /// Rules splits out: the future made at this place is polled in random order, and cannot be eager.
     Shuffled,
     /// The timer set at this place may have run out when it is first polled. Not among [`Splits::ALL`]: it only makes up for orders
     /// that eager futures beside it take away.
@@ -63,8 +69,9 @@ pub enum Class {
 
 impl Class {
     /// All classes in order, with their names in traces.
-    pub const ALL: [(Self, &'static str); 23] = [
+    pub const ALL: [(Self, &'static str); 26] = [
         (Self::Send, "send"),
+        (Self::Signal, "signal"),
         (Self::Look, "look"),
         (Self::Clone, "clone"),
         (Self::Drop, "drop"),
@@ -81,8 +88,10 @@ impl Class {
         (Self::Poll, "poll"),
         (Self::Select, "select"),
         (Self::Start, "start"),
+        (Self::Begin, "begin"),
         (Self::Linger, "linger"),
         (Self::Join, "join"),
+        (Self::Due, "due"),
         (Self::Pinned, "pinned"),
         (Self::Shuffled, "shuffled"),
         (Self::Expire, "expire"),
@@ -192,11 +201,12 @@ impl Splits {
         self.everywhere & key.class().bit() != 0 || self.keys().contains(&key.0)
     }
 
-    /// Whether a task that was spawned there cannot have splits of a class.
-    pub(super) fn rules_out(&self, class: Class, task: Origin) -> bool {
+    /// Whether there cannot be this split.
+    pub(super) fn rules_out(&self, key: Key) -> bool {
+        let (class, place) = (key.class(), key.origin());
         match class {
-            Class::Poll | Class::Select | Class::Expire => self.contains(Class::Shuffled.at(task)),
-            _ => class.interrupts() && (!CAN_INTERRUPT || self.contains(Class::Pinned.at(task))),
+            Class::Poll | Class::Select | Class::Expire => self.contains(Class::Shuffled.at(place)),
+            _ => class.interrupts() && (!CAN_INTERRUPT || self.contains(Class::Pinned.at(place))),
         }
     }
 

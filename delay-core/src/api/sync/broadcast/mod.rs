@@ -73,9 +73,12 @@ struct Core<T> {
     object: Object,
     execution: u64,
     payload: Payload<T>,
-    values: Mutex<VecDeque<(Message, T)>>,
+    values: Mutex<VecDeque<Kept<T>>>,
     weak_senders: Weak,
 }
+
+/// Each value has a lock of its own, as in tokio: its `Clone` is user code, and may block.
+type Kept<T> = (Message, Arc<Mutex<T>>);
 
 impl<T> Core<T> {
     #[track_caller]
@@ -94,7 +97,7 @@ impl<T> Core<T> {
         backend::within_if(self.execution, |context| context.world.add_shared_sender(self.object));
     }
 
-    fn values(&self) -> MutexGuard<'_, VecDeque<(Message, T)>> {
+    fn values(&self) -> MutexGuard<'_, VecDeque<Kept<T>>> {
         self.values.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
@@ -125,7 +128,7 @@ impl<T> Core<T> {
 
     #[track_caller]
     fn send(&self, value: T, site: Site) -> Result<usize, SendError<T>> {
-        let _op = point::op(Class::Send);
+        let _op = point::op(Class::Signal);
         let content = self.payload.content(&value);
         let sent = self.now(|world, object| world.send_to_all(object, content));
         let Some((message, receivers)) = sent else {
@@ -133,7 +136,7 @@ impl<T> Core<T> {
             return Err(SendError(value));
         };
         self.record(site, || format!("sends {} to", self.payload.text(&value)));
-        self.values().push_back((message, value));
+        self.values().push_back((message, Arc::new(Mutex::new(value))));
         self.trim();
         Ok(receivers)
     }
@@ -153,9 +156,9 @@ impl<T> Core<T> {
 
 impl<T: Clone> Core<T> {
     fn copy(&self, message: Message) -> T {
-        let values = self.values();
-        let found = values.iter().find(|(other, _)| *other == message);
-        found.map_or_else(|| crate::bug!("message {message:?} has no value"), |(_, value)| value.clone())
+        let found = self.values().iter().find(|(other, _)| *other == message).cloned();
+        let Some((_, value)) = found else { crate::bug!("message {message:?} has no value") };
+        value.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
 }
 

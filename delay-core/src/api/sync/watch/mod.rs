@@ -110,6 +110,10 @@ impl<T> Core<T> {
         match self.value.try_read() {
             Ok(value) => value,
             Err(TryLockError::Poisoned(poisoned)) => poisoned.into_inner(),
+            Err(TryLockError::WouldBlock) if stack::may_stall() => {
+                stack::stall();
+                self.read()
+            }
             Err(TryLockError::WouldBlock) => panic!("a watched value is borrowed while it is being changed"),
         }
     }
@@ -139,7 +143,7 @@ impl<T> Core<T> {
     /// Changes the value; tells the receivers if `modify` says so.
     #[track_caller]
     fn modify(&self, site: Site, modify: impl FnOnce(&mut T) -> bool) -> bool {
-        let _op = point::op(Class::Send);
+        let _op = point::op(Class::Signal);
         let mut value = self.write();
         self.now(World::see_watched);
         let changed = modify(&mut value);
@@ -229,7 +233,7 @@ impl<T> Sender<T> {
     pub fn send(&self, value: T) -> Result<(), SendError<T>> {
         match &self.inner {
             Side::Controlled(core) => {
-                let _op = point::op(Class::Send);
+                let _op = point::op(Class::Signal);
                 if core.look(SharedLook::HasReceivers) == 0 {
                     return Err(SendError(value));
                 }
