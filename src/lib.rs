@@ -7,6 +7,7 @@
 //! Without the default feature `controlled` nothing but that is left: tokio's own types, and ours on tokio.
 #![warn(missing_docs)]
 
+// Not `std`: beside `use delay::*` that name would make each `use std::..` ambiguous.
 pub use delay_core::{
     api::{
         checkpoint::{checkpoint, checkpoint_with},
@@ -19,7 +20,7 @@ pub use delay_core::{
         payload::Payload,
         pin,
         random::{DelayRng, rng},
-        record, select, storage, sync,
+        record, select, std as stdlib, storage, sync,
         task::{self, spawn},
         task_local, time, tokio_stream, tokio_util, try_join,
     },
@@ -93,6 +94,8 @@ pub mod guide {
     pub mod migrations {}
     #[doc = include_str!("../docs/guide/13-long-searches.md")]
     pub mod long_searches {}
+    #[doc = include_str!("../docs/guide/14-threads.md")]
+    pub mod threads {}
 }
 
 /// Compiles the README's programs.

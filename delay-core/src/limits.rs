@@ -22,7 +22,10 @@ pub const SELF_WAKES_MAX: u32 = 1_000;
 /// Polls of eager futures after which a task that nothing interrupts has to yield: tokio's cooperative budget.
 pub const POLL_BUDGET: u32 = 128;
 /// Looks and rounds of `select!` in one step after which a task counts as spinning: they become steps of their own.
-pub const SPINS_MAX: u32 = 1 << 16;
+pub const LOOKS_MAX: u32 = 1 << 16;
+/// Rounds without news after which a loop that calls `spin_loop` or `yield_now` counts as waiting; and ops on what threads share
+/// after which any poll lets others move.
+pub const SPINS_MAX: u32 = 1_000;
 /// Bytes of the stack of a task that can be interrupted; only what is used takes memory. Past it the test dies of a segmentation fault.
 pub const STACK_BYTES: usize = 8 << 20;
 /// Steps that a search goes on for although it lacks splits: most bugs need none, and are found sooner without.

@@ -5,6 +5,9 @@ mod program;
 mod random;
 mod reference;
 mod run;
+mod std_cases;
+mod std_ends;
+mod std_random;
 mod threads;
 
 use delay::{Checker, Report};

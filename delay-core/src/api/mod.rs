@@ -34,6 +34,8 @@ pub mod random;
 pub mod record;
 #[cfg(feature = "controlled")]
 pub mod select;
+#[cfg_attr(not(feature = "controlled"), path = "plain/std.rs")]
+pub mod std;
 pub mod storage;
 #[cfg_attr(not(feature = "controlled"), path = "plain/sync.rs")]
 pub mod sync;

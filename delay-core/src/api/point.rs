@@ -60,7 +60,7 @@ pub(crate) fn spin(key: Key) {
     match spins {
         // What it waits for may be up to a poll that is drained later.
         Some((limits::POLL_BUDGET, true)) if stack::may_stall() => context::pause(Pause::Stalled),
-        Some((limits::SPINS_MAX, is_draining))
+        Some((limits::LOOKS_MAX, is_draining))
             if is_draining
                 || context::with(|Context { world, .. }| !world.is_alone() && world.demand(key)) == Some(true) =>
         {

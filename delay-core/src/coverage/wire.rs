@@ -7,7 +7,6 @@ use crate::{
     live::{Alike, Totals},
     protocol::{self, covered as wire},
     search::{Cache, Fingerprints, Looked, Mode, Reduction, Shard, Stop, budget::Limits},
-    world::split::Splits,
 };
 use std::{collections::BTreeMap, fmt, str::FromStr};
 
@@ -254,8 +253,7 @@ fn totals(noticed: wire::Noticed) -> Totals {
         executions,
         steps,
         merged_ops,
-        lacks: Splits::NONE,
-        has_checkpoints: false,
+
         foreign_wakes,
         woken_first,
         unheard,
@@ -268,6 +266,7 @@ fn totals(noticed: wire::Noticed) -> Totals {
         panics,
         copies: copies.map(|wire::Alike { count, apart }| Alike { count, apart }),
         beyond_learning,
+        ..Totals::default()
     }
 }
 

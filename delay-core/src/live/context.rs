@@ -4,9 +4,10 @@
 //! borrow never lasts while user code runs: user values are hashed, shown and dropped outside `with`.
 
 use super::{
+    blocked::Threads,
     interrupted::Unwound,
     labels::Labels,
-    native::stack::{self, Pause},
+    native::stack::{self, Pause, Resume},
     observed::Observations,
     survey::Survey,
 };
@@ -85,6 +86,7 @@ pub(crate) struct Context {
     pub(crate) stores: Vec<OpenStore>,
     pub(crate) polling: Polling,
     pub(crate) survey: Option<Survey>,
+    pub(crate) threads: Threads,
     /// Unique among all executions of this process: handles of another one are refused.
     pub(crate) execution: u64,
     pub(crate) labels: Labels,
@@ -290,14 +292,19 @@ pub(super) fn is_free() -> bool {
 pub(crate) fn pause(why: Pause) {
     let (polling, self_woken) = (with(|context| context.polling), here(|current| current.self_woken.get()));
     with(Context::hold_deadlines);
-    stack::pause(why);
+    if stack::pause(why) == Resume::Unwind {
+        unwind();
+    }
     with(|context| context.polling = polling.unwrap_or_default());
     here(|current| current.self_woken.set(self_woken));
 }
 
 /// Ends the present poll here.
 pub(crate) fn unwind() -> ! {
-    with(|context| context.polling.has_points = false);
+    with(|context| {
+        context.polling.has_points = false;
+        context.threads.unwinding.push(context.world.actor());
+    });
     std::panic::resume_unwind(Box::new(Unwound))
 }
 

@@ -5,7 +5,7 @@
 
 use super::{
     Live,
-    context::{Further, TaskFuture},
+    context::{self, Context, Further, TaskFuture},
     native::stack::{Pause, Resume, Stacked},
     poll::{Polled, guarded, poll_on},
 };
@@ -24,7 +24,7 @@ pub(crate) struct Unwound;
 /// The polls that are paused, oldest first.
 #[derive(Default)]
 pub(super) struct Paused<'b> {
-    polls: Vec<(Process, Stacked<'b, (TaskFuture<'b>, Outcome)>)>,
+    pub(super) polls: Vec<(Process, Stacked<'b, (TaskFuture<'b>, Outcome)>)>,
 }
 
 impl Paused<'_> {
@@ -33,11 +33,7 @@ impl Paused<'_> {
         self.polls.is_empty()
     }
 
-    fn processes(&self) -> Vec<Process> {
-        self.polls.iter().map(|(process, _)| *process).collect()
-    }
-
-    fn position(&self, process: Process) -> Option<usize> {
+    pub(super) fn position(&self, process: Process) -> Option<usize> {
         self.polls.iter().position(|(other, _)| *other == process)
     }
 }
@@ -46,7 +42,7 @@ impl Live<'_> {
     /// Polls a process on a stack of its own, or goes on with its poll. Says too whether it woke itself.
     #[inline(never)]
     pub(super) fn poll_stacked(&mut self, process: Process, further: Further) -> (Outcome, bool) {
-        let polled = self.resume(process, further);
+        let polled = self.resume(process, further, None);
         if matches!(polled.0, Ok(Polled::Paused(Pause::Stalled))) && !self.world().is_draining() {
             self.note_contention();
             self.drain();
@@ -56,20 +52,28 @@ impl Live<'_> {
         polled
     }
 
-    fn resume(&mut self, process: Process, further: Further) -> (Outcome, bool) {
+    pub(super) fn resume(&mut self, process: Process, further: Further, how: Option<Resume>) -> (Outcome, bool) {
         let poll = if let Some(at) = self.paused.position(process) {
             self.paused.polls.remove(at).1
         } else if let Some(mut task) = self.tasks.get_mut(process.index()).and_then(Option::take) {
             let waker = self.handles[process.index()].waker.clone();
+            let is_surveyed = self.outside().survey.is_some();
             Stacked::new(move || {
+                if is_surveyed {
+                    context::with(Context::survey_start);
+                }
                 let polled = guarded(|| poll_on(&mut task, &waker, further));
+                if is_surveyed && polled.is_ok() {
+                    context::with(Context::survey_end);
+                }
                 (task, polled)
             })
         } else {
             return (Ok(Polled::Gone), false);
         };
-        let how = if self.paused.is_empty() { Resume::Alone } else { Resume::Beside };
+        let how = how.unwrap_or(if self.paused.is_empty() { Resume::Alone } else { Resume::Beside });
         let (resumed, self_woken) = self.polling(process, |_| poll.resume(how));
+        self.outside_mut().stop_spinning();
         match resumed {
             Ok((task, polled)) => {
                 self.tasks[process.index()] = Some(task);
@@ -86,16 +90,16 @@ impl Live<'_> {
     fn drain(&mut self) {
         self.outside_mut().world.set_draining(true);
         let mut retries = 0;
-        while !self.paused.is_empty() && retries < RETRIES_MAX {
-            let round = self.paused.processes();
+        while self.unblocked().next().is_some() && retries < RETRIES_MAX {
+            let round: Vec<Process> = self.unblocked().collect();
             for process in &round {
                 self.outside_mut().world.drain(*process);
                 self.poll(*process, Further::Nothing);
                 self.outside_mut().world.settle(*process);
             }
-            retries = if self.paused.polls.len() < round.len() { 0 } else { retries + 1 };
+            retries = if self.unblocked().count() < round.len() { 0 } else { retries + 1 };
         }
-        if !self.paused.is_empty() {
+        if self.unblocked().next().is_some() {
             let names: Vec<String> = self.paused.polls.iter().map(|(process, _)| self.label(*process)).collect();
             let message =
                 format!("deadlock: {} block their threads on locks that they hold among them", names.join(" and "));
@@ -114,6 +118,7 @@ impl Live<'_> {
         let (panics, recording) = (self.totals.panics, mem::take(&mut self.recording));
         let before = self.outside_mut().world.begin_run_out();
         self.drain();
+        self.run_out_blocked();
         self.outside_mut().world.end_run_out(before);
         self.inbox.take();
         (self.totals.panics, self.recording) = (panics, recording);
@@ -121,19 +126,30 @@ impl Live<'_> {
 
     /// Ends the interrupted polls of a node that crashes. What they send or announce is lost, and a panic counts for nothing.
     pub(super) fn cut_short(&mut self, root: Process) {
+        // The poll of a thread may never end.
+        if self.paused.is_empty() || self.world().has_threads() {
+            return;
+        }
         let recorder = self.outside_mut().recorder.take();
         self.outside_mut().world.set_draining(true);
         for _ in 0..=RETRIES_MAX {
-            for process in self.paused.processes() {
+            for process in self.unblocked().collect::<Vec<_>>() {
                 let world = &mut self.outside_mut().world;
                 if world.node_of(process) == Some(root) {
                     world.drain(process);
-                    drop(self.resume(process, Further::Nothing));
+                    drop(self.resume(process, Further::Nothing, None));
                 }
             }
         }
         self.outside_mut().world.set_draining(false);
         self.outside_mut().recorder = recorder;
+    }
+
+    /// Unwinds the poll of a crashed process that could not be cut short.
+    pub(super) fn unwind(&mut self, process: Process) {
+        if self.paused.position(process).is_some() {
+            drop(self.resume(process, Further::Nothing, Some(Resume::Unwind)));
+        }
     }
 
     /// Runs user code outside a poll. It may want a lock that an interrupted process holds, and must not panic.

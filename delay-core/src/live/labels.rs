@@ -130,6 +130,11 @@ impl Labels {
             Ask::Notified(_) => format!("a notification of {label}"),
             Ask::Changed(_) => format!("a change of {label}"),
             Ask::Next(_) => format!("a message on {label}"),
+            Ask::Until(_) => {
+                let holders: Vec<String> =
+                    world.gate(object).holders.iter().map(|holder| self.process(world, *holder)).collect();
+                if holders.is_empty() { label } else { format!("{label}, held by {}", holders.join(" and ")) }
+            }
             Ask::Deserted => format!("the receivers of {label} to be gone"),
         }
     }

@@ -10,6 +10,7 @@
 //!   wakers of their own poll it.
 //! - User code only ever runs with the context installed and not borrowed, and every call into it may panic.
 
+pub(crate) mod blocked;
 pub mod context;
 mod end;
 mod interrupted;
@@ -148,6 +149,7 @@ impl<'b> Live<'b> {
             links: Vec::new(),
             polling: context::Polling::default(),
             survey: None,
+            threads: blocked::Threads::default(),
             execution: 0,
             labels: labels::Labels::default(),
             monitors: Vec::new(),
@@ -291,6 +293,7 @@ impl<'b> Live<'b> {
             context.execution = next_execution();
             context.recorder = recording.then(Vec::new);
             (context.violation, context.unheard, context.unseen, context.foreign_wakes) = (None, 0, 0, 0);
+            context.threads.reset();
             context.world.reset();
             context.world.rewind_splits(recording);
             context.labels.forget_messages();
@@ -331,15 +334,18 @@ impl<'b> Live<'b> {
         self.status
     }
 
-    /// Whether the execution showed an op that must be a step of its own, not known before.
+    /// Whether the execution showed an op that must be a step of its own, or a poll that needs a stack, not known before.
     fn learn_apart(&mut self) -> bool {
-        let world = &mut self.outside_mut().world;
-        world.notes().early.is_some_and(|point| world.names.remember_apart(point))
+        let Context { world, threads, .. } = self.outside_mut();
+        threads.lacked_stack || world.notes().early.is_some_and(|point| world.names.remember_apart(point))
     }
 
     /// Decides where the execution stands after a step.
     #[inline]
     fn conclude(&mut self) -> Status {
+        if !self.paused.is_empty() {
+            self.end_unwinding();
+        }
         if self.outside().observations.changed {
             self.check_invariants();
         }

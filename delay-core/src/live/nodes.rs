@@ -16,7 +16,11 @@ impl Live<'_> {
         self.cut_short(root);
         self.outside_mut().world.dropping(actor);
         let members = self.outside_mut().world.crash(root);
-
+        for process in &members {
+            self.outside_mut().world.dropping(*process);
+            self.unwind(*process);
+        }
+        self.end_crashed(&members);
         for process in members {
             self.outside_mut().world.dropping(process);
             self.drop_task(process);

@@ -113,14 +113,13 @@ impl<'b> Live<'b> {
             self.asks_for(next)
         };
         self.run_polled(polled);
-        if self.outside().world.notes().early.is_some() && self.learn_apart() {
+        if self.learn_apart() {
             return self.again();
         }
         self.conclude()
     }
 
     /// Does what a granted choice asks for, as far as the step goes.
-    #[cfg(feature = "test-hooks")]
     pub(super) fn run(&mut self, next: Next) {
         let polled = self.asks_for(next);
         self.run_polled(polled);

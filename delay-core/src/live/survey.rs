@@ -27,7 +27,7 @@ pub(crate) struct Survey {
 impl Context {
     /// A poll begins.
     #[cold]
-    pub(super) fn survey_start(&mut self) {
+    pub(crate) fn survey_start(&mut self) {
         if let Some(survey) = &mut self.survey {
             survey.before = thread_locals();
             survey.changed = vec![false; survey.before.len()];
@@ -55,7 +55,7 @@ impl Context {
 
     /// The poll has returned.
     #[cold]
-    pub(super) fn survey_end(&mut self) {
+    pub(crate) fn survey_end(&mut self) {
         let Some(Survey { before, changed, .. }) = &self.survey else { return };
         if changed.iter().zip(before).zip(thread_locals()).any(|((changed, before), now)| *changed && *before == now) {
             self.pin(self.world.origin());

@@ -37,11 +37,13 @@ pub enum Beyond {
     Invariants,
     /// Something that is ready at once, asked for before something else.
     Order,
+    /// Blocking, and gates: which object a process uses next depends on who has used it first.
+    Threads,
 }
 
 impl Beyond {
     /// All, in the order in which they are told.
-    pub const ALL: [Self; 14] = [
+    pub const ALL: [Self; 15] = [
         Self::Time,
         Self::Nodes,
         Self::Storage,
@@ -54,6 +56,7 @@ impl Beyond {
         Self::Handles,
         Self::Drops,
         Self::Order,
+        Self::Threads,
         Self::Wakes,
         Self::Differences,
     ];
@@ -78,6 +81,7 @@ impl Beyond {
             Self::Handles => "receivers handed from task to task beside checkpoints",
             Self::Drops => "dropping what another task waits for",
             Self::Order => "timeouts, and biased select!s, of what is ready at once",
+            Self::Threads => "threads, and what they share (`delay::stdlib`)",
             Self::Wakes => "wakes by code delay does not control",
             Self::Differences => "tasks that share what delay does not see",
         }

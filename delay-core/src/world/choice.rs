@@ -108,6 +108,9 @@ impl World {
             return 0;
         }
         let state = &self.processes[process.index()];
+        if pending.manner == Manner::Blocking {
+            return self.ready_op(process, &pending.op);
+        }
         if state.is_interrupted {
             return u32::from(matches!(pending.op, Op::Turn(_) | Op::Choose(_)));
         }
@@ -115,7 +118,7 @@ impl World {
             return u32::from(pending.op == Op::Cancel);
         }
         match pending.manner {
-            Manner::Lazy => self.ready_op(process, &pending.op),
+            Manner::Lazy | Manner::Blocking => self.ready_op(process, &pending.op),
             Manner::Eager | Manner::Lone => self.ready_eager(process, pending),
             Manner::Woken => 0,
         }

@@ -170,11 +170,13 @@ impl World {
     pub(super) fn is_due(&self, sleeper: (Process, Slot)) -> bool {
         let node = |process: Process| self.processes.unnoted(process.index()).node;
         let (deadline, own) = (self.deadline(sleeper), node(sleeper.0));
-        self.sleepers.iter().all(|other| {
-            let before = self.deadline(*other);
-            let slack = if node(other.0) == own { 0 } else { self.environment.skew };
-            deadline <= before.saturating_add(slack)
-        })
+        // The timers of a blocked task's futures wait for it.
+        self.may_fire(sleeper)
+            && self.sleepers.iter().filter(|other| self.may_fire(**other)).all(|other| {
+                let before = self.deadline(*other);
+                let slack = if node(other.0) == own { 0 } else { self.environment.skew };
+                deadline <= before.saturating_add(slack)
+            })
     }
 
     /// Whether time may pass while something else can happen.

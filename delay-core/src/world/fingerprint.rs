@@ -5,7 +5,7 @@
 
 #[cfg(feature = "test-hooks")]
 use super::masked;
-use super::{World, mailbox::print_of_queue, op::Outcomes, words::Delivery};
+use super::{World, contents::print_of_queue, op::Outcomes, words::Delivery};
 use crate::{
     hash::{Domain, Print},
     ids::{Object, Process, Slot},

@@ -2,8 +2,8 @@
 
 use super::{
     World,
+    contents::print_of_queue,
     copies::{Eye, Looks, SHAPE, Summand, UNFOLLOWED, Whose, all_looks, mentioned},
-    mailbox::print_of_queue,
     op::{Op, Outcomes, Pending},
     parts::Rest,
     process::Status,

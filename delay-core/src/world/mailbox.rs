@@ -12,7 +12,7 @@ use super::{
     words::Delivery,
 };
 use crate::{
-    hash::{Domain, Print, Sequence},
+    hash::{Domain, Print},
     ids::{Message, Object, Process},
     name::Names,
 };
@@ -382,57 +382,10 @@ impl Mailbox {
     }
 }
 
-/// What the future depends on of the contents, in the order the delivery leaves visible. Of each message its sender and what it is.
-pub(super) fn print_of_queue(
-    delivery: Delivery,
-    queue: impl Iterator<Item = (Process, Print)> + Clone,
-    name: Print,
-    name_of: impl Fn(Process) -> Print,
-) -> Print {
-    let count = queue.clone().count() as u64;
-    // Pitfall B.7: in order where the order is visible, counted where it is not, never combined by XOR.
-    let contents = match delivery {
-        Delivery::Fifo => return print_of_sequence(name, count, Sequence::of(queue.map(|(_, id)| id))),
-        Delivery::Unordered => {
-            return print_of_bag(name, count, queue.fold(Print::default(), |bag, (_, id)| bag.plus(in_bag(id))));
-        }
-        Delivery::PerSender => {
-            let mut bag = Print::default();
-            for (place, (sender, _)) in queue.clone().enumerate() {
-                let is_head = queue.clone().take(place).all(|(earlier, _)| earlier != sender);
-                if is_head {
-                    let own = queue.clone().skip(place).filter(|(of, _)| *of == sender);
-                    let from = Print::of(Domain::Sender).and(name_of(sender));
-                    bag = bag.plus(own.fold(from, |print, (_, id)| print.and(id)));
-                }
-            }
-            bag
-        }
-    };
-    print_of_bag(name, count, contents)
-}
-
-/// What a message adds to the bag that an unordered mailbox is.
-#[inline]
-pub(super) fn in_bag(id: Print) -> Print {
-    Print::of(Domain::Mailbox).and(id)
-}
-
-/// Contents that are a sum.
-#[inline]
-pub(super) fn print_of_bag(name: Print, count: u64, bag: Print) -> Print {
-    Print::of(Domain::Queue).and(name).with(count).and(bag)
-}
-
-/// The contents of a FIFO mailbox.
-#[inline]
-pub(super) fn print_of_sequence(name: Print, count: u64, sequence: Sequence) -> Print {
-    name.with(count ^ ((Domain::Queue as u64) << 32)).and(sequence.print())
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::world::contents::print_of_queue;
 
     fn queued(number: u32, sender: u32, content: u64) -> Queued {
         let id = Print::of(Domain::Message).with(content);

@@ -265,6 +265,7 @@ impl World {
 
     /// Whether nothing can happen to the messages of a mailbox but that they are received.
     #[inline]
+    #[cfg_attr(not(feature = "test-hooks"), expect(clippy::unused_self, reason = "only the hook asks the World"))]
     pub(super) fn is_beyond_network(&self, mailbox: &Mailbox) -> bool {
         #[cfg(feature = "test-hooks")]
         if self.is_carried() {

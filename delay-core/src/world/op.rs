@@ -144,6 +144,8 @@ pub(super) enum Manner {
     Woken,
     /// An eager one that is all its process waits for: its op is granted with the wake.
     Lone,
+    /// There is no future: its process waits in the middle of a poll (`split/block.rs`).
+    Blocking,
 }
 
 impl Pending {

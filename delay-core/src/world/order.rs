@@ -92,6 +92,6 @@ impl World {
     #[inline]
     pub(super) fn may_fire(&self, (process, slot): (Process, Slot)) -> bool {
         let state = self.processes.unnoted(process.index());
-        !state.is_interrupted && state.pending[slot.index()].behind == 0
+        !state.is_interrupted && state.pending[slot.index()].behind == 0 || state.pending[slot.index()].is_blocking()
     }
 }

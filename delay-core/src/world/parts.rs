@@ -8,17 +8,19 @@
 
 use super::{
     World,
+    contents::{print_of_bag, print_of_sequence},
     environment::with_environment,
     fault::Time,
     fingerprint::with_timers,
     history::History,
     looked::Noted,
-    mailbox::{Mailbox, Queued, in_bag, print_of_bag, print_of_sequence},
+    mailbox::{Mailbox, Queued},
     op::{Grant, Op, Outcomes, Pending},
     process::{ProcessState, Status},
     words::Delivery,
 };
 pub use super::{
+    contents::{identity_of_message, print_in_bag},
     looked::{Moved, Seen},
     waiters::{Line, Waits, leave},
 };
@@ -479,18 +481,6 @@ pub struct Unit {
     pub steps: u64,
     /// What happened in the step so far.
     pub events: Vec<Event>,
-}
-
-/// What a message adds to the bag that an unordered mailbox is.
-#[inline]
-pub fn print_in_bag(queued: &Queued) -> Print {
-    in_bag(queued.id)
-}
-
-/// All that steps can tell of a message.
-pub fn identity_of_message(queued: &Queued) -> Print {
-    let Queued { message: _, arrival: _, sender, rule, id } = queued;
-    Print::of_value(Domain::Part, &(sender.number(), rule)).and(*id)
 }
 
 fn identity_of_op(pending: &Pending) -> Print {

@@ -142,7 +142,7 @@ impl World {
         (state.cancelled, state.lingers) = (true, lingers);
         state.insert(Op::Cancel, site);
         // It never runs on, whatever its timers do.
-        self.sleepers.retain(|(process, _)| *process != target);
+        self.sleepers.retain(|(process, slot)| *process != target || state.pending[slot.index()].is_blocking());
         self.choosing.retain(|(process, ..)| *process != target);
         self.touch_print(target);
         if target != self.actor {

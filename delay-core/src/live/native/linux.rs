@@ -108,3 +108,13 @@ pub(in crate::live) fn thread_locals() -> Vec<usize> {
     unsafe { copy(words.as_mut_ptr().cast(), block.0, size_of_val(&*words)) };
     words
 }
+
+/// Whether a value is part of a static of the executable.
+pub(crate) fn is_static<T>(value: &T) -> bool {
+    // SAFETY: the linker defines both, and only their addresses are taken.
+    unsafe extern "C" {
+        static __executable_start: u8;
+        static _end: u8;
+    }
+    (&raw const __executable_start..&raw const _end).contains(&ptr::from_ref(value).cast())
+}

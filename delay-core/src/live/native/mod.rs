@@ -1,4 +1,4 @@
-//! All of the engine's `unsafe`: stacks for tasks, and two looks below the standard library.
+//! All of the engine's `unsafe`: stacks for tasks, threads that borrow, and three looks below the standard library.
 //!
 //! Miri can neither switch stacks nor make system calls; `CONTRIBUTING.md` has the command for AddressSanitizer.
 
@@ -8,5 +8,6 @@
     all(target_os = "linux", target_env = "gnu", any(target_arch = "x86_64", target_arch = "aarch64")),
     path = "linux.rs"
 )]
-pub(super) mod platform;
+pub(crate) mod platform;
+pub(crate) mod scope;
 pub(crate) mod stack;

@@ -5,3 +5,7 @@ pub(in crate::live) fn watch_waits() {}
 pub(in crate::live) fn thread_locals() -> Vec<usize> {
     Vec::new()
 }
+
+pub(crate) fn is_static<T>(_: &T) -> bool {
+    false
+}

@@ -26,10 +26,12 @@ pub(crate) enum Resume {
     Alone,
     /// Another call is paused, and may hold a lock.
     Beside,
+    /// It is to unwind.
+    Unwind,
 }
 
 thread_local! {
-    static RUNNING: Cell<*const Yielder<(), Pause>> = const { Cell::new(ptr::null()) };
+    static RUNNING: Cell<*const Yielder<Resume, Pause>> = const { Cell::new(ptr::null()) };
     static IS_BESIDE: Cell<bool> = const { Cell::new(false) };
     static HAS_STALLED: Cell<bool> = const { Cell::new(false) };
     static HAS_YIELDED: Cell<bool> = const { Cell::new(false) };
@@ -38,7 +40,7 @@ thread_local! {
 
 /// See the module.
 pub(in crate::live) struct Stacked<'b, R> {
-    coroutine: Coroutine<(), Pause, R>,
+    coroutine: Coroutine<Resume, Pause, R>,
     borrows: PhantomData<&'b ()>,
 }
 
@@ -49,7 +51,7 @@ impl<'b, R> Stacked<'b, R> {
             super::platform::watch_waits();
             DefaultStack::new(limits::STACK_BYTES).expect("no memory for the stack of one more interrupted task")
         });
-        let run = |yielder: &Yielder<(), Pause>, ()| {
+        let run = |yielder: &Yielder<Resume, Pause>, _| {
             RUNNING.set(yielder);
             call()
         };
@@ -61,7 +63,7 @@ impl<'b, R> Stacked<'b, R> {
     pub(in crate::live) fn resume(mut self, how: Resume) -> Result<R, (Self, Pause)> {
         IS_BESIDE.set(how == Resume::Beside);
         HAS_YIELDED.set(false);
-        let result = self.coroutine.resume(());
+        let result = self.coroutine.resume(how);
         RUNNING.set(ptr::null());
         IS_BESIDE.set(false);
         match result {
@@ -75,12 +77,18 @@ impl<'b, R> Stacked<'b, R> {
 }
 
 /// Pauses the running call.
-pub(in crate::live) fn pause(why: Pause) {
+pub(in crate::live) fn pause(why: Pause) -> Resume {
     let running = RUNNING.get();
     // SAFETY: by the invariant it is the yielder of the call that this code is part of, which lives until that returns.
     let Some(yielder) = (unsafe { running.as_ref() }) else { crate::bug!("a task without a stack is interrupted") };
-    yielder.suspend(why);
+    let how = yielder.suspend(why);
     RUNNING.set(running);
+    how
+}
+
+/// Whether the running code can pause.
+pub(crate) fn is_running() -> bool {
+    !RUNNING.get().is_null()
 }
 
 /// Whether the running code may wait for a lock that a paused call holds.

@@ -12,6 +12,7 @@
 
 pub mod again;
 pub mod broadcast;
+pub mod gate;
 pub mod notify;
 mod roster;
 pub mod semaphore;
@@ -36,6 +37,7 @@ use crate::{
 };
 use again::{SharedAct, SharedLook};
 use broadcast::Broadcast;
+use gate::{Gate, Until};
 use notify::Notify;
 pub use roster::Ticket;
 use semaphore::Semaphore;
@@ -58,6 +60,8 @@ pub enum Ask {
     Next(Ticket),
     /// That no receiver is left.
     Deserted,
+    /// That a gate lets it through.
+    Until(Until),
 }
 
 impl Ask {
@@ -65,7 +69,7 @@ impl Ask {
     pub(super) const fn ticket(self) -> Option<Ticket> {
         match self {
             Self::Notified(ticket) | Self::Changed(ticket) | Self::Next(ticket) => Some(ticket),
-            Self::Acquire(_) | Self::Queued(_) | Self::Woken(_) | Self::Deserted => None,
+            Self::Acquire(_) | Self::Queued(_) | Self::Woken(_) | Self::Deserted | Self::Until(_) => None,
         }
     }
 }
@@ -97,6 +101,8 @@ pub enum Kind {
     Watch(Watch),
     /// Every message to every receiver.
     Broadcast(Broadcast),
+    /// What threads share.
+    Gate(Gate),
 }
 
 impl Shared {
@@ -113,6 +119,7 @@ impl Shared {
             Kind::Notify(notify) => notify.fingerprint(names),
             Kind::Watch(watch) => watch.fingerprint(names),
             Kind::Broadcast(broadcast) => broadcast.fingerprint(names),
+            Kind::Gate(gate) => gate.fingerprint(names),
         };
         Print::of(Domain::Shared).and(name).and(content)
     }
@@ -125,6 +132,7 @@ impl Shared {
             Kind::Notify(notify) => notify.identity(),
             Kind::Watch(watch) => watch.identity(),
             Kind::Broadcast(broadcast) => broadcast.identity(),
+            Kind::Gate(gate) => Print::of_value(Domain::Part, gate),
         };
         // In which order they wait, they are told in.
         let waiting = waiters.iter().fold(identity, |print, process| print.with(u64::from(process.number())));
@@ -141,6 +149,7 @@ impl Shared {
             Kind::Notify(notify) => Kind::Notify(notify.clone()),
             Kind::Watch(watch) => Kind::Watch(watch.without_version()),
             Kind::Broadcast(broadcast) => Kind::Broadcast(broadcast.clone()),
+            Kind::Gate(gate) => Kind::Gate(gate.clone()),
         })
     }
 }
@@ -209,7 +218,7 @@ impl World {
                 Kind::Notify(notify) => notify.has(ticket),
                 Kind::Watch(watch) => watch.has(ticket),
                 Kind::Broadcast(broadcast) => broadcast.has(ticket),
-                Kind::Semaphore(_) => false,
+                Kind::Semaphore(_) | Kind::Gate(_) => false,
             });
             !is_there || self.is_of_forgotten_origin(ticket)
         })
@@ -307,6 +316,7 @@ impl World {
             (Kind::Watch(watch), Ask::Deserted) => watch.receivers() == 0,
             (Kind::Broadcast(broadcast), Ask::Next(ticket)) => broadcast.has_news(ticket),
             (Kind::Broadcast(broadcast), Ask::Deserted) => broadcast.receivers() == 0,
+            (Kind::Gate(gate), Ask::Until(until)) => gate.lets_through(until),
             (kind, ask) => crate::bug!("{ask:?} of {kind:?}"),
         })
     }
@@ -329,6 +339,7 @@ impl World {
             Ask::Changed(ticket) => Some((self.perform_changed(object, ticket), None)),
             Ask::Next(ticket) => Some(self.perform_next(object, ticket)),
             Ask::Deserted => Some((Observation::Closed, None)),
+            Ask::Until(_) => Some((Observation::Done, None)),
         };
         if result.is_some() {
             leave(&mut self.shared[object.index()].waiters, process);
@@ -358,7 +369,7 @@ impl World {
     /// Whether an op that was granted and not looked at counts again when it is polled, since it took nothing.
     pub(super) fn takes_nothing(ask: Ask) -> bool {
         match ask {
-            Ask::Changed(_) | Ask::Next(_) | Ask::Deserted => true,
+            Ask::Changed(_) | Ask::Next(_) | Ask::Deserted | Ask::Until(_) => true,
             Ask::Acquire(_) | Ask::Queued(_) | Ask::Woken(_) | Ask::Notified(_) => false,
         }
     }
@@ -373,11 +384,11 @@ impl World {
                     Kind::Notify(notify) => notify.rank(ticket),
                     Kind::Watch(watch) => watch.rank(ticket),
                     Kind::Broadcast(broadcast) => broadcast.rank(ticket),
-                    Kind::Semaphore(_) => 0,
+                    Kind::Semaphore(_) | Kind::Gate(_) => 0,
                 };
                 1 << 32 | rank
             }
-            Ask::Deserted => 1 << 33,
+            Ask::Deserted | Ask::Until(_) => 1 << 33,
         }
     }
 

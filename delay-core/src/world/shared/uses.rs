@@ -62,7 +62,9 @@ impl SharedAct {
 impl Ask {
     pub(super) const fn uses(self) -> (Aspect, Use) {
         match self {
-            Self::Acquire(_) | Self::Queued(_) | Self::Woken(_) | Self::Notified(_) => (Contents, Take),
+            Self::Acquire(_) | Self::Queued(_) | Self::Woken(_) | Self::Notified(_) | Self::Until(_) => {
+                (Contents, Take)
+            }
             Self::Changed(_) | Self::Next(_) => (Contents, Read),
             Self::Deserted => (Receivers, Take),
         }

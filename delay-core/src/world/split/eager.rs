@@ -49,7 +49,9 @@ impl World {
         self.commit();
         self.splitting.phase.attempts += 1;
         let has_budget = self.splitting.phase.attempts <= limits::POLL_BUDGET && !self.is_crashing();
-        let is_ready = has_budget && self.ready_eager(actor, &pending) > 0;
+        // A drain may run in the middle of an aborted task's destructors, which a join waits for.
+        let is_early = self.is_draining() && matches!(pending.op, Op::Join(_));
+        let is_ready = has_budget && !is_early && self.ready_eager(actor, &pending) > 0;
         if !is_ready || self.perform_op(actor, slot, 0) == Next::Stay(actor) {
             let before = self.local_of(actor);
             self.observe_of_kind(actor, 0, MISSED, None);

@@ -6,6 +6,7 @@
 //!
 //! Invariant: splits never change during a search, so the steps of a path do not depend on other paths.
 
+mod block;
 mod eager;
 mod point;
 pub(super) mod race;
@@ -20,12 +21,15 @@ pub type Applied = Vec<(Class, RangeInclusive<u32>)>;
 
 /// What a search has of splits, and what it has found lacking.
 #[derive(Debug, Default)]
+#[expect(clippy::struct_excessive_bools, reason = "facts that have nothing to do with each other")]
 pub(super) struct Splitting {
     has: Splits,
     /// Without these, executions may be missed.
     lacks: Splits,
     /// Whether anything can be split at all.
     is_any: bool,
+    /// This execution uses `api/std`.
+    has_threads: bool,
     /// Some split that was needed is ruled out.
     is_refused: bool,
     /// Interrupted processes are run to the end of their polls.
@@ -60,6 +64,7 @@ impl World {
     /// An execution begins.
     pub fn rewind_splits(&mut self, is_recorded: bool) {
         self.splitting.record = (is_recorded || self.splitting.followed.is_some()).then(Record::default);
+        self.splitting.has_threads = false;
         self.begin_phase(false);
     }
 

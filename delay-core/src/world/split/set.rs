@@ -65,11 +65,13 @@ pub enum Class {
     Expire,
     /// Rules splits out: the body registers specifications after a spawn, and is not interrupted before its first wait.
     SetUp,
+    /// The loop that spins at this place can end by itself, so each of its rounds counts. Not among [`Splits::ALL`].
+    Spin,
 }
 
 impl Class {
     /// All classes in order, with their names in traces.
-    pub const ALL: [(Self, &'static str); 26] = [
+    pub const ALL: [(Self, &'static str); 27] = [
         (Self::Send, "send"),
         (Self::Signal, "signal"),
         (Self::Look, "look"),
@@ -96,6 +98,7 @@ impl Class {
         (Self::Shuffled, "shuffled"),
         (Self::Expire, "expire"),
         (Self::SetUp, "setup"),
+        (Self::Spin, "spin"),
     ];
 
     /// Its name in traces.
@@ -143,7 +146,7 @@ impl Key {
         Class::ALL[(self.0 & CLASS_BITS) as usize].0
     }
 
-    pub(super) fn origin(self) -> Origin {
+    pub(crate) fn origin(self) -> Origin {
         Origin(self.0 & !CLASS_BITS)
     }
 }

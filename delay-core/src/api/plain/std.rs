@@ -1,0 +1,3 @@
+//! Threads and what they share: std's own.
+
+pub use std::{hint, sync, thread};

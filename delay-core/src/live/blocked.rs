@@ -1,0 +1,178 @@
+//! How blocked polls come to an end when their execution does.
+//!
+//! Unwinding comes last, since a destructor that panics then aborts the test. First the execution goes on in some order, which ends
+//! most of them. A poll that has to wait while the thread unwinds is not blocked in the World: it is *retried*.
+//!
+//! Invariant: no poll is unwinding between two steps. A thread has one count of panics, which all its tasks see.
+
+use super::{
+    Live,
+    context::{self, Further},
+    native::stack::Resume,
+};
+use crate::{
+    api::std::{spin::Spins, thread::Thread},
+    ids::Process,
+    verdict::Violation,
+    world::Choice,
+};
+use std::{collections::BTreeMap, io::Write, mem};
+
+/// Steps that an execution which is given up goes on for, before the next of its blocked polls is unwound.
+const RUN_OUT_STEPS: usize = 1 << 10;
+
+/// What an execution keeps for `api/std`.
+#[derive(Default)]
+pub(crate) struct Threads {
+    /// A poll without a stack was about to block: the execution has to be made again.
+    pub(crate) lacked_stack: bool,
+    /// The polls that are known to unwind.
+    pub(crate) unwinding: Vec<Process>,
+    pub(crate) retried: Vec<Process>,
+    pub(crate) handles: BTreeMap<Process, Thread>,
+    pub(crate) spins: Spins,
+}
+
+impl Threads {
+    pub(super) fn reset(&mut self) {
+        *self = Self::default();
+    }
+}
+
+/// Ends the test program where neither returning nor unwinding is possible.
+pub(crate) fn abort(why: &str) -> ! {
+    // Not `eprintln!`: what the test harness captures would be lost.
+    _ = writeln!(std::io::stderr(), "delay cannot go on: {why}");
+    std::process::abort()
+}
+
+impl Live<'_> {
+    fn paused_processes(&self) -> impl Iterator<Item = Process> {
+        self.paused.polls.iter().map(|(process, _)| *process)
+    }
+
+    /// The paused polls that can go on at once.
+    pub(super) fn unblocked(&self) -> impl Iterator<Item = Process> {
+        let retried = &self.outside().threads.retried;
+        self.paused_processes().filter(|process| !self.world().is_blocked(*process) && !retried.contains(process))
+    }
+
+    /// A step is over. If a destructor waits in the middle of a panic, that panic is the end of the execution.
+    pub(super) fn end_unwinding(&mut self) {
+        let Some(process) = self.outside().threads.retried.first().copied() else { return };
+        let process = self.label(process);
+        let violation = match context::take_panic() {
+            Some((message, place)) => Violation::Panic { process, message, place: Some(place) },
+            None => Violation::Refused { message: format!("a destructor of {process} blocks while it unwinds") },
+        };
+        self.outside_mut().violate(violation);
+        let events = self.outside_mut().recorder.take();
+        self.run_out();
+        self.outside_mut().recorder = events;
+    }
+
+    /// The polls of a node were unwound. Its threads end before its tasks are dropped, whose destructors may join them.
+    pub(super) fn end_crashed(&mut self, members: &[Process]) {
+        for process in members.iter().rev() {
+            if self.outside_mut().threads.handles.remove(process).is_some() {
+                self.outside_mut().world.dropping(*process);
+                self.drop_task(*process);
+            }
+        }
+        for _ in 0..self.outside().threads.retried.len() {
+            self.retry();
+        }
+        let Threads { unwinding, retried, .. } = &mut self.outside_mut().threads;
+        unwinding.retain(|process| retried.contains(process));
+    }
+
+    fn retry(&mut self) {
+        for process in self.outside().threads.retried.clone() {
+            self.resume_out_of_turn(process, None);
+        }
+    }
+
+    fn resume_out_of_turn(&mut self, process: Process, how: Option<Resume>) {
+        let context = self.outside_mut();
+        context.threads.retried.retain(|other| *other != process);
+        context.world.drain(process);
+        let (polled, _) = self.resume(process, Further::Nothing, how);
+        if matches!(polled, Err(_) | Ok(super::poll::Polled::Over)) {
+            self.drop_task(process);
+            if self.world().is_live(process) {
+                self.outside_mut().world.finish(process);
+            }
+        }
+        self.outside_mut().world.settle(process);
+    }
+
+    /// Ends the polls that are left after a drain.
+    pub(super) fn run_out_blocked(&mut self) {
+        self.outside_mut().world.set_draining(true);
+        let has_failed = self.violation().is_some();
+        while !self.paused.is_empty() {
+            self.go_on_anyhow();
+            let Threads { unwinding, retried, .. } = &self.outside().threads;
+            // Parents first: their destructors may tell their children to end.
+            let next = self
+                .paused_processes()
+                .filter(|process| !unwinding.contains(process) && !self.is_stalled(*process))
+                .min();
+            let is_stuck = has_failed || self.world().is_quiescent() && self.world().is_live(Process::BODY);
+            match next {
+                Some(process) if !is_stuck || !retried.is_empty() => {
+                    let world = &mut self.outside_mut().world;
+                    world.drain(process);
+                    world.unblock(crate::hash::Print::default());
+                    self.resume_out_of_turn(process, Some(Resume::Unwind));
+                }
+                _ if self.paused.is_empty() => {}
+                _ if retried.is_empty() => self.leak(),
+                _ => {
+                    let after = self.violation().map(|violation| format!(", after: {violation}")).unwrap_or_default();
+                    abort(&format!("a destructor waits for ever while its thread unwinds{after}"));
+                }
+            }
+        }
+        self.outside_mut().world.set_draining(false);
+    }
+
+    /// Whether it stands in a foreign call, which cannot be unwound.
+    fn is_stalled(&self, process: Process) -> bool {
+        self.unblocked().any(|other| other == process)
+    }
+
+    /// The destructors of a deadlocked program may never return. Few executions fail, so their memory can be spared.
+    fn leak(&mut self) {
+        mem::forget(mem::take(&mut self.paused.polls));
+        mem::forget(mem::take(&mut self.outside_mut().spawned));
+        self.tasks.iter_mut().for_each(|task| mem::forget(task.take()));
+        self.outside_mut().leaf_wakers.clear();
+    }
+
+    /// Lets all move in turn, as long as some poll is paused.
+    fn go_on_anyhow(&mut self) {
+        for turn in 0..RUN_OUT_STEPS {
+            self.retry();
+            for process in self.unblocked().collect::<Vec<_>>() {
+                self.resume_out_of_turn(process, None);
+            }
+            let actor = self.world().actor();
+            self.poll_spawned(actor);
+            let world = self.world();
+            let all = world.processes().iter().copied().chain([Process::CLOCK]);
+            let count = world.processes().len() + 1;
+            let mut in_turn = all.cycle().skip(turn % count).take(count);
+            let chooser = world.choosing().map(|(process, _)| process);
+            match chooser.or_else(|| in_turn.find(|process| world.alternatives_of(*process) > 0)) {
+                _ if self.paused.is_empty() => return,
+                Some(process) => {
+                    let Some(next) = self.outside_mut().world.grant(Choice { process, alternative: 0 }) else { return };
+                    self.run(next);
+                }
+                None if self.outside().threads.retried.is_empty() => return,
+                None => {}
+            }
+        }
+    }
+}
