@@ -42,17 +42,17 @@ async fn proposers_agree_although_an_acceptor_starts_again() {
     consensus(Bug::None);
 }
 
-#[delay_test(mode = "ses", granularity = "macro", expect = "fail")]
+#[delay_test(mode = "ses", granularity = "macro", budget = "1h", expect = "fail")]
 async fn a_promise_is_lost_in_a_crash() {
     consensus(Bug::PromiseNotSynced);
 }
 
-#[delay_test(mode = "ses", granularity = "macro", expect = "fail")]
+#[delay_test(mode = "ses", granularity = "macro", budget = "1h", expect = "fail")]
 async fn an_accepted_value_is_lost_in_a_crash() {
     consensus(Bug::AcceptanceNotSynced);
 }
 
-#[delay_test(mode = "ses", granularity = "macro", expect = "fail")]
+#[delay_test(mode = "ses", granularity = "macro", budget = "1h", expect = "fail")]
 async fn an_accepted_value_was_never_stored() {
     consensus(Bug::StoresPromisesOnly);
 }

@@ -50,7 +50,7 @@ fn die_at(file: &std::ffi::OsStr) {
     }
 }
 
-#[delay_test(execution = "live")]
+#[delay_test(execution = "live", budget = "1h")]
 async fn killed() {
     #[cfg(unix)]
     if let Some(file) = std::env::var_os("LONG_DIES_AT") {

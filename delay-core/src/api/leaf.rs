@@ -53,71 +53,89 @@ impl Leaf {
     pub(crate) fn poll_with<R>(
         &mut self,
         cx: &task::Context<'_>,
-        op: impl FnOnce() -> Op,
+        op: impl Fn() -> Op,
         then: impl FnOnce(&mut Context, Observation) -> R,
     ) -> Poll<R> {
-        let mut then = Some(then);
-        let mut look = |leaf: &mut Self, context: &mut Context| {
-            let seen = leaf.look(context)?;
-            Some(then.take()?(context, seen))
-        };
-        // The op that an eager future has yet to register.
-        let mut unasked = None;
-        let output = backend::within(self.execution, |context| {
-            if !matches!(self.state, State::Waiting(process, _) if process == context.world.actor()) {
-                unasked = self.begin(context, cx, op());
-                return None;
-            }
-            let output = look(self, context);
-            if output.is_some() {
-                context.polling.grants += 1;
-            } else if !self.is_eager {
-                self.pend(context, cx, Left::Waiting);
-            }
-            output
-        });
-        if output.is_some() || !self.is_eager {
-            return output.map_or(Poll::Pending, Poll::Ready);
+        if self.is_new() && backend::within(self.execution, |context| self.begin_plainly(context, cx, &op)) {
+            return Poll::Pending;
         }
-        self.attempt(unasked);
-        backend::within(self.execution, |context| {
-            let output = look(self, context);
-            if output.is_none() {
-                self.pend(context, cx, Left::Waiting);
+        let is_lazy = |context: &mut Context| !self.is_eager && self.is_of_actor(context);
+        let is_attempted = if backend::within(self.execution, is_lazy) {
+            false
+        } else {
+            match self.prepare(cx, op()) {
+                Some(is_attempted) => is_attempted,
+                None => return Poll::Pending,
             }
-            output.map_or(Poll::Pending, Poll::Ready)
+        };
+        backend::within(self.execution, |context| {
+            let Some(seen) = self.look(context) else {
+                self.pend(context, cx, Left::Waiting);
+                return Poll::Pending;
+            };
+            context.polling.grants += u32::from(!is_attempted);
+            Poll::Ready(then(context, seen))
         })
     }
 
-    /// The actor polls it for the first time. Gives the op back if it is to be attempted.
-    #[inline(always)]
-    #[expect(clippy::inline_always, reason = "which op it is, is known where it is called")]
-    fn begin(&mut self, context: &mut Context, cx: &task::Context<'_>, op: Op) -> Option<Op> {
-        match self.state {
-            State::New => {}
-            // It was moved to another task, which waits from here on.
-            State::Waiting(process, slot) => {
-                context.world.cancel(process, slot);
-                self.state = State::New;
-            }
-            State::Done => panic!("a future of delay was polled after it had completed"),
-        }
-        if context.survey.is_some() {
-            context.survey_poll(op, self.site);
-        }
-        let is_local = context.world.is_local(&op);
-        let class = if matches!(op, Op::Sleep(_)) { Some(Class::Expire) } else { is_local.then_some(Class::Poll) };
-        self.is_eager = context.world.has_splits()
-            && class.is_some_and(|class| context.world.splits(class.at(Origin::of(self.site))));
-        if self.is_eager {
-            return Some(op);
-        }
-        self.state = State::Waiting(context.world.actor(), context.world.wait(op, self.site));
-        self.pend(context, cx, if is_local { Left::Untried } else { Left::Waiting });
-        None
+    #[inline]
+    fn is_of_actor(&self, context: &Context) -> bool {
+        matches!(self.state, State::Waiting(process, _) if process == context.world.actor())
     }
 
+    /// The first poll, if nothing can be eager and nothing is surveyed.
+    #[inline(always)]
+    #[expect(clippy::inline_always, reason = "which op it is, is known where it is called")]
+    fn begin_plainly(&mut self, context: &mut Context, cx: &task::Context<'_>, op: impl Fn() -> Op) -> bool {
+        let is_plain = !context.world.has_splits() && context.survey.is_none();
+        if is_plain {
+            self.wait_lazily(context, cx, op());
+        }
+        is_plain
+    }
+
+    #[inline(always)]
+    #[expect(clippy::inline_always, reason = "which op it is, is known where it is called")]
+    fn wait_lazily(&mut self, context: &mut Context, cx: &task::Context<'_>, op: Op) {
+        let left = if context.world.is_local(&op) { Left::Untried } else { Left::Waiting };
+        self.state = State::Waiting(context.world.actor(), context.world.wait(op, self.site));
+        self.pend(context, cx, left);
+    }
+
+    /// Any other first poll, and each of an eager future. Says whether the op was attempted; none if it waits lazily now.
     #[inline(never)]
+    fn prepare(&mut self, cx: &task::Context<'_>, op: Op) -> Option<bool> {
+        let is_attempted = backend::within(self.execution, |context| {
+            match self.state {
+                State::Waiting(_, slot) if self.is_of_actor(context) => {
+                    return Some(context.world.awaits_attempt(slot));
+                }
+                // It was moved to another task, which waits from here on.
+                State::Waiting(process, slot) => context.world.cancel(process, slot),
+                State::New => {}
+                State::Done => panic!("a future of delay was polled after it had completed"),
+            }
+            if context.survey.is_some() {
+                context.survey_poll(op, self.site);
+            }
+            let class = if matches!(op, Op::Sleep(_)) {
+                Some(Class::Expire)
+            } else {
+                context.world.is_local(&op).then_some(Class::Poll)
+            };
+            (self.state, self.is_eager) =
+                (State::New, class.is_some_and(|class| context.world.splits(class.at(Origin::of(self.site)))));
+            if !self.is_eager {
+                self.wait_lazily(context, cx, op);
+            }
+            self.is_eager.then_some(true)
+        })?;
+        if is_attempted {
+            self.attempt(self.is_new().then_some(op));
+        }
+        Some(is_attempted)
+    }
+
     fn attempt(&mut self, unasked: Option<Op>) {
         if let Some(timer @ Op::Sleep(_)) = unasked {
             let has_run_out = point::choose(Outcomes::new(2, false), self.site) == Some(1);

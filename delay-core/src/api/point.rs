@@ -71,6 +71,7 @@ pub(crate) fn spin(key: Key) {
 }
 
 /// Whether the task is interrupted first; none where the op has no point.
+#[inline]
 fn enter(context: &mut Context, class: Class) -> Option<bool> {
     // A thread has one count of panics: another task would see this one's.
     if !context.polling.has_points || thread::panicking() {
@@ -107,7 +108,7 @@ impl Drop for Atomic {
 }
 
 /// Other tasks may see what this one did before it goes on with plain code.
-#[inline]
+#[inline(never)]
 pub(crate) fn after() {
     let is_interrupted = context::with(|context| {
         context.world.may_split_after()

@@ -27,7 +27,12 @@ impl<'s> Session<'s, '_> {
         let cache = self.settings.cache;
         // What is lacking is neither saved nor told to other shards.
         let is_patient = self.checkpoint.is_none() && self.settings.shard.is_whole();
-        self.program.options.patience = if is_patient { limits::UNSPLIT_STEPS } else { 0 };
+        self.program.options.patience = match self.settings.mode {
+            _ if !is_patient => 0,
+            // Samples are as good with splits, unless a seed was chosen that finds a known bug.
+            Mode::Ss | Mode::Random if self.expect == Expect::Pass => 0,
+            _ => limits::UNSPLIT_STEPS,
+        };
         #[cfg(feature = "test-hooks")]
         if let Some(splits) = self.program.options.first_splits {
             self.program.options.splits.extend(splits);

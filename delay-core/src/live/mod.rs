@@ -394,7 +394,8 @@ impl<'b> Live<'b> {
     }
 
     /// The same for a poll.
-    #[inline]
+    #[inline(always)]
+    #[expect(clippy::inline_always, reason = "once in every step of every execution")]
     fn polling<R>(&mut self, process: Process, f: impl FnOnce(&mut Self) -> R) -> (R, bool) {
         self.outside_mut().begin_poll();
         let result = self.installed(process, f);

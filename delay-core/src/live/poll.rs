@@ -277,7 +277,10 @@ impl<'b> Live<'b> {
             if is_surveyed {
                 context::with(Context::survey_start);
             }
-            let polled = task.map_or(Ok(Polled::Gone), |task| guarded(|| poll_on(task, waker, further)));
+            let polled = match task {
+                Some(task) => guarded(|| poll_on(task, waker, further)),
+                None => Ok(Polled::Gone),
+            };
             if is_surveyed && polled.is_ok() {
                 context::with(Context::survey_end);
             }

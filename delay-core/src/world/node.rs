@@ -46,6 +46,7 @@ pub(super) struct Node {
 
 impl World {
     /// Whether anything runs on a node.
+    #[inline]
     pub fn has_nodes(&self) -> bool {
         !self.environment.nodes.is_empty()
     }

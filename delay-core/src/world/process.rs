@@ -134,6 +134,12 @@ impl ProcessState {
         self.is_interrupted
     }
 
+    /// Whether it has several ops, its cancellation aside.
+    #[inline]
+    pub(super) fn waits_for_several(&self) -> bool {
+        self.in_use > 1 + u32::from(self.cancelled)
+    }
+
     /// Whether it was aborted.
     pub fn is_aborted(&self) -> bool {
         self.cancelled

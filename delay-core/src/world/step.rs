@@ -12,7 +12,7 @@ use super::{
     mailbox::{Mailbox, Queued},
     network::Fate,
     note_stale,
-    op::{Grant, Immediate, Manner, Observation, Op},
+    op::{Grant, Immediate, Manner, Observation, Op, Pending},
     process::Status,
     split::race::{Aspect, Use},
     waiters::leave,
@@ -141,12 +141,13 @@ impl World {
     }
 
     /// Grants what a process waits for.
-    #[inline]
+    #[inline(always)]
+    #[expect(clippy::inline_always, reason = "two questions before most steps")]
     pub(super) fn perform(&mut self, process: Process, slot: Slot, alternative: u32) -> Next {
         let state = &self.processes[process.index()];
         let pending = &state.pending[slot.index()];
-        match (pending.op, pending.manner) {
-            (Op::Turn(class), _) => self.perform_turn(process, slot, class),
+        match (&pending.op, pending.manner) {
+            (&Op::Turn(class), _) => self.perform_turn(process, slot, class),
             (_, Manner::Eager) => self.wake_eager(process, slot),
             _ => {
                 if state.cancelled {
@@ -178,10 +179,9 @@ impl World {
 
     /// Performs what is no receive of a message.
     fn perform_other(&mut self, process: Process, slot: Slot, alternative: u32) -> Next {
-        let pending = self.processes[process.index()].pending[slot.index()];
-        let op = pending.op;
+        let Pending { op, manner, .. } = self.processes[process.index()].pending[slot.index()];
         // First, so that its value is named by it: two that send at once send different values.
-        if op.has_value() && self.names.keeps_histories() && self.processes[process.index()].in_use > 1 {
+        if op.has_value() && self.names.keeps_histories() && self.processes[process.index()].waits_for_several() {
             self.observe_which(process, slot);
         }
         let (observation, seen) = match op {
@@ -233,7 +233,10 @@ impl World {
                 performed
             }
         };
-        self.leave_backlog(process, &pending);
+        if manner != Manner::Lazy {
+            let pending = self.processes[process.index()].pending[slot.index()];
+            self.leave_backlog(process, &pending);
+        }
         if !matches!(op, Op::Yield | Op::Ready | Op::Start | Op::Woken) {
             self.notes.ops_in_step += 1;
         }
@@ -253,7 +256,7 @@ impl World {
         let pending = &mut state.pending[slot.index()];
         pending.state = Grant::Granted(observation);
         let op = pending.op;
-        if state.in_use > 1 && !op.has_value() {
+        if state.waits_for_several() && !op.has_value() {
             self.observe_which(process, slot);
         }
         self.observe(process, op, observation, seen);
@@ -319,7 +322,7 @@ impl World {
         (state.lane, state.unseen) = (None, state.unseen + 1);
         let pending = &mut state.pending[slot.index()];
         (pending.state, pending.taken) = (Grant::Granted(observation), taken);
-        if state.in_use > 1 {
+        if state.waits_for_several() {
             self.observe_which(process, slot);
         }
         let about = self.names.object_short(from);

@@ -86,6 +86,9 @@ impl World {
         let state = &mut self.processes[process.index()];
         (state.pending, state.in_use, state.unseen, state.status) = (pending, 0, 0, status);
         (state.lane, state.is_interrupted) = (None, false);
+        // An abort that came too late leaves no trace.
+        state.cancelled &= status == Status::Cancelled;
+        state.lingers = false;
         if let Some(to) = state.reports_to
             && let Observation::Sent(message) = self.enqueue(process, process, to, None, Rule::TEST, Fate::AheadOf(0))
         {

@@ -36,6 +36,12 @@ impl World {
         }
     }
 
+    /// Whether the op of an eager future has yet to be performed. One that was set aside waits again.
+    pub(crate) fn awaits_attempt(&mut self, slot: Slot) -> bool {
+        matches!(self.process(self.actor).pending[slot.index()].state, Grant::Waiting | Grant::Dormant)
+            && self.look_at(self.actor, slot).is_none()
+    }
+
     /// The actor polls an eager future. If its op is ready, it is granted.
     pub(crate) fn attempt(&mut self, slot: Slot) {
         self.journal.note(|| Act::Attempt(slot));

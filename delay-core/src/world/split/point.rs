@@ -62,6 +62,24 @@ impl World {
     /// The actor is about to perform an op. Returns true if it is interrupted first.
     #[inline]
     pub(crate) fn point(&mut self, class: Class) -> bool {
+        if self.splitting.is_any || self.journal.is_open() || self.has_nodes() || class == Class::Observe {
+            return self.point_in_full(class);
+        }
+        self.join(class);
+        false
+    }
+
+    /// The next op stays in the running step.
+    #[inline]
+    fn join(&mut self, class: Class) {
+        // A clone commits nothing, so that it costs nothing where handles are not counted.
+        let is_joined = self.splitting.phase.is_committed || class == Class::Clone;
+        self.splitting.phase.joined = is_joined.then(|| class.at(self.origin()));
+        self.splitting.phase.last = Some(class);
+    }
+
+    #[inline(never)]
+    fn point_in_full(&mut self, class: Class) -> bool {
         self.journal.note(|| Act::Point(class));
         let is_interrupted = self.reach_point(class);
         if self.splitting.is_any {
@@ -91,9 +109,8 @@ impl World {
             self.observe_of_kind(self.actor, 0, POINT | 1, None);
             return self.split_at(class, true);
         }
+        self.join(class);
         let phase = &mut self.splitting.phase;
-        // A clone commits nothing, so that it costs nothing where handles are not counted.
-        phase.joined = (phase.is_committed || class == Class::Clone).then_some(key);
         let hides_values = class == Class::Observe && std::mem::replace(&mut phase.has_observed, true);
         let outlives =
             matches!(class, Class::Signal | Class::Send | Class::Announce | Class::Observe) && self.has_nodes();
