@@ -118,7 +118,11 @@ impl<'s> Session<'s, '_> {
                 self.split(explorer, lacks);
             }
             // Equal states had different futures. With checkpoints it is likelier that one of them leaves something out.
-            Stop::Nondeterministic(_) if may_unmerge => self.settings.cache = Cache::Off,
+            Stop::Nondeterministic(_)
+                if may_unmerge && scout::repeats(self.program, explorer, &self.settings, &self.overtime()) =>
+            {
+                self.settings.cache = Cache::Off;
+            }
             // A `select!` of another crate that the survey did not reach.
             Stop::Nondeterministic(_) if splits.has_class(Class::Poll) && lazy != splits => {
                 self.program.options.splits = lazy;

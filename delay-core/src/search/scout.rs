@@ -7,6 +7,7 @@ use super::{
     cursor::Cursor,
     parallel::{Sample, Worker},
     random::sample,
+    run::again,
     ss::generator,
 };
 use crate::{
@@ -55,7 +56,16 @@ pub fn survey<E: Explorer>(mut program: Program<'_>, explorer: &E, settings: &Se
     found
 }
 
-/// The same near a failing path, which may lead where no random execution did. Returns only what rules splits out.
+/// Whether the program does the same when it is given the same choices.
+pub fn repeats<E: Explorer>(program: Program<'_>, explorer: &E, settings: &Settings, budget: &Budget<'_>) -> bool {
+    let mut worker = scout(program, settings, budget);
+    (0..SURVEYED_MAX).all(|number| {
+        !matches!(sample(&mut worker, explorer, settings, number), Sample::Uncontrolled(_))
+            && again(&mut worker.live).is_ok()
+    })
+}
+
+/// A survey near a failing path, which may lead where no random execution did. Returns only what rules splits out.
 pub fn survey_near<E: Explorer>(mut program: Program<'_>, explorer: &E, path: &[Choice]) -> Splits {
     (program.options.splits, program.options.premises_are_given) = (Splits::NONE, true);
     let (mut live, mut found) = (program.live(), Splits::NONE);

@@ -93,7 +93,7 @@ pub fn points<P: Peer>(program: Program) -> f64 {
     let make = |_| Counting { explorer: RunToCompletion::default(), counts: Arc::clone(&counts) };
     let report = checker.check_with(make, move || program.run::<P>());
     report.assert_passed();
-    counts.decisions.load(Ordering::Relaxed) as f64 / counts.executions.load(Ordering::Relaxed) as f64
+    counts.decisions.load(Ordering::Relaxed) as f64
 }
 
 /// Makes one execution of each class.
@@ -135,7 +135,7 @@ fn exhaust<F: Future<Output = ()>>(checker: Checker, order: Order, body: impl Fn
 
 #[derive(Default, Debug)]
 struct Counts {
-    executions: AtomicU64,
+    /// Of the last execution: those before it may have longer steps.
     decisions: AtomicU64,
 }
 
@@ -154,7 +154,9 @@ impl Hash for Counting {
 
 impl Explorer for Counting {
     fn start(&mut self, process: Process) {
-        self.counts.executions.fetch_add(u64::from(process == Process::BODY), Ordering::Relaxed);
+        if process == Process::BODY {
+            self.counts.decisions.store(0, Ordering::Relaxed);
+        }
         self.explorer.start(process);
     }
 

@@ -51,6 +51,10 @@ impl World {
         let is_lone = state.in_use == 1 && state.pending[slot.index()].manner == Manner::Lazy;
         (state.lane, state.pending[slot.index()].manner) = (None, Manner::Eager);
         let pending = state.pending[slot.index()];
+        if state.unseen > 0 {
+            // The op of a lazy future that is polled later has happened already.
+            self.need_eager();
+        }
         self.asks_whether_ready(pending.op, Use::Read);
         self.commit();
         self.splitting.phase.attempts += 1;
