@@ -73,7 +73,7 @@ fn a_search_has_the_outcomes_of_the_reference() {
 /// A receive granted beside an eager send; an abort before a start.
 #[test]
 fn so_it_has_in_rare_cases() {
-    for seed in [744, 1528, 5772, 7564, 14730, 19195] {
+    for seed in [744, 1528, 5772, 7564, 14730, 19195, 19366] {
         assert_eq!(compare(&SEARCH, &program(seed), false), Ok(()));
     }
 }

@@ -117,6 +117,10 @@ impl<'s> Session<'s, '_> {
             Stop::Exhausted | Stop::Delays | Stop::Samples | Stop::States | Stop::Memory if !lacks.is_empty() => {
                 self.split(explorer, lacks);
             }
+            // While a task has both lazy and eager futures, its history may not tell which of its ops came first.
+            Stop::Nondeterministic(_) if splits.has_class(Class::Poll) && !lacks.is_empty() => {
+                self.split(explorer, lacks)
+            }
             // Equal states had different futures. With checkpoints it is likelier that one of them leaves something out.
             Stop::Nondeterministic(_)
                 if may_unmerge && scout::repeats(self.program, explorer, &self.settings, &self.overtime()) =>
