@@ -1,4 +1,4 @@
-//! Paxos with acceptors that crash and start again: the correct protocol by exhaustion, and its seeded bugs.
+//! Paxos with acceptors that crash and start again: the correct protocol, and its seeded bugs.
 
 use delay::{
     Faults, Payload, delay_test,
