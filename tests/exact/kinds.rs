@@ -229,3 +229,18 @@ fn a_select_of_another_crate_changes_nothing_beside_it() {
         shared.1.notify_one();
     });
 }
+
+/// Repeated, because tokio draws the order of the branches.
+#[test]
+fn a_select_of_another_crate_is_learnt_in_either_order() {
+    for _ in 0..30 {
+        passes(&CHECKER, || async {
+            let [mut one, mut other] = [1, 2].map(|value| {
+                let (sender, receiver) = mpsc::channel(1);
+                task::spawn(async move { sender.send(value).await });
+                receiver
+            });
+            tokio::select! { value = one.recv() => assert_eq!(value, Some(1)), value = other.recv() => assert_eq!(value, Some(2)) }
+        });
+    }
+}

@@ -119,7 +119,7 @@ impl<'s> Session<'s, '_> {
             }
             // While a task has both lazy and eager futures, its history may not tell which of its ops came first.
             Stop::Nondeterministic(_) if splits.has_class(Class::Poll) && !lacks.is_empty() => {
-                self.split(explorer, lacks)
+                self.split(explorer, lacks);
             }
             // Equal states had different futures. With checkpoints it is likelier that one of them leaves something out.
             Stop::Nondeterministic(_)

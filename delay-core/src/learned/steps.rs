@@ -360,6 +360,12 @@ impl Steps {
         }
     }
 
+    /// Whether processes with several waits keep them in the same slots on both sides. A `select!` that polls in random order may
+    /// fill others when the program is executed again; a step on that World says nothing of these numbers.
+    pub fn has_same_slots(&mut self, state: &State, world: &World) -> bool {
+        world.selecting_parts().all(|part| self.number(part, world.look_at_part(part)).number == state.number(part))
+    }
+
     /// The World stands at another state, and so does this from now on.
     pub fn follow(&mut self, state: &mut State, world: &World) {
         state.begin_step();

@@ -198,10 +198,11 @@ impl<'s, 'b> Walk<'s, 'b> {
             return Err(self.live.divergence_here("the state it came to before", "another state"));
         }
         let Some(mut numbers) = self.numbers.take() else { crate::bug!("asks numbers that are not there") };
+        let has_same_slots = numbers.steps.has_same_slots(&numbers.state, self.live.world());
         let (status, units) = self.live.step_looking(choice);
         self.live.fingerprint();
         self.path.push(choice);
-        let units = units.filter(|_| status != Status::Violated);
+        let units = units.filter(|_| has_same_slots && status != Status::Violated);
         let may_go_on = self.live.is_learning() && status != Status::Diverged;
         if !may_go_on || !numbers.learn(choice, units, self.live.world()) {
             // From here on without numbers.
