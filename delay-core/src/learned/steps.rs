@@ -360,10 +360,9 @@ impl Steps {
         }
     }
 
-    /// Whether processes with several waits keep them in the same slots on both sides. A `select!` that polls in random order may
-    /// fill others when the program is executed again; a step on that World says nothing of these numbers.
-    pub fn has_same_slots(&mut self, state: &State, world: &World) -> bool {
-        world.selecting_parts().all(|part| self.number(part, world.look_at_part(part)).number == state.number(part))
+    /// Whether a part of the state is as the World has it, in all that steps can tell.
+    pub fn is_same(&mut self, part: Part, state: &State, world: &World) -> bool {
+        self.number(part, world.look_at_part(part)).number == state.number(part)
     }
 
     /// The World stands at another state, and so does this from now on.

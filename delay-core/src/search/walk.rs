@@ -198,7 +198,7 @@ impl<'s, 'b> Walk<'s, 'b> {
             return Err(self.live.divergence_here("the state it came to before", "another state"));
         }
         let Some(mut numbers) = self.numbers.take() else { crate::bug!("asks numbers that are not there") };
-        let has_same_slots = numbers.steps.has_same_slots(&numbers.state, self.live.world());
+        let has_same_slots = numbers.has_same_slots(self.live.world());
         let (status, units) = self.live.step_looking(choice);
         self.live.fingerprint();
         self.path.push(choice);
@@ -337,6 +337,14 @@ impl Numbers {
             self.apart = world.names.apart();
             self.steps.forget();
         }
+    }
+
+    /// Whether processes with several waits keep them in the same slots on both sides. A `select!` that polls in random order may
+    /// fill others when the program is executed again; a step on that World says nothing of these numbers.
+    fn has_same_slots(&mut self, world: &World) -> bool {
+        let selects = |index: usize| world.process(Process::new(index as u32)).waiting().count() > 1;
+        let mut selecting = world.parts().filter(|part| part.process_index().is_some_and(selects));
+        selecting.all(|part| self.steps.is_same(part, &self.state, world))
     }
 
     /// The World has made a choice, in these units if that is known. False if it cannot be gone on by numbers.

@@ -310,12 +310,6 @@ impl World {
         processes.chain(objects).chain((0..self.monitors.len()).map(Part::monitor)).chain(shown)
     }
 
-    /// The parts of the processes that wait for several things.
-    pub fn selecting_parts(&self) -> impl Iterator<Item = Part> {
-        let selecting = self.present.iter().filter(|process| self.process(**process).in_use > 1);
-        selecting.map(|process| Part::process(process.index()))
-    }
-
     /// The prints of all parts, summed up.
     pub fn sum_of_parts(&self) -> Print {
         self.sum
