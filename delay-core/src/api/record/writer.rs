@@ -156,6 +156,8 @@ fn spawn(shared: Arc<Shared>, mut file: File) -> io::Result<JoinHandle<()>> {
             batch.clear();
             if is_last {
                 written = written.and_then(|()| file.sync_all());
+                // Closing is not enough: a child that another thread is just starting shares the lock.
+                let _ = file.unlock();
             }
             if let Err(error) = written {
                 tracing::error!(%error, "the recording cannot be written any more: what follows is not recorded");
