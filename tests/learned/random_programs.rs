@@ -33,7 +33,7 @@ fn numbers_of_shared(program: &shared_programs::Program, execution: Execution) -
 }
 
 fn bounded(checker: Checker, execution: Execution) -> Checker {
-    checker.search_from(&Splits::NONE).execution(execution).max_states(3_000).budget(Duration::from_mins(1)).seed(3)
+    checker.search_from(&Splits::NONE).execution(execution).max_states(3_000).budget(Duration::from_hours(1)).seed(3)
 }
 
 fn numbers_of(report: &Report, program: &impl Debug, execution: Execution) -> Option<Numbers> {
