@@ -115,7 +115,7 @@ const EXECUTIONS: Words = Words { of: "Execution", variants: &[("learned", "Lear
 const EXPECTATIONS: Words = Words { of: "Expect", variants: &[("pass", "Pass"), ("fail", "Fail")] };
 const FLAVORS: Words =
     Words { of: "Flavor", variants: &[("multi_thread", "MultiThread"), ("current_thread", "CurrentThread")] };
-const TIMES: Words = Words { of: "Time", variants: &[("any", "Any"), ("ordered", "Ordered")] };
+const TIMES: Words = Words { of: "Time", variants: &[("real", "Real"), ("any", "Any"), ("ordered", "Ordered")] };
 const WAITINGS: Words = Words { of: "Waiting", variants: &[("allow", "Allow"), ("deny", "Deny")] };
 
 /// Keys that mean something in some modes only.

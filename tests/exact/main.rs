@@ -1,8 +1,10 @@
 //! What is explored is what tokio can do: nothing less, nothing more.
 
+mod connections;
 mod kinds;
 mod program;
 mod random;
+mod real_time;
 mod reference;
 mod run;
 mod std_cases;

@@ -72,12 +72,15 @@ async fn a_node_that_starts_again_is_reached_again() {
     let mut b = beta.endpoint("b");
     until_one_arrives(&a, &mut b).await;
     for _ in 0..3 {
+        let mut broken = std::pin::pin!(a.disconnected(alpha.address("b")));
+        assert!(futures::poll!(&mut broken).is_pending());
         let beta: Text = b.network().clone();
         beta.shutdown(Duration::from_mins(1)).await.expect("nothing is queued");
         drop((b, beta));
         let beta = host(&cluster, "beta", at(addresses[1]).await);
         b = beta.endpoint("b");
         let first = until_one_arrives(&a, &mut b).await;
+        guard(broken).await;
         // Whatever else was on its way comes in order, too.
         let mut last = first;
         while let Some(next) = b.try_recv() {

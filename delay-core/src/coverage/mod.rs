@@ -397,6 +397,10 @@ impl Coverage {
             add("still open: other tasks were not tried between some ops that do not wait (guide 02, \"Limits\")"
                 .to_owned());
         }
+        if self.totals.reads_clock {
+            add("the clock stopped only at known deadlines: limits on `elapsed()` are open (guide 02, \"Time\")"
+                .to_owned());
+        }
         if self.totals.foreign_wakes > 0 {
             let who = self.totals.woken_first.as_deref().unwrap_or("a task");
             let wakes = count(self.totals.foreign_wakes, "wake");

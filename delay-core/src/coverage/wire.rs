@@ -196,6 +196,7 @@ fn noticed(totals: &Totals) -> wire::Noticed {
         executions,
         steps,
         merged_ops,
+        reads_clock,
         // What the search does next depends on these; what it has covered does not.
         lacks: _,
         has_checkpoints: _,
@@ -216,6 +217,7 @@ fn noticed(totals: &Totals) -> wire::Noticed {
         executions,
         steps,
         merged_ops,
+        reads_clock,
         foreign_wakes,
         woken_first,
         unheard,
@@ -236,6 +238,7 @@ fn totals(noticed: wire::Noticed) -> Totals {
         executions,
         steps,
         merged_ops,
+        reads_clock,
         foreign_wakes,
         woken_first,
         unheard,
@@ -253,6 +256,7 @@ fn totals(noticed: wire::Noticed) -> Totals {
         executions,
         steps,
         merged_ops,
+        reads_clock,
 
         foreign_wakes,
         woken_first,

@@ -102,7 +102,7 @@ impl Config {
         waiting: Waiting::Allow,
         flavor: Flavor::MultiThread,
         faults: Faults::NONE,
-        time: Time::Any,
+        time: Time::Real,
         skew: Duration::ZERO,
         drift: 0,
         horizon: None,

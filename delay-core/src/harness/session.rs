@@ -223,7 +223,7 @@ impl Session<'_, '_> {
             faults: options.faults,
             premises: options.premises,
             splits: live.world().applied_splits(),
-            time: options.time,
+            time: options.time.in_trace(),
             skew: options.skew,
             clocks: options.clocks,
             verdict: Verdict::Fail,

@@ -38,6 +38,7 @@ use crate::{
     verdict::{Divergence, Violation},
     world::{
         Choice, World,
+        fault::Time,
         split::{Applied, Splits},
     },
 };
@@ -367,6 +368,7 @@ impl<'b> Live<'b> {
             executions: 0,
             steps,
             merged_ops: context.world.has_refused_splits(),
+            reads_clock: self.options.time == Time::Real && context.world.notes().needs.reads_clock,
             lacks: Splits::NONE,
             has_checkpoints: context.world.notes().forgotten,
             foreign_wakes: std::mem::take(&mut context.foreign_wakes),

@@ -109,6 +109,7 @@ impl Context {
             Happened::Drifts(root, drift) => {
                 format!("lets the clock of {} run fast by {drift} ppm", labels.process(world, root))
             }
+            Happened::Passed(span) => format!("lets {:?} pass", std::time::Duration::from_nanos(span)),
             Happened::Healed => "heals the partition".to_owned(),
             Happened::Skewed(root, 0) => format!("sets the clock of {}", labels.process(world, root)),
             Happened::Skewed(root, ahead) => {

@@ -14,6 +14,8 @@ pub struct Totals {
     pub steps: u64,
     /// Some ops that race with other tasks were not steps of their own.
     pub merged_ops: bool,
+    /// The program reads a clock that stops only at the deadlines it knows.
+    pub reads_clock: bool,
     /// The splits that the search lacked.
     pub lacks: Splits,
     /// The program calls `checkpoint`.
@@ -77,6 +79,7 @@ impl Totals {
             executions,
             steps,
             merged_ops,
+            reads_clock,
             lacks,
             has_checkpoints,
             foreign_wakes,
@@ -95,6 +98,7 @@ impl Totals {
         self.executions += executions;
         self.steps += steps;
         self.merged_ops |= merged_ops;
+        self.reads_clock |= reads_clock;
         self.lacks.extend(lacks);
         self.has_checkpoints |= has_checkpoints;
         self.foreign_wakes += foreign_wakes;

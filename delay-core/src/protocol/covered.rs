@@ -130,6 +130,9 @@ pub struct Noticed {
     pub steps: u64,
     /// Some step held several ops.
     pub merged_ops: bool,
+    /// The program reads a clock that stops only at known deadlines.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub reads_clock: bool,
     /// Wakes by uncontrolled code.
     pub foreign_wakes: u64,
     /// Who was woken so first.

@@ -109,10 +109,12 @@ impl World {
         self.beyond_journal(Beyond::Time);
     }
 
-    /// How many timers may fire, and messages that were held back may arrive.
+    /// How many timers may fire, and messages that were held back may arrive. Last, time may pass.
     #[inline]
     pub(super) fn clock_choices(&self) -> u32 {
-        self.timer_choices() + self.environment.late.iter().map(|late| self.landings(late)).sum::<u32>()
+        self.timer_choices()
+            + self.environment.late.iter().map(|late| self.landings(late)).sum::<u32>()
+            + u32::from(self.next_deadline().is_some())
     }
 
     /// In how many places a message that was held back may land: those that are queued may have come before or after it. Where
@@ -157,10 +159,10 @@ impl World {
     #[inline]
     pub(super) fn timer_choices(&self) -> u32 {
         match self.environment.time {
-            Time::Any if self.has_order || self.has_splits() => {
+            Time::Any | Time::Real if self.has_order || self.has_splits() => {
                 self.sleepers.iter().filter(|sleeper| self.may_fire(**sleeper)).count() as u32
             }
-            Time::Any => self.sleepers.len() as u32,
+            Time::Any | Time::Real => self.sleepers.len() as u32,
             Time::Ordered if self.enabled > 0 => 0,
             Time::Ordered => self.sleepers.iter().filter(|sleeper| self.is_due(**sleeper)).count() as u32,
         }
@@ -182,7 +184,7 @@ impl World {
     /// Whether time may pass while something else can happen.
     #[inline]
     pub(crate) fn lets_time_pass(&self) -> bool {
-        self.environment.time == Time::Any
+        self.environment.time != Time::Ordered
     }
 
     /// What the clock of the actor's node shows.
@@ -197,7 +199,7 @@ impl World {
 
     /// A timer fires. One that comes after its time shows that the clock of its node is slow.
     pub(super) fn reach(&mut self, process: Process, deadline: u64) {
-        self.now = self.now.max(deadline);
+        self.advance(deadline);
         if !self.lets_time_pass() {
             self.doubt_all_lazy();
         } else if self.reads_clock() {
@@ -249,7 +251,9 @@ impl World {
             self.begin_step(process);
             return Some(self.perform(process, slot, 0));
         }
-        let (index, ahead_of) = self.arrival(alternative - timers)?;
+        let Some((index, ahead_of)) = self.arrival(alternative - timers) else {
+            return (alternative + 1 == self.clock_choices()).then(|| self.pass_deadline())?;
+        };
         self.begin_step(Process::CLOCK);
         self.steps += 1;
         let (object, queued) = self.environment.late.remove(index);

@@ -10,6 +10,7 @@
 use super::{
     Choice, Clocks, World,
     beyond::Beyond,
+    connection::Connection,
     fault::{Faults, Kind, Rule, Time},
     mailbox::Queued,
     node::Node,
@@ -56,6 +57,9 @@ pub(super) struct Environment {
     pub(super) is_cut: bool,
     /// Messages that were held back.
     pub(super) late: Vec<(Object, Queued)>,
+    /// Times still to come that the program compares, ascending.
+    pub(super) deadlines: Vec<u64>,
+    pub(super) connections: Vec<Connection>,
     pub(super) decisions: VecDeque<Decision>,
     /// That nothing more goes wrong was chosen where nothing else could happen.
     pub(super) is_over: bool,
@@ -73,7 +77,7 @@ impl Environment {
     /// Whether it has nothing to do.
     #[inline]
     pub(super) fn is_still(&self) -> bool {
-        !self.is_hostile && self.late.is_empty() && self.decisions.is_empty()
+        !self.is_hostile && self.late.is_empty() && self.decisions.is_empty() && self.deadlines.is_empty()
     }
 
     /// Whether a step can change it, without nodes.
@@ -104,6 +108,8 @@ impl Environment {
             is_hostile,
             nodes,
             is_cut,
+            deadlines,
+            connections,
             late,
             decisions,
             is_over,
@@ -117,6 +123,8 @@ impl Environment {
         *is_hostile = asked.is_any();
         nodes.clear();
         late.clear();
+        deadlines.clear();
+        connections.clear();
         decisions.clear();
         (*is_cut, *is_over, *is_crashing) = (false, false, false);
         (*spent, *possible, *met) = (0, 0, 0);
@@ -410,6 +418,8 @@ impl World {
             is_hostile: _,
             nodes,
             is_cut,
+            deadlines,
+            connections,
             late,
             decisions,
             is_over,
@@ -420,10 +430,12 @@ impl World {
             possible: _,
             met: _,
         } = &self.environment;
-        if nodes.is_empty() && !self.environment.is_hostile {
+        if nodes.is_empty() && !self.environment.is_hostile && deadlines.is_empty() {
             return None;
         }
-        let mut bag = Print::default();
+        let times = deadlines.iter().map(|time| Print::of(Domain::Clock).with(*time));
+        let open = connections.iter().map(|connection| self.connection_print(connection));
+        let mut bag = times.chain(open).fold(Print::default(), Print::plus);
         #[cfg(feature = "test-hooks")]
         let budgets = self.unless(super::masked::Part::Budgets, budgets);
         // Pitfall B.3: what can still go wrong decides what can still be reached.
@@ -433,10 +445,22 @@ impl World {
         }
         for node in nodes {
             // Its mail and its budget are what its spawner said, which is in `initial`; who watches or has a handle, histories tell.
-            let Node { root, initial, is_up, side, mail: _, rule: _, watchers: _, handles: _, ahead, drift, slow } =
-                node;
+            let Node {
+                root,
+                initial,
+                is_up,
+                side,
+                first_message,
+                mail: _,
+                rule: _,
+                watchers: _,
+                handles: _,
+                ahead,
+                drift,
+                slow,
+            } = node;
             let flags = u64::from(*is_up) | u64::from(*is_cut && *side != nodes[0].side) << 1 | u64::from(*drift) << 2;
-            let name = self.names.process_print(*root);
+            let name = self.names.process_print(*root).plus(self.old_mail_print(*first_message));
             // A restart begins with what its spawner knew, whatever was forgotten since.
             bag = bag.plus(Print::of(Domain::Node).and(name).and(*initial).with(flags).with(*ahead).with(*slow));
         }
@@ -462,6 +486,8 @@ pub enum Happened {
     Message(Kind, Object, Message),
     /// A message that was held back has arrived, ahead of so many others.
     Arrived(Object, Message, u32),
+    /// So many nanoseconds passed, and no timer fired.
+    Passed(u64),
     /// A partition began.
     Cut,
     /// A partition ended.

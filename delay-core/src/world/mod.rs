@@ -19,8 +19,10 @@ mod backlog;
 pub mod beyond;
 mod choice;
 mod clock;
+mod connection;
 mod contents;
 mod copies;
+mod deadline;
 mod ends;
 pub mod environment;
 mod fair;
@@ -199,7 +201,7 @@ pub struct Notes {
     /// A process waits for two explicit choices at once, whose order is not the program's.
     pub two_choices: bool,
     /// What has to be taken for granted, by what this execution did.
-    needs: Premises,
+    pub(crate) needs: Premises,
     /// A FIFO mailbox was created under `macro` granularity.
     pub fifo_in_macro: bool,
     /// Some process has forgotten in a step what it had seen.

@@ -15,7 +15,10 @@ use super::{
     mailbox::{Mailbox, Queued},
     words::Delivery,
 };
-use crate::ids::{Message, Object, Process};
+use crate::{
+    hash::Print,
+    ids::{Message, Object, Process},
+};
 
 /// What becomes of a message, decided when it is sent. What arrives lands ahead of so many others.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -72,11 +75,40 @@ impl World {
         let mailbox = &mut self.mailboxes[object.index()];
         let is_free = !std::mem::replace(&mut mailbox.is_bound, true);
         if is_free {
-            mailbox.host = host;
+            let was_hosted = std::mem::replace(&mut mailbox.host, host).is_some();
+            if let Some(root) = host.filter(|_| !was_hosted) {
+                self.lose_old_mail(root, object);
+            }
+            self.break_connections();
         }
         self.touch_mailbox_print(object);
         self.journal.note(|| Act::Answered(u64::from(is_free)));
         is_free
+    }
+
+    /// A node may crash before it binds a name. Only a later life shows whose messages those were.
+    fn lose_old_mail(&mut self, root: Process, object: Object) {
+        let first = self.node(root).first_message;
+        self.mailboxes[object.index()].queue.retain(|queued| queued.message.0 >= first);
+        self.environment.late.retain(|(to, queued)| *to != object || queued.message.0 >= first);
+        self.refresh_readers(object);
+    }
+
+    /// The messages that a node would lose so.
+    pub(super) fn old_mail_print(&self, first: u32) -> Print {
+        let unhosted = |object: &Object| {
+            let mailbox = &self.mailboxes[object.index()];
+            mailbox.is_networked && !mailbox.is_bound && mailbox.host.is_none()
+        };
+        let mut bag = Print::default();
+        for object in self.present_mailboxes.iter().copied().take_while(|_| first > 0).filter(unhosted) {
+            let late = self.environment.late.iter().filter(|(to, _)| *to == object).map(|(_, queued)| (queued, 1));
+            let all = self.mailboxes[object.index()].queue.iter().map(|queued| (queued, 0)).chain(late);
+            for (queued, is_late) in all.filter(|(queued, _)| queued.message.0 < first) {
+                bag = bag.plus(self.names.object_print(object).and(queued.id).with(is_late));
+            }
+        }
+        bag
     }
 
     /// Whether the actor is where an endpoint was bound: on its node, or outside any.

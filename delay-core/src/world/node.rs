@@ -30,6 +30,8 @@ pub(super) struct Node {
     /// On which side of the partition it is.
     pub(super) side: bool,
     pub(super) mail: Mail,
+    /// Messages with lower numbers were for an earlier life, and are lost.
+    pub(super) first_message: u32,
     /// Where its crashes and restarts are paid from.
     pub(super) rule: Rule,
     /// Processes that wait for it to be down, once per op.
@@ -66,6 +68,7 @@ impl World {
             initial,
             is_up: true,
             side: false,
+            first_message: 0,
             mail,
             rule,
             watchers,
@@ -156,6 +159,7 @@ impl World {
             node.side = cut & 1 << index != 0;
         }
         self.happened.push(Happened::Cut);
+        self.break_connections();
         Next::Stay(Process::FAULTS)
     }
 
@@ -181,6 +185,7 @@ impl World {
         self.endanger_stores(root);
         let mail = self.node(root).mail;
         self.unbind(root, mail);
+        self.break_connections();
         members
     }
 
@@ -203,8 +208,12 @@ impl World {
 
     /// A node that is down starts again: its root is about to be polled for the first time.
     pub fn restart(&mut self, root: Process, site: Site) {
+        let sent = self.messages;
         let node = self.node_mut(root);
         node.is_up = true;
+        if node.mail == Mail::Lost {
+            node.first_message = sent;
+        }
         let initial = node.initial;
         self.refresh_watchers(root);
         self.processes[root.index()].begin_again();

@@ -16,6 +16,11 @@ impl Slot {
     pub(crate) const fn bit(self) -> Slots {
         if self.0 < Slots::BITS { 1 << self.0 } else { 0 }
     }
+
+    /// Those of a set.
+    pub(super) fn each(slots: Slots) -> impl Iterator<Item = Self> {
+        (0..Slots::BITS - slots.leading_zeros()).map(Self).filter(move |slot| slots & slot.bit() != 0)
+    }
 }
 
 impl World {
@@ -25,6 +30,7 @@ impl World {
             return;
         }
         self.journal.note(|| Act::AskInOrder(first, then));
+        self.order_timers(first, then);
         let (process, ahead) = (self.actor, self.ahead_of(first, then));
         if ahead == 0 {
             return;
@@ -32,9 +38,9 @@ impl World {
         self.cannot_reduce("a timeout, or a biased select!, of what is ready at once");
         self.beyond_journal(Beyond::Order);
         self.has_order = true;
-        for slot in (0..Slots::BITS).filter(|slot| ahead & Slot(*slot).bit() != 0) {
+        for slot in Slot::each(ahead) {
             // Had it become ready later, the others could have won.
-            self.asks_whether_ready(self.processes[process.index()].pending[slot as usize].op, Use::Settled);
+            self.asks_whether_ready(self.processes[process.index()].pending[slot.index()].op, Use::Settled);
         }
         for (index, pending) in self.processes[process.index()].pending.iter_mut().enumerate() {
             if then & Slot(index as u32).bit() != 0 {
@@ -67,16 +73,17 @@ impl World {
         if self.processes[process.index()].pending.iter().all(|pending| pending.behind == 0) {
             return;
         }
-        let ready = self.ready_at_once(process, Slots::MAX);
+        let ready = self.ready_at_once(process, Slots::MAX) | self.timer_slots(process);
         self.set_order(process, |behind| behind & ready);
     }
 
-    /// The process is polled, and asks anew.
+    /// The process is polled, and asks anew. Its timers keep their order.
     pub(super) fn forget_order(&mut self, process: Process) {
-        self.set_order(process, |_| 0);
+        let timers = self.timer_slots(process);
+        self.set_order(process, |behind| behind & timers);
     }
 
-    fn set_order(&mut self, process: Process, order: impl Fn(Slots) -> Slots) {
+    pub(super) fn set_order(&mut self, process: Process, order: impl Fn(Slots) -> Slots) {
         let mut is_other = false;
         for pending in &mut self.processes[process.index()].pending {
             let behind = order(pending.behind);

@@ -221,7 +221,7 @@ impl World {
             }
             Op::Sleep(deadline) => {
                 self.reach(process, deadline);
-                self.sleepers.retain(|sleeper| *sleeper != (process, slot));
+                self.remove_timer(process, slot);
                 (Observation::Done, None)
             }
             Op::Choose(_) | Op::Turn(_) => crate::bug!("{op:?} is granted elsewhere"),

@@ -295,7 +295,7 @@ impl World {
             Op::Join(child) => {
                 leave(&mut self.processes[child.index()].joiners, process);
             }
-            Op::Sleep(_) => self.sleepers.retain(|sleeper| *sleeper != (process, slot)),
+            Op::Sleep(_) => self.remove_timer(process, slot),
             Op::Choose(_) => self.choosing.retain(|(p, s, _)| (*p, *s) != (process, slot)),
             Op::Down(root) => {
                 leave(&mut self.node_mut(root).watchers, process);

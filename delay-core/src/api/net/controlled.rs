@@ -6,12 +6,17 @@ use crate::{
         backend,
         leaf::Leaf,
         payload::{Payload, View},
+        point::{self, Class},
         sync::mailbox::{Core, Kind, Parcel},
     },
     hash::Print,
     ids::{Object, Process},
     live::context::{self, Context},
-    world::{fault::Rule, mailbox::Reception, op::Site},
+    world::{
+        fault::Rule,
+        mailbox::Reception,
+        op::{Op, Site},
+    },
 };
 use std::{
     convert::Infallible,
@@ -96,7 +101,7 @@ impl<M> Controlled<M> {
             let delivery = self.delivery;
             let kind = Kind { delivery, capacity: u32::MAX, word: "endpoint", one_message: false, is_networked: true };
             let to = Core::create(context, &kind, self.letter, Some(address.name()));
-            Route { to, unbound: None, mail: Mail::Kept }
+            Route { to, unbound: None, mail: Mail::Kept, connection: None }
         };
         let mut routes = routes_of(&self.routes);
         routes.entry(address.key()).or_insert_with(|| backend::within(self.execution, make));
@@ -118,6 +123,19 @@ impl<M> Controlled<M> {
             .then(|| Process::of_endpoint(route_to(&self.routes, envelope.from).object));
         let mailbox = route_to(&self.routes, to);
         Sending { mailbox, leaf: Leaf::new(self.execution, site), parcel: Parcel::under(rule, by, envelope) }
+    }
+
+    #[track_caller]
+    pub(super) fn watch(&self, peer: Address, site: Site) -> Watching {
+        let to = route_to(&self.routes, peer).object;
+        let _op = point::op(Class::Look);
+        let signal = backend::within(self.execution, |context| {
+            let signal = context.world.create(Delivery::Fifo, u32::MAX, true);
+            context.labels.name_object(signal, "connection", Some(format!("the connection to {peer}").into()));
+            context.world.watch_connection(signal, to);
+            signal
+        });
+        Watching { signal, peer, execution: self.execution, leaf: Leaf::new(self.execution, site), news: None }
     }
 
     /// Which budget pays for what happens to a message.
@@ -203,5 +221,32 @@ impl<M> Receiving<'_, M> {
     #[inline]
     pub(super) fn poll(&mut self, cx: &task::Context<'_>) -> Poll<Option<Envelope<M>>> {
         self.mailbox.poll_receive(&mut self.leaf, cx)
+    }
+}
+
+/// Waits for a connection to break.
+pub(super) struct Watching {
+    signal: Object,
+    peer: Address,
+    execution: u64,
+    leaf: Leaf,
+    /// It has broken. The news takes time, so it is never ready in the poll that asks.
+    news: Option<Leaf>,
+}
+
+impl Watching {
+    pub(super) fn poll(&mut self, cx: &task::Context<'_>) -> Poll<()> {
+        let (signal, peer, site) = (self.signal, self.peer, self.leaf.site());
+        if self.news.is_none() {
+            task::ready!(self.leaf.poll_with(cx, || Op::Closed(signal), |_, _| ()));
+        }
+        let seen = |context: &mut Context, _| context.record(site, |_| format!("sees its connection to {peer} break"));
+        self.news.get_or_insert_with(|| Leaf::new(self.execution, site)).poll_with(cx, || Op::Yield, seen)
+    }
+}
+
+impl Drop for Watching {
+    fn drop(&mut self) {
+        backend::within_if(self.execution, |context| context.world.close_signal(self.signal));
     }
 }

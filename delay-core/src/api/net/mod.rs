@@ -10,6 +10,7 @@
 mod address;
 #[cfg(feature = "tcp")]
 pub mod cluster;
+mod connection;
 #[cfg_attr(not(feature = "controlled"), path = "../plain/net.rs")]
 mod controlled;
 mod link;
@@ -102,6 +103,8 @@ struct Route<S, R> {
     unbound: Option<R>,
     /// What becomes of messages until then: they are kept before the first time, later that is up to the node that crashed.
     mail: Mail,
+    /// Where it is deployed, from when it is first needed.
+    connection: Option<connection::Connection>,
 }
 
 type Routes<S, R> = Mutex<IdMap<usize, Route<S, R>>>;
@@ -211,8 +214,13 @@ fn route_to<S: Clone, R>(routes: &Routes<S, R>, to: Address) -> S {
     let known = routes_of(routes).get(&to.key()).map(|route| route.to.clone());
     match known {
         Some(route) => route,
-        None => panic!("this network has no endpoint named {to}: the address is of another network"),
+        None => unknown(to),
     }
+}
+
+#[track_caller]
+fn unknown(address: Address) -> ! {
+    panic!("this network has no endpoint named {address}: the address is of another network")
 }
 
 /// One end of a network. Dropping it makes every later send to it fail.

@@ -4,7 +4,7 @@
 
 #[cfg(feature = "tcp")]
 use super::cluster::{Hosting, Lane, Put};
-use super::{Address, Envelope, Mail, Route, Routes, SendError, Unsent, route_to, routes_of};
+use super::{Address, Envelope, Mail, Route, Routes, SendError, Unsent, connection::Connection, route_to, routes_of};
 use crate::api::record::{self, Travel, Wording};
 #[cfg(feature = "tcp")]
 use std::{future::Future, pin::Pin, sync::Arc};
@@ -83,7 +83,15 @@ impl<M> Deployed<M> {
             // Not under the lock: dropping a message is the program's code.
             while inlet.try_recv().is_ok() {}
         }
+        self.connection(address).open();
         Some(inlet)
+    }
+
+    #[track_caller]
+    pub(super) fn connection(&self, to: Address) -> Connection {
+        let mut routes = routes_of(&self.routes);
+        let Some(route) = routes.get_mut(&to.key()) else { super::unknown(to) };
+        route.connection.get_or_insert_default().clone()
     }
 
     /// The receiving end of a name, and what becomes of messages in it.
@@ -101,6 +109,7 @@ impl<M> Deployed<M> {
     /// Gives a receiving end back, for the name to be bound again; what is left is closed.
     pub(super) fn unbind(&self, address: Address, inlet: &mut Inlet<M>, mail: Mail) {
         if let Some(route) = routes_of(&self.routes).get_mut(&address.key()) {
+            route.connection.get_or_insert_default().close();
             let (_, closed) = mpsc::unbounded_channel();
             (route.unbound, route.mail) = (Some(std::mem::replace(inlet, closed)), mail);
         }
@@ -117,7 +126,7 @@ impl<M> Deployed<M> {
         );
         routes.entry(address.key()).or_insert_with(|| {
             let (inbox, unbound) = mpsc::unbounded_channel();
-            Route { to: Outlet::Here(inbox), unbound: Some(unbound), mail: Mail::Kept }
+            Route { to: Outlet::Here(inbox), unbound: Some(unbound), mail: Mail::Kept, connection: None }
         });
     }
 }

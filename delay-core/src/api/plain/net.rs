@@ -13,6 +13,7 @@ use std::{
 absent! {
     struct Controlled[M] = M {
         name(address: Address);
+        watch(peer: Address, site: &'static Location<'static>) -> Watching;
         bind(address: Address) -> Option<Bound<M>>;
         send(to: Address, envelope: Envelope<M>, site: &'static Location<'static>) -> Sending<M>;
     }
@@ -20,6 +21,9 @@ absent! {
         unbind();
         recv(address: Address, site: &'static Location<'static>) -> Receiving<'_, M>;
         try_recv(address: Address, site: &'static Location<'static>) -> Option<Envelope<M>>;
+    }
+    struct Watching[] = () {
+        poll(cx: &Context<'_>) -> Poll<()>;
     }
     struct Sending[M] = M {
         poll(cx: &Context<'_>) -> Poll<Result<(), SendError<M>>>;

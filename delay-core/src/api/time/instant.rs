@@ -37,6 +37,8 @@ enum At {
     Virtual {
         nanos: u64,
         seen: bool,
+        /// It is a sum or a difference, and so may be a deadline.
+        is_computed: bool,
     },
     Real(tokio::time::Instant),
 }
@@ -54,12 +56,25 @@ impl Instant {
 
     /// A virtual time since the start that the process knows.
     pub(super) fn seen(since_start: u64) -> Self {
-        Self(At::Virtual { nanos: EPOCH.saturating_add(since_start), seen: true })
+        Self(At::Virtual { nanos: EPOCH.saturating_add(since_start), seen: true, is_computed: false })
     }
 
     /// A virtual time since the start of which nothing is known until somebody looks.
     pub(super) fn unseen(since_start: u64) -> Self {
-        Self(At::Virtual { nanos: EPOCH.saturating_add(since_start), seen: false })
+        Self(At::Virtual { nanos: EPOCH.saturating_add(since_start), seen: false, is_computed: false })
+    }
+
+    fn computed(nanos: u64, seen: bool) -> Self {
+        context::with(|context| context.world.add_deadline(nanos.saturating_sub(EPOCH)));
+        Self(At::Virtual { nanos, seen, is_computed: true })
+    }
+
+    /// What it is, for a comparison.
+    fn compared(self) -> At {
+        if let At::Virtual { nanos, is_computed: true, .. } = self.0 {
+            context::with(|context| context.world.compare_deadline(nanos.saturating_sub(EPOCH)));
+        }
+        self.look()
     }
 
     pub(super) fn of_tokio(instant: tokio::time::Instant) -> Self {
@@ -89,9 +104,9 @@ impl Instant {
 
     /// What it is, for somebody who is going to know it.
     fn look(self) -> At {
-        if let At::Virtual { nanos, seen: false } = self.0 {
+        if let At::Virtual { nanos, seen: false, is_computed } = self.0 {
             context::with(|context| context.world.see_time(nanos));
-            return At::Virtual { nanos, seen: true };
+            return At::Virtual { nanos, seen: true, is_computed };
         }
         self.0
     }
@@ -150,9 +165,9 @@ impl Instant {
     #[must_use]
     pub fn checked_add(&self, duration: Duration) -> Option<Self> {
         match self.0 {
-            At::Virtual { nanos: at, seen } => {
+            At::Virtual { nanos: at, seen, .. } => {
                 let at = at.checked_add(u64::try_from(duration.as_nanos()).ok()?)?;
-                Some(Self(At::Virtual { nanos: at, seen }))
+                Some(Self::computed(at, seen))
             }
             At::Real(at) => at.checked_add(duration).map(Self::of_tokio),
         }
@@ -162,9 +177,7 @@ impl Instant {
     #[must_use]
     pub fn checked_sub(&self, duration: Duration) -> Option<Self> {
         match self.0 {
-            At::Virtual { nanos: at, seen } => {
-                Some(Self(At::Virtual { nanos: at.checked_sub(nanos(duration))?, seen }))
-            }
+            At::Virtual { nanos: at, seen, .. } => Some(Self::computed(at.checked_sub(nanos(duration))?, seen)),
             At::Real(at) => at.checked_sub(duration).map(Self::of_tokio),
         }
     }
@@ -196,7 +209,7 @@ impl PartialOrd for Instant {
 
 impl Ord for Instant {
     fn cmp(&self, other: &Self) -> Ordering {
-        match (self.look(), other.look()) {
+        match (self.compared(), other.compared()) {
             (At::Virtual { nanos: one, .. }, At::Virtual { nanos: two, .. }) => one.cmp(&two),
             (At::Real(one), At::Real(two)) => one.cmp(&two),
             (At::Virtual { .. }, At::Real(_)) | (At::Real(_), At::Virtual { .. }) => mixed(),

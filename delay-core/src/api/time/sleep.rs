@@ -150,7 +150,7 @@ impl Timer {
     /// Takes up a deadline that was fixed before. Where timers fire in any order and no clock is read, it makes no difference.
     fn take_up(&mut self, context: &mut Context) {
         let Some((deadline, poll)) = self.aside.take() else { return };
-        let is_ordered = !context.world.lets_time_pass();
+        let is_ordered = context.world.orders_timers();
         if poll == context.polling.began {
             context.polling.deadlines = context.polling.deadlines.wrapping_sub(deadline);
         } else if is_ordered || context.world.reads_clock() {

@@ -67,11 +67,15 @@ pub enum Class {
     SetUp,
     /// The loop that spins at this place can end by itself, so each of its rounds counts. Not among [`Splits::ALL`].
     Spin,
+    /// Of two timers that are polled in order, the second cannot win with a later deadline. Has no place. Not among [`Splits::ALL`].
+    Timers,
+    /// The clock may pass an `Instant` that was computed. Has no place. Not among [`Splits::ALL`].
+    Deadline,
 }
 
 impl Class {
     /// All classes in order, with their names in traces.
-    pub const ALL: [(Self, &'static str); 27] = [
+    pub const ALL: [(Self, &'static str); 29] = [
         (Self::Send, "send"),
         (Self::Signal, "signal"),
         (Self::Look, "look"),
@@ -99,6 +103,8 @@ impl Class {
         (Self::Expire, "expire"),
         (Self::SetUp, "setup"),
         (Self::Spin, "spin"),
+        (Self::Timers, "timers"),
+        (Self::Deadline, "deadline"),
     ];
 
     /// Its name in traces.
@@ -113,6 +119,11 @@ impl Class {
 
     const fn bit(self) -> u32 {
         1 << self as u32
+    }
+
+    /// The one split of a class that has no place.
+    pub(in crate::world) const fn key(self) -> Key {
+        self.at(Origin(0))
     }
 
     /// This class at a place.

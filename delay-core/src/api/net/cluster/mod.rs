@@ -193,12 +193,17 @@ impl Host {
             let address = Address::of(name);
             let route = if let Some(queue) = queues.get(node) {
                 others.entry(node.to_owned()).or_default().hosts.insert(name.to_owned(), address);
-                Route { to: Outlet::There(Arc::new(Lane::new(queue, address))), unbound: None, mail: Mail::Kept }
+                Route {
+                    to: Outlet::There(Arc::new(Lane::new(queue, address))),
+                    unbound: None,
+                    mail: Mail::Kept,
+                    connection: Some(queue.connection.clone()),
+                }
             } else {
                 let (arrived, unbound) = mpsc::unbounded_channel();
                 let room = Arc::new(Semaphore::new(limits.inbox_bytes_max));
                 inboxes.insert(name.to_owned(), Inbox { address, arrived: arrived.clone(), room });
-                Route { to: Outlet::Here(arrived), unbound: Some(unbound), mail: Mail::Kept }
+                Route { to: Outlet::Here(arrived), unbound: Some(unbound), mail: Mail::Kept, connection: None }
             };
             routes.insert(address.key(), route);
         }

@@ -49,6 +49,7 @@ impl<T: Transport> Peer<T> {
                     let since = Instant::now();
                     let carried = self.carry(halves).await;
                     self.drain.connected.send_replace(false);
+                    self.drain.connection.close();
                     let Err(ended) = carried else { return };
                     // Who takes connections and ends them at once is not called without pause.
                     if since.elapsed() >= self.limits.retry_max {
@@ -115,6 +116,7 @@ impl<T: Transport> Peer<T> {
     async fn carry(&mut self, (mut reader, mut writer): Halves<T::Stream>) -> Result<(), Ended> {
         let lost = self.drain.lost.swap(0, Ordering::Relaxed);
         tracing::info!(node = self.node, address = self.address, lost, "connected");
+        self.drain.connection.open();
         self.drain.connected.send_replace(true);
         let limits = self.limits.clone();
         tokio::select! {

@@ -4,7 +4,7 @@
 //! send waits for ever. What finds no room in the queue of a node that is not connected is lost, as a partition loses it.
 
 use super::{Limits, wire};
-use crate::api::net::{Address, Envelope, Unsent};
+use crate::api::net::{Address, Envelope, Unsent, connection::Connection};
 use std::{
     future::Future,
     pin::Pin,
@@ -28,6 +28,7 @@ pub(super) struct Queue {
     frames: mpsc::UnboundedSender<Outgoing>,
     frame_bytes_max: Arc<AtomicUsize>,
     connected: watch::Receiver<bool>,
+    pub(super) connection: Connection,
     /// How many messages were lost since the node was last connected.
     lost: Arc<AtomicU64>,
 }
@@ -36,6 +37,7 @@ pub(super) struct Queue {
 pub(super) struct Drain {
     pub(super) frames: mpsc::UnboundedReceiver<Outgoing>,
     pub(super) connected: watch::Sender<bool>,
+    pub(super) connection: Connection,
     pub(super) lost: Arc<AtomicU64>,
     /// What the node was last known to accept, and we may send.
     pub(super) frame_bytes_max: Arc<AtomicUsize>,
@@ -57,14 +59,27 @@ impl Queue {
         let lost = Arc::new(AtomicU64::new(0));
         let room = Arc::new(Semaphore::new(limits.queue_bytes_max));
         let frame_bytes_max = Arc::new(AtomicUsize::new(limits.frame_bytes_max));
+        let connection = Connection::default();
         let drain = Drain {
+            connection: connection.clone(),
             frames,
             connected: up,
             lost: Arc::clone(&lost),
             frame_bytes_max: Arc::clone(&frame_bytes_max),
             room: Arc::clone(&room),
         };
-        (Arc::new(Self { node: node.to_owned(), room, frames: sender, frame_bytes_max, connected, lost }), drain)
+        (
+            Arc::new(Self {
+                node: node.to_owned(),
+                room,
+                frames: sender,
+                frame_bytes_max,
+                connected,
+                connection,
+                lost,
+            }),
+            drain,
+        )
     }
 
     fn put(self: &Arc<Self>, frame: Vec<u8>) -> Put {

@@ -1,0 +1,119 @@
+//! What `time = "real"` adds to timers that may fire at any moment.
+//!
+//! A timer that fires after a later one is a task that was slow, so most orders need no rule. Two things do, and each is a split, so
+//! that other programs pay nothing:
+//! - A task that polls two timers in order sees the first if both have run out.
+//! - Time passes without a timer, up to a deadline that the program only compares.
+
+use super::{
+    World,
+    access::Place,
+    beyond::Beyond,
+    environment::Happened,
+    fault::Time,
+    op::Op,
+    order::Slots,
+    split::{Class, race::Use},
+    step::Next,
+};
+use crate::ids::{Process, Slot};
+
+/// How far the clock goes past a deadline, so that `>` holds as well as `>=`: the resolution of tokio's timers.
+const PAST: u64 = 1_000_000;
+
+impl World {
+    /// The timers that a process waits for.
+    pub(super) fn timer_slots(&self, process: Process) -> Slots {
+        self.sleepers.iter().filter(|sleeper| sleeper.0 == process).fold(0, |slots, sleeper| slots | sleeper.1.bit())
+    }
+
+    /// Whether it matters which of two deadlines is the earlier.
+    pub(crate) fn orders_timers(&mut self) -> bool {
+        !self.lets_time_pass() || self.splits(Class::Timers.key())
+    }
+
+    /// The actor has polled the first of these ops, then the others.
+    pub(super) fn order_timers(&mut self, first: Slots, then: Slots) {
+        let (actor, timers) = (self.actor, self.timer_slots(self.actor));
+        let (first, then) = (first & !then & timers, then & timers);
+        if first == 0 || then == 0 {
+            return;
+        }
+        let is_split = self.splits(Class::Timers.key());
+        if is_split {
+            self.beyond_journal(Beyond::Order);
+        }
+        for later in Slot::each(then) {
+            let is_ahead = |slot: &Slot| self.deadline((actor, *slot)) <= self.deadline((actor, later));
+            let ahead = Slot::each(first).filter(is_ahead).fold(0, |slots, slot| slots | slot.bit());
+            if is_split {
+                self.has_order = true;
+                self.processes[actor.index()].pending[later.index()].behind |= ahead;
+                self.touch_print(actor);
+            } else if ahead != 0 && self.environment.time == Time::Real {
+                self.doubt(Class::Timers.key());
+            }
+        }
+    }
+
+    /// A timer has fired, or was given up.
+    pub(super) fn remove_timer(&mut self, process: Process, slot: Slot) {
+        self.sleepers.retain(|sleeper| *sleeper != (process, slot));
+        if self.has_order {
+            self.set_order(process, |behind| behind & !slot.bit());
+        }
+    }
+
+    /// The actor compares a time that it has computed.
+    pub(crate) fn compare_deadline(&mut self, shown: u64) {
+        if self.environment.time == Time::Real && shown > self.actors_now() {
+            self.need(Class::Deadline.key());
+        }
+    }
+
+    /// The actor has computed a time.
+    pub(crate) fn add_deadline(&mut self, shown: u64) {
+        if !self.splits(Class::Deadline.key()) {
+            return;
+        }
+        self.beyond_journal(Beyond::Time);
+        let time = self.when_shown(self.actor, shown.saturating_add(PAST));
+        if shown > self.actors_now()
+            && !self.is_past_horizon(Op::Sleep(time))
+            && let Err(at) = self.environment.deadlines.binary_search(&time)
+        {
+            self.environment.deadlines.insert(at, time);
+        }
+    }
+
+    /// The next time that the clock may reach without a timer firing, if a task could still notice.
+    #[inline]
+    pub(super) fn next_deadline(&self) -> Option<u64> {
+        let computed = self.environment.deadlines.first().copied();
+        if computed.is_none() && !self.has_order || self.enabled == 0 && self.sleepers.is_empty() {
+            return None;
+        }
+        let is_behind_timer = |(process, slot): &&(Process, Slot)| {
+            self.processes.unnoted(process.index()).pending[slot.index()].behind & self.timer_slots(*process) != 0
+        };
+        let held = self.sleepers.iter().filter(is_behind_timer).map(|sleeper| self.deadline(*sleeper));
+        held.filter(|time| *time > self.now).chain(computed).min()
+    }
+
+    /// The clock goes on to that time.
+    pub(super) fn pass_deadline(&mut self) -> Option<Next> {
+        let time = self.next_deadline()?;
+        self.begin_step(Process::CLOCK);
+        self.steps += 1;
+        self.happened.push(Happened::Passed(time - self.now));
+        self.advance(time);
+        self.uses_place(Place::CLOCK, Use::Write);
+        Some(Next::Stay(Process::CLOCK))
+    }
+
+    /// It is at least this late.
+    pub(super) fn advance(&mut self, time: u64) {
+        self.now = self.now.max(time);
+        self.environment.deadlines.retain(|deadline| *deadline > time);
+    }
+}

@@ -1,0 +1,104 @@
+//! `time = "real"`: deadlines pass in order, with or without a timer, and tasks may be slow.
+
+use crate::{CHECKER, finds, passes};
+use delay::{
+    Time,
+    prelude::*,
+    sync::Mutex,
+    time::{Duration, Instant, sleep, timeout},
+};
+use std::future::pending;
+
+const TICK: Duration = Duration::from_millis(100);
+
+/// On tokio, whose thread is held up for a minute once everything waits.
+fn stalled_on_tokio<T>(body: impl Future<Output = T>) -> T {
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_time().start_paused(true).build();
+    let both = async { tokio::join!(biased; body, tokio::time::advance(Duration::from_mins(1))).0 };
+    runtime.expect("a runtime").block_on(both)
+}
+
+#[test]
+fn a_timer_that_is_polled_first_and_due_first_wins() {
+    let body = || async {
+        assert!(timeout(TICK * 9, sleep(TICK)).await.is_ok(), "overtaken");
+        assert!(timeout(TICK, timeout(TICK, pending::<()>())).await.is_ok(), "overtaken");
+        delay::select! { biased; () = sleep(TICK) => {} () = sleep(TICK * 2) => panic!("overtaken") }
+    };
+    stalled_on_tokio(body());
+    passes(&CHECKER, body);
+    finds(&CHECKER.time(Time::Any), "overtaken", body);
+}
+
+#[test]
+fn a_slow_task_sets_its_second_timer_too_late() {
+    let twice = || async {
+        let sleeps = async {
+            sleep(TICK).await;
+            sleep(TICK).await;
+        };
+        timeout(TICK * 9, sleeps).await
+    };
+    assert!(stalled_on_tokio(twice()).is_err());
+    finds(&CHECKER, "late", || async { twice().await.expect("late") });
+}
+
+#[test]
+fn a_slow_task_sees_a_timer_long_after_its_deadline() {
+    let took = || async {
+        let (start, _other) = (Instant::now(), task::spawn(sleep(TICK * 9)));
+        sleep(TICK).await;
+        start.elapsed()
+    };
+    assert!(stalled_on_tokio(took()) >= TICK * 9);
+    finds(&CHECKER, "late", || async { assert!(took().await < TICK * 9, "late") });
+    passes(&CHECKER, || async { assert!(took().await >= TICK) });
+}
+
+#[test]
+fn an_interval_behind_a_shorter_sleep_still_ticks() {
+    finds(&CHECKER, "ticks", || async {
+        let mut interval = time::interval(TICK * 3);
+        interval.tick().await;
+        for _ in 0..2 {
+            delay::select! { biased; () = sleep(TICK * 2) => {} _ = interval.tick() => panic!("ticks") }
+        }
+    });
+}
+
+/// The holder checks its lease and then writes. The heir writes once the lease is over.
+async fn lease(checks_under_lock: bool) {
+    let expiry = Instant::now() + TICK;
+    let owner = std::sync::Arc::new(Mutex::new("holder"));
+    let theirs = owner.clone();
+    task::spawn(async move {
+        if Instant::now() > expiry {
+            *theirs.lock().await = "heir";
+        }
+    });
+    if Instant::now() < expiry {
+        let owner = owner.lock().await;
+        assert!(*owner == "holder" || checks_under_lock && Instant::now() >= expiry, "two owners");
+    }
+}
+
+#[test]
+fn a_lease_expires_without_a_timer() {
+    finds(&CHECKER, "two owners", || lease(false));
+    passes(&CHECKER, || lease(true));
+    passes(&CHECKER.horizon(TICK / 2), || lease(false));
+    passes(&CHECKER.time(Time::Ordered), || lease(false));
+}
+
+#[test]
+fn a_limit_on_elapsed_is_open_until_a_timer_reaches_it() {
+    let body = |has_timer: bool| async move {
+        let start = Instant::now();
+        let _timer = has_timer.then(|| task::spawn(sleep(TICK)));
+        task::yield_now().await;
+        assert!(start.elapsed() < TICK, "expired");
+    };
+    assert!(passes(&CHECKER, || body(false)).sentences().contains("limits on `elapsed()` are open"));
+    finds(&CHECKER, "expired", || body(true));
+    assert!(!passes(&CHECKER, || async { sleep(TICK).await }).sentences().contains("elapsed"));
+}
