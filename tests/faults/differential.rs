@@ -3,7 +3,7 @@
 
 use crate::outcomes::{Announced, Outcomes, Said};
 use delay::{
-    Cache, Checker, Faults, Granularity, Payload, Time, announce, monitor,
+    Cache, Checker, Execution, Faults, Granularity, Payload, Report, Time, announce, monitor,
     net::{Delivery, Network},
     node::{Mail, Node},
     storage::{Cell, Log},
@@ -160,6 +160,11 @@ async fn run(me: usize, ops: Vec<Op>, shared: Shared) {
 
 /// With `somebody_looks`, what becomes of messages is decided when they are sent.
 fn outcomes(program: &Program, checker: Checker, somebody_looks: bool) -> Option<BTreeSet<String>> {
+    let (report, all) = search(program, checker, somebody_looks);
+    report.is_complete().then_some(all)
+}
+
+fn search(program: &Program, checker: Checker, somebody_looks: bool) -> (Report, BTreeSet<String>) {
     let all = Outcomes::default();
     let checker = checker.faults(program.faults).time(program.time).budget(Duration::from_secs(20)).max_steps(400);
     // The search alone: a probe could hide what it misses.
@@ -168,6 +173,10 @@ fn outcomes(program: &Program, checker: Checker, somebody_looks: bool) -> Option
         async move {
             let net = Network::builder(program.delivery).payload(Payload::visible().cloned()).build();
             monitor::register(Announced::default());
+            if program.mail == Mail::Kept {
+                // In the other half of the programs, the first task to ask makes them.
+                let _ = ["t0", "t1"].map(|name| net.address(name));
+            }
             if somebody_looks {
                 assert!(net.endpoint("onlooker").try_recv().is_none());
             }
@@ -192,7 +201,7 @@ fn outcomes(program: &Program, checker: Checker, somebody_looks: bool) -> Option
     assert!(!report.is_failure(), "{program:?}: {:?}", report.stop);
     assert!(!matches!(report.stop, delay::Stop::Nondeterministic(_)), "{program:?} {checker:?}: {:?}", report.stop);
     assert!(!report.sentences().contains("no states were merged"), "{program:?} {checker:?}");
-    report.is_complete().then(|| all.set())
+    (report, all.set())
 }
 
 /// How many programs are drawn.
@@ -225,4 +234,29 @@ fn what_can_happen_does_not_depend_on_how_it_is_searched() {
     println!("{compared} programs compared, of which {looked_at} when somebody looks");
     assert!(looked_at * 2 >= NUMBER, "{looked_at} programs were small enough when somebody looks");
     assert!(compared * 4 >= NUMBER * 3, "{compared} programs were small enough and had something to happen to");
+}
+
+/// `FAULT_PROGRAMS=5000` makes it long.
+#[test]
+fn crashes_stores_and_clocks_are_learnt_as_they_are() {
+    let wanted = std::env::var("FAULT_PROGRAMS").map_or(150, |number| number.parse().unwrap());
+    let (mut random, mut learnt) = (Random(0x2545_F491_4F6C_DD1D), 0);
+    for (_, mut program) in std::iter::repeat_with(|| program(&mut random))
+        .enumerate()
+        .filter(|(at, program)| program.on_nodes || at % 4 == 0)
+        .take(wanted)
+    {
+        if program.on_nodes && !program.faults.is_any() {
+            program.faults = Faults::NONE.crash(2).restart(1);
+        }
+        let [live, learned] = [Execution::Live, Execution::Learned].map(|execution| {
+            let (Report { coverage, stop, .. }, all) =
+                search(&program, Checker::new().execution(execution).max_states(3_000), false);
+            ((stop, coverage.states_per_bound, coverage.transitions, all), coverage.totals.beyond_learning)
+        });
+        assert_eq!(learned.0, live.0, "{program:?}");
+        learnt += usize::from(learned.1 == 0);
+    }
+    println!("{learnt} of {wanted} were learnt");
+    assert!(learnt * 10 >= wanted * 9, "{learnt} were learnt");
 }

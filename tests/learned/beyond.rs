@@ -15,7 +15,8 @@ use std::{
     sync::Arc,
 };
 
-const TIME: &str = "points in time (`Instant`, `sleep_until`)";
+const WEAK: &str = "counting weak handles";
+const LATE: &str = "invariants registered in the middle of an execution";
 
 /// What a statement says of live execution.
 fn reasons(report: &Report) -> String {
@@ -42,8 +43,8 @@ fn each_reason_has_a_name() {
     assert_eq!(reasons_of(async || {}), "");
     assert_eq!(reasons_of(async || sleep(Duration::from_secs(1)).await), "");
     assert_eq!(reasons_of(async || assert!(timeout(Duration::from_secs(1), pending::<()>()).await.is_err())), "");
-    assert_eq!(reasons_of(async || sleep_until(Instant::now() + Duration::from_secs(1)).await), TIME);
-    assert_eq!(reasons_of(async || assert!(Instant::now().elapsed() < Duration::MAX)), TIME);
+    assert_eq!(reasons_of(async || sleep_until(Instant::now() + Duration::from_secs(1)).await), "");
+    assert_eq!(reasons_of(async || assert!(Instant::now().elapsed() < Duration::MAX)), "");
     assert_eq!(reasons_of(async || drop(Mutex::new(0).lock().await)), "");
     assert_eq!(reasons_of(async || drop(RwLock::new(0).read().await)), "");
     assert_eq!(reasons_of(async || drop(Semaphore::new(1).acquire().await)), "");
@@ -51,27 +52,24 @@ fn each_reason_has_a_name() {
     assert_eq!(reasons_of(async || drop(watch::channel(0))), "");
     assert_eq!(reasons_of(async || drop(broadcast::channel::<u32>(1))), "");
     assert_eq!(reasons_of(async || assert_eq!(mpsc::unbounded_channel::<u32>().1.len(), 0)), "");
-    assert_eq!(reasons_of(async || drop(Node::builder("node").start(async || {}))), "nodes");
-    assert_eq!(reasons_of(async || Cell::with_payload("cell", Payload::visible()).write(1).await), "storage");
+    assert_eq!(reasons_of(async || drop(Node::builder("node").start(async || {}))), "");
+    assert_eq!(reasons_of(async || Cell::with_payload("cell", Payload::visible()).write(1).await), "");
     assert_eq!(reasons_of(async || observe("value", 1)), "");
-    assert_eq!(
-        reasons_of(async || assert_eq!(mpsc::unbounded_channel::<u32>().1.sender_weak_count(), 0)),
-        "counting weak handles"
-    );
+    assert_eq!(reasons_of(async || assert_eq!(mpsc::unbounded_channel::<u32>().1.sender_weak_count(), 0)), WEAK);
     let late = async || drop(Network::<u32>::with_payload(Delivery::Fifo, Payload::visible()).endpoint("late"));
-    assert_eq!(reasons_of(late), "endpoints made in the middle of an execution");
+    assert_eq!(reasons_of(late), "");
 }
 
 #[test]
 fn all_reasons_are_told_in_one_order() {
     let both = async || {
-        invariant("none", |_| Ok(()));
         let (_sender, receiver) = mpsc::unbounded_channel::<u32>();
         sleep_until(Instant::now() + Duration::from_secs(1)).await;
         Cell::with_payload("cell", Payload::visible()).write(1).await;
+        invariant("late", |_| Ok(()));
         assert_eq!(receiver.sender_weak_count(), 0);
     };
-    assert_eq!(reasons_of(both), format!("{TIME}, storage and counting weak handles"));
+    assert_eq!(reasons(&Checker::new().check(both)), format!("{WEAK} and {LATE}"));
 }
 
 #[test]
@@ -124,7 +122,7 @@ async fn some_of_each() {
                 0 => sleep_until(Instant::now() + Duration::from_secs(1)).await,
                 1 => Cell::with_payload("cell", Payload::visible()).write(1).await,
                 2 => assert_eq!(mpsc::unbounded_channel::<u32>().1.sender_weak_count(), 0),
-                _ => drop(Network::<u32>::with_payload(Delivery::Fifo, Payload::visible()).endpoint("late")),
+                _ => invariant("late", |_| Ok(())),
             }
         });
     }
@@ -132,7 +130,7 @@ async fn some_of_each() {
 
 #[test]
 fn the_reasons_are_the_same_for_any_number_of_threads() {
-    let all = format!("{TIME}, storage, counting weak handles and endpoints made in the middle of an execution");
+    let all = format!("{WEAK} and {LATE}");
     for jobs in [1, 2, 4] {
         let report = Checker::new().jobs(jobs).budget(Duration::from_mins(2)).check(some_of_each);
         assert!(report.is_complete(), "{}", report.sentences());
@@ -142,9 +140,10 @@ fn the_reasons_are_the_same_for_any_number_of_threads() {
 
 #[test]
 fn who_did_not_ask_for_it_is_not_told() {
-    let timer = async || {
+    let counts = async || {
         task::spawn(task::yield_now());
-        sleep_until(Instant::now() + Duration::from_secs(1)).await;
+        task::yield_now().await;
+        assert_eq!(mpsc::unbounded_channel::<u32>().1.sender_weak_count(), 0);
     };
     let checkers = [
         Checker::new().execution(Execution::Live),
@@ -153,7 +152,7 @@ fn who_did_not_ask_for_it_is_not_told() {
         Checker::new().mode(Mode::Random).samples(5),
     ];
     for checker in checkers {
-        assert_eq!(reasons(&checker.check(timer)), "");
+        assert_eq!(reasons(&checker.check(counts)), "");
     }
-    assert_eq!(reasons(&Checker::new().mode(Mode::SesSs).check(timer)), TIME);
+    assert_eq!(reasons(&Checker::new().mode(Mode::SesSs).check(counts)), WEAK);
 }

@@ -157,3 +157,20 @@ fn a_destructor_may_send_after_a_crash_has_ended_the_execution() {
     let [begun, said] = [0, 1].map(|at| counts[at].load(Relaxed));
     assert!(begun > 0 && begun == said, "{begun} were begun, {said} said");
 }
+
+/// A second destructor that panicked would abort the process.
+#[test]
+fn destructors_may_send_when_a_search_leaves_their_execution() {
+    let counts = Arc::<[AtomicU32; 2]>::default();
+    let report = Checker::new().check(async || {
+        for _ in 0..3 {
+            let farewells = [(); 2].map(|()| Farewell(Some(oneshot::channel().0), Arc::clone(&counts)));
+            task::spawn(async move {
+                task::yield_now().await;
+                drop(farewells);
+            });
+        }
+    });
+    assert!(report.is_complete(), "{}", report.sentences());
+    assert_eq!(counts[0].load(Relaxed), counts[1].load(Relaxed));
+}

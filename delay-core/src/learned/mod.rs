@@ -34,6 +34,10 @@ pub enum Call {
     First,
     /// It was aborted.
     Dropped,
+    /// Its node crashes in the middle of its poll.
+    CutShort,
+    /// It is dropped with its node.
+    Crashed,
 }
 
 /// How a poll ended.

@@ -119,16 +119,16 @@ impl Live<'_> {
     #[inline]
     fn too_hot(&self) -> Option<Violation> {
         let most = self.options.temperature?;
-        let Context { world, monitors, .. } = self.outside();
+        let world = self.world();
         let (monitor, since) = world.hot_monitors().find(|(_, since)| world.choices() - since > u64::from(most))?;
-        Some(Violation::Temperature { monitor: monitors[monitor].name.clone(), since, most })
+        Some(Violation::Temperature { monitor: self.outside().monitor_name(monitor), since, most })
     }
 
     /// The execution is at its end: nothing may be owed.
     fn finished_cold(&mut self) -> Status {
         let context = self.outside_mut();
         let Some((monitor, since)) = context.world.hot() else { return Status::Finished };
-        let monitor = context.monitors[monitor].name.clone();
+        let monitor = context.monitor_name(monitor);
         context.violate(Violation::Hot { monitor, since });
         Status::Violated
     }
@@ -156,5 +156,12 @@ impl Live<'_> {
             }
         })
         .collect()
+    }
+}
+
+impl Context {
+    /// Empty for one that a learnt step has registered, until the path is executed.
+    fn monitor_name(&self, monitor: usize) -> String {
+        self.monitors.get(monitor).map(|monitor| monitor.name.clone()).unwrap_or_default()
     }
 }

@@ -9,7 +9,7 @@ use super::{
     native::stack::{Pause, Resume, Stacked},
     poll::{Polled, guarded, poll_on},
 };
-use crate::{ids::Process, verdict::Violation};
+use crate::{ids::Process, learned::Call, verdict::Violation};
 use std::{any::Any, mem};
 
 type Outcome = Result<Polled, Box<dyn Any + Send>>;
@@ -133,11 +133,14 @@ impl Live<'_> {
         let recorder = self.outside_mut().recorder.take();
         self.outside_mut().world.set_draining(true);
         for _ in 0..=RETRIES_MAX {
-            for process in self.unblocked().collect::<Vec<_>>() {
-                let world = &mut self.outside_mut().world;
-                if world.node_of(process) == Some(root) {
-                    world.drain(process);
-                    drop(self.resume(process, Further::Nothing, None));
+            for process in self.world().members(root) {
+                if self.paused.position(process).is_some() {
+                    self.outside_mut().world.drain(process);
+                    let (polled, _) =
+                        self.learn_from(process, Call::CutShort, |live| live.resume(process, Further::Nothing, None));
+                    if matches!(polled, Ok(Polled::Paused(_))) {
+                        self.note_contention();
+                    }
                 }
             }
         }

@@ -5,7 +5,7 @@
 //!
 //! Invariant: while it is in place, the World can take back as many steps as the path has.
 
-use super::{Divergence, Live, Status};
+use super::{Divergence, Live, Status, poll::SITE};
 use crate::{
     ids::Process,
     learned::{Automata, Call, Ending},
@@ -152,12 +152,7 @@ impl Live<'_> {
         if self.path.len() == length {
             return;
         }
-        if !self.paused.is_empty() {
-            self.fingerprint();
-            self.outside_mut().world.begin_kept_step();
-            self.run_out();
-            self.outside_mut().world.step_back_from_anywhere();
-        }
+        self.detach();
         let back = self.path.len() - length;
         self.path.truncate(length);
         self.status = Status::Running;
@@ -166,6 +161,28 @@ impl Live<'_> {
         for _ in 0..back {
             context.world.step_back();
         }
+    }
+
+    /// The World is about to leave the futures. They are dropped first, while the ops of their destructors still mean something.
+    #[inline]
+    fn detach(&mut self) {
+        if self.is_attached() {
+            self.leave_futures();
+        }
+    }
+
+    #[cold]
+    fn leave_futures(&mut self) {
+        self.absorb();
+        self.fingerprint();
+        self.outside_mut().world.begin_kept_step();
+        self.run_out();
+        let before = self.outside_mut().world.begin_run_out();
+        self.drop_futures();
+        let context = self.outside_mut();
+        context.world.end_run_out(before);
+        context.world.step_back();
+        (context.unheard, context.unheard_first, context.unseen) = (0, None, 0);
         if let Some(learning) = &mut self.learning {
             learning.attached = false;
         }
@@ -201,6 +218,9 @@ impl Live<'_> {
             } else if self.learning.as_ref().is_some_and(|learning| learning.differs) {
                 return self.differs();
             }
+        } else if self.status == Status::Violated && !self.attach() {
+            // Only an execution has the names for what went wrong.
+            return self.differs();
         }
         self.totals.steps += self.world().steps() - before;
         self.status
@@ -283,19 +303,24 @@ impl Live<'_> {
             context.world.begin_looking();
         }
         let is_known = learning.follow(&mut context.world, choice).is_some();
-        if std::mem::take(&mut learning.looks) {
+        let must_detach = is_known && learning.attached;
+        if learning.looks {
+            learning.looks = must_detach;
             learning.units.push(context.world.end_looking(true));
             if !is_known {
                 learning.units.clear();
             }
         }
-        if is_known {
-            learning.attached = false;
+        if is_known && !must_detach {
             self.path.push(choice);
         } else {
             context.world.step_back();
         }
         self.learning = Some(learning);
+        if must_detach {
+            self.detach();
+            return self.step_known(choice);
+        }
         if is_known {
             self.status = self.decide();
         }
@@ -306,7 +331,17 @@ impl Live<'_> {
     #[inline(always)]
     #[expect(clippy::inline_always, reason = "two questions, in every step of every execution")]
     pub(super) fn learn_from<R>(&mut self, process: Process, call: Call, f: impl FnOnce(&mut Self) -> R) -> R {
-        let key = self.begin_call(process, call);
+        let key = self.key_of(process, call);
+        self.learn_at(key, process, f)
+    }
+
+    /// The same, of a reaction that began elsewhere than where the process stands now.
+    #[inline(always)]
+    #[expect(clippy::inline_always, reason = "as above")]
+    pub(super) fn learn_at<R>(&mut self, key: Option<u64>, process: Process, f: impl FnOnce(&mut Self) -> R) -> R {
+        if key.is_some() {
+            self.outside_mut().world.open_journal();
+        }
         let result = f(self);
         if let Some(key) = key {
             self.end_call(process, key);
@@ -314,16 +349,14 @@ impl Live<'_> {
         result
     }
 
+    /// Where its reaction begins, if that is to be learnt.
     #[inline]
-    fn begin_call(&mut self, process: Process, call: Call) -> Option<u64> {
+    pub(super) fn key_of(&self, process: Process, call: Call) -> Option<u64> {
         // An execution that is begun anew in the middle of a step is set up again, and that is no step.
         if !self.learning.as_ref()?.is_live_step || self.outside().world.choices() == 0 {
             return None;
         }
-        let world = &mut self.outside_mut().world;
-        let key = Automata::key(world, process, call);
-        world.open_journal();
-        Some(key)
+        Some(Automata::key(self.world(), process, call))
     }
 
     fn end_call(&mut self, process: Process, key: u64) {
@@ -365,20 +398,20 @@ impl Learning {
                     None
                 }
                 Next::Stay(_) => None,
-                Next::Crash(..) | Next::Restart(..) => return None,
+                Next::Crash(root, then) => {
+                    crash(automata, world, root, born)?;
+                    then.filter(|(process, _)| world.is_live(*process)).map(|(process, slot)| Next::Poll(process, slot))
+                }
+                Next::Restart(root, then) => {
+                    world.restart(root, SITE);
+                    born.push(root);
+                    start(automata, world, born)?;
+                    then.map(|(process, slot)| Next::Poll(process, slot))
+                }
             };
         }
-        let actor = world.actor();
-        world.settle(actor);
-        let mut at = 0;
-        while let Some(child) = born.get(at).copied() {
-            at += 1;
-            if world.process(child).waiting().next().is_none() {
-                world.begin_first_poll(child);
-                react(automata, world, child, Call::First, born)?;
-                world.end_first_poll(child, actor);
-            }
-        }
+        world.settle(world.actor());
+        start(automata, world, born)?;
         let is_new = |point| !world.names.is_apart(point);
         // Invariants are functions of values, which only an execution has.
         if world.notes().early.is_some_and(is_new) || world.shows_news() { None } else { Some(()) }
@@ -393,4 +426,44 @@ fn react(automata: &Automata, world: &mut World, process: Process, call: Call, b
         Ending::Finished => world.finish(process),
     }
     Some(())
+}
+
+/// Does again the first polls of the processes that were spawned, and of those that they spawn.
+#[inline]
+fn start(automata: &Automata, world: &mut World, born: &mut Vec<Process>) -> Option<()> {
+    let (actor, mut at) = (world.actor(), 0);
+    while let Some(child) = born.get(at).copied() {
+        at += 1;
+        if world.process(child).waiting().next().is_none() {
+            world.begin_first_poll(child);
+            react(automata, world, child, Call::First, born)?;
+            world.end_first_poll(child, actor);
+        }
+    }
+    born.clear();
+    Some(())
+}
+
+/// Does again what [`Live::crash`] does. A crash in which something is spawned is always executed.
+fn crash(automata: &Automata, world: &mut World, root: Process, born: &mut Vec<Process>) -> Option<()> {
+    let (actor, members) = (world.actor(), world.members(root));
+    world.begin_crash();
+    for process in members.iter().copied() {
+        if world.process(process).is_interrupted() {
+            world.set_draining(true);
+            world.drain(process);
+            let ending = automata.follow(world, Automata::key(world, process, Call::CutShort), born);
+            world.set_draining(false);
+            ending?;
+        }
+    }
+    let keys: Vec<u64> = members.iter().map(|process| Automata::key(world, *process, Call::Crashed)).collect();
+    world.dropping(actor);
+    world.crash(root);
+    for (process, key) in members.into_iter().zip(keys) {
+        world.dropping(process);
+        automata.follow(world, key, born)?;
+    }
+    world.crashed(actor);
+    born.is_empty().then_some(())
 }

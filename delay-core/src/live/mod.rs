@@ -368,7 +368,7 @@ impl<'b> Live<'b> {
             executions: 0,
             steps,
             merged_ops: context.world.has_refused_splits(),
-            reads_clock: self.options.time == Time::Real && context.world.notes().needs.reads_clock,
+            reads_clock: self.options.time == Time::Real && context.world.reads_clock(),
             lacks: Splits::NONE,
             has_checkpoints: context.world.notes().forgotten,
             foreign_wakes: std::mem::take(&mut context.foreign_wakes),
@@ -419,6 +419,14 @@ impl<'b> Live<'b> {
             // The World stands elsewhere: destructors have nothing to do with it.
             self.outside_mut().execution = 0;
         }
+        self.drop_futures();
+        let context = self.outside_mut();
+        let specifications = (std::mem::take(&mut context.monitors), std::mem::take(&mut context.observations));
+        self.discard(specifications);
+    }
+
+    /// Drops the tasks, and what nodes start with and have stored.
+    fn drop_futures(&mut self) {
         self.outside_mut().world.tear_down();
         let panics = self.totals.panics;
         for index in 0..self.tasks.len() {
@@ -426,15 +434,16 @@ impl<'b> Live<'b> {
                 self.drop_task(Process::new(index as u32));
             }
         }
-        let context = self.outside_mut();
-        context.leaf_wakers.clear();
-        let (spawned, monitors) = (std::mem::take(&mut context.spawned), std::mem::take(&mut context.monitors));
-        let (nodes, stores) = (std::mem::take(&mut context.nodes), std::mem::take(&mut context.stores));
-        let observations = std::mem::take(&mut context.observations);
-        // A destructor that panics after the end has nobody left to tell.
-        let _ =
-            self.installed(Process::BODY, |_| poll::guarded(|| drop((spawned, monitors, observations, nodes, stores))));
         self.totals.panics = panics;
+        let Context { leaf_wakers, spawned, nodes, stores, .. } = self.outside_mut();
+        leaf_wakers.clear();
+        let rest = (std::mem::take(spawned), std::mem::take(nodes), std::mem::take(stores));
+        self.discard(rest);
+    }
+
+    fn discard<T>(&mut self, values: T) {
+        // A destructor that panics after the end has nobody left to tell.
+        let _ = self.installed(Process::BODY, |_| poll::guarded(|| drop(values)));
         self.inbox.take();
         self.renew_wakers();
     }

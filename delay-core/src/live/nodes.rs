@@ -3,6 +3,7 @@
 use super::{Live, context::Context, poll::SITE};
 use crate::{
     ids::{Process, Slot},
+    learned::Call,
     world::environment::Happened,
 };
 
@@ -14,6 +15,8 @@ impl Live<'_> {
         self.record_of(actor, |live| format!("crashes {}", live.label(root)));
         self.outside_mut().world.begin_crash();
         self.cut_short(root);
+        let keys: Vec<_> =
+            self.world().members(root).into_iter().map(|process| self.key_of(process, Call::Crashed)).collect();
         self.outside_mut().world.dropping(actor);
         let members = self.outside_mut().world.crash(root);
         for process in &members {
@@ -21,9 +24,9 @@ impl Live<'_> {
             self.unwind(*process);
         }
         self.end_crashed(&members);
-        for process in members {
+        for (process, key) in members.into_iter().zip(keys) {
             self.outside_mut().world.dropping(process);
-            self.drop_task(process);
+            self.learn_at(key, process, |live| live.drop_task(process));
         }
         // What its destructors spawned is gone with it.
         let context = self.outside_mut();

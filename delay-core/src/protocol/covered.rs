@@ -131,7 +131,7 @@ pub struct Noticed {
     /// Some step held several ops.
     pub merged_ops: bool,
     /// The program reads a clock that stops only at known deadlines.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[serde(default)]
     pub reads_clock: bool,
     /// Wakes by uncontrolled code.
     pub foreign_wakes: u64,

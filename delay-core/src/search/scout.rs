@@ -2,7 +2,7 @@
 //! are the same on every machine.
 
 use super::{
-    Deviation, Finding, Outcome, Program, Settings, Stop,
+    Deviation, Finding, Outcome, Program, Settings,
     budget::Budget,
     cursor::Cursor,
     parallel::{Sample, Worker},
@@ -94,9 +94,8 @@ pub fn probe<E: Explorer>(
 ) -> Option<Finding> {
     let mut worker = scout(program, settings, budget);
     worker.live.restart();
-    // Nodes share no memory.
-    if worker.live.world().has_nodes() && (outcome.stop != Stop::Time || program.options.splits.has_class(Class::After))
-    {
+    // Nodes share memory only with their test, whose notes are meant to be one with the op beside them.
+    if worker.live.world().has_nodes() && program.options.splits.has_class(Class::After) {
         return None;
     }
     let steps = (outcome.coverage.transitions + 4).saturating_mul(PROBED_FOR_EACH).min(PROBED_MAX);

@@ -70,7 +70,7 @@ impl<'s, 'b> Walk<'s, 'b> {
         let is_late = live.world().may_hold_back();
         let is_counted = live.options().temperature.is_none() && !live.world().names.sees_heat() && !is_late;
         walk.exchanges = live.world().exchanges();
-        if status == Ok(Status::Running) && live.is_learning() && is_counted {
+        if status == Ok(Status::Running) && live.is_learning() && is_counted && live.world().is_made_of_parts() {
             let mut steps = Steps::new(limits::POINTS_MAX);
             let (state, apart) = (steps.begin(live.world()), live.world().names.apart());
             walk.numbers = Some(Box::new(Numbers { state, steps, was_known: false, apart }));
@@ -203,7 +203,7 @@ impl<'s, 'b> Walk<'s, 'b> {
         self.live.fingerprint();
         self.path.push(choice);
         let units = units.filter(|_| has_same_slots && status != Status::Violated);
-        let may_go_on = self.live.is_learning() && status != Status::Diverged;
+        let may_go_on = self.live.is_learning() && status != Status::Diverged && self.live.world().is_made_of_parts();
         if !may_go_on || !numbers.learn(choice, units, self.live.world()) {
             // From here on without numbers.
             self.footprints.resize_with(self.path.len(), || None);

@@ -9,21 +9,21 @@ use crate::ids::Process;
 /// Something that has to be executed. The numbers stand in saved reports: those of what is learnt by now (1 to 5, 10) are not used again.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Beyond {
-    /// Looking at the clock, or waiting until a point in time. Waiting for some time to pass is learnt.
+    /// Going on with a wait that was given up, in a program that reads no clock.
     Time = 0,
-    /// Whatever has to do with nodes.
+    /// Only in older reports.
     Nodes = 6,
-    /// Durable storage.
+    /// Only in older reports.
     Storage,
-    /// A budget for faults that is set in a step.
+    /// Only in older reports.
     Faults,
     /// Dropping a lost message that holds a handle.
     Lost,
     /// Looking at how many weak handles there are.
     Looks = 11,
-    /// An endpoint that joins its network in a step.
+    /// Only in older reports.
     Endpoints,
-    /// A monitor that is registered in a step.
+    /// Only in older reports.
     Monitors,
     /// Dropping a future that another process waits for.
     Drops,
@@ -35,7 +35,7 @@ pub enum Beyond {
     Handles,
     /// An invariant that is registered in a step.
     Invariants,
-    /// Something that is ready at once, asked for before something else.
+    /// Only in older reports.
     Order,
     /// Blocking, and gates: which object a process uses next depends on who has used it first.
     Threads,
@@ -69,7 +69,7 @@ impl Beyond {
     /// What people call it.
     pub const fn name(self) -> &'static str {
         match self {
-            Self::Time => "points in time (`Instant`, `sleep_until`)",
+            Self::Time => "waits until a point in time",
             Self::Nodes => "nodes",
             Self::Storage => "storage",
             Self::Faults => "budgets of faults set in the middle of an execution",

@@ -1,8 +1,8 @@
 //! Time: the timers that may fire, in what order, and the messages that were held back. The moves of [`Process::CLOCK`].
 
 use super::{
-    World, access::Place, beyond::Beyond, environment::Happened, fault::Time, mailbox::Queued, node::Node, op::Op,
-    split::race::Use, step::Next, words::Delivery,
+    World, access::Place, beyond::Beyond, environment::Happened, fault::Time, journal::Act, mailbox::Queued,
+    node::Node, op::Op, split::race::Use, step::Next, words::Delivery,
 };
 use crate::{
     hash::{Domain, Print},
@@ -40,7 +40,6 @@ impl World {
         self.environment.clocks = clocks;
         if clocks != Clocks::default() {
             self.environment.premises.reads_clock = true;
-            self.beyond_journal(Beyond::Time);
         }
     }
 
@@ -76,17 +75,27 @@ impl World {
 
     /// The actor looked at the clock.
     pub fn look_at_clock(&mut self) -> u64 {
-        self.beyond_journal(Beyond::Time);
-        self.uses_place(Place::CLOCK, Use::Read);
+        self.read_clock();
         let now = self.actors_now();
         self.see_time(now);
         now
     }
 
+    pub(super) fn read_clock(&mut self) {
+        self.note_time(Act::ReadClock);
+        self.uses_place(Place::CLOCK, Use::Read);
+    }
+
+    /// An act that depends on the time of day.
+    pub(super) fn note_time(&mut self, act: Act) {
+        self.journal.note(|| act);
+        self.needs_time_of_day();
+    }
+
     /// The actor learnt a point in time. From then on the time of day is part of the state: what the clock will show
     /// next is not a function of anything else.
     pub fn see_time(&mut self, time: u64) {
-        self.beyond_journal(Beyond::Time);
+        self.note_time(Act::SeeTime(time));
         self.visible();
         (self.notes.needs.reads_clock, self.notes.is_remarkable) = (true, true);
         let actor = self.actor;
@@ -98,15 +107,17 @@ impl World {
     pub fn hold_time(&mut self, time: u64) {
         self.meets_time();
         if self.reads_clock() {
-            self.beyond_journal(Beyond::Time);
+            self.note_time(Act::HoldTime(time));
             let actor = self.actor;
             self.observe_print(actor, Print::of(Domain::Clock).with(time).with(1));
         }
     }
 
-    /// The actor is about to wait until a point in time that it was handed before: how far off that is, what it has seen does not say.
-    pub fn waits_until(&mut self) {
-        self.beyond_journal(Beyond::Time);
+    /// What the actor does depends on the time of day. That can be learnt only where the time is part of the state.
+    pub fn needs_time_of_day(&mut self) {
+        if !self.reads_clock() {
+            self.beyond_journal(Beyond::Time);
+        }
     }
 
     /// How many timers may fire, and messages that were held back may arrive. Last, time may pass.
@@ -190,6 +201,18 @@ impl World {
     /// What the clock of the actor's node shows.
     pub fn actors_now(&self) -> u64 {
         self.clock_of(self.actor).map_or(self.now, |node| node.shows(self.now.saturating_sub(node.slow)))
+    }
+
+    /// The times that a process can know and that are not in its history: the present, and the deadlines of its timers.
+    pub(super) fn times_of(&self, process: Process) -> Print {
+        let mut print = Print::of(Domain::Clock).with(self.now);
+        if let Some(node) = self.clock_of(process) {
+            print = print.with(node.ahead).with(node.slow).with(u64::from(node.drift));
+        }
+        self.process(process).pending.iter().fold(print, |print, pending| match pending.op {
+            Op::Sleep(deadline) if pending.is_in_use() => print.with(deadline),
+            _ => print,
+        })
     }
 
     /// The node by whose clock a process goes, where clocks differ.

@@ -1,6 +1,6 @@
 //! Connections that a task watches. Each has a mailbox without messages, which is closed when a crash or a partition breaks it.
 
-use super::{World, beyond::Beyond};
+use super::{World, journal::Act};
 use crate::{
     hash::{Domain, Print},
     ids::{Object, Process},
@@ -17,7 +17,7 @@ pub(super) struct Connection {
 impl World {
     /// From now on the actor watches its connection to an endpoint.
     pub(crate) fn watch_connection(&mut self, signal: Object, to: Object) {
-        self.beyond_journal(Beyond::Nodes);
+        self.journal.note(|| Act::WatchConnection(signal, to));
         self.shared_op();
         self.need_own_step();
         self.environment.connections.push(Connection { signal, from: self.actor, to });
@@ -36,8 +36,12 @@ impl World {
         peer.host.is_some() && !peer.is_bound || !self.reaches(connection.from, peer.host)
     }
 
-    /// The connection has broken, or is no longer watched.
-    pub(crate) fn close_signal(&mut self, signal: Object) {
+    pub(crate) fn forget_connection(&mut self, signal: Object) {
+        self.journal.note(|| Act::ForgetConnection(signal));
+        self.close_signal(signal);
+    }
+
+    fn close_signal(&mut self, signal: Object) {
         self.environment.connections.retain(|connection| connection.signal != signal);
         self.mailboxes[signal.index()].closed = true;
         self.touch_mailbox_print(signal);

@@ -8,9 +8,9 @@
 use super::{
     World,
     access::Place,
-    beyond::Beyond,
     environment::Happened,
     fault::Time,
+    journal::Act,
     op::Op,
     order::Slots,
     split::{Class, race::Use},
@@ -40,14 +40,11 @@ impl World {
             return;
         }
         let is_split = self.splits(Class::Timers.key());
-        if is_split {
-            self.beyond_journal(Beyond::Order);
-        }
+        self.has_order |= is_split;
         for later in Slot::each(then) {
             let is_ahead = |slot: &Slot| self.deadline((actor, *slot)) <= self.deadline((actor, later));
             let ahead = Slot::each(first).filter(is_ahead).fold(0, |slots, slot| slots | slot.bit());
             if is_split {
-                self.has_order = true;
                 self.processes[actor.index()].pending[later.index()].behind |= ahead;
                 self.touch_print(actor);
             } else if ahead != 0 && self.environment.time == Time::Real {
@@ -76,7 +73,7 @@ impl World {
         if !self.splits(Class::Deadline.key()) {
             return;
         }
-        self.beyond_journal(Beyond::Time);
+        self.note_time(Act::AddDeadline(shown));
         let time = self.when_shown(self.actor, shown.saturating_add(PAST));
         if shown > self.actors_now()
             && !self.is_past_horizon(Op::Sleep(time))

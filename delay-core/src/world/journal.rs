@@ -6,13 +6,14 @@
 
 use super::{
     World,
+    fault::{Faults, Mail, Rule},
     look::Look,
     mailbox::Reception,
     op::{Immediate, Op, Site},
     order::Slots,
     shared::again::SharedAct,
     split::Class,
-    words::Delivery,
+    words::{Delivery, Keeps},
 };
 use crate::{
     hash::{Domain, Print},
@@ -26,6 +27,34 @@ pub enum Act {
     Wait(Op, Site),
     /// It started waiting for so much time to pass.
     Sleep(u64, Site),
+    /// It read the clock. What that showed is part of its place.
+    ReadClock,
+    /// It learnt a point in time.
+    SeeTime(u64),
+    /// It was handed one, and has not looked at it.
+    HoldTime(u64),
+    /// It computed one.
+    AddDeadline(u64),
+    /// It made the process that it had just spawned the root of a node.
+    AddNode(Process, Mail, Rule),
+    /// It got a handle through which a node can be crashed.
+    AddNodeHandle(Process),
+    /// It gave such a handle up.
+    ReleaseNodeHandle(Process),
+    /// It saw whether a node is up.
+    LookAtNode(Process),
+    /// It began to watch a connection: the signal, and the peer.
+    WatchConnection(Object, Object),
+    /// It stopped watching.
+    ForgetConnection(Object),
+    /// It made a mailbox an endpoint, whose messages can be copied or not.
+    JoinNetwork(Object, bool),
+    /// It registered a monitor.
+    AddMonitor(Print, bool),
+    /// It set a budget for faults.
+    AddBudget(Faults),
+    /// It opened a store of its node.
+    OpenStore(Print, Keeps),
     /// It looked at what it waits for.
     LookAtWait(Slot),
     /// It asked for some ops before others.
@@ -115,6 +144,8 @@ impl Act {
     pub(super) const fn object(&self) -> Option<Object> {
         match *self {
             Self::Bind(object)
+            | Self::WatchConnection(_, object)
+            | Self::ForgetConnection(object)
             | Self::AddSender(object)
             | Self::DropSender(object)
             | Self::SendNow(object, _)
@@ -199,10 +230,9 @@ impl World {
         let actor = self.actor;
         match act {
             Act::Wait(op, site) => _ = self.wait(op, site),
-            Act::Sleep(span, site) => _ = self.wait(Op::Sleep(self.actors_now().saturating_add(span)), site),
+
             Act::LookAtWait(slot) => _ = self.look_at(actor, slot),
-            // Only where that made no difference.
-            Act::AskInOrder(..) => {}
+            Act::AskInOrder(first, then) => self.asked_in_order(first, then),
             Act::Point(class) => {
                 let is_interrupted = self.point(class);
                 if self.has_splits() {
@@ -213,7 +243,7 @@ impl World {
                 self.attempt(slot);
                 return Told::Answer(self.local_of(actor).short());
             }
-            Act::Expire(slot) => self.expire(slot),
+
             Act::Interrupt => self.interrupt(),
             Act::ReportTo(process, object) => self.report_to(process, object),
             Act::Cancel(slot) => self.cancel(actor, slot),
@@ -255,9 +285,57 @@ impl World {
             Act::Observe(name, value) => self.observe_value(name, value),
             Act::Shared(act) => return self.do_shared_again(act),
             Act::LookAt(object, look) => return Told::Answer(self.look(object, look)),
-            Act::Answered(_) => crate::bug!("an answer is not an act"),
+            act => return self.do_again_in_environment(act),
         }
         Told::Nothing
+    }
+
+    /// The same for clocks, nodes, stores and the set-up.
+    fn do_again_in_environment(&mut self, act: Act) -> Told {
+        match act {
+            Act::Sleep(span, site) => _ = self.wait(Op::Sleep(self.actors_now().saturating_add(span)), site),
+            Act::Expire(slot) => self.expire(slot),
+            Act::JoinNetwork(object, copies) => self.join_network(object, copies),
+            Act::AddMonitor(state, is_hot) => _ = self.add_monitor(state, is_hot),
+            Act::AddBudget(faults) => _ = self.add_budget(faults),
+            Act::ReadClock => self.read_clock(),
+            Act::SeeTime(time) => self.see_time(time),
+            Act::HoldTime(time) => self.hold_time(time),
+            Act::AddDeadline(time) => self.add_deadline(time),
+            Act::AddNode(root, mail, rule) => self.add_node(root, mail, rule),
+            Act::AddNodeHandle(root) => self.add_node_handle(root),
+            Act::ReleaseNodeHandle(root) => self.release_node_handle(root),
+            Act::LookAtNode(root) => return Told::Answer(u64::from(self.look_at_node(root))),
+            Act::WatchConnection(signal, to) => self.watch_connection(signal, to),
+            Act::ForgetConnection(signal) => self.forget_connection(signal),
+            Act::OpenStore(name, keeps) => _ = self.open_store(name, keeps),
+            act => crate::bug!("{act:?} cannot be done again"),
+        }
+        Told::Nothing
+    }
+
+    /// Whether an act is about a node or a store that this execution does not have.
+    #[inline]
+    pub(super) fn names_unknown_host(&self, act: &Act) -> bool {
+        match *act {
+            Act::AddNodeHandle(root)
+            | Act::ReleaseNodeHandle(root)
+            | Act::LookAtNode(root)
+            | Act::Wait(Op::Crash(root) | Op::Restart(root) | Op::Down(root), _) => {
+                self.environment.nodes.iter().all(|node| node.root != root)
+            }
+            Act::Wait(Op::Store(store, _), _) => self.find_store(store).is_none(),
+            _ => false,
+        }
+    }
+
+    /// The actor sets up what other processes find without an op.
+    pub(super) fn note_set_up(&mut self, act: Act) {
+        self.journal.note(|| act);
+        if self.choices > 0 {
+            let by = self.histories[self.actor.index()].of(self.names.process_print(self.actor));
+            self.notes.late_set_up = self.notes.late_set_up.and(by);
+        }
     }
 
     /// From here on, what the actor does is written down.
@@ -296,6 +374,16 @@ impl World {
         let mut seen = history.of(self.names.process_print(process));
         if history.made != Print::default() {
             seen = seen.and(history.made);
+        }
+        if self.notes.late_set_up != Print::default() {
+            seen = seen.and(self.notes.late_set_up);
+        }
+        if self.reads_clock() {
+            seen = seen.and(self.times_of(process));
+        }
+        if let Some(root) = state.node {
+            // Tests often keep a node's disk in memory that the World does not see.
+            seen = seen.and(self.node(root).past);
         }
         let kept = state.pending.iter().enumerate().filter(|(_, pending)| pending.is_in_use());
         // Whoever ends last drops the result.

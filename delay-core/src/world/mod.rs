@@ -201,7 +201,10 @@ pub struct Notes {
     /// A process waits for two explicit choices at once, whose order is not the program's.
     pub two_choices: bool,
     /// What has to be taken for granted, by what this execution did.
-    pub(crate) needs: Premises,
+    needs: Premises,
+    /// Who made endpoints, monitors and budgets in steps, having seen what. Other processes find these without an op, so this is
+    /// part of the place of each.
+    late_set_up: Print,
     /// A FIFO mailbox was created under `macro` granularity.
     pub fifo_in_macro: bool,
     /// Some process has forgotten in a step what it had seen.

@@ -8,7 +8,6 @@
 
 use super::{
     World, access,
-    beyond::Beyond,
     environment::Happened,
     fault::{Kind, Mail, Rule},
     journal::Act,
@@ -37,7 +36,7 @@ impl World {
     /// A mailbox is an endpoint of a network. `copies`: its messages can be duplicated.
     pub fn join_network(&mut self, object: Object, copies: bool) {
         // Who asks first makes it: the program knows, and the World does not.
-        self.beyond_step(Beyond::Endpoints);
+        self.note_set_up(Act::JoinNetwork(object, copies));
         let mailbox = &mut self.mailboxes[object.index()];
         (mailbox.is_networked, mailbox.copies, mailbox.is_straight) = (true, copies, false);
         let is_ordered = mailbox.delivery != Delivery::Unordered;

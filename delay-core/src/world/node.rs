@@ -5,9 +5,9 @@
 
 use super::{
     World,
-    beyond::Beyond,
     environment::{Decision, Happened},
     fault::{Faults, Kind, Mail, Rule},
+    journal::Act,
     op::{Observation, Op, Site},
     process::Status,
     step::Next,
@@ -27,6 +27,8 @@ pub(super) struct Node {
     /// The local id its root starts with.
     pub(super) initial: Print,
     pub(super) is_up: bool,
+    /// What its processes had seen when it crashed, each time. Not part of the state: see [`World::place_of`].
+    pub(super) past: Print,
     /// On which side of the partition it is.
     pub(super) side: bool,
     pub(super) mail: Mail,
@@ -55,10 +57,15 @@ impl World {
 
     /// Starts a node: its root is spawned from the actor.
     pub fn spawn_node(&mut self, site: Site, mail: Mail, faults: Option<Faults>) -> Process {
-        self.beyond_journal(Beyond::Nodes);
         self.cannot_reduce("nodes");
         let root = self.spawn(site);
         let rule = faults.map_or(Rule::TEST, |faults| self.add_budget(faults));
+        self.add_node(root, mail, rule);
+        root
+    }
+
+    pub(super) fn add_node(&mut self, root: Process, mail: Mail, rule: Rule) {
+        self.journal.note(|| Act::AddNode(root, mail, rule));
         let state = &mut self.processes[root.index()];
         state.node = Some(root);
         let initial = self.local_of(root);
@@ -67,6 +74,7 @@ impl World {
             root,
             initial,
             is_up: true,
+            past: Print::default(),
             side: false,
             first_message: 0,
             mail,
@@ -90,7 +98,6 @@ impl World {
         if self.clock_settings() > 1 {
             self.environment.decisions.push_back(Decision::Skew(root));
         }
-        root
     }
 
     /// Whether a node can crash now: by whoever has a handle, or within its budget.
@@ -117,23 +124,26 @@ impl World {
 
     /// A handle through which the node can be made to crash exists: that can come between any two ops of its tasks.
     pub fn add_node_handle(&mut self, root: Process) {
-        self.beyond_journal(Beyond::Nodes);
+        self.journal.note(|| Act::AddNodeHandle(root));
         self.node_mut(root).handles += 1;
     }
 
     /// Such a handle is gone.
     pub fn release_node_handle(&mut self, root: Process) {
-        self.beyond_journal(Beyond::Nodes);
-        self.node_mut(root).handles -= 1;
+        self.journal.note(|| Act::ReleaseNodeHandle(root));
+        let node = self.node_mut(root);
+        // A learnt act may be wrong about who drops the last share of a handle.
+        node.handles = node.handles.saturating_sub(1);
     }
 
     /// Whether a node is up: an observation.
     pub fn look_at_node(&mut self, root: Process) -> bool {
-        self.beyond_journal(Beyond::Nodes);
+        self.journal.note(|| Act::LookAtNode(root));
         let is_up = self.node(root).is_up;
         self.shared_op();
         self.need_own_step();
         self.observe_of(self.names.process_print(root), Print::default().with(u64::from(is_up)));
+        self.journal.note(|| Act::Answered(u64::from(is_up)));
         is_up
     }
 
@@ -175,9 +185,11 @@ impl World {
 
     /// A node crashes: its processes end here and now. They are to be dropped, each as the actor, before [`World::crashed`].
     pub fn crash(&mut self, root: Process) -> Vec<Process> {
-        self.node_mut(root).is_up = false;
-        let members: Vec<Process> =
-            self.present.iter().copied().filter(|p| self.is_live(*p) && self.node_of(*p) == Some(root)).collect();
+        let all = self.present.iter().filter(|process| self.node_of(**process) == Some(root));
+        let seen = all.fold(Print::default(), |bag, process| bag.plus(self.local_of(*process)));
+        let node = self.node_mut(root);
+        (node.is_up, node.past) = (false, node.past.and(seen));
+        let members = self.members(root);
         for process in &members {
             self.end(*process, Status::Cancelled);
         }
@@ -187,6 +199,11 @@ impl World {
         self.unbind(root, mail);
         self.break_connections();
         members
+    }
+
+    /// The live processes of a node.
+    pub(crate) fn members(&self, root: Process) -> Vec<Process> {
+        self.present.iter().copied().filter(|p| self.is_live(*p) && self.node_of(*p) == Some(root)).collect()
     }
 
     fn refresh_watchers(&mut self, root: Process) {
@@ -211,6 +228,7 @@ impl World {
         let sent = self.messages;
         let node = self.node_mut(root);
         node.is_up = true;
+
         if node.mail == Mail::Lost {
             node.first_message = sent;
         }

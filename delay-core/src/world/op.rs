@@ -165,6 +165,8 @@ impl Pending {
         match self.state {
             Grant::Free => 0,
             Grant::Waiting => 1 | (self.manner as u64) << 3,
+            // The sender drops what is lost.
+            Grant::Granted(Observation::Lost(_)) => 5,
             Grant::Granted(_) => 2,
             Grant::Dormant => 3,
             Grant::Held => 4,

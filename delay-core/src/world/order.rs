@@ -4,7 +4,7 @@
 //! An op keeps which others are ahead of it: those that were ready when their process last asked, until they no longer are. What gets
 //! ready while the process waits is a race with the rest, as it is on a real machine.
 
-use super::{World, beyond::Beyond, journal::Act, op::Pending, split::race::Use};
+use super::{World, journal::Act, op::Pending, split::race::Use};
 use crate::ids::{Process, Slot};
 
 /// Some of the ops that a process waits for, a bit for each slot. Those past the last bit are never ahead, nor behind.
@@ -36,7 +36,7 @@ impl World {
             return;
         }
         self.cannot_reduce("a timeout, or a biased select!, of what is ready at once");
-        self.beyond_journal(Beyond::Order);
+
         self.has_order = true;
         for slot in Slot::each(ahead) {
             // Had it become ready later, the others could have won.
@@ -51,7 +51,7 @@ impl World {
     }
 
     /// Which ops the actor has asked for before others and cannot get after them.
-    pub(super) fn ahead_of(&self, first: Slots, then: Slots) -> Slots {
+    fn ahead_of(&self, first: Slots, then: Slots) -> Slots {
         // One of the others may have got the place of one that is over.
         let first = first & !then;
         if first == 0 { 0 } else { self.ready_at_once(self.actor, first) }

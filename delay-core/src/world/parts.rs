@@ -484,7 +484,7 @@ pub struct Unit {
 }
 
 fn identity_of_op(pending: &Pending) -> Print {
-    // Where something is behind something else, nothing is learnt.
+    // Where something is behind something else, no step is known.
     let Pending { op, site, state, taken, number, behind: _, manner: _ } = pending;
     if *state == Grant::Free {
         return Print::of(Domain::Part);

@@ -6,8 +6,8 @@
 
 use super::{
     World,
-    beyond::Beyond,
     environment::{Decision, Happened},
+    journal::Act,
     op::Observation,
     words::Keeps,
 };
@@ -16,16 +16,9 @@ use crate::{
     ids::{Message, Process},
 };
 
-/// Which store.
+/// Which store: by its node and its name, whatever the order in which stores are opened.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Hash)]
-pub struct Store(pub(super) u32);
-
-impl Store {
-    /// The n-th store that was opened in this execution.
-    pub fn new(n: u32) -> Self {
-        Self(n)
-    }
-}
+pub struct Store(u64);
 
 /// What a process does with a store.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Hash)]
@@ -60,7 +53,23 @@ pub(super) struct StoreState {
     is_torn: bool,
 }
 
+impl Clone for StoreState {
+    fn clone(&self) -> Self {
+        Self { written: self.written.clone(), ..*self }
+    }
+
+    /// Without allocating: stores are copied for each step that may be taken back.
+    fn clone_from(&mut self, other: &Self) {
+        self.written.clone_from(&other.written);
+        *self = Self { written: std::mem::take(&mut self.written), ..*other };
+    }
+}
+
 impl StoreState {
+    fn id(&self) -> Store {
+        Store(self.name.short())
+    }
+
     fn unsynced(&self) -> usize {
         self.written.len() - self.synced
     }
@@ -87,30 +96,45 @@ impl StoreState {
 
 impl World {
     /// Opens a store of the actor's node, on its behalf. `name` is that of the store within its node.
-    pub fn open_store(&mut self, name: &str, keeps: Keeps) -> Store {
-        self.beyond_journal(Beyond::Storage);
+    pub fn open_store(&mut self, name: Print, keeps: Keeps) -> Store {
+        self.journal.note(|| Act::OpenStore(name, keeps));
         self.cannot_reduce("storage");
         let node = self.node_of(self.actor);
-        let print = Print::of_text(Domain::Store, name);
-        let name = node.map_or(print, |root| print.and(self.names.process_print(root)));
+        let name = node.map_or(name, |root| name.and(self.names.process_print(root)));
         let state = StoreState { name, node, keeps, written: Vec::new(), synced: 0, is_torn: false };
-        self.stores.push(state);
-        Store(self.stores.len() as u32 - 1)
+        let store = state.id();
+        if self.find_store(store).is_none() {
+            self.stores.push(state);
+        }
+        store
+    }
+
+    pub(super) fn find_store(&self, store: Store) -> Option<usize> {
+        self.stores.iter().position(|state| state.id() == store)
+    }
+
+    fn store_index(&self, store: Store) -> usize {
+        self.find_store(store).unwrap_or_else(|| crate::bug!("{store:?} is not open"))
+    }
+
+    fn store_mut(&mut self, store: Store) -> &mut StoreState {
+        let index = self.store_index(store);
+        &mut self.stores[index]
     }
 
     /// What a store holds: the writes, in order; and whether half a record follows.
     pub fn stored(&self, store: Store) -> (impl Iterator<Item = Message>, bool) {
-        let state = &self.stores[store.0 as usize];
+        let state = &self.stores[self.store_index(store)];
         (state.written.iter().map(|written| written.message), state.is_torn)
     }
 
     /// Whether a store is of the actor's node.
     pub fn is_at_home(&self, store: Store) -> bool {
-        self.stores[store.0 as usize].node == self.node_of(self.actor)
+        self.stores[self.store_index(store)].node == self.node_of(self.actor)
     }
 
     pub(super) fn store_print(&self, store: Store) -> Print {
-        self.stores[store.0 as usize].name
+        self.stores[self.store_index(store)].name
     }
 
     /// Does what a process asks of a store.
@@ -125,20 +149,20 @@ impl World {
             Access::Write(content) => {
                 let message = self.next_message();
                 let id = self.value_print(process, || self.store_print(store).short(), content);
-                let state = &mut self.stores[store.0 as usize];
+                let state = self.store_mut(store);
                 // Half a record is overwritten.
                 let was_torn = std::mem::take(&mut state.is_torn);
                 state.written.push(Written { message, id, was_torn });
                 (Observation::Sent(message), None)
             }
             Access::Sync => {
-                let state = &mut self.stores[store.0 as usize];
+                let state = self.store_mut(store);
                 state.synced = state.written.len();
                 state.forget_overwritten();
                 (Observation::Done, None)
             }
             Access::Read => {
-                let state = &self.stores[store.0 as usize];
+                let state = &self.stores[self.store_index(store)];
                 let seen = match state.keeps {
                     Keeps::Last => state.written.last().map_or(Print::default(), |written| written.id),
                     Keeps::All { .. } => state.contents(),
@@ -150,7 +174,7 @@ impl World {
 
     /// A write whose future was dropped before it could give its value has not happened.
     pub(super) fn unwrite(&mut self, store: Store, message: Message) {
-        let state = &mut self.stores[store.0 as usize];
+        let state = self.store_mut(store);
         if let Some(at) = state.written.iter().position(|written| written.message == message) {
             state.is_torn |= state.written.remove(at).was_torn;
             state.synced = state.synced.min(state.written.len());
@@ -159,20 +183,20 @@ impl World {
 
     /// A node crashes: what becomes of its unsynced writes is to be decided, in the order in which its stores were opened.
     pub(super) fn endanger_stores(&mut self, root: Process) {
-        for (index, state) in self.stores.iter().enumerate() {
+        for state in &self.stores {
             if state.node == Some(root) && state.unsynced() > 0 {
-                self.environment.decisions.push_back(Decision::Lose(Store(index as u32)));
+                self.environment.decisions.push_back(Decision::Lose(state.id()));
             }
         }
     }
 
     pub(super) fn ways_to_lose(&self, store: Store) -> u32 {
-        self.stores[store.0 as usize].ways_to_lose()
+        self.stores[self.store_index(store)].ways_to_lose()
     }
 
     /// Decides what of a store survives a crash.
     pub(super) fn lose_writes(&mut self, store: Store, outcome: u32) {
-        let state = &mut self.stores[store.0 as usize];
+        let state = self.store_mut(store);
         let unsynced = state.unsynced();
         let (lost, is_torn) = match outcome as usize {
             lost if lost <= unsynced => (lost, false),

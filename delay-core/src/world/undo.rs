@@ -2,11 +2,8 @@
 //!
 //! A step that may be taken back begins with [`World::begin_kept_step`]; what it changes in the tables is kept there
 //! (`tracked.rs`), the rest here. Between steps only, after [`World::fingerprint`]: nothing is stale then.
-//!
-//! Invariant: what a step cannot have changed without the journal saying that it cannot be done again (stores,
-//! nodes) is not kept.
 
-use super::{Notes, World, environment::KeptEnvironment, op::Outcomes};
+use super::{Notes, World, environment::Environment, op::Outcomes, store::StoreState};
 use crate::{
     hash::Print,
     ids::{Process, Slot},
@@ -20,7 +17,8 @@ pub(super) struct Before {
     shown: Vec<Print>,
     choosing: Vec<(Process, Slot, Outcomes)>,
     sleepers: Vec<(Process, Slot)>,
-    environment: Vec<KeptEnvironment>,
+    /// By step. They stay when steps are taken back, for the room that they have.
+    environments: Vec<(Environment, Vec<StoreState>)>,
 }
 
 /// What is kept of one state.
@@ -40,8 +38,9 @@ struct Kept {
     shown: usize,
     choosing: usize,
     sleepers: usize,
-    /// Whether the environment is kept.
+    /// Whether the environment and the stores are kept: else they were blank.
     environment: bool,
+    has_order: bool,
     now: u64,
     enabled: u32,
     alternatives: u32,
@@ -73,7 +72,8 @@ impl World {
             shown: self.shown.values.len(),
             choosing: self.choosing.len(),
             sleepers: self.sleepers.len(),
-            environment: self.environment.may_change(),
+            environment: !self.environment.is_blank() || !self.stores.is_empty(),
+            has_order: self.has_order,
             now: self.now,
             enabled: self.enabled,
             alternatives: self.alternatives,
@@ -85,14 +85,17 @@ impl World {
             sum: self.sum,
             bag: self.shown.bag,
         };
-        let Before { steps, monitors, shown, choosing, sleepers, environment } = &mut self.before;
+        let Before { steps, monitors, shown, choosing, sleepers, environments } = &mut self.before;
         steps.push(kept);
         monitors.extend(self.monitors.iter().copied().zip(self.hot_since.iter().copied()));
         shown.extend(&self.shown.values);
         choosing.extend(&self.choosing);
         sleepers.extend(&self.sleepers);
         if kept.environment {
-            environment.push(self.environment.kept());
+            environments.resize_with(environments.len().max(steps.len()), Default::default);
+            let (environment, stores) = &mut environments[steps.len() - 1];
+            environment.copy_state(&self.environment);
+            stores.clone_from(&self.stores);
         }
     }
 
@@ -112,6 +115,7 @@ impl World {
             choosing,
             sleepers,
             environment,
+            has_order,
             now,
             enabled,
             alternatives,
@@ -149,10 +153,8 @@ impl World {
         let from = self.before.sleepers.len() - sleepers;
         self.sleepers.clear();
         self.sleepers.extend(self.before.sleepers.drain(from..));
-        self.now = now;
-        if let Some(kept) = environment.then(|| self.before.environment.pop()).flatten() {
-            self.environment.restore(kept);
-        }
+        (self.now, self.has_order) = (now, has_order);
+        self.restore_environment(environment);
         self.stale_processes.clear();
         self.stale_mailboxes.clear();
         self.stale_shared.clear();
@@ -160,12 +162,25 @@ impl World {
         self.first_poll = false;
     }
 
-    /// Takes back a kept step that may have done what is not kept. There was none of that before, or no step would be kept.
-    pub(crate) fn step_back_from_anywhere(&mut self) {
-        self.environment.nodes.clear();
-        self.environment.decisions.clear();
-        self.stores.clear();
-        self.step_back();
+    #[inline]
+    fn restore_environment(&mut self, is_kept: bool) {
+        if is_kept {
+            let (environment, stores) = &self.before.environments[self.before.steps.len()];
+            self.environment.copy_state(environment);
+            self.stores.clone_from(stores);
+        } else {
+            self.environment.make_blank();
+            self.stores.clear();
+        }
+    }
+
+    /// Whether all of the state is in the parts that known steps look at (`parts.rs`).
+    pub(crate) fn is_made_of_parts(&self) -> bool {
+        self.environment.has_budgets_only()
+            && self.stores.is_empty()
+            && !self.has_order
+            && !self.reads_clock()
+            && self.notes.late_set_up == Print::default()
     }
 
     /// Whether the last kept step has shown values of which it is not known that the invariants hold.
@@ -188,12 +203,11 @@ impl World {
         self.histories.forget();
         self.mailboxes.forget();
         self.shared.forget();
-        let Before { steps, monitors, shown, choosing, sleepers, environment } = &mut self.before;
+        let Before { steps, monitors, shown, choosing, sleepers, environments: _ } = &mut self.before;
         steps.clear();
         monitors.clear();
         shown.clear();
         choosing.clear();
         sleepers.clear();
-        environment.clear();
     }
 }

@@ -61,12 +61,12 @@ impl World {
         let process = self.actor;
         match op {
             Op::Sleep(deadline) => {
+                let is_absolute = self.reads_clock() || deadline == u64::MAX;
                 let span = deadline.saturating_sub(self.actors_now());
-                self.journal.note(|| Act::Sleep(span, site));
+                self.journal.note(|| if is_absolute { Act::Wait(op, site) } else { Act::Sleep(span, site) });
                 self.cannot_reduce("timers (sleep, timeout, interval)");
             }
-            Op::Crash(_) | Op::Restart(_) | Op::Down(_) => self.beyond_journal(Beyond::Nodes),
-            Op::Store(..) => self.beyond_journal(Beyond::Storage),
+
             op => {
                 if let Op::Shared { ask, .. } = op
                     && ask.ticket().is_some_and(|ticket| self.is_of_forgotten_origin(ticket))

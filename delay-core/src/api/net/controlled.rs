@@ -247,6 +247,6 @@ impl Watching {
 
 impl Drop for Watching {
     fn drop(&mut self) {
-        backend::within_if(self.execution, |context| context.world.close_signal(self.signal));
+        backend::within_if(self.execution, |context| context.world.forget_connection(self.signal));
     }
 }

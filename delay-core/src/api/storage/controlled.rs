@@ -7,6 +7,7 @@ use crate::{
         leaf::Leaf,
         payload::{Payload, View},
     },
+    hash::{Domain, Print},
     ids::Message,
     live::context::{self, Context, OpenStore},
     world::{
@@ -49,13 +50,13 @@ impl<T: Stored> Controlled<T> {
     /// None if it is open as something else.
     fn open_in(context: &mut Context, name: &str, keeps: Keeps, payload: Payload<T>) -> Option<Self> {
         let (node, execution) = (context.world.node_of(context.world.actor()), context.execution);
-        let is_it = |open: &OpenStore| open.node == node && open.name == name;
-        if let Some(index) = context.stores.iter().position(is_it) {
-            let open = &context.stores[index];
+
+        let store = context.world.open_store(Print::of_text(Domain::Store, name), keeps);
+        if let Some(open) = context.stores.iter().find(|open| open.node == node && open.name == name) {
             let values = Arc::clone(&open.values).downcast().ok().filter(|_| open.keeps == keeps)?;
-            return Some(Self { store: Store::new(index as u32), execution, values, payload });
+            return Some(Self { store, execution, values, payload });
         }
-        let store = context.world.open_store(name, keeps);
+
         let owner = node.map(|root| context.labels.process(&context.world, root));
         let label = owner.map_or_else(|| format!("{name:?}"), |owner| format!("{name:?} on {owner}"));
         context.labels.name_store(store, label);

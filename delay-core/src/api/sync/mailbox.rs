@@ -426,7 +426,8 @@ impl<T, V> Core<T, V> {
             let mut values =
                 if is_owned { mem::replace(self.values.of(context), Values::new()) } else { Values::new() };
             let is_lost = |message| !context.world.holds(self.object, message);
-            let has_lost = is_there && context.world.is_hostile() && values.messages().any(is_lost);
+            let has_lost =
+                is_there && (context.world.is_hostile() || context.world.has_nodes()) && values.messages().any(is_lost);
             let is_meant = !is_there || context.world.receiver_gone(self.object, reception);
             // What is held back may find the name bound anew.
             let is_kept = |message| !is_meant || is_there && context.world.is_held_back(self.object, message);

@@ -194,7 +194,7 @@ impl Timer {
             self.take_up(context);
             let is_known_before = self.settled.is_some() || matches!(self.due, Due::At(_));
             if is_known_before && self.leaf.is_new() {
-                context.world.waits_until();
+                context.world.needs_time_of_day();
                 is_due = self.is_due(context);
             }
             self.time(context)

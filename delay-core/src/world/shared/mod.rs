@@ -198,12 +198,11 @@ impl World {
     }
 
     /// Whether an act cannot be done again here, whatever follows it: what it is about was not made, since its process has got at it by memory that the
-    /// World does not see; or the handle that it names is gone, or may be another's;
-    /// or something is ready now that comes before others (`order.rs`).
+    /// World does not see; or the handle that it names is gone, or may be another's.
     #[inline]
     pub(crate) fn names_another(&self, act: &Act) -> bool {
-        if let Act::AskInOrder(first, then) = act {
-            return self.ahead_of(*first, *then) != 0;
+        if self.names_unknown_host(act) {
+            return true;
         }
         if act.object().is_some_and(|object| !self.was_made(object)) {
             return true;

@@ -9,9 +9,9 @@
 
 use super::{
     Choice, Clocks, World,
-    beyond::Beyond,
     connection::Connection,
     fault::{Faults, Kind, Rule, Time},
+    journal::Act,
     mailbox::Queued,
     node::Node,
     premises::Premises,
@@ -19,11 +19,15 @@ use super::{
     store::Store,
 };
 use crate::{
-    hash::{Domain, Print},
+    hash::Print,
     ids::{Message, Object, Process},
     name::{Histories, Point},
 };
 use std::collections::VecDeque;
+
+mod fingerprint;
+
+pub(super) use fingerprint::with_environment;
 
 /// Most nodes among which partitions are explored: each way to cut them in two is an alternative.
 const PARTITIONED_NODES_MAX: usize = 8;
@@ -80,21 +84,38 @@ impl Environment {
         !self.is_hostile && self.late.is_empty() && self.decisions.is_empty() && self.deadlines.is_empty()
     }
 
-    /// Whether a step can change it, without nodes.
+    /// Whether it is as every execution without faults begins.
     #[inline]
-    pub(super) fn may_change(&self) -> bool {
-        self.is_hostile
+    pub(super) fn is_blank(&self) -> bool {
+        !self.is_hostile && self.budgets.len() == 1 && self.has_budgets_only()
     }
 
-    /// What a step can change of it, without nodes. What was possible and met, was so in some execution.
-    pub(super) fn kept(&self) -> KeptEnvironment {
-        KeptEnvironment { budgets: self.budgets.clone(), late: self.late.clone(), spent: self.spent }
+    #[inline]
+    pub(super) fn has_budgets_only(&self) -> bool {
+        self.nodes.is_empty() && self.deadlines.is_empty() && self.connections.is_empty()
     }
 
-    /// Is again as it was.
-    pub(super) fn restore(&mut self, kept: KeptEnvironment) {
-        let KeptEnvironment { budgets, late, spent } = kept;
-        (self.budgets, self.late, self.spent) = (budgets, late, spent);
+    /// Copies what a step can change. What was possible and met, was so in some execution.
+    pub(super) fn copy_state(&mut self, other: &Self) {
+        self.budgets.clone_from(&other.budgets);
+        self.nodes.clone_from(&other.nodes);
+        self.late.clone_from(&other.late);
+        self.deadlines.clone_from(&other.deadlines);
+        self.connections.clone_from(&other.connections);
+        self.decisions.clone_from(&other.decisions);
+        (self.is_hostile, self.is_cut, self.is_over) = (other.is_hostile, other.is_cut, other.is_over);
+        (self.is_crashing, self.spent) = (other.is_crashing, other.spent);
+    }
+
+    /// Takes back a step that began where it was blank.
+    #[inline]
+    pub(super) fn make_blank(&mut self) {
+        self.is_hostile = false;
+        self.budgets.truncate(1);
+        self.nodes.clear();
+        self.deadlines.clear();
+        self.connections.clear();
+        self.decisions.clear();
     }
 
     pub(super) fn reset(&mut self) {
@@ -129,14 +150,6 @@ impl Environment {
         (*is_cut, *is_over, *is_crashing) = (false, false, false);
         (*spent, *possible, *met) = (0, 0, 0);
     }
-}
-
-/// What a step can change of an environment without nodes.
-#[derive(Debug)]
-pub(super) struct KeptEnvironment {
-    budgets: Vec<(Print, Faults)>,
-    late: Vec<(Object, Queued)>,
-    spent: u32,
 }
 
 /// A move of `FAULTS`.
@@ -193,7 +206,7 @@ impl World {
 
     /// A budget of its own for some messages or nodes, on behalf of the actor.
     pub fn add_budget(&mut self, faults: Faults) -> Rule {
-        self.beyond_step(Beyond::Faults);
+        self.note_set_up(Act::AddBudget(faults));
         if faults.is_any() && !self.names.keeps_histories() {
             // What was held back stands in an order of what it is: the path is run anew, with histories.
             self.notes.early.get_or_insert(Point::Start(Print::default()));
@@ -391,92 +404,6 @@ impl World {
         }
         Some(Next::Stay(Process::FAULTS))
     }
-
-    /// What the environment's state adds to a fingerprint.
-    pub(super) fn environment_print(&self, print: Print) -> Print {
-        let Some((bag, flags)) = self.environment_bag() else { return print };
-        let mut print = with_environment(print, bag, flags);
-        for decision in &self.environment.decisions {
-            print = print.and(match decision {
-                Decision::Skew(root) => self.names.process_print(*root),
-                Decision::Lose(store) => self.store_print(*store),
-            });
-        }
-        print
-    }
-
-    /// What it adds to the fingerprint, but for what is to be decided first; nothing where nothing can happen.
-    pub(super) fn environment_bag(&self) -> Option<(Print, u64)> {
-        let Environment {
-            // Constant for a search.
-            time: _,
-            premises: _,
-            skew: _,
-            clocks: _,
-            asked: _,
-            budgets,
-            is_hostile: _,
-            nodes,
-            is_cut,
-            deadlines,
-            connections,
-            late,
-            decisions,
-            is_over,
-            // Never so between steps.
-            is_crashing: _,
-            // How the state was reached.
-            spent: _,
-            possible: _,
-            met: _,
-        } = &self.environment;
-        if nodes.is_empty() && !self.environment.is_hostile && deadlines.is_empty() {
-            return None;
-        }
-        let times = deadlines.iter().map(|time| Print::of(Domain::Clock).with(*time));
-        let open = connections.iter().map(|connection| self.connection_print(connection));
-        let mut bag = times.chain(open).fold(Print::default(), Print::plus);
-        #[cfg(feature = "test-hooks")]
-        let budgets = self.unless(super::masked::Part::Budgets, budgets);
-        // Pitfall B.3: what can still go wrong decides what can still be reached.
-        for (name, faults) in budgets {
-            let words = Kind::ALL.into_iter().map(|kind| faults.left(kind));
-            bag = bag.plus(words.fold(Print::of(Domain::Budget).and(*name), |print, left| print.with(u64::from(left))));
-        }
-        for node in nodes {
-            // Its mail and its budget are what its spawner said, which is in `initial`; who watches or has a handle, histories tell.
-            let Node {
-                root,
-                initial,
-                is_up,
-                side,
-                first_message,
-                mail: _,
-                rule: _,
-                watchers: _,
-                handles: _,
-                ahead,
-                drift,
-                slow,
-            } = node;
-            let flags = u64::from(*is_up) | u64::from(*is_cut && *side != nodes[0].side) << 1 | u64::from(*drift) << 2;
-            let name = self.names.process_print(*root).plus(self.old_mail_print(*first_message));
-            // A restart begins with what its spawner knew, whatever was forgotten since.
-            bag = bag.plus(Print::of(Domain::Node).and(name).and(*initial).with(flags).with(*ahead).with(*slow));
-        }
-        for message in late {
-            let (object, queued) = message;
-            let sender = self.names.sender_print(queued.sender);
-            let late = Print::of(Domain::Late).and(self.names.object_print(*object)).and(sender).and(queued.id);
-            bag = bag.plus(self.late_print(late, message));
-        }
-        Some((bag, u64::from(*is_cut) | u64::from(*is_over) << 1 | (decisions.len() as u64) << 2))
-    }
-}
-
-/// The fingerprint with that of an environment in which nothing is to be decided first.
-pub(super) fn with_environment(print: Print, bag: Print, flags: u64) -> Print {
-    Print::of(Domain::Environment).and(print).and(bag).with(flags)
 }
 
 /// What the environment did in a step, for people.
