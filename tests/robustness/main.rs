@@ -3,6 +3,7 @@
 
 mod alike;
 mod beginning;
+mod edited;
 mod endless;
 mod ends;
 mod memory;

@@ -102,7 +102,7 @@ impl Session<'_, '_> {
         let mut live = self.program.live();
         let unlimited = self.unlimited();
         let silence = self.prints.silence();
-        let replayed = quiet::muted(|| replay::replay(&mut live, explorer, trace, &mut unlimited.meter()));
+        let replayed = quiet::muted(|| replay::replay_or_repair(&mut live, explorer, trace, &mut unlimited.meter()));
         drop(silence);
         if shown == Shown::Yes {
             let path = live.path().to_vec();

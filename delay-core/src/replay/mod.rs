@@ -1,6 +1,8 @@
 //! Puts an execution through Live again: by its explorer and its deviations.
 
+mod align;
 pub mod minimise;
+pub mod repair;
 
 use crate::{
     explorer::Explorer,
@@ -19,6 +21,8 @@ pub struct Replayed {
     pub events: Vec<trace::event::Event>,
     /// The violation, if there was one.
     pub violation: Option<Violation>,
+    /// The closest execution by events, if the decisions no longer lead to them. Set by [`replay_or_repair`].
+    pub repaired: Option<Box<repair::Repaired>>,
 }
 
 /// Follows a trace and writes down what happens now. The result's verdict is `Diverged` if the program cannot follow.
@@ -51,7 +55,30 @@ pub fn replay<E: Explorer>(live: &mut Live<'_>, explorer: &E, trace: &Trace, met
     now.violation = violation.as_ref().map(Violation::lines).unwrap_or_default();
     now.steps = live.path().len() as u64;
     now.delays = now.schedule.iter().map(|deviation| u64::from(deviation.delays)).sum();
-    Replayed { trace: now, events: live.events().to_vec(), violation }
+    Replayed { trace: now, events: live.events().to_vec(), violation, repaired: None }
+}
+
+/// Follows a trace by its decisions, and also by its events unless the decisions still lead to those events or to a failure.
+pub fn replay_or_repair<E: Explorer>(
+    live: &mut Live<'_>,
+    explorer: &E,
+    trace: &Trace,
+    meter: &mut Meter<'_>,
+) -> Replayed {
+    let now = replay(live, explorer, trace, meter);
+    let is_followed = match now.trace.verdict {
+        Verdict::Fail => true,
+        Verdict::Pass => {
+            let mut events = now.trace.events.iter().filter(|line| repair::is_followed(line));
+            trace.events.iter().filter(|line| repair::is_followed(line)).all(|line| events.next() == Some(line))
+        }
+        Verdict::Diverged { .. } => false,
+    };
+    if is_followed {
+        now
+    } else {
+        Replayed { repaired: repair::repair(live, explorer, trace, meter).map(Box::new), ..now }
+    }
 }
 
 /// Names the process behind each deviation, as it is in the present execution.
