@@ -9,10 +9,19 @@ use delay::{
 use delay_core::{
     harness::Erased,
     live::{Live, Options},
-    replay::{repair::Repaired, replay_or_repair},
-    search::budget::{Budget, Limits},
+    replay::{
+        repair::Repaired,
+        replay_or_repair,
+        story::{Ending, Story},
+    },
+    search::{
+        Deviation,
+        budget::{Budget, Limits},
+        run,
+    },
     trace::Verdict,
 };
+use delay_explorers::round_robin::RoundRobin;
 use std::sync::atomic::AtomicBool;
 
 /// Finds a failure of `body(false)` and follows its trace in the edited program, `body(true)`.
@@ -22,8 +31,7 @@ fn repaired<F: Future<Output = ()>>(checker: Checker, body: impl Fn(bool) -> F +
     let (erased, interrupted) = (Erased(&edited), AtomicBool::new(false));
     let mut live = Live::new(&erased, Options { faults: trace.faults, ..Options::default() });
     let budget = Budget::start(Limits::default(), &interrupted, &|_, _| {});
-    let now =
-        replay_or_repair(&mut live, &delay_explorers::round_robin::RoundRobin::default(), &trace, &mut budget.meter());
+    let now = replay_or_repair(&mut live, &RoundRobin::default(), &trace, &mut budget.meter());
     let repaired = *now.repaired.expect("the decisions no longer fit");
     assert_eq!(checker.replay(&repaired.replayed.trace, edited), repaired.replayed.trace);
     repaired
@@ -150,4 +158,23 @@ fn a_loop_is_found_again() {
         }
     };
     assert_followed(&repaired(Checker::new(), body), &Verdict::Fail);
+}
+
+#[test]
+fn a_deviation_is_judged_by_leaving_it_out() {
+    let body = async || {
+        let (_, second, third) = (choose(2).await, choose(2).await, choose(2).await);
+        assert!(second == 1, "another failure");
+        assert!(third == 0);
+    };
+    let (erased, interrupted, explorer) = (Erased(&body), AtomicBool::new(false), RoundRobin::default());
+    let budget = Budget::start(Limits::default(), &interrupted, &|_, _| {});
+    let deviations = [0, 1, 2].map(|step| Deviation { step, delays: 1 });
+    let mut live = Live::new(&erased, Options::default());
+    live.narrate();
+    run(&mut live, &explorer, &deviations, None, &mut budget.meter());
+    let mut story = Story::of(&live, &deviations);
+    story.explain(&mut live, &explorer, &mut budget.meter());
+    let without: Vec<_> = story.turns.iter().filter_map(|turn| turn.without).collect();
+    assert_eq!(without, [Ending::FailsAlike, Ending::FailsOtherwise, Ending::Passes]);
 }

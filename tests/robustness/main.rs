@@ -9,6 +9,7 @@ mod ends;
 mod memory;
 mod orders;
 mod panics;
+mod reports;
 mod uncontrolled;
 mod unseen;
 mod withdrawn;

@@ -1,5 +1,6 @@
 //! The commands, one file each, and what they share: from the command line to the tests that are there.
 
+pub(crate) mod attach;
 pub(crate) mod check;
 pub(crate) mod help;
 pub(crate) mod list;

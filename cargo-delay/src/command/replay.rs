@@ -2,7 +2,10 @@
 //!
 //! Invariant: whether the program follows the trace is judged by the test alone.
 
-use super::{find_tests, verbosity};
+use super::{
+    attach::{self, AttachArgs},
+    find_tests, verbosity,
+};
 use crate::{
     cargo_args::CargoArgs,
     cli::{OutputArgs, ReplayArgs},
@@ -21,7 +24,7 @@ use std::path::{self, Path, PathBuf};
 
 /// Replays the trace named on the command line.
 pub(crate) fn replay(arguments: &ReplayArgs, output: &OutputArgs) -> Result<Code, Error> {
-    let ReplayArgs { trace, cargo } = arguments;
+    let ReplayArgs { trace, attach, cargo } = arguments;
     let Some(trace) = trace else {
         return Err(Error::Usage(nothing_to_replay(&Workspace::load(cargo)?)));
     };
@@ -36,6 +39,9 @@ pub(crate) fn replay(arguments: &ReplayArgs, output: &OutputArgs) -> Result<Code
     }
     let tests = find_tests(&workspace, &in_package(cargo, &header.package), output)?;
     let test = the_test(&tests, &header)?;
+    if *attach != AttachArgs::default() {
+        return attach::attach(test, &trace, attach);
+    }
     let run = follow(test, &trace)?;
     let mut terminal = Terminal::new(anstream::stderr(), verbosity(output));
     match &run.story.replayed {

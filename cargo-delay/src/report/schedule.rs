@@ -23,7 +23,7 @@ pub(crate) fn coloured(report: &str) -> String {
 
 /// The second column of a line that begins with a step.
 fn actor(line: &str) -> Option<&str> {
-    let mut columns = line.trim_start().split("  ");
+    let mut columns = line.trim_start_matches(['>', ' ']).split("  ");
     columns.next()?.parse::<u64>().ok()?;
     columns.next()
 }
@@ -36,7 +36,7 @@ mod tests {
     fn delays_faults_and_the_last_event_stand_out() {
         let expected = format!(
             "-- a panic's text\nschedule: 3 steps\n  1  a  sends 1 to b\n{WARNING}     -- 1 delay: now faults{WARNING:#}\n\
-             {FAULT}  2  faults  crashes b{FAULT:#}\n{ERROR}  3  a  panics{ERROR:#}\n\nreplay it"
+             {FAULT}  2  faults  crashes b{FAULT:#}\n{ERROR}> 3  a  panics{ERROR:#}\n\nreplay it"
         );
         assert_eq!(coloured(&anstream::adapter::strip_str(&expected).to_string()), expected);
     }

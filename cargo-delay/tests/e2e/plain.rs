@@ -33,7 +33,7 @@ fn a_failure_is_told_whole_in_the_captured_output() {
         "test result: FAILED. 1 passed; 2 failed",
         "fails: panic in main: assertion `left == right` failed: votes out of order",
         "  at src/lib.rs:",
-        "sends 0 to mpsc main#1",
+        "sends 0 to mpsc@lib.rs:",
         "replay it with: cargo delay replay TARGET/delay/votes/votes__fails.trace",
     ] {
         assert!(text.contains(part), "{part:?} is not in\n{text}");

@@ -20,12 +20,44 @@ fn a_trace_replays_the_same_each_time_until_the_program_changes() {
     let pinned = format!("delay-snapshots/{pin}");
     assert_eq!(project.delay(&["replay", &pinned]).ends_with(0).report(), first, "the pin is the same trace");
 
+    steps(&project, trace.to_str().unwrap());
+    let by_variable = |value| project.cargo_test(&[("DELAY_REPLAY", value)], &["--lib", "--", "--nocapture"]);
+    by_variable("last").ends_with(101).says(&["replayed one execution, without a search: fail"]);
+    by_variable("no.trace").ends_with(101).says(&["DELAY_REPLAY: cannot read no.trace"]);
+
     project.write("src/lib.rs", &RING.replace("// one more step here", "delay::task::yield_now().await;"));
+    replay().ends_with(0).says(&["goes on", "as recorded: fail", "the trace was followed by its events\n"]);
+
+    project.write("src/lib.rs", &RING.replace("choose(2)", "choose(1)"));
     let diverged = replay().ends_with(120);
     insta::assert_snapshot!("diverged", diverged.report());
 
     project.write("src/lib.rs", &RING.replace("leaders < 2", "leaders < 9"));
     replay().ends_with(100).says(&["DIFFERS", "recorded: fail: panic in main: two leaders", "seen now: pass"]);
+    by_variable(trace.to_str().unwrap()).ends_with(0).says(&["without a search: pass"]);
+    assert!(by_variable("last").ends_with(0).stdout.contains("every reachable state"));
+}
+
+fn steps(project: &Project, trace: &str) {
+    let typed = |option: &str, input: &str| {
+        project.write("input", input);
+        let mut command = project.command(&["replay", trace, option]);
+        command.stdin(std::fs::File::open(project.path("input")).unwrap());
+        project.outcome(command)
+    };
+    typed("--step", "\nt\n9\n/nothing\n/main  joins b\n1\nc\n").says(&[
+        "stopped before step 1 of 4: a chooses 1 of 2, at src/lib.rs:8",
+        "stopped before step 2",
+        "main waits for a to end",
+        "there is no step 9: the last is 4",
+        "no event contains \"nothing\"",
+        "stopped before step 4",
+        "starting again\nstopped before step 1",
+        "panics: two leaders",
+    ]);
+    typed("--stop-at=b chooses", "").says(&["stopped before step 2"]).does_not_say("joins");
+    typed("--debugger=env", "").ends_with(101).says(&["replayed one execution"]);
+    typed("--debugger=no-such-debugger", "").says(&["error", "no-such-debugger"]);
 }
 
 #[test]

@@ -8,6 +8,7 @@
 pub(crate) use crate::live::context::is_controlled;
 use crate::{
     hash::Print,
+    ids::Object,
     live::context::{self, Context},
     verdict::Violation,
 };
@@ -23,8 +24,14 @@ pub(crate) enum Side<C, T> {
 
 /// Makes a handle for where we are.
 #[inline]
+#[track_caller]
 pub(crate) fn choose<C, T>(controlled: impl FnOnce(&mut Context) -> C, tokio: impl FnOnce() -> T) -> Side<C, T> {
-    match context::with(controlled) {
+    let site = std::panic::Location::caller();
+    let made = context::with(|context| {
+        context.labels.creation = Some(site);
+        controlled(context)
+    });
+    match made {
         Some(handle) => Side::Controlled(handle),
         None => Side::Tokio(tokio()),
     }
@@ -73,6 +80,20 @@ pub(crate) fn misplaced() -> ! {
 #[inline]
 pub(crate) fn within_if<R>(execution: u64, f: impl FnOnce(&mut Context) -> R) -> Option<R> {
     context::with(|context| (context.execution == execution).then(|| f(context))).flatten()
+}
+
+/// Shows in reports what the caller found in an object or did to it. The object's name follows the text.
+#[inline]
+#[track_caller]
+pub(crate) fn note(object: Object, text: impl FnOnce() -> String) {
+    let site = std::panic::Location::caller();
+    if context::with(|context| context.labels.is_narrated()) == Some(true) {
+        // Outside the borrow: showing a value is the user's code.
+        let text = text();
+        context::with(|context| {
+            context.note(site, |context| format!("{text} {}", context.labels.object(&context.world, object)))
+        });
+    }
 }
 
 /// A random number of the running task; none outside a controlled execution.

@@ -303,7 +303,7 @@ fn either(words: &[&str]) -> String {
 }
 
 /// The variables that work without the command line tool.
-const VARIABLES: [&str; 16] = [
+const VARIABLES: [&str; 18] = [
     "DELAY_EXPLORER",
     "DELAY_MODE",
     "DELAY_REDUCTION",
@@ -316,6 +316,8 @@ const VARIABLES: [&str; 16] = [
     "DELAY_FINGERPRINTS",
     "DELAY_MAX_STEPS",
     "DELAY_JOBS",
+    "DELAY_REPLAY",
+    "DELAY_STOP_AT",
     "DELAY_SHARD",
     "DELAY_CHECKPOINT",
     "DELAY_CHECKPOINT_EVERY",
@@ -332,7 +334,7 @@ pub(super) fn unknown_variables() -> Vec<String> {
 }
 
 /// What a variable holds; an empty one is not set.
-fn variable(name: &str) -> Option<String> {
+pub(super) fn variable(name: &str) -> Option<String> {
     env::var(name).ok().filter(|value| !value.is_empty())
 }
 

@@ -1,32 +1,31 @@
 //! The text a person reads when a test fails.
 
-use super::session::Failure;
+use super::{schedule::Table, session::Failure};
 use crate::{
     coverage::count,
-    trace::{Deviation, Trace, Verdict, event::Event},
-    verdict::{Violation, place},
-    world::op::Site,
+    replay::story::{Ending, Neighbour, Story},
+    trace::event::{Event, is_users},
+    verdict::{Violation, Wait, place},
 };
-use std::{fmt::Write as _, path::Path};
+use std::fmt::Write as _;
 
-/// Most lines of a schedule that are shown; the whole of it is in the saved trace.
-const LINES_MAX: usize = 200;
+/// The violation with the names of the schedule below it.
+fn violation(failure: &Failure) -> &Violation {
+    failure.story.violation.as_ref().unwrap_or(&failure.violation)
+}
 
 /// One line: what was violated.
 pub fn title(failure: &Failure) -> String {
-    failure.violation.to_string().lines().next().unwrap_or_default().to_owned()
+    violation(failure).to_string().lines().next().unwrap_or_default().to_owned()
 }
 
 /// The whole report. `how` says how it was found, `replay` how to see it again.
 pub fn report(failure: &Failure, how: &str, replay: Option<&str>) -> String {
     let mut text = String::new();
-    match &failure.violation {
+    match violation(failure) {
         Violation::Deadlock { waits } | Violation::Waiting { waits } => {
             let _ = writeln!(text, "{}", title(failure));
-            for wait in waits {
-                let places = wait.ops.iter().zip(&wait.sites).map(|(op, site)| format!("{op}, at {site}"));
-                let _ = writeln!(text, "  {} waits for {}", wait.process, places.collect::<Vec<_>>().join(" or for "));
-            }
+            text.push_str(&self::waits(waits));
         }
         violation => {
             let _ = writeln!(text, "{violation}");
@@ -44,63 +43,52 @@ pub fn report(failure: &Failure, how: &str, replay: Option<&str>) -> String {
         trace.explorer,
         trace.seed
     );
-    schedule(&mut text, &trace.schedule, &failure.events);
+    text.push_str(&Table::of(&failure.story).folded());
+    why(&mut text, &failure.story);
     if let Some(replay) = replay {
         let _ = writeln!(text, "\nreplay it with: {replay}");
     }
     text
 }
 
-/// The events in columns, with the deviations where they were made.
-pub fn events(trace: &Trace, events: &[Event]) -> String {
+/// Who waits for what and where, a line each.
+pub(super) fn waits(waits: &[Wait]) -> String {
     let mut text = String::new();
-    // An execution that has left its trace was not made by the trace's deviations.
-    let deviations: &[Deviation] = match trace.verdict {
-        Verdict::Fail | Verdict::Pass => &trace.schedule,
-        Verdict::Diverged { .. } => &[],
-    };
-    schedule(&mut text, deviations, events);
+    for wait in waits {
+        let places = wait.ops.iter().zip(&wait.sites).map(|(op, site)| format!("{op}, at {site}"));
+        let _ = writeln!(text, "  {} waits for {}", wait.process, places.collect::<Vec<_>>().join(" or for "));
+    }
     text
 }
 
-fn schedule(text: &mut String, deviations: &[Deviation], events: &[Event]) {
-    let width = events.iter().map(|event| event.process.chars().count()).max().unwrap_or(0).min(24);
-    let what = events.iter().map(|event| event.text.chars().count()).max().unwrap_or(0).min(60);
-    let skipped = events.len().saturating_sub(LINES_MAX);
-    let mut deviations = deviations.iter().peekable();
-    if skipped > 0 {
-        let _ = writeln!(text, "  .. {} before; the saved trace has them all", count(skipped as u64, "event"));
-    }
-    for (index, event) in events.iter().enumerate() {
-        while let Some(deviation) = deviations.next_if(|deviation| u64::from(deviation.step) < event.step) {
-            if index >= skipped {
-                let delays = count(u64::from(deviation.delays), "delay");
-                let _ = writeln!(text, "  {:>4}  -- {delays}: now {}", "", deviation.process);
-            }
-        }
-        if index >= skipped {
-            line(text, event, width, what);
-        }
-    }
+/// An event in one line.
+pub(super) fn sentence(event: &Event) -> String {
+    let site = event.site.filter(|site| is_users(site)).map(|site| format!(", at {}", place(site)));
+    format!("{} {}{}", event.process, event.text.lines().next().unwrap_or_default(), site.unwrap_or_default())
 }
 
-/// Whether a place is the user's: what the engine does by itself, or a trait of std for the user, is shown without one.
-fn is_users(site: Site) -> bool {
-    let file = Path::new(site.file());
-    // Of this very file.
-    let is_ours = Path::new(file!()).ancestors().nth(2).is_some_and(|sources| file.starts_with(sources));
-    let is_stds = site.file().starts_with("/rustc/") || site.file().contains("/lib/rustlib/src/rust/library/");
-    !is_ours && !is_stds
-}
-
-fn line(text: &mut String, event: &Event, width: usize, what: usize) {
-    let step = if event.step == 0 { String::new() } else { event.step.to_string() };
-    let site = event.site.filter(|site| is_users(site)).map(place).unwrap_or_default();
-    let mut lines = event.text.lines();
-    let first = lines.next().unwrap_or_default();
-    let row = format!("  {step:>4}  {:<width$}  {first:<what$}  {site}", event.process);
-    let _ = writeln!(text, "{}", row.trim_end());
-    for more in lines {
-        let _ = writeln!(text, "  {:>4}  {:<width$}  {more}", "", "");
+fn why(text: &mut String, story: &Story) {
+    if !story.chain.is_empty() {
+        text.push_str("(> marks the chain of causes that ends in the failure)\n");
+    }
+    let Some(Neighbour { instead, ending }) = &story.nearest else {
+        if story.failing > 0 {
+            let _ = writeln!(
+                text,
+                "\nwhy: no single decision was found to blame; {} failed too",
+                count(story.failing.into(), "nearby execution")
+            );
+        }
+        return;
+    };
+    let outcome = match ending {
+        Ending::Cut(steps) => format!("runs {} without failing", count(*steps as u64, "step")),
+        _ => "passes".to_owned(),
+    };
+    let here = story.events.iter().find(|event| event.step == instead.step).map(sentence).unwrap_or_default();
+    let _ = writeln!(text, "\nwhy: the test {outcome} if step {} goes differently", instead.step);
+    let _ = writeln!(text, "  here:     {here}\n  instead:  {}", sentence(instead));
+    if here == sentence(instead) && instead.text.starts_with("receives ") {
+        text.push_str("  (another message that reads the same; `Payload::visible()` shows values)\n");
     }
 }

@@ -66,9 +66,8 @@ impl Run<'_, '_> {
                 (PinVerdict::Diverged, text::print(&pinned.trace))
             }
             Verdict::Fail => {
-                if let Some(violation) = now.violation.clone().filter(|_| resolved.config.expect == Expect::Pass) {
-                    let (trace, events) = (now.trace.clone(), now.events.clone());
-                    let report = self.tell(&Failure { trace, events, violation }, "pinned", Some(&pinned.path));
+                if let Some(failure) = Failure::of(now).filter(|_| resolved.config.expect == Expect::Pass) {
+                    let report = self.tell(&failure, "pinned", Some(&pinned.path));
                     self.say(&format!("the pinned trace {name} fails: {report}"));
                     let violation = now.trace.violation.join("\n");
                     let message = format!("{}: the pinned trace {name} fails: {violation}", self.name.path);

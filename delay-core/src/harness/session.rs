@@ -3,12 +3,13 @@
 use super::{
     Checkpoint, Expect,
     quiet::{self, Prints},
+    stepper,
 };
 use crate::{
     explorer::Explorer,
     limits,
-    live::{Lasso, Status},
-    replay::{self, Replayed, minimise},
+    live::{Lasso, Live, Status, traced},
+    replay::{self, Replayed, minimise, repair, story::Story},
     search::{
         self, Finding, Outcome, Program, Ran, Settings, Stop,
         budget::{Budget, Limits},
@@ -28,10 +29,14 @@ pub(super) enum Work {
 }
 
 /// Whether a person is to see what a replayed execution prints.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum Shown {
     Yes,
     No,
+    /// As it happens, in the only execution: a debugger's breakpoints are hit once.
+    Once,
+    /// Step by step from this step or event on.
+    Until(String),
 }
 
 /// A failing execution, confirmed and minimised.
@@ -43,6 +48,16 @@ pub struct Failure {
     pub events: Vec<crate::trace::event::Event>,
     /// What was violated.
     pub violation: Violation,
+    /// What the report shows.
+    pub story: Story,
+}
+
+impl Failure {
+    /// The failure of a replay, if it has one.
+    pub(super) fn of(replayed: &Replayed) -> Option<Self> {
+        let Replayed { trace, events, violation, story, repaired: _ } = replayed.clone();
+        Some(Self { trace, events, violation: violation?, story })
+    }
 }
 
 /// A finding, run once more.
@@ -84,11 +99,11 @@ impl std::fmt::Debug for Session<'_, '_> {
     }
 }
 
-impl Session<'_, '_> {
+impl<'b> Session<'_, 'b> {
     pub(super) fn run<E: Explorer>(&mut self, explorer: &E) {
         let done = match self.work.clone() {
             Work::Explore => self.explore(explorer),
-            Work::Replay(trace, shown) => Done::Replayed(self.replay(explorer, &trace, shown)),
+            Work::Replay(trace, shown) => Done::Replayed(self.replay(explorer, &trace, &shown)),
         };
         self.done = Some(done);
     }
@@ -98,15 +113,35 @@ impl Session<'_, '_> {
         self.budget.with_limits(Limits::default())
     }
 
-    fn replay<E: Explorer>(&self, explorer: &E, trace: &Trace, shown: Shown) -> Replayed {
-        let mut live = self.program.live();
+    fn replay<E: Explorer>(&self, explorer: &E, trace: &Trace, shown: &Shown) -> Replayed {
         let unlimited = self.unlimited();
+        let meter = &mut unlimited.meter();
+        if *shown == Shown::Once {
+            let once = traced::aloud(|| replay::replay(&mut self.narrator(trace), explorer, trace, meter));
+            if once.trace.verdict == Verdict::Fail {
+                return once;
+            }
+        }
         let silence = self.prints.silence();
-        let replayed = quiet::muted(|| replay::replay_or_repair(&mut live, explorer, trace, &mut unlimited.meter()));
+        let mut replayed = quiet::muted(|| replay::replay_or_repair(&mut self.program.live(), explorer, trace, meter));
+        // Any failure will do for a pin, but a person has asked for these events.
+        if *shown != Shown::No && replayed.trace.verdict == Verdict::Fail && replayed.trace.events != trace.events {
+            let repaired = quiet::muted(|| repair::repair(&mut self.program.live(), explorer, trace, meter));
+            replayed.repaired = repaired.filter(|repaired| repaired.replayed.violation.is_some()).map(Box::new);
+        }
+        let Replayed { trace, story, .. } = match &mut replayed.repaired {
+            Some(repaired) => &mut repaired.replayed,
+            None => &mut replayed,
+        };
+        let is_reported = *shown != Shown::No || story.violation.is_some() && self.expect == Expect::Pass;
+        let path = if is_reported { self.narrate(explorer, trace, story) } else { Vec::new() };
         drop(silence);
-        if shown == Shown::Yes {
-            let path = live.path().to_vec();
-            self.prints.show(&mut live, &path, "the execution once more");
+        match shown {
+            Shown::No | Shown::Once => {}
+            Shown::Yes => self.prints.show(&mut self.narrator(trace), &path, "the execution once more"),
+            Shown::Until(stop) => {
+                traced::aloud(|| stepper::step_through(&mut self.narrator(trace), &path, story, stop))
+            }
         }
         replayed
     }
@@ -128,9 +163,10 @@ impl Session<'_, '_> {
         // From here on it is about this execution, which a replay must find under the same.
         (self.program.options.premises_are_given, self.program.options.patience) = (true, u64::MAX);
         (self.on_failure)(&first);
-        let (finding, failure) = self.minimise(explorer, finding, first);
+        let mut failure = self.minimise(explorer, finding, first);
+        let path = self.narrate(explorer, &failure.trace, &mut failure.story);
         drop(silence);
-        self.show(explorer, &finding);
+        self.prints.show(&mut self.narrator(&failure.trace), &path, "the failing execution once more");
         Done::Explored { outcome, failure: Some(failure) }
     }
 
@@ -171,30 +207,43 @@ impl Session<'_, '_> {
         run(&mut program.live(), explorer, &[], None, &mut self.budget.meter());
     }
 
-    /// A failing execution once more, for a person to see what it prints.
-    fn show<E: Explorer>(&self, explorer: &E, finding: &Finding) {
+    /// A narrated program that watches the trace's loop.
+    fn narrator(&self, trace: &Trace) -> Live<'b> {
         let mut live = self.program.live();
-        let unlimited = self.unlimited();
-        live.watch(Lasso::of(&finding.violation));
-        let silence = self.prints.silence();
-        run(&mut live, explorer, &finding.deviations, None, &mut unlimited.meter());
-        drop(silence);
-        let path = live.path().to_vec();
-        self.prints.show(&mut live, &path, "the failing execution once more");
+        live.narrate();
+        live.watch(trace.lasso);
+        // A search knows its splits by their places, which also holds for other executions than this one.
+        if matches!(self.work, Work::Replay(..)) {
+            live.follow_splits(&trace.splits);
+        }
+        live
     }
 
-    fn minimise<E: Explorer>(&self, explorer: &E, finding: Finding, first: Failure) -> (Finding, Failure) {
+    /// Replaces the story of a trace by a narrated and explained one. Returns the execution's choices.
+    fn narrate<E: Explorer>(&self, explorer: &E, trace: &Trace, story: &mut Story) -> Vec<Choice> {
+        let (mut live, unlimited, deviations) = (self.narrator(trace), self.unlimited(), replay::deviations(trace));
+        quiet::muted(|| run(&mut live, explorer, &deviations, None, &mut unlimited.meter()));
+        let path = live.path().to_vec();
+        // Otherwise the program is not deterministic, and the report keeps what was recorded.
+        if live.violation().map(Violation::kind) == story.violation.as_ref().map(Violation::kind) {
+            *story = Story::of(&live, &deviations);
+            quiet::muted(|| story.explain(&mut live, explorer, &mut unlimited.meter()));
+        }
+        path
+    }
+
+    fn minimise<E: Explorer>(&self, explorer: &E, finding: Finding, first: Failure) -> Failure {
         let unlimited = self.unlimited();
         let smallest = minimise::minimise(self.program, explorer, finding.clone(), &unlimited);
         if smallest == finding {
-            return (finding, first);
+            return first;
         }
         match self.record(explorer, &smallest) {
             Ok(Recorded { failure, doubts, .. }) if doubts.is_empty() => {
                 (self.on_failure)(&failure);
-                (smallest, failure)
+                failure
             }
-            _ => (finding, first),
+            _ => first,
         }
     }
 
@@ -234,7 +283,8 @@ impl Session<'_, '_> {
             schedule,
             events: live.events().iter().map(Into::into).collect(),
         };
-        let failure = Failure { trace, events: live.events().to_vec(), violation };
+        let failure =
+            Failure { trace, events: live.events().to_vec(), violation, story: Story::of(&live, &finding.deviations) };
         Ok(Recorded { failure, path: live.path().to_vec(), doubts: live.world().doubts() })
     }
 }

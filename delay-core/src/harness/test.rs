@@ -10,21 +10,19 @@ use super::{
     problem,
     quiet::{self, Prints},
     registry::Registry,
-    session::Shown,
     unknown_explorer, work,
 };
 use crate::{
     live::Body,
     protocol::{
-        Command, ErrorKind, Event, Finding, Finished, Overrides, Progress as ProgressEvent, REQUEST_ENV, ReplayOutcome,
-        Replayed as ReplayedEvent, Request, Started, TestRecord, Verdict as VerdictEvent,
+        Command, ErrorKind, Event, Finding, Finished, Overrides, Progress as ProgressEvent, REQUEST_ENV, Request,
+        Started, TestRecord, Verdict as VerdictEvent,
     },
-    replay::{self, Replayed},
     search::{
         Stop,
         budget::{Budget, Limits, Progress},
     },
-    trace::{TestName, Trace, Verdict, pin, text},
+    trace::{TestName, Verdict, pin, text},
 };
 use std::{
     env,
@@ -119,16 +117,16 @@ pub(super) struct Run<'r, 'b> {
 }
 
 /// How the test ends.
-struct Ended {
-    finished: Finished,
-    panics_with: Option<String>,
+pub(super) struct Ended {
+    pub(super) finished: Finished,
+    pub(super) panics_with: Option<String>,
 }
 
 fn milliseconds(time: Duration) -> u64 {
     u64::try_from(time.as_millis()).unwrap_or(u64::MAX)
 }
 
-fn finished(verdict: VerdictEvent, report: Option<&Report>) -> Finished {
+pub(super) fn finished(verdict: VerdictEvent, report: Option<&Report>) -> Finished {
     let coverage = report.map(|report| &report.coverage);
     Finished {
         verdict,
@@ -150,7 +148,7 @@ impl Run<'_, '_> {
         }
     }
 
-    fn error(&self, kind: ErrorKind, message: String, report: Option<&Report>) -> Ended {
+    pub(super) fn error(&self, kind: ErrorKind, message: String, report: Option<&Report>) -> Ended {
         self.say(&message);
         Ended {
             finished: finished(VerdictEvent::Error { kind, message: message.clone() }, report),
@@ -176,7 +174,12 @@ impl Run<'_, '_> {
             Err(ended) => return ended,
         };
         if let Some(Command::Replay { trace }) = request.map(|request| request.command) {
-            return self.replay_file(&mut resolved, Path::new(&trace));
+            return self.replay_file(&resolved, Path::new(&trace));
+        }
+        if !self.emitter.is_heard()
+            && let Some(ended) = self.replay_by_variable(&resolved)
+        {
+            return ended;
         }
         let checkpoint = match self.checkpoint(&resolved) {
             Ok(checkpoint) => checkpoint,
@@ -369,53 +372,12 @@ impl Run<'_, '_> {
     }
 
     /// `target/delay/<package>/<crate>__<test>.trace`.
-    fn trace_file(&self) -> PathBuf {
+    pub(super) fn trace_file(&self) -> PathBuf {
         let exe = env::current_exe().unwrap_or_default();
         let target = exe.ancestors().find(|dir| dir.join("CACHEDIR.TAG").exists());
         let target = target.map_or_else(|| self.manifest_dir.join("target"), Path::to_path_buf);
         let file = format!("{}.trace", pin::file_stem(&self.name));
         target.join("delay").join(&self.name.package).join(file)
-    }
-
-    /// Answers a replay request.
-    fn replay_file(&self, resolved: &mut Resolved, path: &Path) -> Ended {
-        let trace = match pin::load(path) {
-            Ok(trace) => trace,
-            Err(error) => return self.error(ErrorKind::Invalid, error.to_string(), None),
-        };
-        let done = self.work(resolved, &trace.explorer, Work::Replay(Box::new(trace.clone()), Shown::Yes), &|_| {});
-        let Some(Done::Replayed(now)) = done else {
-            return self.error(ErrorKind::Invalid, unknown_explorer(&trace.explorer, self.names).to_string(), None);
-        };
-        let outcome = outcome(&trace, &now);
-        let failure = now.violation.clone().map(|violation| Failure {
-            trace: now.trace.clone(),
-            events: now.events.clone(),
-            violation,
-        });
-        let report = match &failure {
-            Some(failure) => failure::report(failure, "replayed", None),
-            None => failure::events(&now.trace, &now.events),
-        };
-        self.say(&report);
-        let (recorded, seen) = (sentence(&trace), seen(&trace, &now, outcome));
-        self.emitter.send(Event::Replayed(ReplayedEvent { outcome, recorded, seen: seen.clone(), report }));
-        match outcome {
-            ReplayOutcome::AsRecorded => Ended { finished: finished(VerdictEvent::Passed, None), panics_with: None },
-            ReplayOutcome::VerdictDiffers => {
-                Ended { finished: finished(VerdictEvent::Failed, None), panics_with: Some(seen) }
-            }
-            ReplayOutcome::Diverged => self.error(ErrorKind::Diverged, seen, None),
-        }
-    }
-}
-
-fn outcome(then: &Trace, now: &Replayed) -> ReplayOutcome {
-    match &now.trace.verdict {
-        Verdict::Diverged { .. } => ReplayOutcome::Diverged,
-        verdict if *verdict != then.verdict => ReplayOutcome::VerdictDiffers,
-        _ if then.events != now.trace.events => ReplayOutcome::Diverged,
-        _ => ReplayOutcome::AsRecorded,
     }
 }
 
@@ -424,25 +386,5 @@ pub(super) fn word(verdict: &Verdict) -> &'static str {
         Verdict::Fail => "fail",
         Verdict::Pass => "pass",
         Verdict::Diverged { .. } => "diverged",
-    }
-}
-
-fn sentence(trace: &Trace) -> String {
-    match trace.violation.first() {
-        Some(violation) if trace.verdict == Verdict::Fail => format!("fail: {violation}"),
-        _ => word(&trace.verdict).to_owned(),
-    }
-}
-
-fn seen(then: &Trace, now: &Replayed, outcome: ReplayOutcome) -> String {
-    match (&now.trace.verdict, outcome) {
-        (Verdict::Diverged { step, expected, saw }, _) => {
-            format!("diverged at step {step}: expected {expected}, saw {saw}")
-        }
-        (_, ReplayOutcome::Diverged) => match replay::first_event_difference(&then.events, &now.trace.events) {
-            Some((step, expected, saw)) => format!("diverged at step {step}: expected {expected}, saw {saw}"),
-            None => sentence(&now.trace),
-        },
-        _ => sentence(&now.trace),
     }
 }

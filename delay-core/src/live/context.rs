@@ -156,7 +156,7 @@ impl Context {
         let process = self.labels.process(&self.world, process);
         let (step, now) = (self.world.choices(), self.world.now());
         if let Some(events) = &mut self.recorder {
-            events.push(Event { step, now, process, text, site: Some(site) });
+            events.push(Event { step, now, process, text, site: Some(site), subject: self.labels.take_subject() });
         }
     }
 

@@ -144,7 +144,7 @@ impl Live<'_> {
     }
 
     /// Who waits for what.
-    fn waits(&self) -> Vec<Wait> {
+    pub(crate) fn waits(&self) -> Vec<Wait> {
         let Context { world, labels, .. } = self.outside();
         let live = world.processes().iter().filter(|process| world.process(**process).is_live());
         live.map(|process| {

@@ -1,7 +1,9 @@
 //! The names people gave to processes and objects, over the canonical ones.
 
+use super::aliases::Aliases;
 use crate::{
     ids::{Message, Object, Process},
+    trace::event::Subject,
     verdict::place,
     world::{
         World,
@@ -23,10 +25,47 @@ pub(crate) struct Labels {
     stores: Vec<(Store, String)>,
     /// Messages on networks, while events are recorded.
     messages: Vec<(Message, String)>,
+    /// Where the object that is being created was asked for.
+    pub(crate) creation: Option<Site>,
+    /// Present while executions are narrated.
+    aliases: Option<Box<Aliases>>,
 }
 
 impl Labels {
+    pub(super) fn narrate(&mut self) {
+        self.aliases = Some(Box::default());
+    }
+
+    #[inline]
+    pub(crate) fn is_narrated(&self) -> bool {
+        self.aliases.is_some()
+    }
+
+    /// What was named since the last event. Each event names its subject, so no op has to pass it as well.
+    pub(super) fn take_subject(&self) -> Subject {
+        self.aliases.as_ref().map(|aliases| aliases.mentioned.take()).unwrap_or_default()
+    }
+
+    fn mention(&self, change: impl FnOnce(Subject) -> Subject) {
+        if let Some(aliases) = &self.aliases {
+            aliases.mentioned.update(change);
+        }
+    }
+
+    /// The next event is about this message.
+    pub(crate) fn mention_message(&self, message: Message) {
+        self.mention(|subject| Subject { message: Some(message), ..subject });
+    }
+
     pub(crate) fn name_process(&mut self, process: Process, name: Label, site: Site) {
+        self.name_task(process, name, "", site);
+    }
+
+    /// `future` is the type name of what the task runs.
+    pub(crate) fn name_task(&mut self, process: Process, name: Label, future: &str, site: Site) {
+        if let Some(aliases) = &mut self.aliases {
+            aliases.add_process(process, name.as_deref(), future, site);
+        }
         if self.processes.len() <= process.index() {
             self.processes.resize(process.index() + 1, (None, None));
         }
@@ -34,6 +73,9 @@ impl Labels {
     }
 
     pub(crate) fn name_object(&mut self, object: Object, kind: &'static str, name: Label) {
+        if let (Some(aliases), Some(site), None) = (&mut self.aliases, self.creation.take(), &name) {
+            aliases.add_object(object, kind, site);
+        }
         if self.objects.len() <= object.index() {
             self.objects.resize(object.index() + 1, ("object", None));
         }
@@ -41,22 +83,39 @@ impl Labels {
     }
 
     pub(crate) fn name_message(&mut self, message: Message, text: String) {
+        self.mention_message(message);
         self.messages.push((message, text));
     }
 
     /// A message in words, of an execution that is being recorded.
     pub(crate) fn message(&self, message: Message) -> &str {
+        self.mention_message(message);
         let named = self.messages.iter().rev().find(|(other, _)| *other == message);
         named.map_or("a message", |(_, text)| text)
     }
 
-    /// Forgets the messages of an execution.
-    pub(crate) fn forget_messages(&mut self) {
+    /// Forgets the messages and aliases of an execution.
+    pub(crate) fn forget_execution(&mut self) {
         self.messages.clear();
+        if self.is_narrated() {
+            self.narrate();
+        }
     }
 
-    /// What people call a process. A name given twice is told apart by the canonical one.
+    /// What people call a process.
     pub(crate) fn process(&self, world: &World, process: Process) -> String {
+        let alias = self.aliases.as_ref().and_then(|aliases| aliases.processes.get(&process));
+        alias.cloned().unwrap_or_else(|| self.saved_process(world, process))
+    }
+
+    /// The text of a spawn. It links a report's name to the one in traces and diagrams.
+    pub(crate) fn spawn(&self, world: &World, process: Process) -> String {
+        let (shown, saved) = (self.process(world, process), self.saved_process(world, process));
+        if shown == saved { format!("spawns {shown}") } else { format!("spawns {shown} ({saved})") }
+    }
+
+    /// What a trace calls a process. A name given twice is told apart by the canonical one.
+    pub(super) fn saved_process(&self, world: &World, process: Process) -> String {
         match process {
             Process::CLOCK => return "clock".to_owned(),
             Process::FAULTS => return "faults".to_owned(),
@@ -80,7 +139,7 @@ impl Labels {
             return "main".to_owned();
         }
         let (parent, k) = world.names.of_process(process);
-        format!("{}.{}", self.process(world, parent), k + 1)
+        format!("{}.{}", self.saved_process(world, parent), k + 1)
     }
 
     /// Name and place of a process: where it was spawned, if it was.
@@ -92,9 +151,11 @@ impl Labels {
 
     /// What people call an object.
     pub(crate) fn object(&self, world: &World, object: Object) -> String {
+        self.mention(|subject| Subject { object: Some(object), ..subject });
+        let alias = self.aliases.as_ref().and_then(|aliases| aliases.objects.get(&object));
         let (kind, name) =
             self.objects.get(object.index()).map_or(("object", None), |(kind, name)| (*kind, name.as_deref()));
-        if let Some(name) = name {
+        if let Some(name) = name.or(alias.map(String::as_str)) {
             return name.to_owned();
         }
         let (creator, k) = world.names.of_object(object);
@@ -108,6 +169,7 @@ impl Labels {
 
     /// What people call a store.
     pub(crate) fn store(&self, store: Store) -> &str {
+        self.mention(|subject| Subject { store: Some(store), ..subject });
         self.stores.iter().find(|(other, _)| *other == store).map_or("a store", |(_, name)| name)
     }
 

@@ -6,7 +6,7 @@
 use super::{Live, Status};
 use crate::{
     hash::Print,
-    trace::event::Event,
+    trace::event::{Event, Subject},
     verdict::Violation,
     world::{Choice, Demand, Lacking, World},
 };
@@ -134,7 +134,7 @@ impl Live<'_> {
         let context = self.outside_mut();
         let (step, now) = (context.world.choices(), context.world.now());
         if let Some(events) = &mut context.recorder {
-            events.push(Event { step, now, process: "--".to_owned(), text, site: None });
+            events.push(Event { step, now, process: "--".to_owned(), text, site: None, subject: Subject::default() });
         }
     }
 }

@@ -10,6 +10,7 @@
 //!   wakers of their own poll it.
 //! - User code only ever runs with the context installed and not borrowed, and every call into it may panic.
 
+mod aliases;
 pub(crate) mod blocked;
 pub mod context;
 mod end;
@@ -17,6 +18,7 @@ mod interrupted;
 mod labels;
 mod lasso;
 mod learning;
+mod narrate;
 pub(crate) mod native;
 mod nodes;
 pub(crate) mod observed;
@@ -297,7 +299,7 @@ impl<'b> Live<'b> {
             context.threads.reset();
             context.world.reset();
             context.world.rewind_splits(recording);
-            context.labels.forget_messages();
+            context.labels.forget_execution();
             // Pitfall B.18: no execution continues a clone of another.
             let body = self.installed(Process::BODY, |live| live.body.make()).0;
             self.add_task(Process::BODY, body);

@@ -1,8 +1,10 @@
 //! Puts an execution through Live again: by its explorer and its deviations.
 
 mod align;
+mod causes;
 pub mod minimise;
 pub mod repair;
+pub mod story;
 
 use crate::{
     explorer::Explorer,
@@ -11,6 +13,7 @@ use crate::{
     trace::{self, Line, Trace, Verdict},
     verdict::Violation,
 };
+use story::Story;
 
 /// What a replay showed.
 #[derive(Clone, Debug)]
@@ -23,12 +26,25 @@ pub struct Replayed {
     pub violation: Option<Violation>,
     /// The closest execution by events, if the decisions no longer lead to them. Set by [`replay_or_repair`].
     pub repaired: Option<Box<repair::Repaired>>,
+    /// What a report shows.
+    pub story: Story,
+}
+
+impl Replayed {
+    /// The repaired execution if there is one, else this one.
+    pub fn closest(&self) -> &Self {
+        self.repaired.as_ref().map_or(self, |repaired| &repaired.replayed)
+    }
+}
+
+/// The decisions of a trace.
+pub fn deviations(trace: &Trace) -> Vec<Deviation> {
+    trace.schedule.iter().map(|saved| Deviation { step: saved.step, delays: saved.delays }).collect()
 }
 
 /// Follows a trace and writes down what happens now. The result's verdict is `Diverged` if the program cannot follow.
 pub fn replay<E: Explorer>(live: &mut Live<'_>, explorer: &E, trace: &Trace, meter: &mut Meter<'_>) -> Replayed {
-    let deviations: Vec<Deviation> =
-        trace.schedule.iter().map(|d| Deviation { step: d.step, delays: d.delays }).collect();
+    let deviations = deviations(trace);
     live.set_recording(true);
     live.watch(trace.lasso);
     live.follow_splits(&trace.splits);
@@ -55,7 +71,13 @@ pub fn replay<E: Explorer>(live: &mut Live<'_>, explorer: &E, trace: &Trace, met
     now.violation = violation.as_ref().map(Violation::lines).unwrap_or_default();
     now.steps = live.path().len() as u64;
     now.delays = now.schedule.iter().map(|deviation| u64::from(deviation.delays)).sum();
-    Replayed { trace: now, events: live.events().to_vec(), violation, repaired: None }
+    Replayed {
+        trace: now,
+        events: live.events().to_vec(),
+        violation,
+        repaired: None,
+        story: Story::of(live, &deviations),
+    }
 }
 
 /// Follows a trace by its decisions, and also by its events unless the decisions still lead to those events or to a failure.
@@ -88,7 +110,7 @@ pub fn name(live: &Live<'_>, deviations: &[Deviation]) -> Vec<trace::Deviation> 
         let step = deviation.step as usize;
         let process = path.get(step)?.process;
         let nth = path[..=step].iter().filter(|choice| choice.process == process).count() as u32;
-        let process = live.label(process);
+        let process = live.saved_label(process);
         Some(trace::Deviation { step: deviation.step, delays: deviation.delays, process, nth })
     });
     named.collect()

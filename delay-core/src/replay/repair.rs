@@ -45,7 +45,7 @@ impl Repaired {
     }
 }
 
-/// Follows the events of a trace and ignores its decisions. Returns `None` if interrupted, or if the result does not replay.
+/// Follows the events of a trace and ignores its decisions. Returns `None` if interrupted, or if the result cannot be confirmed.
 pub fn repair<E: Explorer>(
     live: &mut Live<'_>,
     explorer: &E,
@@ -53,7 +53,7 @@ pub fn repair<E: Explorer>(
     meter: &mut Meter<'_>,
 ) -> Option<Repaired> {
     let repaired = follow(live, explorer, trace, meter)?;
-    let is_exact = |it: &Repaired| it.unfollowed.is_empty() && it.replayed.trace.verdict == trace.verdict;
+    let is_exact = |it: &Repaired| it.unfollowed.is_empty() && it.replayed.trace.violation == trace.violation;
     if is_exact(&repaired) || trace.splits.is_empty() {
         return Some(repaired);
     }
@@ -88,7 +88,9 @@ fn follow<E: Explorer>(live: &mut Live<'_>, explorer: &E, trace: &Trace, meter: 
     replayed.trace.splits = live.world().applied_splits();
     let unfollowed = unmatched.into_iter().chain(next..events).filter_map(|at| lines[..events].get(at).cloned());
     let has_diverged = matches!(replayed.trace.verdict, Verdict::Diverged { .. });
-    (!has_diverged).then(|| Repaired { replayed, unfollowed: unfollowed.collect() })
+    // Only a search can settle whether tokio has such an order.
+    let is_doubtful = replayed.violation.is_some() && !live.world().doubts().is_empty();
+    (!has_diverged && !is_doubtful).then(|| Repaired { replayed, unfollowed: unfollowed.collect() })
 }
 
 /// Finds the loop anew in an execution that has gone around it twice after `steps`.

@@ -1,6 +1,10 @@
 //! What happened in an execution, in people's names.
 
-use crate::world::op::Site;
+use crate::{
+    ids::{Message, Object},
+    world::{op::Site, store::Store},
+};
+use std::path::Path;
 
 /// One thing that happened.
 #[derive(Clone, Debug)]
@@ -15,4 +19,23 @@ pub struct Event {
     pub text: String,
     /// Where in the user's code.
     pub site: Option<Site>,
+    /// What it touches. Only known in a narrated execution.
+    pub subject: Subject,
+}
+
+/// What an event touches, to find the event that caused it.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub struct Subject {
+    pub(crate) object: Option<Object>,
+    pub(crate) store: Option<Store>,
+    pub(crate) message: Option<Message>,
+}
+
+/// Whether a place is the user's: what the engine does by itself, or a trait of std for the user, is shown without one.
+pub(crate) fn is_users(site: Site) -> bool {
+    let file = Path::new(site.file());
+    // Of this very file.
+    let is_ours = Path::new(file!()).ancestors().nth(2).is_some_and(|sources| file.starts_with(sources));
+    let is_stds = site.file().starts_with("/rustc/") || site.file().contains("/lib/rustlib/src/rust/library/");
+    !is_ours && !is_stds
 }

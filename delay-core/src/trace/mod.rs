@@ -135,7 +135,7 @@ pub struct Line {
 impl From<&Event> for Line {
     fn from(event: &Event) -> Self {
         // The virtual time follows from the steps, and the place in the code changes with every edit.
-        let Event { step, now: _, process, text, site: _ } = event;
+        let Event { step, now: _, process, text, site: _, subject: _ } = event;
         Self { step: *step, process: process.clone(), text: text.clone() }
     }
 }
@@ -282,7 +282,14 @@ mod tests {
 
     #[test]
     fn a_line_keeps_what_an_edit_of_the_code_leaves_alone() {
-        let event = |now| Event { step: 3, now, process: "p1".to_owned(), text: "wakes up".to_owned(), site: None };
+        let event = |now| Event {
+            step: 3,
+            now,
+            process: "p1".to_owned(),
+            text: "wakes up".to_owned(),
+            site: None,
+            subject: event::Subject::default(),
+        };
         let line = Line { step: 3, process: "p1".to_owned(), text: "wakes up".to_owned() };
         assert_eq!(Line::from(&event(0)), line);
         assert_eq!(Line::from(&event(5)), line);

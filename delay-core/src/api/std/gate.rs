@@ -47,10 +47,11 @@ impl Gate {
     }
 
     /// Its object, which traces call by this word. None if it belongs to another execution.
-    pub(super) fn object(&self, word: &'static str) -> Option<Object> {
+    pub(super) fn object(&self, word: &'static str, site: Site) -> Option<Object> {
         within(|context| {
             let (execution, object) = *self.0.get_or_init(|| {
                 let object = context.world.create_gate();
+                context.labels.creation = Some(site);
                 context.labels.name_object(object, word, None);
                 (context.execution, object)
             });
@@ -76,7 +77,7 @@ impl Gate {
             Usage::Give => Class::Release,
         };
         let op = (!is_repeated).then(|| point::op(class));
-        let Some(object) = (!platform::is_static(self)).then(|| self.object(word)).flatten() else {
+        let Some(object) = (!platform::is_static(self)).then(|| self.object(word, site)).flatten() else {
             block::refuse(&format!(
                 "this {word} outlives an execution, so the next would not begin as this one did: create it in the test body, or use std's type for a static"
             ));

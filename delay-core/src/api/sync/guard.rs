@@ -23,6 +23,7 @@ pub(super) struct Control<T> {
 }
 
 impl<T> Control<T> {
+    #[track_caller]
     pub(super) fn new(value: &T, permits: u32, payload: Payload<T>, word: &'static str) -> Self {
         // The value's `Hash` is the user's code, which runs outside.
         let change = payload.change(value);
@@ -260,12 +261,14 @@ macro_rules! lock_type {
         }
 
         impl<T: Default> Default for $name<T> {
+            #[track_caller]
             fn default() -> Self {
                 Self::new(T::default())
             }
         }
 
         impl<T> From<T> for $name<T> {
+            #[track_caller]
             fn from(value: T) -> Self {
                 Self::new(value)
             }

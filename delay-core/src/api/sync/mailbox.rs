@@ -191,7 +191,7 @@ impl<T, V: View<T>> Core<T, V> {
             return None;
         };
         let value = self.received(message, value, again);
-        self.record_arrival(recording, site, &value);
+        self.record_arrival(recording, site, message, &value);
         Some(value)
     }
 
@@ -268,6 +268,7 @@ impl<T, V: View<T>> Core<T, V> {
     /// Shows what was sent, and puts it in.
     #[cold]
     fn put_recorded(&self, site: Site, message: Message, value: T) {
+        backend::within(self.execution, |context| context.labels.mention_message(message));
         self.record_text(site, &format!("sends {} to", self.view.text(&value)));
         backend::within(self.execution, |context| self.put(context, message, value));
     }
@@ -284,7 +285,7 @@ impl<T, V: View<T>> Core<T, V> {
         });
         if let Some((message, value, again)) = taken {
             let value = self.received(message, value, again);
-            self.record_arrival(recording, site, &value);
+            self.record_arrival(recording, site, message, &value);
             return Ok(value);
         }
         self.record(recording, site, || "finds nothing in".to_owned());
@@ -318,9 +319,10 @@ impl<T, V: View<T>> Core<T, V> {
     }
 
     #[inline]
-    fn record_arrival(&self, recording: bool, site: Site, value: &T) {
+    fn record_arrival(&self, recording: bool, site: Site, message: Message, value: &T) {
         if recording {
             let text = self.view.text(value);
+            backend::within_if(self.execution, |context| context.labels.mention_message(message));
             match self.view.source(value) {
                 Some(source) => self.record_receipt(site, &format!("receives {text} from {source}")),
                 None => self.record_text(site, &format!("receives {text} from")),
@@ -456,7 +458,9 @@ impl<T, V> Core<T, V> {
     #[track_caller]
     pub(crate) fn look(&self, look: Look) -> u64 {
         let _op = point::op(Class::Look);
-        backend::within(self.execution, |context| context.world.look(self.object, look))
+        let found = backend::within(self.execution, |context| context.world.look(self.object, look));
+        backend::note(self.object, || super::looks::mailbox(look, found));
+        found
     }
 
     /// Most messages it holds. Never changes, so not an observation.

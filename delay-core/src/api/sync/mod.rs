@@ -3,6 +3,7 @@
 mod barrier;
 pub mod broadcast;
 mod guard;
+mod looks;
 pub(crate) mod mailbox;
 pub mod mpsc;
 mod mutex;
@@ -35,11 +36,13 @@ pub mod futures {
 }
 
 /// A mutex, and what the engine may know of its value.
+#[track_caller]
 pub fn mutex_with<T>(value: T, payload: Payload<T>) -> Mutex<T> {
     Mutex::with_payload(value, payload)
 }
 
 /// A lock, and what the engine may know of its value.
+#[track_caller]
 pub fn rwlock_with<T>(value: T, payload: Payload<T>) -> RwLock<T> {
     RwLock::with_payload(value, payload)
 }

@@ -82,10 +82,12 @@ lock_type!(Mutex, theirs::Mutex<T>);
 
 impl<T> Mutex<T> {
     /// A mutex of a value that is opaque to the engine.
+    #[track_caller]
     pub fn new(value: T) -> Self {
         Self::with_payload(value, Payload::opaque())
     }
 
+    #[track_caller]
     pub(super) fn with_payload(value: T, payload: Payload<T>) -> Self {
         let control = Control::new(&value, 1, payload, "mutex");
         Self { control, value: Arc::new(theirs::Mutex::new(value)) }

@@ -51,6 +51,7 @@ impl fmt::Debug for Notify {
 }
 
 impl Default for Notify {
+    #[track_caller]
     fn default() -> Self {
         Self::new()
     }
@@ -58,6 +59,7 @@ impl Default for Notify {
 
 impl Notify {
     /// Nobody is notified yet.
+    #[track_caller]
     pub fn new() -> Self {
         let controlled = |context: &mut crate::live::context::Context| {
             let object = context.world.create_notify();
@@ -85,6 +87,7 @@ impl Notify {
             Side::Controlled(control) => {
                 let _op = point::op(Class::Signal);
                 backend::within(control.execution, |context| controlled(&mut context.world, control.object));
+                backend::note(control.object, || "notifies".to_owned());
             }
             Side::Tokio(notify) => theirs(notify),
         }

@@ -39,6 +39,7 @@ struct Cell<T> {
 }
 
 impl<T> Cell<T> {
+    #[track_caller]
     fn new(value: Option<T>) -> Self {
         let is_set = watch::Sender::part_of(value.is_some(), Payload::opaque(), "oncecell");
         let turn = Semaphore::new(1);

@@ -92,7 +92,9 @@ impl Permits {
     #[track_caller]
     pub(super) fn look(self, look: SharedLook) -> u64 {
         let _op = point::op(Class::Look);
-        backend::within(self.execution, |context| context.world.look_at_shared(self.object, look))
+        let found = backend::within(self.execution, |context| context.world.look_at_shared(self.object, look));
+        backend::note(self.object, || super::looks::shared(look, found));
+        found
     }
 
     /// The value is reached by whoever owns the lock alone.

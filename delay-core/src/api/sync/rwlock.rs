@@ -155,10 +155,12 @@ lock_type!(RwLock, theirs::RwLock<T>);
 
 impl<T> RwLock<T> {
     /// A lock of a value that is opaque to the engine.
+    #[track_caller]
     pub fn new(value: T) -> Self {
         Self::with_payload(value, Payload::opaque())
     }
 
+    #[track_caller]
     pub(super) fn with_payload(value: T, payload: Payload<T>) -> Self {
         Self::make(value, READERS_MAX, payload)
     }
@@ -167,11 +169,13 @@ impl<T> RwLock<T> {
     ///
     /// # Panics
     /// If there are more than `u32::MAX >> 3`.
+    #[track_caller]
     pub fn with_max_readers(value: T, max_reads: u32) -> Self {
         assert!(max_reads <= READERS_MAX, "a RwLock may not be created with more than {READERS_MAX} readers");
         Self::make(value, max_reads, Payload::opaque())
     }
 
+    #[track_caller]
     fn make(value: T, most: u32, payload: Payload<T>) -> Self {
         let control = Control::new(&value, most, payload, "rwlock");
         Self { control, most, value: Arc::new(theirs::RwLock::with_max_readers(value, most)) }

@@ -57,6 +57,7 @@ impl Semaphore {
     ///
     /// # Panics
     /// If there are more than [`Semaphore::MAX_PERMITS`].
+    #[track_caller]
     pub fn new(permits: usize) -> Self {
         assert!(permits <= Self::MAX_PERMITS, "a semaphore may not have more than MAX_PERMITS permits");
         let controlled = |context: &mut crate::live::context::Context| {

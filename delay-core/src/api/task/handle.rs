@@ -54,10 +54,19 @@ impl Target {
         });
     }
 
+    #[track_caller]
     fn is_finished(&self) -> bool {
         let _op = point::op(Class::Look);
-        backend::within_if(self.execution, |context| context.world.look_at_process(self.process).is_over())
-            .unwrap_or(true)
+        let site = Location::caller();
+        backend::within_if(self.execution, |context| {
+            let is_over = context.world.look_at_process(self.process).is_over();
+            let state = if is_over { "finished" } else { "unfinished" };
+            context.note(site, |context| {
+                format!("finds {} {state}", context.labels.process(&context.world, self.process))
+            });
+            is_over
+        })
+        .unwrap_or(true)
     }
 
     pub(super) fn id(&self) -> Id {
@@ -180,6 +189,7 @@ impl<T> JoinHandle<T> {
     }
 
     /// Whether the task has ended. An observation.
+    #[track_caller]
     pub fn is_finished(&self) -> bool {
         match &self.inner {
             Side::Controlled(joining) => joining.target.is_finished(),
@@ -239,6 +249,7 @@ impl AbortHandle {
     }
 
     /// Whether the task has ended. An observation.
+    #[track_caller]
     pub fn is_finished(&self) -> bool {
         match &self.inner {
             Side::Controlled(target) => target.is_finished(),

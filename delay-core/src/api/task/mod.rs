@@ -120,9 +120,9 @@ where
     });
     let spawned = context::with(|context| {
         let process = context.world.spawn(site);
-        context.labels.name_process(process, name, site);
+        context.labels.name_task(process, name, std::any::type_name::<F>(), site);
         context.spawned.push((process, task));
-        context.record(site, |context| format!("spawns {}", context.labels.process(&context.world, process)));
+        context.record(site, |context| context.labels.spawn(&context.world, process));
         (process, context.execution)
     });
     let Some((process, execution)) = spawned else { crate::bug!("spawned without an execution") };

@@ -46,9 +46,16 @@ enum At {
 impl Instant {
     /// The present. Inside a controlled execution an observation.
     #[must_use]
+    #[track_caller]
     pub fn now() -> Self {
         let _op = point::op(Class::Clock);
-        match context::with(|context| context.world.look_at_clock()) {
+        let site = std::panic::Location::caller();
+        let read = context::with(|context| {
+            let now = context.world.look_at_clock();
+            context.note(site, |_| format!("reads the clock: {:?}", Duration::from_nanos(now)));
+            now
+        });
+        match read {
             Some(now) => Self::seen(now),
             None => Self(At::Real(tokio::time::Instant::now())),
         }

@@ -52,6 +52,7 @@ struct Flag {
 }
 
 impl Flag {
+    #[track_caller]
     fn new(parent: Option<Arc<Self>>) -> Arc<Self> {
         let is_cancelled = watch::Sender::part_of(false, Payload::visible(), "token");
         let unseen = is_cancelled.subscribe().part_of();
@@ -66,7 +67,13 @@ impl Flag {
     #[track_caller]
     fn is_cancelled(self: &Arc<Self>) -> bool {
         let _op = point::op(Class::Look);
-        self.line().any(|flag| *flag.is_cancelled.borrow())
+        // A closure would hide the caller from the report.
+        for flag in self.line() {
+            if *flag.is_cancelled.borrow() {
+                return true;
+            }
+        }
+        false
     }
 
     #[track_caller]
@@ -105,6 +112,7 @@ impl Future for Waits {
 impl CancellationToken {
     /// A token that is not cancelled.
     #[must_use]
+    #[track_caller]
     pub fn new() -> Self {
         let inner = if backend::is_controlled() {
             Side::Controlled(Flag::new(None))
@@ -116,6 +124,7 @@ impl CancellationToken {
 
     /// A token that is cancelled with this one, and can be cancelled without it.
     #[must_use]
+    #[track_caller]
     pub fn child_token(&self) -> Self {
         Self {
             inner: match &self.inner {
@@ -220,6 +229,7 @@ async fn until<F: Future>(future: F, mut end: Pin<&mut impl Future<Output = ()>>
 }
 
 impl Default for CancellationToken {
+    #[track_caller]
     fn default() -> Self {
         Self::new()
     }

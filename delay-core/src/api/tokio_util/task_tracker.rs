@@ -48,6 +48,7 @@ struct Tracked {
 }
 
 impl Tracked {
+    #[track_caller]
     fn new() -> Self {
         let is_closed = watch::Sender::part_of(false, Payload::visible(), "tracker");
         is_closed.hold(true);
@@ -75,6 +76,7 @@ impl Tracked {
 impl TaskTracker {
     /// A tracker that is open and has no tasks.
     #[must_use]
+    #[track_caller]
     pub fn new() -> Self {
         let inner = if backend::is_controlled() {
             Side::Controlled(Arc::new(Tracked::new()))
@@ -201,6 +203,7 @@ impl TaskTracker {
 }
 
 impl Default for TaskTracker {
+    #[track_caller]
     fn default() -> Self {
         Self::new()
     }

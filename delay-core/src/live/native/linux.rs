@@ -16,6 +16,14 @@ pub(in crate::live) fn watch_waits() {
     black_box((syscall as *const (), sched_yield as *const ()));
 }
 
+/// Stops this thread in the debugger, and returns whether one is attached.
+pub(crate) fn break_into_debugger() -> bool {
+    let status = std::fs::read_to_string("/proc/self/status").unwrap_or_default();
+    let is_traced = status.lines().any(|line| line.strip_prefix("TracerPid:").is_some_and(|id| id.trim() != "0"));
+    // SAFETY: `raise` has no preconditions.
+    is_traced && unsafe { libc::raise(libc::SIGTRAP) } == 0
+}
+
 /// # Safety
 /// That of the system call.
 unsafe fn raw(number: c_long, words: [c_long; 6]) -> c_long {

@@ -1,4 +1,4 @@
-//! All of the engine's `unsafe`: stacks for tasks, threads that borrow, and three looks below the standard library.
+//! All of the engine's `unsafe`: stacks for tasks, threads that borrow, and a few looks below the standard library.
 //!
 //! Miri can neither switch stacks nor make system calls; `CONTRIBUTING.md` has the command for AddressSanitizer.
 

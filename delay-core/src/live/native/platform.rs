@@ -9,3 +9,7 @@ pub(in crate::live) fn thread_locals() -> Vec<usize> {
 pub(crate) fn is_static<T>(_: &T) -> bool {
     false
 }
+
+pub(crate) fn break_into_debugger() -> bool {
+    false
+}

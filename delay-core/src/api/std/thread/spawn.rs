@@ -80,7 +80,7 @@ fn controlled<T: 'static>(name: Option<String>, f: impl FnOnce() -> T + 'static,
         );
     }
     let end = End(Arc::default());
-    let object = end.0.object("thread");
+    let object = end.0.object("thread", site);
     // If the engine ends a thread, a destructor's `join().unwrap()` must not panic. Most such threads return nothing.
     let nothing = (Box::new(()) as Box<dyn Any>).downcast().ok().map(|nothing| *nothing);
     let result = Arc::new(Mutex::new(nothing));
@@ -96,7 +96,7 @@ fn controlled<T: 'static>(name: Option<String>, f: impl FnOnce() -> T + 'static,
         context.labels.name_process(process, name.clone().map(Into::into), site);
         context.spawned.push((process, task));
         let label = context.labels.process(&context.world, process);
-        context.record(site, |_| format!("spawns {label}"));
+        context.record(site, |context| context.labels.spawn(&context.world, process));
         if let Some(object) = object {
             context.labels.name_object(object, "thread", Some(format!("the end of {label}").into()));
         }

@@ -89,7 +89,9 @@ impl<T> Core<T> {
     #[track_caller]
     fn look(&self, look: SharedLook) -> usize {
         let _op = point::op(Class::Look);
-        self.now(|world, object| world.look_at_shared(object, look)) as usize
+        let found = self.now(|world, object| world.look_at_shared(object, look));
+        backend::note(self.object, || super::looks::shared(look, found));
+        found as usize
     }
 
     fn add_sender(&self) {

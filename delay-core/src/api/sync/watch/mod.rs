@@ -7,7 +7,7 @@ use crate::{
     api::{
         backend::{self, Side},
         leaf::Leaf,
-        payload::Payload,
+        payload::{Payload, View as _},
         point::{self, Class},
     },
     ids::Object,
@@ -61,11 +61,13 @@ pub use receiver::{Receiver, Ref};
 ///     assert_eq!(*receiver.borrow_and_update(), 2);
 /// }
 /// ```
+#[track_caller]
 pub fn channel<T>(init: T) -> (Sender<T>, Receiver<T>) {
     channel_with(init, Payload::opaque())
 }
 
 /// A channel for the last value, and what the engine may know of it.
+#[track_caller]
 pub fn channel_with<T>(init: T, payload: Payload<T>) -> (Sender<T>, Receiver<T>) {
     let sender = Sender::with_payload(init, payload);
     let receiver = sender.subscribe();
@@ -92,7 +94,9 @@ impl<T> Core<T> {
     #[track_caller]
     fn look(&self, look: SharedLook) -> u64 {
         let _op = point::op(Class::Look);
-        self.now(|world, object| world.look_at_shared(object, look))
+        let found = self.now(|world, object| world.look_at_shared(object, look));
+        backend::note(self.object, || super::looks::shared(look, found));
+        found
     }
 
     fn add_sender(&self) {
@@ -116,6 +120,14 @@ impl<T> Core<T> {
             }
             Err(TryLockError::WouldBlock) => panic!("a watched value is borrowed while it is being changed"),
         }
+    }
+
+    /// Reads the value for the user.
+    #[track_caller]
+    fn borrow(&self) -> RwLockReadGuard<'_, T> {
+        let value = self.read();
+        backend::note(self.object, || format!("reads {} in", self.payload.text(&value)));
+        value
     }
 
     #[track_caller]
@@ -184,15 +196,18 @@ pub struct Sender<T> {
 
 impl<T> Sender<T> {
     /// A sender without a receiver.
+    #[track_caller]
     pub fn new(init: T) -> Self {
         Self::with_payload(init, Payload::opaque())
     }
 
+    #[track_caller]
     fn with_payload(init: T, payload: Payload<T>) -> Self {
         Self::made(init, payload, "watch", false)
     }
 
     /// The one sender of a channel that is part of something tasks share; traces call it this.
+    #[track_caller]
     pub(crate) fn part_of(init: T, payload: Payload<T>, word: &'static str) -> Self {
         Self::made(init, payload, word, true)
     }
@@ -205,6 +220,7 @@ impl<T> Sender<T> {
         }
     }
 
+    #[track_caller]
     fn made(init: T, payload: Payload<T>, word: &'static str, is_part: bool) -> Self {
         let change = payload.change(&init);
         let made = backend::choose(
@@ -282,7 +298,7 @@ impl<T> Sender<T> {
             Side::Controlled(core) => {
                 let _op = point::op(Class::Look);
                 core.now(World::see_watched);
-                Ref { inner: Side::Controlled((core.read(), false)) }
+                Ref { inner: Side::Controlled((core.borrow(), false)) }
             }
             Side::Tokio(sender) => Ref { inner: Side::Tokio(sender.borrow()) },
         }
@@ -367,6 +383,7 @@ impl<T> Sender<T> {
 }
 
 impl<T: Default> Default for Sender<T> {
+    #[track_caller]
     fn default() -> Self {
         Self::new(T::default())
     }

@@ -48,7 +48,7 @@ impl<T> Watcher<T> {
             }
             has_changed
         });
-        (self.core.read(), has_changed)
+        (self.core.borrow(), has_changed)
     }
 
     async fn changed(&self, site: Site) -> Result<(), RecvError> {

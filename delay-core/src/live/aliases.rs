@@ -1,0 +1,65 @@
+//! The names that reports give to tasks and objects: after the function or the place that made them.
+//!
+//! They change with edits, so traces never hold them.
+
+use crate::{
+    ids::{Object, Process},
+    trace::event::{Subject, is_users},
+    world::op::Site,
+};
+use std::{cell::Cell, collections::BTreeMap, path::Path};
+
+/// The names of one narrated execution.
+#[derive(Debug, Default)]
+pub(super) struct Aliases {
+    pub(super) processes: BTreeMap<Process, String>,
+    pub(super) objects: BTreeMap<Object, String>,
+    /// What the text of the event being recorded has named.
+    pub(super) mentioned: Cell<Subject>,
+    uses: BTreeMap<String, u32>,
+}
+
+impl Aliases {
+    /// `future` is the type name of what the process runs.
+    pub(super) fn add_process(&mut self, process: Process, given: Option<&str>, future: &str, site: Site) {
+        let derived = || function(future).map(|name| format!("{name}()")).or_else(|| at("task", site));
+        if let Some(name) = given.map(str::to_owned).or_else(derived) {
+            let name = self.unique(name);
+            self.processes.insert(process, name);
+        }
+    }
+
+    pub(super) fn add_object(&mut self, object: Object, kind: &str, site: Site) {
+        if let Some(name) = at(kind, site) {
+            let name = self.unique(name);
+            self.objects.insert(object, name);
+        }
+    }
+
+    fn unique(&mut self, name: String) -> String {
+        let uses = self.uses.entry(name.clone()).or_default();
+        *uses += 1;
+        if *uses == 1 { name } else { format!("{name}#{uses}") }
+    }
+}
+
+fn at(kind: &str, site: Site) -> Option<String> {
+    let path = Path::new(site.file());
+    let file = if path.ends_with("mod.rs") { path.parent()? } else { path }.file_name()?;
+    is_users(site).then(|| format!("{kind}@{}:{}", file.display(), site.line()))
+}
+
+/// The function that returns a future of this type. Type names have no stable form, so anything unexpected gives `None`.
+fn function(future: &str) -> Option<String> {
+    let path = future.strip_suffix("::{{closure}}").filter(|path| !path.starts_with("delay_core::"))?;
+    let mut depth = 0;
+    let mut path = path.replace("->", "");
+    path.retain(|c| {
+        depth += i32::from(c == '<') - i32::from(c == '>');
+        depth == 0 && c != '>'
+    });
+    let mut segments = path.rsplit("::");
+    let name = segments.next().filter(|name| !name.starts_with('{'))?;
+    let owner = segments.next().filter(|owner| owner.starts_with(char::is_uppercase));
+    Some(owner.map_or_else(|| name.to_owned(), |owner| format!("{owner}::{name}")))
+}
