@@ -5,6 +5,8 @@ use std::collections::BTreeSet;
 
 /// Most hops from task to task that are followed.
 const HOPS_MAX: usize = 8;
+/// Most events that one hop looks back over: each may need a scan of all before it.
+const DISTANCE_MAX: usize = 1_000;
 
 /// An event that begins with the first text depends on the latest event on its object that begins with one of the others.
 const DEPENDENCIES: [(&str, &[&str]); 9] = [
@@ -49,7 +51,7 @@ pub(super) fn chain(events: &[Event], violation: &Violation) -> BTreeSet<usize> 
 fn hop(events: &[Event], from: usize) -> Option<(usize, usize)> {
     let task = &events[from].process;
     // Two faults have nothing to do with each other.
-    let first = if task == "faults" { from } else { 0 };
+    let first = if task == "faults" { from } else { from.saturating_sub(DISTANCE_MAX) };
     (first..=from).rev().take_while(|at| events[*at].step > 0).find_map(|at| {
         if events[at].process == *task {
             return cause(&events[..at], &events[at])
