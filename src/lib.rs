@@ -28,7 +28,7 @@ pub use delay_core::{
 };
 #[cfg(feature = "controlled")]
 pub use delay_core::{
-    harness::{Expect, Flavor, Outcome, Report, conformance},
+    harness::{Expect, Flavor, Inconclusive, Outcome, Report, conformance},
     live::{End, Waiting},
     search::{Cache, Execution, Fingerprints, Mode, Reduction, Stop},
     world::Granularity,

@@ -43,7 +43,8 @@ pub(crate) struct TestBinary {
     /// The package's name.
     pub(crate) package: String,
     config: CargoConfig,
-    directory: Utf8PathBuf,
+    /// The package's directory.
+    pub(crate) directory: Utf8PathBuf,
     variables: Vec<(String, OsString)>,
 }
 

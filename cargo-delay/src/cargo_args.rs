@@ -173,6 +173,13 @@ impl CargoArgs {
         self.compilation.target.as_deref()
     }
 
+    /// Whether options such as `--lib` leave targets out.
+    pub(crate) fn narrows_targets(&self) -> bool {
+        let mut words = Words::default();
+        self.targets.add(&mut words);
+        !words.0.is_empty() && !self.targets.all_targets
+    }
+
     /// The words for `cargo test`, but for the packages.
     pub(crate) fn build_words(&self) -> Vec<OsString> {
         let Self { packages: _, targets, features, compilation, manifest, other } = self;

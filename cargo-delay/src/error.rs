@@ -35,9 +35,9 @@ pub(crate) enum Error {
     Request(RequestError),
     /// A file or directory of ours cannot be used.
     File { path: PathBuf, error: io::Error },
-    /// A trace cannot be read.
+    /// A trace cannot be read or written.
     Trace(PinError),
-    /// A trace fits no test, or several.
+    /// A trace fits no test or several, or its test refuses it.
     TraceTest(String),
     /// A report cannot be read, or does not fit the others.
     Report(ReportError),

@@ -49,6 +49,7 @@ pub fn run(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
         Subcommand::Merge(merge) => command::merge::merge(&merge, &output),
         Subcommand::Replay(replay) => command::replay::replay(&replay, &output),
         Subcommand::Show(show) => command::show::show(&show, &output),
+        Subcommand::Pin(pin) => command::pin::pin(&pin, &output),
         Subcommand::Check(check) => command::check::check(&check, &output),
         Subcommand::Help { topic } => command::help::help(topic),
     };

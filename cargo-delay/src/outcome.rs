@@ -3,7 +3,9 @@
 //! Invariants: events are folded in their order and a gap is noticed; what is kept is bounded, whatever a test sends; a test
 //! counts as passed only if it said so itself and its process agrees.
 
-use delay_core::protocol::{Envelope, ErrorKind, Event, Finding, Finished, Pin, Progress, Replayed, VERSION, Verdict};
+use delay_core::protocol::{
+    Envelope, ErrorKind, Event, Finding, Finished, Pin, Progress, Reach, Replayed, VERSION, Verdict,
+};
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
 
@@ -26,6 +28,8 @@ pub(crate) struct Story {
     /// In their order.
     pub(crate) warnings: Vec<String>,
     pub(crate) notes: Vec<String>,
+    /// If it was asked for.
+    pub(crate) reach: Option<Reach>,
     /// The end.
     pub(crate) finished: Option<Finished>,
     /// Why what was told cannot be trusted.
@@ -70,7 +74,14 @@ impl Story {
             Event::Replayed(replayed) => self.replayed = Some(replayed),
             Event::Warning { text } => push_bounded(&mut self.warnings, text),
             Event::Note { text } => push_bounded(&mut self.notes, text),
-            Event::Finished(finished) => self.finished = Some(finished),
+            Event::Reach(reach) => self.reach = Some(reach),
+            Event::Finished(finished) => {
+                if matches!(finished.verdict, Verdict::Error { kind: ErrorKind::Nondeterministic, message: _ }) {
+                    // Their schedules are not what made the test fail.
+                    self.findings.clear();
+                }
+                self.finished = Some(finished);
+            }
         }
         self.progress
     }
@@ -132,7 +143,7 @@ pub(crate) struct TestRun {
 pub(crate) enum Status {
     /// Nothing was found.
     Passed,
-    /// Nothing was found before its budget ran out.
+    /// Nothing was found, but the search is inconclusive.
     Unfinished,
     /// Something was found, and that was expected.
     ExpectedFailure,
@@ -199,6 +210,7 @@ fn words(kind: ErrorKind) -> &'static str {
         ErrorKind::Diverged => "a trace no longer applies",
         ErrorKind::Nondeterministic => "the test is not deterministic",
         ErrorKind::PendingPin => "a pinned trace waits to be accepted",
+        ErrorKind::Inconclusive => "the search is inconclusive",
         ErrorKind::NotFound => "the expected failure was not found",
         ErrorKind::Invalid => "the test cannot run",
         ErrorKind::Unheard => "the observer heard nothing",
@@ -321,10 +333,10 @@ pub(crate) mod tests {
             }
             story.broken.unwrap_or_default()
         };
-        let started = r#"{"seq":0,"type":"started","version":5,"test":"t","file":"f","line":1}"#;
+        let started = r#"{"seq":0,"type":"started","version":6,"test":"t","file":"f","line":1}"#;
         let warning = r#"{"seq":2,"type":"warning","text":"w"}"#;
         assert_eq!(broken(&[started, warning]), "event 1 of the test is missing: 2 came instead");
-        assert!(broken(&[started, "oops"]).starts_with("not an event of protocol version 5"));
+        assert!(broken(&[started, "oops"]).starts_with("not an event of protocol version 6"));
         assert!(broken(&[started, &started.replace(":0", ":1")]).starts_with("event 1 of the test is not what"));
         assert!(broken(&[&warning.replace(":2", ":0")]).starts_with("event 0 of the test is not what"));
     }

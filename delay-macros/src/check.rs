@@ -91,6 +91,7 @@ const KEYS: &[(&str, Takes)] = &[
     ("max_cache", Takes::Size),
     ("samples", COUNT),
     ("expect", Takes::Word(&EXPECTATIONS)),
+    ("inconclusive", Takes::Word(&LEVELS)),
     ("waiting", Takes::Word(&WAITINGS)),
     ("flavor", Takes::Word(&FLAVORS)),
     ("faults", Takes::Faults),
@@ -113,6 +114,7 @@ const CACHES: Words =
 const REDUCTIONS: Words = Words { of: "Reduction", variants: &[("none", "None"), ("dpor", "Dpor")] };
 const EXECUTIONS: Words = Words { of: "Execution", variants: &[("learned", "Learned"), ("live", "Live")] };
 const EXPECTATIONS: Words = Words { of: "Expect", variants: &[("pass", "Pass"), ("fail", "Fail")] };
+const LEVELS: Words = Words { of: "Inconclusive", variants: &[("allow", "Allow"), ("warn", "Warn"), ("deny", "Deny")] };
 const FLAVORS: Words =
     Words { of: "Flavor", variants: &[("multi_thread", "MultiThread"), ("current_thread", "CurrentThread")] };
 const TIMES: Words = Words { of: "Time", variants: &[("real", "Real"), ("any", "Any"), ("ordered", "Ordered")] };
@@ -289,14 +291,24 @@ fn reduced(given: &[Given], settings: &Settings, errors: &mut Vec<Error>) {
 
 /// Removes a second test attribute, which would run the test twice or break its expansion, and reports it.
 pub(crate) fn attributes(function: &mut Function, errors: &mut Vec<Error>) {
-    let again =
-        |path: &Path| ["test", "delay_test", "delay::test", "delay::delay_test"].contains(&&*value::spelled(path));
-    function.attributes.retain(|attribute| {
-        let again = again(attribute.path());
-        if again {
-            errors.push(Error::new_spanned(attribute, "second test attribute; a delay test is a `#[test]` already"));
-        }
-        !again
+    let Function { attributes, signature, .. } = function;
+    attributes.retain(|attribute| {
+        let error = match value::spelled(attribute.path()).as_str() {
+            "test" | "delay_test" | "delay::test" | "delay::delay_test" => {
+                Error::new_spanned(attribute, "second test attribute; a delay test is a `#[test]` already")
+            }
+            "tokio::test" => Error::new_spanned(attribute, "remove `#[tokio::test]`: a delay test has its own runtime"),
+            // An attribute above ours was expanded first, and has taken the `async` away.
+            "core::prelude::v1::test" if signature.asyncness.is_none() => {
+                signature.asyncness = Some(syn::Token![async](signature.fn_token.span));
+                let message =
+                    "remove `#[tokio::test]` or the like from above this function: a delay test has its own runtime";
+                Error::new(signature.ident.span(), message)
+            }
+            _ => return true,
+        };
+        errors.push(error);
+        false
     });
 }
 

@@ -53,6 +53,7 @@ use proc_macro::TokenStream;
 /// | `flavor` | `"multi_thread"`, `"current_thread"` | which of tokio's runtimes is explored |
 /// | `drift` | number | by how many parts per million the clock of a node may run fast |
 /// | `horizon` | `"2s"` | the virtual time after which no timer fires |
+/// | `inconclusive` | `"allow"`, `"warn"`, `"deny"` | what happens if a search finds nothing but proves little |
 /// | `waiting` | `"allow"`, `"deny"` | whether a task may be left waiting at the end |
 /// | `temperature` | number, at least 1 | for how many choices a monitor may be hot without a break; a heuristic, `random` only |
 /// | `config` | path of a `const` checker | the settings to start from |

@@ -354,3 +354,10 @@ fn functions_that_cannot_be_observers_are_refused() {
     refuses("struct F;", &["an observer needs a function with a body"]);
     expect(&messages(observer("budget = 3", "fn f() {}")), &["unknown key `budget`; an observer takes `crate` only"]);
 }
+
+#[test]
+fn tokios_attribute_is_named_above_or_below_ours() {
+    for item in ["#[tokio::test(start_paused = true)] async fn f() {}", "#[::core::prelude::v1::test] fn f() {}"] {
+        expect(&errors("", item), &["remove `#[tokio::test]`"]);
+    }
+}

@@ -9,12 +9,12 @@ mod shadowed_crates {
 
     #[::delay::delay_test(max_delays = 1, explorer = "rtc", budget = "1s")]
     async fn modules_of_the_same_names() {
-        ::delay::task::yield_now().await;
+        ::delay::flip().await;
     }
 }
 
 mod shadowed_items {
-    use delay::task::yield_now;
+    use delay::flip;
 
     struct Checker;
     struct Record;
@@ -30,7 +30,7 @@ mod shadowed_items {
 
     #[delay::delay_test(max_delays = 1, seed = 7, budget = "1s", mode = "ses", end = "body")]
     async fn items_of_the_same_names() {
-        yield_now().await;
+        flip().await;
         assert_eq!(SOME, 0);
     }
 }
@@ -45,7 +45,7 @@ mod shadowed_macros {
 
     #[delay::delay_test]
     async fn macros_of_the_same_names() {
-        delay::task::yield_now().await;
+        delay::flip().await;
         concat!();
         assert_snapshot!();
     }
@@ -56,7 +56,7 @@ mod the_prelude {
 
     #[test]
     async fn the_attribute_may_be_called_test() {
-        task::yield_now().await;
+        flip().await;
     }
 
     #[delay_test]

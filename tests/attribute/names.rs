@@ -1,20 +1,20 @@
 //! Names and places of tests: raw identifiers, macros, rstest, modules.
 
-use delay::{delay_test, task::yield_now};
+use delay::{delay_test, flip};
 
 #[delay_test]
 async fn r#match() {
-    yield_now().await;
+    flip().await;
 }
 
 #[delay_test]
 async fn r#not_a_keyword() {
-    yield_now().await;
+    flip().await;
 }
 
 #[delay_test]
 async fn größe() {
-    yield_now().await;
+    flip().await;
 }
 
 macro_rules! tests {
@@ -25,8 +25,8 @@ macro_rules! tests {
 }
 
 tests! {
-    by_a_macro: 3, "rtc", { yield_now().await }
-    by_a_macro_again: 4, "rr", { yield_now().await }
+    by_a_macro: 3, "rtc", { flip().await; }
+    by_a_macro_again: 4, "rr", { flip().await; }
 }
 
 /// The crate under another name.
@@ -38,7 +38,7 @@ macro_rules! with_a_path {
     ($name:ident) => {
         #[delay_test(crate = $crate::names::facade, explorer = "rr")]
         async fn $name() -> Result<(), u8> {
-            yield_now().await;
+            flip().await;
             Ok(())
         }
     };
@@ -47,7 +47,7 @@ macro_rules! with_a_path {
 with_a_path!(by_a_macro_with_a_crate);
 
 mod cases {
-    use delay::task::yield_now;
+    use delay::flip;
     use rstest::{fixture, rstest};
 
     #[fixture]
@@ -60,14 +60,14 @@ mod cases {
     #[case::named(2)]
     #[delay::test(explorer = "rtc", max_delays = 2)]
     async fn a_table(#[case] n: u32, #[values(10, 20)] m: u32) {
-        yield_now().await;
+        flip().await;
         assert!(n < m);
     }
 
     #[rstest]
     #[delay::test]
     async fn a_fixture(three: u32) -> Result<(), String> {
-        yield_now().await;
+        flip().await;
         if three == 3 { Ok(()) } else { Err("three".to_owned()) }
     }
 
@@ -77,7 +77,7 @@ mod cases {
     #[ignore = "it would fail"]
     #[case(2)]
     async fn above_rstest(#[case] n: u32) {
-        yield_now().await;
+        flip().await;
         assert_eq!(n, 1);
     }
 
@@ -85,7 +85,7 @@ mod cases {
     #[test_attr(delay::delay_test(max_delays = 1))]
     #[case(1)]
     async fn as_test_attr(#[case] n: u32) {
-        yield_now().await;
+        flip().await;
         assert_eq!(n, 1);
     }
 }

@@ -1,16 +1,16 @@
 //! What a body may return, and what stands beside the attribute.
 
-use delay::{choose, delay_test, task::yield_now};
+use delay::{choose, delay_test, flip};
 
 /// Documented, which `missing_docs` does not ask of a test.
 #[delay_test]
 async fn nothing() {
-    yield_now().await;
+    flip().await;
 }
 
 #[delay_test]
 async fn a_result() -> Result<(), String> {
-    yield_now().await;
+    flip().await;
     "3".parse::<u32>().map(drop).map_err(|error| error.to_string())
 }
 
@@ -18,7 +18,7 @@ async fn a_result() -> Result<(), String> {
 async fn a_boxed_error() -> Result<(), Box<dyn std::error::Error>> {
     let number: u32 = "3".parse()?;
     assert_eq!(number, 3);
-    yield_now().await;
+    flip().await;
     Ok(())
 }
 
@@ -60,11 +60,11 @@ async fn left_out_with_a_wrong_name() {}
 #[expect(unused_variables, reason = "lints pass through to the body")]
 #[delay_test]
 async fn a_lint_beside_the_attribute_holds_in_the_body() {
-    yield_now().await;
+    flip().await;
     let unused = 3;
 }
 
-#[delay_test]
+#[delay_test(inconclusive = "allow")]
 async fn a_body_without_an_await() {
     assert_eq!(1 + 1, 2);
 }

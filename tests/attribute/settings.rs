@@ -1,6 +1,6 @@
 //! Settings: all keys at once, a shared configuration, another name for the crate.
 
-use delay::{Cache, Checker, Mode, choose, delay_test, task::yield_now};
+use delay::{Cache, Checker, Mode, choose, delay_test, flip};
 
 #[delay_test(
     explorer = "rtc",
@@ -46,10 +46,10 @@ async fn a_key_wins_over_the_shared_configuration() {
 
 #[delay_test(crate = "crate::names::facade", max_delays = 1)]
 async fn the_crate_by_a_string() {
-    yield_now().await;
+    flip().await;
 }
 
 #[delay_test(crate = super::names::facade, max_delays = 1)]
 async fn the_crate_by_a_path() {
-    yield_now().await;
+    flip().await;
 }

@@ -4,10 +4,12 @@
 //! the help is whole; an option that cargo also has means the same here, or is renamed as cargo nextest renames it (`-j`,
 //! `--build-jobs`).
 
+mod search;
+
 use crate::cargo_args::CargoArgs;
 use anstyle::{AnsiColor, Effects};
 use clap::{ArgAction, Args, Parser, ValueEnum, builder::Styles};
-use delay_core::protocol::{JOBS_MAX, MODES, Overrides, REDUCTIONS, Shard};
+pub(crate) use search::{SearchArgs, parse_budget};
 use std::path::PathBuf;
 
 /// The styles of cargo's own help.
@@ -66,6 +68,11 @@ pub(crate) enum Subcommand {
     /// Each task and node has a lane, messages are arrows, and delays and faults are marked. Only the file is read: nothing is
     /// built or run. The exit code is 96 if the trace cannot be read.
     Show(ShowArgs),
+    /// Keep a failure as a regression test, or bring pins up to date.
+    ///
+    /// A pin is a trace in the package's delay-snapshots directory. Its test replays it before every search. The exit code is 96
+    /// if a file cannot be read or written or a trace cannot be pinned, and 100 if --check finds something to do.
+    Pin(PinArgs),
     /// Check recordings of production against the monitors of the tests.
     ///
     /// Takes the recordings of all processes of one run (`delay::record` writes them), merges them by their clocks, and tells what was
@@ -92,6 +99,8 @@ pub(crate) enum Topic {
     Replay,
     /// `cargo delay show`.
     Show,
+    /// `cargo delay pin`.
+    Pin,
     /// `cargo delay check`.
     Check,
     /// What the exit codes mean.
@@ -236,6 +245,26 @@ pub(crate) enum DiagramFormat {
     Text,
 }
 
+/// `cargo delay pin`.
+#[derive(Debug, Args)]
+#[command(group = clap::ArgGroup::new("action").required(true))]
+pub(crate) struct PinArgs {
+    /// The trace to keep; the report of a failure ends with its path.
+    #[arg(group = "action")]
+    pub(crate) trace: Option<PathBuf>,
+    /// Rewrite the pins whose steps or events have changed; those of fixed bugs stay as they are.
+    #[arg(long, group = "action")]
+    pub(crate) update: bool,
+    /// Delete the pins that can no longer be followed, and those whose test is gone.
+    #[arg(long, group = "action")]
+    pub(crate) prune: bool,
+    /// List what --update and --prune would change, and fail if there is anything.
+    #[arg(long, group = "action")]
+    pub(crate) check: bool,
+    #[command(flatten)]
+    pub(crate) cargo: CargoArgs,
+}
+
 /// `cargo delay check`.
 #[derive(Debug, Args)]
 pub(crate) struct CheckArgs {
@@ -285,114 +314,6 @@ pub(crate) enum RunIgnored {
     All,
 }
 
-/// Settings that win over the tests' own.
-#[derive(Debug, Clone, Default, Args)]
-#[command(next_help_heading = "Search options (override attributes and DELAY_* variables)")]
-pub(crate) struct SearchArgs {
-    /// The explorer: the order that costs no delay, such as rtc, rr, prr, ordered.
-    #[arg(long, value_name = "NAME")]
-    pub(crate) explorer: Option<String>,
-    /// How executions are visited.
-    #[arg(long, value_name = "MODE", value_parser = MODES)]
-    pub(crate) mode: Option<String>,
-    /// Which executions mode ses leaves out because others stand for them: none, or dpor for all but one of those that
-    /// differ in the order of independent steps only.
-    #[arg(long, value_name = "NAME", value_parser = REDUCTIONS)]
-    pub(crate) reduction: Option<String>,
-    /// The most delays in one execution.
-    #[arg(long, value_name = "N")]
-    pub(crate) max_delays: Option<u32>,
-    /// The seed of sampling and of seeded explorers.
-    #[arg(long, value_name = "N")]
-    pub(crate) seed: Option<u64>,
-    /// The time each test may search, such as 500ms, 10s, 5m, 1h.
-    #[arg(long, value_name = "TIME", value_parser = parse_budget)]
-    pub(crate) budget: Option<u64>,
-    /// How many executions to sample for each number of delays (mode random: in all).
-    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]
-    pub(crate) samples: Option<u64>,
-    /// The most states to visit.
-    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]
-    pub(crate) max_states: Option<u64>,
-    /// How much memory what was visited may take, such as 512MiB, 2GiB.
-    #[arg(long, value_name = "SIZE", value_parser = parse_size)]
-    pub(crate) max_cache: Option<u64>,
-    /// How many bits of a fingerprint are kept of what was visited: 64, 128.
-    #[arg(long, value_name = "BITS", value_parser = parse_bits)]
-    pub(crate) fingerprints: Option<u32>,
-    /// The most steps of one execution.
-    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]
-    pub(crate) max_steps: Option<u64>,
-    /// Threads that search in each test [default: all cores, shared between the tests that run at a time].
-    #[arg(short, long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=i64::from(JOBS_MAX)))]
-    pub(crate) jobs: Option<u32>,
-    /// Search the i-th of n parts only, such as 2/4: for several machines at once. See `cargo delay merge`.
-    #[arg(long, value_name = "I/N")]
-    pub(crate) shard: Option<Shard>,
-    /// Save each search now and then to a file in this directory. See --resume.
-    #[arg(long, value_name = "DIR")]
-    pub(crate) checkpoint: Option<PathBuf>,
-    /// How often to save a search, such as 30s [default: 30s, and not more than a twentieth of the time].
-    #[arg(long, value_name = "TIME", value_parser = parse_budget, requires = "checkpoint")]
-    pub(crate) checkpoint_every: Option<u64>,
-    /// Go on from what is saved there, with what was not finished.
-    #[arg(long, requires = "checkpoint")]
-    pub(crate) resume: bool,
-}
-
-impl SearchArgs {
-    /// The settings as the protocol carries them.
-    pub(crate) fn overrides(&self) -> Overrides {
-        let Self { explorer, mode, reduction, max_delays, seed, budget, samples, .. } = self;
-        let Self { max_states, max_cache, fingerprints, max_steps, jobs, .. } = self;
-        let Self { shard, checkpoint, checkpoint_every, resume, .. } = self;
-        let absolute = |directory: &PathBuf| std::path::absolute(directory).unwrap_or_else(|_| directory.clone());
-        Overrides {
-            explorer: explorer.clone(),
-            mode: mode.clone(),
-            reduction: reduction.clone(),
-            max_delays: *max_delays,
-            seed: *seed,
-            budget_ms: *budget,
-            samples: *samples,
-            max_states: *max_states,
-            max_cache: *max_cache,
-            fingerprints: *fingerprints,
-            max_steps: *max_steps,
-            jobs: *jobs,
-            shard: *shard,
-            checkpoint: checkpoint.as_ref().map(|directory| absolute(directory).to_string_lossy().into_owned()),
-            checkpoint_every_ms: *checkpoint_every,
-            resume: resume.then_some(true),
-        }
-    }
-}
-
-/// The milliseconds of `10s` and the like.
-pub(crate) fn parse_budget(text: &str) -> Result<u64, String> {
-    let digits = text.bytes().take_while(u8::is_ascii_digit).count();
-    let (number, unit) = text.split_at(digits);
-    let number: u64 = number.parse().map_err(|_| "expected a number with a unit, such as 10s".to_owned())?;
-    let factor = match unit {
-        "ms" => 1,
-        "s" => 1_000,
-        "m" => 60_000,
-        "h" => 3_600_000,
-        _ => return Err(format!("unknown unit `{unit}`, expected ms, s, m or h")),
-    };
-    number.checked_mul(factor).ok_or_else(|| "longer than can be counted".to_owned())
-}
-
-/// The bytes of `512MiB` and the like.
-fn parse_size(text: &str) -> Result<u64, String> {
-    delay_core::coverage::parse_bytes(text)
-        .ok_or_else(|| "expected a number and a unit, KiB, MiB or GiB, such as 512MiB".to_owned())
-}
-
-fn parse_bits(text: &str) -> Result<u32, String> {
-    text.parse().ok().filter(|bits| [64, 128].contains(bits)).ok_or_else(|| "expected 64 or 128".to_owned())
-}
-
 /// How the tests are run.
 #[derive(Debug, Clone, Args)]
 #[command(next_help_heading = "Runner options")]
@@ -412,6 +333,9 @@ pub(crate) struct RunnerArgs {
     /// Write what was covered and found to this file, for `cargo delay merge`.
     #[arg(long, value_name = "PATH")]
     pub(crate) report: Option<PathBuf>,
+    /// List the operations that the tests reach, by file and line, with their outcomes.
+    #[arg(long)]
+    pub(crate) reach: bool,
     /// How to show progress.
     #[arg(long, value_enum, default_value_t, value_name = "HOW")]
     pub(crate) show_progress: ShowProgress,

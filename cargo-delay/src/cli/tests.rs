@@ -2,6 +2,7 @@
 
 use super::*;
 use clap::CommandFactory;
+use delay_core::protocol::{Overrides, Shard};
 
 fn parse(words: &[&str]) -> Result<Subcommand, clap::Error> {
     let all = ["cargo-delay", "delay"].iter().chain(words);
@@ -32,12 +33,13 @@ fn help_is_whole() {
     insta::assert_snapshot!("help_merge", help_of(&["merge"]));
     insta::assert_snapshot!("help_replay", help_of(&["replay"]));
     insta::assert_snapshot!("help_show", help_of(&["show"]));
+    insta::assert_snapshot!("help_pin", help_of(&["pin"]));
     insta::assert_snapshot!("help_check", help_of(&["check"]));
 }
 
 #[test]
 fn overrides_reach_the_request() {
-    let line = "--explorer rr --mode ses+ss --reduction dpor --max-delays 2 --seed 7 --budget 5m --samples 9 --max-states 8 --max-cache 2GiB --fingerprints 128 --max-steps 6 -j 4 --shard 2/4 --checkpoint /c --checkpoint-every 2s --resume";
+    let line = "--explorer rr --mode ses+ss --reduction dpor --max-delays 2 --seed 7 --budget 5m --samples 9 --max-states 8 --max-cache 2GiB --fingerprints 128 --max-steps 6 -j 4 --shard 2/4 --checkpoint /c --checkpoint-every 2s --resume --inconclusive deny";
     let words: Vec<&str> = line.split(' ').collect();
     let expected = Overrides {
         explorer: Some("rr".to_owned()),
@@ -56,6 +58,7 @@ fn overrides_reach_the_request() {
         checkpoint: Some("/c".to_owned()),
         checkpoint_every_ms: Some(2_000),
         resume: Some(true),
+        inconclusive: Some("deny".to_owned()),
     };
     assert_eq!(test_args(&words).search.overrides(), expected);
     assert_eq!(test_args(&[]).search.overrides(), Overrides::default());

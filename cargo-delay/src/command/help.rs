@@ -17,6 +17,7 @@ pub(crate) fn help(topic: Option<Topic>) -> Result<Code, Error> {
         Some(Topic::Merge) => long_help(&["delay", "merge"]),
         Some(Topic::Replay) => long_help(&["delay", "replay"]),
         Some(Topic::Show) => long_help(&["delay", "show"]),
+        Some(Topic::Pin) => long_help(&["delay", "pin"]),
         Some(Topic::Check) => long_help(&["delay", "check"]),
         Some(Topic::ExitCodes) => exit_code::help(),
     };
@@ -41,7 +42,7 @@ mod tests {
 
     #[test]
     fn every_topic_has_its_help() {
-        for name in ["list", "test", "merge", "replay", "show", "check"] {
+        for name in ["list", "test", "merge", "replay", "show", "pin", "check"] {
             assert!(
                 anstream::adapter::strip_str(&long_help(&["delay", name]))
                     .to_string()

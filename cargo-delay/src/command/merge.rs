@@ -16,7 +16,10 @@ use crate::{
     run::Happening,
     saved_report::{ReportError, SavedReport, SavedTest},
 };
-use delay_core::protocol::{Covered, ErrorKind, Finished, Kind, Shard, TestRecord, Verdict};
+use delay_core::{
+    coverage::Doubt,
+    protocol::{Covered, ErrorKind, Finished, Kind, Shard, TestRecord, Verdict},
+};
 use std::{collections::BTreeMap, path::PathBuf, sync::Arc, time::Duration};
 
 /// Where the settings say that a test expects a failure.
@@ -225,7 +228,13 @@ fn all(shards: &[(Shard, &SavedTest)]) -> Result<(Verdict, String), String> {
         let message = format!("expected to find a failure, found none: {text}");
         return Ok((Verdict::Error { kind: ErrorKind::NotFound, message }, text));
     }
-    Ok((if stop.is_end() && !coverage.is_all_cut() { Verdict::Passed } else { Verdict::Unfinished }, text))
+    // This doubt does not follow from the numbers.
+    let mut statements = shards.iter().filter_map(|(_, test)| test.finished.as_ref());
+    let only_failures = statements.any(|finished| finished.coverage.starts_with(Doubt::OnlyFailures.label()));
+    Ok(match coverage.doubt(&stop).or(only_failures.then_some(Doubt::OnlyFailures)) {
+        Some(doubt) => (Verdict::Unfinished, doubt.qualify(&text)),
+        None => (Verdict::Passed, text),
+    })
 }
 
 #[cfg(test)]

@@ -5,6 +5,7 @@ pub(crate) mod check;
 pub(crate) mod help;
 pub(crate) mod list;
 pub(crate) mod merge;
+pub(crate) mod pin;
 pub(crate) mod replay;
 pub(crate) mod show;
 pub(crate) mod test;

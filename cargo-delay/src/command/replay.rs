@@ -71,7 +71,7 @@ fn nothing_to_replay(workspace: &Workspace) -> String {
 }
 
 /// `arguments`, narrowed to `package` unless they name packages themselves.
-fn in_package(arguments: &CargoArgs, package: &str) -> CargoArgs {
+pub(super) fn in_package(arguments: &CargoArgs, package: &str) -> CargoArgs {
     let mut arguments = arguments.clone();
     if !arguments.packages.is_explicit() {
         arguments.packages.workspace = false;
@@ -82,7 +82,7 @@ fn in_package(arguments: &CargoArgs, package: &str) -> CargoArgs {
 }
 
 /// The one test that the header names.
-fn the_test<'a>(tests: &'a [Test], header: &TraceHeader) -> Result<&'a Test, Error> {
+pub(super) fn the_test<'a>(tests: &'a [Test], header: &TraceHeader) -> Result<&'a Test, Error> {
     let TraceHeader { package, krate, test: name, source } = header;
     let named = |test: &&Test| {
         let TestRecord { package: of, krate: its_crate, path, .. } = &test.record;

@@ -9,7 +9,7 @@ use crate::{
     export::Export,
     filter::Filter,
     interrupt::Interrupt,
-    report::{Report, Summary, progress::Meter, style::WARNING, terminal::Terminal},
+    report::{Report, Summary, progress::Meter, reach::ReachTable, style::WARNING, terminal::Terminal},
     run::{self, Happening, OnFailure, Plan},
     saved_report::SavedReport,
     saving::Saving,
@@ -42,7 +42,7 @@ pub(crate) fn test(arguments: &TestArgs, output: &OutputArgs) -> Result<Code, Er
     let threads = runner.test_threads as usize;
     let plan = Plan {
         tests: &tests,
-        request: Command::Test,
+        request: if runner.reach { Command::Reach } else { Command::Test },
         overrides: overrides(search, &workspace.config, threads.min(tests.len())),
         threads,
         on_failure: on_failure(runner),
@@ -54,9 +54,11 @@ pub(crate) fn test(arguments: &TestArgs, output: &OutputArgs) -> Result<Code, Er
     let mut report = Report::new(&tests, skipped, terminal, meter).with_budget(budget);
     report.begin()?;
     let mut saved = SavedReport::of(shard, &tests);
+    let mut reach = ReachTable::default();
     let result = run::run(&plan, |happening| {
         if let Happening::Ended(index, run) = &happening {
             saved.tests[*index].end(run);
+            reach.add(&tests[*index].label(), run.story.reach.as_ref());
         }
         export.tell(&tests, &happening)?;
         report.tell(happening)
@@ -67,6 +69,9 @@ pub(crate) fn test(arguments: &TestArgs, output: &OutputArgs) -> Result<Code, Er
     let summary = report.finish()?;
     export.finish(&tests, &summary)?;
     result?;
+    if runner.reach {
+        reach.write(&mut anstream::stderr(), workspace.root().as_std_path()).map_err(Error::Output)?;
+    }
     Ok(if summary.failures.is_empty() && summary.run() == summary.meant { Code::Ok } else { Code::TestFailed })
 }
 

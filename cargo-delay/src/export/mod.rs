@@ -110,9 +110,10 @@ fn message(run: &TestRun) -> String {
     match (run.status(), run.story.findings.last()) {
         (Status::Error(why), _) => why,
         (Status::Stopped, _) => "stopped before it had an answer".to_owned(),
-        (Status::Unfinished, _) => "nothing found yet: the search did not finish".to_owned(),
         (Status::Failed | Status::ExpectedFailure, Some(finding)) => finding.title.clone(),
-        (Status::Passed, _) | (_, None) => coverage(run).lines().next().unwrap_or_default().to_owned(),
+        (Status::Passed | Status::Unfinished, _) | (_, None) => {
+            coverage(run).lines().next().unwrap_or_default().to_owned()
+        }
     }
 }
 

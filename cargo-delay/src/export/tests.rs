@@ -19,7 +19,7 @@ fn runs() -> [TestRun; 6] {
     let awkward = finding("<\"a\" & b>", "<\"a\" & b>\n::error::100% \u{1b}[31mred\0 ]]>\n");
     [
         run(vec![Event::Warning { text: "no choice was met".to_owned() }, finished(Verdict::Passed)], End::Success),
-        run(vec![finished(Verdict::Unfinished)], End::Success),
+        open(),
         run(vec![finding("lost", "lost\n  1  a  ends"), finished(Verdict::ExpectedFailure)], End::Success),
         run(vec![awkward, finished(Verdict::Failed)], exit_101()),
         run(vec![], exit_101()),
@@ -55,4 +55,10 @@ fn annotations_look_like_this() {
     let lines =
         tests().into_iter().zip(runs()).filter_map(|(test, run)| github::annotation("rust".as_ref(), &test, &run));
     insta::assert_snapshot!("github", lines.collect::<String>());
+}
+
+fn open() -> TestRun {
+    let mut run = run(vec![finished(Verdict::Unfinished)], End::Success);
+    run.story.finished.as_mut().unwrap().coverage = delay_core::coverage::Doubt::Unfinished.qualify("40 states");
+    run
 }

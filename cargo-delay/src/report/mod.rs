@@ -5,6 +5,7 @@
 mod footnotes;
 mod libtest;
 pub(crate) mod progress;
+pub(crate) mod reach;
 mod schedule;
 pub(crate) mod style;
 pub(crate) mod terminal;
@@ -43,7 +44,7 @@ pub(crate) struct Summary {
     pub(crate) skipped: usize,
     /// Tests that passed.
     pub(crate) passed: usize,
-    /// Tests that found nothing before their budget ran out.
+    /// Tests whose search was inconclusive.
     pub(crate) unfinished: usize,
     /// Tests that failed as expected.
     pub(crate) expected: usize,

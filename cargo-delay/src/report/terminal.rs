@@ -149,8 +149,17 @@ impl<W: Write> Terminal<W> {
         }
         for Pin { name, verdict, path } in &story.pins {
             let words = match verdict {
-                PinVerdict::Passes | PinVerdict::Fails if self.verbosity != Verbosity::Verbose => continue,
-                PinVerdict::Passes => "passes",
+                // If the search fails, the bug may only have moved.
+                PinVerdict::Fixed if matches!(run.status(), Status::Passed | Status::Unfinished) => {
+                    self.details(&format!("{GOOD}fixed{GOOD:#}: the pinned trace {name} no longer fails"))?;
+                    continue;
+                }
+                PinVerdict::Passes | PinVerdict::Fixed | PinVerdict::Fails | PinVerdict::Diverged
+                    if self.verbosity != Verbosity::Verbose =>
+                {
+                    continue;
+                }
+                PinVerdict::Passes | PinVerdict::Fixed => "passes",
                 PinVerdict::Fails => "still fails",
                 PinVerdict::Diverged => "no longer applies",
                 PinVerdict::Pending => "waits to be accepted",
@@ -293,7 +302,7 @@ fn counts(summary: &Summary) -> String {
     let tests = plural_of(summary.run(), "test", "tests");
     let of = if summary.run() == *meant { String::new() } else { format!(" of {meant}") };
     let parts = [
-        (*unfinished, "ended by their budget with nothing found yet", WARNING),
+        (*unfinished, "inconclusive", WARNING),
         (*expected, "failed as expected", GOOD),
         (failed, "failed", ERROR),
         (stopped, "stopped", WARNING),

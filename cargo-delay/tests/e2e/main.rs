@@ -19,3 +19,4 @@ mod run;
 mod shards;
 mod show;
 mod stop;
+mod verdicts;

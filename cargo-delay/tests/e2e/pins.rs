@@ -1,74 +1,89 @@
-//! The life of a pinned trace: found, accepted, replayed, fixed.
+//! The life of a pin: kept, repaired, fixed, updated, deleted.
 
 use crate::project::Project;
 use std::fs;
 
 const RING: &str = include_str!("ring.rs");
 
-/// Accepts the one pending pin, as a person does by hand.
-fn accept(project: &Project) -> String {
-    let [accepted] = project
-        .pins()
-        .into_iter()
-        .filter_map(|name| name.strip_suffix(".new").map(str::to_owned))
-        .collect::<Vec<_>>()
-        .try_into()
-        .unwrap();
-    let path = project.path("delay-snapshots").join(&accepted);
-    fs::rename(path.with_extension("snap.new"), path).unwrap();
-    accepted
+/// A search that cannot find the bug by itself.
+const BLIND: [&str; 3] = ["test", "--max-delays", "0"];
+
+#[test]
+fn a_pin_is_a_bug_report_then_a_regression_test() {
+    let project = Project::new("pinned", RING);
+    project.delay(&["test"]).ends_with(100).says(&["FAIL", "keep it with:   cargo delay pin TARGET/delay/pinned/"]);
+    assert!(project.pins().is_empty(), "nobody has asked for one");
+    let trace = Project::trace("pinned", "pinned__elects");
+    let keep = || project.delay(&["pin", trace.to_str().unwrap()]);
+    keep().ends_with(0).says(&["Pinned delay-snapshots/pinned__elects@", "it still fails"]);
+    keep().ends_with(0).says(&["pinned already"]);
+    let [pin] = project.pins().try_into().unwrap();
+    let text = || project.read(&format!("delay-snapshots/{pin}"));
+    let original = text();
+    insta::assert_snapshot!("pin", original);
+    project.delay(&["test", "-v"]).ends_with(100).says(&["still fails: delay-snapshots/"]).does_not_say("keep it");
+
+    // All steps have shifted, and the events still lead to the bug.
+    let edited = RING.replace("// one more step here", "delay::task::yield_now().await;");
+    project.write("src/lib.rs", &edited);
+    project.delay(&BLIND).ends_with(100).says(&["FAIL", "two leaders", "replay delay-snapshots/pinned__elects@"]);
+    project.delay(&["pin", "--check"]).ends_with(100).says(&["Changed", "same outcome, other steps"]);
+    project.delay(&["pin", "--prune"]).ends_with(0);
+    assert_eq!(text(), original);
+    project.delay(&["pin", "--update"]).ends_with(0).says(&["Updated"]);
+    assert!(text().contains("goes on"));
+
+    project.write("src/lib.rs", &edited.replace("leaders < 2", "leaders < 9"));
+    project.delay(&["test"]).ends_with(0).says(&["PASS", "fixed: the pinned trace pinned__elects@"]);
+    project.delay(&["pin", "--check"]).ends_with(0).says(&["1 pin checked, 0 found out of date"]);
+
+    project.write("src/lib.rs", RING);
+    project.delay(&BLIND).ends_with(100).says(&["FAIL", "two leaders"]);
+
+    let rewritten = "#[delay::test] async fn elects() { delay::flip().await; }\n#[cfg(any())] async fn gated() {}";
+    project.write("src/lib.rs", rewritten);
+    project.cargo_test(&[], &["--lib"]).ends_with(0).says(&["warning: the pin", "is stale", "cargo delay pin --prune"]);
+    for test in ["gated", "gone"] {
+        project.write(&format!("delay-snapshots/pinned__{test}@0.snap"), &text().replace("elects", test));
+    }
+    project.write("delay-snapshots/damaged.snap", "delay trace 1\n");
+    let pruned = project.delay(&["pin", "--prune"]).ends_with(96);
+    pruned.says(&["error", "damaged.snap", "Deleted", "diverged at step", "Deleted", "no test `pinned::gone`"]);
+    assert_eq!(project.pins(), ["damaged.snap", "pinned__gated@0.snap"]);
 }
 
 #[test]
-fn a_pin_is_pending_then_a_bug_report_then_a_regression_test() {
-    let project = Project::new("pinned", RING);
-    let found = project.delay(&["test"]).ends_with(100);
-    found.says(&[
-        "FAIL",
-        "waits to be accepted: delay-snapshots/pinned__elects@",
-        "1 trace waits to be accepted: `cargo insta review`",
-    ]);
-    let pin = accept(&project);
-    let text = project.read(&format!("delay-snapshots/{pin}"));
-    insta::assert_snapshot!("pin", text);
+fn insta_writes_pins_when_asked_and_cannot_make_a_failure_pass() {
+    let project = Project::new("forced", RING);
+    let test = |variables: &[(&str, &str)]| {
+        let mut command = project.command(&["test"]);
+        command.envs(variables.iter().copied());
+        project.outcome(command)
+    };
+    test(&[("INSTA_UPDATE", "auto"), ("CI", "1")]).ends_with(100).does_not_say("accepted");
+    assert!(project.pins().is_empty());
 
-    // An accepted pin whose bug is still there is no approval of it. No second pin of it is made.
-    let again = project.delay(&["test", "--verbose"]).ends_with(100);
-    again.says(&["FAIL", "pinned trace pinned__elects@", "still fails: delay-snapshots/", "two leaders"]);
-    assert_eq!(project.pins(), std::slice::from_ref(&pin));
-    // It is found before anything is explored, and even if the exploration cannot find it.
-    let blind = project.delay(&["test", "--max-delays", "0"]).ends_with(100);
-    blind.says(&[
-        "FAIL",
-        "--- FINDING",
-        "two leaders",
-        "replay it with: cargo delay replay delay-snapshots/pinned__elects@",
-    ]);
+    let trace = Project::trace("forced", "forced__elects");
+    let keep = || project.delay(&["pin", trace.to_str().unwrap()]);
+    project.write("delay-snapshots", "a file in the way");
+    let (by_command, by_insta) = (keep(), test(&[("INSTA_UPDATE", "new")]));
+    fs::remove_file(project.path("delay-snapshots")).unwrap();
+    by_command.ends_with(96).says(&["cannot write", "delay-snapshots/forced__elects@"]);
+    by_insta.ends_with(100).says(&["insta cannot write the pin", "two leaders"]).does_not_say("unwrap");
+
+    let review = [("INSTA_FORCE_PASS", "1"), ("INSTA_UPDATE", "new")];
+    test(&review).ends_with(100).says(&["FAIL", "two leaders", "1 trace waits to be accepted"]);
+    let [pending] = project.pins().try_into().unwrap();
+    // insta takes the command's file for its own, and so withdraws the pending one.
+    keep().ends_with(0);
+    test(&review).ends_with(100).does_not_say("accepted");
+    let [pin] = project.pins().try_into().unwrap();
+    assert_eq!(pending, format!("{pin}.new"));
 
     project.write("src/lib.rs", &RING.replace("leaders < 2", "leaders < 9"));
-    let fixed = project.delay(&["test"]).ends_with(100);
-    fixed.says(&["ERROR", "changed (it was `fail`, now it is `pass`): review it", "every reachable state visited"]);
-    assert_eq!(project.pins(), [pin.clone(), format!("{pin}.new")]);
-    assert_eq!(accept(&project), pin);
+    test(&[("INSTA_UPDATE", "always")]).ends_with(0);
     assert!(project.read(&format!("delay-snapshots/{pin}")).contains("\nverdict: pass\n"));
-    project.delay(&["test"]).ends_with(0).says(&["PASS"]);
-
     project.write("src/lib.rs", &RING.replace("// one more step here", "delay::task::yield_now().await;"));
-    let diverged = project.delay(&["test", "--max-delays", "0"]).ends_with(100);
-    diverged.says(&["ERROR", "diverged at step", "the program no longer follows it; if that is intended, remove"]);
-    assert_eq!(project.pins(), [pin], "a divergence is nothing to accept");
-}
-
-#[test]
-fn insta_cannot_make_a_failure_pass_and_writes_nothing_in_ci() {
-    let project = Project::new("forced", RING);
-    let mut command = project.command(&["test"]);
-    command.env("CI", "1");
-    let in_ci = project.outcome(command).ends_with(100);
-    in_ci.does_not_say("accepted");
-    assert!(project.pins().is_empty());
-    let mut command = project.command(&["test"]);
-    command.env("INSTA_FORCE_PASS", "1").env("INSTA_UPDATE", "new");
-    project.outcome(command).ends_with(100).says(&["FAIL", "two leaders", "1 trace waits to be accepted"]);
-    assert_eq!(project.pins().len(), 1);
+    project.delay(&BLIND).ends_with(100).says(&["FAIL", "two leaders"]);
+    project.delay(&["pin", "--check"]).ends_with(100).says(&["it fails again"]);
 }

@@ -54,7 +54,7 @@ impl Project {
         project
     }
 
-    /// The shared one. Its tests leave no pins: they run as if in CI.
+    /// The shared one.
     pub(crate) fn votes() -> &'static Self {
         &VOTES
     }
@@ -108,7 +108,7 @@ impl Project {
         self.outcome(self.command(words))
     }
 
-    /// Runs `cargo delay WORDS` in CI, where no pins are written.
+    /// Runs `cargo delay WORDS` as in CI.
     pub(crate) fn delay_in_ci(&self, words: &[&str]) -> Outcome {
         let mut command = self.command(words);
         command.env("CI", "1");
@@ -123,7 +123,7 @@ impl Project {
     }
 
     /// A command in the package's directory, without what the caller's environment would change.
-    fn in_place(&self, program: &str) -> Command {
+    pub(crate) fn in_place(&self, program: &str) -> Command {
         let mut command = Command::new(program);
         command.current_dir(&self.directory).stdin(Stdio::null());
         let foreign = |name: &str| {

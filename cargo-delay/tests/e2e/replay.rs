@@ -8,8 +8,9 @@ const RING: &str = include_str!("ring.rs");
 fn a_trace_replays_the_same_each_time_until_the_program_changes() {
     let project = Project::new("ring", RING);
     project.delay(&["test"]).ends_with(100).says(&["two leaders", "replay it with: cargo delay replay "]);
-    let [pin] = project.pins().try_into().unwrap();
     let trace = Project::trace("ring", "ring__elects");
+    project.delay(&["pin", trace.to_str().unwrap()]).ends_with(0);
+    let [pin] = project.pins().try_into().unwrap();
     let replay = || project.delay(&["replay", trace.to_str().unwrap()]);
 
     let first = replay().ends_with(0).report();

@@ -1,5 +1,6 @@
 //! The numbers behind every printed promise, and the only place that builds such a sentence.
 
+mod doubt;
 mod shards;
 mod wire;
 
@@ -8,6 +9,7 @@ use crate::{
     live::{Alike, Lasso, Totals},
     search::{Cache, Fingerprints, Looked, Mode, Reduction, Settings, Stop},
 };
+pub use doubt::Doubt;
 pub use shards::{Part, Shared};
 use std::fmt::Write as _;
 pub use wire::WireError;

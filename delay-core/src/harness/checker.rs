@@ -1,7 +1,7 @@
 //! `Checker`: configures a check and runs it. The attribute macro expands to it.
 
 use super::{
-    Erased, Flavor, Report,
+    Erased, Flavor, Inconclusive, Report,
     config::{Config, Expect},
     outcome::Outcome,
     registry::Registry,
@@ -206,6 +206,13 @@ impl<R> Checker<R> {
     #[must_use]
     pub const fn expect(mut self, expect: Expect) -> Self {
         self.config.expect = expect;
+        self
+    }
+
+    /// What a `#[delay_test]` does if its search finds nothing but is inconclusive. By default it warns.
+    #[must_use]
+    pub const fn inconclusive(mut self, level: Inconclusive) -> Self {
+        self.config.inconclusive = Some(level);
         self
     }
 

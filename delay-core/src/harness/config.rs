@@ -1,13 +1,17 @@
 //! What a test is configured with: data that a `const` can hold, and where each setting can be overridden.
 //!
-//! Precedence: flag (through the request) > `DELAY_*` variable > attribute > default.
+//! Precedence: flag (through the request) > `DELAY_*` variable > attribute > default. For `inconclusive` the attribute comes
+//! first, as with lints.
 
-use super::checkpoint::{self, Found, Place};
+use super::{
+    Inconclusive,
+    checkpoint::{self, Found, Place},
+};
 use crate::{
     limits,
     live::{End, Options, Waiting},
     numbers,
-    protocol::{JOBS_MAX, MODES, Overrides, REDUCTIONS, shard},
+    protocol::{INCONCLUSIVE, JOBS_MAX, MODES, Overrides, REDUCTIONS, shard},
     search::{Cache, Delta, Execution, Fingerprints, Mode, Reduction, Settings, Shard, budget::Limits},
     world::{
         Clocks, Granularity,
@@ -61,6 +65,7 @@ pub(super) struct Config {
     pub(super) deterministic: bool,
     pub(super) shard: Shard,
     pub(super) expect: Expect,
+    pub(super) inconclusive: Option<Inconclusive>,
     pub(super) waiting: Waiting,
     pub(super) flavor: Flavor,
     pub(super) faults: Faults,
@@ -99,6 +104,7 @@ impl Config {
         deterministic: false,
         shard: Shard::WHOLE,
         expect: Expect::Pass,
+        inconclusive: None,
         waiting: Waiting::Allow,
         flavor: Flavor::MultiThread,
         faults: Faults::NONE,
@@ -135,6 +141,8 @@ impl Resolved {
         let variables = from_env()?;
         resolved.apply(&variables)?;
         resolved.apply(overrides)?;
+        let level = overrides.inconclusive.as_deref().or(variables.inconclusive.as_deref());
+        resolved.config.inconclusive = config.inconclusive.or(level.map(str::parse).transpose()?);
         resolved.place = place(&variables, overrides)?;
         resolved.fits()?;
         Ok(resolved)
@@ -294,7 +302,7 @@ fn parse_reduction(text: &str) -> Result<Reduction, ConfigError> {
 }
 
 /// One of a few words.
-fn either(words: &[&str]) -> String {
+pub(super) fn either(words: &[&str]) -> String {
     let quoted: Vec<String> = words.iter().map(|word| format!("\"{word}\"")).collect();
     match quoted.split_last() {
         Some((last, others)) if !others.is_empty() => format!("{} or {last}", others.join(", ")),
@@ -303,7 +311,7 @@ fn either(words: &[&str]) -> String {
 }
 
 /// The variables that work without the command line tool.
-const VARIABLES: [&str; 18] = [
+const VARIABLES: [&str; 19] = [
     "DELAY_EXPLORER",
     "DELAY_MODE",
     "DELAY_REDUCTION",
@@ -322,6 +330,7 @@ const VARIABLES: [&str; 18] = [
     "DELAY_CHECKPOINT",
     "DELAY_CHECKPOINT_EVERY",
     "DELAY_RESUME",
+    "DELAY_INCONCLUSIVE",
 ];
 
 /// Names of set `DELAY_*` variables that mean nothing.
@@ -375,6 +384,7 @@ fn from_env() -> Result<Overrides, ConfigError> {
         checkpoint: variable("DELAY_CHECKPOINT"),
         checkpoint_every_ms: time("DELAY_CHECKPOINT_EVERY")?,
         resume: resume.transpose()?,
+        inconclusive: word("DELAY_INCONCLUSIVE", &INCONCLUSIVE)?,
     })
 }
 

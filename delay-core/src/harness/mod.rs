@@ -12,6 +12,8 @@ mod config;
 pub mod conformance;
 mod emit;
 pub mod failure;
+mod inconclusive;
+mod inspect;
 mod observe;
 mod outcome;
 mod pins;
@@ -24,6 +26,7 @@ mod session;
 mod stepper;
 mod streams;
 mod test;
+mod warn;
 mod words;
 
 use crate::{
@@ -44,6 +47,7 @@ pub use checker::Checker;
 use checkpoint::Checkpoint;
 use config::Resolved;
 pub use config::{ConfigError, Expect, Flavor, parse_duration};
+pub use inconclusive::Inconclusive;
 pub use observe::observe;
 pub use outcome::Outcome;
 use quiet::Prints;
@@ -52,6 +56,9 @@ pub use session::Failure;
 use session::{Done, Session, Shown, Work};
 use std::{future::Future, sync::atomic::AtomicBool, time::Duration};
 pub use test::{Pin, Test, run};
+
+/// The explanation that follows a report of nondeterminism.
+const NONDETERMINISM: &str = "the same choices led to different behaviour; usual causes: iteration order of std HashMap or HashSet (use delay::collections), SystemTime or Instant (use delay::time), a random generator (use delay::rng), statics, Rc or Arc state shared between tasks, threads, a checkpoint that leaves part of the state out";
 
 /// What a check covered and found.
 #[derive(Clone, Debug)]
@@ -98,9 +105,9 @@ impl Report {
 /// Why nothing can be said of the program, if so.
 fn problem(stop: &Stop) -> Option<String> {
     match stop {
-        Stop::Nondeterministic(divergence) => Some(format!(
-            "uncontrolled nondeterminism: {divergence}\n  the same choices led to different behaviour; usual causes: iteration order of std HashMap or HashSet (use delay::collections), SystemTime or Instant (use delay::time), a random generator (use delay::rng), statics, Rc or Arc state shared between tasks, threads, a checkpoint that leaves part of the state out"
-        )),
+        Stop::Nondeterministic(divergence) => {
+            Some(format!("uncontrolled nondeterminism: {divergence}\n  {NONDETERMINISM}"))
+        }
         Stop::Unsound(process) => Some(format!(
             "the explorer is not sound: it named {process}, which cannot run or had been named at the same state before; check it with delay::explorer::check_soundness"
         )),
@@ -173,7 +180,7 @@ fn work(setup: &Setup<'_, '_>, runner: &Runner<'_>, explorer: &str, work: Work) 
     let settings = resolved.settings();
     let seed = match &work {
         Work::Replay(trace, _) => trace.seed,
-        Work::Explore => settings.seed,
+        Work::Explore | Work::Inspect(_) => settings.seed,
     };
     let mut options = resolved.options();
     if let Work::Replay(trace, _) = &work {
@@ -221,7 +228,7 @@ fn replay<'b, R: Registry>(checker: &Checker<R>, trace: &Trace, body: &'b Body<'
     let todo = Work::Replay(Box::new(trace.clone()), Shown::No);
     match by_itself(checker, &by_name::<R>, &trace.explorer, body, todo) {
         Some(Done::Replayed(now)) => now.trace,
-        Some(Done::Explored { .. }) => crate::bug!("replayed, got an exploration"),
+        Some(Done::Explored { .. } | Done::Inspected(_)) => crate::bug!("replayed, got an exploration"),
         None => panic!("{}", unknown_explorer(&trace.explorer, R::NAMES)),
     }
 }
@@ -235,7 +242,7 @@ fn check_by<'b, R>(
 ) -> Report {
     match by_itself(checker, runner, explorer, body, Work::Explore) {
         Some(Done::Explored { outcome, failure }) => Report { coverage: outcome.coverage, stop: outcome.stop, failure },
-        Some(Done::Replayed(_)) => crate::bug!("explored, got a replay"),
+        Some(Done::Replayed(_) | Done::Inspected(_)) => crate::bug!("explored, got something else"),
         None => panic!("{}", unknown_explorer(explorer, names)),
     }
 }

@@ -56,7 +56,7 @@ fn answer(emitter: &Emitter, make: fn() -> Observer) -> (VerdictEvent, String) {
     let request = env::var_os(REQUEST_ENV).map(|path| Request::load(Path::new(&path))).transpose();
     let (recordings, extent) = match request.map(|request| request.map(|request| request.command)) {
         Ok(Some(Command::Check { recordings, extent })) => (recordings, extent),
-        Ok(Some(Command::Test | Command::Replay { trace: _ })) => {
+        Ok(Some(Command::Test | Command::Reach | Command::Follow { .. } | Command::Replay { trace: _ })) => {
             return error(ErrorKind::Invalid, "an observer checks recordings: cargo delay check FILE..".to_owned());
         }
         Ok(None) => {

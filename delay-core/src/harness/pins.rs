@@ -1,147 +1,179 @@
-//! The pinned traces of a test: replayed before it explores, and recorded when it finds something.
+//! The pins of a test, which are replayed before it explores.
 //!
-//! Invariants: an accepted pin that fails is a bug report and fails the test, unless the test expects a failure; a pin that
-//! changed or no longer applies is never passed over; each pin that is replayed ends in insta's assertion, so that
-//! `cargo insta test` knows that it is in use.
+//! Invariants: a pin that fails fails the test, unless the test expects a failure; one that cannot be followed is never passed
+//! over silently; a test writes pins only through insta, and only if the environment asks for that.
 
 use super::{
     Done, Failure, Resolved, Work,
     config::Expect,
     quiet,
     session::Shown,
-    test::{Pin, Run, word},
+    test::{Ended, Pin, Run, finished},
     unknown_explorer,
 };
 use crate::{
-    coverage::count,
     live::panics,
     protocol::{ErrorKind, Event, Pin as PinEvent, PinVerdict, Verdict as VerdictEvent},
-    replay::{self, Replayed},
+    replay::Replayed,
     trace::{Trace, Verdict, pin, text},
+    verdict::Violation,
 };
-use std::path::Path;
+use std::{env, path::Path};
 
 /// What became of the pins.
 pub(super) struct Pins {
     pub(super) accepted: usize,
+    /// The failures that they lead to.
+    violations: Vec<Violation>,
     /// The first thing that is wrong with them.
     pub(super) problem: Option<(VerdictEvent, String)>,
 }
 
+impl Pins {
+    /// Whether a failure is worth a pin and has none.
+    pub(super) fn lack(&self, violation: &Violation) -> bool {
+        !is_setup_mistake(violation) && !self.lead_to(violation)
+    }
+
+    pub(super) fn lead_to(&self, violation: &Violation) -> bool {
+        self.violations.iter().any(|pinned| pinned.is_like(violation))
+    }
+}
+
+/// Whether the test uses something that cannot be explored, as opposed to having found a bug.
+pub(super) fn is_setup_mistake(violation: &Violation) -> bool {
+    matches!(violation, Violation::Uncontrolled { .. } | Violation::Spinning { .. } | Violation::Refused { .. })
+        || matches!(violation, Violation::Panic { message, .. } if panics::hint_for(message).is_some())
+}
+
+/// Whether this run is part of one of insta's workflows.
+fn insta_is_asked() -> bool {
+    let names = ["INSTA_UPDATE", "INSTA_FORCE_PASS", "INSTA_CARGO_INSTA", "INSTA_SNAPSHOT_REFERENCES_FILE"];
+    names.iter().any(|name| env::var(name).is_ok_and(|value| !["", "0", "no"].contains(&value.as_str())))
+}
+
 impl Run<'_, '_> {
     /// Replays the accepted pins, newest first.
-    pub(super) fn replay_pins(&self, resolved: &mut Resolved) -> Pins {
+    pub(super) fn replay_pins(&self, resolved: &Resolved) -> Pins {
         let found = pin::pins(&self.manifest_dir, &self.name);
-        let mut pins = Pins { accepted: found.pins.len(), problem: None };
+        let mut pins = Pins { accepted: found.pins.len(), violations: Vec::new(), problem: None };
         for error in found.errors {
-            self.complain(&mut pins, ErrorKind::Invalid, error.to_string());
+            self.complain(&mut pins, error.to_string());
         }
         for pinned in found.pins {
-            let Some(Done::Replayed(now)) = self.work(
-                resolved,
-                &pinned.trace.explorer,
-                Work::Replay(Box::new(pinned.trace.clone()), Shown::No),
-                &|_| {},
-            ) else {
-                let message =
-                    format!("{}: {}", pinned.path.display(), unknown_explorer(&pinned.trace.explorer, self.names));
-                self.complain(&mut pins, ErrorKind::Invalid, message);
-                continue;
-            };
-            self.judge(resolved, &mut pins, &pinned, &now);
+            let path = self.shown(&pinned.path);
+            match self.follow(resolved, &pinned.trace) {
+                Ok(now) => self.judge(resolved, &mut pins, &pinned, &now),
+                Err((ErrorKind::Diverged, why)) => {
+                    self.warn(format!("the pin {path} is stale: {why}\n  `cargo delay pin --prune` removes it"));
+                    self.tell_pin(&pinned.name, PinVerdict::Diverged, &pinned.path);
+                    self.hand_to_insta(&pinned.name, &pinned.trace);
+                }
+                Err((_, why)) => self.complain(&mut pins, format!("{path}: {why}")),
+            }
         }
         pins
     }
 
-    /// Compares a replayed pin with what it was, and has insta compare them too.
-    fn judge(&self, resolved: &Resolved, pins: &mut Pins, pinned: &pin::Pin, now: &Replayed) {
-        let name = &pinned.name;
-        let (verdict, body) = match &now.trace.verdict {
-            Verdict::Diverged { step, expected, saw } => {
-                let message = format!(
-                    "the pinned trace {name} diverged at step {step}: expected {expected}, saw {saw}\n  the program no longer follows it; if that is intended, remove {} and let the test explore",
-                    pinned.path.display()
-                );
-                self.complain(pins, ErrorKind::Diverged, message);
-                (PinVerdict::Diverged, text::print(&pinned.trace))
+    /// Finds the execution that a trace stands for in today's program.
+    fn follow(&self, resolved: &Resolved, trace: &Trace) -> Result<Replayed, (ErrorKind, String)> {
+        let replay = |trace: Trace| {
+            let explorer = trace.explorer.clone();
+            match self.work(resolved, &explorer, Work::Replay(Box::new(trace), Shown::No), &|_| {}) {
+                Some(Done::Replayed(now)) => Ok(now),
+                _ => Err((ErrorKind::Invalid, unknown_explorer(&explorer, self.names).to_string())),
             }
-            Verdict::Fail => {
-                if let Some(failure) = Failure::of(now).filter(|_| resolved.config.expect == Expect::Pass) {
-                    let report = self.tell(&failure, "pinned", Some(&pinned.path));
-                    self.say(&format!("the pinned trace {name} fails: {report}"));
-                    let violation = now.trace.violation.join("\n");
-                    let message = format!("{}: the pinned trace {name} fails: {violation}", self.name.path);
-                    pins.problem.get_or_insert((VerdictEvent::Failed, message));
-                }
-                (PinVerdict::Fails, text::print(&now.trace))
-            }
-            Verdict::Pass => (PinVerdict::Passes, text::print(&now.trace)),
         };
-        let path = pinned.path.display().to_string();
-        self.emitter.send(Event::Pin(PinEvent { name: name.clone(), verdict, path: path.clone() }));
-        let same = self.assert_snapshot(name, &now.trace, &body) && body == text::print(&pinned.trace);
-        if !same && verdict != PinVerdict::Diverged {
-            let pending = format!("{path}.new");
-            // insta writes none in CI.
-            if Path::new(&pending).exists() {
-                let verdict = PinVerdict::Pending;
-                self.emitter.send(Event::Pin(PinEvent { name: name.clone(), verdict, path: pending }));
+        let mut now = replay(trace.clone())?;
+        if trace.verdict == Verdict::Pass && now.repaired.as_ref().is_some_and(|it| it.replayed.violation.is_none()) {
+            // A task that panics does not end, so a repair that aims for these events avoids the bug.
+            let events = trace.events.iter().filter(|line| line.text != "ends").cloned().collect();
+            let failing =
+                replay(Trace { events, ..trace.clone() })?.repaired.filter(|it| it.replayed.violation.is_some());
+            now.repaired = failing.or(now.repaired);
+        }
+        // A fix changes some events. If half of them are gone, this is another program.
+        let repaired = now.repaired.take();
+        let repaired =
+            repaired.filter(|it| it.replayed.violation.is_some() || 2 * it.unfollowed.len() < trace.events.len());
+        match (repaired, &now.trace.verdict) {
+            (Some(repaired), _) => Ok(repaired.replayed),
+            (None, Verdict::Diverged { step, expected, saw }) => {
+                Err((ErrorKind::Diverged, format!("diverged at step {step}: expected {expected}, saw {saw}")))
             }
-            let how = change(&pinned.trace, &now.trace);
-            let message = format!("the pinned trace {name} changed ({how}): review it with `cargo insta review`");
-            self.complain(pins, ErrorKind::PendingPin, message);
+            (None, Verdict::Fail | Verdict::Pass) => Ok(now),
         }
     }
 
-    fn complain(&self, pins: &mut Pins, kind: ErrorKind, message: String) {
+    /// Answers a request of `cargo delay pin`.
+    pub(super) fn follow_file(&self, resolved: &Resolved, trace: &Path, to: &Path) -> Ended {
+        let invalid = |error: pin::PinError| (ErrorKind::Invalid, error.to_string());
+        let now = pin::load(trace).map_err(invalid).and_then(|trace| self.follow(resolved, &trace));
+        let saved = now.and_then(|now| match now.violation.filter(is_setup_mistake) {
+            Some(mistake) => Err((ErrorKind::Invalid, format!("this is a mistake in the test's set-up: {mistake}"))),
+            None => pin::save(to, &text::print(&now.trace)).map_err(invalid),
+        });
+        match saved {
+            Ok(()) => Ended { finished: finished(VerdictEvent::Passed, None), panics_with: None },
+            Err((kind, message)) => self.error(kind, message, None),
+        }
+    }
+
+    fn judge(&self, resolved: &Resolved, pins: &mut Pins, pinned: &pin::Pin, now: &Replayed) {
+        let name = &pinned.name;
+        let is_mistake = now.violation.as_ref().is_some_and(is_setup_mistake);
+        self.hand_to_insta(name, if is_mistake { &pinned.trace } else { &now.trace });
+        let verdict = match Failure::of(now) {
+            Some(failure) => {
+                let violation = &failure.violation;
+                pins.violations.push(violation.clone());
+                if resolved.config.expect == Expect::Pass {
+                    let message = format!("{}: the pinned trace {name} fails: {violation}", self.name.path);
+                    let report = self.tell(&failure, "pinned", Some(&pinned.path), pins);
+                    pins.problem.get_or_insert((VerdictEvent::Failed, message));
+                    self.say(&format!("the pinned trace {name} fails: {report}"));
+                }
+                PinVerdict::Fails
+            }
+            None if pinned.trace.verdict == Verdict::Fail => {
+                self.say(&format!("the pinned trace {name} no longer fails"));
+                PinVerdict::Fixed
+            }
+            None => PinVerdict::Passes,
+        };
+        self.tell_pin(name, verdict, &pinned.path);
+    }
+
+    fn tell_pin(&self, name: &str, verdict: PinVerdict, path: &Path) {
+        self.emitter.send(Event::Pin(PinEvent { name: name.to_owned(), verdict, path: path.display().to_string() }));
+    }
+
+    fn complain(&self, pins: &mut Pins, message: String) {
         self.say(&message);
         self.emitter.send(Event::Warning { text: message.clone() });
-        let verdict = VerdictEvent::Error { kind, message: message.clone() };
+        let verdict = VerdictEvent::Error { kind: ErrorKind::Invalid, message: message.clone() };
         pins.problem.get_or_insert((verdict, message));
     }
 
-    /// Hands a snapshot to insta in the user's crate. Returns whether it matched.
-    fn assert_snapshot(&self, name: &str, trace: &Trace, body: &str) -> bool {
+    /// Lets insta count the pin as used and record a change. What insta thinks of it decides nothing.
+    pub(super) fn hand_to_insta(&self, name: &str, trace: &Trace) {
+        if !insta_is_asked() {
+            return;
+        }
         let directory = pin::directory(&self.manifest_dir);
-        let (delays, steps) = (count(trace.delays, "delay"), count(trace.steps, "step"));
-        let description = format!("{delays}, explorer {}, {steps}", trace.explorer);
-        let pin = Pin { directory: &directory, name, description: &description, body };
+        let pin = Pin { directory: &directory, name, description: &pin::description(trace), body: &text::print(trace) };
         // insta's own panic, and its picture of the difference, hold nothing that the report does not.
         let silence = self.prints.silence();
         let asserted = quiet::unprinted(|| (self.pin)(&pin));
         drop(silence);
-        let Err(payload) = asserted else { return true };
-        let text = panics::text_of(payload.as_ref());
-        // That a snapshot differs is what we want to know; anything else is trouble of insta's own.
-        if !text.starts_with("snapshot assertion for") {
-            self.warn(format!("insta could not look after the pinned trace {name}: {text}"));
+        let complaint = asserted.err().map(|payload| panics::text_of(payload.as_ref()));
+        let pending = directory.join(format!("{name}.snap.new"));
+        if let Some(text) = complaint.filter(|text| !text.starts_with("snapshot assertion for")) {
+            let why = text.trim_start_matches("called `Result::unwrap()` on an `Err` value: ");
+            self.warn(format!("insta cannot write the pin {name} in {}: {why}", directory.display()));
+        } else if pending.exists() {
+            self.say(&format!("a pinned trace waits for `cargo insta review`: {}", pending.display()));
+            self.tell_pin(name, PinVerdict::Pending, &pending);
         }
-        false
-    }
-
-    /// Records the trace of a failure as a pin, for a person to accept.
-    pub(super) fn record_pin(&self, failure: &Failure) {
-        let name = pin::name(&failure.trace);
-        self.assert_snapshot(&name, &failure.trace, &text::print(&failure.trace));
-        let path = pin::directory(&self.manifest_dir).join(format!("{name}.snap.new"));
-        // insta writes none in CI, and removes it when the accepted one matches.
-        if path.exists() {
-            let path = path.display().to_string();
-            self.say(&format!(
-                "a pinned trace waits to be accepted: {path}\n  `cargo insta review`, or rename .snap.new to .snap"
-            ));
-            self.emitter.send(Event::Pin(PinEvent { name, verdict: PinVerdict::Pending, path }));
-        }
-    }
-}
-
-/// What is different about a pinned trace, in words.
-fn change(then: &Trace, now: &Trace) -> String {
-    if then.verdict != now.verdict {
-        return format!("it was `{}`, now it is `{}`", word(&then.verdict), word(&now.verdict));
-    }
-    match replay::first_event_difference(&then.events, &now.events) {
-        Some((step, expected, saw)) => format!("step {step} was: {expected}; now: {saw}"),
-        None => "its header or the text of its violation".to_owned(),
     }
 }

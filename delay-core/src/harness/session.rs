@@ -2,6 +2,7 @@
 
 use super::{
     Checkpoint, Expect,
+    inspect::{Counting, Inspected},
     quiet::{self, Prints},
     stepper,
 };
@@ -25,6 +26,8 @@ use crate::{
 #[derive(Debug, Clone)]
 pub(super) enum Work {
     Explore,
+    /// Explore, and check the test itself.
+    Inspect(Counting),
     Replay(Box<Trace>, Shown),
 }
 
@@ -70,9 +73,9 @@ pub(super) struct Recorded {
 
 /// What came of it.
 #[derive(Debug)]
-#[expect(clippy::large_enum_variant, reason = "there is one a session, handed on by value")]
 pub(super) enum Done {
     Explored { outcome: Outcome, failure: Option<Failure> },
+    Inspected(Inspected),
     Replayed(Replayed),
 }
 
@@ -103,6 +106,7 @@ impl<'b> Session<'_, 'b> {
     pub(super) fn run<E: Explorer>(&mut self, explorer: &E) {
         let done = match self.work.clone() {
             Work::Explore => self.explore(explorer),
+            Work::Inspect(counting) => self.inspect(explorer, counting),
             Work::Replay(trace, shown) => Done::Replayed(self.replay(explorer, &trace, &shown)),
         };
         self.done = Some(done);
@@ -146,7 +150,7 @@ impl<'b> Session<'_, 'b> {
         replayed
     }
 
-    fn explore<E: Explorer>(&mut self, explorer: &E) -> Done {
+    pub(super) fn explore<E: Explorer>(&mut self, explorer: &E) -> Done {
         let silence = self.prints.silence();
         self.warm_up(explorer);
         let (mut outcome, first) = self.refine(explorer);

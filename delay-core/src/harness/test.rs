@@ -1,16 +1,17 @@
 //! What `#[delay_test]` expands to: replay the pins, explore, save, report, and end as libtest wants.
 
 use super::{
-    Checker, Checkpoint, Done, Failure, Report, Resolved, Runner, Setup, Work,
+    Checker, Checkpoint, Done, Failure, NONDETERMINISM, Report, Resolved, Runner, Setup, Work,
     checkpoint::Subject,
     config::{self, Config, Expect},
     emit::Emitter,
     failure,
+    inspect::{Counting, Inspected},
     pins::Pins,
     problem,
     quiet::{self, Prints},
     registry::Registry,
-    unknown_explorer, work,
+    unknown_explorer, warn, work,
 };
 use crate::{
     live::Body,
@@ -19,10 +20,11 @@ use crate::{
         Started, TestRecord, Verdict as VerdictEvent,
     },
     search::{
-        Stop,
+        Mode, Stop,
         budget::{Budget, Limits, Progress},
     },
-    trace::{TestName, Verdict, pin, text},
+    trace::{TestName, pin, text},
+    verdict::Violation,
 };
 use std::{
     env,
@@ -81,6 +83,7 @@ pub fn run<'b, R: Registry>(
     }));
     let run = Run {
         name: TestName { package: record.package, krate: record.krate, path },
+        place: format!("{}:{}", record.file, record.line),
         manifest_dir: env::var_os("CARGO_MANIFEST_DIR").map_or_else(|| test.manifest_dir.into(), PathBuf::from),
         emitter: &emitter,
         interrupted: &interrupted,
@@ -106,6 +109,8 @@ pub fn run<'b, R: Registry>(
 
 pub(super) struct Run<'r, 'b> {
     pub(super) name: TestName,
+    /// `file:line` of the test.
+    place: String,
     pub(super) manifest_dir: PathBuf,
     pub(super) emitter: &'r Emitter,
     interrupted: &'r AtomicBool,
@@ -169,24 +174,31 @@ impl Run<'_, '_> {
             Err(error) => return self.error(ErrorKind::Invalid, error.to_string(), None),
         };
         let overrides = request.as_ref().map(|request| request.overrides.clone()).unwrap_or_default();
-        let mut resolved = match self.resolve(config, &overrides, own) {
+        let resolved = match self.resolve(config, &overrides, own) {
             Ok(resolved) => resolved,
             Err(ended) => return ended,
         };
-        if let Some(Command::Replay { trace }) = request.map(|request| request.command) {
-            return self.replay_file(&resolved, Path::new(&trace));
-        }
+        let counting = match request.map(|request| request.command) {
+            Some(Command::Replay { trace }) => return self.replay_file(&resolved, Path::new(&trace)),
+            Some(Command::Follow { trace, to }) => return self.follow_file(&resolved, trace.as_ref(), to.as_ref()),
+            Some(Command::Reach) => Counting::Yes,
+            Some(Command::Test | Command::Check { .. }) | None => Counting::No,
+        };
         if !self.emitter.is_heard()
             && let Some(ended) = self.replay_by_variable(&resolved)
         {
             return ended;
         }
+        if resolved.config.mode == Mode::Random && resolved.config.max_delays.is_some() {
+            let name = &self.name.path;
+            self.warn(format!("{name}: mode \"random\" ignores `max_delays`; mode \"ss\" samples within a bound"));
+        }
         let checkpoint = match self.checkpoint(&resolved) {
             Ok(checkpoint) => checkpoint,
             Err(ended) => return ended,
         };
-        let pins = self.replay_pins(&mut resolved);
-        let ended = self.explore(&resolved, &pins, checkpoint.as_ref());
+        let pins = self.replay_pins(&resolved);
+        let ended = self.explore(&resolved, &pins, checkpoint.as_ref(), counting);
         match pins.problem {
             Some((verdict, message)) if ended.panics_with.is_none() => {
                 Ended { finished: Finished { verdict, ..ended.finished }, panics_with: Some(message) }
@@ -207,7 +219,9 @@ impl Run<'_, '_> {
     }
 
     pub(super) fn warn(&self, text: String) {
-        self.say(&format!("warning: {text}"));
+        if !self.emitter.is_heard() {
+            warn::once(&format!("warning: {text}"));
+        }
         self.emitter.send(Event::Warning { text });
     }
 
@@ -269,49 +283,62 @@ impl Run<'_, '_> {
         self.emitter.send(Event::Progress(ProgressEvent { executions, steps, states, frontier, delays, elapsed_ms }));
     }
 
-    fn explore(&self, resolved: &Resolved, pins: &Pins, checkpoint: Option<&Checkpoint>) -> Ended {
+    fn explore(&self, resolved: &Resolved, pins: &Pins, checkpoint: Option<&Checkpoint>, counting: Counting) -> Ended {
         let file = self.trace_file();
         let saved = AtomicBool::new(false);
         let path = || saved.load(Ordering::Relaxed).then_some(file.as_path());
         let on_failure = |failure: &Failure| {
             saved.store(self.save(failure, &file), Ordering::Relaxed);
-            self.tell(failure, &format!("mode {}", resolved.config.mode.name()), path());
+            self.tell(failure, &format!("mode {}", resolved.config.mode.name()), path(), pins);
         };
         let is_resumed = checkpoint.is_some_and(Checkpoint::is_resumed);
-        let done = self.work_saved(resolved, &resolved.explorer, Work::Explore, &on_failure, checkpoint);
-        let Some(Done::Explored { outcome, failure }) = done else {
+        let done = self.work_saved(resolved, &resolved.explorer, Work::Inspect(counting), &on_failure, checkpoint);
+        let Some(Done::Inspected(mut inspected)) = done else {
             return self.error(ErrorKind::Invalid, unknown_explorer(&resolved.explorer, self.names).to_string(), None);
         };
-        let report = Report { coverage: outcome.coverage, stop: outcome.stop, failure };
+        if let Some(reach) = inspected.reach.take() {
+            self.emitter.send(Event::Reach(reach));
+        }
+        let report = &inspected.report;
         if let Some(text) = checkpoint.and_then(|checkpoint| checkpoint.warning(&report.coverage)) {
             self.warn(text);
         }
         if is_resumed && matches!(report.stop, Stop::Nondeterministic(_)) {
             self.warn("the search went on from a checkpoint: if the program, or what it reads, was changed since, remove the checkpoint to begin anew".to_owned());
         }
-        let mut ended = self.judged(&report, resolved, pins, path());
+        let mut ended = self.judged(&inspected, resolved, pins, path());
         ended.finished.covered = Some(Box::new(report.coverage.to_wire(&report.stop, resolved.words())));
         ended
     }
 
     /// How the test ends after its search; a failure was saved in the file `path`.
-    fn judged(&self, report: &Report, resolved: &Resolved, pins: &Pins, path: Option<&Path>) -> Ended {
+    fn judged(&self, inspected: &Inspected, resolved: &Resolved, pins: &Pins, path: Option<&Path>) -> Ended {
+        let Inspected { report, only_failures, difference, keeps_state, reach: _ } = inspected;
+        if let Stop::Nondeterministic(divergence) = &report.stop {
+            return self.nondeterministic(&divergence.to_string(), difference.clone(), Some(report));
+        }
         if let Some(problem) = problem(&report.stop) {
-            let kind = match &report.stop {
-                Stop::Nondeterministic(_) => ErrorKind::Nondeterministic,
-                _ => ErrorKind::Invalid,
-            };
-            return self.error(kind, problem, Some(report));
+            return self.error(ErrorKind::Invalid, problem, Some(report));
         }
         let expect = resolved.config.expect;
         let Some(failure) = &report.failure else {
-            return self.passed(report, resolved);
+            return self.found_nothing(report, &resolved.config, only_failures.as_deref());
         };
+        if expect == Expect::Pass && (*keeps_state || self.is_flaky(resolved, failure)) {
+            // The trace does not reproduce the failure. If it cannot be removed, nothing refers to it.
+            let _ = path.map(std::fs::remove_file);
+            let place = if let Violation::Panic { place, .. } = &failure.violation { place.as_ref() } else { None };
+            let what = format!("one schedule both passes and fails: {}", failure.violation);
+            return self.nondeterministic(&what, place.map(|place| format!("at {place}")), None);
+        }
         let how = format!("{} by {}", report.sentences(), report.coverage.mode.name());
-        let text = self.tell(failure, &how, path);
-        self.say(&format!("{}: {text}", self.name.path));
-        if expect == Expect::Pass || pins.accepted == 0 {
-            self.record_pin(failure);
+        let text = self.tell(failure, &how, path, pins);
+        // A pin that fails in this way has shown its schedule already.
+        if expect == Expect::Fail || !pins.lead_to(&failure.violation) {
+            self.say(&format!("{}: {text}", self.name.path));
+        }
+        if pins.lack(&failure.violation) && (expect == Expect::Pass || pins.accepted == 0) {
+            self.hand_to_insta(&pin::name(&failure.trace), &failure.trace);
         }
         match expect {
             Expect::Fail => {
@@ -324,25 +351,10 @@ impl Run<'_, '_> {
         }
     }
 
-    fn passed(&self, report: &Report, resolved: &Resolved) -> Ended {
-        let coverage = report.sentences();
-        let Config { expect, shard, .. } = resolved.config;
-        // What this shard did not find another may.
-        let is_missing = expect == Expect::Fail && !shard.is_whole();
-        if expect == Expect::Fail && report.stop != Stop::Interrupted && !is_missing {
-            let message = format!("expected to find a failure, found none: {coverage}");
-            return self.error(ErrorKind::NotFound, message, Some(report));
-        }
-        if !self.emitter.is_heard() {
-            println!("{}: {coverage}", self.name.path);
-        }
-        let verdict = match report.stop {
-            Stop::Time | Stop::States | Stop::Memory => VerdictEvent::Unfinished,
-            _ if is_missing => VerdictEvent::Unfinished,
-            _ if report.coverage.is_all_cut() => VerdictEvent::Unfinished,
-            _ => VerdictEvent::Passed,
-        };
-        Ended { finished: finished(verdict, Some(report)), panics_with: None }
+    fn nondeterministic(&self, what: &str, place: Option<String>, report: Option<&Report>) -> Ended {
+        let place = place.unwrap_or_else(|| format!("in the test at {}", self.place));
+        let message = format!("uncontrolled nondeterminism: {what}\n  {place}\n  {NONDETERMINISM}");
+        self.error(ErrorKind::Nondeterministic, message, report)
     }
 
     /// Saves a failure at once: whatever happens while it is minimised, it is not lost. Returns whether it could.
@@ -352,9 +364,12 @@ impl Run<'_, '_> {
     }
 
     /// Tells cargo-delay of a failure, saved in the file `path`; returns the report.
-    pub(super) fn tell(&self, failure: &Failure, how: &str, path: Option<&Path>) -> String {
-        let replay = path.map(|path| self.replay_command(path));
-        let report = failure::report(failure, how, replay.as_deref());
+    pub(super) fn tell(&self, failure: &Failure, how: &str, path: Option<&Path>, pins: &Pins) -> String {
+        let replay = path.map(|path| format!("cargo delay replay {}", self.shown(path)));
+        let mut report = failure::report(failure, how, replay.as_deref());
+        if let Some(path) = path.filter(|_| pins.lack(&failure.violation)) {
+            report.extend(["keep it with:   cargo delay pin ", &self.shown(path), "\n"]);
+        }
         self.emitter.send(Event::Finding(Finding {
             title: failure::title(failure),
             report: report.clone(),
@@ -364,11 +379,11 @@ impl Run<'_, '_> {
         report
     }
 
-    /// The command that replays a saved trace, as short as it works from the workspace's root.
-    fn replay_command(&self, path: &Path) -> String {
+    /// A path as short as it works from the workspace's root.
+    pub(super) fn shown(&self, path: &Path) -> String {
         let root = self.manifest_dir.ancestors().find(|directory| directory.join("Cargo.lock").exists());
         let short = root.and_then(|root| path.strip_prefix(root).ok()).unwrap_or(path);
-        format!("cargo delay replay {}", short.display())
+        short.display().to_string()
     }
 
     /// `target/delay/<package>/<crate>__<test>.trace`.
@@ -378,13 +393,5 @@ impl Run<'_, '_> {
         let target = target.map_or_else(|| self.manifest_dir.join("target"), Path::to_path_buf);
         let file = format!("{}.trace", pin::file_stem(&self.name));
         target.join("delay").join(&self.name.package).join(file)
-    }
-}
-
-pub(super) fn word(verdict: &Verdict) -> &'static str {
-    match verdict {
-        Verdict::Fail => "fail",
-        Verdict::Pass => "pass",
-        Verdict::Diverged { .. } => "diverged",
     }
 }

@@ -36,6 +36,7 @@ impl Resolved {
             jobs: _,
             deterministic: _,
             shard: _,
+            inconclusive: _,
             expect,
             waiting,
             flavor,

@@ -4,7 +4,7 @@
 //! line, written at once and flushed, so that a killed process loses at most its last line; every number in a sentence for
 //! people was put there by the test, this side only prints.
 
-use super::{Covered, VERSION};
+use super::{Covered, Reach, VERSION};
 use serde::{Deserialize, Serialize};
 use std::fmt;
 
@@ -42,6 +42,8 @@ pub enum Event {
         /// One or several lines.
         text: String,
     },
+    /// What the test reached, if the request asked for it.
+    Reach(Reach),
     /// The test ended; always the last.
     Finished(Finished),
 }
@@ -106,6 +108,8 @@ pub struct Pin {
 pub enum PinVerdict {
     /// Replayed, and it passes.
     Passes,
+    /// Recorded as a failure, and it passes now.
+    Fixed,
     /// Replayed, and it still fails.
     Fails,
     /// The program no longer follows it.
@@ -164,7 +168,7 @@ pub struct Finished {
 pub enum Verdict {
     /// Nothing found within what the coverage says.
     Passed,
-    /// Nothing found before the time or the states ran out. The test is green, and has not passed.
+    /// Nothing found, but the search is inconclusive. The test is green, and has not passed.
     Unfinished,
     /// A bug was found.
     Failed,
@@ -187,8 +191,10 @@ pub enum ErrorKind {
     Diverged,
     /// The same decisions led to different behaviour.
     Nondeterministic,
-    /// A pin changed and waits to be accepted.
+    /// A pin changed and waits to be accepted. Only saved reports of 0.1.0 have it.
     PendingPin,
+    /// The search is inconclusive, and the settings deny that.
+    Inconclusive,
     /// `expect = "fail"` and no bug was found.
     NotFound,
     /// Settings, request, trace or recording cannot be used.
@@ -314,6 +320,16 @@ mod tests {
             }),
             Event::Warning { text: "no choice was met".into() },
             Event::Note { text: "goes on from the checkpoint c".into() },
+            Event::Reach(Reach {
+                counted: "the only execution".into(),
+                lines: vec![crate::protocol::ReachedLine {
+                    file: "a.rs".into(),
+                    line: 5,
+                    executions: 1,
+                    succeeded: [("receives".into(), 1)].into(),
+                    failed: [("closed".into(), 1)].into(),
+                }],
+            }),
             Event::Finished(Finished {
                 verdict: Verdict::Error { kind: ErrorKind::NotFound, message: "no bug".into() },
                 coverage: "every execution".into(),
@@ -347,8 +363,8 @@ mod tests {
 
     #[test]
     fn another_version_is_named() {
-        let error = Envelope::from_line(r#"{"seq":0,"type":"started","version":6,"who":"x"}"#).unwrap_err();
-        assert!(error.to_string().starts_with("the test speaks protocol version 6, this cargo-delay 5"), "{error}");
+        let error = Envelope::from_line(r#"{"seq":0,"type":"started","version":7,"who":"x"}"#).unwrap_err();
+        assert!(error.to_string().starts_with("the test speaks protocol version 7, this cargo-delay 6"), "{error}");
         assert!(matches!(Envelope::from_line("{\"seq\":0,\"ty"), Err(EventError::Json(_))));
     }
 }

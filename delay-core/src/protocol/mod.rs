@@ -6,6 +6,7 @@
 
 pub mod covered;
 pub mod event;
+pub mod reach;
 pub mod record;
 pub mod request;
 pub mod shard;
@@ -15,12 +16,13 @@ pub use event::{
     Envelope, ErrorKind, Event, EventError, Finding, Finished, Pin, PinVerdict, Progress, ReplayOutcome, Replayed,
     Started, Verdict,
 };
+pub use reach::{Reach, ReachedLine};
 pub use record::{Kind, Record, RecordError, TestRecord, parse_section};
-pub use request::{Command, Extent, JOBS_MAX, MODES, Overrides, REDUCTIONS, Request, RequestError};
+pub use request::{Command, Extent, INCONCLUSIVE, JOBS_MAX, MODES, Overrides, REDUCTIONS, Request, RequestError};
 pub use shard::{Shard, ShardError};
 
 /// The version of requests and events. A record has its own, [`record::VERSION`], as it is read before anything runs.
-pub const VERSION: u32 = 5;
+pub const VERSION: u32 = 6;
 
 /// Names the JSON file with the [`Request`]. Without it a test runs by its attributes and its `DELAY_*` variables.
 pub const REQUEST_ENV: &str = "CARGO_DELAY_REQUEST";

@@ -19,6 +19,9 @@ pub const MODES: [&str; 4] = ["ses", "ss", "ses+ss", "random"];
 /// The words for a reduction.
 pub const REDUCTIONS: [&str; 2] = ["none", "dpor"];
 
+/// The words for what an inconclusive search leads to.
+pub const INCONCLUSIVE: [&str; 3] = ["allow", "warn", "deny"];
+
 /// Most threads that search in one test.
 pub const JOBS_MAX: u32 = 1024;
 
@@ -41,6 +44,15 @@ pub struct Request {
 pub enum Command {
     /// Replay the pinned traces, then explore.
     Test,
+    /// As `Test`, then count the operations that the test reaches.
+    Reach,
+    /// Follow a trace as if it were a pin, and save what happens now.
+    Follow {
+        /// Absolute path of the trace.
+        trace: String,
+        /// Absolute path of the file to write.
+        to: String,
+    },
     /// Replay one trace and nothing else.
     Replay {
         /// Absolute path of the trace or of the snapshot that holds it.
@@ -117,6 +129,9 @@ pub struct Overrides {
     /// Whether to go on from what is saved there.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub resume: Option<bool>,
+    /// `allow`, `warn` or `deny`. Unlike the others, it yields to the test's own setting.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub inconclusive: Option<String>,
 }
 
 impl Request {
@@ -225,6 +240,7 @@ mod tests {
             checkpoint: Some("/c".to_owned()),
             checkpoint_every_ms: Some(9),
             resume: Some(true),
+            inconclusive: Some("deny".to_owned()),
         }
     }
 
@@ -247,14 +263,14 @@ mod tests {
     fn only_what_is_overridden_is_written() {
         let overrides = Overrides { seed: Some(7), ..Overrides::default() };
         let json = serde_json::to_string(&Request::new(Command::Test, overrides)).unwrap();
-        assert_eq!(json, r#"{"version":5,"command":"test","overrides":{"seed":7}}"#);
+        assert_eq!(json, r#"{"version":6,"command":"test","overrides":{"seed":7}}"#);
     }
 
     #[test]
     fn another_version_is_named_before_anything_else_is_looked_at() {
-        let error = Request::from_json(r#"{"version":6,"verb":"dance"}"#).unwrap_err();
+        let error = Request::from_json(r#"{"version":7,"verb":"dance"}"#).unwrap_err();
         let text = RequestError { path: "r.json".into(), kind: error }.to_string();
-        assert!(text.starts_with("the request r.json is of protocol version 6, this test understands 5"), "{text}");
+        assert!(text.starts_with("the request r.json is of protocol version 7, this test understands 6"), "{text}");
     }
 
     #[test]
@@ -262,7 +278,7 @@ mod tests {
         let directory = tempfile::tempdir().unwrap();
         let path = directory.path().join("request.json");
         assert!(Request::load(&path).unwrap_err().to_string().starts_with("cannot read the request "));
-        fs::write(&path, r#"{"version":5,"command":"test","overrides":{"max_delay":3}}"#).unwrap();
+        fs::write(&path, r#"{"version":6,"command":"test","overrides":{"max_delay":3}}"#).unwrap();
         let text = Request::load(&path).unwrap_err().to_string();
         assert!(text.contains("unknown field `max_delay`"), "{text}");
         assert!(text.contains("request.json"), "{text}");

@@ -1,6 +1,6 @@
 //! Pins: the saved traces of a test, which are replayed before it explores.
 //!
-//! A pin is an insta snapshot in `<package>/delay-snapshots/`; insta writes it and people accept it. Here pins are named,
+//! A pin is an insta snapshot in `<package>/delay-snapshots/`, written by `cargo delay pin` or by insta. Here pins are named,
 //! found and read, and plain copies of traces are saved.
 //!
 //! Invariants:
@@ -12,9 +12,12 @@
 use super::{
     TestName, Trace,
     error::TraceError,
-    text::{parse_bytes, print_decisions},
+    text::{parse_bytes, print, print_decisions},
 };
-use crate::hash::{Domain, Print};
+use crate::{
+    hash::{Domain, Print},
+    numbers::count,
+};
 use std::{
     cmp::Reverse,
     fmt, fs,
@@ -25,7 +28,6 @@ use std::{
 
 const DIRECTORY: &str = "delay-snapshots";
 const ACCEPTED: &str = ".snap";
-const PENDING: &str = ".snap.new";
 
 /// File systems allow 255 bytes a name; the rest is for the digests and the extension.
 const TEST_BYTES_MAX: usize = 200;
@@ -92,14 +94,54 @@ pub fn name(trace: &Trace) -> String {
     format!("{}@{}", file_stem(&trace.test), digest(&print_decisions(trace)))
 }
 
-/// The accepted pins of a test. A package without pins has no errors either.
-pub fn pins(manifest_dir: &Path, test: &TestName) -> Pins {
-    find(manifest_dir, test, ACCEPTED)
+/// The `description` in a pin's header.
+pub(crate) fn description(trace: &Trace) -> String {
+    format!("{}, explorer {}, {}", count(trace.delays, "delay"), trace.explorer, count(trace.steps, "step"))
 }
 
-/// The pins of a test that nobody has accepted yet.
-pub fn pending(manifest_dir: &Path, test: &TestName) -> Pins {
-    find(manifest_dir, test, PENDING)
+/// The text of a pin as insta would write it for a test in the file `source`.
+pub fn snapshot(trace: &Trace, source: &str) -> String {
+    let source = source.replace('\\', "/");
+    let is_plain = source.chars().all(|c| c.is_alphanumeric() || "/._-".contains(c));
+    // A JSON string is a YAML string.
+    let quoted = |text: String| serde_json::Value::String(text).to_string();
+    let source = if is_plain { source } else { quoted(source) };
+    format!("---\nsource: {source}\ndescription: {}\n---\n{}", quoted(description(trace)), print(trace))
+}
+
+/// The accepted pins of a test. A package without pins has no errors either.
+pub fn pins(manifest_dir: &Path, test: &TestName) -> Pins {
+    let mut found = Pins::default();
+    let directory = directory(manifest_dir);
+    let files = match files(&directory, test) {
+        Ok(files) => files,
+        Err(error) => {
+            found.errors.push(PinError { path: directory, kind: PinErrorKind::Read(error) });
+            return found;
+        }
+    };
+    let mut dated: Vec<(SystemTime, Pin)> = Vec::new();
+    for (name, path) in files {
+        match load(&path) {
+            // Somebody accepted or deleted it just now.
+            Err(PinError { kind: PinErrorKind::Read(error), .. }) if error.kind() == io::ErrorKind::NotFound => {}
+            Err(error) => found.errors.push(error),
+            Ok(trace) if is_same(&trace.test, test) => {
+                let modified = fs::metadata(&path).and_then(|metadata| metadata.modified());
+                dated.push((modified.unwrap_or(SystemTime::UNIX_EPOCH), Pin { name, path, trace }));
+            }
+            // Another test whose name looks the same in a file's name: the pin is that test's.
+            Ok(trace) if file_stem(&trace.test) == file_stem(test) => {}
+            Ok(trace) => {
+                let kind = PinErrorKind::OtherTest { named: test.to_string(), found: trace.test.to_string() };
+                found.errors.push(PinError { path, kind });
+            }
+        }
+    }
+    // Stable, and by name before: files of one checkout have one date.
+    dated.sort_by_key(|(modified, _)| Reverse(*modified));
+    found.pins = dated.into_iter().map(|(_, pin)| pin).collect();
+    found
 }
 
 /// Reads the trace in a file: a pin, pending or accepted, or a plain copy.
@@ -145,42 +187,8 @@ fn write(path: &Path, text: &str) -> io::Result<()> {
     Ok(())
 }
 
-fn find(manifest_dir: &Path, test: &TestName, extension: &str) -> Pins {
-    let mut found = Pins::default();
-    let directory = directory(manifest_dir);
-    let files = match files(&directory, test, extension) {
-        Ok(files) => files,
-        Err(error) => {
-            found.errors.push(PinError { path: directory, kind: PinErrorKind::Read(error) });
-            return found;
-        }
-    };
-    let mut dated: Vec<(SystemTime, Pin)> = Vec::new();
-    for (name, path) in files {
-        match load(&path) {
-            // Somebody accepted or deleted it just now.
-            Err(PinError { kind: PinErrorKind::Read(error), .. }) if error.kind() == io::ErrorKind::NotFound => {}
-            Err(error) => found.errors.push(error),
-            Ok(trace) if is_same(&trace.test, test) => {
-                let modified = fs::metadata(&path).and_then(|metadata| metadata.modified());
-                dated.push((modified.unwrap_or(SystemTime::UNIX_EPOCH), Pin { name, path, trace }));
-            }
-            // Another test whose name looks the same in a file's name: the pin is that test's.
-            Ok(trace) if file_stem(&trace.test) == file_stem(test) => {}
-            Ok(trace) => {
-                let kind = PinErrorKind::OtherTest { named: test.to_string(), found: trace.test.to_string() };
-                found.errors.push(PinError { path, kind });
-            }
-        }
-    }
-    // Stable, and by name before: files of one checkout have one date.
-    dated.sort_by_key(|(modified, _)| Reverse(*modified));
-    found.pins = dated.into_iter().map(|(_, pin)| pin).collect();
-    found
-}
-
 /// Names and paths of the files named after `test`, by name.
-fn files(directory: &Path, test: &TestName, extension: &str) -> io::Result<Vec<(String, PathBuf)>> {
+fn files(directory: &Path, test: &TestName) -> io::Result<Vec<(String, PathBuf)>> {
     let entries = match fs::read_dir(directory) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Vec::new()),
         entries => entries?,
@@ -190,7 +198,7 @@ fn files(directory: &Path, test: &TestName, extension: &str) -> io::Result<Vec<(
     for entry in entries {
         let path = entry?.path();
         let file = path.file_name().and_then(|file| file.to_str());
-        let name = file.and_then(|file| file.strip_suffix(extension));
+        let name = file.and_then(|file| file.strip_suffix(ACCEPTED));
         if let Some(name) = name.filter(|name| name.split_once('@').is_some_and(|(before, _)| before == stem)) {
             files.push((name.to_owned(), path));
         }
@@ -253,7 +261,7 @@ impl std::error::Error for PinError {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::trace::{Verdict, samples::lost_vote, text::print};
+    use crate::trace::{Verdict, samples::lost_vote};
     use std::time::Duration;
 
     const HEADER: &str = "---\nsource: tests/two_phase.rs\n---\n";
@@ -323,7 +331,6 @@ mod tests {
         let expected = ["4", "2", "3", "1"].map(|digit| format!("protocols__two_phase__counts_votes@0000000{digit}"));
         assert_eq!(names(&found), expected);
         assert_eq!(found.pins[0].trace, trace);
-        assert_eq!(names(&pending(package.path(), &trace.test)), ["protocols__two_phase__counts_votes@00000005"]);
     }
 
     #[test]

@@ -1,0 +1,203 @@
+//! `cargo delay pin`: keeps a trace as a pin, and updates and deletes pins.
+//!
+//! Invariants: the test decides what becomes of a trace; only `--prune` deletes, and never a pin that it could not judge.
+
+use super::{
+    find_tests,
+    replay::{found, in_package, the_test},
+};
+use crate::{
+    cli::{OutputArgs, PinArgs},
+    discover::Test,
+    error::Error,
+    exit_code::Code,
+    interrupt::Interrupt,
+    outcome::{Leave, Status},
+    report::style::{GOOD, WARNING},
+    run::{self, Happening, OnFailure, Plan},
+    trace_header::TraceHeader,
+    workspace::Workspace,
+};
+use anstyle::Style;
+use delay_core::{
+    coverage::count,
+    protocol::{self, Command, ErrorKind, Overrides},
+    trace::{Trace, Verdict, pin},
+};
+use std::{
+    env, fs,
+    io::Write as _,
+    path::{self, Path},
+};
+
+/// What today's program makes of a trace.
+enum Followed {
+    To(Box<Trace>),
+    /// Why it no longer applies.
+    Stale(String),
+}
+
+/// The tests that were built.
+struct Pinner<'a> {
+    arguments: &'a PinArgs,
+    workspace: &'a Workspace,
+    tests: Vec<Test>,
+    interrupt: Interrupt,
+}
+
+pub(crate) fn pin(arguments: &PinArgs, output: &OutputArgs) -> Result<Code, Error> {
+    let workspace = &Workspace::load(&arguments.cargo)?;
+    let build = |cargo: &_| -> Result<_, Error> {
+        Ok(Pinner {
+            arguments,
+            workspace,
+            tests: find_tests(workspace, cargo, output)?,
+            interrupt: Interrupt::listen()?,
+        })
+    };
+    let Some(trace) = &arguments.trace else { return build(&arguments.cargo)?.review_all() };
+    let trace = found(trace, workspace);
+    let header = TraceHeader::load(&trace)?;
+    if !workspace.has_package(&header.package) {
+        return Err(Error::TraceTest(format!("the trace's package `{}` is not in this workspace", header.package)));
+    }
+    build(&in_package(&arguments.cargo, &header.package))?.keep(&trace, &header)?;
+    Ok(Code::Ok)
+}
+
+impl Pinner<'_> {
+    fn keep(&self, file: &Path, header: &TraceHeader) -> Result<(), Error> {
+        let test = the_test(&self.tests, header)?;
+        let (trace, remark) = match self.follow(test, file)? {
+            Followed::Stale(why) => return Err(Error::TraceTest(format!("{} is stale: {why}", shown(file)))),
+            Followed::To(now) if now.verdict == Verdict::Fail => (*now, "it still fails"),
+            // After the fix, the old events are the only record of the bug.
+            Followed::To(_) => (pin::load(file)?, "it passes now"),
+        };
+        let (package, name) = (test.binary.directory.as_std_path(), pin::name(&trace));
+        let pins = pin::pins(package, &trace.test).pins;
+        if let Some(same) = pins.iter().find(|it| pin::name(&it.trace) == name) {
+            return say("Unchanged", GOOD, &format!("{}: this schedule is pinned already", shown(&same.path)));
+        }
+        // An updated pin keeps its name, so the name may be taken by another schedule.
+        let mut name = name;
+        while pins.iter().any(|it| it.name == name) {
+            name.push('_');
+        }
+        let path = pin::directory(package).join(format!("{name}.snap"));
+        pin::save(&path, &pin::snapshot(&trace, &test.record.file))?;
+        say("Pinned", GOOD, &format!("{}: {remark}", shown(&path)))
+    }
+
+    fn review_all(&self) -> Result<Code, Error> {
+        let (mut current, mut others, mut code) = (0, 0, Code::Ok);
+        for path in self.workspace.pinned_traces().iter().filter(|path| path.extension() == Some("snap".as_ref())) {
+            match self.review(path) {
+                Ok(Some(true)) => current += 1,
+                Ok(Some(false)) => others += 1,
+                Ok(None) => {}
+                Err(error @ (Error::Interrupted | Error::Output(_))) => return Err(error),
+                Err(error) => code = crate::complain(&error),
+            }
+        }
+        say("Summary", GOOD, &format!("{} checked, {others} found out of date", count(current + others, "pin")))?;
+        Ok(if code == Code::Ok && self.arguments.check && others > 0 { Code::TestFailed } else { code })
+    }
+
+    /// Returns whether the pin was up to date, or `None` if its test was not built.
+    fn review(&self, path: &Path) -> Result<Option<bool>, Error> {
+        let is_beside = |test: &&Test| path.starts_with(pin::directory(test.binary.directory.as_std_path()));
+        let Some(neighbour) = self.tests.iter().find(is_beside) else { return Ok(None) };
+        // The package may have been renamed.
+        let header = TraceHeader { package: neighbour.record.package.clone(), ..TraceHeader::load(path)? };
+        let is_named = |test: &Test| test.record.krate == header.krate && test.record.path == header.test;
+        if !self.tests.iter().filter(is_beside).any(is_named) {
+            if self.may_exist(&header) {
+                return Ok(None);
+            }
+            self.stale(path, &format!("there is no test `{}::{}`", header.krate, header.test))?;
+            return Ok(Some(false));
+        }
+        let (test, then) = (the_test(&self.tests, &header)?, pin::load(path)?);
+        let source = &test.record.file;
+        // The pin of a fixed bug keeps its failing events: they lead back to the bug best.
+        let is_fixed = |now: &Trace| {
+            then.verdict == Verdict::Fail && now.verdict == Verdict::Pass && !test.record.config.contains("expect=fail")
+        };
+        match self.follow(test, path)? {
+            Followed::To(now) if is_fixed(&now) => return Ok(Some(true)),
+            Followed::To(now) if pin::snapshot(&now, source) == pin::snapshot(&then, source) => return Ok(Some(true)),
+            Followed::To(now) if self.arguments.update => {
+                pin::save(path, &pin::snapshot(&now, source))?;
+                say("Updated", GOOD, &format!("{}: {}", shown(path), change(&then, &now)))?;
+            }
+            Followed::To(now) => {
+                say("Changed", WARNING, &format!("{}: {} (--update rewrites it)", shown(path), change(&then, &now)))?;
+            }
+            Followed::Stale(why) => self.stale(path, &why)?,
+        }
+        Ok(Some(false))
+    }
+
+    /// Whether a test that was not built may be behind a feature, a platform or a target option.
+    fn may_exist(&self, header: &TraceHeader) -> bool {
+        let source = header.source.as_ref().and_then(|file| fs::read_to_string(self.workspace.root().join(file)).ok());
+        // rstest turns a function into a module.
+        let defines = |text: String| header.test.split("::").any(|name| text.contains(&format!("async fn {name}(")));
+        self.arguments.cargo.narrows_targets() || source.is_some_and(defines)
+    }
+
+    fn stale(&self, path: &Path, why: &str) -> Result<(), Error> {
+        if !self.arguments.prune {
+            return say("Stale", WARNING, &format!("{}: {why} (--prune deletes it)", shown(path)));
+        }
+        fs::remove_file(path).map_err(|error| Error::File { path: path.to_owned(), error })?;
+        say("Deleted", GOOD, &format!("{}: {why}", shown(path)))
+    }
+
+    fn follow(&self, test: &Test, file: &Path) -> Result<Followed, Error> {
+        let trace = path::absolute(file).map_err(|error| Error::File { path: file.to_owned(), error })?;
+        let scratch = tempfile::tempdir().map_err(|error| Error::File { path: env::temp_dir(), error })?;
+        let to = scratch.path().join("followed.trace");
+        let plan = Plan {
+            tests: std::slice::from_ref(test),
+            request: Command::Follow { trace: trace.display().to_string(), to: to.display().to_string() },
+            overrides: Overrides::default(),
+            threads: 1,
+            on_failure: OnFailure::Stop,
+            interrupt: &self.interrupt,
+        };
+        let mut ended = None;
+        run::run(&plan, |happening| {
+            if let Happening::Ended(_, run) = happening {
+                ended = Some(run);
+            }
+            Ok(())
+        })?;
+        let run = ended.filter(|run| run.leave == Leave::Undisturbed).ok_or(Error::Interrupted)?;
+        match (run.status(), run.story.finished.map(|finished| finished.verdict)) {
+            (_, Some(protocol::Verdict::Error { kind: ErrorKind::Diverged, message })) => Ok(Followed::Stale(message)),
+            // Under `#[should_panic]` the process fails although the test has done its work.
+            (Status::Error(why), verdict) if verdict != Some(protocol::Verdict::Passed) => {
+                Err(Error::TraceTest(format!("cannot pin {}: {why}", shown(file))))
+            }
+            _ => Ok(Followed::To(Box::new(pin::load(&to)?))),
+        }
+    }
+}
+
+fn change(then: &Trace, now: &Trace) -> &'static str {
+    match (&then.verdict, &now.verdict) {
+        (Verdict::Fail, Verdict::Pass) => "it passes now",
+        (Verdict::Pass, Verdict::Fail) => "it fails again",
+        _ => "same outcome, other steps",
+    }
+}
+
+fn shown(path: &Path) -> String {
+    path.strip_prefix(env::current_dir().unwrap_or_default()).unwrap_or(path).display().to_string()
+}
+
+fn say(label: &str, style: Style, text: &str) -> Result<(), Error> {
+    writeln!(anstream::stderr(), "{style}{label:>12}{style:#} {text}").map_err(Error::Output)
+}
