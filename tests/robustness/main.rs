@@ -3,11 +3,13 @@
 
 mod alike;
 mod beginning;
+mod edited;
 mod endless;
 mod ends;
 mod memory;
 mod orders;
 mod panics;
+mod reports;
 mod uncontrolled;
 mod unseen;
 mod withdrawn;

@@ -1,9 +1,11 @@
 //! The commands, one file each, and what they share: from the command line to the tests that are there.
 
+pub(crate) mod attach;
 pub(crate) mod check;
 pub(crate) mod help;
 pub(crate) mod list;
 pub(crate) mod merge;
+pub(crate) mod pin;
 pub(crate) mod replay;
 pub(crate) mod show;
 pub(crate) mod test;

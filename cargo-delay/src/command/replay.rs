@@ -2,7 +2,10 @@
 //!
 //! Invariant: whether the program follows the trace is judged by the test alone.
 
-use super::{find_tests, verbosity};
+use super::{
+    attach::{self, AttachArgs},
+    find_tests, verbosity,
+};
 use crate::{
     cargo_args::CargoArgs,
     cli::{OutputArgs, ReplayArgs},
@@ -21,7 +24,7 @@ use std::path::{self, Path, PathBuf};
 
 /// Replays the trace named on the command line.
 pub(crate) fn replay(arguments: &ReplayArgs, output: &OutputArgs) -> Result<Code, Error> {
-    let ReplayArgs { trace, cargo } = arguments;
+    let ReplayArgs { trace, attach, cargo } = arguments;
     let Some(trace) = trace else {
         return Err(Error::Usage(nothing_to_replay(&Workspace::load(cargo)?)));
     };
@@ -36,6 +39,9 @@ pub(crate) fn replay(arguments: &ReplayArgs, output: &OutputArgs) -> Result<Code
     }
     let tests = find_tests(&workspace, &in_package(cargo, &header.package), output)?;
     let test = the_test(&tests, &header)?;
+    if *attach != AttachArgs::default() {
+        return attach::attach(test, &trace, attach);
+    }
     let run = follow(test, &trace)?;
     let mut terminal = Terminal::new(anstream::stderr(), verbosity(output));
     match &run.story.replayed {
@@ -65,7 +71,7 @@ fn nothing_to_replay(workspace: &Workspace) -> String {
 }
 
 /// `arguments`, narrowed to `package` unless they name packages themselves.
-fn in_package(arguments: &CargoArgs, package: &str) -> CargoArgs {
+pub(super) fn in_package(arguments: &CargoArgs, package: &str) -> CargoArgs {
     let mut arguments = arguments.clone();
     if !arguments.packages.is_explicit() {
         arguments.packages.workspace = false;
@@ -76,7 +82,7 @@ fn in_package(arguments: &CargoArgs, package: &str) -> CargoArgs {
 }
 
 /// The one test that the header names.
-fn the_test<'a>(tests: &'a [Test], header: &TraceHeader) -> Result<&'a Test, Error> {
+pub(super) fn the_test<'a>(tests: &'a [Test], header: &TraceHeader) -> Result<&'a Test, Error> {
     let TraceHeader { package, krate, test: name, source } = header;
     let named = |test: &&Test| {
         let TestRecord { package: of, krate: its_crate, path, .. } = &test.record;
