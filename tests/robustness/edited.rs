@@ -56,7 +56,7 @@ async fn arrivals(delivery: Delivery, payload: Payload<u32>, pauses: u32, name: 
     task::spawn_named(name, async move {
         for version in 1..=3 {
             pause(pauses).await;
-            primary.send(address, version).await.unwrap();
+            primary.send(address, version).await.expect("the replica is bound");
         }
     });
     vec![replica.recv().await.message, replica.recv().await.message, replica.recv().await.message]

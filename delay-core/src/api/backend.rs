@@ -91,7 +91,7 @@ pub(crate) fn note(object: Object, text: impl FnOnce() -> String) {
         // Outside the borrow: showing a value is the user's code.
         let text = text();
         context::with(|context| {
-            context.note(site, |context| format!("{text} {}", context.labels.object(&context.world, object)))
+            context.note(site, |context| format!("{text} {}", context.labels.object(&context.world, object)));
         });
     }
 }

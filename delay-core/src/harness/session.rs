@@ -140,7 +140,7 @@ impl<'b> Session<'_, 'b> {
             Shown::No | Shown::Once => {}
             Shown::Yes => self.prints.show(&mut self.narrator(trace), &path, "the execution once more"),
             Shown::Until(stop) => {
-                traced::aloud(|| stepper::step_through(&mut self.narrator(trace), &path, story, stop))
+                traced::aloud(|| stepper::step_through(&mut self.narrator(trace), &path, story, stop));
             }
         }
         replayed
@@ -163,7 +163,7 @@ impl<'b> Session<'_, 'b> {
         // From here on it is about this execution, which a replay must find under the same.
         (self.program.options.premises_are_given, self.program.options.patience) = (true, u64::MAX);
         (self.on_failure)(&first);
-        let mut failure = self.minimise(explorer, finding, first);
+        let mut failure = self.minimise(explorer, &finding, first);
         let path = self.narrate(explorer, &failure.trace, &mut failure.story);
         drop(silence);
         self.prints.show(&mut self.narrator(&failure.trace), &path, "the failing execution once more");
@@ -232,10 +232,10 @@ impl<'b> Session<'_, 'b> {
         path
     }
 
-    fn minimise<E: Explorer>(&self, explorer: &E, finding: Finding, first: Failure) -> Failure {
+    fn minimise<E: Explorer>(&self, explorer: &E, finding: &Finding, first: Failure) -> Failure {
         let unlimited = self.unlimited();
         let smallest = minimise::minimise(self.program, explorer, finding.clone(), &unlimited);
-        if smallest == finding {
+        if smallest == *finding {
             return first;
         }
         match self.record(explorer, &smallest) {

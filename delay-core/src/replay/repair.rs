@@ -76,14 +76,13 @@ fn follow<E: Explorer>(live: &mut Live<'_>, explorer: &E, trace: &Trace, meter: 
     let (prefix, Alignment { next, unmatched, .. }) = walker.closest(&Wanted::new(&lines), meter)?;
     walker.go_to(&prefix)?;
     let found = Trace { schedule: name(live, &prefix.deviations), ..trace.clone() };
-    let mut replayed = match trace.lasso {
-        Some(lasso) => close_loop(live, explorer, &found, (lasso, prefix.steps), meter),
-        None => {
-            // A name can change when a later task takes the same one.
-            replay(live, explorer, &found, meter);
-            let schedule = name(live, &prefix.deviations);
-            replay(live, explorer, &Trace { schedule, ..found }, meter)
-        }
+    let mut replayed = if let Some(lasso) = trace.lasso {
+        close_loop(live, explorer, &found, (lasso, prefix.steps), meter)
+    } else {
+        // A name can change when a later task takes the same one.
+        replay(live, explorer, &found, meter);
+        let schedule = name(live, &prefix.deviations);
+        replay(live, explorer, &Trace { schedule, ..found }, meter)
     };
     replayed.trace.splits = live.world().applied_splits();
     let unfollowed = unmatched.into_iter().chain(next..events).filter_map(|at| lines[..events].get(at).cloned());
