@@ -95,10 +95,13 @@ fn a_process_has_one_directory() {
 fn half_a_record_is_told_and_overwritten() {
     let (_kept, path) = directory();
     let keep: &[&str] = &["keep", &path];
-    run(&script(&[keep, &["append", "l", "one"], &["append", "l", "two"]]));
     let file = PathBuf::from(&path).join("l.log");
+    run(&script(&[keep, &["append", "l", "one"]]));
+    let watermark = fs::read(file.with_extension("synced")).expect("it is there");
+    run(&script(&[keep, &["append", "l", "two"]]));
     let whole = fs::read(&file).expect("it is there");
     for length in whole.len() - 11..whole.len() {
+        fs::write(file.with_extension("synced"), &watermark).expect("it can be written");
         fs::write(&file, &whole[..length]).expect("it can be written");
         // Until something is appended it stays.
         for _ in 0..2 {

@@ -1,14 +1,16 @@
 //! The files of stores: what a log and a cell look like on disk, and what of them an interrupted write leaves.
 //!
 //! A log is its magic, then records: length, checksum, payload. The checksum covers where the record stands, so that a record
-//! within the payload of another is never taken for one. A log is read up to the first record that is not whole. If a whole one
-//! follows, what is between was damaged, and nothing is opened; else it is the half that a crash left, and the next append
-//! overwrites it. That the last of the synced records was damaged cannot be told from its never having been written whole.
+//! within the payload of another is never taken for one. A log is read up to the first record that is not whole. Below the
+//! [`Watermark`] that is damage, and the log does not open. Above it, a crash tore the end, and the next append overwrites all of it:
+//! a disk writes unsynced pages in any order, so whole records may follow. Without a watermark, any whole record after a bad one
+//! counts as damage.
 //!
 //! A cell is its magic, a checksum, a payload. It is replaced as a whole, so half of one is damage.
 //!
 //! Invariant: what was found when a file was opened is durable, as is that there is this file.
 
+use super::watermark::Watermark;
 use crate::limits::STORED_BYTES_MAX;
 use std::{
     fmt,
@@ -33,6 +35,10 @@ pub(super) enum Trouble {
         at: usize,
         next: usize,
     },
+    /// The last record was synced, and is not whole.
+    DamagedEnd {
+        at: usize,
+    },
     /// Its only value is not whole.
     DamagedCell,
 }
@@ -52,6 +58,10 @@ impl fmt::Display for Trouble {
                 f,
                 "is damaged: the record at byte {at} is not whole, but one at byte {next} is, so that this is no interrupted write; restore the file from a copy, or cut it at byte {at} if what follows may be lost"
             ),
+            Self::DamagedEnd { at } => write!(
+                f,
+                "is damaged: the record at byte {at} is not whole, although it was synced; restore the file from a copy, or cut it at byte {at} if what follows may be lost"
+            ),
             Self::DamagedCell => f.write_str("is damaged: its checksum does not match; restore the file from a copy"),
         }
     }
@@ -61,6 +71,7 @@ impl fmt::Display for Trouble {
 #[derive(Debug)]
 pub(super) struct LogFile {
     file: File,
+    watermark: Watermark,
     /// Where the whole records end.
     end: usize,
     /// Half a record follows.
@@ -78,7 +89,7 @@ impl LogFile {
     pub(super) fn open(path: &Path) -> Result<(Self, Found), Trouble> {
         let mut file = OpenOptions::new().read(true).write(true).create(true).truncate(false).open(path)?;
         let mut bytes = fs::read(path)?;
-        if bytes.len() < LOG.len() && LOG.starts_with(&bytes) {
+        if LOG[..LOG.len() - 1].starts_with(&bytes) || bytes == [0; LOG.len()] {
             // New, or a crash came while it was made.
             file.write_all(LOG)?;
             bytes = LOG.to_vec();
@@ -92,13 +103,12 @@ impl LogFile {
             payloads.push(payload.to_vec());
             end += HEAD + payload.len();
         }
-        if let Some(next) = (end + 1..bytes.len()).find(|next| record_at(&bytes, *next).is_some()) {
-            return Err(Trouble::Damaged { at: end, next });
-        }
+        check_tail(&bytes, end, Watermark::read(path))?;
         let is_torn = end < bytes.len();
         file.sync_all()?;
+        let watermark = Watermark::open(path, end)?;
         sync_parent(path)?;
-        Ok((Self { file, end, is_torn, is_durable: true }, Found { payloads, is_torn }))
+        Ok((Self { file, watermark, end, is_torn, is_durable: true }, Found { payloads, is_torn }))
     }
 
     /// Hands records to the operating system.
@@ -107,8 +117,9 @@ impl LogFile {
             return Ok(());
         }
         if self.is_torn {
-            // What is left of it beyond a shorter record would look like the damage of a longer one.
+            // Durably: after another power loss, old records could otherwise reappear behind the new ones.
             self.file.set_len(self.end as u64)?;
+            self.file.sync_all()?;
             self.is_torn = false;
         }
         let mut bytes = Vec::new();
@@ -129,9 +140,23 @@ impl LogFile {
     pub(super) fn sync(&mut self) -> io::Result<()> {
         if !self.is_durable {
             self.file.sync_data()?;
+            self.watermark.set(self.end)?;
             self.is_durable = true;
         }
         Ok(())
+    }
+}
+
+/// Fails unless a crash explains the bytes from `at` on, where the whole records end.
+fn check_tail(bytes: &[u8], at: usize, synced: Option<usize>) -> Result<(), Trouble> {
+    if synced.is_some_and(|synced| synced <= at) {
+        return Ok(());
+    }
+    match (at + 1..bytes.len()).find(|next| record_at(bytes, *next).is_some()) {
+        Some(next) => Err(Trouble::Damaged { at, next }),
+        None if synced.is_some_and(|synced| synced <= bytes.len()) => Err(Trouble::DamagedEnd { at }),
+        // A log shorter than its watermark was cut or restored from a copy, as the errors advise.
+        None => Ok(()),
     }
 }
 
@@ -157,6 +182,8 @@ pub(super) struct CellFile {
 
 impl CellFile {
     pub(super) fn open(path: &Path) -> Result<(Self, Found), Trouble> {
+        // Left by a process that was killed in `replace`. If it cannot be removed, the next `replace` overwrites it.
+        let _ = fs::remove_file(path.with_extension("new"));
         let mut payloads = Vec::new();
         match fs::read(path) {
             Ok(bytes) => {

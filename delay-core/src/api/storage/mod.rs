@@ -14,8 +14,9 @@
 //! tasks go on meanwhile. A value is encoded by serde in a compact format that has no field names: to change a type is to convert
 //! the file.
 //!
-//! What a kill or a loss of power leaves of a last record that was not synced is found and overwritten; [`Log::with_torn_records`] tells that it
-//! is there. What no crash can leave is damage, and is never passed over.
+//! A kill or a power loss may tear the records that were not synced. The log then ends before the first torn record, and the next
+//! append overwrites the rest; [`Log::with_torn_records`] reports this. A bad record in the synced part is damage, and the log does
+//! not open. A small file `NAME.synced` beside `NAME.log` says where that part ends.
 //!
 //! Operations return plain values, in a test and on disk. Where the disk fails they panic, with the file and what to do: `open` if the file
 //! cannot be read, is damaged or holds another type; the future of `sync` if something could not be written, now or earlier. After that no
@@ -27,6 +28,7 @@ mod deployed;
 mod file;
 mod handle;
 mod place;
+mod watermark;
 
 use super::payload::Payload;
 use crate::world::words::Keeps;

@@ -32,7 +32,9 @@ fn a_last_record_that_is_cut_anywhere_is_torn_and_overwritten() {
     written(&path, &[records()]);
     let whole = fs::read(&path).unwrap();
     let before = whole.len() - 8 - records()[3].len();
+    let watermark = fs::read(path.with_extension("synced")).unwrap();
     for length in before..whole.len() {
+        fs::write(path.with_extension("synced"), &watermark).unwrap();
         fs::write(&path, &whole[..length]).unwrap();
         assert_eq!(found(&path), (records()[..3].to_vec(), length > before), "cut at {length}");
         // Opening alone changes nothing.
@@ -58,13 +60,68 @@ fn a_flipped_bit_is_never_passed_over() {
             Err(Trouble::Damaged { at, next }) => {
                 assert!((at..next).contains(&(bit / 8)) && bit / 8 < last, "bit {bit}");
             }
-            Ok((_, found)) => {
-                assert!(bit / 8 >= last && found.is_torn && found.payloads == records()[..3], "bit {bit}");
-            }
+            Err(Trouble::DamagedEnd { at }) => assert!(at == last && bit / 8 >= last, "bit {bit}"),
+            Ok(_) => panic!("bit {bit} was passed over"),
             Err(other) => panic!("{other}"),
         }
         assert_eq!(fs::read(&path).unwrap(), bytes, "what is damaged is left as it is");
     }
+}
+
+#[test]
+fn a_power_loss_keeps_all_that_was_synced() {
+    // Each subset of three unsynced records is lost, with and without the last update of the watermark.
+    for (lost, lags) in (1..8_u8).flat_map(|lost| [(lost, false), (lost, true)]) {
+        let directory = tempfile::tempdir().unwrap();
+        let (path, watermark) = (directory.path().join("x.log"), directory.path().join("x.synced"));
+        let (mut log, _) = LogFile::open(&path).unwrap();
+        let early = fs::read(&watermark).unwrap();
+        log.append(&records()).unwrap();
+        log.sync().unwrap();
+        let synced = fs::read(&path).unwrap().len();
+        let unsynced = [vec![1], vec![2], vec![3]];
+        log.append(&unsynced).unwrap();
+        let mut bytes = fs::read(&path).unwrap();
+        for (index, record) in bytes[synced..].chunks_mut(9).enumerate() {
+            if lost & (1 << index) != 0 {
+                record.fill(0);
+            }
+        }
+        fs::write(&path, bytes).unwrap();
+        if lags {
+            fs::write(&watermark, early).unwrap();
+        }
+        let kept = [&records(), &unsynced[..lost.trailing_zeros() as usize]].concat();
+        assert_eq!(found(&path), (kept.clone(), true));
+        // This fills the hole exactly: the records behind it must not come back.
+        written(&path, &[vec![vec![7]]]);
+        assert_eq!(found(&path), ([kept, vec![vec![7]]].concat(), false));
+    }
+}
+
+#[test]
+fn a_power_loss_while_a_log_is_created_leaves_it_empty() {
+    let directory = tempfile::tempdir().unwrap();
+    let path = directory.path().join("x.log");
+    fs::write(&path, [0; 12]).unwrap();
+    written(&path, &[records()]);
+    assert_eq!(found(&path), (records(), false));
+}
+
+#[test]
+fn without_a_valid_watermark_a_log_opens_and_a_hole_is_damage() {
+    let directory = tempfile::tempdir().unwrap();
+    let (path, watermark) = (directory.path().join("x.log"), directory.path().join("x.synced"));
+    written(&path, &[records()]);
+    fs::remove_file(&watermark).unwrap();
+    assert_eq!(found(&path), (records(), false));
+    let mut bytes = fs::read(&path).unwrap();
+    bytes[20] ^= 1;
+    fs::write(&path, bytes).unwrap();
+    fs::remove_file(&watermark).unwrap();
+    assert!(matches!(LogFile::open(&path), Err(Trouble::Damaged { at: 12, .. })));
+    fs::write(&watermark, [0; 12]).unwrap();
+    assert!(matches!(LogFile::open(&path), Err(Trouble::Damaged { at: 12, .. })));
 }
 
 /// The same bytes at another place are no record: logs can hold copies of logs.
@@ -92,6 +149,7 @@ fn a_cell_is_whole_or_damaged() {
     // A crash came while it was replaced.
     fs::write(path.with_extension("new"), b"delay ce").unwrap();
     assert_eq!(read().unwrap(), [b"new"]);
+    assert!(!path.with_extension("new").exists());
     let whole = fs::read(&path).unwrap();
     for bit in 0..whole.len() * 8 {
         let mut bytes = whole.clone();
