@@ -122,13 +122,7 @@ pub fn save(path: &Path, text: &str) -> Result<(), PinError> {
 /// # Errors
 /// No file can be made there.
 pub fn beside(path: &Path) -> io::Result<tempfile::NamedTempFile> {
-    let directory = path.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new("."));
-    fs::create_dir_all(directory)?;
-    let mut builder = tempfile::Builder::new();
-    // A temporary file is its owner's alone by default; what is saved is a file like any other, subject to the umask.
-    #[cfg(unix)]
-    builder.permissions(std::os::unix::fs::PermissionsExt::from_mode(0o666));
-    builder.tempfile_in(directory)
+    super::temporary::create(path)
 }
 
 /// At most one byte more than a trace may have.
