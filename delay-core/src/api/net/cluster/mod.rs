@@ -38,6 +38,9 @@
 mod arrivals;
 mod error;
 mod file;
+#[cfg(feature = "test-hooks")]
+#[doc(hidden)]
+pub mod fuzz;
 mod limits;
 mod peer;
 mod queue;
