@@ -354,8 +354,9 @@ fn the_command_knows_core_by_its_protocol() {
 #[test]
 fn what_the_maps_name_exists() {
     let mut problems = Vec::new();
-    for map in ["ARCHITECTURE.md", "CONTRIBUTING.md", "README.md", "docs/reference.md"] {
-        let text = read(map);
+    let maps = ["ARCHITECTURE.md", "CONTRIBUTING.md", "README.md", "docs/reference.md"].map(str::to_owned);
+    for map in maps.into_iter().chain(pages("docs/design")) {
+        let text = read(&map);
         let names = text.split('`').skip(1).step_by(2).filter(|name| is_path(name));
         let lost = names.filter(|name| {
             let places = ["", "delay-core/src/", "cargo-delay/src/", "delay-macros/src/", "delay-explorers/src/"];
@@ -364,6 +365,25 @@ fn what_the_maps_name_exists() {
         problems.extend(lost.map(|name| format!("{map} names `{name}`")));
     }
     none(&problems, "a name on a map is that of a file or directory, from the root or within a crate's `src`");
+}
+
+/// The files of a directory of the docs, in order.
+fn pages(dir: &str) -> BTreeSet<String> {
+    let entries = fs::read_dir(root().join(dir)).expect("the docs are there");
+    entries.flatten().map(|entry| format!("{dir}/{}", entry.file_name().display())).collect()
+}
+
+#[test]
+fn the_guides_examples_run() {
+    for page in pages("docs/guide") {
+        assert!(read("src/lib.rs").contains(&page), "include {page} in src/lib.rs");
+        for block in read(&page).split("```rust").skip(1).filter_map(|rest| rest.split("```").next()) {
+            // Without the harness rustdoc drops test functions; a `Checker` may run their body instead.
+            let is_dropped = block.contains("\n#[delay_test") && !block.contains("Checker");
+            let runs = block.starts_with(",test_harness") || !(block.starts_with(',') || is_dropped);
+            assert!(runs, "{page}: this example does not run:\n{block}");
+        }
+    }
 }
 
 fn is_path(name: &str) -> bool {
