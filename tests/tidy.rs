@@ -25,7 +25,7 @@ const INNER_RING: [&str; 15] = [
     "delay-core/src/learned/queues.rs",
     "delay-core/src/learned/state.rs",
     "delay-core/src/learned/steps.rs",
-    "delay-core/src/learned/ways.rs",
+    "delay-core/src/learned/index_table.rs",
     "delay-core/src/search/cursor.rs",
     "delay-core/src/search/paths.rs",
     "delay-core/src/search/run.rs",
@@ -36,7 +36,7 @@ const INNER_RING: [&str; 15] = [
     "delay-core/src/world/",
 ];
 /// What notes the steps of the World while somebody wants to know is shared by its tables.
-const SHARED_IN_THE_INNER_RING: &str = "delay-core/src/world/looked.rs";
+const SHARED_IN_THE_INNER_RING: &str = "delay-core/src/world/read_set.rs";
 const NOT_IN_THE_INNER_RING: [&str; 9] =
     ["String", "format!", "Box<dyn", "Rc<", "Arc<", "HashMap", "Mutex", "println!", "Instant"];
 

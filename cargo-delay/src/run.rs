@@ -68,7 +68,7 @@ pub(crate) enum OnFailure {
 
 /// What happens in a run; tests are named by their place in the plan.
 #[derive(Debug)]
-pub(crate) enum Happening {
+pub(crate) enum RunEvent {
     /// A test starts.
     Started(usize),
     /// A test got on.
@@ -80,7 +80,7 @@ pub(crate) enum Happening {
 }
 
 /// Runs the plan and tells `tell`, on this thread. Ends with the first error, and after that starts nothing.
-pub(crate) fn run(plan: &Plan<'_>, mut tell: impl FnMut(Happening) -> Result<(), Error>) -> Result<(), Error> {
+pub(crate) fn run(plan: &Plan<'_>, mut tell: impl FnMut(RunEvent) -> Result<(), Error>) -> Result<(), Error> {
     let scratch = tempfile::Builder::new().prefix("cargo-delay-").tempdir();
     let scratch = scratch.map_err(|error| Error::File { path: std::env::temp_dir(), error })?;
     let control =
@@ -103,13 +103,13 @@ pub(crate) fn run(plan: &Plan<'_>, mut tell: impl FnMut(Happening) -> Result<(),
 
 /// Passes on what the workers send until all are gone.
 fn listen(
-    receiver: &mpsc::Receiver<Result<Happening, Error>>,
-    tell: &mut impl FnMut(Happening) -> Result<(), Error>,
+    receiver: &mpsc::Receiver<Result<RunEvent, Error>>,
+    tell: &mut impl FnMut(RunEvent) -> Result<(), Error>,
 ) -> Result<(), Error> {
     loop {
         match receiver.recv_timeout(4 * POLL) {
             Ok(happening) => tell(happening?)?,
-            Err(RecvTimeoutError::Timeout) => tell(Happening::Quiet)?,
+            Err(RecvTimeoutError::Timeout) => tell(RunEvent::Quiet)?,
             Err(RecvTimeoutError::Disconnected) => return Ok(()),
         }
     }
@@ -137,17 +137,17 @@ fn work(
     control: &Control<'_>,
     next: &AtomicUsize,
     scratch: &Path,
-    sender: &mpsc::Sender<Result<Happening, Error>>,
+    sender: &mpsc::Sender<Result<RunEvent, Error>>,
 ) {
     // A send fails only if nobody listens any more; `abandoned` then ends the loop.
     let tell = |happening| drop(sender.send(happening));
     while control.wish() == Wish::GoOn && !control.halted.load(Ordering::Relaxed) {
         let index = next.fetch_add(1, Ordering::Relaxed);
         let Some(test) = plan.tests.get(index) else { return };
-        tell(Ok(Happening::Started(index)));
+        tell(Ok(RunEvent::Started(index)));
         let request = delay_core::protocol::Request::new(plan.request.clone(), plan.overrides.clone());
         let files = Files::new(scratch, index);
-        let on_progress = |progress| tell(Ok(Happening::Progress(index, progress)));
+        let on_progress = |progress| tell(Ok(RunEvent::Progress(index, progress)));
         match request
             .save(&files.request)
             .map_err(Error::from)
@@ -157,7 +157,7 @@ fn work(
                 if plan.on_failure == OnFailure::Stop && !run.status().is_success() {
                     control.halted.store(true, Ordering::Relaxed);
                 }
-                tell(Ok(Happening::Ended(index, Box::new(run))));
+                tell(Ok(RunEvent::Ended(index, Box::new(run))));
             }
             Err(error) => {
                 control.halted.store(true, Ordering::Relaxed);
@@ -326,7 +326,7 @@ mod tests {
             Plan { tests, request: Request::Test, overrides: Overrides::default(), threads, on_failure, interrupt };
         let mut runs = Vec::new();
         run(&plan, |happening| {
-            if let Happening::Ended(index, run) = happening {
+            if let RunEvent::Ended(index, run) = happening {
                 runs.push((index, *run));
             }
             Ok(())
@@ -391,9 +391,9 @@ mod tests {
         let mut statuses = Vec::new();
         run(&plan, |happening| {
             match happening {
-                Happening::Ended(_, run) => statuses.push(run.status()),
-                Happening::Started(_) => interrupt.signal(),
-                Happening::Progress(_, _) | Happening::Quiet => {}
+                RunEvent::Ended(_, run) => statuses.push(run.status()),
+                RunEvent::Started(_) => interrupt.signal(),
+                RunEvent::Progress(_, _) | RunEvent::Quiet => {}
             }
             Ok(())
         })

@@ -1,7 +1,7 @@
 //! The one fingerprint hasher: fixed keys, domain tags, ordered and bag combiners.
 //!
-//! A [`Print`] is 128 bits in two independent lanes, each mixed by a folded 64 x 64 -> 128 bit multiplication. It is
-//! the same on every machine. Ordered combination is [`Print::with`]; a multiset is a wrapping sum of mixed prints
+//! A [`Fingerprint`] is 128 bits in two independent lanes, each mixed by a folded 64 x 64 -> 128 bit multiplication. It is
+//! the same on every machine. Ordered combination is [`Fingerprint::with`]; a multiset is a wrapping sum of mixed prints
 //! (never XOR: two equal messages would cancel out). `fxhash` is only used for maps keyed by ids, through
 //! [`IdMap`] and [`IdSet`], whose iteration order is never looked at.
 
@@ -22,7 +22,7 @@ const fn fold(a: u64, b: u64) -> u64 {
 
 /// A 128-bit fingerprint.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default, PartialOrd, Ord)]
-pub struct Print {
+pub struct Fingerprint {
     high: u64,
     low: u64,
 }
@@ -58,7 +58,7 @@ pub enum Domain {
     Copy,
 }
 
-impl Print {
+impl Fingerprint {
     /// The start of a fingerprint of that kind.
     #[inline]
     #[must_use]
@@ -102,7 +102,7 @@ impl Print {
         Self { high: self.high.wrapping_add(other.high), low: self.low.wrapping_add(other.low) }
     }
 
-    /// Takes out of a multiset what [`Print::plus`] put in.
+    /// Takes out of a multiset what [`Fingerprint::plus`] put in.
     #[inline]
     #[must_use]
     pub const fn minus(self, other: Self) -> Self {
@@ -149,7 +149,7 @@ impl Print {
 /// The print of a list of prints that goes along when one is added at its end, or the first is taken: the sum of all, each multiplied by
 /// a power of an odd number that tells its place.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-pub struct Sequence(Print);
+pub struct Sequence(Fingerprint);
 
 /// Odd numbers, one for each lane, and their inverses modulo 2^64.
 const ODD: [u64; 2] = [0xE703_7ED1_A0B4_28DB, 0xA076_1D64_78BD_642F];
@@ -168,7 +168,7 @@ const fn inverse(odd: u64) -> u64 {
 
 impl Sequence {
     /// Of a whole list.
-    pub fn of(prints: impl IntoIterator<Item = Print>) -> Self {
+    pub fn of(prints: impl IntoIterator<Item = Fingerprint>) -> Self {
         let mut sequence = Self::default();
         for (place, print) in prints.into_iter().enumerate() {
             sequence.push(print, place);
@@ -178,29 +178,29 @@ impl Sequence {
 
     /// Adds one to a list of so many.
     #[inline]
-    pub fn push(&mut self, Print { high, low }: Print, length: usize) {
+    pub fn push(&mut self, Fingerprint { high, low }: Fingerprint, length: usize) {
         let power = |odd: u64| odd.wrapping_pow(length as u32);
-        let moved = Print { high: high.wrapping_mul(power(ODD[0])), low: low.wrapping_mul(power(ODD[1])) };
+        let moved = Fingerprint { high: high.wrapping_mul(power(ODD[0])), low: low.wrapping_mul(power(ODD[1])) };
         self.0 = self.0.plus(moved);
     }
 
     /// Takes the first away.
     #[inline]
-    pub fn take_first(&mut self, first: Print) {
-        let Print { high, low } = self.0.minus(first);
-        self.0 = Print { high: high.wrapping_mul(INVERSE[0]), low: low.wrapping_mul(INVERSE[1]) };
+    pub fn take_first(&mut self, first: Fingerprint) {
+        let Fingerprint { high, low } = self.0.minus(first);
+        self.0 = Fingerprint { high: high.wrapping_mul(INVERSE[0]), low: low.wrapping_mul(INVERSE[1]) };
     }
 
     /// The print of the list.
     #[inline]
-    pub fn print(self) -> Print {
+    pub fn print(self) -> Fingerprint {
         self.0
     }
 }
 
-/// `std::hash::Hasher` over [`Print`], for user values that implement `Hash`.
+/// `std::hash::Hasher` over [`Fingerprint`], for user values that implement `Hash`.
 #[derive(Clone, Copy, Debug)]
-pub struct PrintHasher(pub Print);
+pub struct PrintHasher(pub Fingerprint);
 
 impl Hasher for PrintHasher {
     fn finish(&self) -> u64 {
@@ -253,8 +253,8 @@ mod tests {
     #[test]
     fn a_bag_counts_equal_messages() {
         // Pitfall B.7: with XOR two equal messages would be an empty mailbox.
-        let message = Print::of(Domain::Message).with(7);
-        let empty = Print::default();
+        let message = Fingerprint::of(Domain::Message).with(7);
+        let empty = Fingerprint::default();
         assert_ne!(empty.plus(message).plus(message), empty);
         assert_ne!(empty.plus(message).plus(message), empty.plus(message));
         assert_eq!(empty.plus(message).plus(message).minus(message), empty.plus(message));
@@ -262,7 +262,7 @@ mod tests {
 
     #[test]
     fn a_sequence_goes_along_with_its_list() {
-        let print = |n: u64| Print::of(Domain::Message).with(n);
+        let print = |n: u64| Fingerprint::of(Domain::Message).with(n);
         let mut sequence = Sequence::of([print(1), print(2)]);
         sequence.push(print(3), 2);
         assert_eq!(sequence, Sequence::of([print(1), print(2), print(3)]));
@@ -276,11 +276,14 @@ mod tests {
 
     #[test]
     fn order_and_length_matter() {
-        let of = |words: &[u64]| words.iter().fold(Print::of(Domain::Message), |print, word| print.with(*word));
+        let of = |words: &[u64]| words.iter().fold(Fingerprint::of(Domain::Message), |print, word| print.with(*word));
         assert_ne!(of(&[1, 2]), of(&[2, 1]));
         assert_ne!(of(&[0]), of(&[0, 0]));
-        assert_ne!(Print::of_value(Domain::Content, "ab"), Print::of_value(Domain::Content, "a"));
-        assert_ne!(Print::of_value(Domain::Content, &("ab", "c")), Print::of_value(Domain::Content, &("a", "bc")));
+        assert_ne!(Fingerprint::of_value(Domain::Content, "ab"), Fingerprint::of_value(Domain::Content, "a"));
+        assert_ne!(
+            Fingerprint::of_value(Domain::Content, &("ab", "c")),
+            Fingerprint::of_value(Domain::Content, &("a", "bc"))
+        );
     }
 
     #[test]
@@ -288,7 +291,7 @@ mod tests {
         let mut seen = std::collections::BTreeSet::new();
         for a in 0..300u64 {
             for b in 0..300u64 {
-                assert!(seen.insert(Print::of(Domain::Process).with(a).with(b).short()), "{a} {b}");
+                assert!(seen.insert(Fingerprint::of(Domain::Process).with(a).with(b).short()), "{a} {b}");
             }
         }
     }

@@ -7,7 +7,7 @@
 //! steps of their own, and what was learnt to tell states apart by.
 
 use crate::{
-    hash::{Domain, IdSet, Print},
+    hash::{Domain, Fingerprint, IdSet},
     ids::{FIRST_ENDPOINT, Object, Process},
     limits,
 };
@@ -21,7 +21,7 @@ pub struct Names {
     objects: Vec<ObjectName>,
     /// Starts (by the initial local id), receives (by the local id they lead to), sends and turns (by that before them) that are steps of
     /// their own.
-    apart: IdSet<Print>,
+    apart: IdSet<Fingerprint>,
     /// A bit for each of them, several sharing one: most points have none.
     apart_bits: u64,
     /// Some of them are ops.
@@ -83,16 +83,16 @@ const HEAT: &str = "a monitor can be hot: a loop may lead from a state to one in
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Point {
     /// A start, by the initial local id.
-    Start(Print),
+    Start(Fingerprint),
     /// A receive, by the local id after it: that before it and the message it takes are in there.
-    Receive(Print),
+    Receive(Fingerprint),
     /// Another op, by the local id before it.
-    Op(Print),
+    Op(Fingerprint),
 }
 
 impl Point {
     #[inline]
-    fn print(self) -> Print {
+    fn print(self) -> Fingerprint {
         match self {
             Self::Start(local) | Self::Receive(local) | Self::Op(local) => local,
         }
@@ -125,7 +125,7 @@ struct ProcessName {
     /// Which spawn of its parent this is.
     k: u32,
     depth: u32,
-    print: Print,
+    print: Fingerprint,
     children: Vec<Process>,
     objects: Vec<Object>,
 }
@@ -134,7 +134,7 @@ struct ProcessName {
 struct ObjectName {
     creator: Process,
     k: u32,
-    print: Print,
+    print: Fingerprint,
     /// The print, shortened: looked at with every op.
     short: u64,
     shows_arrival: bool,
@@ -143,11 +143,11 @@ struct ObjectName {
 impl Default for Names {
     fn default() -> Self {
         let body = ProcessName {
-            short: Print::of(Domain::ProcessName).short(),
+            short: Fingerprint::of(Domain::ProcessName).short(),
             parent: Process::BODY,
             k: 0,
             depth: 0,
-            print: Print::of(Domain::ProcessName),
+            print: Fingerprint::of(Domain::ProcessName),
             children: Vec::new(),
             objects: Vec::new(),
         };
@@ -209,19 +209,19 @@ impl Names {
         let of = &mut self.processes[creator.index()];
         debug_assert_eq!(of.objects.len(), k as usize, "objects are named in order");
         of.objects.push(id);
-        let print = Print::of(Domain::ObjectName).and(of.print).with(u64::from(k));
+        let print = Fingerprint::of(Domain::ObjectName).and(of.print).with(u64::from(k));
         self.objects.push(ObjectName { creator, k, print, short: print.short(), shows_arrival: false });
         id
     }
 
     /// Fingerprint of a process's name.
     #[inline]
-    pub fn process_print(&self, process: Process) -> Print {
+    pub fn process_print(&self, process: Process) -> Fingerprint {
         self.processes[process.index()].print
     }
 
     /// Fingerprint of the name of a process, or of an endpoint in its place.
-    pub fn sender_print(&self, sender: Process) -> Print {
+    pub fn sender_print(&self, sender: Process) -> Fingerprint {
         sender.endpoint().map_or_else(|| self.process_print(sender), |endpoint| self.object_print(endpoint))
     }
 
@@ -246,7 +246,7 @@ impl Names {
 
     /// Fingerprint of an object's name.
     #[inline]
-    pub fn object_print(&self, object: Object) -> Print {
+    pub fn object_print(&self, object: Object) -> Fingerprint {
         self.objects[object.index()].print
     }
 

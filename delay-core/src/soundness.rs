@@ -6,7 +6,7 @@
 
 use crate::{
     explorer::{self, Event, Explorer},
-    hash::{Domain, Print},
+    hash::{Domain, Fingerprint},
     ids::Process,
 };
 use std::fmt;
@@ -90,7 +90,7 @@ struct Model {
 impl Model {
     fn below(&mut self, bound: u64) -> u64 {
         self.drawn += 1;
-        Print::default().with(self.seed).with(self.drawn).short() % bound
+        Fingerprint::default().with(self.seed).with(self.drawn).short() % bound
     }
 
     fn enabled(&self) -> impl Iterator<Item = Process> {
@@ -121,9 +121,9 @@ impl Model {
             }
             2 => {
                 let to = self.live[at].0;
-                let before = Print::of_value(Domain::Explorer, subject);
+                let before = Fingerprint::of_value(Domain::Explorer, subject);
                 self.tell(subject, Event::Sent { from: by, to });
-                if !E::HEARS_SENT && Print::of_value(Domain::Explorer, subject) != before {
+                if !E::HEARS_SENT && Fingerprint::of_value(Domain::Explorer, subject) != before {
                     let problem = "HEARS_SENT is false, and a message that is sent makes a difference".to_owned();
                     return Err(Unsound { history: self.history.clone(), problem });
                 }

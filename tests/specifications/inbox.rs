@@ -251,7 +251,7 @@ fn an_inbox_hashes_as_its_deferred_messages() {
         for messages in [vec![Request(1), Vote(true)], vec![Vote(true)], vec![Request(1), Vote(true)]] {
             let mut inbox = filled(messages);
             receive!(inbox, "voting", { Vote(_) => {} defer Request(_), });
-            prints.push(delay_core::hash::Print::of_value(delay_core::hash::Domain::Content, &inbox));
+            prints.push(delay_core::hash::Fingerprint::of_value(delay_core::hash::Domain::Content, &inbox));
         }
         assert_ne!(prints[0], prints[1]);
         assert_eq!(prints[0], prints[2]);

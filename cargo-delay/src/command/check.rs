@@ -11,7 +11,7 @@ use crate::{
     interrupt::Interrupt,
     outcome::TestRun,
     report::{style::WARNING, terminal::Terminal},
-    run::{self, Happening, OnFailure, Plan},
+    run::{self, OnFailure, Plan, RunEvent},
     workspace::Workspace,
 };
 use delay_core::protocol::{Command, ErrorKind, Extent, Kind, Overrides, Verdict};
@@ -98,8 +98,8 @@ fn run_all(observers: &[Test], request: Command) -> Result<Vec<TestRun>, Error> 
     let mut runs = Vec::new();
     run::run(&plan, |happening| {
         match happening {
-            Happening::Ended(_, run) => runs.push(*run),
-            Happening::Started(_) | Happening::Progress(_, _) | Happening::Quiet => {}
+            RunEvent::Ended(_, run) => runs.push(*run),
+            RunEvent::Started(_) | RunEvent::Progress(_, _) | RunEvent::Quiet => {}
         }
         Ok(())
     })?;

@@ -13,7 +13,7 @@ use crate::{
     export::Export,
     outcome::{End, Leave, Status, Story, TestRun},
     report::{Report, progress::Meter, terminal::Terminal},
-    run::Happening,
+    run::RunEvent,
     saved_report::{ReportError, SavedReport, SavedTest},
 };
 use delay_core::{
@@ -45,7 +45,7 @@ pub(crate) fn merge(arguments: &MergeArgs, output: &OutputArgs) -> Result<Code, 
     for index in 0..tests.len() {
         let shards: Vec<(Shard, &SavedTest)> =
             reports.iter().map(|(_, report)| (report.part(), &report.tests[index])).collect();
-        let ended = Happening::Ended(index, Box::new(together(&shards)));
+        let ended = RunEvent::Ended(index, Box::new(together(&shards)));
         export.tell(&tests, &ended)?;
         report.tell(ended)?;
     }

@@ -14,7 +14,7 @@ use crate::{
     interrupt::Interrupt,
     outcome::{Leave, Status},
     report::style::{GOOD, WARNING},
-    run::{self, Happening, OnFailure, Plan},
+    run::{self, OnFailure, Plan, RunEvent},
     trace_header::TraceHeader,
     workspace::Workspace,
 };
@@ -169,7 +169,7 @@ impl Pinner<'_> {
         };
         let mut ended = None;
         run::run(&plan, |happening| {
-            if let Happening::Ended(_, run) = happening {
+            if let RunEvent::Ended(_, run) = happening {
                 ended = Some(run);
             }
             Ok(())

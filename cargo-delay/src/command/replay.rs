@@ -15,7 +15,7 @@ use crate::{
     interrupt::Interrupt,
     outcome::{Story, TestRun},
     report::terminal::Terminal,
-    run::{self, Happening, OnFailure, Plan},
+    run::{self, OnFailure, Plan, RunEvent},
     trace_header::TraceHeader,
     workspace::Workspace,
 };
@@ -130,8 +130,8 @@ fn follow(test: &Test, trace: &Path) -> Result<TestRun, Error> {
     let mut ended = None;
     run::run(&plan, |happening| {
         match happening {
-            Happening::Ended(_, run) => ended = Some(run),
-            Happening::Started(_) | Happening::Progress(_, _) | Happening::Quiet => {}
+            RunEvent::Ended(_, run) => ended = Some(run),
+            RunEvent::Started(_) | RunEvent::Progress(_, _) | RunEvent::Quiet => {}
         }
         Ok(())
     })?;

@@ -10,7 +10,7 @@ use crate::{
     filter::Filter,
     interrupt::Interrupt,
     report::{Report, Summary, progress::Meter, reach::ReachTable, style::WARNING, terminal::Terminal},
-    run::{self, Happening, OnFailure, Plan},
+    run::{self, OnFailure, Plan, RunEvent},
     saved_report::SavedReport,
     saving::Saving,
     workspace::Workspace,
@@ -56,7 +56,7 @@ pub(crate) fn test(arguments: &TestArgs, output: &OutputArgs) -> Result<Code, Er
     let mut saved = SavedReport::of(shard, &tests);
     let mut reach = ReachTable::default();
     let result = run::run(&plan, |happening| {
-        if let Happening::Ended(index, run) = &happening {
+        if let RunEvent::Ended(index, run) = &happening {
             saved.tests[*index].end(run);
             reach.add(&tests[*index].label(), run.story.reach.as_ref());
         }

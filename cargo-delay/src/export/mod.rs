@@ -12,7 +12,7 @@ use crate::{
     error::Error,
     outcome::{Status, TestRun},
     report::Summary,
-    run::Happening,
+    run::RunEvent,
     saving::Saving,
 };
 use junit::Junit;
@@ -57,10 +57,10 @@ impl Export {
     }
 
     /// Takes in what happened to one of `tests`.
-    pub(crate) fn tell(&mut self, tests: &[Test], happening: &Happening) -> Result<(), Error> {
+    pub(crate) fn tell(&mut self, tests: &[Test], happening: &RunEvent) -> Result<(), Error> {
         match happening {
-            Happening::Started(index) => self.print(&json::test_started(&tests[*index])),
-            Happening::Ended(index, run) => {
+            RunEvent::Started(index) => self.print(&json::test_started(&tests[*index])),
+            RunEvent::Ended(index, run) => {
                 let test = &tests[*index];
                 if let Some((_, junit)) = &mut self.junit {
                     junit.add(*index, test, run);
@@ -68,7 +68,7 @@ impl Export {
                 self.annotations.extend(self.annotated.as_ref().and_then(|root| github::annotation(root, test, run)));
                 self.print(&json::test_finished(test, run))
             }
-            Happening::Progress(_, _) | Happening::Quiet => Ok(()),
+            RunEvent::Progress(_, _) | RunEvent::Quiet => Ok(()),
         }
     }
 

@@ -15,7 +15,7 @@ use crate::{
     error::Error,
     outcome::{Status, TestRun},
     report::{progress::Meter, terminal::Terminal},
-    run::Happening,
+    run::RunEvent,
 };
 use delay_core::protocol::Progress;
 use std::{
@@ -93,21 +93,21 @@ impl<'a, W: Write> Report<'a, W> {
     }
 
     /// Shows what happened.
-    pub(crate) fn tell(&mut self, happening: Happening) -> Result<(), Error> {
+    pub(crate) fn tell(&mut self, happening: RunEvent) -> Result<(), Error> {
         match happening {
-            Happening::Started(index) => {
+            RunEvent::Started(index) => {
                 self.running.insert(index, None);
             }
-            Happening::Progress(index, progress) => {
+            RunEvent::Progress(index, progress) => {
                 self.running.insert(index, Some(progress));
             }
-            Happening::Ended(index, run) => {
+            RunEvent::Ended(index, run) => {
                 self.running.remove(&index);
                 self.count(index, &run);
                 let Self { tests, terminal, meter, .. } = self;
                 meter.hidden(|| terminal.ended(&tests[index], &run)).map_err(Error::Output)?;
             }
-            Happening::Quiet => {}
+            RunEvent::Quiet => {}
         }
         self.show_progress().map_err(Error::Output)
     }

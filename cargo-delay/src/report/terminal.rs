@@ -333,7 +333,7 @@ mod tests {
             tests::{exit_101, finding, finished, run},
         },
         report::{Report, progress::Meter},
-        run::Happening,
+        run::RunEvent,
     };
     use delay_core::protocol::{ErrorKind, Event, Progress, Verdict};
 
@@ -378,7 +378,7 @@ mod tests {
         let mut report = Report::new(&tests, 3, terminal, Meter::Silent);
         report.begin().unwrap();
         for (index, run) in runs().into_iter().enumerate() {
-            report.tell(Happening::Ended(index, Box::new(run))).unwrap();
+            report.tell(RunEvent::Ended(index, Box::new(run))).unwrap();
         }
         report.finish().unwrap();
         let text = anstream::adapter::strip_str(&String::from_utf8(written).unwrap()).to_string();

@@ -7,7 +7,7 @@
 
 pub(crate) use crate::live::context::is_controlled;
 use crate::{
-    hash::Print,
+    hash::Fingerprint,
     ids::Object,
     live::context::{self, Context},
     verdict::Violation,
@@ -102,7 +102,7 @@ pub(crate) fn draw() -> Option<u64> {
 }
 
 /// A task's future depends only on what is printed here. Whether nothing else of it is pending.
-pub(crate) fn checkpoint(print: Print) -> bool {
+pub(crate) fn checkpoint(print: Fingerprint) -> bool {
     context::with(|context| context.world.checkpoint(print)) != Some(false)
 }
 

@@ -1,7 +1,7 @@
 //! `checkpoint`: a task's promise that its future depends only on what it names.
 
 use super::backend;
-use crate::hash::{Domain, Print, PrintHasher};
+use crate::hash::{Domain, Fingerprint, PrintHasher};
 use std::{
     hash::{Hash, Hasher},
     panic::Location,
@@ -62,12 +62,12 @@ pub fn checkpoint_with(state: impl FnOnce(&mut dyn Hasher)) {
 }
 
 /// Where the task is, is part of its state.
-fn at(site: &'static Location<'static>) -> Print {
-    Print::of_text(Domain::Checkpoint, site.file()).with(u64::from(site.line())).with(u64::from(site.column()))
+fn at(site: &'static Location<'static>) -> Fingerprint {
+    Fingerprint::of_text(Domain::Checkpoint, site.file()).with(u64::from(site.line())).with(u64::from(site.column()))
 }
 
 #[track_caller]
-fn declare(print: Print) {
+fn declare(print: Fingerprint) {
     assert!(
         backend::checkpoint(print),
         "checkpoint while another op of this task is pending (another branch of a join!, a timer or receiver that was polled and kept): its state is not in the checkpoint; call checkpoint where nothing else is in flight"

@@ -3,7 +3,7 @@
 pub use crate::live::observed::Observed;
 use crate::{
     api::point::{self, Class},
-    hash::{Domain, Print},
+    hash::{Domain, Fingerprint},
     live::{context, observed::Value},
 };
 use std::{any::type_name, borrow::Cow, fmt, hash::Hash, panic::Location};
@@ -31,7 +31,8 @@ use std::{any::type_name, borrow::Cow, fmt, hash::Hash, panic::Location};
 /// ```
 pub fn invariant(name: impl Into<Cow<'static, str>>, holds: impl Fn(&Observed) -> Result<(), String> + 'static) {
     let name = name.into();
-    let of_name = Print::of_text(Domain::Monitor, &name).and(Print::of_text(Domain::Monitor, "an invariant"));
+    let of_name =
+        Fingerprint::of_text(Domain::Monitor, &name).and(Fingerprint::of_text(Domain::Monitor, "an invariant"));
     context::with(|context| {
         context.specifies();
         let is_first = context.observations.is_empty();
@@ -66,10 +67,10 @@ pub fn observe<T: Hash + fmt::Debug + 'static>(name: impl Into<Cow<'static, str>
         context::with(|context| context.unseen += 1);
         return;
     }
-    let of_name = Print::of_text(Domain::Monitor, &name);
+    let of_name = Fingerprint::of_text(Domain::Monitor, &name);
     // Values of different types may hash alike, and an invariant tells them apart.
-    let of_type = Print::of_text(Domain::Content, type_name::<T>());
-    let print = of_name.and(of_type).and(Print::of_value(Domain::Content, &value));
+    let of_type = Fingerprint::of_text(Domain::Content, type_name::<T>());
+    let print = of_name.and(of_type).and(Fingerprint::of_value(Domain::Content, &value));
     let value = Value { shown: Box::new(value), type_name: type_name::<T>() };
     // What was there before is dropped outside the borrow.
     let _before = context::with(|context| {

@@ -1,7 +1,7 @@
 //! What the engine may know of a channel's values.
 
 use crate::{
-    hash::{Domain, Print},
+    hash::{Domain, Fingerprint},
     world::shared::Change,
 };
 use std::{fmt, hash::Hash};
@@ -19,7 +19,7 @@ use std::{fmt, hash::Hash};
 /// ```
 pub struct Payload<T> {
     show: Option<fn(&T) -> String>,
-    print: Option<fn(&T) -> Print>,
+    print: Option<fn(&T) -> Fingerprint>,
     copy: Option<fn(&T) -> T>,
 }
 
@@ -84,7 +84,7 @@ impl<T> Payload<T> {
     }
 
     /// How values are told apart, if they are not opaque.
-    pub(crate) const fn print(&self) -> Option<fn(&T) -> Print> {
+    pub(crate) const fn print(&self) -> Option<fn(&T) -> Fingerprint> {
         self.print
     }
 
@@ -106,7 +106,7 @@ impl<T> Payload<T> {
 /// How the engine sees the values of a mailbox. A message with a wrapper of ours around the user's value has its own.
 pub(crate) trait View<T> {
     /// The value's fingerprint, if it is not opaque.
-    fn content(&self, value: &T) -> Option<Print>;
+    fn content(&self, value: &T) -> Option<Fingerprint>;
     /// The value for people.
     fn text(&self, value: &T) -> String;
     /// Copies the value, if it can be.
@@ -125,7 +125,7 @@ pub(crate) trait View<T> {
 
 impl<T> View<T> for Payload<T> {
     #[inline]
-    fn content(&self, value: &T) -> Option<Print> {
+    fn content(&self, value: &T) -> Option<Fingerprint> {
         self.print.map(|print| print(value))
     }
 
@@ -138,7 +138,7 @@ impl<T> View<T> for Payload<T> {
     }
 
     fn text(&self, value: &T) -> String {
-        self.show.map_or_else(|| crate::api::monitor::ear::short_type_name::<T>(), |show| show(value))
+        self.show.map_or_else(|| crate::api::monitor::listener::short_type_name::<T>(), |show| show(value))
     }
 }
 
@@ -146,6 +146,6 @@ fn show<T: fmt::Debug>(value: &T) -> String {
     format!("{value:?}")
 }
 
-fn print<T: Hash>(value: &T) -> Print {
-    Print::of_value(Domain::Content, value)
+fn print<T: Hash>(value: &T) -> Fingerprint {
+    Fingerprint::of_value(Domain::Content, value)
 }

@@ -7,7 +7,7 @@ mod wire;
 pub use crate::numbers::{bytes, count, grouped, parse_bytes};
 use crate::{
     live::{Alike, Lasso, Totals},
-    search::{Cache, Fingerprints, Looked, Mode, Reduction, Settings, Stop},
+    search::{Cache, CycleSearchStats, Fingerprints, Mode, Reduction, Settings, Stop},
 };
 pub use doubt::Doubt;
 pub use shards::{Part, Shared};
@@ -65,7 +65,7 @@ pub struct Coverage {
     /// The last delay bound completed.
     pub completed_bound: Option<u32>,
     /// Where a monitor could be hot: what was searched for a fair loop in which one stays so.
-    pub lassos: Option<Looked>,
+    pub lassos: Option<CycleSearchStats>,
     /// Sampled strata.
     pub strata: Vec<Stratum>,
     /// Frontier states that sampling started from, if it did.
@@ -441,8 +441,8 @@ impl Coverage {
     }
 
     /// What is said of loops in which a monitor stays hot.
-    fn loops(&self, stop: &Stop, looked: &Looked) -> String {
-        let Looked { states, transitions, unconfirmed } = *looked;
+    fn loops(&self, stop: &Stop, looked: &CycleSearchStats) -> String {
+        let CycleSearchStats { states, transitions, unconfirmed } = *looked;
         let graph = format!("{} and {}", count(states, "state"), count(transitions, "transition"));
         match unconfirmed {
             0 if self.is_complete(stop) && self.shared.is_none() => {

@@ -153,7 +153,7 @@ impl Coverage {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{search::Settings, world::beyond::Beyond};
+    use crate::{search::Settings, world::live_only::LiveOnlyReason};
 
     fn shard(number: u32, of: u32) -> Shard {
         Shard::new(number, of).expect("there is such a shard")
@@ -208,8 +208,8 @@ mod tests {
     #[test]
     fn why_shards_were_executed_live_is_told_once_and_in_one_order() {
         let mut shards = [(1, 4), (2, 5), (3, 6)].map(|(number, more)| (exhaustive(number, more), Stop::Exhausted));
-        shards[0].0.totals.beyond_learning = Beyond::Storage.bit();
-        shards[2].0.totals.beyond_learning = Beyond::Nodes.bit() | Beyond::Storage.bit();
+        shards[0].0.totals.beyond_learning = LiveOnlyReason::Storage.bit();
+        shards[2].0.totals.beyond_learning = LiveOnlyReason::Nodes.bit() | LiveOnlyReason::Storage.bit();
         let (all, stop) = Coverage::together(&shards).expect("there are shards");
         let text = all.sentences(&stop);
         assert!(text.ends_with("\n  executed live: learned execution does not cover nodes and storage"), "{text}");

@@ -6,7 +6,7 @@ use super::{Coverage, Part, Shared, Stratum};
 use crate::{
     live::{Alike, Totals},
     protocol::{self, covered as wire},
-    search::{Cache, Fingerprints, Looked, Mode, Reduction, Shard, Stop, budget::Limits},
+    search::{Cache, CycleSearchStats, Fingerprints, Mode, Reduction, Shard, Stop, budget::Limits},
 };
 use std::{collections::BTreeMap, fmt, str::FromStr};
 
@@ -43,7 +43,7 @@ impl Coverage {
         let shared = self.shared.map(|Shared { bound, states, transitions, executions, truncated, frontier }| {
             wire::Shared { bound, states, transitions, executions, truncated, frontier }
         });
-        let loops = self.lassos.map(|Looked { states, transitions, unconfirmed }| wire::Loops {
+        let loops = self.lassos.map(|CycleSearchStats { states, transitions, unconfirmed }| wire::Loops {
             states,
             transitions,
             unconfirmed,
@@ -96,7 +96,7 @@ impl Coverage {
             let wire::Shared { bound, states, transitions, executions, truncated, frontier } = shared;
             Shared { bound, states, transitions, executions, truncated, frontier }
         });
-        let lassos = covered.loops.map(|wire::Loops { states, transitions, unconfirmed }| Looked {
+        let lassos = covered.loops.map(|wire::Loops { states, transitions, unconfirmed }| CycleSearchStats {
             states,
             transitions,
             unconfirmed,
@@ -300,7 +300,7 @@ mod tests {
             frontier: 11,
             bound: 12,
             completed_bound: Some(13),
-            lassos: Some(Looked { states: 14, transitions: 15, unconfirmed: 16 }),
+            lassos: Some(CycleSearchStats { states: 14, transitions: 15, unconfirmed: 16 }),
             strata: vec![Stratum { delays: 17, samples: 18, exact: 19 }],
             sampled_frontier: 20,
             longest: 21,

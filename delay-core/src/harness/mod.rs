@@ -23,11 +23,11 @@ pub mod registry;
 mod replaying;
 mod schedule;
 mod session;
+mod settings_text;
 mod stepper;
 mod streams;
 mod test;
 mod warn;
-mod words;
 
 use crate::{
     coverage::Coverage,

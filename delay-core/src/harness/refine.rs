@@ -16,7 +16,7 @@ use crate::{
     },
     verdict::{Divergence, Violation},
     world::{
-        beyond::Beyond,
+        live_only::LiveOnlyReason,
         split::{Class, Splits},
     },
 };
@@ -75,7 +75,7 @@ impl<'s> Session<'s, '_> {
             let totals = &mut outcome.coverage.totals;
             totals.merged_ops |= !lacks.is_empty();
             if self.settings.cache != cache {
-                totals.beyond_learning |= Beyond::Differences.bit();
+                totals.beyond_learning |= LiveOnlyReason::Differences.bit();
             }
             let failure = self.probe(explorer, &mut outcome, cache);
             return (outcome, failure);

@@ -9,18 +9,18 @@
 //!   something the World does not see: [`Automata::learn`] says so.
 //! - A reaction is done again to its end or not at all: what is unknown is found out by the same walk, and the step taken back.
 
+mod index_table;
 mod queues;
 mod reaction;
 pub mod state;
 pub mod steps;
-mod ways;
 
 use crate::{
-    hash::{IdMap, Print},
+    hash::{Fingerprint, IdMap},
     ids::Process,
     world::{
         World,
-        journal::{Act, Told},
+        journal::{Act, Answer},
     },
 };
 use reaction::are_alike;
@@ -51,7 +51,7 @@ pub enum Ending {
 
 /// What follows a place, or an answer.
 #[derive(Clone, Copy, Debug)]
-struct Stretch {
+struct ReactionSegment {
     /// Where its acts begin and end.
     from: u32,
     to: u32,
@@ -68,7 +68,7 @@ enum Then {
 /// The reactions of all processes.
 #[derive(Debug)]
 pub struct Automata {
-    stretches: IdMap<u64, Stretch>,
+    stretches: IdMap<u64, ReactionSegment>,
     acts: Vec<Act>,
     /// How many acts may be kept before nothing more is learnt.
     acts_max: usize,
@@ -77,7 +77,7 @@ pub struct Automata {
 /// Where a reaction goes on after an answer.
 #[inline]
 fn after(key: u64, answer: u64) -> u64 {
-    Print::default().with(key).with(answer).short()
+    Fingerprint::default().with(key).with(answer).short()
 }
 
 impl Automata {
@@ -106,9 +106,9 @@ impl Automata {
                     return None;
                 }
                 match world.do_again(*act) {
-                    Told::Nothing => {}
-                    Told::Answer(told) => answer = Some(told),
-                    Told::Spawned(process) => born.push(process),
+                    Answer::Nothing => {}
+                    Answer::Value(told) => answer = Some(told),
+                    Answer::Spawned(process) => born.push(process),
                 }
             }
             match (stretch.then, answer) {
@@ -139,7 +139,7 @@ impl Automata {
         if self.acts.len() + acts.len() <= self.acts_max {
             let from = self.acts.len() as u32;
             self.acts.extend_from_slice(acts);
-            self.stretches.insert(key, Stretch { from, to: self.acts.len() as u32, then });
+            self.stretches.insert(key, ReactionSegment { from, to: self.acts.len() as u32, then });
         }
         true
     }

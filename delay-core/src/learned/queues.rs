@@ -4,7 +4,7 @@
 //! numbered, and a queue is a list of them whose print goes along with what is added and taken, where its delivery allows that.
 
 use crate::{
-    hash::{Domain, IdMap, Print, Sequence},
+    hash::{Domain, Fingerprint, IdMap, Sequence},
     ids::{Object, Process},
     world::{
         World,
@@ -31,11 +31,11 @@ pub(super) enum Move {
 /// All messages that were seen, by numbers from 1, and some lists of them.
 #[derive(Debug, Default)]
 pub(super) struct Messages {
-    by_identity: IdMap<Print, u32>,
+    by_identity: IdMap<Fingerprint, u32>,
     all: Vec<Queued>,
     lists: Vec<(Delivery, Box<[u32]>)>,
     /// Of what is queued where a step saw all of it, and of who waits where they were many.
-    wholes: IdMap<Print, u32>,
+    wholes: IdMap<Fingerprint, u32>,
 }
 
 impl Messages {
@@ -104,8 +104,8 @@ impl Messages {
 /// Tells numbers of several who wait from those of one.
 const MANY: u32 = 1 << 31;
 
-fn identity_of_line(line: &[Process]) -> Print {
-    line.iter().fold(Print::of(Domain::Process), |print, process| print.with(u64::from(process.number())))
+fn identity_of_line(line: &[Process]) -> Fingerprint {
+    line.iter().fold(Fingerprint::of(Domain::Process), |print, process| print.with(u64::from(process.number())))
 }
 
 /// What is queued in a mailbox that is there.
@@ -121,7 +121,7 @@ pub(super) struct Queue {
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Prints {
     contents: Contents,
-    pub(super) print: Print,
+    pub(super) print: Fingerprint,
 }
 
 /// What goes along with what is added and taken.
@@ -130,7 +130,7 @@ enum Contents {
     /// The messages in their order.
     Sequence(Sequence),
     /// The messages.
-    Bag(Print),
+    Bag(Fingerprint),
     /// Nothing does.
     Other,
 }
@@ -140,7 +140,7 @@ impl Contents {
     fn of(delivery: Delivery) -> Self {
         match delivery {
             Delivery::Fifo => Self::Sequence(Sequence::default()),
-            Delivery::Unordered => Self::Bag(Print::default()),
+            Delivery::Unordered => Self::Bag(Fingerprint::default()),
             Delivery::PerSender => Self::Other,
         }
     }
@@ -169,7 +169,7 @@ impl Queue {
     /// These messages, in a mailbox of the World.
     pub(super) fn of(object: Object, delivery: Delivery, numbers: &[u32], messages: &Messages, world: &World) -> Self {
         let numbers = numbers.iter().copied().collect();
-        let prints = Prints { contents: Contents::of(delivery), print: Print::default() };
+        let prints = Prints { contents: Contents::of(delivery), print: Fingerprint::default() };
         let mut queue = Self { object, delivery, numbers, prints };
         queue.count_anew(messages);
         queue.print_again(messages, world);
@@ -184,12 +184,12 @@ impl Queue {
 
     /// What it adds to the sum of its state.
     #[inline]
-    pub(super) fn print(&self) -> Print {
+    pub(super) fn print(&self) -> Fingerprint {
         self.prints.print
     }
 
     /// What it adds to the order of arrivals.
-    pub(super) fn arrivals(&self, messages: &Messages, world: &World) -> Print {
+    pub(super) fn arrivals(&self, messages: &Messages, world: &World) -> Fingerprint {
         world.arrivals_of_messages(self.object, self.delivery, &self.all(messages))
     }
 
@@ -201,7 +201,7 @@ impl Queue {
     pub(super) fn content<'m>(
         &'m self,
         messages: &'m Messages,
-    ) -> (Object, Print, Delivery, impl Iterator<Item = (Process, Print)>) {
+    ) -> (Object, Fingerprint, Delivery, impl Iterator<Item = (Process, Fingerprint)>) {
         let queue = self.numbers.iter().map(|number| messages.of(*number));
         (self.object, self.prints.print, self.delivery, queue.map(|queued| (queued.sender, queued.id)))
     }
@@ -247,8 +247,8 @@ impl Queue {
         (place + 1..self.numbers.len()).any(|later| sender(later) == sender(place))
     }
 
-    fn identity(&self) -> Print {
-        let first = Print::of_value(Domain::Queue, &(self.object.index() as u32, self.delivery as u8));
+    fn identity(&self) -> Fingerprint {
+        let first = Fingerprint::of_value(Domain::Queue, &(self.object.index() as u32, self.delivery as u8));
         self.numbers.iter().fold(first, |print, number| print.with(u64::from(*number)))
     }
 
@@ -333,7 +333,7 @@ impl Queue {
     }
 
     #[cold]
-    fn print_anew(&self, messages: &Messages, world: &World) -> Print {
+    fn print_anew(&self, messages: &Messages, world: &World) -> Fingerprint {
         world.print_of_messages(self.object, self.delivery, &self.all(messages))
     }
 }

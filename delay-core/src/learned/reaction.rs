@@ -4,7 +4,7 @@
 //! done, in its order, is the same.
 
 use crate::{
-    hash::{Domain, Print},
+    hash::{Domain, Fingerprint},
     world::journal::Act,
 };
 use std::fmt::Debug;
@@ -19,9 +19,9 @@ pub(super) fn are_alike(one: &[Act], other: &[Act]) -> bool {
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 struct Digest {
     /// In order.
-    done: Print,
+    done: Fingerprint,
     /// In any order.
-    asked: Print,
+    asked: Fingerprint,
     /// How many waits were given up. Which, stands in another slot each time.
     given_up: u64,
 }
@@ -45,6 +45,6 @@ impl Digest {
     }
 }
 
-fn print_of(what: impl Debug) -> Print {
-    Print::of_text(Domain::Observation, &format!("{what:?}"))
+fn print_of(what: impl Debug) -> Fingerprint {
+    Fingerprint::of_text(Domain::Observation, &format!("{what:?}"))
 }

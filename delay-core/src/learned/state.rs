@@ -2,7 +2,7 @@
 
 use super::queues::{Before, Messages, Move, Queue};
 use crate::{
-    hash::Print,
+    hash::Fingerprint,
     ids::{Object, Process},
     world::{
         World,
@@ -51,9 +51,9 @@ struct Kept {
 /// Sums over the parts of a state, and what belongs to none.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Sums {
-    pub(super) print: Print,
+    pub(super) print: Fingerprint,
     /// Of the parts that invariants look at.
-    pub(super) shown: Print,
+    pub(super) shown: Fingerprint,
     /// The rest, by its number.
     pub(super) rest: u32,
     /// Processes with an alternative.
@@ -99,7 +99,7 @@ impl Sums {
         let apart = part.alternatives.apart();
         self.enabled += u32::from(apart > 0);
         self.alternatives += apart;
-        self.peculiar += u32::from(part.is_peculiar);
+        self.peculiar += u32::from(part.needs_final_check);
     }
 
     pub(super) fn discount(&mut self, part: &PartState) {
@@ -110,7 +110,7 @@ impl Sums {
         let apart = part.alternatives.apart();
         self.enabled -= u32::from(apart > 0);
         self.alternatives -= apart;
-        self.peculiar -= u32::from(part.is_peculiar);
+        self.peculiar -= u32::from(part.needs_final_check);
     }
 
     /// So many processes have as many alternatives as messages are queued where that was another number.
@@ -346,7 +346,7 @@ impl State {
 
     /// What the last step shows to invariants, if that is not what they have seen before it.
     #[inline]
-    pub(super) fn news(&self) -> Option<Print> {
+    pub(super) fn news(&self) -> Option<Fingerprint> {
         let before = self.before.last().map(|before| before.sums.shown);
         (before != Some(self.sums.shown)).then_some(self.sums.shown)
     }
@@ -364,7 +364,7 @@ impl State {
 
     /// The fingerprint, but for the rest.
     #[inline]
-    pub fn print(&self) -> Print {
+    pub fn print(&self) -> Fingerprint {
         self.sums.print
     }
 
@@ -376,7 +376,7 @@ impl State {
 
     /// Whether some part has to be looked at where an execution ends.
     #[inline]
-    pub fn is_peculiar(&self) -> bool {
+    pub fn needs_final_check(&self) -> bool {
         self.sums.peculiar > 0
     }
 

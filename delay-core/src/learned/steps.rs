@@ -1,4 +1,4 @@
-//! Steps that were made before: what a choice does, by what it looks at.
+//! A transition cache, filled during the search.
 //!
 //! A step is a function of what it looks at. Where it looks next is a function of what it saw before: so the steps of a choice are
 //! a tree that branches by what is seen, and at its leaves stands what was changed. The same step is thus known at every state that
@@ -13,13 +13,13 @@
 //!   parts is known, too.
 
 use super::{
+    index_table::IndexTable,
     queues::{Messages, Move, Queue},
     state::{Change, State, Sums},
-    ways::Ways,
 };
 use crate::{
     explorer::Event,
-    hash::{IdMap, Print},
+    hash::{Fingerprint, IdMap},
     ids::{Object, Process},
     world::{
         Choice, World,
@@ -42,7 +42,7 @@ struct Effect {
 
 /// One thing that a unit does.
 #[derive(Clone, Copy, Debug)]
-enum Deed {
+enum StateUpdate {
     Change(Change),
     Move(Object, Move),
     Wait(Line, Waits),
@@ -87,20 +87,20 @@ impl Then {
 
 /// All steps that are known.
 #[derive(Debug, Default)]
-pub struct Steps {
-    by_identity: IdMap<Print, u32>,
+pub struct TransitionCache {
+    by_identity: IdMap<Fingerprint, u32>,
     /// By number, from 1.
     parts: Vec<PartState>,
     messages: Messages,
-    rest_by_identity: IdMap<Print, u32>,
+    rest_by_identity: IdMap<Fingerprint, u32>,
     rests: Vec<Rest>,
     /// From a choice to where its tree begins.
-    starts: Ways,
+    starts: IndexTable,
     /// From a point and what was seen there to how it goes on, unless that stands in the point.
-    ways: Ways,
+    ways: IndexTable,
     points: Vec<Point>,
     effects: Vec<Effect>,
-    deeds: Vec<Deed>,
+    deeds: Vec<StateUpdate>,
     /// The events of the last step.
     present: Vec<Event>,
     /// How many points and ends of trees may be kept before no more steps are.
@@ -126,7 +126,7 @@ enum Leaf {
     Full,
 }
 
-impl Steps {
+impl TransitionCache {
     /// Nothing is known yet; at most so many points of trees will be.
     pub fn new(points_max: usize) -> Self {
         Self { points_max, ..Self::default() }
@@ -134,7 +134,7 @@ impl Steps {
 
     /// Forgets all steps, for what decides them has changed.
     pub fn forget(&mut self) {
-        (self.starts, self.ways) = (Ways::default(), Ways::default());
+        (self.starts, self.ways) = (IndexTable::default(), IndexTable::default());
         self.points.clear();
         self.effects.clear();
         self.deeds.clear();
@@ -209,11 +209,11 @@ impl Steps {
         let effect = &effects[effect as usize];
         for deed in &deeds[effect.from as usize..][..effect.count as usize] {
             match *deed {
-                Deed::Change(change) => state.change(change),
-                Deed::Move(object, how) => state.move_messages(object, how, messages, world),
-                Deed::Wait(line, how) => state.wait(line, how),
-                Deed::WaitAgain(line, process) => state.wait_again(line, process),
-                Deed::Tell(event) => present.push(event),
+                StateUpdate::Change(change) => state.change(change),
+                StateUpdate::Move(object, how) => state.move_messages(object, how, messages, world),
+                StateUpdate::Wait(line, how) => state.wait(line, how),
+                StateUpdate::WaitAgain(line, process) => state.wait_again(line, process),
+                StateUpdate::Tell(event) => present.push(event),
             }
         }
         state.sums.add(&effect.sums);
@@ -251,7 +251,7 @@ impl Steps {
             let (before, change) = (state.number(*part), self.number(*part, *looked));
             if change.number != before {
                 self.exchange(&mut sums, before, change.number);
-                self.deeds.push(Deed::Change(change));
+                self.deeds.push(StateUpdate::Change(change));
             }
         }
         let is_muddled = |object: Object| unit.muddled.iter().any(|(muddled, _)| *muddled == object);
@@ -262,16 +262,16 @@ impl Steps {
                 Moved::TakenHead(head) => Move::TakeHead(*head),
                 Moved::Muddled => continue,
             };
-            self.deeds.push(Deed::Move(*object, how));
+            self.deeds.push(StateUpdate::Move(*object, how));
         }
         // What is muddled was looked at, all of it: so what it is then is known.
         for (object, (delivery, queue)) in &unit.muddled {
-            self.deeds.push(Deed::Move(*object, Move::Become(self.messages.list(*delivery, queue))));
+            self.deeds.push(StateUpdate::Move(*object, Move::Become(self.messages.list(*delivery, queue))));
         }
         for (line, how) in &unit.waited {
             self.add_waiting(from, *line, *how);
         }
-        self.deeds.extend(unit.events[self.present.len()..].iter().map(|event| Deed::Tell(*event)));
+        self.deeds.extend(unit.events[self.present.len()..].iter().map(|event| StateUpdate::Tell(*event)));
         let count = (self.deeds.len() - from) as u32;
         self.effects.push(Effect { sums: state.sums.to(sums), from: from as u32, count, is_last });
         self.effects.len() as u32 - 1
@@ -279,17 +279,17 @@ impl Steps {
 
     /// One more deed of the unit whose deeds begin there.
     fn add_waiting(&mut self, from: usize, line: Line, how: Waits) {
-        let is_of_line = |deed: &Deed| match deed {
-            Deed::Wait(other, _) | Deed::WaitAgain(other, _) => *other == line,
-            Deed::Change(_) | Deed::Move(..) | Deed::Tell(_) => false,
+        let is_of_line = |deed: &StateUpdate| match deed {
+            StateUpdate::Wait(other, _) | StateUpdate::WaitAgain(other, _) => *other == line,
+            StateUpdate::Change(_) | StateUpdate::Move(..) | StateUpdate::Tell(_) => false,
         };
         let last = self.deeds[from..].iter().rposition(is_of_line).map(|at| from + at);
         if let (Some(last), Waits::Begins(process)) = (last, how)
-            && matches!(self.deeds[last], Deed::Wait(_, Waits::Ends(ended)) if ended == process)
+            && matches!(self.deeds[last], StateUpdate::Wait(_, Waits::Ends(ended)) if ended == process)
         {
-            self.deeds[last] = Deed::WaitAgain(line, process);
+            self.deeds[last] = StateUpdate::WaitAgain(line, process);
         } else {
-            self.deeds.push(Deed::Wait(line, how));
+            self.deeds.push(StateUpdate::Wait(line, how));
         }
     }
 
@@ -436,7 +436,7 @@ impl Steps {
     }
 
     /// The prints of the parts of a state.
-    pub fn prints<'s>(&'s self, state: &'s State) -> impl Iterator<Item = Print> {
+    pub fn prints<'s>(&'s self, state: &'s State) -> impl Iterator<Item = Fingerprint> {
         state.parts().map(|part| self.parts[state.number(part) as usize - 1].print)
     }
 
@@ -444,7 +444,7 @@ impl Steps {
     pub fn queues<'s>(
         &'s self,
         state: &'s State,
-    ) -> impl Iterator<Item = (Object, Print, Delivery, impl Iterator<Item = (Process, Print)>)> {
+    ) -> impl Iterator<Item = (Object, Fingerprint, Delivery, impl Iterator<Item = (Process, Fingerprint)>)> {
         state.queues().map(|queue| queue.content(&self.messages))
     }
 
@@ -455,9 +455,9 @@ impl Steps {
     }
 
     /// The order of arrivals, where the fingerprint leaves it out.
-    pub fn arrivals(&self, state: &State, world: &World) -> Print {
+    pub fn arrivals(&self, state: &State, world: &World) -> Fingerprint {
         let of = |queue: &Queue| queue.arrivals(&self.messages, world);
-        state.queues().fold(Print::default(), |bag, queue| bag.plus(of(queue)))
+        state.queues().fold(Fingerprint::default(), |bag, queue| bag.plus(of(queue)))
     }
 
     /// Whether a process has ended.

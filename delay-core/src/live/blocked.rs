@@ -123,7 +123,7 @@ impl Live<'_> {
                 Some(process) if !is_stuck || !retried.is_empty() => {
                     let world = &mut self.outside_mut().world;
                     world.drain(process);
-                    world.unblock(crate::hash::Print::default());
+                    world.unblock(crate::hash::Fingerprint::default());
                     self.resume_out_of_turn(process, Some(Resume::Unwind));
                 }
                 _ if self.paused.is_empty() => {}

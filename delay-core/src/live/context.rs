@@ -12,7 +12,7 @@ use super::{
     survey::Survey,
 };
 use crate::{
-    api::monitor::ear::Monitors,
+    api::monitor::listener::Monitors,
     ids::{Process, Slot},
     trace::event::Event,
     verdict::Violation,
@@ -251,7 +251,7 @@ pub(crate) fn uninstall(context: &mut Option<Box<Context>>) -> bool {
 pub(crate) enum Further {
     /// Nothing: it was a first poll.
     Nothing,
-    /// What the World's lane has.
+    /// What the World's fast path has.
     Taken,
 }
 

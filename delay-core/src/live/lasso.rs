@@ -5,7 +5,7 @@
 
 use super::{Live, Status};
 use crate::{
-    hash::Print,
+    hash::Fingerprint,
     trace::event::{Event, Subject},
     verdict::Violation,
     world::{Choice, Demand, Lacking, World},
@@ -35,25 +35,25 @@ impl Lasso {
 pub(super) struct Watch {
     lasso: Lasso,
     /// The state in which the loop begins.
-    state: Print,
+    state: Fingerprint,
     /// Each time around it was a fair loop in which a monitor stays hot.
     is_loop: bool,
     /// Monitors that were hot all through it, as bits.
     hot: u64,
     /// What it lacks to be fair.
-    lacking: Option<Lacking<Print>>,
+    lacking: Option<Lacking<Fingerprint>>,
     /// The choice at hand: the state it is made in, its alternative, and what it meets by whom it moves.
-    choice: (Print, u32, Option<Demand>),
+    choice: (Fingerprint, u32, Option<Demand>),
 }
 
 impl Watch {
     fn new(lasso: Lasso) -> Self {
-        let choice = (Print::default(), 0, None);
-        Self { lasso, state: Print::default(), is_loop: true, hot: 0, lacking: None, choice }
+        let choice = (Fingerprint::default(), 0, None);
+        Self { lasso, state: Fingerprint::default(), is_loop: true, hot: 0, lacking: None, choice }
     }
 
     /// The execution has come to a state of the loop.
-    fn come_to(&mut self, state: Print, world: &World) {
+    fn come_to(&mut self, state: Fingerprint, world: &World) {
         let (open, outcomes) = (world.demands(), world.fair_outcomes());
         if let Some(lacking) = &mut self.lacking {
             let (before, alternative, moved) = self.choice;
@@ -68,7 +68,7 @@ impl Watch {
     }
 
     /// Whether it is a fair loop that closes in this state, with a monitor hot.
-    fn closes_in(&self, state: Print) -> bool {
+    fn closes_in(&self, state: Fingerprint) -> bool {
         state == self.state && self.hot != 0 && self.lacking.as_ref().is_some_and(Lacking::is_nothing)
     }
 }

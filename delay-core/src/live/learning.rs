@@ -10,7 +10,7 @@ use crate::{
     ids::Process,
     learned::{Automata, Call, Ending},
     limits,
-    world::{Choice, Next, World, beyond::Beyond, parts::Unit},
+    world::{Choice, Next, World, live_only::LiveOnlyReason, parts::Unit},
 };
 
 /// What was learnt, and where the futures stand.
@@ -43,11 +43,11 @@ pub enum GaveUp {
 }
 
 impl GaveUp {
-    /// What the program did, a bit each of [`Beyond`].
+    /// What the program did, a bit each of [`LiveOnlyReason`].
     pub(super) fn beyond(self, world: &World) -> u32 {
         match self {
             Self::Cannot => world.beyond_learning(),
-            Self::Differs => Beyond::Differences.bit(),
+            Self::Differs => LiveOnlyReason::Differences.bit(),
         }
     }
 }

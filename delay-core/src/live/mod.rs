@@ -34,7 +34,7 @@ pub(crate) mod traced;
 
 use crate::{
     api::monitor,
-    hash::Print,
+    hash::Fingerprint,
     ids::Process,
     trace::event::Event,
     verdict::{Divergence, Violation},
@@ -197,7 +197,7 @@ impl<'b> Live<'b> {
 
     /// The fingerprint of the present state.
     #[inline]
-    pub fn fingerprint(&mut self) -> Print {
+    pub fn fingerprint(&mut self) -> Fingerprint {
         self.outside_mut().world.fingerprint()
     }
 

@@ -4,7 +4,7 @@ use super::{Live, context::Context, poll::SITE};
 use crate::{
     ids::{Process, Slot},
     learned::Call,
-    world::environment::Happened,
+    world::environment::EnvironmentEvent,
 };
 
 impl Live<'_> {
@@ -81,11 +81,11 @@ impl Context {
         }
     }
 
-    fn words_for(&self, what: Happened) -> String {
+    fn words_for(&self, what: EnvironmentEvent) -> String {
         use crate::world::fault::Kind;
         let Self { labels, world, .. } = self;
         match what {
-            Happened::Message(kind, object, message) => {
+            EnvironmentEvent::Message(kind, object, message) => {
                 let (what, to) = (labels.message(message), labels.object(world, object));
                 match kind {
                     Kind::Drop => format!("loses {what} to {to}"),
@@ -95,27 +95,27 @@ impl Context {
                     Kind::Partition | Kind::Crash | Kind::Restart => kind.name().to_owned(),
                 }
             }
-            Happened::Arrived(object, message, ahead_of) => {
+            EnvironmentEvent::Arrived(object, message, ahead_of) => {
                 let (what, to) = (labels.message(message), labels.object(world, object));
                 let place = if ahead_of > 0 { format!(", ahead of {ahead_of}") } else { String::new() };
                 format!("delivers {what}, held back before, to {to}{place}")
             }
-            Happened::Lost(store, lost, is_torn) => {
+            EnvironmentEvent::Lost(store, lost, is_torn) => {
                 let writes = if lost == 1 { "the last write".to_owned() } else { format!("the last {lost} writes") };
                 let torn = if is_torn { ", the first of them torn" } else { "" };
                 format!("loses {writes} of {}{torn}", labels.store(store))
             }
-            Happened::Cut => {
+            EnvironmentEvent::Cut => {
                 let side: Vec<String> = world.cut_off().map(|root| labels.process(world, root)).collect();
                 format!("cuts {} off from the other nodes", side.join(", "))
             }
-            Happened::Drifts(root, drift) => {
+            EnvironmentEvent::Drifts(root, drift) => {
                 format!("lets the clock of {} run fast by {drift} ppm", labels.process(world, root))
             }
-            Happened::Passed(span) => format!("lets {:?} pass", std::time::Duration::from_nanos(span)),
-            Happened::Healed => "heals the partition".to_owned(),
-            Happened::Skewed(root, 0) => format!("sets the clock of {}", labels.process(world, root)),
-            Happened::Skewed(root, ahead) => {
+            EnvironmentEvent::Passed(span) => format!("lets {:?} pass", std::time::Duration::from_nanos(span)),
+            EnvironmentEvent::Healed => "heals the partition".to_owned(),
+            EnvironmentEvent::Skewed(root, 0) => format!("sets the clock of {}", labels.process(world, root)),
+            EnvironmentEvent::Skewed(root, ahead) => {
                 let ahead = std::time::Duration::from_nanos(ahead);
                 format!("sets the clock of {} ahead by {ahead:?}", labels.process(world, root))
             }

@@ -1,7 +1,7 @@
 //! Panics of the program under test: kept for the report, not printed, while an execution runs quietly.
 
 use super::context;
-pub(crate) use crate::api::monitor::ear::text_of;
+pub(crate) use crate::api::monitor::listener::text_of;
 use std::{panic, sync::Once};
 
 /// Installs, once a process, a hook that keeps the panics of explored executions and passes every other one on.

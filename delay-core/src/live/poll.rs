@@ -12,7 +12,7 @@ use crate::{
     learned::Call,
     limits,
     verdict::Violation,
-    world::{After, Choice, LANE, Next, beyond::Beyond, op::Site},
+    world::{After, Choice, FAST_SLOT, Next, live_only::LiveOnlyReason, op::Site},
 };
 use std::{
     any::Any,
@@ -36,9 +36,9 @@ pub(super) fn guarded<R>(f: impl FnOnce() -> R) -> Result<R, Box<dyn Any + Send>
 pub(super) enum Polled {
     /// It stands in the middle of its poll.
     Paused(Pause),
-    /// It is pending, and took another message in the World's lane.
+    /// It is pending, and took another message in the World's fast path.
     Took,
-    /// It is pending, and settled by the World's lane.
+    /// It is pending, and settled by the World's fast path.
     Settled,
     /// It is pending.
     Pending,
@@ -75,9 +75,9 @@ impl<'b> Live<'b> {
             self.watch_choice(choice);
         }
         let mut after = None;
-        if self.outside_mut().world.grant_in_lane(choice) {
+        if self.outside_mut().world.grant_in_fast_path(choice) {
             self.path.push(choice);
-            after = Some(self.poll_granted(choice.process, LANE));
+            after = Some(self.poll_granted(choice.process, FAST_SLOT));
         }
         // Most steps are this and nothing more.
         if after == Some(After::Settled) && self.has_nothing_further() {
@@ -99,7 +99,7 @@ impl<'b> Live<'b> {
             && self.goes_on()
     }
 
-    /// What is left of a step after the first poll of one in the World's lane; or all of it.
+    /// What is left of a step after the first poll of one in the World's fast path; or all of it.
     #[inline(never)]
     fn end_step(&mut self, choice: Choice, after: Option<After>) -> Status {
         let polled = if let Some(after) = after {
@@ -149,10 +149,10 @@ impl<'b> Live<'b> {
     #[inline]
     fn further(&mut self, process: Process, after: After) -> Option<(Process, Slot)> {
         match after {
-            After::Took => Some((process, LANE)),
+            After::Took => Some((process, FAST_SLOT)),
             After::Settled => None,
             After::Outside if self.outside().violation.is_some() => None,
-            After::Outside => self.goes_on_outside_lane(),
+            After::Outside => self.goes_on_outside_fast_path(),
         }
     }
 
@@ -164,8 +164,8 @@ impl<'b> Live<'b> {
         self.learn_from(process, Call::Granted, |live| live.poll(process, Further::Taken))
     }
 
-    /// Whom to poll further, if the step goes on by an op that is not in the World's lane.
-    fn goes_on_outside_lane(&mut self) -> Option<(Process, Slot)> {
+    /// Whom to poll further, if the step goes on by an op that is not in the World's fast path.
+    fn goes_on_outside_fast_path(&mut self) -> Option<(Process, Slot)> {
         let next = self.outside_mut().world.inline()?;
         self.asks_for(next)
     }
@@ -382,7 +382,7 @@ impl<'b> Live<'b> {
     pub(super) fn take_foreign_wakes(&mut self) {
         let woken = self.inbox.take();
         let context = self.outside_mut();
-        context.world.beyond_journal(Beyond::Wakes);
+        context.world.beyond_journal(LiveOnlyReason::Wakes);
         for process in woken {
             context.foreign_wakes += 1;
             if context.woken_first.is_none() {

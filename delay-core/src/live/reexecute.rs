@@ -2,7 +2,7 @@
 
 use super::{Live, Status};
 use crate::{
-    hash::{Domain, Print},
+    hash::{Domain, Fingerprint},
     ids::{Object, Process},
     name::{Histories, Order},
     verdict::Divergence,
@@ -44,17 +44,17 @@ impl Live<'_> {
 
     /// The same for states that differ only in which copy of a task is which, where copies are exchanged.
     #[inline]
-    pub fn key(&mut self) -> Print {
+    pub fn key(&mut self) -> Fingerprint {
         self.outside_mut().world.key()
     }
 
     /// That of a state elsewhere: see [`crate::world::World::key_elsewhere`].
-    pub fn key_elsewhere<Q: Iterator<Item = (Process, Print)>>(
+    pub fn key_elsewhere<Q: Iterator<Item = (Process, Fingerprint)>>(
         &mut self,
-        parts: impl Iterator<Item = Print>,
-        queues: impl Iterator<Item = (Object, Print, Delivery, Q)>,
+        parts: impl Iterator<Item = Fingerprint>,
+        queues: impl Iterator<Item = (Object, Fingerprint, Delivery, Q)>,
         rest: Option<&Rest>,
-    ) -> Option<Print> {
+    ) -> Option<Fingerprint> {
         self.outside_mut().world.key_elsewhere(parts, queues, rest)
     }
 
@@ -152,9 +152,10 @@ impl Live<'_> {
         let state = world.process(process);
         let waits_for = state.waiting().next().map(|pending| pending.op);
         // In no order: a combinator may ask in any.
-        let shape = state.waiting().filter(|pending| pending.op != Op::Woken).fold(Print::default(), |bag, pending| {
-            bag.plus(Print::of_value(Domain::Process, &std::mem::discriminant(&pending.op)))
-        });
+        let shape =
+            state.waiting().filter(|pending| pending.op != Op::Woken).fold(Fingerprint::default(), |bag, pending| {
+                bag.plus(Fingerprint::of_value(Domain::Process, &std::mem::discriminant(&pending.op)))
+            });
         Footprint {
             history: world.history(process).of(world.names.process_print(process)).short(),
             shape: shape.with(state.status() as u64).short(),

@@ -2,7 +2,7 @@
 
 use crate::{
     name::Copies,
-    world::{beyond::Beyond, split::Splits},
+    world::{live_only::LiveOnlyReason, split::Splits},
 };
 
 /// Sums over all executions of one `Live`.
@@ -42,7 +42,7 @@ pub struct Totals {
     pub panics: u64,
     /// Copies of a task, if there were any.
     pub copies: Option<Alike>,
-    /// Why steps were executed that were to be learnt, a bit each of [`Beyond`].
+    /// Why steps were executed that were to be learnt, a bit each of [`LiveOnlyReason`].
     pub beyond_learning: u32,
 }
 
@@ -69,8 +69,8 @@ impl Alike {
 impl Totals {
     /// Why steps were executed that were to be learnt, in words.
     pub fn reasons_to_execute(&self) -> impl Iterator<Item = &'static str> {
-        let has = |what: &Beyond| self.beyond_learning & what.bit() != 0;
-        Beyond::ALL.into_iter().filter(has).map(Beyond::name)
+        let has = |what: &LiveOnlyReason| self.beyond_learning & what.bit() != 0;
+        LiveOnlyReason::ALL.into_iter().filter(has).map(LiveOnlyReason::name)
     }
 
     /// Takes in what others counted.

@@ -4,13 +4,13 @@ use super::{
     paths::{Node, Paths},
     run::Deviation,
 };
-use crate::hash::Print;
+use crate::hash::Fingerprint;
 use std::{ops::Range, sync::Arc};
 
 /// A state with choices left, on the way down.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Frame {
-    pub(super) state: Print,
+    pub(super) state: Fingerprint,
     /// Transitions of this state executed so far: i in Figure 5.
     pub(super) executed: u32,
     /// |Choices(s)|.
@@ -34,7 +34,7 @@ impl Entry {
         Self { node, executed, check: Self::check(state) }
     }
 
-    fn check(state: Print) -> u32 {
+    fn check(state: Fingerprint) -> u32 {
         (state.short() >> 32) as u32
     }
 
@@ -44,7 +44,7 @@ impl Entry {
     }
 
     /// Whether this may be the state that waits.
-    pub(super) fn may_be(&self, state: Print) -> bool {
+    pub(super) fn may_be(&self, state: Fingerprint) -> bool {
         self.check == Self::check(state)
     }
 }

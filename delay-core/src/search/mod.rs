@@ -40,7 +40,7 @@ use crate::{
     verdict::{Divergence, Violation},
 };
 use budget::{Budget, Limits};
-pub use lasso::Looked;
+pub use lasso::CycleSearchStats;
 pub use run::{Deviation, Ran, run};
 use saved::Keep;
 pub use shard::Shard;

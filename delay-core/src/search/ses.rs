@@ -88,9 +88,9 @@ fn sweep<E: Explorer, V: Visited>(
         let seen_apart = locked(&search.seen_apart).take();
         match stop {
             // That can be said to all workers.
-            Err(Halt::Anew) if apart.is_none() && seen_apart.is_some() => apart = seen_apart,
+            Err(Halt::Restart) if apart.is_none() && seen_apart.is_some() => apart = seen_apart,
             // Learnt that states were told apart too little: all of it again. What one worker has learnt the others do not know.
-            Err(Halt::Anew) => settings.jobs = 1,
+            Err(Halt::Restart) => settings.jobs = 1,
             // Which one is found first depends on who was faster.
             Ok(stop) if is_found && settings.deterministic && settings.jobs > 1 => {
                 found = Some(search.outcome(stop));
@@ -335,7 +335,7 @@ impl<'a, 'b, V: Visited> Search<'a, 'b, V> {
             Halt::Found => worker.take_found().map(Stop::Found),
             Halt::Diverged(divergence) => Some(Stop::Nondeterministic(divergence.clone())),
             Halt::Unsound(Unsound(process)) => Some(Stop::Unsound(worker.live().label(*process))),
-            Halt::Anew => {
+            Halt::Restart => {
                 if let Copies::Apart(_, why) = worker.live().world().names.copies() {
                     locked(&self.seen_apart).get_or_insert(why);
                 }
@@ -437,7 +437,7 @@ impl<'a, 'b, V: Visited> Search<'a, 'b, V> {
         let ended = std::mem::take(&mut *locked(&self.ended));
         let rank = |halt: &Halt| match halt {
             Halt::Found => 0,
-            Halt::Anew => 1,
+            Halt::Restart => 1,
             Halt::Unsound(_) => 2,
             Halt::Diverged(_) => 3,
             Halt::Spent(_) => 4,

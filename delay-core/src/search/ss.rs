@@ -18,7 +18,7 @@ use super::{
     run::{Deviation, Ran, run},
     saved::{Keep, Sampled, Saved},
 };
-use crate::{coverage::Coverage, explorer::Explorer, hash::Print, live::Status, random::SplitMix64};
+use crate::{coverage::Coverage, explorer::Explorer, hash::Fingerprint, live::Status, random::SplitMix64};
 
 /// Samples per stratum in the paper: 100 + 3^delays.
 pub(super) fn samples_of(settings: &Settings, delays: u32) -> u64 {
@@ -152,5 +152,5 @@ fn sample<E: Explorer>(
 
 /// The generator of one sample.
 pub(super) fn generator(seed: u64, stratum: u32, number: u64) -> SplitMix64 {
-    SplitMix64::new(Print::default().with(seed).with(u64::from(stratum)).with(number).short())
+    SplitMix64::new(Fingerprint::default().with(seed).with(u64::from(stratum)).with(number).short())
 }

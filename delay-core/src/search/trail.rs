@@ -268,7 +268,7 @@ impl<'s, 'b, E: Explorer> Trail<'s, 'b, E> {
     #[cold]
     pub(super) fn diverged(&self, divergence: Divergence) -> Halt {
         if self.learns && self.walk.live().gave_up() == Some(GaveUp::Differs) {
-            Halt::Anew
+            Halt::Restart
         } else {
             Halt::Diverged(divergence)
         }

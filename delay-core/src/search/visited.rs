@@ -7,7 +7,7 @@ use super::{
         table::{Access, Memory, Table},
     },
 };
-use crate::hash::{Domain, Print};
+use crate::hash::{Domain, Fingerprint};
 use std::{
     hash::Hash,
     sync::{
@@ -49,9 +49,9 @@ pub trait Visited: Sized {
     /// Whether one more state can be inserted. Once the memory is used up: no, until others give back what they claimed.
     fn has_room(&mut self) -> bool;
     /// Whether the state must be expanded: it is new, or was reached with more delays before. There must be room for it.
-    fn insert<E: Hash>(&mut self, state: Print, explorer: &E, delays: u32) -> bool;
+    fn insert<E: Hash>(&mut self, state: Fingerprint, explorer: &E, delays: u32) -> bool;
     /// Whether the state was visited.
-    fn contains(&self, state: Print) -> bool;
+    fn contains(&self, state: Fingerprint) -> bool;
     /// How many states there are, if no other thread has an access; else at most.
     fn count(&self) -> u64;
 }
@@ -129,14 +129,14 @@ impl Visited for States {
     }
 
     #[inline]
-    fn insert<E: Hash>(&mut self, state: Print, _: &E, _: u32) -> bool {
+    fn insert<E: Hash>(&mut self, state: Fingerprint, _: &E, _: u32) -> bool {
         is_new(match self {
             Self::Short(states) => states.insert([state.short()]),
             Self::Wide(states) => states.insert(state.words()),
         })
     }
 
-    fn contains(&self, state: Print) -> bool {
+    fn contains(&self, state: Fingerprint) -> bool {
         match self {
             Self::Short(states) => states.contains([state.short()]),
             Self::Wide(states) => states.contains(state.words()),
@@ -226,10 +226,10 @@ impl Visited for Pairs {
             }
     }
 
-    fn insert<E: Hash>(&mut self, state: Print, explorer: &E, delays: u32) -> bool {
+    fn insert<E: Hash>(&mut self, state: Fingerprint, explorer: &E, delays: u32) -> bool {
         // Pitfall B.2: with a delta above 1, what was met with more delays than it needs is expanded again.
         self.states.insert(state, explorer, delays);
-        let key = state.and(Print::of_value(Domain::Explorer, explorer));
+        let key = state.and(Fingerprint::of_value(Domain::Explorer, explorer));
         let value = u64::from(u32::MAX - delays) + 1;
         is_new(match &mut self.delays {
             Delays::Short(delays) => delays.raise([key.short()], value),
@@ -237,7 +237,7 @@ impl Visited for Pairs {
         })
     }
 
-    fn contains(&self, state: Print) -> bool {
+    fn contains(&self, state: Fingerprint) -> bool {
         self.states.contains(state)
     }
 
@@ -285,12 +285,12 @@ impl Visited for Nothing {
     }
 
     #[inline]
-    fn insert<E: Hash>(&mut self, _: Print, _: &E, _: u32) -> bool {
+    fn insert<E: Hash>(&mut self, _: Fingerprint, _: &E, _: u32) -> bool {
         self.0.fetch_add(1, Ordering::Relaxed);
         true
     }
 
-    fn contains(&self, _: Print) -> bool {
+    fn contains(&self, _: Fingerprint) -> bool {
         true
     }
 

@@ -9,9 +9,9 @@
 use super::cursor::Choices;
 use crate::{
     explorer::Event,
-    hash::Print,
+    hash::Fingerprint,
     ids::Process,
-    learned::{state::State, steps::Steps},
+    learned::{state::State, steps::TransitionCache},
     limits,
     live::{End, Footprint, Live, Status, Totals, Waiting},
     verdict::Divergence,
@@ -32,7 +32,7 @@ pub(super) struct Walk<'s, 'b> {
     /// The live execution stands here.
     is_here: bool,
     /// The state here, where it is known by numbers.
-    numbers: Option<Box<Numbers>>,
+    numbers: Option<Box<CachedState>>,
     /// Ops that were granted by numbers.
     steps: u64,
     /// Copies of a task are exchanged.
@@ -41,9 +41,9 @@ pub(super) struct Walk<'s, 'b> {
 
 /// A state by numbers, and what is known of steps.
 #[derive(Debug)]
-struct Numbers {
+struct CachedState {
     state: State,
-    steps: Steps,
+    steps: TransitionCache,
     /// The last step was made by them.
     was_known: bool,
     /// How many points of executions were steps of their own when these steps were learnt.
@@ -71,9 +71,9 @@ impl<'s, 'b> Walk<'s, 'b> {
         let is_counted = live.options().temperature.is_none() && !live.world().names.sees_heat() && !is_late;
         walk.exchanges = live.world().exchanges();
         if status == Ok(Status::Running) && live.is_learning() && is_counted && live.world().is_made_of_parts() {
-            let mut steps = Steps::new(limits::POINTS_MAX);
+            let mut steps = TransitionCache::new(limits::POINTS_MAX);
             let (state, apart) = (steps.begin(live.world()), live.world().names.apart());
-            walk.numbers = Some(Box::new(Numbers { state, steps, was_known: false, apart }));
+            walk.numbers = Some(Box::new(CachedState { state, steps, was_known: false, apart }));
             // Where something may go wrong, that is part of the state too, and has no number.
             if walk.fingerprint() != walk.live.fingerprint() {
                 walk.numbers = None;
@@ -168,7 +168,7 @@ impl<'s, 'b> Walk<'s, 'b> {
     /// Where the execution stands after a known step.
     #[inline]
     fn status(&mut self) -> Result<Status, Divergence> {
-        let Some(Numbers { state, steps, .. }) = self.numbers.as_deref() else {
+        let Some(CachedState { state, steps, .. }) = self.numbers.as_deref() else {
             crate::bug!("asks numbers that are not there")
         };
         let options = self.live.options();
@@ -179,7 +179,7 @@ impl<'s, 'b> Walk<'s, 'b> {
         let is_quiescent = state.enabled() == 0
             && steps.rest(state).is_none_or(|rest| rest.choosing().is_none() && rest.timer_choices(0) == 0);
         if is_quiescent {
-            if options.waiting == Waiting::Allow && has_ended() && !state.is_peculiar() {
+            if options.waiting == Waiting::Allow && has_ended() && !state.needs_final_check() {
                 return Ok(Status::Finished);
             }
             // What is wrong with it, the World says.
@@ -241,17 +241,17 @@ impl<'s, 'b> Walk<'s, 'b> {
     #[inline]
     pub(super) fn events(&self) -> &[Event] {
         match self.numbers.as_deref() {
-            Some(Numbers { steps, was_known: true, .. }) => steps.last_events(),
+            Some(CachedState { steps, was_known: true, .. }) => steps.last_events(),
             _ => self.live.world().events(),
         }
     }
 
     /// The fingerprint of the state here.
     #[inline]
-    pub(super) fn fingerprint(&mut self) -> Print {
+    pub(super) fn fingerprint(&mut self) -> Fingerprint {
         match self.numbers.as_deref() {
             None => self.live.fingerprint(),
-            Some(Numbers { state, steps, .. }) => match steps.rest(state) {
+            Some(CachedState { state, steps, .. }) => match steps.rest(state) {
                 None => state.print(),
                 Some(rest) => self.live.world().print_with_rest(state.print(), rest),
             },
@@ -263,12 +263,12 @@ impl<'s, 'b> Walk<'s, 'b> {
     /// # Errors
     /// The program does not come here any more.
     #[inline]
-    pub(super) fn key(&mut self, state: Print) -> Result<Print, Divergence> {
+    pub(super) fn key(&mut self, state: Fingerprint) -> Result<Fingerprint, Divergence> {
         if self.exchanges { self.key_of_exchanged() } else { Ok(state) }
     }
 
-    fn key_of_exchanged(&mut self) -> Result<Print, Divergence> {
-        let Some(Numbers { state, steps, .. }) = self.numbers.as_deref() else { return Ok(self.live.key()) };
+    fn key_of_exchanged(&mut self) -> Result<Fingerprint, Divergence> {
+        let Some(CachedState { state, steps, .. }) = self.numbers.as_deref() else { return Ok(self.live.key()) };
         let known = self.live.key_elsewhere(steps.prints(state), steps.queues(state), steps.rest(state));
         debug_assert!(
             !self.is_here || known.is_none_or(|key| key == self.live.key()),
@@ -282,7 +282,7 @@ impl<'s, 'b> Walk<'s, 'b> {
     }
 
     /// The order in which messages arrived, where the fingerprint leaves it out.
-    pub(super) fn arrivals(&self) -> Print {
+    pub(super) fn arrivals(&self) -> Fingerprint {
         let world = self.live.world();
         self.numbers.as_ref().map_or_else(|| world.arrivals(), |numbers| numbers.steps.arrivals(&numbers.state, world))
     }
@@ -331,7 +331,7 @@ impl<'s, 'b> Walk<'s, 'b> {
     }
 }
 
-impl Numbers {
+impl CachedState {
     fn forget_if_apart(&mut self, world: &World) {
         if world.names.apart() != self.apart {
             self.apart = world.names.apart();

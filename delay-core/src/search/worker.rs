@@ -25,7 +25,7 @@ use super::{
 use crate::{
     coverage::Coverage,
     explorer::Explorer,
-    hash::Print,
+    hash::Fingerprint,
     live::{Live, Status},
     name::Order,
     verdict::Divergence,
@@ -50,7 +50,7 @@ pub(super) enum Halt {
     Diverged(Divergence),
     Unsound(Unsound),
     /// States must be told apart further: all of it again.
-    Anew,
+    Restart,
     /// Another worker was halted.
     Other,
 }
@@ -198,7 +198,7 @@ impl<'s, 'b, E: Explorer> Worker<'s, 'b, E> {
 
     /// Brings the live execution to the top of the stack, if that is what makes the next step.
     #[inline]
-    fn stand_at(&mut self, state: Print) -> Result<(), Halt> {
+    fn stand_at(&mut self, state: Fingerprint) -> Result<(), Halt> {
         if self.stand()? && self.trail.walk.fingerprint() != state {
             return Err(self.trail.diverged_here("the state it came to before", "another state"));
         }
@@ -266,7 +266,7 @@ impl<'s, 'b, E: Explorer> Worker<'s, 'b, E> {
 
     /// What the state where the trail ends counts as, of which this is the fingerprint.
     #[inline]
-    fn key(&mut self, state: Print) -> Result<Print, Halt> {
+    fn key(&mut self, state: Fingerprint) -> Result<Fingerprint, Halt> {
         let key = self.trail.walk.key(state).map_err(|divergence| self.trail.diverged(divergence))?;
         self.is_current().map(|()| key)
     }
@@ -274,12 +274,12 @@ impl<'s, 'b, E: Explorer> Worker<'s, 'b, E> {
     /// What a search has to know from its beginning is what was known then.
     #[inline]
     fn is_current(&self) -> Result<(), Halt> {
-        if self.trail.walk.live().world().revision() == self.revision { Ok(()) } else { Err(Halt::Anew) }
+        if self.trail.walk.live().world().revision() == self.revision { Ok(()) } else { Err(Halt::Restart) }
     }
 
     /// Whether the state where the trail ends must be expanded. Where that is asked, the explorer was told how it was reached.
     #[inline]
-    fn is_new<V: Visited>(&mut self, state: Print, delays: u32, visited: &mut V) -> bool {
+    fn is_new<V: Visited>(&mut self, state: Fingerprint, delays: u32, visited: &mut V) -> bool {
         let walk = &self.trail.walk;
         #[cfg(feature = "test-hooks")]
         let delays = if walk.live().world().masks(crate::world::masked::Part::Delays) { 0 } else { delays };
@@ -357,7 +357,7 @@ impl<'s, 'b, E: Explorer> Worker<'s, 'b, E> {
 
     /// A state was reached for the first time: the trail ends there.
     #[inline]
-    fn arrive(&mut self, state: Print, spent: u32, delays: u32) {
+    fn arrive(&mut self, state: Fingerprint, spent: u32, delays: u32) {
         debug_assert!(
             self.bound > 0 && self.settings.delta.after(self.bound - 1) > 1 || delays == self.bound,
             "found with exactly the bound's delays"
@@ -369,7 +369,7 @@ impl<'s, 'b, E: Explorer> Worker<'s, 'b, E> {
 
     /// The state where the trail ends, of which no choice was made yet.
     #[inline]
-    fn arrived(&mut self, state: Print, delays: u32) -> Frame {
+    fn arrived(&mut self, state: Fingerprint, delays: u32) -> Frame {
         let choices = self.trail.walk.choice_count();
         self.coverage.met_choice |= choices > 1;
         Frame { state, executed: 0, choices, delays }
@@ -428,7 +428,7 @@ impl<'s, 'b, E: Explorer> Worker<'s, 'b, E> {
                 if matches!(walked, Err(Halt::Diverged(_))) && live.world().exchanges() {
                     // What is wrong then, if anything is, a search shows that tells all states apart.
                     live.tell_copies_apart(OTHERWISE);
-                    return Err(Halt::Anew);
+                    return Err(Halt::Restart);
                 }
                 Ok((walked? == Status::Violated).then(|| Finding::of(live, hit.spent.into_vec())))
             });

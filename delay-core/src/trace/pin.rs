@@ -15,7 +15,7 @@ use super::{
     text::{parse_bytes, print, print_decisions},
 };
 use crate::{
-    hash::{Domain, Print},
+    hash::{Domain, Fingerprint},
     numbers::count,
 };
 use std::{
@@ -222,7 +222,7 @@ pub(crate) fn file_stem(test: &TestName) -> String {
 
 /// Eight hexadecimal digits that tell texts apart.
 fn digest(text: &str) -> String {
-    format!("{:08x}", Print::of_text(Domain::Content, text).short() >> 32)
+    format!("{:08x}", Fingerprint::of_text(Domain::Content, text).short() >> 32)
 }
 
 impl fmt::Display for PinError {

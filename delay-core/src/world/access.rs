@@ -16,7 +16,7 @@ use super::{
     words::Delivery,
 };
 use crate::{
-    hash::Print,
+    hash::Fingerprint,
     ids::{Message, Object, Process, Slot},
 };
 
@@ -260,7 +260,7 @@ impl World {
     /// From the next step on, what is touched is noted.
     pub fn note_accesses(&mut self) {
         self.accesses.is_wanted = true;
-        self.close_lane();
+        self.close_fast_path();
     }
 
     /// From here on, it is not.
@@ -430,7 +430,7 @@ impl World {
             which = mailbox.heads().nth(alternative as usize).map_or(u32::MAX, |place| mailbox.queue[place].message.0);
         }
         // A combinator may ask in any order, and gets other slots then.
-        Print::default().with(self.op_mark(process, slot)).with(u64::from(which)).short()
+        Fingerprint::default().with(self.op_mark(process, slot)).with(u64::from(which)).short()
     }
 
     /// How many processes can make a step, if each can make one only and nothing else can happen.

@@ -17,7 +17,7 @@ use super::{
 };
 use crate::{
     explorer::Event,
-    hash::{Domain, Print},
+    hash::{Domain, Fingerprint},
     ids::{Message, Object, Process},
 };
 
@@ -26,7 +26,7 @@ impl World {
     pub fn create(&mut self, delivery: Delivery, capacity: u32, one_message: bool) -> Object {
         self.journal.note(|| Act::Create { delivery, capacity, one_message });
         if self.is_macro() && delivery == Delivery::Fifo && !one_message {
-            (self.notes.fifo_in_macro, self.notes.is_remarkable) = (true, true);
+            (self.notes.fifo_in_macro, self.notes.must_stop) = (true, true);
         }
         let object = self.next_object();
         while self.mailboxes.len() <= object.index() {
@@ -102,17 +102,22 @@ impl World {
 
     /// What tells a value from others that goes to a mailbox or a store, by the short print of its name.
     #[inline]
-    pub(super) fn value_print(&self, from: Process, to: impl FnOnce() -> u64, content: Option<Print>) -> Print {
+    pub(super) fn value_print(
+        &self,
+        from: Process,
+        to: impl FnOnce() -> u64,
+        content: Option<Fingerprint>,
+    ) -> Fingerprint {
         match content {
             Some(content) => content,
             None if self.names.keeps_histories() => self.origin_print(from, to()),
-            None => Print::default(),
+            None => Fingerprint::default(),
         }
     }
 
     #[inline(always)]
     #[expect(clippy::inline_always, reason = "asked with every message of which nothing is known")]
-    pub(super) fn origin_print(&self, from: Process, to: u64) -> Print {
+    pub(super) fn origin_print(&self, from: Process, to: u64) -> Fingerprint {
         #[cfg(feature = "test-hooks")]
         if self.masks(super::masked::Part::Origin) {
             return self.names.process_print(from);
@@ -128,7 +133,7 @@ impl World {
         from: Process,
         sender: Process,
         to: Object,
-        content: Option<Print>,
+        content: Option<Fingerprint>,
         rule: Rule,
         fate: Fate,
     ) -> Observation {
@@ -177,7 +182,7 @@ impl World {
     }
 
     #[inline]
-    fn enqueue_now(&mut self, to: Object, content: Option<Print>) -> Immediate {
+    fn enqueue_now(&mut self, to: Object, content: Option<Fingerprint>) -> Immediate {
         if self.is_crashing() && self.is_draining() {
             return Immediate::Done(self.next_message());
         }
@@ -189,15 +194,15 @@ impl World {
 
     /// Sends without waiting.
     #[inline(always)]
-    #[expect(clippy::inline_always, reason = "the lane, and else a call")]
-    pub fn send_now(&mut self, to: Object, content: Option<Print>) -> Immediate {
-        match self.send_in_lane(to, content.as_ref()) {
+    #[expect(clippy::inline_always, reason = "the fast path, and else a call")]
+    pub fn send_now(&mut self, to: Object, content: Option<Fingerprint>) -> Immediate {
+        match self.send_in_fast_path(to, content.as_ref()) {
             Some(message) => Immediate::Done(message),
             None => self.send_outside(to, content),
         }
     }
 
-    fn send_outside(&mut self, to: Object, content: Option<Print>) -> Immediate {
+    fn send_outside(&mut self, to: Object, content: Option<Fingerprint>) -> Immediate {
         self.journal.note(|| Act::SendNow(to, content));
         self.shared_op_on(to);
         self.touch_room(to);
@@ -258,7 +263,7 @@ impl World {
     }
 
     /// Sends through a permit granted before.
-    pub fn send_reserved(&mut self, to: Object, content: Option<Print>) -> Immediate {
+    pub fn send_reserved(&mut self, to: Object, content: Option<Fingerprint>) -> Immediate {
         self.journal.note(|| Act::SendReserved(to, content));
         self.touch_object(to, Kind::Write);
         self.mailboxes[to.index()].reserved -= 1;
@@ -313,8 +318,8 @@ impl World {
         }
         let (result, seen) = match taken {
             Some(queued) => (Immediate::Done(queued.message), queued.id),
-            None if self.mailboxes[from.index()].is_over() => (Immediate::Closed, Print::default()),
-            None => (Immediate::Empty, Print::default()),
+            None if self.mailboxes[from.index()].is_over() => (Immediate::Closed, Fingerprint::default()),
+            None => (Immediate::Empty, Fingerprint::default()),
         };
         #[cfg(feature = "test-hooks")]
         if result == Immediate::Empty && self.masks(super::masked::Part::Empty) {
@@ -328,7 +333,7 @@ impl World {
     }
 
     #[inline]
-    fn observe_immediate(&mut self, op: u64, object: Object, result: Immediate, seen: Option<Print>) {
+    fn observe_immediate(&mut self, op: u64, object: Object, result: Immediate, seen: Option<Fingerprint>) {
         if !self.names.keeps_histories() {
             return;
         }
@@ -339,7 +344,7 @@ impl World {
     /// The future of the actor depends only on `state`: its history is forgotten.
     ///
     /// Returns false, and changes nothing, if another op of the process is pending: that op is part of its state too.
-    pub fn checkpoint(&mut self, state: Print) -> bool {
+    pub fn checkpoint(&mut self, state: Fingerprint) -> bool {
         self.journal.note(|| Act::Checkpoint(state));
         let is_its_own = |pending: &Pending| pending.is_in_use() && !matches!(pending.op, Op::Cancel | Op::Woken);
         if self.processes[self.actor.index()].pending.iter().any(is_its_own) {
@@ -363,7 +368,7 @@ impl World {
         history.drawn += 1;
         self.touch_print(actor);
         let name = self.names.process_print(actor);
-        Print::of(Domain::Draw).and(name).with(seed).with(u64::from(number)).short()
+        Fingerprint::of(Domain::Draw).and(name).with(seed).with(u64::from(number)).short()
     }
 
     /// Tells the explorer what the program said.

@@ -14,7 +14,7 @@
 
 use super::{World, mailbox::Queued, op::Op, step::Next};
 use crate::{
-    hash::Print,
+    hash::Fingerprint,
     ids::{Object, Process, Slot},
 };
 
@@ -44,7 +44,7 @@ struct Received {
     place: u32,
     message: Queued,
     /// The receiver's local id before it.
-    before: Print,
+    before: Fingerprint,
 }
 
 impl World {

@@ -1,11 +1,11 @@
 //! Time: the timers that may fire, in what order, and the messages that were held back. The moves of [`Process::CLOCK`].
 
 use super::{
-    World, access::Place, beyond::Beyond, environment::Happened, fault::Time, journal::Act, mailbox::Queued,
-    node::Node, op::Op, split::race::Use, step::Next, words::Delivery,
+    World, access::Place, environment::EnvironmentEvent, fault::Time, journal::Act, live_only::LiveOnlyReason,
+    mailbox::Queued, node::Node, op::Op, split::race::Use, step::Next, words::Delivery,
 };
 use crate::{
-    hash::{Domain, Print},
+    hash::{Domain, Fingerprint},
     ids::{Message, Object, Process, Slot},
 };
 use std::cmp::Ordering;
@@ -54,8 +54,8 @@ impl World {
         let drift = self.environment.clocks.drift * (2 * setting / self.clock_settings());
         let node = self.node_mut(root);
         (node.ahead, node.drift) = (ahead, drift);
-        self.happened.push(Happened::Skewed(root, ahead));
-        self.happened.extend((drift > 0).then_some(Happened::Drifts(root, drift)));
+        self.happened.push(EnvironmentEvent::Skewed(root, ahead));
+        self.happened.extend((drift > 0).then_some(EnvironmentEvent::Drifts(root, drift)));
     }
 
     /// Whether an op is a timer that never fires.
@@ -97,9 +97,9 @@ impl World {
     pub fn see_time(&mut self, time: u64) {
         self.note_time(Act::SeeTime(time));
         self.visible();
-        (self.notes.needs.reads_clock, self.notes.is_remarkable) = (true, true);
+        (self.notes.needs.reads_clock, self.notes.must_stop) = (true, true);
         let actor = self.actor;
-        self.observe_print(actor, Print::of(Domain::Clock).with(time));
+        self.observe_print(actor, Fingerprint::of(Domain::Clock).with(time));
     }
 
     /// The actor was handed a point in time and has not looked at it. In a program that looks at times it is part of the
@@ -109,14 +109,14 @@ impl World {
         if self.reads_clock() {
             self.note_time(Act::HoldTime(time));
             let actor = self.actor;
-            self.observe_print(actor, Print::of(Domain::Clock).with(time).with(1));
+            self.observe_print(actor, Fingerprint::of(Domain::Clock).with(time).with(1));
         }
     }
 
     /// What the actor does depends on the time of day. That can be learnt only where the time is part of the state.
     pub fn needs_time_of_day(&mut self) {
         if !self.reads_clock() {
-            self.beyond_journal(Beyond::Time);
+            self.beyond_journal(LiveOnlyReason::Time);
         }
     }
 
@@ -144,7 +144,7 @@ impl World {
 
     /// Which of the others to its mailbox, queued or held back too, a message that was held back was sent before, where that decides
     /// where it may land.
-    pub(super) fn late_print(&self, print: Print, (object, late): &(Object, Queued)) -> Print {
+    pub(super) fn late_print(&self, print: Fingerprint, (object, late): &(Object, Queued)) -> Fingerprint {
         if !self.decides_at_send(*object) {
             return print;
         }
@@ -204,8 +204,8 @@ impl World {
     }
 
     /// The times that a process can know and that are not in its history: the present, and the deadlines of its timers.
-    pub(super) fn times_of(&self, process: Process) -> Print {
-        let mut print = Print::of(Domain::Clock).with(self.now);
+    pub(super) fn times_of(&self, process: Process) -> Fingerprint {
+        let mut print = Fingerprint::of(Domain::Clock).with(self.now);
         if let Some(node) = self.clock_of(process) {
             print = print.with(node.ahead).with(node.slow).with(u64::from(node.drift));
         }
@@ -281,7 +281,7 @@ impl World {
         self.steps += 1;
         let (object, queued) = self.environment.late.remove(index);
         let queued = Queued { arrival: self.next_message().0, ..queued };
-        self.happened.push(Happened::Arrived(object, queued.message, ahead_of));
+        self.happened.push(EnvironmentEvent::Arrived(object, queued.message, ahead_of));
         if !self.mailboxes[object.index()].closed {
             self.arrive(object, queued, ahead_of);
         }

@@ -2,7 +2,7 @@
 
 use super::{World, journal::Act};
 use crate::{
-    hash::{Domain, Print},
+    hash::{Domain, Fingerprint},
     ids::{Object, Process},
 };
 
@@ -48,9 +48,9 @@ impl World {
         self.refresh_waiting(signal);
     }
 
-    pub(super) fn connection_print(&self, connection: &Connection) -> Print {
+    pub(super) fn connection_print(&self, connection: &Connection) -> Fingerprint {
         // The name of the signal says which task made it.
         let Connection { signal, from: _, to } = *connection;
-        Print::of(Domain::Node).and(self.names.object_print(signal)).and(self.names.object_print(to))
+        Fingerprint::of(Domain::Node).and(self.names.object_print(signal)).and(self.names.object_print(to))
     }
 }

@@ -2,31 +2,31 @@
 
 use super::{mailbox::Queued, words::Delivery};
 use crate::{
-    hash::{Domain, Print, Sequence},
+    hash::{Domain, Fingerprint, Sequence},
     ids::Process,
 };
 
 /// What the future depends on of the contents, in the order the delivery leaves visible. Of each message its sender and what it is.
 pub(super) fn print_of_queue(
     delivery: Delivery,
-    queue: impl Iterator<Item = (Process, Print)> + Clone,
-    name: Print,
-    name_of: impl Fn(Process) -> Print,
-) -> Print {
+    queue: impl Iterator<Item = (Process, Fingerprint)> + Clone,
+    name: Fingerprint,
+    name_of: impl Fn(Process) -> Fingerprint,
+) -> Fingerprint {
     let count = queue.clone().count() as u64;
     // Pitfall B.7: in order where the order is visible, counted where it is not, never combined by XOR.
     let contents = match delivery {
         Delivery::Fifo => return print_of_sequence(name, count, Sequence::of(queue.map(|(_, id)| id))),
         Delivery::Unordered => {
-            return print_of_bag(name, count, queue.fold(Print::default(), |bag, (_, id)| bag.plus(in_bag(id))));
+            return print_of_bag(name, count, queue.fold(Fingerprint::default(), |bag, (_, id)| bag.plus(in_bag(id))));
         }
         Delivery::PerSender => {
-            let mut bag = Print::default();
+            let mut bag = Fingerprint::default();
             for (place, (sender, _)) in queue.clone().enumerate() {
                 let is_head = queue.clone().take(place).all(|(earlier, _)| earlier != sender);
                 if is_head {
                     let own = queue.clone().skip(place).filter(|(of, _)| *of == sender);
-                    let from = Print::of(Domain::Sender).and(name_of(sender));
+                    let from = Fingerprint::of(Domain::Sender).and(name_of(sender));
                     bag = bag.plus(own.fold(from, |print, (_, id)| print.and(id)));
                 }
             }
@@ -38,30 +38,30 @@ pub(super) fn print_of_queue(
 
 /// What a message adds to the bag that an unordered mailbox is.
 #[inline]
-pub(super) fn in_bag(id: Print) -> Print {
-    Print::of(Domain::Mailbox).and(id)
+pub(super) fn in_bag(id: Fingerprint) -> Fingerprint {
+    Fingerprint::of(Domain::Mailbox).and(id)
 }
 
 /// Contents that are a sum.
 #[inline]
-pub(super) fn print_of_bag(name: Print, count: u64, bag: Print) -> Print {
-    Print::of(Domain::Queue).and(name).with(count).and(bag)
+pub(super) fn print_of_bag(name: Fingerprint, count: u64, bag: Fingerprint) -> Fingerprint {
+    Fingerprint::of(Domain::Queue).and(name).with(count).and(bag)
 }
 
 /// The contents of a FIFO mailbox.
 #[inline]
-pub(super) fn print_of_sequence(name: Print, count: u64, sequence: Sequence) -> Print {
+pub(super) fn print_of_sequence(name: Fingerprint, count: u64, sequence: Sequence) -> Fingerprint {
     name.with(count ^ ((Domain::Queue as u64) << 32)).and(sequence.print())
 }
 
 /// What a message adds to the bag that an unordered mailbox is.
 #[inline]
-pub fn print_in_bag(queued: &Queued) -> Print {
+pub fn print_in_bag(queued: &Queued) -> Fingerprint {
     in_bag(queued.id)
 }
 
 /// All that steps can tell of a message.
-pub fn identity_of_message(queued: &Queued) -> Print {
+pub fn identity_of_message(queued: &Queued) -> Fingerprint {
     let Queued { message: _, arrival: _, sender, rule, id } = queued;
-    Print::of_value(Domain::Part, &(sender.number(), rule)).and(*id)
+    Fingerprint::of_value(Domain::Part, &(sender.number(), rule)).and(*id)
 }

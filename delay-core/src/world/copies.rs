@@ -36,7 +36,7 @@ use super::{
     op::{Op, Pending},
 };
 use crate::{
-    hash::{Domain, IdMap, Print},
+    hash::{Domain, Fingerprint, IdMap},
     ids::{Object, Process},
     name::{Class, Names},
 };
@@ -51,11 +51,11 @@ const ID: &str = "the program asks for the id of one of them";
 const MANY: &str = "they have seen too many different things";
 
 /// Nobody's look at a print, and each copy's; none if it mentions no copy.
-pub(super) type Followed = IdMap<Print, Option<Box<[Print]>>>;
+pub(super) type Followed = IdMap<Fingerprint, Option<Box<[Fingerprint]>>>;
 
 /// What is known of prints; empty where no copies are exchanged.
 #[derive(Debug, Default)]
-pub(super) struct Looks {
+pub(super) struct SymmetryViews {
     /// The copies of this execution. None while prints are not followed.
     class: Option<Class>,
     /// How many spawns of the actor are still to be copies.
@@ -64,10 +64,10 @@ pub(super) struct Looks {
     /// Whose short print it is.
     named: IdMap<u64, Named>,
     /// Looks at parts of states, and at what is queued.
-    pub(super) parts: IdMap<Print, Summand>,
-    pub(super) queues: IdMap<Print, Summand>,
+    pub(super) parts: IdMap<Fingerprint, Summand>,
+    pub(super) queues: IdMap<Fingerprint, Summand>,
     /// What a copy waits for or sends, by its own look at what it has seen.
-    pub(super) shapes: IdMap<Print, Print>,
+    pub(super) shapes: IdMap<Fingerprint, Fingerprint>,
 }
 
 /// What a part adds to a key.
@@ -76,9 +76,9 @@ pub(super) enum Summand {
     /// The same to each copy.
     Same,
     /// Something else to each: it belongs to no block.
-    Each(Box<[Print]>),
+    Each(Box<[Fingerprint]>),
     /// It belongs to the block of this one.
-    Own(u32, Print),
+    Own(u32, Fingerprint),
 }
 
 /// Whom a word of a history is about.
@@ -108,32 +108,32 @@ pub(super) struct Eye<'a> {
 }
 
 impl Eye<'_> {
-    pub(super) fn process(&self, process: Process) -> Print {
+    pub(super) fn process(&self, process: Process) -> Fingerprint {
         let plain = self.names.process_print(process);
         let is_inside = || self.names.copy_of(self.class, process).is_some();
         if self.whose == Whose::Everybody || !is_inside() { plain } else { self.inside(process) }
     }
 
     /// A process of a block.
-    fn inside(&self, process: Process) -> Print {
+    fn inside(&self, process: Process) -> Fingerprint {
         if let Some(place) = self.names.place_of_copy(self.class, process) {
-            return Print::of(Domain::Copy).with(u64::from(self.whose == Whose::Copy(place)));
+            return Fingerprint::of(Domain::Copy).with(u64::from(self.whose == Whose::Copy(place)));
         }
         let (parent, k) = self.names.of_process(process);
         self.inside(parent).with(u64::from(k))
     }
 
     /// Whose messages keep their order.
-    pub(super) fn sender(&self, sender: Process) -> Print {
+    pub(super) fn sender(&self, sender: Process) -> Fingerprint {
         sender.endpoint().map_or_else(|| self.process(sender), |endpoint| self.object(endpoint))
     }
 
-    pub(super) fn object(&self, object: Object) -> Print {
+    pub(super) fn object(&self, object: Object) -> Fingerprint {
         let (creator, k) = self.names.of_object(object);
-        Print::of(Domain::ObjectName).and(self.process(creator)).with(u64::from(k))
+        Fingerprint::of(Domain::ObjectName).and(self.process(creator)).with(u64::from(k))
     }
 
-    fn named(&self, named: Named) -> Option<Print> {
+    fn named(&self, named: Named) -> Option<Fingerprint> {
         match named {
             Named::Process(process) => Some(self.process(process)),
             Named::Object(object) => Some(self.object(object)),
@@ -143,11 +143,11 @@ impl Eye<'_> {
 
     /// A word of a history that says whom it is about.
     fn short(&self, named: Named) -> Option<u64> {
-        if let Named::Nobody = named { Some(0) } else { self.named(named).map(Print::short) }
+        if let Named::Nobody = named { Some(0) } else { self.named(named).map(Fingerprint::short) }
     }
 
     /// None for one that was not followed.
-    pub(super) fn print(&self, print: Print) -> Option<Print> {
+    pub(super) fn print(&self, print: Fingerprint) -> Option<Fingerprint> {
         if self.whose == Whose::Everybody {
             return Some(print);
         }
@@ -166,18 +166,18 @@ pub(super) fn all_looks(
     names: &Names,
     followed: &Followed,
     class: Class,
-    look: impl Fn(&Eye<'_>) -> Option<Print>,
-) -> Option<Box<[Print]>> {
+    look: impl Fn(&Eye<'_>) -> Option<Fingerprint>,
+) -> Option<Box<[Fingerprint]>> {
     let all = std::iter::once(Whose::Nobody).chain((0..class.count).map(Whose::Copy));
     all.map(|whose| look(&Eye { names, followed, class, whose })).collect()
 }
 
 /// The copies that a print mentions, by looks at it.
-pub(super) fn mentioned(looks: &[Print]) -> impl Iterator<Item = u32> {
+pub(super) fn mentioned(looks: &[Fingerprint]) -> impl Iterator<Item = u32> {
     (0..).zip(&looks[1..]).filter(|(_, look)| **look != looks[0]).map(|(place, _)| place)
 }
 
-impl Looks {
+impl SymmetryViews {
     /// An execution begins.
     pub(super) fn reset(&mut self, class: Option<Class>) {
         self.spawns = 0;
@@ -186,7 +186,7 @@ impl Looks {
         }
         *self = Self { class, ..Self::default() };
         // What begins with nothing seen, and what is not there.
-        for value in [Print::default(), Print::of(Domain::Process)] {
+        for value in [Fingerprint::default(), Fingerprint::of(Domain::Process)] {
             self.followed.insert(value, None);
         }
     }
@@ -269,9 +269,9 @@ impl World {
 
     /// A print was made of names and prints: looks at it are made in the same way.
     #[cold]
-    fn follow(&mut self, made: Print, look: impl Fn(&Eye<'_>) -> Option<Print>) {
+    fn follow(&mut self, made: Fingerprint, look: impl Fn(&Eye<'_>) -> Option<Fingerprint>) {
         let Some(class) = self.looks.class else { return };
-        let Looks { followed, .. } = &mut self.looks;
+        let SymmetryViews { followed, .. } = &mut self.looks;
         if followed.contains_key(&made) {
             return;
         }
@@ -290,7 +290,7 @@ impl World {
 
     /// A print that mentions nobody.
     #[inline]
-    pub(super) fn follow_value(&mut self, value: Print) {
+    pub(super) fn follow_value(&mut self, value: Fingerprint) {
         if self.looks.follow() {
             self.looks.followed.entry(value).or_insert(None);
         }
@@ -298,7 +298,13 @@ impl World {
 
     /// What a process has seen after it saw something.
     #[cold]
-    pub(super) fn follow_seen(&mut self, before: Print, (about, kind): (u64, u64), seen: Option<Print>, after: Print) {
+    pub(super) fn follow_seen(
+        &mut self,
+        before: Fingerprint,
+        (about, kind): (u64, u64),
+        seen: Option<Fingerprint>,
+        after: Fingerprint,
+    ) {
         let about = self.looks.named(about, &self.names);
         self.follow(after, |eye| {
             let seen = seen.map_or(Some(None), |seen| eye.print(seen).map(Some))?;
@@ -308,31 +314,33 @@ impl World {
 
     /// The same of something that was put together before.
     #[cold]
-    pub(super) fn follow_and(&mut self, before: Print, what: Print, after: Print) {
+    pub(super) fn follow_and(&mut self, before: Fingerprint, what: Fingerprint, after: Fingerprint) {
         self.follow(after, |eye| Some(eye.print(before)?.and(eye.print(what)?)));
     }
 
     /// That something was seen of a process or object.
     #[cold]
-    pub(super) fn follow_observed(&mut self, what: Print, about: Print, seen: Print) {
+    pub(super) fn follow_observed(&mut self, what: Fingerprint, about: Fingerprint, seen: Fingerprint) {
         let about = self.looks.named(about.short(), &self.names);
-        self.follow(what, |eye| Some(Print::of(Domain::Observation).and(eye.named(about)?).and(eye.print(seen)?)));
+        self.follow(what, |eye| {
+            Some(Fingerprint::of(Domain::Observation).and(eye.named(about)?).and(eye.print(seen)?))
+        });
     }
 
     /// Which of several ops was granted. Joins of copies stand in the order of their spawning, and name whom they join.
     #[cold]
-    pub(super) fn follow_mark(&mut self, what: Print, mark: u64, pending: &Pending) {
+    pub(super) fn follow_mark(&mut self, what: Fingerprint, mark: u64, pending: &Pending) {
         let Some(class) = self.looks.class else { return };
         let joins_copy = matches!(pending.op, Op::Join(child) if self.names.place_of_copy(class, child).is_some());
         let place = u64::from(pending.site.line()) << 32 ^ u64::from(pending.site.column()) << 16;
         self.follow(what, |eye| {
             let is_place = joins_copy && eye.whose != Whose::Everybody;
-            Some(Print::of(Domain::Observation).with(if is_place { place } else { mark }))
+            Some(Fingerprint::of(Domain::Observation).with(if is_place { place } else { mark }))
         });
     }
 
     /// What a spawned process begins with: a copy with what the first of them did.
-    pub(super) fn follow_start(&mut self, child: Process, parent: History, k: u32, local: Print) {
+    pub(super) fn follow_start(&mut self, child: Process, parent: History, k: u32, local: Fingerprint) {
         let is_copy = self.looks.spawns > 0;
         self.looks.spawns = self.looks.spawns.saturating_sub(1);
         let Some(class) = self.looks.class else { return };
@@ -345,28 +353,28 @@ impl World {
             if is_of_class && eye.whose != Whose::Everybody {
                 (history.spawned, number) = (class.first, class.first);
             }
-            Some(Print::of(Domain::Process).and(history.of(Print::default())).with(u64::from(number)))
+            Some(Fingerprint::of(Domain::Process).and(history.of(Fingerprint::default())).with(u64::from(number)))
         });
     }
 
     /// What a process ended with.
     #[cold]
-    pub(super) fn follow_result(&mut self, process: Process, result: Print) {
+    pub(super) fn follow_result(&mut self, process: Process, result: Fingerprint) {
         let history = self.histories[process.index()];
         let status = self.processes[process.index()].status as u64;
-        self.follow(result, |eye| Some(eye.history(&history)?.of(Print::default()).with(status)));
+        self.follow(result, |eye| Some(eye.history(&history)?.of(Fingerprint::default()).with(status)));
     }
 
     /// What a message is.
     #[inline]
-    pub(super) fn follow_message(&mut self, from: Process, to: Object, content: Option<Print>, id: Print) {
+    pub(super) fn follow_message(&mut self, from: Process, to: Object, content: Option<Fingerprint>, id: Fingerprint) {
         if self.looks.follow() {
             self.follow_known_message(from, to, content, id);
         }
     }
 
     #[cold]
-    fn follow_known_message(&mut self, from: Process, to: Object, content: Option<Print>, id: Print) {
+    fn follow_known_message(&mut self, from: Process, to: Object, content: Option<Fingerprint>, id: Fingerprint) {
         let seen = self.histories[from.index()];
         if content.is_some() {
             self.follow_value(id);
@@ -376,13 +384,13 @@ impl World {
     }
 
     /// Copies that have seen the same send the same.
-    fn compare_content(&mut self, from: Process, to: Object, seen: &History, content: Print) {
+    fn compare_content(&mut self, from: Process, to: Object, seen: &History, content: Fingerprint) {
         let Some(class) = self.looks.class else { return };
         let Some(place) = self.names.copy_of(class, from) else { return };
-        let Looks { followed, shapes, .. } = &mut self.looks;
+        let SymmetryViews { followed, shapes, .. } = &mut self.looks;
         let eye = Eye { names: &self.names, followed, class, whose: Whose::Copy(place) };
         let Some(seen) = eye.history(seen) else { return };
-        let place = Print::of(Domain::Copy).and(seen.of(eye.process(from))).and(eye.object(to));
+        let place = Fingerprint::of(Domain::Copy).and(seen.of(eye.process(from))).and(eye.object(to));
         if *shapes.entry(place).or_insert(content) != content {
             self.names.tell_copies_apart(SHAPE);
         }

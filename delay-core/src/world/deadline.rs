@@ -8,7 +8,7 @@
 use super::{
     World,
     access::Place,
-    environment::Happened,
+    environment::EnvironmentEvent,
     fault::Time,
     journal::Act,
     op::Op,
@@ -102,7 +102,7 @@ impl World {
         let time = self.next_deadline()?;
         self.begin_step(Process::CLOCK);
         self.steps += 1;
-        self.happened.push(Happened::Passed(time - self.now));
+        self.happened.push(EnvironmentEvent::Passed(time - self.now));
         self.advance(time);
         self.uses_place(Place::CLOCK, Use::Write);
         Some(Next::Stay(Process::CLOCK))

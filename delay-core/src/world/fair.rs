@@ -12,7 +12,7 @@ use super::{
     environment::{Environment, Move},
 };
 use crate::{
-    hash::Print,
+    hash::Fingerprint,
     ids::{Object, Process},
 };
 
@@ -24,13 +24,13 @@ pub enum Demand {
     /// A pending timer fires: which of its process's it is.
     Timer(Process, u64),
     /// A message that was held back arrives.
-    Late(Object, Print),
+    Late(Object, Fingerprint),
     /// A node that is down and may restart does.
     Restart(Process),
     /// A partition heals.
     Heal,
     /// A message that a waiting receiver could take is taken, or another one with the same content.
-    Message(Object, Print),
+    Message(Object, Fingerprint),
 }
 
 impl Demand {

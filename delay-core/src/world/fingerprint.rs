@@ -7,13 +7,13 @@
 use super::masked;
 use super::{World, contents::print_of_queue, op::Outcomes, words::Delivery};
 use crate::{
-    hash::{Domain, Print},
+    hash::{Domain, Fingerprint},
     ids::{Object, Process, Slot},
 };
 
 impl World {
     /// The fingerprint of the state, between steps.
-    pub fn fingerprint(&mut self) -> Print {
+    pub fn fingerprint(&mut self) -> Fingerprint {
         while let Some(process) = self.stale_processes.pop() {
             let name = self.names.process_print(process);
             #[cfg(feature = "test-hooks")]
@@ -55,12 +55,12 @@ impl World {
 
     /// The order in which queued messages arrived, where the fingerprint leaves it out. It does not decide what can
     /// happen, but it orders the alternatives of a receive.
-    pub fn arrivals(&self) -> Print {
-        self.present_mailboxes.iter().fold(Print::default(), |bag, object| bag.plus(self.arrivals_of(*object)))
+    pub fn arrivals(&self) -> Fingerprint {
+        self.present_mailboxes.iter().fold(Fingerprint::default(), |bag, object| bag.plus(self.arrivals_of(*object)))
     }
 
     /// What one mailbox adds to that.
-    fn arrivals_of(&self, object: Object) -> Print {
+    fn arrivals_of(&self, object: Object) -> Fingerprint {
         let mailbox = &self.mailboxes[object.index()];
         let queue = mailbox.queue.iter().map(|queued| (queued.sender, queued.id));
         self.arrivals_print(object, mailbox.delivery, queue)
@@ -71,12 +71,12 @@ impl World {
         &self,
         object: Object,
         delivery: Delivery,
-        queue: impl ExactSizeIterator<Item = (Process, Print)>,
-    ) -> Print {
+        queue: impl ExactSizeIterator<Item = (Process, Fingerprint)>,
+    ) -> Fingerprint {
         if delivery == Delivery::Fifo || queue.len() < 2 {
-            return Print::default();
+            return Fingerprint::default();
         }
-        let name = Print::of(Domain::Mailbox).and(self.names.object_print(object));
+        let name = Fingerprint::of(Domain::Mailbox).and(self.names.object_print(object));
         queue.fold(name, |print, (sender, id)| print.and(self.names.sender_print(sender)).and(id))
     }
 
@@ -85,8 +85,8 @@ impl World {
         &self,
         object: Object,
         delivery: Delivery,
-        queue: impl Iterator<Item = (Process, Print)> + Clone,
-    ) -> Print {
+        queue: impl Iterator<Item = (Process, Fingerprint)> + Clone,
+    ) -> Fingerprint {
         let name = self.names.object_print(object);
         let print = print_of_queue(delivery, queue.clone(), name, |who| self.names.sender_print(who));
         self.with_arrival(object, print, queue)
@@ -96,18 +96,18 @@ impl World {
     pub(super) fn with_arrival(
         &self,
         object: Object,
-        print: Print,
-        queue: impl Iterator<Item = (Process, Print)>,
-    ) -> Print {
+        print: Fingerprint,
+        queue: impl Iterator<Item = (Process, Fingerprint)>,
+    ) -> Fingerprint {
         if !self.names.shows_arrival(object) {
             return print;
         }
         // A receive that does not wait has shown their order.
-        print.plus(queue.fold(Print::of(Domain::Queue), |print, (_, id)| print.and(id)))
+        print.plus(queue.fold(Fingerprint::of(Domain::Queue), |print, (_, id)| print.and(id)))
     }
 
     /// The parts that are cheap enough to compute anew.
-    fn rest(&self) -> Print {
+    fn rest(&self) -> Fingerprint {
         let Self {
             sum,
             sleepers,
@@ -161,7 +161,7 @@ impl World {
             // Constant for a search, or of the running step.
             splitting: _,
             // A function of who watches.
-            is_lane_open: _,
+            is_fast_path_open: _,
             // Constant for a search.
             tells_sent: _,
             // Whether any op is behind another, which stands with its process.
@@ -182,24 +182,24 @@ impl World {
         #[cfg(feature = "test-hooks")]
         let stores = self.unless(masked::Part::Storage, stores);
         if !stores.is_empty() {
-            print = Print::of(Domain::Store).and(print).and(self.stores_print());
+            print = Fingerprint::of(Domain::Store).and(print).and(self.stores_print());
         }
         if self.reads_clock() {
-            print = Print::of(Domain::Clock).and(print).with(*now);
+            print = Fingerprint::of(Domain::Clock).and(print).with(*now);
         }
         self.environment_print(print)
     }
 
     /// The parts, and what is to be chosen first.
     pub(super) fn print_of_rest(
-        sum: Print,
+        sum: Fingerprint,
         choosing: &[(Process, Slot, Outcomes)],
-        name: impl Fn(Process) -> Print,
-    ) -> Print {
+        name: impl Fn(Process) -> Fingerprint,
+    ) -> Fingerprint {
         let mut print = sum;
         for (process, _, outcomes) in choosing {
             let who = name(*process);
-            print = Print::of(Domain::Choosing)
+            print = Fingerprint::of(Domain::Choosing)
                 .and(print)
                 .and(who)
                 .with(u64::from(outcomes.count) | u64::from(outcomes.is_committed) << 32);
@@ -208,11 +208,11 @@ impl World {
     }
 
     /// The pending timers.
-    pub(super) fn timers_print(&self) -> Print {
+    pub(super) fn timers_print(&self) -> Fingerprint {
         // Pitfall B.11: deadlines are relative, since absolute time would make every state different.
-        self.sleepers.iter().fold(Print::default(), |bag, sleeper| {
+        self.sleepers.iter().fold(Fingerprint::default(), |bag, sleeper| {
             let who = self.names.process_print(sleeper.0);
-            let timer = Print::of(Domain::Clock)
+            let timer = Fingerprint::of(Domain::Clock)
                 .and(who)
                 .with(self.op_mark(sleeper.0, sleeper.1) ^ u64::from(!self.may_fire(*sleeper)) << 63);
             bag.plus(timer.with(self.deadline(*sleeper).wrapping_sub(self.now)))
@@ -221,6 +221,6 @@ impl World {
 }
 
 /// The fingerprint with that of pending timers.
-pub(super) fn with_timers(print: Print, timers: Print) -> Print {
-    Print::of(Domain::Clock).and(print).and(timers)
+pub(super) fn with_timers(print: Fingerprint, timers: Fingerprint) -> Fingerprint {
+    Fingerprint::of(Domain::Clock).and(print).and(timers)
 }

@@ -2,12 +2,12 @@
 //!
 //! Invariant: between two [`Act::Answered`] the acts of a process are a function of its state before them; what it was told by
 //! the World stands in the answers. An act that is not a function of that, or that nobody has taught to be done again, makes
-//! the World say so (`beyond.rs`).
+//! the World say so (`live_only.rs`).
 
 use super::{
     World,
     fault::{Faults, Mail, Rule},
-    look::Look,
+    look::MailboxQuery,
     mailbox::Reception,
     op::{Immediate, Op, Site},
     order::Slots,
@@ -16,7 +16,7 @@ use super::{
     words::{Delivery, Keeps},
 };
 use crate::{
-    hash::{Domain, Print},
+    hash::{Domain, Fingerprint},
     ids::{Object, Process, Slot},
 };
 
@@ -50,11 +50,11 @@ pub enum Act {
     /// It made a mailbox an endpoint, whose messages can be copied or not.
     JoinNetwork(Object, bool),
     /// It registered a monitor.
-    AddMonitor(Print, bool),
+    AddMonitor(Fingerprint, bool),
     /// It set a budget for faults.
     AddBudget(Faults),
     /// It opened a store of its node.
-    OpenStore(Print, Keeps),
+    OpenStore(Fingerprint, Keeps),
     /// It looked at what it waits for.
     LookAtWait(Slot),
     /// It asked for some ops before others.
@@ -97,11 +97,11 @@ pub enum Act {
     /// It dropped one.
     DropSender(Object),
     /// It sent without waiting, and saw whether it could.
-    SendNow(Object, Option<Print>),
+    SendNow(Object, Option<Fingerprint>),
     /// It reserved without waiting, and saw whether it could.
     ReserveNow(Object),
     /// It sent through a permit.
-    SendReserved(Object, Option<Print>),
+    SendReserved(Object, Option<Fingerprint>),
     /// It gave a permit back.
     Release(Object),
     /// It received without waiting, and saw what.
@@ -115,7 +115,7 @@ pub enum Act {
     /// It dropped a receiver, and with it what was queued.
     ReceiverGone(Object, Reception),
     /// It forgot what it had seen.
-    Checkpoint(Print),
+    Checkpoint(Fingerprint),
     /// It drew a random number.
     Draw(u64),
     /// It told the explorer something.
@@ -127,13 +127,13 @@ pub enum Act {
     /// It announced something that a monitor hears.
     Announce,
     /// It brought a monitor into a state.
-    SetMonitor(usize, Print, bool),
+    SetMonitor(usize, Fingerprint, bool),
     /// It did something with what processes share other than mailboxes.
     Shared(SharedAct),
     /// It looked at a mailbox, and saw a number.
-    LookAt(Object, Look),
+    LookAt(Object, MailboxQuery),
     /// It showed a value under a name to the invariants.
-    Observe(Print, Print),
+    Observe(Fingerprint, Fingerprint),
     /// What the World told it at the act before.
     Answered(u64),
 }
@@ -226,7 +226,7 @@ impl Journal {
 impl World {
     /// Does what the actor did before. Says what it was told, or whom it spawned.
     #[inline]
-    pub fn do_again(&mut self, act: Act) -> Told {
+    pub fn do_again(&mut self, act: Act) -> Answer {
         let actor = self.actor;
         match act {
             Act::Wait(op, site) => _ = self.wait(op, site),
@@ -236,62 +236,62 @@ impl World {
             Act::Point(class) => {
                 let is_interrupted = self.point(class);
                 if self.has_splits() {
-                    return Told::Answer(u64::from(is_interrupted));
+                    return Answer::Value(u64::from(is_interrupted));
                 }
             }
             Act::Attempt(slot) => {
                 self.attempt(slot);
-                return Told::Answer(self.local_of(actor).short());
+                return Answer::Value(self.local_of(actor).short());
             }
 
             Act::Interrupt => self.interrupt(),
             Act::ReportTo(process, object) => self.report_to(process, object),
             Act::Cancel(slot) => self.cancel(actor, slot),
-            Act::Spawn(site) => return Told::Spawned(self.spawn(site)),
+            Act::Spawn(site) => return Answer::Spawned(self.spawn(site)),
             Act::Copies(count) => self.declare_copies(count),
             Act::AddHandle(process) => self.add_handle(process),
-            Act::ReleaseHandle(process) => return Told::Answer(u64::from(self.release_handle(process))),
+            Act::ReleaseHandle(process) => return Answer::Value(u64::from(self.release_handle(process))),
             Act::Abort(process, site) => self.abort(process, site),
             Act::Create { delivery, capacity, one_message } => _ = self.create(delivery, capacity, one_message),
-            Act::Bind(object) => return Told::Answer(u64::from(self.bind(object))),
+            Act::Bind(object) => return Answer::Value(u64::from(self.bind(object))),
             Act::AddSender(object) => self.add_sender(object),
             Act::DropSender(object) => self.drop_sender(object),
-            Act::SendNow(to, content) => return Told::Answer(told(self.send_now(to, content))),
-            Act::ReserveNow(to) => return Told::Answer(self.reserve_now(to).err().map_or(0, told)),
+            Act::SendNow(to, content) => return Answer::Value(told(self.send_now(to, content))),
+            Act::ReserveNow(to) => return Answer::Value(self.reserve_now(to).err().map_or(0, told)),
             Act::SendReserved(to, content) => _ = self.send_reserved(to, content),
             Act::Release(object) => self.release(object),
             Act::ReceiveNow(from) => {
                 self.receive_now(from);
-                return Told::Answer(self.local_of(actor).short());
+                return Answer::Value(self.local_of(actor).short());
             }
-            Act::LookAtProcess(process) => return Told::Answer(self.look_at_process(process) as u64),
+            Act::LookAtProcess(process) => return Answer::Value(self.look_at_process(process) as u64),
             Act::JoinNow(process) => {
                 self.join_now(process);
-                return Told::Answer(self.local_of(actor).short());
+                return Answer::Value(self.local_of(actor).short());
             }
             Act::Close(object) => self.close(object),
             Act::ReceiverGone(object, reception) => {
                 let queued = self.queued_print(object);
                 let gone = self.receiver_gone(object, reception);
-                return Told::Answer(queued ^ u64::from(gone));
+                return Answer::Value(queued ^ u64::from(gone));
             }
             Act::Checkpoint(state) => _ = self.checkpoint(state),
             Act::Draw(seed) => _ = self.draw(seed),
             Act::Call(process, value) => self.call(process, value),
-            Act::CountMonitors => return Told::Answer(self.count_monitors() as u64),
-            Act::AskMonitor(monitor) => return Told::Answer(self.ask_monitor(monitor)),
+            Act::CountMonitors => return Answer::Value(self.count_monitors() as u64),
+            Act::AskMonitor(monitor) => return Answer::Value(self.ask_monitor(monitor)),
             Act::Announce => self.announce(),
             Act::SetMonitor(monitor, state, is_hot) => self.set_monitor(monitor, state, is_hot),
             Act::Observe(name, value) => self.observe_value(name, value),
             Act::Shared(act) => return self.do_shared_again(act),
-            Act::LookAt(object, look) => return Told::Answer(self.look(object, look)),
+            Act::LookAt(object, look) => return Answer::Value(self.look(object, look)),
             act => return self.do_again_in_environment(act),
         }
-        Told::Nothing
+        Answer::Nothing
     }
 
     /// The same for clocks, nodes, stores and the set-up.
-    fn do_again_in_environment(&mut self, act: Act) -> Told {
+    fn do_again_in_environment(&mut self, act: Act) -> Answer {
         match act {
             Act::Sleep(span, site) => _ = self.wait(Op::Sleep(self.actors_now().saturating_add(span)), site),
             Act::Expire(slot) => self.expire(slot),
@@ -305,13 +305,13 @@ impl World {
             Act::AddNode(root, mail, rule) => self.add_node(root, mail, rule),
             Act::AddNodeHandle(root) => self.add_node_handle(root),
             Act::ReleaseNodeHandle(root) => self.release_node_handle(root),
-            Act::LookAtNode(root) => return Told::Answer(u64::from(self.look_at_node(root))),
+            Act::LookAtNode(root) => return Answer::Value(u64::from(self.look_at_node(root))),
             Act::WatchConnection(signal, to) => self.watch_connection(signal, to),
             Act::ForgetConnection(signal) => self.forget_connection(signal),
             Act::OpenStore(name, keeps) => _ = self.open_store(name, keeps),
             act => crate::bug!("{act:?} cannot be done again"),
         }
-        Told::Nothing
+        Answer::Nothing
     }
 
     /// Whether an act is about a node or a store that this execution does not have.
@@ -341,41 +341,41 @@ impl World {
     /// From here on, what the actor does is written down.
     #[inline]
     pub fn open_journal(&mut self) {
-        self.close_lane();
+        self.close_fast_path();
         self.journal.open();
     }
 
     /// All a process has seen, which tells what it was told just now.
     #[inline]
-    pub(super) fn local_of(&self, process: Process) -> Print {
+    pub(super) fn local_of(&self, process: Process) -> Fingerprint {
         self.histories[process.index()].local
     }
 
     /// What is in a mailbox, for one who drops it.
     pub(super) fn queued_print(&self, object: Object) -> u64 {
         let queue = &self.mailboxes[object.index()].queue;
-        queue.iter().fold(Print::of(Domain::Mailbox), |print, queued| print.and(queued.id)).short()
+        queue.iter().fold(Fingerprint::of(Domain::Mailbox), |print, queued| print.and(queued.id)).short()
     }
 
     /// Which slots timers and queues name. A combinator that polls in random order fills others each time.
-    pub(crate) fn named_slots(&self) -> Print {
+    pub(crate) fn named_slots(&self) -> Fingerprint {
         let slots = self.present.iter().flat_map(|process| self.process(*process).pending.iter().zip(0..));
         let named =
             slots.filter(|(pending, _)| pending.is_in_use() && matches!(pending.op, Op::Sleep(_) | Op::Shared { .. }));
-        named.fold(Print::default(), |print, (pending, slot)| print.with(pending.mark()).with(slot))
+        named.fold(Fingerprint::default(), |print, (pending, slot)| print.with(pending.mark()).with(slot))
     }
 
     /// Where a process stands, as far as it can tell: all it has seen, and where it keeps what it waits for. What it does next is a
     /// function of this.
     #[inline]
-    pub fn place_of(&self, process: Process) -> Print {
+    pub fn place_of(&self, process: Process) -> Fingerprint {
         let state = &self.processes[process.index()];
         let history = &self.histories[process.index()];
         let mut seen = history.of(self.names.process_print(process));
-        if history.made != Print::default() {
+        if history.made != Fingerprint::default() {
             seen = seen.and(history.made);
         }
-        if self.notes.late_set_up != Print::default() {
+        if self.notes.late_set_up != Fingerprint::default() {
             seen = seen.and(self.notes.late_set_up);
         }
         if self.reads_clock() {
@@ -397,11 +397,11 @@ impl World {
 
 /// What an act brought.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Told {
+pub enum Answer {
     /// Nothing the process could see.
     Nothing,
     /// It saw this.
-    Answer(u64),
+    Value(u64),
     /// A process that has to be polled for the first time.
     Spawned(Process),
 }

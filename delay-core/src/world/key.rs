@@ -3,14 +3,14 @@
 use super::{
     World,
     contents::print_of_queue,
-    copies::{Eye, Looks, SHAPE, Summand, UNFOLLOWED, Whose, all_looks, mentioned},
+    copies::{Eye, SHAPE, Summand, SymmetryViews, UNFOLLOWED, Whose, all_looks, mentioned},
     op::{Op, Outcomes, Pending},
     parts::Rest,
     process::Status,
     words::Delivery,
 };
 use crate::{
-    hash::{Domain, Print},
+    hash::{Domain, Fingerprint},
     ids::{Object, Process, Slot},
     name::{Class, Names},
 };
@@ -24,7 +24,7 @@ const PAIR: &str = "a message that may overtake others comes from two of them";
 
 impl World {
     /// The fingerprint of the state; the same for states that differ only in which copy is which, where copies are exchanged.
-    pub fn key(&mut self) -> Print {
+    pub fn key(&mut self) -> Fingerprint {
         let print = self.fingerprint();
         let (true, Some(class)) = (self.looks.follow(), self.names.exchanged()) else { return print };
         let mut looks = std::mem::take(&mut self.looks);
@@ -36,7 +36,7 @@ impl World {
         })
     }
 
-    fn key_by(&self, looks: &mut Looks, class: Class) -> Result<Print, &'static str> {
+    fn key_by(&self, looks: &mut SymmetryViews, class: Class) -> Result<Fingerprint, &'static str> {
         if !self.is_followed_whole() {
             return Err(UNFOLLOWED);
         }
@@ -58,19 +58,19 @@ impl World {
             let print = self.monitor_print(monitor);
             sums.add(print, looks.part(print, |_| Ok(Summand::Same))?);
         }
-        for value in self.shown.values.iter().filter(|value| **value != Print::default()) {
+        for value in self.shown.values.iter().filter(|value| **value != Fingerprint::default()) {
             sums.add(*value, looks.part(*value, |_| Ok(Summand::Same))?);
         }
         Ok(self.key_of(&sums, looks, class, &self.choosing))
     }
 
     /// The key of a state elsewhere, by the prints of its parts, its queues, and its rest. None if no look was made at one of its parts.
-    pub fn key_elsewhere<Q: Iterator<Item = (Process, Print)>>(
+    pub fn key_elsewhere<Q: Iterator<Item = (Process, Fingerprint)>>(
         &mut self,
-        parts: impl Iterator<Item = Print>,
-        queues: impl Iterator<Item = (Object, Print, Delivery, Q)>,
+        parts: impl Iterator<Item = Fingerprint>,
+        queues: impl Iterator<Item = (Object, Fingerprint, Delivery, Q)>,
         rest: Option<&Rest>,
-    ) -> Option<Print> {
+    ) -> Option<Fingerprint> {
         let class = self.names.exchanged()?;
         let mut sums = Sums::of(class);
         for print in parts {
@@ -85,18 +85,18 @@ impl World {
     }
 
     /// What the messages of a mailbox add.
-    fn add_queue<Q: Iterator<Item = (Process, Print)>>(
+    fn add_queue<Q: Iterator<Item = (Process, Fingerprint)>>(
         &self,
-        looks: &mut Looks,
+        looks: &mut SymmetryViews,
         class: Class,
         sums: &mut Sums,
-        (object, print, delivery, queue): (Object, Print, Delivery, Q),
+        (object, print, delivery, queue): (Object, Fingerprint, Delivery, Q),
     ) -> Result<(), &'static str> {
         if !looks.queues.contains_key(&print) {
             if looks.queues.len() > QUEUES_MAX {
                 looks.queues.clear();
             }
-            let queue: Vec<(Process, Print)> = queue.collect();
+            let queue: Vec<(Process, Fingerprint)> = queue.collect();
             let summand = self.at_queue(looks, class, (object, print), delivery, &queue)?;
             looks.queues.insert(print, summand);
         }
@@ -104,31 +104,37 @@ impl World {
         Ok(())
     }
 
-    fn key_of(&self, sums: &Sums, looks: &Looks, class: Class, choosing: &[(Process, Slot, Outcomes)]) -> Print {
-        let mut keys = Print::default();
+    fn key_of(
+        &self,
+        sums: &Sums,
+        looks: &SymmetryViews,
+        class: Class,
+        choosing: &[(Process, Slot, Outcomes)],
+    ) -> Fingerprint {
+        let mut keys = Fingerprint::default();
         for (place, (each, own)) in (0..).zip(sums.each.iter().zip(&sums.own)) {
             let eye = Eye { names: &self.names, followed: &looks.followed, class, whose: Whose::Copy(place) };
             let rest = Self::print_of_rest(sums.same.plus(*each), choosing, |who| eye.process(who));
-            keys = keys.plus(Print::of(Domain::Copy).and(rest).and(*own));
+            keys = keys.plus(Fingerprint::of(Domain::Copy).and(rest).and(*own));
         }
-        Print::of(Domain::Copy).and(keys)
+        Fingerprint::of(Domain::Copy).and(keys)
     }
 
     /// Whether looks can be made at all that a state is made of. Where shared objects are made, that was seen.
     fn is_followed_whole(&self) -> bool {
-        let print = Print::default();
+        let print = Fingerprint::default();
         self.sleepers.is_empty()
             && self.stores.is_empty()
             && !self.reads_clock()
             && self.environment_print(print) == print
     }
 
-    fn at_state(&self, looks: &Looks, class: Class, process: Process) -> Result<Summand, &'static str> {
+    fn at_state(&self, looks: &SymmetryViews, class: Class, process: Process) -> Result<Summand, &'static str> {
         let state = &self.processes[process.index()];
         looks.at_part(&self.names, class, process, state.print, |eye| Some(state.fingerprint(eye.process(process))))
     }
 
-    fn at_history(&self, looks: &mut Looks, class: Class, process: Process) -> Result<Summand, &'static str> {
+    fn at_history(&self, looks: &mut SymmetryViews, class: Class, process: Process) -> Result<Summand, &'static str> {
         let history = &self.histories[process.index()];
         let look = |eye: &Eye<'_>| Some(eye.history(history)?.fingerprint(eye.process(process)));
         let summand = looks.at_part(&self.names, class, process, history.print, look)?;
@@ -144,15 +150,15 @@ impl World {
     }
 
     /// What a process waits for, or that it has ended: a function of what it has seen. None where others have a say.
-    fn shape(&self, process: Process, eye: &Eye<'_>) -> Option<Print> {
+    fn shape(&self, process: Process, eye: &Eye<'_>) -> Option<Fingerprint> {
         let state = &self.processes[process.index()];
         let is_foreign = state.cancelled || state.status == Status::Cancelled;
         if is_foreign || state.is_live() && state.waiting().next().is_none() {
             return None;
         }
-        let mut bag = Print::default().with(state.status as u64);
+        let mut bag = Fingerprint::default().with(state.status as u64);
         for Pending { op, site, .. } in state.waiting() {
-            let kind = Print::of_value(Domain::Copy, &std::mem::discriminant(op));
+            let kind = Fingerprint::of_value(Domain::Copy, &std::mem::discriminant(op));
             let what = match op {
                 Op::Start | Op::Woken => return None,
                 Op::Send { to, content, .. } => {
@@ -161,7 +167,7 @@ impl World {
                 }
                 Op::Reserve(object) | Op::Receive(object) | Op::Closed(object) => kind.and(eye.object(*object)),
                 Op::Join(child) => kind.and(eye.process(*child)),
-                Op::Choose(outcomes) => kind.and(Print::of_value(Domain::Copy, outcomes)),
+                Op::Choose(outcomes) => kind.and(Fingerprint::of_value(Domain::Copy, outcomes)),
                 _ => kind,
             };
             bag = bag.plus(what.with(u64::from(site.line()) << 32 | u64::from(site.column())));
@@ -169,7 +175,7 @@ impl World {
         Some(bag)
     }
 
-    fn at_mailbox(&self, looks: &Looks, class: Class, object: Object) -> Result<Summand, &'static str> {
+    fn at_mailbox(&self, looks: &SymmetryViews, class: Class, object: Object) -> Result<Summand, &'static str> {
         let mailbox = &self.mailboxes[object.index()];
         if mailbox.host.is_some() {
             return Err(UNFOLLOWED);
@@ -181,11 +187,11 @@ impl World {
 
     fn at_queue(
         &self,
-        looks: &Looks,
+        looks: &SymmetryViews,
         class: Class,
-        (object, print): (Object, Print),
+        (object, print): (Object, Fingerprint),
         delivery: Delivery,
-        queue: &[(Process, Print)],
+        queue: &[(Process, Fingerprint)],
     ) -> Result<Summand, &'static str> {
         let creator = self.names.of_object(object).0;
         let is_bag = delivery != Delivery::Fifo && class.count > 2;
@@ -194,7 +200,7 @@ impl World {
         }
         looks.at_part(&self.names, class, creator, print, |eye| {
             let seen = queue.iter().map(|(sender, id)| Some((*sender, eye.print(*id)?)));
-            let seen: Vec<(Process, Print)> = seen.collect::<Option<_>>()?;
+            let seen: Vec<(Process, Fingerprint)> = seen.collect::<Option<_>>()?;
             let contents = print_of_queue(delivery, seen.iter().copied(), eye.object(object), |who| eye.sender(who));
             Some(self.with_arrival(object, contents, seen.iter().copied()))
         })
@@ -203,10 +209,10 @@ impl World {
     /// Messages whose order does not count mention one block each, or what one sender has sent does.
     fn see_messages_apart(
         &self,
-        looks: &Looks,
+        looks: &SymmetryViews,
         class: Class,
         delivery: Delivery,
-        queue: &[(Process, Print)],
+        queue: &[(Process, Fingerprint)],
     ) -> Result<(), &'static str> {
         for (place, (sender, _)) in queue.iter().enumerate() {
             let mut copies: BTreeSet<u32> = self.names.copy_of(class, self.names.holder(*sender)).into_iter().collect();
@@ -228,19 +234,19 @@ impl World {
 
 /// What each copy sees of a state, summed up.
 struct Sums {
-    same: Print,
-    each: Vec<Print>,
-    own: Vec<Print>,
+    same: Fingerprint,
+    each: Vec<Fingerprint>,
+    own: Vec<Fingerprint>,
 }
 
 impl Sums {
     fn of(class: Class) -> Self {
-        let nothing = vec![Print::default(); class.count as usize];
-        Self { same: Print::default(), each: nothing.clone(), own: nothing }
+        let nothing = vec![Fingerprint::default(); class.count as usize];
+        Self { same: Fingerprint::default(), each: nothing.clone(), own: nothing }
     }
 
     #[inline]
-    fn add(&mut self, print: Print, summand: &Summand) {
+    fn add(&mut self, print: Fingerprint, summand: &Summand) {
         match summand {
             Summand::Same => self.same = self.same.plus(print),
             Summand::Each(prints) => {
@@ -254,11 +260,11 @@ impl Sums {
     }
 }
 
-impl Looks {
+impl SymmetryViews {
     /// What a part with this print adds.
     fn part(
         &mut self,
-        print: Print,
+        print: Fingerprint,
         make: impl FnOnce(&mut Self) -> Result<Summand, &'static str>,
     ) -> Result<&Summand, &'static str> {
         if !self.parts.contains_key(&print) {
@@ -274,8 +280,8 @@ impl Looks {
         names: &Names,
         class: Class,
         whose: Process,
-        print: Print,
-        look: impl Fn(&Eye<'_>) -> Option<Print>,
+        print: Fingerprint,
+        look: impl Fn(&Eye<'_>) -> Option<Fingerprint>,
     ) -> Result<Summand, &'static str> {
         let looks = all_looks(names, &self.followed, class, look).ok_or(UNFOLLOWED)?;
         let Some(place) = names.copy_of(class, whose) else {

@@ -3,16 +3,16 @@
 use super::{
     World,
     access::Kind,
-    beyond::Beyond,
     journal::Act,
+    live_only::LiveOnlyReason,
     mailbox::Mailbox,
     split::race::{Aspect, Use},
 };
-use crate::{hash::Print, ids::Object};
+use crate::{hash::Fingerprint, ids::Object};
 
 /// What a process looks at, of what can be said of a mailbox in a number.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Look {
+pub enum MailboxQuery {
     /// How many more messages fit.
     Room,
     /// How many are queued.
@@ -29,7 +29,7 @@ pub enum Look {
     IsOver,
 }
 
-impl Look {
+impl MailboxQuery {
     fn aspects(self) -> &'static [Aspect] {
         match self {
             Self::Room => &[Aspect::Room],
@@ -57,7 +57,7 @@ impl Look {
 
 impl World {
     /// Looks at a mailbox without changing it; what is seen is an observation.
-    pub fn look(&mut self, object: Object, look: Look) -> u64 {
+    pub fn look(&mut self, object: Object, look: MailboxQuery) -> u64 {
         self.journal.note(|| Act::LookAt(object, look));
         let seen = look.at(&self.mailboxes[object.index()]);
         for aspect in look.aspects() {
@@ -70,7 +70,7 @@ impl World {
 
     /// Looks at a number that stands elsewhere; what is seen is an observation.
     pub fn look_beyond(&mut self, object: Object, seen: u64) -> u64 {
-        self.beyond_step(Beyond::Looks);
+        self.beyond_step(LiveOnlyReason::Looks);
         self.see(object, seen);
         seen
     }
@@ -78,7 +78,7 @@ impl World {
     fn see(&mut self, object: Object, seen: u64) {
         self.touch_object(object, Kind::Look);
         self.shared_op_on(object);
-        self.follow_value(Print::default().with(seen));
-        self.observe_of(self.names.object_print(object), Print::default().with(seen));
+        self.follow_value(Fingerprint::default().with(seen));
+        self.observe_of(self.names.object_print(object), Fingerprint::default().with(seen));
     }
 }

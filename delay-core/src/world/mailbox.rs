@@ -5,14 +5,14 @@
 
 use super::{
     fault::Rule,
-    looked::Looked,
     queue::Queue,
+    read_set::ReadSet,
     tracked::Assign,
     waiters::{Line, Waiters},
     words::Delivery,
 };
 use crate::{
-    hash::{Domain, Print},
+    hash::{Domain, Fingerprint},
     ids::{Message, Object, Process},
     name::Names,
 };
@@ -38,7 +38,7 @@ pub struct Queued {
     /// Which budget its faults are taken from.
     pub(super) rule: Rule,
     /// What it is: content where the user gave a fingerprint, else its origin.
-    pub id: Print,
+    pub id: Fingerprint,
 }
 
 /// The state of one mailbox.
@@ -76,7 +76,7 @@ pub struct Mailbox {
     /// See `backlog.rs`.
     pub(super) backlog: Vec<(Process, u64)>,
     /// Cached part of the state's fingerprint, and whether it must be computed anew.
-    pub(super) print: Print,
+    pub(super) print: Fingerprint,
     pub(super) stale: bool,
 }
 
@@ -115,7 +115,7 @@ impl Assign for Mailbox {
 }
 
 impl Mailbox {
-    pub(super) fn new(object: Object, looked: Looked) -> Self {
+    pub(super) fn new(object: Object, looked: ReadSet) -> Self {
         Self {
             delivery: Delivery::Fifo,
             capacity: u32::MAX,
@@ -133,7 +133,7 @@ impl Mailbox {
             readers: Waiters::new(Line::readers(object), looked.clone()),
             writers: Waiters::new(Line::writers(object), looked),
             backlog: Vec::new(),
-            print: Print::default(),
+            print: Fingerprint::default(),
             stale: false,
         }
     }
@@ -162,7 +162,7 @@ impl Mailbox {
         (*d, *c, *senders, *reserved, *closed, *abandoned, *reader) = (delivery, capacity, 1, 0, false, false, None);
         (*is_networked, *copies, *is_bound, *host) = (false, false, false, None);
         *is_straight = delivery == Delivery::Fifo && capacity == u32::MAX;
-        (*print, *stale) = (Print::default(), false);
+        (*print, *stale) = (Fingerprint::default(), false);
         queue.clear();
         readers.reset();
         writers.reset();
@@ -351,7 +351,7 @@ impl Mailbox {
     }
 
     /// What the future depends on, but for the contents: who is gone.
-    pub(super) fn fingerprint(&self, name: Print, names: &Names) -> Print {
+    pub(super) fn fingerprint(&self, name: Fingerprint, names: &Names) -> Fingerprint {
         let Self {
             delivery: _,
             capacity: _,
@@ -375,7 +375,7 @@ impl Mailbox {
         // Pitfall B.19: closing enables a receiver and fails a sender.
         let flags =
             u64::from(*closed) | u64::from(*abandoned) << 1 | u64::from(*is_bound) << 2 | u64::from(*reserved) << 3;
-        let print = Print::of(Domain::Mailbox).and(name).with(flags);
+        let print = Fingerprint::of(Domain::Mailbox).and(name).with(flags);
         let print =
             backlog.iter().fold(print, |print, (process, mark)| print.and(names.process_print(*process)).with(*mark));
         host.map_or(print, |node| print.and(names.process_print(node)))
@@ -388,12 +388,12 @@ mod tests {
     use crate::world::contents::print_of_queue;
 
     fn queued(number: u32, sender: u32, content: u64) -> Queued {
-        let id = Print::of(Domain::Message).with(content);
+        let id = Fingerprint::of(Domain::Message).with(content);
         Queued { message: Message(number), arrival: number, sender: Process::new(sender), rule: Rule::TEST, id }
     }
 
     fn mailbox(delivery: Delivery, messages: &[Queued]) -> Mailbox {
-        let mut mailbox = Mailbox::new(Object::new(0), Looked::default());
+        let mut mailbox = Mailbox::new(Object::new(0), ReadSet::default());
         mailbox.reset(delivery, u32::MAX);
         for message in messages {
             mailbox.queue.push_back(*message);
@@ -420,7 +420,7 @@ mod tests {
         };
         let print = |delivery, messages: &[Queued]| {
             let queue = messages.iter().map(|queued| (queued.sender, queued.id));
-            print_of_queue(delivery, queue, Print::of(Domain::ObjectName), |who| names.process_print(who))
+            print_of_queue(delivery, queue, Fingerprint::of(Domain::ObjectName), |who| names.process_print(who))
         };
         let one = [queued(0, 0, 1), queued(1, 1, 2)];
         let two = [queued(0, 1, 2), queued(1, 0, 1)];

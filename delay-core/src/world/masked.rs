@@ -5,7 +5,7 @@
 
 use super::{World, history::History};
 use crate::{
-    hash::{Domain, Print},
+    hash::{Domain, Fingerprint},
     ids::{Object, Process},
 };
 
@@ -60,37 +60,37 @@ impl World {
         if self.masks(part) { &[] } else { list }
     }
 
-    pub(super) fn masked_name(&self, process: Process, name: Print) -> Print {
+    pub(super) fn masked_name(&self, process: Process, name: Fingerprint) -> Fingerprint {
         if !self.masks(Part::Names) {
             return name;
         }
         let order = self.present.iter().position(|other| *other == process);
-        Print::of(Domain::Process).with(order.unwrap_or(0) as u64)
+        Fingerprint::of(Domain::Process).with(order.unwrap_or(0) as u64)
     }
 
     pub(super) fn masked_history(&self, history: History) -> History {
         if self.masks(Part::Counters) { History::begin(history.local) } else { history }
     }
 
-    pub(super) fn masked_shared(&self, object: Object, print: Print) -> Print {
+    pub(super) fn masked_shared(&self, object: Object, print: Fingerprint) -> Fingerprint {
         if self.masks(Part::Version) {
             return self.shared(object).without_version().fingerprint(self.names.object_print(object), &self.names);
         }
         print
     }
 
-    pub(super) fn masked_mailbox(&self, object: Object, print: Print) -> Print {
+    pub(super) fn masked_mailbox(&self, object: Object, print: Fingerprint) -> Fingerprint {
         let mailbox = &self.mailboxes[object.index()];
-        let kept = Print::of(Domain::Mailbox).and(self.names.object_print(object));
-        let contents = mailbox.queue.iter().map(|queued| Print::of(Domain::Mailbox).and(queued.id));
+        let kept = Fingerprint::of(Domain::Mailbox).and(self.names.object_print(object));
+        let contents = mailbox.queue.iter().map(|queued| Fingerprint::of(Domain::Mailbox).and(queued.id));
         if self.masks(Part::Order) {
-            return kept.and(contents.fold(Print::default(), Print::plus));
+            return kept.and(contents.fold(Fingerprint::default(), Fingerprint::plus));
         }
         if self.masks(Part::Multiplicity) {
             return kept.with(contents.fold(0, |all, print| all ^ print.short()));
         }
         if self.masks(Part::Closed) {
-            return kept.and(contents.fold(kept, Print::and));
+            return kept.and(contents.fold(kept, Fingerprint::and));
         }
         print
     }

@@ -1,7 +1,7 @@
 //! The World: the paper's program state S as pure data.
 //!
 //! It holds ids only: no user value, no future, no clock, no I/O. Every controlled object's semantics stands here,
-//! once; what most steps do a second time, for speed (`lane.rs`). Live execution asks it what a choice does ([`World::grant`]) and tells it what the process did next (the
+//! once; what most steps do a second time, for speed (`fast_path.rs`). Live execution asks it what a choice does ([`World::grant`]) and tells it what the process did next (the
 //! methods of `act.rs`).
 //!
 //! Invariants:
@@ -16,7 +16,6 @@ mod act;
 #[cfg(feature = "test-hooks")]
 pub mod as_set;
 mod backlog;
-pub mod beyond;
 mod choice;
 mod clock;
 mod connection;
@@ -26,14 +25,14 @@ mod deadline;
 mod ends;
 pub mod environment;
 mod fair;
+mod fast_path;
 pub mod fault;
 mod fingerprint;
 pub mod history;
 pub mod journal;
 mod key;
-mod lane;
+pub mod live_only;
 pub mod look;
-mod looked;
 pub mod mailbox;
 #[cfg(feature = "test-hooks")]
 pub mod masked;
@@ -48,6 +47,7 @@ pub mod parts;
 pub mod premises;
 pub mod process;
 mod queue;
+mod read_set;
 mod refresh;
 mod refused;
 pub mod shared;
@@ -63,26 +63,26 @@ pub mod words;
 
 use crate::{
     explorer::Event,
-    hash::Print,
+    hash::Fingerprint,
     ids::{Object, Process, Slot},
     name::{Names, Point},
 };
 use access::Accesses;
 pub use choice::Choice;
 pub use clock::Clocks;
-use copies::Looks;
-use environment::{Environment, Happened};
+use copies::SymmetryViews;
+use environment::{Environment, EnvironmentEvent};
 pub use fair::{Demand, Lacking};
+pub use fast_path::{After, FAST_SLOT};
 use history::History;
 use journal::Journal;
-pub use lane::{After, LANE};
-use looked::Looked;
 use mailbox::Mailbox;
-use observed::Shown;
+use observed::ObservedValues;
 use op::Outcomes;
 use parts::Part;
 use premises::Premises;
 use process::{ProcessState, Status};
+use read_set::ReadSet;
 use shared::Shared;
 pub use step::{Further, Next};
 use store::StoreState;
@@ -124,9 +124,9 @@ pub struct World {
     /// In the order in which they were opened.
     stores: Vec<StoreState>,
     /// State of each monitor, in order of registration.
-    monitors: Vec<Print>,
+    monitors: Vec<Fingerprint>,
     /// What processes show to invariants.
-    shown: Shown,
+    shown: ObservedValues,
     environment: Environment,
     /// Per monitor that is hot, the choice in which it became so.
     hot_since: Vec<Option<u64>>,
@@ -144,11 +144,11 @@ pub struct World {
     steps: u64,
     messages: u32,
     /// Messages taken in this step.
-    taken: Vec<(Object, Print)>,
+    taken: Vec<(Object, Fingerprint)>,
     /// What happened in this step, for the explorer.
     events: Vec<Event>,
     /// What the environment did in this step, for people.
-    happened: Vec<Happened>,
+    happened: Vec<EnvironmentEvent>,
     actor: Process,
     /// The actor is in its first poll, right after its spawner's.
     first_poll: bool,
@@ -156,13 +156,13 @@ pub struct World {
     inside: Option<Point>,
     notes: Notes,
     splitting: split::Splitting,
-    /// Whether nobody watches what is done: see `lane.rs`.
-    is_lane_open: bool,
+    /// Whether nobody watches what is done: see `fast_path.rs`.
+    is_fast_path_open: bool,
     /// Some op of this execution is, or was, behind another.
     has_order: bool,
     /// Whether the explorer is told of messages that are sent.
     tells_sent: bool,
-    sum: Print,
+    sum: Fingerprint,
     stale_processes: Vec<Process>,
     stale_mailboxes: Vec<Object>,
     stale_shared: Vec<Object>,
@@ -175,9 +175,9 @@ pub struct World {
     /// What the state was before each step that can be taken back.
     before: Before,
     /// Which parts were looked at, while somebody wants to know.
-    looked: Looked,
+    looked: ReadSet,
     /// How copies of a task see what they have seen, where they are exchanged.
-    looks: Looks,
+    looks: SymmetryViews,
     /// What a test leaves out of the fingerprint.
     #[cfg(feature = "test-hooks")]
     masked: Option<masked::Part>,
@@ -197,14 +197,14 @@ pub struct Notes {
     /// step of its own.
     pub early: Option<Point>,
     /// Something that could end the execution: one of those below, or a node was started.
-    is_remarkable: bool,
+    must_stop: bool,
     /// A process waits for two explicit choices at once, whose order is not the program's.
     pub two_choices: bool,
     /// What has to be taken for granted, by what this execution did.
     needs: Premises,
     /// Who made endpoints, monitors and budgets in steps, having seen what. Other processes find these without an op, so this is
     /// part of the place of each.
-    late_set_up: Print,
+    late_set_up: Fingerprint,
     /// A FIFO mailbox was created under `macro` granularity.
     pub fifo_in_macro: bool,
     /// Some process has forgotten in a step what it had seen.
@@ -214,7 +214,7 @@ pub struct Notes {
 impl World {
     /// The empty state; [`World::reset`] starts an execution.
     pub fn new(granularity: Granularity) -> Self {
-        let looked = Looked::default();
+        let looked = ReadSet::default();
         Self {
             names: Names::default(),
             granularity,
@@ -228,7 +228,7 @@ impl World {
             sleepers: Vec::new(),
             stores: Vec::new(),
             monitors: Vec::new(),
-            shown: Shown::default(),
+            shown: ObservedValues::default(),
             hot_since: Vec::new(),
             choosing: Vec::new(),
             environment: Environment::default(),
@@ -246,10 +246,10 @@ impl World {
             inside: None,
             notes: Notes::default(),
             splitting: split::Splitting::default(),
-            is_lane_open: false,
+            is_fast_path_open: false,
             has_order: false,
             tells_sent: true,
-            sum: Print::default(),
+            sum: Fingerprint::default(),
             stale_processes: Vec::new(),
             stale_mailboxes: Vec::new(),
             stale_shared: Vec::new(),
@@ -258,7 +258,7 @@ impl World {
             accesses: Accesses::default(),
             before: Before::default(),
             looked,
-            looks: Looks::default(),
+            looks: SymmetryViews::default(),
             #[cfg(feature = "test-hooks")]
             masked: None,
             #[cfg(feature = "test-hooks")]
@@ -290,15 +290,15 @@ impl World {
         self.accesses.begin();
         (self.actor, self.first_poll, self.inside, self.notes) = (Process::BODY, false, None, Notes::default());
         self.looks.reset(self.names.exchanged());
-        self.open_lane();
-        self.sum = Print::default();
+        self.open_fast_path();
+        self.sum = Fingerprint::default();
         self.stale_processes.clear();
         self.stale_mailboxes.clear();
         self.stale_shared.clear();
-        self.begin(Process::BODY, Print::of(crate::hash::Domain::Process));
+        self.begin(Process::BODY, Fingerprint::of(crate::hash::Domain::Process));
     }
 
-    fn begin(&mut self, process: Process, local: Print) {
+    fn begin(&mut self, process: Process, local: Fingerprint) {
         while self.processes.len() <= process.index() {
             self.processes.push(ProcessState::new());
             self.histories.push(History::default());
@@ -365,12 +365,12 @@ impl World {
     }
 
     /// What the environment did in the last step and was not taken yet.
-    pub fn happened(&self) -> &[Happened] {
+    pub fn happened(&self) -> &[EnvironmentEvent] {
         &self.happened
     }
 
     /// Takes what the environment did in this step so far.
-    pub fn take_happened(&mut self) -> Vec<Happened> {
+    pub fn take_happened(&mut self) -> Vec<EnvironmentEvent> {
         std::mem::take(&mut self.happened)
     }
 
@@ -380,14 +380,14 @@ impl World {
         &self.notes
     }
 
-    /// Whether nothing was noticed that could end the execution.
+    /// Returns true if the execution can continue.
     #[inline]
     pub fn is_unremarkable(&self) -> bool {
-        debug_assert_eq!(self.notes.is_remarkable, self.finds_something_remarkable(), "who notes something says so");
-        !self.notes.is_remarkable
+        debug_assert_eq!(self.notes.must_stop, self.finds_something_remarkable(), "who notes something says so");
+        !self.notes.must_stop
     }
 
-    /// What [`Notes::is_remarkable`] says, found out anew.
+    /// What [`Notes::must_stop`] says, found out anew.
     fn finds_something_remarkable(&self) -> bool {
         let Notes { two_choices, needs, fifo_in_macro, .. } = self.notes;
         two_choices || fifo_in_macro || needs != Premises::default() || !self.environment.nodes.is_empty()

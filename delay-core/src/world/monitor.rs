@@ -9,11 +9,11 @@ use super::{
     parts::{Part, PartState, Seen},
     split::race::Use,
 };
-use crate::hash::{Domain, Print};
+use crate::hash::{Domain, Fingerprint};
 
 impl World {
     /// Registers a monitor in this state; the number it goes by.
-    pub fn add_monitor(&mut self, state: Print, is_hot: bool) -> usize {
+    pub fn add_monitor(&mut self, state: Fingerprint, is_hot: bool) -> usize {
         self.note_set_up(Act::AddMonitor(state, is_hot));
         self.touch(Place::MONITORS, Kind::Write);
         self.shared_op();
@@ -26,18 +26,18 @@ impl World {
     }
 
     /// What a monitor adds to the fingerprint.
-    pub(super) fn monitor_print(&self, monitor: usize) -> Print {
+    pub(super) fn monitor_print(&self, monitor: usize) -> Fingerprint {
         #[cfg(feature = "test-hooks")]
         if self.masks(super::masked::Part::Monitors) {
-            return Print::default();
+            return Fingerprint::default();
         }
         // Pitfall B.4: what it remembers decides what it will say.
-        Print::of(Domain::Monitor).with(monitor as u64).and(self.monitors[monitor])
+        Fingerprint::of(Domain::Monitor).with(monitor as u64).and(self.monitors[monitor])
     }
 
     /// A monitor, as a part.
     pub(super) fn look_at_monitor_state(&self, monitor: usize) -> PartState {
-        let identity = Print::of(Domain::Monitor).with(monitor as u64).and(self.monitors[monitor]);
+        let identity = Fingerprint::of(Domain::Monitor).with(monitor as u64).and(self.monitors[monitor]);
         PartState::of(identity, self.monitor_print(monitor))
     }
 
@@ -50,7 +50,7 @@ impl World {
     }
 
     /// A monitor is in this state now.
-    pub fn set_monitor(&mut self, monitor: usize, state: Print, is_hot: bool) {
+    pub fn set_monitor(&mut self, monitor: usize, state: Fingerprint, is_hot: bool) {
         self.journal.note(|| Act::SetMonitor(monitor, state, is_hot));
         self.look_at_monitor(monitor);
         let before = self.monitor_print(monitor);

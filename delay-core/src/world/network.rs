@@ -8,14 +8,14 @@
 
 use super::{
     World, access,
-    environment::Happened,
+    environment::EnvironmentEvent,
     fault::{Kind, Mail, Rule},
     journal::Act,
     mailbox::{Mailbox, Queued},
     words::Delivery,
 };
 use crate::{
-    hash::Print,
+    hash::Fingerprint,
     ids::{Message, Object, Process},
 };
 
@@ -94,12 +94,12 @@ impl World {
     }
 
     /// The messages that a node would lose so.
-    pub(super) fn old_mail_print(&self, first: u32) -> Print {
+    pub(super) fn old_mail_print(&self, first: u32) -> Fingerprint {
         let unhosted = |object: &Object| {
             let mailbox = &self.mailboxes[object.index()];
             mailbox.is_networked && !mailbox.is_bound && mailbox.host.is_none()
         };
-        let mut bag = Print::default();
+        let mut bag = Fingerprint::default();
         for object in self.present_mailboxes.iter().copied().take_while(|_| first > 0).filter(unhosted) {
             let late = self.environment.late.iter().filter(|(to, _)| *to == object).map(|(_, queued)| (queued, 1));
             let all = self.mailboxes[object.index()].queue.iter().map(|queued| (queued, 0)).chain(late);
@@ -173,7 +173,7 @@ impl World {
                 let costs = others > 0 && others > self.mailboxes[to.index()].passable(queued.sender);
                 self.arrive(to, queued, others);
                 if others > 0 {
-                    self.happened.push(Happened::Message(Kind::Reorder, to, message));
+                    self.happened.push(EnvironmentEvent::Message(Kind::Reorder, to, message));
                 }
                 if costs {
                     self.spend(rule, Kind::Reorder);
@@ -197,7 +197,7 @@ impl World {
                 Kind::Duplicate
             }
         };
-        self.happened.push(Happened::Message(kind, to, message));
+        self.happened.push(EnvironmentEvent::Message(kind, to, message));
         self.spend(rule, kind);
         fate == Fate::Lost
     }
@@ -320,7 +320,7 @@ impl World {
         };
         if kind == Kind::Reorder {
             let queued = self.mailboxes[from.index()].take_at(place)?;
-            self.happened.push(Happened::Message(kind, from, queued.message));
+            self.happened.push(EnvironmentEvent::Message(kind, from, queued.message));
             self.touch_mailbox_print(from);
             self.refresh_readers(from);
             self.spend(queued.rule, kind);
@@ -341,7 +341,7 @@ impl World {
             // The message, or a copy of it: nobody can tell which.
             self.hold_back(object, queued);
         }
-        self.happened.push(Happened::Message(kind, object, queued.message));
+        self.happened.push(EnvironmentEvent::Message(kind, object, queued.message));
         self.touch_mailbox_print(object);
         self.refresh_readers(object);
         self.spend(queued.rule, kind);

@@ -5,7 +5,7 @@
 
 use super::{
     World,
-    environment::{Decision, Happened},
+    environment::{Decision, EnvironmentEvent},
     fault::{Faults, Kind, Mail, Rule},
     journal::Act,
     op::{Observation, Op, Site},
@@ -14,7 +14,7 @@ use super::{
 };
 use crate::{
     explorer::Event,
-    hash::Print,
+    hash::Fingerprint,
     ids::{Process, Slot},
     name::Point,
 };
@@ -25,10 +25,10 @@ pub(super) struct Node {
     /// Its first process, which names it.
     pub(super) root: Process,
     /// The local id its root starts with.
-    pub(super) initial: Print,
+    pub(super) initial: Fingerprint,
     pub(super) is_up: bool,
     /// What its processes had seen when it crashed, each time. Not part of the state: see [`World::place_of`].
-    pub(super) past: Print,
+    pub(super) past: Fingerprint,
     /// On which side of the partition it is.
     pub(super) side: bool,
     pub(super) mail: Mail,
@@ -74,7 +74,7 @@ impl World {
             root,
             initial,
             is_up: true,
-            past: Print::default(),
+            past: Fingerprint::default(),
             side: false,
             first_message: 0,
             mail,
@@ -88,7 +88,7 @@ impl World {
         let nodes = &self.environment.nodes;
         let at = nodes.partition_point(|other| self.names.cmp_processes(other.root, root).is_lt());
         self.environment.nodes.insert(at, node);
-        self.notes.is_remarkable = true;
+        self.notes.must_stop = true;
         if rule == Rule::TEST {
             self.make_possible(&[Kind::Crash, Kind::Restart]);
         }
@@ -142,7 +142,7 @@ impl World {
         let is_up = self.node(root).is_up;
         self.shared_op();
         self.need_own_step();
-        self.observe_of(self.names.process_print(root), Print::default().with(u64::from(is_up)));
+        self.observe_of(self.names.process_print(root), Fingerprint::default().with(u64::from(is_up)));
         self.journal.note(|| Act::Answered(u64::from(is_up)));
         is_up
     }
@@ -158,7 +158,7 @@ impl World {
         for node in &mut self.environment.nodes {
             node.side = false;
         }
-        self.happened.push(Happened::Healed);
+        self.happened.push(EnvironmentEvent::Healed);
         Next::Stay(Process::FAULTS)
     }
 
@@ -168,7 +168,7 @@ impl World {
         for (index, node) in self.environment.nodes.iter_mut().enumerate() {
             node.side = cut & 1 << index != 0;
         }
-        self.happened.push(Happened::Cut);
+        self.happened.push(EnvironmentEvent::Cut);
         self.break_connections();
         Next::Stay(Process::FAULTS)
     }
@@ -186,7 +186,7 @@ impl World {
     /// A node crashes: its processes end here and now. They are to be dropped, each as the actor, before [`World::crashed`].
     pub fn crash(&mut self, root: Process) -> Vec<Process> {
         let all = self.present.iter().filter(|process| self.node_of(**process) == Some(root));
-        let seen = all.fold(Print::default(), |bag, process| bag.plus(self.local_of(*process)));
+        let seen = all.fold(Fingerprint::default(), |bag, process| bag.plus(self.local_of(*process)));
         let node = self.node_mut(root);
         (node.is_up, node.past) = (false, node.past.and(seen));
         let members = self.members(root);

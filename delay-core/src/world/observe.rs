@@ -7,7 +7,7 @@ use super::{
     store::Access,
 };
 use crate::{
-    hash::{Domain, Print},
+    hash::{Domain, Fingerprint},
     ids::{Process, Slot},
 };
 
@@ -16,7 +16,7 @@ impl World {
     #[cold]
     pub(super) fn observe_which(&mut self, process: Process, slot: Slot) {
         let mark = self.op_mark(process, slot);
-        let what = Print::of(Domain::Observation).with(mark);
+        let what = Fingerprint::of(Domain::Observation).with(mark);
         if self.looks.follow() {
             let pending = self.processes[process.index()].pending[slot.index()];
             self.follow_mark(what, mark, &pending);
@@ -25,7 +25,7 @@ impl World {
     }
 
     /// local := H(local, op, object, what was seen). The tag keeps "Empty", "Closed" and a message apart.
-    pub(super) fn observe(&mut self, process: Process, op: Op, observation: Observation, seen: Option<Print>) {
+    pub(super) fn observe(&mut self, process: Process, op: Op, observation: Observation, seen: Option<Fingerprint>) {
         if !self.names.keeps_histories() {
             return;
         }
@@ -71,14 +71,14 @@ impl World {
 
     /// The same, of something by the short print of its name.
     #[inline]
-    pub(super) fn observe_of_kind(&mut self, process: Process, about: u64, kind: u64, seen: Option<Print>) {
+    pub(super) fn observe_of_kind(&mut self, process: Process, about: u64, kind: u64, seen: Option<Fingerprint>) {
         if self.names.keeps_histories() {
             self.keep_observed(process, about, kind, seen);
         }
     }
 
     #[inline]
-    fn keep_observed(&mut self, process: Process, about: u64, kind: u64, seen: Option<Print>) {
+    fn keep_observed(&mut self, process: Process, about: u64, kind: u64, seen: Option<Fingerprint>) {
         let history = &mut self.histories[process.index()];
         let before = history.local;
         history.observe(about, kind, seen);
@@ -90,7 +90,7 @@ impl World {
     }
 
     #[inline]
-    pub(super) fn observe_print(&mut self, process: Process, what: Print) {
+    pub(super) fn observe_print(&mut self, process: Process, what: Fingerprint) {
         let history = &mut self.histories[process.index()];
         let before = history.local;
         history.local = before.and(what);
@@ -101,8 +101,8 @@ impl World {
     }
 
     /// What one who joins it observes: how it ended, and what its result is a function of.
-    pub(super) fn result_of(&mut self, process: Process) -> Print {
-        let seen = self.histories[process.index()].of(Print::default());
+    pub(super) fn result_of(&mut self, process: Process) -> Fingerprint {
+        let seen = self.histories[process.index()].of(Fingerprint::default());
         let result = seen.with(self.processes[process.index()].status as u64);
         if self.looks.follow() {
             self.follow_result(process, result);
@@ -111,9 +111,9 @@ impl World {
     }
 
     /// The actor sees something of a process or an object, by the print of its name.
-    pub(super) fn observe_of(&mut self, about: Print, seen: Print) {
+    pub(super) fn observe_of(&mut self, about: Fingerprint, seen: Fingerprint) {
         let actor = self.actor;
-        let what = Print::of(Domain::Observation).and(about).and(seen);
+        let what = Fingerprint::of(Domain::Observation).and(about).and(seen);
         if self.looks.follow() {
             self.follow_observed(what, about, seen);
         }

@@ -5,51 +5,51 @@
 use super::{
     World,
     access::Place,
-    beyond::Beyond,
     journal::Act,
+    live_only::LiveOnlyReason,
     parts::{Part, PartState, Seen},
     split::race::Use,
 };
-use crate::hash::{Domain, IdMap, IdSet, Print};
+use crate::hash::{Domain, Fingerprint, IdMap, IdSet};
 
 /// The values under all names.
 #[derive(Debug, Default)]
-pub(super) struct Shown {
+pub(super) struct ObservedValues {
     /// The numbers of all names that any execution has shown something under.
-    names: IdMap<Print, u32>,
+    names: IdMap<Fingerprint, u32>,
     /// Under each name, what is shown in this execution; no print, if nothing is.
-    pub(super) values: Vec<Print>,
+    pub(super) values: Vec<Fingerprint>,
     /// All of them, as a bag.
-    pub(super) bag: Print,
+    pub(super) bag: Fingerprint,
     /// The bags of which invariants were seen to hold.
-    held: IdSet<Print>,
+    held: IdSet<Fingerprint>,
 }
 
 /// Most bags that are remembered; what shows another is executed.
 const HELD_MAX: usize = 1 << 22;
 
-impl Shown {
+impl ObservedValues {
     pub(super) fn reset(&mut self) {
         self.values.clear();
-        self.bag = Print::default();
+        self.bag = Fingerprint::default();
     }
 }
 
 impl World {
     /// An invariant with a name of this print is registered. In a step, that is shown as values are: of what it holds, is not known yet.
-    pub fn note_invariant(&mut self, name: Print, is_first: bool) {
+    pub fn note_invariant(&mut self, name: Fingerprint, is_first: bool) {
         if self.choices == 0 {
             return;
         }
         if is_first {
             // Who showed something before does not know that nobody looked.
-            self.beyond_step(Beyond::Invariants);
+            self.beyond_step(LiveOnlyReason::Invariants);
         }
         self.observe_value(name, name);
     }
 
     /// The actor shows another value under a name; both in one print.
-    pub fn observe_value(&mut self, name: Print, value: Print) {
+    pub fn observe_value(&mut self, name: Fingerprint, value: Fingerprint) {
         self.journal.note(|| Act::Observe(name, value));
         self.cannot_reduce("observe(..) (an invariant looks at states, of which it leaves some out)");
         self.shared_op();
@@ -58,7 +58,7 @@ impl World {
         let next = shown.names.len() as u32;
         let number = *shown.names.entry(name).or_insert(next) as usize;
         if shown.values.len() <= number {
-            shown.values.resize(number + 1, Print::default());
+            shown.values.resize(number + 1, Fingerprint::default());
         }
         if self.looked.is_open() {
             self.looked.note(Seen::Part(Part::shown(number)));
@@ -72,15 +72,15 @@ impl World {
 
     /// What is shown under a name, as a part.
     pub(super) fn look_at_shown(&self, number: usize) -> PartState {
-        let identity = Print::of(Domain::Monitor).and(self.shown.values[number]);
+        let identity = Fingerprint::of(Domain::Monitor).and(self.shown.values[number]);
         PartState { is_shown: true, ..PartState::of(identity, self.shown_print(number)) }
     }
 
     /// What the value under a name adds to the fingerprint: it decides what an invariant will say.
-    pub(super) fn shown_print(&self, number: usize) -> Print {
+    pub(super) fn shown_print(&self, number: usize) -> Fingerprint {
         #[cfg(feature = "test-hooks")]
         if self.masks(super::masked::Part::Observed) {
-            return Print::default();
+            return Fingerprint::default();
         }
         self.shown.values.get(number).copied().unwrap_or_default()
     }
@@ -94,7 +94,7 @@ impl World {
 
     /// Whether invariants are known to hold of this bag of values.
     #[inline]
-    pub fn invariants_hold_of(&self, bag: Print) -> bool {
-        bag == Print::default() || self.shown.held.contains(&bag)
+    pub fn invariants_hold_of(&self, bag: Fingerprint) -> bool {
+        bag == Fingerprint::default() || self.shown.held.contains(&bag)
     }
 }

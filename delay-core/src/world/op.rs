@@ -9,7 +9,7 @@ use super::{
     store::{Access, Store},
 };
 use crate::{
-    hash::Print,
+    hash::Fingerprint,
     ids::{Message, Object, Process},
 };
 use std::panic::Location;
@@ -34,7 +34,7 @@ pub enum Op {
         /// The mailbox.
         to: Object,
         /// Fingerprint of the value, or none for an opaque one, which is named by its origin.
-        content: Option<Print>,
+        content: Option<Fingerprint>,
         /// Which budget its faults are taken from.
         rule: Rule,
         /// In whose place the task sends: the endpoint's, if it is its messages that keep their order.

@@ -13,20 +13,20 @@ use super::{
     fault::Time,
     fingerprint::with_timers,
     history::History,
-    looked::Noted,
     mailbox::{Mailbox, Queued},
     op::{Grant, Op, Outcomes, Pending},
     process::{ProcessState, Status},
+    read_set::Noted,
     words::Delivery,
 };
 pub use super::{
     contents::{identity_of_message, print_in_bag},
-    looked::{Moved, Seen},
+    read_set::{Moved, Seen},
     waiters::{Line, Waits, leave},
 };
 use crate::{
     explorer::Event,
-    hash::{Domain, Print, Sequence},
+    hash::{Domain, Fingerprint, Sequence},
     ids::{Object, Process, Slot},
 };
 
@@ -125,11 +125,11 @@ pub struct Rest {
     /// Each with how far off it is.
     sleepers: Vec<(Process, Slot, u64)>,
     /// What the timers add to the fingerprint, and how many of them may fire: where time is ordered, only when nothing else can happen.
-    timers: Print,
+    timers: Fingerprint,
     due: u32,
     is_ordered: bool,
     /// What the environment adds to the fingerprint.
-    environment: Option<(Print, u64)>,
+    environment: Option<(Fingerprint, u64)>,
 }
 
 impl Rest {
@@ -139,14 +139,14 @@ impl Rest {
     }
 
     /// All that steps can tell.
-    pub fn identity(&self) -> Print {
+    pub fn identity(&self) -> Fingerprint {
         let Self { choosing, sleepers, timers, due: _, is_ordered: _, environment } = self;
-        let choosing = choosing.iter().fold(Print::of(Domain::Part), |print, (process, slot, outcomes)| {
-            print.and(Print::of_value(Domain::Part, &(process.number(), slot.0, outcomes)))
+        let choosing = choosing.iter().fold(Fingerprint::of(Domain::Part), |print, (process, slot, outcomes)| {
+            print.and(Fingerprint::of_value(Domain::Part, &(process.number(), slot.0, outcomes)))
         });
         // In no order: which of them comes first, how far off they are tells, and their names.
         let sleepers = sleepers.iter().fold(*timers, |bag, (process, slot, off)| {
-            bag.plus(Print::of_value(Domain::Clock, &(process.number(), slot.0, off)))
+            bag.plus(Fingerprint::of_value(Domain::Clock, &(process.number(), slot.0, off)))
         });
         environment.map_or(choosing.and(sleepers), |(bag, flags)| choosing.and(sleepers).and(bag).with(flags))
     }
@@ -193,24 +193,24 @@ impl Alternatives {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct PartState {
     /// All that steps can tell.
-    pub identity: Print,
+    pub identity: Fingerprint,
     /// What it adds to the fingerprint.
-    pub print: Print,
+    pub print: Fingerprint,
     /// Alternatives of a process.
     pub alternatives: Alternatives,
     /// Whether it is a process that has not ended.
     pub is_live: bool,
     /// Whether it has to be looked at where an execution ends: it waits for something unknown, or has messages and no name.
-    pub is_peculiar: bool,
+    pub needs_final_check: bool,
     /// Whether it is what invariants look at.
     pub is_shown: bool,
 }
 
 impl PartState {
     /// Of a part that is no process.
-    pub(super) const fn of(identity: Print, print: Print) -> Self {
+    pub(super) const fn of(identity: Fingerprint, print: Fingerprint) -> Self {
         let alternatives = Alternatives::Are(0);
-        Self { identity, print, alternatives, is_live: false, is_peculiar: false, is_shown: false }
+        Self { identity, print, alternatives, is_live: false, needs_final_check: false, is_shown: false }
     }
 }
 
@@ -218,7 +218,7 @@ impl World {
     /// From here on it is noted what is looked at.
     pub fn begin_looking(&mut self) {
         self.looked.begin();
-        self.close_lane();
+        self.close_fast_path();
         self.processes.watch(true);
         self.histories.watch(true);
         self.mailboxes.watch(true);
@@ -258,13 +258,13 @@ impl World {
 
     /// What a FIFO mailbox with so many messages, of which this is the sequence, adds to the fingerprint.
     #[inline]
-    pub fn print_of_sequence(&self, object: Object, count: usize, sequence: Sequence) -> Print {
+    pub fn print_of_sequence(&self, object: Object, count: usize, sequence: Sequence) -> Fingerprint {
         print_of_sequence(self.names.object_print(object), count as u64, sequence)
     }
 
     /// What an unordered mailbox adds with so many messages, which are this bag.
     #[inline]
-    pub fn print_of_bag(&self, object: Object, count: usize, bag: Print) -> Print {
+    pub fn print_of_bag(&self, object: Object, count: usize, bag: Fingerprint) -> Fingerprint {
         print_of_bag(self.names.object_print(object), count as u64, bag)
     }
 
@@ -290,12 +290,12 @@ impl World {
     }
 
     /// What these messages of a mailbox add to the fingerprint.
-    pub fn print_of_messages(&self, object: Object, delivery: Delivery, queue: &[Queued]) -> Print {
+    pub fn print_of_messages(&self, object: Object, delivery: Delivery, queue: &[Queued]) -> Fingerprint {
         self.print_of_queue(object, delivery, queue.iter().map(|queued| (queued.sender, queued.id)))
     }
 
     /// What they add to the order of arrivals.
-    pub fn arrivals_of_messages(&self, object: Object, delivery: Delivery, queue: &[Queued]) -> Print {
+    pub fn arrivals_of_messages(&self, object: Object, delivery: Delivery, queue: &[Queued]) -> Fingerprint {
         self.arrivals_print(object, delivery, queue.iter().map(|queued| (queued.sender, queued.id)))
     }
 
@@ -305,13 +305,13 @@ impl World {
         let processes = self.present.iter().flat_map(of_process);
         let objects = self.present_mailboxes.iter().chain(&self.present_shared);
         let objects = objects.map(|object| Part::object(object.index()));
-        let is_shown = |number: &usize| self.shown.values[*number] != Print::default();
+        let is_shown = |number: &usize| self.shown.values[*number] != Fingerprint::default();
         let shown = (0..self.shown.values.len()).filter(is_shown).map(Part::shown);
         processes.chain(objects).chain((0..self.monitors.len()).map(Part::monitor)).chain(shown)
     }
 
     /// The prints of all parts, summed up.
-    pub fn sum_of_parts(&self) -> Print {
+    pub fn sum_of_parts(&self) -> Fingerprint {
         self.sum
     }
 
@@ -323,7 +323,7 @@ impl World {
             }
             Whose::Object(object) => self.present_mailboxes.contains(&object) || self.present_shared.contains(&object),
             Whose::Monitor(monitor) => monitor < self.monitors.len(),
-            Whose::Shown(number) => self.shown.values.get(number).is_some_and(|value| *value != Print::default()),
+            Whose::Shown(number) => self.shown.values.get(number).is_some_and(|value| *value != Fingerprint::default()),
         }
     }
 
@@ -361,7 +361,7 @@ impl World {
     }
 
     /// The fingerprint of a state with this sum of the prints of its parts, and this rest, where nothing else can be told of it.
-    pub fn print_with_rest(&self, sum: Print, rest: &Rest) -> Print {
+    pub fn print_with_rest(&self, sum: Fingerprint, rest: &Rest) -> Fingerprint {
         let Rest { choosing, sleepers, timers, due: _, is_ordered: _, environment } = rest;
         let mut print = Self::print_of_rest(sum, choosing, |who| self.names.process_print(who));
         if !sleepers.is_empty() {
@@ -387,7 +387,7 @@ impl World {
             pending,
             in_use,
             unseen,
-            lane: _,
+            fast_path: _,
             alternatives: _,
             cancelled,
             lingers,
@@ -406,7 +406,7 @@ impl World {
         };
         let counted = (alternatives, in_use, unseen, handles);
         let flags = (*status as u8, cancelled, node.map(Process::number), lingers, is_interrupted, origin, reports_to);
-        let mut identity = Print::of_value(Domain::Part, &(process.number(), flags, counted));
+        let mut identity = Fingerprint::of_value(Domain::Part, &(process.number(), flags, counted));
         for pending in pending {
             identity = identity.and(identity_of_op(pending));
         }
@@ -418,7 +418,7 @@ impl World {
             print: *print,
             alternatives: told,
             is_live: state.is_live(),
-            is_peculiar: state.is_live() && state.waiting().next().is_none(),
+            needs_final_check: state.is_live() && state.waiting().next().is_none(),
             is_shown: false,
         }
     }
@@ -426,7 +426,7 @@ impl World {
     fn look_at_history(process: Process, history: &History) -> PartState {
         let History { local, initial: _, spawned, created, drawn, handed, made, inherited, print, stale: _ } = history;
         let counted = (spawned, created, drawn, handed, inherited);
-        let identity = Print::of_value(Domain::History, &(process.number(), counted)).and(*local).and(*made);
+        let identity = Fingerprint::of_value(Domain::History, &(process.number(), counted)).and(*local).and(*made);
         PartState::of(identity, *print)
     }
 
@@ -455,10 +455,10 @@ impl World {
         let counted = (object.index() as u32, capacity, senders, reserved);
         let flags = (*delivery as u8, closed, abandoned, is_networked, copies, is_bound);
         let of = (host.map(Process::number), reader.map(Process::number));
-        let identity = Print::of_value(Domain::Part, &(counted, flags, of));
+        let identity = Fingerprint::of_value(Domain::Part, &(counted, flags, of));
         let print = mailbox.fingerprint(self.names.object_print(object), &self.names);
-        let is_peculiar = *is_networked && !is_bound && host.is_none();
-        PartState { is_peculiar, ..PartState::of(identity.and(print), print) }
+        let needs_final_check = *is_networked && !is_bound && host.is_none();
+        PartState { needs_final_check, ..PartState::of(identity.and(print), print) }
     }
 }
 
@@ -483,15 +483,15 @@ pub struct Unit {
     pub events: Vec<Event>,
 }
 
-fn identity_of_op(pending: &Pending) -> Print {
+fn identity_of_op(pending: &Pending) -> Fingerprint {
     // Where something is behind something else, no step is known.
     let Pending { op, site, state, taken, number, behind: _, manner: _ } = pending;
     if *state == Grant::Free {
-        return Print::of(Domain::Part);
+        return Fingerprint::of(Domain::Part);
     }
     // How far off its time is, stands in the rest.
     let op = if let Op::Sleep(_) = op { &Op::Sleep(0) } else { op };
     // What it was granted is in the process's history, which each of its steps is known by; no other process can tell.
-    let identity = Print::of_value(Domain::Part, &(op, site, number, pending.stage()));
+    let identity = Fingerprint::of_value(Domain::Part, &(op, site, number, pending.stage()));
     taken.as_ref().map_or(identity, |queued| identity.and(identity_of_message(queued)))
 }

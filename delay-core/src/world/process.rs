@@ -6,7 +6,7 @@ use super::{
     tracked::Assign,
 };
 use crate::{
-    hash::{Domain, Print},
+    hash::{Domain, Fingerprint},
     ids::{Message, Object, Process, Slot},
 };
 use std::mem::take;
@@ -40,9 +40,9 @@ pub struct ProcessState {
     pub(super) in_use: u32,
     /// How many of these were granted and not looked at.
     pub(super) unseen: u32,
-    /// The mailbox it waits to receive from, if that is all it waits for, by its first slot, and the lane leads there: found out when it began
+    /// The mailbox it waits to receive from, if that is all it waits for, by its first slot, and the fast path leads there: found out when it began
     /// to wait, and forgotten with the next thing that is done to any of its slots. A function of the rest.
-    pub(super) lane: Option<Object>,
+    pub(super) fast_path: Option<Object>,
     /// How many alternatives it has; enabled if any, as last told to the explorer. Kept by `World::refresh`: current
     /// between steps, for every process but the actor within one too.
     pub(super) alternatives: u32,
@@ -63,7 +63,7 @@ pub struct ProcessState {
     /// Processes that wait for this one to end, once per join.
     pub(super) joiners: Vec<Process>,
     /// Cached part of the state's fingerprint.
-    pub(super) print: Print,
+    pub(super) print: Fingerprint,
 }
 
 impl Assign for ProcessState {
@@ -82,7 +82,7 @@ impl ProcessState {
             pending: Vec::new(),
             in_use: 0,
             unseen: 0,
-            lane: None,
+            fast_path: None,
             alternatives: 0,
             cancelled: false,
             lingers: false,
@@ -93,7 +93,7 @@ impl ProcessState {
             node: None,
             handles: 0,
             joiners: Vec::new(),
-            print: Print::default(),
+            print: Fingerprint::default(),
         }
     }
 
@@ -105,7 +105,7 @@ impl ProcessState {
             pending: _,
             in_use,
             unseen,
-            lane,
+            fast_path,
             alternatives,
             cancelled,
             lingers,
@@ -119,7 +119,7 @@ impl ProcessState {
             print,
         } = self;
         (*status, *in_use, *unseen, *alternatives, *cancelled) = (Status::Live, 0, 0, 0, false);
-        (*handles, *node, *print, *lane) = (0, None, Print::default(), None);
+        (*handles, *node, *print, *fast_path) = (0, None, Fingerprint::default(), None);
         (*lingers, *is_interrupted, *origin, *reports_to, *report) = (false, false, Origin::default(), None, None);
     }
 
@@ -175,16 +175,16 @@ impl ProcessState {
         self.pending.iter().position(|pending| pending.state != Grant::Free).map(|index| Slot(index as u32))
     }
 
-    /// An op was inserted that receives from a mailbox where the lane leads: whether it is all the process waits for.
+    /// An op was inserted that receives from a mailbox where the fast path leads: whether it is all the process waits for.
     #[inline]
-    pub(super) fn enter_lane(&mut self, from: Object) {
+    pub(super) fn enter_fast_path(&mut self, from: Object) {
         if self.in_use == 1 {
-            self.lane = Some(from);
+            self.fast_path = Some(from);
         }
     }
 
-    /// Whether what is said of its lane is so.
-    pub(super) fn waits_in_lane(&self, from: Object) -> bool {
+    /// Whether what is said of its fast path is so.
+    pub(super) fn waits_in_fast_path(&self, from: Object) -> bool {
         let waits =
             self.pending.first().is_some_and(|only| only.op == Op::Receive(from) && only.state == Grant::Waiting);
         waits && self.in_use == 1 && self.unseen == 0 && self.is_live() && !self.cancelled
@@ -206,7 +206,7 @@ impl ProcessState {
     #[inline]
     pub(super) fn insert(&mut self, op: Op, site: Site) -> Slot {
         self.in_use += 1;
-        self.lane = None;
+        self.fast_path = None;
         let number = if self.in_use == 1 { 0 } else { self.number_at(site) };
         let is_free = |pending: &Pending| pending.state == Grant::Free;
         let free = if self.in_use == 1 { Some(0) } else { self.pending.iter().position(is_free) };
@@ -231,13 +231,13 @@ impl ProcessState {
 
     /// What the future depends on. The ops it waits for are a function of its history; when its
     /// timers run out is not, and stands in the clock's part of the fingerprint.
-    pub(super) fn fingerprint(&self, name: Print) -> Print {
+    pub(super) fn fingerprint(&self, name: Fingerprint) -> Fingerprint {
         let Self {
             status,
             pending,
             in_use,
             unseen: _,
-            lane: _,
+            fast_path: _,
             alternatives: _,
             cancelled,
             // Functions of the histories, its own and its spawner's.
@@ -252,7 +252,7 @@ impl ProcessState {
             joiners: _,
             print: _,
         } = self;
-        let print = Print::of(Domain::Process).and(name).with(*status as u64 | u64::from(*cancelled) << 8);
+        let print = Fingerprint::of(Domain::Process).and(name).with(*status as u64 | u64::from(*cancelled) << 8);
         if *in_use < 2 {
             return print;
         }

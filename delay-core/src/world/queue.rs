@@ -4,8 +4,8 @@
 //! message by message, counted from the front as the step found it.
 
 use super::{
-    looked::{Looked, Moved, Seen},
     mailbox::Queued,
+    read_set::{Moved, ReadSet, Seen},
 };
 use crate::ids::{Object, Process};
 use std::{
@@ -22,7 +22,7 @@ pub(super) struct Queue {
     /// The place of the first that was not.
     head: usize,
     object: Object,
-    looked: Looked,
+    looked: ReadSet,
     /// What the step that is watched has done to it.
     done: Cell<Done>,
 }
@@ -56,7 +56,7 @@ enum Order {
 }
 
 impl Queue {
-    pub(super) fn new(object: Object, looked: Looked) -> Self {
+    pub(super) fn new(object: Object, looked: ReadSet) -> Self {
         Self { items: Vec::new(), head: 0, object, looked, done: Cell::default() }
     }
 
@@ -389,17 +389,23 @@ impl Index<usize> for Queue {
 #[cfg(test)]
 mod tests {
     use super::{super::fault::Rule, *};
-    use crate::{hash::Print, ids::Message};
+    use crate::{hash::Fingerprint, ids::Message};
 
     #[test]
     fn what_was_taken_makes_room_and_the_order_stays() {
-        let mut queue = Queue::new(Object::new(0), Looked::default());
+        let mut queue = Queue::new(Object::new(0), ReadSet::default());
         let (mut added, mut taken) = (0, 0);
         // It grows and shrinks, far past the room for what was taken.
         for (adds, takes) in [(10_000, 4_000), (3_000, 8_000), (5_000, 6_000)] {
             for _ in 0..adds {
                 let (message, sender) = (Message(added), Process::BODY);
-                queue.push_back(Queued { message, arrival: added, sender, rule: Rule::TEST, id: Print::default() });
+                queue.push_back(Queued {
+                    message,
+                    arrival: added,
+                    sender,
+                    rule: Rule::TEST,
+                    id: Fingerprint::default(),
+                });
                 added += 1;
             }
             for _ in 0..takes {

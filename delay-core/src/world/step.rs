@@ -6,9 +6,9 @@
 use super::{
     Choice, Granularity, World,
     access::Kind,
+    fast_path::RECEIVED,
     fault::Rule,
     history::History,
-    lane::RECEIVED,
     mailbox::{Mailbox, Queued},
     network::Fate,
     note_stale,
@@ -19,7 +19,7 @@ use super::{
     words::Delivery,
 };
 use crate::{
-    hash::Print,
+    hash::Fingerprint,
     ids::{Object, Process, Slot},
     name::Point,
 };
@@ -125,7 +125,7 @@ impl World {
         self.processes[process.index()].is_interrupted = false;
         self.begin_step(process);
         self.steps += 1;
-        let seen = Print::default().with(u64::from(choice.alternative));
+        let seen = Fingerprint::default().with(u64::from(choice.alternative));
         self.follow_value(seen);
         self.conclude(process, slot, Observation::Outcome(choice.alternative), Some(seen));
         Some(Next::Poll(process, slot))
@@ -250,9 +250,15 @@ impl World {
 
     /// Marks the op granted and folds what is observed into the process's history.
     #[inline]
-    pub(super) fn conclude(&mut self, process: Process, slot: Slot, observation: Observation, seen: Option<Print>) {
+    pub(super) fn conclude(
+        &mut self,
+        process: Process,
+        slot: Slot,
+        observation: Observation,
+        seen: Option<Fingerprint>,
+    ) {
         let state = &mut self.processes[process.index()];
-        (state.lane, state.unseen) = (None, state.unseen + 1);
+        (state.fast_path, state.unseen) = (None, state.unseen + 1);
         let pending = &mut state.pending[slot.index()];
         pending.state = Grant::Granted(observation);
         let op = pending.op;
@@ -267,10 +273,10 @@ impl World {
         process: Process,
         sender: Process,
         to: Object,
-        content: Option<Print>,
+        content: Option<Fingerprint>,
         rule: Rule,
         alternative: u32,
-    ) -> (Observation, Option<Print>) {
+    ) -> (Observation, Option<Fingerprint>) {
         let mailbox = &mut self.mailboxes[to.index()];
         mailbox.writers.forget(process);
         if mailbox.closed {
@@ -290,7 +296,7 @@ impl World {
         (self.enqueue(process, sender, to, content, rule, fate), None)
     }
 
-    fn perform_reserve(&mut self, to: Object) -> (Observation, Option<Print>) {
+    fn perform_reserve(&mut self, to: Object) -> (Observation, Option<Fingerprint>) {
         self.touch_object(to, Kind::Write);
         let actor = self.actor;
         let mailbox = &mut self.mailboxes[to.index()];
@@ -319,7 +325,7 @@ impl World {
         };
         self.notes.ops_in_step += 1;
         let state = &mut self.processes[process.index()];
-        (state.lane, state.unseen) = (None, state.unseen + 1);
+        (state.fast_path, state.unseen) = (None, state.unseen + 1);
         let pending = &mut state.pending[slot.index()];
         (pending.state, pending.taken) = (Grant::Granted(observation), taken);
         if state.waits_for_several() {

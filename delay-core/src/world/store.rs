@@ -6,13 +6,13 @@
 
 use super::{
     World,
-    environment::{Decision, Happened},
+    environment::{Decision, EnvironmentEvent},
     journal::Act,
     op::Observation,
     words::Keeps,
 };
 use crate::{
-    hash::{Domain, Print},
+    hash::{Domain, Fingerprint},
     ids::{Message, Process},
 };
 
@@ -24,7 +24,7 @@ pub struct Store(u64);
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Hash)]
 pub enum Access {
     /// Writes a value; its fingerprint, if the user gave one.
-    Write(Option<Print>),
+    Write(Option<Fingerprint>),
     /// Makes all that was written durable.
     Sync,
     /// Reads what it holds.
@@ -34,7 +34,7 @@ pub enum Access {
 #[derive(Clone, Copy, Debug)]
 struct Written {
     message: Message,
-    id: Print,
+    id: Fingerprint,
     /// It took the place of half a record.
     was_torn: bool,
 }
@@ -42,7 +42,7 @@ struct Written {
 /// The state of one store.
 #[derive(Debug)]
 pub(super) struct StoreState {
-    name: Print,
+    name: Fingerprint,
     node: Option<Process>,
     keeps: Keeps,
     /// All that it holds, in order.
@@ -74,8 +74,8 @@ impl StoreState {
         self.written.len() - self.synced
     }
 
-    fn contents(&self) -> Print {
-        let start = Print::of(Domain::Store).with(u64::from(self.is_torn)).with(self.written.len() as u64);
+    fn contents(&self) -> Fingerprint {
+        let start = Fingerprint::of(Domain::Store).with(u64::from(self.is_torn)).with(self.written.len() as u64);
         self.written.iter().fold(start, |print, written| print.and(written.id))
     }
 
@@ -96,7 +96,7 @@ impl StoreState {
 
 impl World {
     /// Opens a store of the actor's node, on its behalf. `name` is that of the store within its node.
-    pub fn open_store(&mut self, name: Print, keeps: Keeps) -> Store {
+    pub fn open_store(&mut self, name: Fingerprint, keeps: Keeps) -> Store {
         self.journal.note(|| Act::OpenStore(name, keeps));
         self.cannot_reduce("storage");
         let node = self.node_of(self.actor);
@@ -133,7 +133,7 @@ impl World {
         self.stores[self.store_index(store)].node == self.node_of(self.actor)
     }
 
-    pub(super) fn store_print(&self, store: Store) -> Print {
+    pub(super) fn store_print(&self, store: Store) -> Fingerprint {
         self.stores[self.store_index(store)].name
     }
 
@@ -143,7 +143,7 @@ impl World {
         process: Process,
         store: Store,
         access: Access,
-    ) -> (Observation, Option<Print>) {
+    ) -> (Observation, Option<Fingerprint>) {
         self.commit();
         match access {
             Access::Write(content) => {
@@ -164,7 +164,7 @@ impl World {
             Access::Read => {
                 let state = &self.stores[self.store_index(store)];
                 let seen = match state.keeps {
-                    Keeps::Last => state.written.last().map_or(Print::default(), |written| written.id),
+                    Keeps::Last => state.written.last().map_or(Fingerprint::default(), |written| written.id),
                     Keeps::All { .. } => state.contents(),
                 };
                 (Observation::Done, Some(seen))
@@ -206,16 +206,16 @@ impl World {
         (state.synced, state.is_torn) = (state.written.len(), is_torn);
         state.forget_overwritten();
         if lost > 0 {
-            self.happened.push(Happened::Lost(store, lost as u32, is_torn));
+            self.happened.push(EnvironmentEvent::Lost(store, lost as u32, is_torn));
         }
     }
 
     /// What the stores add to a fingerprint.
-    pub(super) fn stores_print(&self) -> Print {
-        self.stores.iter().fold(Print::default(), |bag, state| {
+    pub(super) fn stores_print(&self) -> Fingerprint {
+        self.stores.iter().fold(Fingerprint::default(), |bag, state| {
             // Node and kind are told by the name, the rest by the contents.
             let StoreState { name, node: _, keeps: _, written: _, synced, is_torn: _ } = state;
-            bag.plus(Print::of(Domain::Store).and(*name).with(*synced as u64).and(state.contents()))
+            bag.plus(Fingerprint::of(Domain::Store).and(*name).with(*synced as u64).and(state.contents()))
         })
     }
 }

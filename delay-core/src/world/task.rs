@@ -12,7 +12,7 @@ use super::{
 };
 use crate::{
     explorer::Event,
-    hash::{Domain, Print},
+    hash::{Domain, Fingerprint},
     ids::{Object, Process, Slot},
     name::Point,
 };
@@ -27,7 +27,7 @@ impl World {
         let k = history.spawned;
         history.spawned += 1;
         // With the counters: a child may hold what its parent drew or created.
-        let local = Print::of(Domain::Process).and(history.of(Print::default())).with(u64::from(k));
+        let local = Fingerprint::of(Domain::Process).and(history.of(Fingerprint::default())).with(u64::from(k));
         let history = *history;
         self.touch_print(parent);
         let child = self.names.child(parent, k);
@@ -85,7 +85,7 @@ impl World {
         pending.clear();
         let state = &mut self.processes[process.index()];
         (state.pending, state.in_use, state.unseen, state.status) = (pending, 0, 0, status);
-        (state.lane, state.is_interrupted) = (None, false);
+        (state.fast_path, state.is_interrupted) = (None, false);
         // An abort that came too late leaves no trace.
         state.cancelled &= status == Status::Cancelled;
         state.lingers = false;
@@ -160,8 +160,8 @@ impl World {
         self.touch_process(process, Kind::Read);
         self.shared_op();
         let status = self.processes[process.index()].status;
-        self.follow_value(Print::default().with(status as u64));
-        self.observe_of(self.names.process_print(process), Print::default().with(status as u64));
+        self.follow_value(Fingerprint::default().with(status as u64));
+        self.observe_of(self.names.process_print(process), Fingerprint::default().with(status as u64));
         self.journal.note(|| Act::Answered(status as u64));
         status
     }
@@ -173,7 +173,7 @@ impl World {
         self.touch_process(child, Kind::Read);
         self.shared_op();
         let over = !self.processes[child.index()].is_live();
-        let seen = if over { self.result_of(child) } else { Print::default() };
+        let seen = if over { self.result_of(child) } else { Fingerprint::default() };
         let actor = self.actor;
         self.observe(actor, Op::Join(child), Observation::Done, Some(seen));
         let seen = self.local_of(actor);

@@ -6,8 +6,8 @@
 //! [`World::step_back`]: super::World::step_back
 
 use super::{
-    looked::{Looked, Seen},
     parts::Part,
+    read_set::{ReadSet, Seen},
 };
 use std::ops::{Index, IndexMut};
 
@@ -48,7 +48,7 @@ struct Keeper<T> {
     kept: usize,
     /// What an item is called among the parts of the World.
     part: fn(usize) -> Part,
-    looked: Looked,
+    looked: ReadSet,
 }
 
 /// The steps of items that were never kept, and of a table of which none is plain: no steps at all.
@@ -80,7 +80,7 @@ impl<T: Assign + Clone> IndexMut<usize> for Tracked<T> {
 }
 
 impl<T> Tracked<T> {
-    pub(super) fn new(part: fn(usize) -> Part, looked: Looked) -> Self {
+    pub(super) fn new(part: fn(usize) -> Part, looked: ReadSet) -> Self {
         let keeper = Keeper { step: 0, plain: 0, steps: 0, old: Vec::new(), kept: 0, part, looked };
         Self { items: Vec::new(), keeper, is_watched: false }
     }
@@ -218,7 +218,7 @@ mod tests {
 
     #[test]
     fn steps_are_taken_back_in_turn() {
-        let mut table = Tracked::new(Part::process, Looked::default());
+        let mut table = Tracked::new(Part::process, ReadSet::default());
         table.push(1);
         table.push(2);
         table[0] = 10;
@@ -241,7 +241,7 @@ mod tests {
 
     #[test]
     fn what_was_kept_outlives_changes_that_are_not() {
-        let mut table = Tracked::new(Part::process, Looked::default());
+        let mut table = Tracked::new(Part::process, ReadSet::default());
         table.push(1);
         let first = table.begin_step();
         table[0] = 2;

@@ -5,7 +5,7 @@
 
 use super::{Notes, World, environment::Environment, op::Outcomes, store::StoreState};
 use crate::{
-    hash::Print,
+    hash::Fingerprint,
     ids::{Process, Slot},
 };
 
@@ -13,8 +13,8 @@ use crate::{
 #[derive(Debug, Default)]
 pub(super) struct Before {
     steps: Vec<Kept>,
-    monitors: Vec<(Print, Option<u64>)>,
-    shown: Vec<Print>,
+    monitors: Vec<(Fingerprint, Option<u64>)>,
+    shown: Vec<Fingerprint>,
     choosing: Vec<(Process, Slot, Outcomes)>,
     sleepers: Vec<(Process, Slot)>,
     /// By step. They stay when steps are taken back, for the room that they have.
@@ -49,8 +49,8 @@ struct Kept {
     messages: u32,
     actor: Process,
     notes: Notes,
-    sum: Print,
-    bag: Print,
+    sum: Fingerprint,
+    bag: Fingerprint,
 }
 
 impl World {
@@ -59,7 +59,7 @@ impl World {
         let is_current =
             self.stale_processes.is_empty() && self.stale_mailboxes.is_empty() && self.stale_shared.is_empty();
         debug_assert!(is_current, "the fingerprint is current");
-        self.close_lane();
+        self.close_fast_path();
         let kept = Kept {
             processes: self.processes.begin_step(),
             histories: self.histories.begin_step(),
@@ -180,7 +180,7 @@ impl World {
             && self.stores.is_empty()
             && !self.has_order
             && !self.reads_clock()
-            && self.notes.late_set_up == Print::default()
+            && self.notes.late_set_up == Fingerprint::default()
     }
 
     /// Whether the last kept step has shown values of which it is not known that the invariants hold.

@@ -6,8 +6,8 @@
 use super::{
     World,
     access::Kind,
-    beyond::Beyond,
     journal::Act,
+    live_only::LiveOnlyReason,
     network::Fate,
     op::{Grant, Manner, Observation, Op, Outcomes, Pending, Site},
     shared::Ask,
@@ -43,7 +43,7 @@ impl World {
         mailbox.readers.push(process);
         mailbox.reader = Some(process);
         if mailbox.is_straight {
-            state.enter_lane(from);
+            state.enter_fast_path(from);
         }
         slot
     }
@@ -71,7 +71,7 @@ impl World {
                 if let Op::Shared { ask, .. } = op
                     && ask.ticket().is_some_and(|ticket| self.is_of_forgotten_origin(ticket))
                 {
-                    self.beyond_step(Beyond::Handles);
+                    self.beyond_step(LiveOnlyReason::Handles);
                 }
                 self.journal.note(|| Act::Wait(op, site));
             }
@@ -94,7 +94,7 @@ impl World {
             Op::Shared { object, .. } => self.wait_shared(process, object),
             Op::Choose(outcomes) => {
                 if self.choosing.iter().any(|(other, ..)| *other == process) {
-                    (self.notes.two_choices, self.notes.is_remarkable) = (true, true);
+                    (self.notes.two_choices, self.notes.must_stop) = (true, true);
                 }
                 self.choosing.push((process, slot, Outcomes { is_committed: self.is_committed(), ..outcomes }));
             }
@@ -233,7 +233,7 @@ impl World {
         if process == self.actor {
             self.journal.note(|| Act::Cancel(slot));
         } else {
-            self.beyond_step(Beyond::Drops);
+            self.beyond_step(LiveOnlyReason::Drops);
             self.touch_process(process, Kind::Abort);
         }
         let state = &mut self.processes[process.index()];
@@ -245,7 +245,7 @@ impl World {
             return;
         }
         (pending.state, pending.taken, pending.behind) = (Grant::Free, None, 0);
-        (state.lane, state.in_use) = (None, state.in_use - 1);
+        (state.fast_path, state.in_use) = (None, state.in_use - 1);
         state.unseen -= u32::from(matches!(was.state, Grant::Granted(_)));
         self.withdraw(process, slot, was);
         if process != self.actor && self.processes[process.index()].is_live() {

@@ -3,7 +3,7 @@
 //!
 //! One that begins to wait, or waits no more, leaves the others as they are: so that is noted as something done, without a look at them.
 
-use super::looked::{Looked, Seen};
+use super::read_set::{ReadSet, Seen};
 use crate::ids::{Object, Process};
 
 /// One of the lists of those who wait for a mailbox.
@@ -58,11 +58,11 @@ pub fn leave(line: &mut Vec<Process>, process: Process) -> Option<usize> {
 pub(super) struct Waiters {
     processes: Vec<Process>,
     line: Line,
-    looked: Looked,
+    looked: ReadSet,
 }
 
 impl Waiters {
-    pub(super) fn new(line: Line, looked: Looked) -> Self {
+    pub(super) fn new(line: Line, looked: ReadSet) -> Self {
         Self { processes: Vec::new(), line, looked }
     }
 

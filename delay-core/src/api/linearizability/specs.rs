@@ -1,7 +1,7 @@
 //! The specifications that come along: a register and a map.
 
 use super::Sequential;
-use crate::hash::{Domain, Print};
+use crate::hash::{Domain, Fingerprint};
 use serde::{Deserialize, Serialize};
 use std::{collections::BTreeMap, fmt, hash::Hash};
 
@@ -105,6 +105,6 @@ where
     /// Two keys with one print would be checked together, which is right too.
     fn part(op: &KeyValueOp<K, V>) -> u64 {
         let (KeyValueOp::Get(key) | KeyValueOp::Put(key, _) | KeyValueOp::Remove(key)) = op;
-        Print::of_value(Domain::Content, key).short()
+        Fingerprint::of_value(Domain::Content, key).short()
     }
 }

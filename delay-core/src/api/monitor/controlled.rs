@@ -2,7 +2,7 @@
 
 use super::{
     Monitor,
-    ear::{Listener, Registered, Tell, short_type_name},
+    listener::{Listener, Registered, Tell, short_type_name},
 };
 use crate::{
     api::point::{self, Class},

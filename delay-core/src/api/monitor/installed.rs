@@ -6,7 +6,7 @@
 
 use super::{
     WATCHED, collect,
-    ear::{Registered, Told},
+    listener::{Registered, Told},
     listens, listens_no_more,
 };
 use crate::{api::record, limits};

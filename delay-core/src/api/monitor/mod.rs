@@ -7,13 +7,13 @@
 
 #[cfg_attr(not(feature = "controlled"), path = "../plain/monitor.rs")]
 mod controlled;
-pub(crate) mod ear;
 mod installed;
+pub(crate) mod listener;
 
 use super::backend;
 use crate::limits;
-use ear::{Monitors, Registered};
 pub use installed::{Installed, Objection, OnViolation, Watch};
+use listener::{Monitors, Registered};
 use std::{
     cell::RefCell,
     fmt,

@@ -1,6 +1,6 @@
 //! Addresses: the names of endpoints, each of which stands for one text for good.
 
-use crate::hash::{Domain, Print};
+use crate::hash::{Domain, Fingerprint};
 use std::{
     cell::{Cell, RefCell},
     cmp::Ordering,
@@ -19,7 +19,7 @@ pub struct Address(&'static Name);
 /// Invariant: one per text, so that addresses can be compared by place.
 struct Name {
     text: Box<str>,
-    print: Print,
+    print: Fingerprint,
 }
 
 /// Never freed: addresses are `Copy`, and a program has only so many names.
@@ -46,7 +46,7 @@ impl Address {
         if let Some(known) = names.get(text) {
             return Self(known);
         }
-        let print = Print::of_text(Domain::Content, text);
+        let print = Fingerprint::of_text(Domain::Content, text);
         let name: &'static Name = Box::leak(Box::new(Name { text: text.into(), print }));
         names.insert(&name.text, name);
         Self(name)
@@ -54,7 +54,7 @@ impl Address {
 
     /// Stands for the name in a fingerprint.
     #[cfg_attr(not(feature = "controlled"), expect(dead_code, reason = "only a search has fingerprints"))]
-    pub(super) fn print(self) -> Print {
+    pub(super) fn print(self) -> Fingerprint {
         self.0.print
     }
 

@@ -9,7 +9,7 @@ use crate::{
         point::{self, Class},
         sync::mailbox::{Core, Kind, Parcel},
     },
-    hash::Print,
+    hash::Fingerprint,
     ids::{Object, Process},
     live::context::{self, Context},
     world::{
@@ -37,7 +37,7 @@ impl<M> Copy for Letter<M> {}
 
 impl<M> View<Envelope<M>> for Letter<M> {
     #[inline]
-    fn content(&self, envelope: &Envelope<M>) -> Option<Print> {
+    fn content(&self, envelope: &Envelope<M>) -> Option<Fingerprint> {
         Some(envelope.from.print().and(self.0.content(&envelope.message)?))
     }
 

@@ -1,6 +1,6 @@
 //! Without the controlled side there is nothing to choose: every handle is tokio's.
 
-use crate::hash::Print;
+use crate::hash::Fingerprint;
 use std::{convert::Infallible, marker::PhantomData};
 
 /// Which side a fresh handle belongs to.
@@ -63,7 +63,7 @@ pub(crate) fn draw() -> Option<u64> {
 }
 
 /// Nobody asks what a task's future depends on.
-pub(crate) fn checkpoint(_print: Print) -> bool {
+pub(crate) fn checkpoint(_print: Fingerprint) -> bool {
     true
 }
 

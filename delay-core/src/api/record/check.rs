@@ -11,7 +11,7 @@ use crate::{
     api::{
         monitor::{
             self,
-            ear::{Monitors, Told},
+            listener::{Monitors, Told},
         },
         net::{Address, believing},
     },

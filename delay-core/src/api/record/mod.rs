@@ -19,7 +19,7 @@ use super::{
     backend,
     monitor::{
         self, RECORDED,
-        ear::{Told, short_type_name},
+        listener::{Told, short_type_name},
     },
     net::{Address, Network},
 };

@@ -2,7 +2,7 @@
 
 use super::Travel;
 use crate::api::{
-    monitor::ear::{Told, short_type_name},
+    monitor::listener::{Told, short_type_name},
     net::Address,
 };
 use serde::{Serialize, de::DeserializeOwned};

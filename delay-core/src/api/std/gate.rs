@@ -4,7 +4,7 @@ use super::{block, spin};
 pub(super) use crate::world::shared::gate::{Until, Usage};
 use crate::{
     api::point::{self, Class},
-    hash::Print,
+    hash::Fingerprint,
     ids::{Object, Process},
     live::{
         context::{self, Context},
@@ -98,7 +98,7 @@ pub(super) struct Visit {
     site: Site,
     may_block: bool,
     /// What an op that may change nothing has found. It has observed that.
-    found: Option<Print>,
+    found: Option<Fingerprint>,
     /// None in a round of a spin loop that is not explored.
     op: Option<point::Atomic>,
 }
@@ -207,12 +207,12 @@ pub(super) fn with_points<R>(has_points: bool, f: impl FnOnce() -> R) -> R {
     f()
 }
 
-pub(super) fn see(seen: Print) {
+pub(super) fn see(seen: Fingerprint) {
     within(|context| context.world.see_at_gate(seen));
 }
 
 pub(super) fn see_number(number: u64) {
-    see(Print::default().with(number));
+    see(Fingerprint::default().with(number));
 }
 
 /// Calls a closure when it is dropped.

@@ -9,7 +9,7 @@ use super::{
     gate::{Until, within},
 };
 use crate::{
-    hash::Print,
+    hash::Fingerprint,
     ids::{Object, Process},
     limits::SPINS_MAX,
     live::context::Context,
@@ -38,7 +38,7 @@ pub(crate) struct Spins {
 struct Spin {
     /// The poll and its count of ops after the last read: tells whether other ops have come since.
     at: (u64, u32),
-    reads: Vec<(Object, Site, Print)>,
+    reads: Vec<(Object, Site, Fingerprint)>,
     has_read: bool,
     has_news: bool,
     rounds: u32,
@@ -100,7 +100,7 @@ pub(super) fn before_op(object: Option<Object>, site: Site) -> bool {
     })
 }
 
-pub(super) fn after_op(object: Object, site: Site, unchanged: Option<Print>) {
+pub(super) fn after_op(object: Object, site: Site, unchanged: Option<Fingerprint>) {
     within(|context| {
         let at = (context.polling.began, context.polling.ops);
         let spin = context.spin();
@@ -153,7 +153,7 @@ fn end_round(context: &mut Context, site: Site) -> Vec<Op> {
         return Vec::new();
     }
     let is_current = spin.reads.iter().all(|(object, _, found)| world.gate(*object).contents() == *found);
-    world.see_at_gate(Print::default().with(u64::from(is_current)));
+    world.see_at_gate(Fingerprint::default().with(u64::from(is_current)));
     spin.repeats = 0;
     spin.rounds = if mem::take(&mut spin.has_news) { 0 } else { spin.rounds + 1 };
     let key = Class::Spin.at(Origin::of(site));
@@ -172,7 +172,7 @@ fn end_round(context: &mut Context, site: Site) -> Vec<Op> {
 /// The actor waits for a change of what it has read, or does so no more.
 fn seat(context: &mut Context, waits: bool) -> Vec<Op> {
     let (actor, mut ops) = (context.world.actor(), Vec::new());
-    context.world.see_at_gate(Print::default());
+    context.world.see_at_gate(Fingerprint::default());
     for (object, ..) in context.spin().reads.clone() {
         let op = Op::Shared { object, ask: Ask::Until(Until::Called(actor)) };
         if !ops.contains(&op) {

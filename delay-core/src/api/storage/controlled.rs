@@ -7,7 +7,7 @@ use crate::{
         leaf::Leaf,
         payload::{Payload, View},
     },
-    hash::{Domain, Print},
+    hash::{Domain, Fingerprint},
     ids::Message,
     live::context::{self, Context, OpenStore},
     world::{
@@ -51,7 +51,7 @@ impl<T: Stored> Controlled<T> {
     fn open_in(context: &mut Context, name: &str, keeps: Keeps, payload: Payload<T>) -> Option<Self> {
         let (node, execution) = (context.world.node_of(context.world.actor()), context.execution);
 
-        let store = context.world.open_store(Print::of_text(Domain::Store, name), keeps);
+        let store = context.world.open_store(Fingerprint::of_text(Domain::Store, name), keeps);
         if let Some(open) = context.stores.iter().find(|open| open.node == node && open.name == name) {
             let values = Arc::clone(&open.values).downcast().ok().filter(|_| open.keeps == keeps)?;
             return Some(Self { store, execution, values, payload });

@@ -10,7 +10,7 @@ use crate::{
         payload::Payload,
         point::{self, Class},
     },
-    hash::Print,
+    hash::Fingerprint,
     world::shared::Change,
 };
 use std::ops::{Deref, DerefMut};
@@ -62,7 +62,7 @@ pub(super) struct Guarded<G: Deref> {
     guard: Option<G>,
     held: Grant,
     /// The value's print, if it is not opaque. A part of a value is: what it is a part of cannot be seen through it.
-    print: Option<fn(&G::Target) -> Print>,
+    print: Option<fn(&G::Target) -> Fingerprint>,
     access: Access,
 }
 
@@ -75,7 +75,7 @@ impl<G: Deref> Guarded<G> {
     }
 
     /// What becomes of the value's version.
-    fn change(guard: Option<&G::Target>, print: Option<fn(&G::Target) -> Print>, access: Access) -> Change {
+    fn change(guard: Option<&G::Target>, print: Option<fn(&G::Target) -> Fingerprint>, access: Access) -> Change {
         match (access, guard, print) {
             (Access::Read, _, _) => Change::None,
             (Access::Write, Some(value), Some(print)) => Change::Content(print(value)),

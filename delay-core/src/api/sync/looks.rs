@@ -1,15 +1,15 @@
 //! What a look at a channel or a lock has found, in the words of a report. The object's name follows.
 
-use crate::world::{look::Look, shared::again::SharedLook};
+use crate::world::{look::MailboxQuery, shared::again::SharedLook};
 
-pub(super) fn mailbox(look: Look, found: u64) -> String {
+pub(super) fn mailbox(look: MailboxQuery, found: u64) -> String {
     match look {
-        Look::Room => number("capacity", found),
-        Look::Queued => number("len", found),
-        Look::Senders => number("senders", found),
-        Look::IsEmpty => flag("is_empty", found),
-        Look::HasSenders => flag("has_senders", found),
-        Look::IsClosed | Look::IsOver => flag("is_closed", found),
+        MailboxQuery::Room => number("capacity", found),
+        MailboxQuery::Queued => number("len", found),
+        MailboxQuery::Senders => number("senders", found),
+        MailboxQuery::IsEmpty => flag("is_empty", found),
+        MailboxQuery::HasSenders => flag("has_senders", found),
+        MailboxQuery::IsClosed | MailboxQuery::IsOver => flag("is_closed", found),
     }
 }
 

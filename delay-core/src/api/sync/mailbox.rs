@@ -13,13 +13,13 @@ use crate::{
         payload::{Payload, View},
         point::{self, Class},
     },
-    hash::Print,
+    hash::Fingerprint,
     ids::{Message, Object, Process},
     live::context::{self, Context},
     world::{
         World,
         fault::Rule,
-        look::Look,
+        look::MailboxQuery,
         mailbox::Reception,
         op::{Immediate, Observation, Op, Site},
         words::Delivery,
@@ -388,7 +388,7 @@ impl<T, V> Core<T, V> {
     #[track_caller]
     pub(crate) fn revive_sender(&self) -> bool {
         let _op = point::op(Class::Look);
-        let revived = self.look(Look::HasSenders) != 0;
+        let revived = self.look(MailboxQuery::HasSenders) != 0;
         if revived {
             self.add_sender();
         }
@@ -398,7 +398,7 @@ impl<T, V> Core<T, V> {
     /// How many senders there are: an observation.
     #[track_caller]
     pub(crate) fn sender_count(&self) -> usize {
-        self.look(Look::Senders) as usize
+        self.look(MailboxQuery::Senders) as usize
     }
 
     /// How many weak senders there are: an observation.
@@ -457,7 +457,7 @@ impl<T, V> Core<T, V> {
 
     /// Looks at the mailbox: an observation of the actor.
     #[track_caller]
-    pub(crate) fn look(&self, look: Look) -> u64 {
+    pub(crate) fn look(&self, look: MailboxQuery) -> u64 {
         let _op = point::op(Class::Look);
         let found = backend::within(self.execution, |context| context.world.look(self.object, look));
         backend::note(self.object, || super::looks::mailbox(look, found));
@@ -482,7 +482,7 @@ pub(crate) struct Parcel<T> {
     /// Invariant: none once it was sent.
     pub(crate) value: Option<T>,
     /// Its fingerprint, from the first poll on, unless it is opaque.
-    content: Option<Print>,
+    content: Option<Fingerprint>,
     /// Which budget its faults are taken from.
     rule: Rule,
     /// In whose place it is sent, if not in the task's.

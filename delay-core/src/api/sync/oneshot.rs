@@ -11,7 +11,7 @@ use crate::{
         point::{self, Class},
     },
     world::{
-        look::Look,
+        look::MailboxQuery,
         mailbox::Reception,
         op::{Immediate, Site},
         words::Delivery,
@@ -153,7 +153,7 @@ impl<T> Sender<T> {
     #[track_caller]
     pub fn is_closed(&self) -> bool {
         match &self.inner {
-            Side::Controlled(sender) => sender.core.look(Look::IsClosed) != 0,
+            Side::Controlled(sender) => sender.core.look(MailboxQuery::IsClosed) != 0,
             Side::Tokio(sender) => sender.is_closed(),
         }
     }
@@ -289,7 +289,7 @@ impl<T> Receiver<T> {
     #[track_caller]
     pub fn is_empty(&self) -> bool {
         match &self.inner {
-            Side::Controlled(receiver) => receiver.core.look(Look::IsEmpty) != 0,
+            Side::Controlled(receiver) => receiver.core.look(MailboxQuery::IsEmpty) != 0,
             Side::Tokio(receiver) => receiver.is_empty(),
         }
     }

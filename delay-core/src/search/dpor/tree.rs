@@ -9,7 +9,7 @@
 
 use super::trace::Race;
 use crate::{
-    hash::Print,
+    hash::Fingerprint,
     ids::Process,
     world::{
         Choice,
@@ -89,7 +89,7 @@ pub(super) struct Unit {
 impl Unit {
     /// What tells it from others with this outcome more.
     pub(super) fn key_with(&self, choice: Choice) -> u64 {
-        let print = Print::default().with(self.key).with(u64::from(choice.process.number()));
+        let print = Fingerprint::default().with(self.key).with(u64::from(choice.process.number()));
         print.with(u64::from(choice.alternative)).short()
     }
 }

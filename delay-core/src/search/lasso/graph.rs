@@ -4,7 +4,7 @@
 //! and without repetition, so that equal ones have equal numbers.
 
 use crate::{
-    hash::{IdMap, Print},
+    hash::{Fingerprint, IdMap},
     world::{Choice, Demand},
 };
 
@@ -29,7 +29,7 @@ pub(super) struct Edge {
 /// One explored state.
 #[derive(Debug)]
 pub(super) struct State {
-    pub(super) print: Print,
+    pub(super) print: Fingerprint,
     /// Demands that are open in it.
     pub(super) open: Set,
     /// The number of outcomes of the fair choice that is to be made in it; 0 if none is. The alternative of an edge is then
@@ -42,7 +42,7 @@ pub(super) struct State {
 #[derive(Debug, Default)]
 pub(super) struct Graph {
     states: Vec<State>,
-    numbers: IdMap<Print, Number>,
+    numbers: IdMap<Fingerprint, Number>,
     sets: Vec<Box<[Demand]>>,
     set_numbers: IdMap<Box<[Demand]>, Set>,
     edges: u64,
@@ -95,12 +95,12 @@ impl Graph {
     }
 
     /// The number of a state, if it is known.
-    pub(super) fn number(&self, print: Print) -> Option<Number> {
+    pub(super) fn number(&self, print: Fingerprint) -> Option<Number> {
         self.numbers.get(&print).copied()
     }
 
     /// Adds a state that is not known yet.
-    pub(super) fn add_state(&mut self, print: Print, open: Set, outcomes: u32) -> Number {
+    pub(super) fn add_state(&mut self, print: Fingerprint, open: Set, outcomes: u32) -> Number {
         let number = self.states.len() as Number;
         self.states.push(State { print, open, outcomes, edges: Vec::new() });
         self.numbers.insert(print, number);

@@ -18,7 +18,7 @@ mod walk;
 
 use crate::{
     explorer::Explorer,
-    hash::Print,
+    hash::Fingerprint,
     live::Live,
     search::Finding,
     world::{Choice, Demand, World},
@@ -37,7 +37,7 @@ pub(super) struct Lassos {
 
 /// The size of a graph that was searched for fair loops.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-pub struct Looked {
+pub struct CycleSearchStats {
     /// Its states.
     pub states: u64,
     /// Its transitions.
@@ -46,7 +46,7 @@ pub struct Looked {
     pub unconfirmed: u64,
 }
 
-impl Looked {
+impl CycleSearchStats {
     /// Two graphs, each looked at by itself.
     #[must_use]
     pub fn and(self, other: Self) -> Self {
@@ -60,7 +60,7 @@ impl Looked {
 
 impl Lassos {
     /// Begins with the state the execution stands at, if any monitor can be hot.
-    pub(super) fn begin(state: Print, world: &World) -> Option<Self> {
+    pub(super) fn begin(state: Fingerprint, world: &World) -> Option<Self> {
         let mut lassos = Self::default();
         world.names.sees_heat().then(|| {
             lassos.come_to(state, world);
@@ -68,7 +68,7 @@ impl Lassos {
         })
     }
 
-    fn come_to(&mut self, state: Print, world: &World) -> Number {
+    fn come_to(&mut self, state: Fingerprint, world: &World) -> Number {
         self.graph.number(state).unwrap_or_else(|| {
             let open = self.graph.set(world.demands());
             self.graph.add_state(state, open, world.fair_outcomes())
@@ -76,7 +76,14 @@ impl Lassos {
     }
 
     /// A choice at a known state, whose move met `moved`, has led to another one, at which the World stands.
-    pub(super) fn step(&mut self, from: Print, choice: Choice, moved: Option<Demand>, to: Print, world: &World) {
+    pub(super) fn step(
+        &mut self,
+        from: Fingerprint,
+        choice: Choice,
+        moved: Option<Demand>,
+        to: Fingerprint,
+        world: &World,
+    ) {
         let to = self.come_to(to, world);
         let met = self.graph.set(world.met(moved));
         if let Some(from) = self.graph.number(from) {
@@ -105,8 +112,8 @@ impl Lassos {
     }
 
     /// What was looked at.
-    pub(super) fn looked(&self) -> Looked {
+    pub(super) fn looked(&self) -> CycleSearchStats {
         let states = self.graph.states().len() as u64;
-        Looked { states, transitions: self.graph.edges(), unconfirmed: self.unconfirmed }
+        CycleSearchStats { states, transitions: self.graph.edges(), unconfirmed: self.unconfirmed }
     }
 }

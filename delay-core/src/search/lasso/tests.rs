@@ -9,7 +9,7 @@ use super::{
     walk::walk,
 };
 use crate::{
-    hash::{Domain, Print},
+    hash::{Domain, Fingerprint},
     ids::{Object, Process},
     random::SplitMix64,
     world::{Choice, Demand},
@@ -23,7 +23,7 @@ fn demand(number: usize) -> Demand {
     match number {
         0 | 1 => Demand::Process(Process::new(number as u32)),
         2 => Demand::Timer(Process::BODY, 7),
-        _ => Demand::Message(Object::new(0), Print::default().with(number as u64)),
+        _ => Demand::Message(Object::new(0), Fingerprint::default().with(number as u64)),
     }
 }
 
@@ -40,7 +40,7 @@ fn some_graph(random: &mut SplitMix64) -> Graph {
         let open = some_demands(random, 2);
         let open = graph.set(open);
         let outcomes = if random.below(4) == 0 { 2 } else { 0 };
-        graph.add_state(Print::of(Domain::Choosing).with(number as u64), open, outcomes);
+        graph.add_state(Fingerprint::of(Domain::Choosing).with(number as u64), open, outcomes);
     }
     for _ in 0..size + random.below(EDGES_MAX - size + 1) {
         let (from, to) = (random.below(size) as Number, random.below(size) as Number);

@@ -1,11 +1,11 @@
 //! The part of the fingerprint that is the environment's.
 
 use super::{Decision, Environment, Kind, Node, World};
-use crate::hash::{Domain, Print};
+use crate::hash::{Domain, Fingerprint};
 
 impl World {
     /// What the environment's state adds to a fingerprint.
-    pub(in crate::world) fn environment_print(&self, print: Print) -> Print {
+    pub(in crate::world) fn environment_print(&self, print: Fingerprint) -> Fingerprint {
         let Some((bag, flags)) = self.environment_bag() else { return print };
         let mut print = with_environment(print, bag, flags);
         for decision in &self.environment.decisions {
@@ -18,7 +18,7 @@ impl World {
     }
 
     /// What it adds to the fingerprint, but for what is to be decided first; nothing where nothing can happen.
-    pub(in crate::world) fn environment_bag(&self) -> Option<(Print, u64)> {
+    pub(in crate::world) fn environment_bag(&self) -> Option<(Fingerprint, u64)> {
         let Environment {
             // Constant for a search.
             time: _,
@@ -45,15 +45,17 @@ impl World {
         if nodes.is_empty() && !self.environment.is_hostile && deadlines.is_empty() {
             return None;
         }
-        let times = deadlines.iter().map(|time| Print::of(Domain::Clock).with(*time));
+        let times = deadlines.iter().map(|time| Fingerprint::of(Domain::Clock).with(*time));
         let open = connections.iter().map(|connection| self.connection_print(connection));
-        let mut bag = times.chain(open).fold(Print::default(), Print::plus);
+        let mut bag = times.chain(open).fold(Fingerprint::default(), Fingerprint::plus);
         #[cfg(feature = "test-hooks")]
         let budgets = self.unless(crate::world::masked::Part::Budgets, budgets);
         // Pitfall B.3: what can still go wrong decides what can still be reached.
         for (name, faults) in budgets {
             let words = Kind::ALL.into_iter().map(|kind| faults.left(kind));
-            bag = bag.plus(words.fold(Print::of(Domain::Budget).and(*name), |print, left| print.with(u64::from(left))));
+            bag = bag.plus(
+                words.fold(Fingerprint::of(Domain::Budget).and(*name), |print, left| print.with(u64::from(left))),
+            );
         }
         for node in nodes {
             // Its mail and its budget are what its spawner said, which is in `initial`; who watches or has a handle, histories tell.
@@ -75,12 +77,12 @@ impl World {
             let flags = u64::from(*is_up) | u64::from(*is_cut && *side != nodes[0].side) << 1 | u64::from(*drift) << 2;
             let name = self.names.process_print(*root).plus(self.old_mail_print(*first_message));
             // A restart begins with what its spawner knew, whatever was forgotten since.
-            bag = bag.plus(Print::of(Domain::Node).and(name).and(*initial).with(flags).with(*ahead).with(*slow));
+            bag = bag.plus(Fingerprint::of(Domain::Node).and(name).and(*initial).with(flags).with(*ahead).with(*slow));
         }
         for message in late {
             let (object, queued) = message;
             let sender = self.names.sender_print(queued.sender);
-            let late = Print::of(Domain::Late).and(self.names.object_print(*object)).and(sender).and(queued.id);
+            let late = Fingerprint::of(Domain::Late).and(self.names.object_print(*object)).and(sender).and(queued.id);
             bag = bag.plus(self.late_print(late, message));
         }
         Some((bag, u64::from(*is_cut) | u64::from(*is_over) << 1 | (decisions.len() as u64) << 2))
@@ -88,6 +90,6 @@ impl World {
 }
 
 /// The fingerprint with that of an environment in which nothing is to be decided first.
-pub(in crate::world) fn with_environment(print: Print, bag: Print, flags: u64) -> Print {
-    Print::of(Domain::Environment).and(print).and(bag).with(flags)
+pub(in crate::world) fn with_environment(print: Fingerprint, bag: Fingerprint, flags: u64) -> Fingerprint {
+    Fingerprint::of(Domain::Environment).and(print).and(bag).with(flags)
 }

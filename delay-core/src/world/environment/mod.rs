@@ -19,7 +19,7 @@ use super::{
     store::Store,
 };
 use crate::{
-    hash::Print,
+    hash::Fingerprint,
     ids::{Message, Object, Process},
     name::{Histories, Point},
 };
@@ -53,7 +53,7 @@ pub(super) struct Environment {
     /// The budget of the test, in full.
     asked: Faults,
     /// What is left of it, then of those of rules, each with its name.
-    pub(super) budgets: Vec<(Print, Faults)>,
+    pub(super) budgets: Vec<(Fingerprint, Faults)>,
     /// Something may go wrong at all.
     is_hostile: bool,
     /// In canonical order of names.
@@ -140,7 +140,7 @@ impl Environment {
             met,
         } = self;
         budgets.clear();
-        budgets.push((Print::default(), *asked));
+        budgets.push((Fingerprint::default(), *asked));
         *is_hostile = asked.is_any();
         nodes.clear();
         late.clear();
@@ -209,7 +209,7 @@ impl World {
         self.note_set_up(Act::AddBudget(faults));
         if faults.is_any() && !self.names.keeps_histories() {
             // What was held back stands in an order of what it is: the path is run anew, with histories.
-            self.notes.early.get_or_insert(Point::Start(Print::default()));
+            self.notes.early.get_or_insert(Point::Start(Fingerprint::default()));
         }
         let object = self.next_object();
         let name = self.names.object_print(object);
@@ -408,7 +408,7 @@ impl World {
 
 /// What the environment did in a step, for people.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Happened {
+pub enum EnvironmentEvent {
     /// The network did this to a message.
     Message(Kind, Object, Message),
     /// A message that was held back has arrived, ahead of so many others.

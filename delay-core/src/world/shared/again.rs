@@ -2,9 +2,9 @@
 
 use super::{Change, Kind, Shared, Ticket, notify::End, watch::Seen};
 use crate::{
-    hash::Print,
+    hash::Fingerprint,
     ids::{Object, Process},
-    world::{World, journal::Told},
+    world::{World, journal::Answer},
 };
 
 /// Something a process did with a shared object while it was polled.
@@ -69,7 +69,7 @@ pub enum SharedAct {
     /// It dropped one.
     RemoveListener(Object, Ticket),
     /// It sent to all, and saw how many they were.
-    SendToAll(Object, Option<Print>),
+    SendToAll(Object, Option<Fingerprint>),
     /// It took the next message, which was granted, and saw what it was.
     TakeNext(Object, Ticket),
     /// It took the next message without waiting, and saw what it was.
@@ -197,7 +197,7 @@ impl SharedLook {
 
 impl World {
     /// Does what the actor did with a shared object before.
-    pub(in crate::world) fn do_shared_again(&mut self, act: SharedAct) -> Told {
+    pub(in crate::world) fn do_shared_again(&mut self, act: SharedAct) -> Answer {
         match act {
             SharedAct::CreateSemaphore(permits) => {
                 self.create_semaphore(permits);
@@ -228,23 +228,23 @@ impl World {
             SharedAct::ForgetHeld(object, holder, permits) => self.forget_held(object, holder, permits),
             SharedAct::PassPermits(object, from, to, permits) => self.pass_permits(object, from, to, permits),
             SharedAct::AddPermits(object, permits) => self.add_permits(object, permits),
-            SharedAct::ForgetFree(object, permits) => return Told::Answer(self.forget_free(object, permits)),
+            SharedAct::ForgetFree(object, permits) => return Answer::Value(self.forget_free(object, permits)),
             SharedAct::CloseSemaphore(object) => self.close_semaphore(object),
             SharedAct::Listen(object) => {
                 self.listen(object);
             }
-            SharedAct::AskNow(object, ticket) => return Told::Answer(u64::from(self.ask_now(object, ticket))),
+            SharedAct::AskNow(object, ticket) => return Answer::Value(u64::from(self.ask_now(object, ticket))),
             SharedAct::Heard(object, ticket) => self.heard(object, ticket),
             SharedAct::StopListening(object, ticket) => self.stop_listening(object, ticket),
             SharedAct::Notify(object, end) => self.notify(object, end),
             SharedAct::NotifyAll(object) => self.notify_all(object),
             act => return self.do_channel_again(act),
         }
-        Told::Nothing
+        Answer::Nothing
     }
 
     /// The same, with a channel that has several receivers.
-    fn do_channel_again(&mut self, act: SharedAct) -> Told {
+    fn do_channel_again(&mut self, act: SharedAct) -> Answer {
         match act {
             SharedAct::AddWatcher(object, seen) => {
                 self.add_watcher(object, seen);
@@ -272,22 +272,22 @@ impl World {
             SharedAct::TakeNext(object, ticket) => {
                 let (_, seen) = self.broadcast(object).peek(ticket);
                 self.take_next(object, ticket);
-                return Told::Answer(seen.short());
+                return Answer::Value(seen.short());
             }
             SharedAct::TakeNextNow(object, ticket) => {
                 self.take_next_now(object, ticket);
                 return self.told_what_is_seen();
             }
             SharedAct::AddSender(object) => self.add_shared_sender(object),
-            SharedAct::ReviveSender(object) => return Told::Answer(u64::from(self.revive_shared_sender(object))),
+            SharedAct::ReviveSender(object) => return Answer::Value(u64::from(self.revive_shared_sender(object))),
             SharedAct::DropSender(object) => self.drop_shared_sender(object),
-            SharedAct::LookAt(object, look) => return Told::Answer(self.look_at_shared(object, look)),
+            SharedAct::LookAt(object, look) => return Answer::Value(self.look_at_shared(object, look)),
             act => crate::bug!("{act:?} of a channel"),
         }
-        Told::Nothing
+        Answer::Nothing
     }
 
-    fn told_what_is_seen(&self) -> Told {
-        Told::Answer(self.local_of(self.actor()).short())
+    fn told_what_is_seen(&self) -> Answer {
+        Answer::Value(self.local_of(self.actor()).short())
     }
 }

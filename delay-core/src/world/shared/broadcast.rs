@@ -5,7 +5,7 @@
 
 use super::{Kind, Ticket, again::SharedAct, roster::Roster};
 use crate::{
-    hash::{Domain, Print},
+    hash::{Domain, Fingerprint},
     ids::{Message, Object},
     name::Names,
     world::{World, op::Observation},
@@ -16,7 +16,7 @@ use std::collections::VecDeque;
 #[derive(Clone, Debug)]
 pub struct Broadcast {
     capacity: u64,
-    ring: VecDeque<(Message, Print)>,
+    ring: VecDeque<(Message, Fingerprint)>,
     /// How many messages each has not got.
     receivers: Roster<u64>,
     senders: u32,
@@ -81,7 +81,7 @@ impl Broadcast {
         self.receivers.rank(ticket)
     }
 
-    fn send(&mut self, message: Message, print: Print) {
+    fn send(&mut self, message: Message, print: Fingerprint) {
         for behind in self.receivers.stands_mut() {
             *behind += 1;
         }
@@ -90,15 +90,15 @@ impl Broadcast {
     }
 
     /// What the receiver would get now, and its print.
-    pub(super) fn peek(&self, ticket: Ticket) -> (Taken, Print) {
+    pub(super) fn peek(&self, ticket: Ticket) -> (Taken, Fingerprint) {
         let behind = self.behind(ticket);
         if behind > self.capacity {
             let lost = behind - self.capacity;
-            return (Taken::Lagged(lost), Print::of(Domain::Shared).with(lost));
+            return (Taken::Lagged(lost), Fingerprint::of(Domain::Shared).with(lost));
         }
         if behind == 0 {
             let taken = if self.is_abandoned() { Taken::Closed } else { Taken::Empty };
-            return (taken, Print::of(Domain::Shared).with(u64::from(self.is_abandoned())).with(0));
+            return (taken, Fingerprint::of(Domain::Shared).with(u64::from(self.is_abandoned())).with(0));
         }
         let (message, print) = self.ring[self.ring.len() - behind as usize];
         (Taken::Message(message), print)
@@ -122,16 +122,16 @@ impl Broadcast {
         }
     }
 
-    pub(super) fn fingerprint(&self, names: &Names) -> Print {
+    pub(super) fn fingerprint(&self, names: &Names) -> Fingerprint {
         // How many senders there are, beside none, is a function of the histories of those who have them.
         let Self { capacity: _, ring, receivers, senders: _ } = self;
         let all = receivers.fingerprint(names, |behind| behind);
-        let print = Print::of(Domain::Shared).and(all).with(u64::from(self.is_abandoned()));
+        let print = Fingerprint::of(Domain::Shared).and(all).with(u64::from(self.is_abandoned()));
         ring.iter().fold(print, |print, (_, message)| print.and(*message))
     }
 
     /// All that steps can tell.
-    pub(super) fn identity(&self) -> Print {
+    pub(super) fn identity(&self) -> Fingerprint {
         let Self { capacity, ring, receivers, senders } = self;
         let all = receivers.identity(|behind| behind).with(*capacity).with(ring.len() as u64);
         let all = all.with(u64::from(*senders));
@@ -161,7 +161,7 @@ impl World {
         }
     }
 
-    pub(super) fn perform_next(&mut self, object: Object, ticket: Ticket) -> (Observation, Option<Print>) {
+    pub(super) fn perform_next(&mut self, object: Object, ticket: Ticket) -> (Observation, Option<Fingerprint>) {
         let (taken, print) = self.broadcast(object).peek(ticket);
         let over = taken == Taken::Closed;
         (if over { Observation::Closed } else { Observation::Done }, Some(print))
@@ -189,7 +189,7 @@ impl World {
     }
 
     /// Sends to every receiver; none if there is none. An opaque message is named by its origin.
-    pub fn send_to_all(&mut self, object: Object, content: Option<Print>) -> Option<(Message, usize)> {
+    pub fn send_to_all(&mut self, object: Object, content: Option<Fingerprint>) -> Option<(Message, usize)> {
         self.note_shared(SharedAct::SendToAll(object, content));
         self.shared_op_on(object);
         let receivers = self.broadcast(object).receivers();

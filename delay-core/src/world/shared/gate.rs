@@ -6,7 +6,7 @@
 
 use super::{Change, Kind};
 use crate::{
-    hash::{Domain, Print},
+    hash::{Domain, Fingerprint},
     ids::{Object, Process},
     name::Names,
     world::{
@@ -19,9 +19,9 @@ use crate::{
 #[derive(Clone, Debug, Default, Hash)]
 pub struct Gate {
     /// What its first user had seen: says which of the program's objects it is, even after a checkpoint.
-    birth: Print,
+    birth: Fingerprint,
     /// What the value behind it is a function of.
-    pub(crate) version: Print,
+    pub(crate) version: Fingerprint,
     pub(crate) word: u32,
     pub(crate) holders: Vec<Process>,
     /// Who waits to be called, by name. A change of the version or the word calls all.
@@ -60,11 +60,11 @@ impl Gate {
     }
 
     /// All that an op's result can depend on.
-    pub(crate) fn contents(&self) -> Print {
+    pub(crate) fn contents(&self) -> Fingerprint {
         self.version.with(u64::from(self.word))
     }
 
-    pub(super) fn fingerprint(&self, names: &Names) -> Print {
+    pub(super) fn fingerprint(&self, names: &Names) -> Fingerprint {
         // Holders are for reports.
         let Self { birth, version: _, word: _, holders: _, seated } = self;
         seated.iter().fold(birth.and(self.contents()), |print, process| print.and(names.process_print(*process)))
@@ -78,8 +78,8 @@ impl World {
     }
 
     /// What a value that the actor makes now is a function of.
-    pub(crate) fn actors_mark(&self) -> Print {
-        self.version(Print::default(), Change::Opaque)
+    pub(crate) fn actors_mark(&self) -> Fingerprint {
+        self.version(Fingerprint::default(), Change::Opaque)
     }
 
     pub(crate) fn gate(&self, object: Object) -> &Gate {
@@ -103,8 +103,8 @@ impl World {
     }
 
     /// The actor learns something in such an op.
-    pub(crate) fn see_at_gate(&mut self, seen: Print) {
-        self.observe_print(self.actor, Print::of(Domain::Observation).and(seen));
+    pub(crate) fn see_at_gate(&mut self, seen: Fingerprint) {
+        self.observe_print(self.actor, Fingerprint::of(Domain::Observation).and(seen));
     }
 
     pub(crate) fn change_gate(&mut self, object: Object, change: impl FnOnce(&mut Gate)) {

@@ -22,8 +22,8 @@ pub mod watch;
 
 use super::{
     World, access,
-    beyond::Beyond,
     journal::Act,
+    live_only::LiveOnlyReason,
     note_stale,
     op::{Grant, Observation, Op, Pending},
     process::Status,
@@ -31,7 +31,7 @@ use super::{
     waiters::leave,
 };
 use crate::{
-    hash::{Domain, Print},
+    hash::{Domain, Fingerprint},
     ids::{Object, Process, Slot},
     name::Names,
 };
@@ -80,7 +80,7 @@ pub struct Shared {
     pub(super) kind: Kind,
     waiters: Vec<Process>,
     /// Cached part of the state's fingerprint, and whether it must be computed anew.
-    pub(super) print: Print,
+    pub(super) print: Fingerprint,
     pub(super) stale: bool,
 }
 
@@ -107,11 +107,11 @@ pub enum Kind {
 
 impl Shared {
     fn new(kind: Kind) -> Self {
-        Self { kind, waiters: Vec::new(), print: Print::default(), stale: false }
+        Self { kind, waiters: Vec::new(), print: Fingerprint::default(), stale: false }
     }
 
     /// What the future depends on.
-    pub(super) fn fingerprint(&self, name: Print, names: &Names) -> Print {
+    pub(super) fn fingerprint(&self, name: Fingerprint, names: &Names) -> Fingerprint {
         // Who waits is a function of the processes' histories; in which order, stands with the kinds.
         let Self { kind, waiters: _, print: _, stale: _ } = self;
         let content = match kind {
@@ -121,22 +121,22 @@ impl Shared {
             Kind::Broadcast(broadcast) => broadcast.fingerprint(names),
             Kind::Gate(gate) => gate.fingerprint(names),
         };
-        Print::of(Domain::Shared).and(name).and(content)
+        Fingerprint::of(Domain::Shared).and(name).and(content)
     }
 
     /// All that steps can tell.
-    pub(super) fn identity(&self, object: Object) -> Print {
+    pub(super) fn identity(&self, object: Object) -> Fingerprint {
         let Self { kind, waiters, print: _, stale: _ } = self;
         let identity = match kind {
             Kind::Semaphore(semaphore) => semaphore.identity(),
             Kind::Notify(notify) => notify.identity(),
             Kind::Watch(watch) => watch.identity(),
             Kind::Broadcast(broadcast) => broadcast.identity(),
-            Kind::Gate(gate) => Print::of_value(Domain::Part, gate),
+            Kind::Gate(gate) => Fingerprint::of_value(Domain::Part, gate),
         };
         // In which order they wait, they are told in.
         let waiting = waiters.iter().fold(identity, |print, process| print.with(u64::from(process.number())));
-        Print::of(Domain::Part).with(object.index() as u64).with(waiters.len() as u64).and(waiting)
+        Fingerprint::of(Domain::Part).with(object.index() as u64).with(waiters.len() as u64).and(waiting)
     }
 }
 
@@ -162,7 +162,7 @@ pub enum Change {
     /// It is a function of what it was and of what its writer had seen.
     Opaque,
     /// Its content has this print.
-    Content(Print),
+    Content(Fingerprint),
 }
 
 impl World {
@@ -187,7 +187,7 @@ impl World {
     #[inline]
     fn note_shared(&mut self, act: SharedAct) {
         if act.ticket().is_some_and(|(_, ticket)| self.is_of_forgotten_origin(ticket)) {
-            self.beyond_step(Beyond::Handles);
+            self.beyond_step(LiveOnlyReason::Handles);
         }
         self.journal.note(|| Act::Shared(act));
         if let Some(object) = act.object() {
@@ -256,22 +256,22 @@ impl World {
     }
 
     /// The version of a value whose version was `old` after a change by the actor.
-    fn version(&self, old: Print, change: Change) -> Print {
+    fn version(&self, old: Fingerprint, change: Change) -> Fingerprint {
         match change {
             Change::None => old,
             Change::Opaque => {
                 let name = self.names.process_print(self.actor);
                 let history = self.histories[self.actor.index()].of(name);
-                Print::of(Domain::Version).and(old).and(history)
+                Fingerprint::of(Domain::Version).and(old).and(history)
             }
-            Change::Content(print) => Print::of(Domain::Version).and(print),
+            Change::Content(print) => Fingerprint::of(Domain::Version).and(print),
         }
     }
 
     /// The actor learns which value it is about to see.
-    fn observe_version(&mut self, object: Object, version: Print) {
+    fn observe_version(&mut self, object: Object, version: Fingerprint) {
         #[cfg(feature = "test-hooks")]
-        let version = if self.masks(super::masked::Part::Version) { Print::default() } else { version };
+        let version = if self.masks(super::masked::Part::Version) { Fingerprint::default() } else { version };
         self.touch_object(object, access::Kind::Read);
         self.observe_of(self.names.object_print(object), version);
     }
@@ -279,7 +279,7 @@ impl World {
     /// The actor learns the result of an immediate op.
     fn observe_result(&mut self, object: Object, result: u64) {
         self.touch_object(object, access::Kind::Read);
-        self.observe_of(self.names.object_print(object), Print::default().with(result));
+        self.observe_of(self.names.object_print(object), Fingerprint::default().with(result));
     }
 
     /// Looks at what can be said of an object in a number: an observation.
@@ -294,7 +294,7 @@ impl World {
 
     /// Looks at a number that stands elsewhere: an observation.
     pub fn look_beyond_shared(&mut self, object: Object, seen: u64) -> u64 {
-        self.beyond_step(Beyond::Looks);
+        self.beyond_step(LiveOnlyReason::Looks);
         self.shared_op_on(object);
         self.observe_result(object, seen);
         seen
@@ -327,7 +327,7 @@ impl World {
         slot: Slot,
         object: Object,
         ask: Ask,
-    ) -> Option<(Observation, Option<Print>)> {
+    ) -> Option<(Observation, Option<Fingerprint>)> {
         self.touch_object(object, access::Kind::Read);
         let (aspect, how) = ask.uses();
         self.uses(object, aspect, how);

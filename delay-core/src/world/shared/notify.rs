@@ -5,7 +5,7 @@
 
 use super::{Kind, Ticket, again::SharedAct, roster::Roster};
 use crate::{
-    hash::{Domain, Print},
+    hash::{Domain, Fingerprint},
     ids::Object,
     name::Names,
     world::{World, op::Observation},
@@ -108,17 +108,17 @@ impl Notify {
         }
     }
 
-    pub(super) fn fingerprint(&self, names: &Names) -> Print {
+    pub(super) fn fingerprint(&self, names: &Names) -> Fingerprint {
         let Self { permit, listeners, queue } = self;
         let all = listeners.fingerprint(names, Stand::word);
-        let print = Print::of(Domain::Shared).with(u64::from(*permit)).and(all);
+        let print = Fingerprint::of(Domain::Shared).with(u64::from(*permit)).and(all);
         queue.iter().fold(print, |print, ticket| print.and(listeners.mark(*ticket, names)))
     }
 }
 
 impl Notify {
     /// All that steps can tell.
-    pub(super) fn identity(&self) -> Print {
+    pub(super) fn identity(&self) -> Fingerprint {
         let Self { permit, listeners, queue } = self;
         let all = listeners.identity(Stand::word).with(u64::from(*permit)).with(queue.len() as u64);
         queue.iter().fold(all, |print, ticket| print.and(ticket.identity()))
@@ -151,7 +151,11 @@ impl World {
         }
     }
 
-    pub(super) fn perform_notified(&mut self, object: Object, ticket: Ticket) -> Option<(Observation, Option<Print>)> {
+    pub(super) fn perform_notified(
+        &mut self,
+        object: Object,
+        ticket: Ticket,
+    ) -> Option<(Observation, Option<Fingerprint>)> {
         self.touch_shared_print(object);
         self.notify_mut(object).ask(ticket).then_some((Observation::Done, None))
     }

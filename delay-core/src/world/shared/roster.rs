@@ -4,7 +4,7 @@
 //! are left: which those are is a function of the histories of those who hold them.
 
 use crate::{
-    hash::{Domain, Print},
+    hash::{Domain, Fingerprint},
     ids::Process,
     name::Names,
     world::World,
@@ -22,8 +22,8 @@ impl Ticket {
     const IN_STEP: u32 = 1 << 31;
 
     /// All that steps can tell.
-    pub(super) fn identity(self) -> Print {
-        Print::of_value(Domain::Shared, &(self.creator.number(), self.number))
+    pub(super) fn identity(self) -> Fingerprint {
+        Fingerprint::of_value(Domain::Shared, &(self.creator.number(), self.number))
     }
 }
 
@@ -88,19 +88,19 @@ impl<S: Copy> Roster<S> {
     }
 
     /// What names a handle.
-    pub(super) fn mark(&self, ticket: Ticket, names: &Names) -> Print {
-        self.place(ticket).map_or_else(Print::default, |at| self.mark_at(at, names))
+    pub(super) fn mark(&self, ticket: Ticket, names: &Names) -> Fingerprint {
+        self.place(ticket).map_or_else(Fingerprint::default, |at| self.mark_at(at, names))
     }
 
     /// All of them, in no order.
-    pub(super) fn fingerprint(&self, names: &Names, word: impl Fn(S) -> u64) -> Print {
+    pub(super) fn fingerprint(&self, names: &Names, word: impl Fn(S) -> u64) -> Fingerprint {
         let mark = |(at, entry): (usize, &Entry<S>)| self.mark_at(at, names).with(word(entry.stand));
-        self.0.iter().enumerate().map(mark).fold(Print::default(), Print::plus)
+        self.0.iter().enumerate().map(mark).fold(Fingerprint::default(), Fingerprint::plus)
     }
 
     /// All that steps can tell.
-    pub(super) fn identity(&self, word: impl Fn(S) -> u64) -> Print {
-        let count = Print::of(Domain::Shared).with(self.0.len() as u64);
+    pub(super) fn identity(&self, word: impl Fn(S) -> u64) -> Fingerprint {
+        let count = Fingerprint::of(Domain::Shared).with(self.0.len() as u64);
         self.0.iter().fold(count, |print, entry| print.and(entry.ticket.identity()).with(word(entry.stand)))
     }
 
@@ -113,8 +113,8 @@ impl<S: Copy> Roster<S> {
         self.0[..at].iter().filter(|entry| entry.ticket.creator == creator).count() as u64
     }
 
-    fn mark_at(&self, at: usize, names: &Names) -> Print {
-        Print::of(Domain::Shared).and(names.process_print(self.0[at].ticket.creator)).with(self.rank_at(at))
+    fn mark_at(&self, at: usize, names: &Names) -> Fingerprint {
+        Fingerprint::of(Domain::Shared).and(names.process_print(self.0[at].ticket.creator)).with(self.rank_at(at))
     }
 }
 

@@ -5,7 +5,7 @@
 
 use super::{Ask, Change, Kind, again::SharedAct};
 use crate::{
-    hash::{Domain, Print},
+    hash::{Domain, Fingerprint},
     ids::{Object, Process, Slot},
     name::Names,
     world::{
@@ -25,7 +25,7 @@ pub struct Semaphore {
     woken: Vec<Waiter>,
     closed: bool,
     /// What the protected value is a function of; none if nothing is protected.
-    version: Option<Print>,
+    version: Option<Fingerprint>,
     /// Who holds how many, for people. A function of the states of those who hold them.
     holders: Vec<(Process, u64)>,
 }
@@ -51,7 +51,7 @@ pub enum Refused {
 }
 
 impl Semaphore {
-    fn new(free: u64, version: Option<Print>) -> Self {
+    fn new(free: u64, version: Option<Fingerprint>) -> Self {
         Self { free, queue: VecDeque::new(), woken: Vec::new(), closed: false, version, holders: Vec::new() }
     }
 
@@ -133,29 +133,29 @@ impl Semaphore {
         self.holders.retain(|(_, held)| *held > 0);
     }
 
-    pub(super) fn fingerprint(&self, names: &Names) -> Print {
+    pub(super) fn fingerprint(&self, names: &Names) -> Fingerprint {
         let Self { free, queue, woken, closed, version, holders: _ } = self;
         let waiter = |waiter: &Waiter| {
             let Waiter { process, slot: _, place, wanted, missing } = waiter;
             let amounts = u64::from(*wanted) << 32 | u64::from(*missing);
-            Print::of(Domain::Shared).and(names.process_print(*process)).with(*place).with(amounts)
+            Fingerprint::of(Domain::Shared).and(names.process_print(*process)).with(*place).with(amounts)
         };
-        let queued = queue.iter().fold(Print::of(Domain::Shared), |print, queued| print.and(waiter(queued)));
-        let bag = woken.iter().map(waiter).fold(Print::default(), Print::plus);
-        let print = Print::of(Domain::Shared).with(*free).with(u64::from(*closed)).and(queued).and(bag);
+        let queued = queue.iter().fold(Fingerprint::of(Domain::Shared), |print, queued| print.and(waiter(queued)));
+        let bag = woken.iter().map(waiter).fold(Fingerprint::default(), Fingerprint::plus);
+        let print = Fingerprint::of(Domain::Shared).with(*free).with(u64::from(*closed)).and(queued).and(bag);
         version.map_or(print, |version| print.and(version))
     }
 
     /// All that steps can tell.
-    pub(super) fn identity(&self) -> Print {
+    pub(super) fn identity(&self) -> Fingerprint {
         // Who holds them is for people.
         let Self { free, queue, woken, closed, version, holders: _ } = self;
         let counted = (free, queue.len(), woken.len(), closed);
         let waiters = queue.iter().chain(woken);
         let waiters = waiters.map(|Waiter { process, slot, place, wanted, missing }| {
-            Print::of_value(Domain::Shared, &(process.number(), slot.0, place, wanted, missing))
+            Fingerprint::of_value(Domain::Shared, &(process.number(), slot.0, place, wanted, missing))
         });
-        let identity = waiters.fold(Print::of_value(Domain::Shared, &counted), Print::and);
+        let identity = waiters.fold(Fingerprint::of_value(Domain::Shared, &counted), Fingerprint::and);
         version.map_or(identity, |version| identity.with(1).and(version))
     }
 
@@ -176,7 +176,7 @@ impl World {
     /// Creates a lock with so many permits on behalf of the actor.
     pub fn create_lock(&mut self, permits: u64, value: Change) -> Object {
         self.note_shared(SharedAct::CreateLock(permits, value));
-        let version = self.version(Print::default(), value);
+        let version = self.version(Fingerprint::default(), value);
         self.create_shared(Kind::Semaphore(Semaphore::new(permits, Some(version))))
     }
 
@@ -201,7 +201,7 @@ impl World {
         slot: Slot,
         object: Object,
         permits: u32,
-    ) -> Option<(Observation, Option<Print>)> {
+    ) -> Option<(Observation, Option<Fingerprint>)> {
         match self.semaphore_mut(object).take(permits) {
             Ok(()) => Some(self.granted(process, object, permits)),
             Err(Refused::Closed) => Some((Observation::Closed, None)),
@@ -221,7 +221,7 @@ impl World {
         slot: Slot,
         object: Object,
         permits: u32,
-    ) -> (Observation, Option<Print>) {
+    ) -> (Observation, Option<Fingerprint>) {
         if self.semaphore(object).closed {
             self.leave_queue(process, slot, object);
             return (Observation::Closed, None);
@@ -230,7 +230,7 @@ impl World {
         self.granted(process, object, permits)
     }
 
-    fn granted(&mut self, process: Process, object: Object, permits: u32) -> (Observation, Option<Print>) {
+    fn granted(&mut self, process: Process, object: Object, permits: u32) -> (Observation, Option<Fingerprint>) {
         let semaphore = self.semaphore_mut(object);
         semaphore.hold(process, u64::from(permits));
         let version = semaphore.version;

@@ -2,7 +2,7 @@
 
 use super::{Change, Kind, Ticket, again::SharedAct, roster::Roster};
 use crate::{
-    hash::{Domain, Print},
+    hash::{Domain, Fingerprint},
     ids::Object,
     name::Names,
     world::{World, op::Observation},
@@ -12,7 +12,7 @@ use crate::{
 #[derive(Clone, Debug)]
 pub struct Watch {
     /// What the value is a function of.
-    version: Print,
+    version: Fingerprint,
     receivers: Roster<Seen>,
     /// It counts as one receiver more.
     held: bool,
@@ -61,15 +61,18 @@ impl Watch {
         self.receivers.rank(ticket)
     }
 
-    pub(super) fn fingerprint(&self, names: &Names) -> Print {
+    pub(super) fn fingerprint(&self, names: &Names) -> Fingerprint {
         // How many senders there are, beside none, is a function of the histories of those who have them.
         let Self { version, receivers, held, senders: _ } = self;
         let all = receivers.fingerprint(names, |seen| seen as u64);
-        Print::of(Domain::Shared).and(*version).and(all).with(u64::from(*held) << 1 | u64::from(self.is_abandoned()))
+        Fingerprint::of(Domain::Shared)
+            .and(*version)
+            .and(all)
+            .with(u64::from(*held) << 1 | u64::from(self.is_abandoned()))
     }
 
     /// All that steps can tell.
-    pub(super) fn identity(&self) -> Print {
+    pub(super) fn identity(&self) -> Fingerprint {
         let Self { version, receivers, held, senders } = self;
         let all = receivers.identity(|seen| seen as u64).and(*version);
         all.with(u64::from(*senders) << 1 | u64::from(*held))
@@ -82,7 +85,7 @@ impl Watch {
     /// The same without the version.
     #[cfg(feature = "test-hooks")]
     pub(super) fn without_version(&self) -> Self {
-        Self { version: Print::default(), ..self.clone() }
+        Self { version: Fingerprint::default(), ..self.clone() }
     }
 }
 
@@ -90,7 +93,7 @@ impl World {
     /// Creates a watched value on behalf of the actor.
     pub fn create_watch(&mut self, value: Change) -> Object {
         self.note_shared(SharedAct::CreateWatch(value));
-        let version = self.version(Print::default(), value);
+        let version = self.version(Fingerprint::default(), value);
         self.create_shared(Kind::Watch(Watch { version, receivers: Roster::default(), held: false, senders: 1 }))
     }
 

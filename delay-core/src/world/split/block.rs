@@ -3,11 +3,11 @@
 //! Invariant: once it goes on, its history does not say that it had to wait. The caller observes what it finds then.
 
 use crate::{
-    hash::Print,
+    hash::Fingerprint,
     ids::{Process, Slot},
     world::{
         World,
-        beyond::Beyond,
+        live_only::LiveOnlyReason,
         op::{Manner, Op, Pending, Site},
     },
 };
@@ -25,7 +25,7 @@ impl World {
     /// The program may block: from here on polls have stacks. That changes no step.
     pub(crate) fn meet_threads(&mut self) {
         (self.splitting.is_any, self.splitting.has_threads) = (true, true);
-        self.beyond_journal(Beyond::Threads);
+        self.beyond_journal(LiveOnlyReason::Threads);
         self.cannot_reduce("threads, and what they share (delay::stdlib)");
         self.unfollowed();
     }
@@ -44,7 +44,7 @@ impl World {
     }
 
     /// Interrupts the actor until one of these ops is granted. The result is for [`World::unblock`].
-    pub(crate) fn block(&mut self, ops: &[Op], site: Site) -> Print {
+    pub(crate) fn block(&mut self, ops: &[Op], site: Site) -> Fingerprint {
         let actor = self.actor;
         // Others move before it looks at what its futures were granted.
         self.commit();
@@ -64,7 +64,7 @@ impl World {
     }
 
     /// The actor goes on. Returns the op that was granted; none if it was an explicit choice of one of its futures.
-    pub(crate) fn unblock(&mut self, before: Print) -> Option<Op> {
+    pub(crate) fn unblock(&mut self, before: Fingerprint) -> Option<Op> {
         let (actor, mut granted) = (self.actor, None);
         self.processes[actor.index()].is_interrupted = false;
         for index in 0..self.process(actor).pending.len() {

@@ -49,7 +49,7 @@ impl World {
         self.apart_from_inside();
         let state = &mut self.processes[actor.index()];
         let is_lone = state.in_use == 1 && state.pending[slot.index()].manner == Manner::Lazy;
-        (state.lane, state.pending[slot.index()].manner) = (None, Manner::Eager);
+        (state.fast_path, state.pending[slot.index()].manner) = (None, Manner::Eager);
         let pending = state.pending[slot.index()];
         if state.unseen > 0 {
             // The op of a lazy future that is polled later has happened already.

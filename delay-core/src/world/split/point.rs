@@ -7,7 +7,7 @@
 
 use super::{Class, Key};
 use crate::{
-    hash::Print,
+    hash::Fingerprint,
     ids::{Process, Slot},
     world::{
         World,
@@ -32,7 +32,7 @@ pub(super) struct Phase {
     has_observed: bool,
     pub(super) attempts: u32,
     /// The last thing that happened was that the actor's only op was not ready: its history before and after that.
-    pub(super) missed: Option<(Print, Print)>,
+    pub(super) missed: Option<(Fingerprint, Fingerprint)>,
 }
 
 impl World {

@@ -2,7 +2,7 @@
 
 use crate::{
     api::std::gate::{self, Gate, Usage},
-    hash::Print,
+    hash::Fingerprint,
 };
 pub use std::sync::atomic::{Ordering, compiler_fence, fence};
 use std::{fmt, sync::atomic as theirs};
@@ -31,7 +31,7 @@ fn access<V: Copy + PartialEq, R>(
         gate::see_number(bits(before));
     }
     if is_changed {
-        visit.change(|gate, _| gate.version = Print::of(crate::hash::Domain::Version).with(bits(after)));
+        visit.change(|gate, _| gate.version = Fingerprint::of(crate::hash::Domain::Version).with(bits(after)));
         visit.record(format_args!("writes {after} over {before} in"));
     } else {
         visit.record(format_args!("reads {before} in"));

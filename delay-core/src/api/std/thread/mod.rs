@@ -9,7 +9,7 @@ use super::{
     spin,
 };
 pub use crate::live::native::scope::Scope;
-use crate::{hash::Print, ids::Process, live::context::Context};
+use crate::{hash::Fingerprint, ids::Process, live::context::Context};
 pub use scoped::{ScopedJoinHandle, scope};
 pub use spawn::{Builder, JoinHandle, spawn};
 pub use std::thread::{Result, available_parallelism, panicking};
@@ -21,14 +21,14 @@ pub struct Thread(Side<Arc<Controlled>, theirs::Thread>);
 
 #[derive(Debug)]
 struct Controlled {
-    id: Print,
+    id: Fingerprint,
     name: Option<String>,
     token: Gate,
 }
 
 /// Mirrors [`std::thread::ThreadId`].
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Hash)]
-pub struct ThreadId(Side<Print, theirs::ThreadId>);
+pub struct ThreadId(Side<Fingerprint, theirs::ThreadId>);
 
 impl Thread {
     fn of(context: &mut Context, process: Process, name: Option<String>) -> Self {

@@ -15,7 +15,7 @@ use crate::{
         time::{self, Duration},
     },
     world::{
-        look::Look,
+        look::MailboxQuery,
         op::{Immediate, Site},
     },
 };
@@ -237,7 +237,7 @@ impl<T> Sender<T> {
     #[track_caller]
     pub fn capacity(&self) -> usize {
         match &self.inner {
-            Side::Controlled(sender) => sender.0.look(Look::Room) as usize,
+            Side::Controlled(sender) => sender.0.look(MailboxQuery::Room) as usize,
             Side::Tokio(sender) => sender.capacity(),
         }
     }
@@ -411,7 +411,7 @@ impl<T> Receiver<T> {
     #[track_caller]
     pub fn capacity(&self) -> usize {
         match &self.inner {
-            Side::Controlled(receiver) => receiver.core.look(Look::Room) as usize,
+            Side::Controlled(receiver) => receiver.core.look(MailboxQuery::Room) as usize,
             Side::Tokio(receiver) => receiver.capacity(),
         }
     }

@@ -5,7 +5,7 @@ use crate::{
         backend,
         std::gate::{Gate, Until, Usage, Visit, locked, see, see_number, within},
     },
-    hash::{Domain, Print},
+    hash::{Domain, Fingerprint},
 };
 use std::{
     collections::VecDeque,
@@ -29,7 +29,7 @@ pub(super) struct Channel<T> {
 
 struct State<T> {
     /// Each message with what it is a function of.
-    queue: VecDeque<(T, Print)>,
+    queue: VecDeque<(T, Fingerprint)>,
     senders: usize,
     is_closed: bool,
     /// With a bound of 0: a sender waits beside its message; the receiver waits for one.
@@ -55,7 +55,7 @@ impl<T> Channel<T> {
         let mut state = locked(&self.state);
         let result = change(&mut state);
         let State { queue, senders, is_closed, is_offered, is_awaited } = &*state;
-        let flags = Print::of_value(Domain::Version, &(senders, is_closed, is_offered, is_awaited));
+        let flags = Fingerprint::of_value(Domain::Version, &(senders, is_closed, is_offered, is_awaited));
         let bit = |bit, is_set| if is_set { bit } else { 0 };
         visit.change(|gate, _| {
             gate.version = queue.iter().fold(flags, |print, (_, mark)| print.and(*mark));
@@ -80,7 +80,7 @@ impl<T> Channel<T> {
 
     fn pop(&self, visit: &Visit, what: &str) -> Option<T> {
         let first = self.change(visit, |state| state.queue.pop_front());
-        see(first.as_ref().map_or(Print::default(), |(_, mark)| *mark));
+        see(first.as_ref().map_or(Fingerprint::default(), |(_, mark)| *mark));
         visit.record(if first.is_some() { what } else { "is done with" });
         first.map(|(value, _)| value)
     }

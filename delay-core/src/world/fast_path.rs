@@ -1,9 +1,9 @@
-//! The lane that most steps of most programs take: messages through channels without bounds, while nobody notes what is done.
+//! Fast path for unbounded channels, used while nothing records accesses.
 //!
 //! All that is done here is done by `act.rs`, `step.rs` and `refresh.rs` too, which also know networks, bounds and other deliveries, and tell those
 //! who want to know what was looked at, touched and changed. Here questions that have but one answer are not asked, and the others once.
 //!
-//! Invariant: whoever has a mailbox as its lane (`ProcessState::lane`) waits for nothing but to receive from it, by its first slot.
+//! Invariant: whoever has a mailbox as its fast path (`ProcessState::fast_path`) waits for nothing but to receive from it, by its first slot.
 
 use super::{
     Choice, Granularity, World,
@@ -17,48 +17,48 @@ use super::{
 };
 use crate::{
     explorer::Event,
-    hash::Print,
+    hash::Fingerprint,
     ids::{Message, Object, Process, Slot},
     name::Point,
 };
 
-/// By which slot a process waits in the lane.
-pub const LANE: Slot = Slot(0);
+/// By which slot a process waits in the fast path.
+pub const FAST_SLOT: Slot = Slot(0);
 
 /// That a message was received, in a history.
 pub(super) const RECEIVED: u64 = RECEIVE << 8 | kind(Observation::Received(Message(0)));
 
-/// How a step goes on after a poll, if that takes the lane.
+/// How a step goes on after a poll, if that takes the fast path.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum After {
     /// The process took another message, and is to be polled again.
     Took,
     /// It waits for a message: the step is over, and settled.
     Settled,
-    /// It does not take the lane.
+    /// It does not take the fast path.
     Outside,
 }
 
 impl World {
-    /// Whether the lane is open: nobody notes what is looked at, touched or changed. Asked with every message, so it is found out when an execution
-    /// begins, and [closed](Self::close_lane) by whoever begins to note something.
+    /// Whether the fast path is open: nobody notes what is looked at, touched or changed. Asked with every message, so it is found out when an execution
+    /// begins, and [closed](Self::close_fast_path) by whoever begins to note something.
     #[inline(always)]
     #[expect(clippy::inline_always, reason = "asked with every message")]
     fn is_unwatched(&self) -> bool {
-        debug_assert!(!self.is_lane_open || self.finds_nobody_watching(), "who begins to watch closes the lane");
-        self.is_lane_open
+        debug_assert!(!self.is_fast_path_open || self.finds_nobody_watching(), "recording closes the fast path");
+        self.is_fast_path_open
     }
 
     /// From here on somebody may watch, until the execution is over.
     #[inline]
-    pub(super) fn close_lane(&mut self) {
-        self.is_lane_open = false;
+    pub(super) fn close_fast_path(&mut self) {
+        self.is_fast_path_open = false;
     }
 
     /// An execution begins.
     #[inline]
-    pub(super) fn open_lane(&mut self) {
-        self.is_lane_open = self.finds_nobody_watching();
+    pub(super) fn open_fast_path(&mut self) {
+        self.is_fast_path_open = self.finds_nobody_watching();
     }
 
     /// Whether nobody notes what is looked at, touched or changed, writes down what processes do, or follows prints.
@@ -71,26 +71,26 @@ impl World {
         !(self.journal.is_open() | self.accesses.is_wanted | self.looks.follow()) && self.mailboxes.is_plain()
     }
 
-    /// Grants a choice, if that is a receive that takes the lane.
+    /// Grants a choice, if that is a receive that takes the fast path.
     #[inline(always)]
     #[expect(clippy::inline_always, reason = "most steps are this")]
-    pub fn grant_in_lane(&mut self, choice: Choice) -> bool {
+    pub fn grant_in_fast_path(&mut self, choice: Choice) -> bool {
         let Choice { process, alternative } = choice;
         if !self.is_settled() || process.is_environment() || !self.is_unwatched() {
             return false;
         }
         let Some(state) = self.processes.plain_get(process.index()) else { return false };
-        // One that is of another execution has a lane still.
+        // One that is of another execution has a fast path still.
         if alternative >= state.alternatives || !state.is_live() {
             return false;
         }
-        let Some(from) = state.lane else { return false };
+        let Some(from) = state.fast_path else { return false };
         self.begin_grant();
         self.begin_step(process);
-        self.receive_in_lane(process, from, false)
+        self.receive_in_fast_path(process, from, false)
     }
 
-    /// The actor starts to wait for a message and for nothing else, while nobody notes anything; in the lane, if that leads there. None if it is
+    /// The actor starts to wait for a message and for nothing else, while nobody notes anything; in the fast path, if that leads there. None if it is
     /// otherwise.
     #[inline(always)]
     #[expect(clippy::inline_always, reason = "it is most of a receive that is polled for the first time")]
@@ -119,22 +119,22 @@ impl World {
             }),
         }
         let mailbox = self.mailboxes.plain_mut(from.index());
-        (state.in_use, state.lane) = (1, mailbox.is_straight.then_some(from));
+        (state.in_use, state.fast_path) = (1, mailbox.is_straight.then_some(from));
         mailbox.readers.push_unnoted(process);
         mailbox.reader = Some(process);
-        Some(LANE)
+        Some(FAST_SLOT)
     }
 
     /// Takes the first message, or sees the end. Inside a step that is only done if it need not be a step of its own: says whether it was.
     #[inline(always)]
     #[expect(clippy::inline_always, reason = "in both of its places it is most of what is done")]
-    fn receive_in_lane(&mut self, process: Process, from: Object, is_inside: bool) -> bool {
+    fn receive_in_fast_path(&mut self, process: Process, from: Object, is_inside: bool) -> bool {
         let mailbox = self.mailboxes.plain_mut(from.index());
         let Some(first) = mailbox.queue.first_unnoted().copied() else {
-            self.see_end_in_lane(process, from);
+            self.see_end_in_fast_path(process, from);
             return true;
         };
-        let mut local = Print::default();
+        let mut local = Fingerprint::default();
         if self.names.keeps_histories() {
             let history = self.histories.plain_mut(process.index());
             local = History::after(history.local, self.names.object_short(from), RECEIVED, Some(first.id));
@@ -153,9 +153,9 @@ impl World {
         mailbox.queue.drop_first_unnoted();
         note_stale(&mut mailbox.stale, &mut self.stale_mailboxes, from);
         let state = self.processes.plain_mut(process.index());
-        debug_assert!(state.waits_in_lane(from), "the lane is forgotten with what is done to a slot");
-        (state.lane, state.unseen) = (None, 1);
-        let pending = &mut state.pending[LANE.index()];
+        debug_assert!(state.waits_in_fast_path(from), "changing a slot leaves the fast path");
+        (state.fast_path, state.unseen) = (None, 1);
+        let pending = &mut state.pending[FAST_SLOT.index()];
         (pending.state, pending.taken) = (Grant::Granted(Observation::Received(first.message)), Some(first));
         if self.names.compares_states() {
             self.taken.push((from, first.id));
@@ -169,11 +169,11 @@ impl World {
 
     /// The same where nothing is queued: that nothing can come any more is what it sees.
     #[cold]
-    fn see_end_in_lane(&mut self, process: Process, from: Object) {
+    fn see_end_in_fast_path(&mut self, process: Process, from: Object) {
         self.steps += 1;
         self.notes.ops_in_step += 1;
         self.mailboxes.plain_mut(from.index()).readers.forget_unnoted(process);
-        self.conclude(process, LANE, Observation::Closed, None);
+        self.conclude(process, FAST_SLOT, Observation::Closed, None);
         self.refresh_readers(from);
     }
 
@@ -186,12 +186,12 @@ impl World {
         }
         let process = self.actor;
         let state = self.processes.plain(process.index());
-        let Some(from) = state.lane else { return After::Outside };
-        debug_assert!(state.waits_in_lane(from), "nothing was granted that it has not looked at");
+        let Some(from) = state.fast_path else { return After::Outside };
+        debug_assert!(state.waits_in_fast_path(from), "nothing was granted that it has not looked at");
         let mailbox = self.mailboxes.plain(from.index());
         let has_message = mailbox.queue.first_unnoted().is_some();
         let now = if has_message { 1 } else { u32::from(mailbox.is_over_once_empty()) };
-        if has_message && state.handles == 0 && self.receive_in_lane(process, from, true) {
+        if has_message && state.handles == 0 && self.receive_in_fast_path(process, from, true) {
             return After::Took;
         }
         let before = self.processes.plain(process.index()).alternatives;
@@ -202,10 +202,10 @@ impl World {
         After::Settled
     }
 
-    /// Sends, if that takes the lane.
+    /// Sends, if that takes the fast path.
     #[inline(always)]
     #[expect(clippy::inline_always, reason = "most of what tasks do is this")]
-    pub(super) fn send_in_lane(&mut self, to: Object, content: Option<&Print>) -> Option<Message> {
+    pub(super) fn send_in_fast_path(&mut self, to: Object, content: Option<&Fingerprint>) -> Option<Message> {
         if !self.is_unwatched() || self.is_hostile() || self.is_crashing() {
             return None;
         }
@@ -217,7 +217,8 @@ impl World {
         self.uses(to, Aspect::Contents, Use::Write);
         let (from, message) = (self.actor, self.next_message());
         // Where no histories are kept nobody asks what it is.
-        let id = if self.names.keeps_histories() { self.observe_send(from, to, content) } else { Print::default() };
+        let id =
+            if self.names.keeps_histories() { self.observe_send(from, to, content) } else { Fingerprint::default() };
         let mailbox = self.mailboxes.plain_mut(to.index());
         mailbox.queue.push_unnoted(Queued { message, arrival: message.0, sender: from, rule: Rule::TEST, id });
         note_stale(&mut mailbox.stale, &mut self.stale_mailboxes, to);
@@ -245,7 +246,7 @@ impl World {
 
     /// What a message is called that its sender has sent, and sees sent.
     #[inline(never)]
-    fn observe_send(&mut self, from: Process, to: Object, content: Option<&Print>) -> Print {
+    fn observe_send(&mut self, from: Process, to: Object, content: Option<&Fingerprint>) -> Fingerprint {
         let (about, owner) = (self.names.object_short(to), self.names.process_short(from));
         let history = self.histories.plain_mut(from.index());
         let id = content.copied().unwrap_or_else(|| history.origin(owner, about));
@@ -259,7 +260,7 @@ impl World {
     #[expect(clippy::inline_always, reason = "it is most of a send that wakes somebody")]
     fn arrives_for(&mut self, waits: Process, to: Object) {
         let state = self.processes.plain_mut(waits.index());
-        if state.lane.is_none() || state.alternatives > 0 || waits == self.actor {
+        if state.fast_path.is_none() || state.alternatives > 0 || waits == self.actor {
             return self.refresh_readers(to);
         }
         state.alternatives = 1;

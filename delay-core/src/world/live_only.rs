@@ -1,4 +1,4 @@
-//! What learned execution does not cover: a program that does such a thing is executed live, and its statement says why.
+//! Operations that force live execution. The coverage statement names them.
 //!
 //! Invariant: what is told is a function of the steps that were made, not of who made them, so that it is the same for any number of threads:
 //! whoever has found one reason goes on noting the others.
@@ -8,7 +8,7 @@ use crate::ids::Process;
 
 /// Something that has to be executed. The numbers stand in saved reports: those of what is learnt by now (1 to 5, 10) are not used again.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Beyond {
+pub enum LiveOnlyReason {
     /// Going on with a wait that was given up, in a program that reads no clock.
     Time = 0,
     /// Only in older reports.
@@ -41,7 +41,7 @@ pub enum Beyond {
     Threads,
 }
 
-impl Beyond {
+impl LiveOnlyReason {
     /// All, in the order in which they are told.
     pub const ALL: [Self; 15] = [
         Self::Time,
@@ -91,13 +91,13 @@ impl Beyond {
 impl World {
     /// The program does what cannot be done again without processes, or taken back.
     #[inline]
-    pub(crate) fn beyond_journal(&mut self, what: Beyond) {
+    pub(crate) fn beyond_journal(&mut self, what: LiveOnlyReason) {
         self.journal.cannot |= what.bit();
     }
 
     /// An act that cannot be done again without its process, but is nothing to the steps after it.
     #[inline]
-    pub(super) fn beyond_step(&mut self, what: Beyond) {
+    pub(super) fn beyond_step(&mut self, what: LiveOnlyReason) {
         if self.journal.is_open() {
             self.beyond_journal(what);
         } else if self.choices > 0 && !self.journal.is_over {
@@ -129,7 +129,7 @@ impl World {
     /// The actor drops messages that were lost, of which nothing tells that they were, and has done something since so many acts.
     pub(crate) fn dropped_lost(&mut self, acts: usize) {
         if self.journal.acts() > acts {
-            self.beyond_step(Beyond::Lost);
+            self.beyond_step(LiveOnlyReason::Lost);
         }
     }
 

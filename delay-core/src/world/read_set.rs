@@ -54,7 +54,7 @@ pub enum Moved {
 
 /// See the module. Clones note in the same place.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Looked(Rc<Notes>);
+pub(super) struct ReadSet(Rc<Notes>);
 
 /// What was noted, in order: what was seen, each once, what became of messages, and who began and ended to wait.
 #[derive(Debug, Default)]
@@ -72,7 +72,7 @@ struct Notes {
     noted: RefCell<Noted>,
 }
 
-impl Looked {
+impl ReadSet {
     /// Whether somebody wants to know.
     #[inline]
     pub(super) fn is_open(&self) -> bool {

@@ -5,14 +5,14 @@ const EMPTY: u64 = u64::MAX;
 
 /// The table.
 #[derive(Debug, Default)]
-pub(super) struct Ways {
+pub(super) struct IndexTable {
     entries: Vec<(u64, u32)>,
     /// Distance of the bits of a mixed key that tell its place.
     shift: u32,
     count: usize,
 }
 
-impl Ways {
+impl IndexTable {
     #[inline]
     fn place(&self, key: u64) -> usize {
         // The low bits of the product depend on the low bits of the key only.
@@ -76,7 +76,7 @@ mod tests {
 
     #[test]
     fn every_key_keeps_its_number() {
-        let mut ways = Ways::default();
+        let mut ways = IndexTable::default();
         assert_eq!(ways.get(7), None);
         let key = |point: u64, number: u64| number << 32 | point;
         for point in 0..100 {

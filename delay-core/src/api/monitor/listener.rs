@@ -2,7 +2,7 @@
 
 use super::Monitor;
 #[cfg(feature = "controlled")]
-use crate::hash::{Domain, Print};
+use crate::hash::{Domain, Fingerprint};
 use std::{
     any::{Any, TypeId},
     fmt,
@@ -19,7 +19,7 @@ pub(crate) trait Listener: Send {
     /// Hears an event of its own type.
     fn on(&mut self, event: &dyn Any) -> Result<(), String>;
     #[cfg(feature = "controlled")]
-    fn state(&self) -> Print;
+    fn state(&self) -> Fingerprint;
     fn is_hot(&self) -> bool;
 }
 
@@ -29,8 +29,8 @@ impl<M: Monitor> Listener for M {
     }
 
     #[cfg(feature = "controlled")]
-    fn state(&self) -> Print {
-        Print::of_value(Domain::Monitor, self)
+    fn state(&self) -> Fingerprint {
+        Fingerprint::of_value(Domain::Monitor, self)
     }
 
     fn is_hot(&self) -> bool {
