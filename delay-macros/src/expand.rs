@@ -159,6 +159,7 @@ fn call(facade: &TokenStream, Call { method, argument, span }: &Call) -> TokenSt
             number.set_span(span);
             quote! { #number }
         }
+        Argument::Variant { of: "Time", name: "Real" } => return quote_spanned! {span=> .real_time() },
         Argument::Variant { of, name } => {
             let (of, name) = (Ident::new(of, span), Ident::new(name, span));
             quote_spanned! {span=> #facade::#of::#name }

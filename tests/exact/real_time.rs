@@ -102,3 +102,8 @@ fn a_limit_on_elapsed_is_open_until_a_timer_reaches_it() {
     finds(&CHECKER, "expired", || body(true));
     assert!(!passes(&CHECKER, || async { sleep(TICK).await }).sentences().contains("elapsed"));
 }
+
+#[delay_test(time = "real")]
+async fn it_can_be_asked_for() {
+    assert!(timeout(TICK * 9, sleep(TICK)).await.is_ok());
+}

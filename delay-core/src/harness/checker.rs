@@ -233,7 +233,14 @@ impl<R> Checker<R> {
     /// Which timers may fire when.
     #[must_use]
     pub const fn time(mut self, time: Time) -> Self {
-        self.config.time = time;
+        self.config.time = Some(time);
+        self
+    }
+
+    /// Time as on a machine, which is the default: deadlines pass in order, and tasks may be slow.
+    #[must_use]
+    pub const fn real_time(mut self) -> Self {
+        self.config.time = None;
         self
     }
 

@@ -69,7 +69,8 @@ pub(super) struct Config {
     pub(super) waiting: Waiting,
     pub(super) flavor: Flavor,
     pub(super) faults: Faults,
-    pub(super) time: Time,
+    /// None for real time: a new variant would break a `match` of released programs.
+    pub(super) time: Option<Time>,
     pub(super) skew: Duration,
     pub(super) drift: u32,
     pub(super) horizon: Option<Duration>,
@@ -108,7 +109,7 @@ impl Config {
         waiting: Waiting::Allow,
         flavor: Flavor::MultiThread,
         faults: Faults::NONE,
-        time: Time::Real,
+        time: None,
         skew: Duration::ZERO,
         drift: 0,
         horizon: None,

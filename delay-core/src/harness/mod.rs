@@ -189,7 +189,7 @@ fn work(setup: &Setup<'_, '_>, runner: &Runner<'_>, explorer: &str, work: Work) 
             (trace.end, trace.waiting, trace.max_steps, trace.seed);
         options.faults = trace.faults;
         (options.premises, options.premises_are_given) = (trace.premises, true);
-        (options.time, options.skew, options.clocks) = (trace.time, trace.skew, trace.clocks);
+        (options.time, options.skew, options.clocks) = (Some(trace.time), trace.skew, trace.clocks);
     }
     quiet::install_hook();
     on_own_thread(|| {

@@ -276,7 +276,8 @@ impl<'b> Session<'_, 'b> {
             faults: options.faults,
             premises: options.premises,
             splits: live.world().applied_splits(),
-            time: options.time.in_trace(),
+            // All that real time adds to `any` is among the splits.
+            time: options.time.unwrap_or_default(),
             skew: options.skew,
             clocks: options.clocks,
             verdict: Verdict::Fail,

@@ -9,7 +9,7 @@ use super::{
 use crate::{
     search::{Delta, Execution},
     trace::{end_word, granularity_word, waiting_word},
-    world::fault::Kind,
+    world::fault::{Kind, Time},
 };
 use std::collections::BTreeMap;
 
@@ -77,7 +77,7 @@ impl Resolved {
             ("waiting", word(waiting_word(waiting))),
             ("faults", (!budgets.is_empty()).then(|| budgets.join(", "))),
             ("flavor", (flavor == Flavor::CurrentThread).then(|| "current_thread".to_owned())),
-            ("time", word(time.name())),
+            ("time", word(time.map_or("real", Time::name))),
             ("skew", Some(format!("{skew:?}"))),
             ("drift", (drift > 0).then(|| drift.to_string())),
             ("horizon", horizon.map(|horizon| format!("{horizon:?}"))),

@@ -40,7 +40,6 @@ use crate::{
     verdict::{Divergence, Violation},
     world::{
         Choice, World,
-        fault::Time,
         split::{Applied, Splits},
     },
 };
@@ -370,7 +369,7 @@ impl<'b> Live<'b> {
             executions: 0,
             steps,
             merged_ops: context.world.has_refused_splits(),
-            reads_clock: self.options.time == Time::Real && context.world.reads_clock(),
+            reads_clock: self.options.time.is_none() && context.world.reads_clock(),
             lacks: Splits::NONE,
             has_checkpoints: context.world.notes().forgotten,
             foreign_wakes: std::mem::take(&mut context.foreign_wakes),

@@ -54,7 +54,8 @@ pub struct Options {
     /// Right or wrong: a path is executed that was found under them.
     pub premises_are_given: bool,
     /// Which timers may fire when.
-    pub time: Time,
+    /// None for real time.
+    pub time: Option<Time>,
     /// How far the clocks of two nodes may differ, in nanoseconds.
     pub skew: u64,
     /// How fast clocks run, and how far.
@@ -85,7 +86,7 @@ impl Default for Options {
             premises_are_given: false,
             splits: Splits::NONE,
             patience: u64::MAX,
-            time: Time::Real,
+            time: None,
             skew: 0,
             clocks: Clocks::default(),
             temperature: None,

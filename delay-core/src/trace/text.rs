@@ -261,7 +261,7 @@ pub fn parse(text: &str) -> Result<Trace, TraceError> {
         faults,
         premises: Premises { fates: fates.unwrap_or_default(), reads_clock: reads_clock.unwrap_or_default() },
         splits,
-        time: time.unwrap_or(Time::Any),
+        time: time.unwrap_or_default(),
         skew,
         clocks,
         verdict,

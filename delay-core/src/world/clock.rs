@@ -170,10 +170,10 @@ impl World {
     #[inline]
     pub(super) fn timer_choices(&self) -> u32 {
         match self.environment.time {
-            Time::Any | Time::Real if self.has_order || self.has_splits() => {
+            Time::Any if self.has_order || self.has_splits() => {
                 self.sleepers.iter().filter(|sleeper| self.may_fire(**sleeper)).count() as u32
             }
-            Time::Any | Time::Real => self.sleepers.len() as u32,
+            Time::Any => self.sleepers.len() as u32,
             Time::Ordered if self.enabled > 0 => 0,
             Time::Ordered => self.sleepers.iter().filter(|sleeper| self.is_due(**sleeper)).count() as u32,
         }
@@ -195,7 +195,7 @@ impl World {
     /// Whether time may pass while something else can happen.
     #[inline]
     pub(crate) fn lets_time_pass(&self) -> bool {
-        self.environment.time != Time::Ordered
+        self.environment.time == Time::Any
     }
 
     /// What the clock of the actor's node shows.

@@ -9,7 +9,6 @@ use super::{
     World,
     access::Place,
     environment::EnvironmentEvent,
-    fault::Time,
     journal::Act,
     op::Op,
     order::Slots,
@@ -47,7 +46,7 @@ impl World {
             if is_split {
                 self.processes[actor.index()].pending[later.index()].behind |= ahead;
                 self.touch_print(actor);
-            } else if ahead != 0 && self.environment.time == Time::Real {
+            } else if ahead != 0 && self.environment.is_real_time {
                 self.doubt(Class::Timers.key());
             }
         }
@@ -63,7 +62,7 @@ impl World {
 
     /// The actor compares a time that it has computed.
     pub(crate) fn compare_deadline(&mut self, shown: u64) {
-        if self.environment.time == Time::Real && shown > self.actors_now() {
+        if self.environment.is_real_time && shown > self.actors_now() {
             self.need(Class::Deadline.key());
         }
     }

@@ -135,16 +135,14 @@ pub enum Mail {
     Kept,
 }
 
-/// Which timers may fire when.
+/// Which timers may fire when, in place of real time.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Hash, Default)]
 pub enum Time {
     /// Any, any time after it was set: P's timers.
+    #[default]
     Any,
     /// The one whose deadline comes first, when nothing else can happen.
     Ordered,
-    /// As on a machine: deadlines pass in order, at any moment, and tasks may be slow to see it.
-    #[default]
-    Real,
 }
 
 impl Time {
@@ -153,16 +151,6 @@ impl Time {
         match self {
             Self::Any => "any",
             Self::Ordered => "ordered",
-            Self::Real => "real",
-        }
-    }
-
-    /// What a trace says. All that real time adds to P's timers is among its splits.
-    #[must_use]
-    pub const fn in_trace(self) -> Self {
-        match self {
-            Self::Real | Self::Any => Self::Any,
-            Self::Ordered => Self::Ordered,
         }
     }
 }

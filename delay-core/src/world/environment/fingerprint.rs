@@ -22,6 +22,7 @@ impl World {
         let Environment {
             // Constant for a search.
             time: _,
+            is_real_time: _,
             premises: _,
             skew: _,
             clocks: _,

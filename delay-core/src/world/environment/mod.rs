@@ -46,6 +46,7 @@ pub(super) enum Decision {
 #[expect(clippy::struct_excessive_bools, reason = "facts that have nothing to do with each other")]
 pub(super) struct Environment {
     pub(super) time: Time,
+    pub(super) is_real_time: bool,
     pub(super) premises: Premises,
     /// How far the clocks of two nodes may differ, in nanoseconds.
     pub(super) skew: u64,
@@ -121,6 +122,7 @@ impl Environment {
     pub(super) fn reset(&mut self) {
         let Self {
             time: _,
+            is_real_time: _,
             premises: _,
             skew: _,
             clocks: _,
@@ -165,9 +167,10 @@ pub(super) enum Move {
 
 impl World {
     /// Which faults may happen, how time passes, and what is taken for granted. Constant for a search.
-    pub fn set_environment(&mut self, faults: Faults, premises: Premises, time: Time, skew: u64) {
+    pub fn set_environment(&mut self, faults: Faults, premises: Premises, time: Option<Time>, skew: u64) {
         let environment = &mut self.environment;
-        (environment.premises, environment.time, environment.skew) = (premises, time, skew);
+        (environment.premises, environment.time, environment.skew) = (premises, time.unwrap_or_default(), skew);
+        environment.is_real_time = time.is_none();
         environment.asked = faults;
     }
 
