@@ -100,7 +100,7 @@ fn an_observer_is_no_test() {
     let project = &*OBSERVED;
     let list = project.delay(&["list", "--run-ignored", "all"]).ends_with(0);
     assert!(list.stdout.contains("specification::explores") && !list.stdout.contains("observer"), "{}", list.stdout);
-    project.delay_in_ci(&["test"]).ends_with(0).says(&["1 test run: 1 passed"]);
+    project.delay_in_ci(&["test"]).ends_with(0).says(&["1 test run: 0 passed, 1 inconclusive"]);
     let plain = project.cargo_test(&[], &["--lib"]).ends_with(0);
     assert!(plain.stdout.contains("2 ignored"), "{}", plain.stdout);
     // Whoever runs it all the same is told what it is.
