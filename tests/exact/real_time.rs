@@ -1,14 +1,15 @@
 //! `time = "real"`: deadlines pass in order, with or without a timer, and tasks may be slow.
 
-use crate::{CHECKER, finds, passes};
+use crate::{finds, passes};
 use delay::{
-    Time,
+    Checker, Time,
     prelude::*,
     sync::Mutex,
     time::{Duration, Instant, sleep, timeout},
 };
 use std::future::pending;
 
+const CHECKER: Checker = crate::CHECKER.real_time();
 const TICK: Duration = Duration::from_millis(100);
 
 /// On tokio, whose thread is held up for a minute once everything waits.

@@ -237,7 +237,7 @@ impl<R> Checker<R> {
         self
     }
 
-    /// Time as on a machine, which is the default: deadlines pass in order, and tasks may be slow.
+    /// Time as on a machine: deadlines pass in order, and tasks may be slow.
     #[must_use]
     pub const fn real_time(mut self) -> Self {
         self.config.time = None;

@@ -109,7 +109,7 @@ impl Config {
         waiting: Waiting::Allow,
         flavor: Flavor::MultiThread,
         faults: Faults::NONE,
-        time: None,
+        time: Some(Time::Any),
         skew: Duration::ZERO,
         drift: 0,
         horizon: None,

@@ -226,7 +226,8 @@ fn check_with<'b, R, E: Explorer>(checker: &Checker<R>, make: impl Fn(u64) -> E 
 
 fn replay<'b, R: Registry>(checker: &Checker<R>, trace: &Trace, body: &'b Body<'b>) -> Trace {
     let todo = Work::Replay(Box::new(trace.clone()), Shown::No);
-    match by_itself(checker, &by_name::<R>, &trace.explorer, body, todo) {
+    // An expected failure is not explained, which would take many more runs.
+    match by_itself(&checker.expect(Expect::Fail), &by_name::<R>, &trace.explorer, body, todo) {
         Some(Done::Replayed(now)) => now.trace,
         Some(Done::Explored { .. } | Done::Inspected(_)) => crate::bug!("replayed, got an exploration"),
         None => panic!("{}", unknown_explorer(&trace.explorer, R::NAMES)),

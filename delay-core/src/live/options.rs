@@ -86,7 +86,7 @@ impl Default for Options {
             premises_are_given: false,
             splits: Splits::NONE,
             patience: u64::MAX,
-            time: None,
+            time: Some(Time::Any),
             skew: 0,
             clocks: Clocks::default(),
             temperature: None,
