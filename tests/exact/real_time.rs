@@ -108,3 +108,23 @@ fn a_limit_on_elapsed_is_open_until_a_timer_reaches_it() {
 async fn it_can_be_asked_for() {
     assert!(timeout(TICK * 9, sleep(TICK)).await.is_ok());
 }
+
+#[test]
+fn pinned_timers_can_be_polled_in_another_order_later() {
+    let second_wins = |span| async move {
+        let (mut a, mut b) = (Box::pin(sleep(TICK)), Box::pin(sleep(span)));
+        delay::select! { biased; () = &mut a => return false, () = &mut b => panic!("overtaken"), () = task::yield_now() => {} }
+        delay::select! { biased; () = b => true, () = a => false }
+    };
+    passes(&CHECKER, || async { _ = second_wins(TICK).await });
+    finds(&CHECKER, "late", || async { assert!(!second_wins(TICK * 2).await, "late") });
+}
+
+#[test]
+fn the_time_that_is_left_can_run_out() {
+    finds(&CHECKER, "over", || async {
+        let expiry = Instant::now() + TICK * 9;
+        sleep(TICK).await;
+        assert!(!expiry.duration_since(Instant::now()).is_zero(), "over");
+    });
+}

@@ -40,6 +40,10 @@ impl World {
         }
         let is_split = self.splits(Class::Timers.key());
         self.has_order |= is_split;
+        for earlier in Slot::each(first).filter(|_| is_split) {
+            // An earlier poll may have had them the other way round.
+            self.processes[actor.index()].pending[earlier.index()].behind &= !then;
+        }
         for later in Slot::each(then) {
             let is_ahead = |slot: &Slot| self.deadline((actor, *slot)) <= self.deadline((actor, later));
             let ahead = Slot::each(first).filter(is_ahead).fold(0, |slots, slot| slots | slot.bit());

@@ -145,7 +145,7 @@ impl Instant {
     #[must_use]
     #[track_caller]
     pub fn checked_duration_since(&self, earlier: Self) -> Option<Duration> {
-        match (self.look(), earlier.look()) {
+        match (self.compared(), earlier.compared()) {
             (At::Virtual { nanos: to, .. }, At::Virtual { nanos: from, .. }) => {
                 to.checked_sub(from).map(Duration::from_nanos)
             }
