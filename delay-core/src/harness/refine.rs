@@ -41,7 +41,7 @@ impl<'s> Session<'s, '_> {
             self.survey(explorer);
         }
         let mut from = self.checkpoint.and_then(Checkpoint::take).map(|(assumed, saved)| {
-            (self.program.options.premises, self.program.options.splits) = assumed;
+            (self.program.options.premises, self.program.options.splits) = (assumed.premises, assumed.splits);
             saved
         });
         loop {

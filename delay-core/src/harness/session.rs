@@ -2,6 +2,7 @@
 
 use super::{
     Checkpoint, Expect,
+    checkpoint::Assumptions,
     inspect::{Counting, Inspected},
     quiet::{self, Prints},
     stepper,
@@ -175,10 +176,10 @@ impl<'b> Session<'_, 'b> {
     }
 
     pub(super) fn search<E: Explorer>(&self, explorer: &E, from: Option<Saved>) -> Outcome {
-        let premises = &(self.program.options.premises, self.program.options.splits);
+        let assumptions = Assumptions { premises: self.program.options.premises, splits: self.program.options.splits };
         let save = |saved: &Saved| {
             if let Some(checkpoint) = self.checkpoint {
-                checkpoint.save(premises, saved);
+                checkpoint.save(&assumptions, saved);
             }
         };
         let keep = match self.checkpoint {

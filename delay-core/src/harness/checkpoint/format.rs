@@ -6,7 +6,7 @@
 //! Invariants: the version is looked at before anything but the magic; nothing of a file is used before all of it was read, and its length and checksum
 //! were right; a change of anything here or of `protocol::Covered` is a new version. A file is written beside the old one and then takes its place.
 
-use super::Subject;
+use super::{Assumptions, Subject};
 use crate::{
     coverage::Coverage,
     name::Order,
@@ -121,7 +121,7 @@ struct SavedEntry {
 }
 
 /// Saves a search.
-pub(super) fn save(path: &Path, head: &Head, (premises, splits): &(Premises, Splits), saved: &Saved) -> io::Result<()> {
+pub(super) fn save(path: &Path, head: &Head, assumptions: &Assumptions, saved: &Saved) -> io::Result<()> {
     let file = pin::beside(path)?;
     let mut out = Checked { inner: BufWriter::new(file), bytes: 0, checksum: 0 };
     out.inner.write_all(&[0; HEADER_BYTES as usize])?;
@@ -129,7 +129,7 @@ pub(super) fn save(path: &Path, head: &Head, (premises, splits): &(Premises, Spl
         Saved::Exhaustive(position) => exhaustive(position, head),
         Saved::Sampling(sampled) => sampling(sampled, head),
     };
-    let Premises { fates, reads_clock } = *premises;
+    let Assumptions { premises: Premises { fates, reads_clock }, splits } = *assumptions;
     let front = Front {
         head: head.clone(),
         at_send: fates == Fates::AtSend,
@@ -201,7 +201,7 @@ fn sampling(sampled: &Sampled, head: &Head) -> (Covered, Search, Vec<SavedEntry>
 }
 
 /// Reads a checkpoint: what it is of, what it took for granted, and how far it had come.
-pub(super) fn load(path: &Path) -> Result<(Head, (Premises, Splits), Saved), FormatError> {
+pub(super) fn load(path: &Path) -> Result<(Head, Assumptions, Saved), FormatError> {
     let file = fs::File::open(path)?;
     let length = file.metadata()?.len();
     let mut inner = BufReader::new(file);
@@ -265,7 +265,7 @@ fn taken_up(
     front: Front,
     entries: Vec<SavedEntry>,
     visited: Prints,
-) -> Result<(Head, (Premises, Splits), Saved), FormatError> {
+) -> Result<(Head, Assumptions, Saved), FormatError> {
     let Front { head, at_send, reads_clock, splits, covered, search } = front;
     let premises = Premises { fates: if at_send { Fates::AtSend } else { Fates::AtReceive }, reads_clock };
     let coverage =
@@ -304,7 +304,8 @@ fn taken_up(
             })
         }
     };
-    Ok((head, (premises, Splits::from_words(&splits).ok_or(FormatError::Damaged)?), saved))
+    let splits = Splits::from_words(&splits).ok_or(FormatError::Damaged)?;
+    Ok((head, Assumptions { premises, splits }, saved))
 }
 
 /// Counts and sums up what passes.

@@ -57,6 +57,13 @@ pub(super) struct Subject {
     pub(super) shard: Shard,
 }
 
+/// What a saved search assumed about the program. A resumed search must assume the same.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) struct Assumptions {
+    pub(super) premises: Premises,
+    pub(super) splits: Splits,
+}
+
 /// The checkpoint of a search.
 #[derive(Debug)]
 pub(super) struct Checkpoint {
@@ -64,7 +71,7 @@ pub(super) struct Checkpoint {
     pub(super) every: Duration,
     head: Head,
     /// What lay there, until a search goes on from it.
-    found: Mutex<Option<((Premises, Splits), Saved)>>,
+    found: Mutex<Option<(Assumptions, Saved)>>,
     /// Why it could not be saved the last time.
     problem: Mutex<Option<io::Error>>,
 }
@@ -87,7 +94,7 @@ impl Checkpoint {
         if let Some((then, _, _)) = &found {
             is_of(then, &head).map_err(at)?;
         }
-        let found = found.map(|(_, premises, saved)| (premises, saved));
+        let found = found.map(|(_, assumptions, saved)| (assumptions, saved));
         // Made for the sake of its directory, and gone at once.
         pin::beside(&path).map_err(|error| at(Kind::Write(error)))?;
         let (found, problem) = (Mutex::new(found), Mutex::new(None));
@@ -110,13 +117,13 @@ impl Checkpoint {
     }
 
     /// What to go on from, once.
-    pub(super) fn take(&self) -> Option<((Premises, Splits), Saved)> {
+    pub(super) fn take(&self) -> Option<(Assumptions, Saved)> {
         self.found.lock().unwrap_or_else(PoisonError::into_inner).take()
     }
 
     /// Saves a search.
-    pub(super) fn save(&self, premises: &(Premises, Splits), saved: &Saved) {
-        let problem = format::save(&self.path, &self.head, premises, saved).err();
+    pub(super) fn save(&self, assumptions: &Assumptions, saved: &Saved) {
+        let problem = format::save(&self.path, &self.head, assumptions, saved).err();
         *self.problem.lock().unwrap_or_else(PoisonError::into_inner) = problem;
     }
 

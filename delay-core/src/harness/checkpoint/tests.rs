@@ -77,7 +77,8 @@ fn sampling() -> Saved {
     })
 }
 
-const PREMISES: (Premises, Splits) = (Premises { fates: Fates::AtSend, reads_clock: true }, Splits::ALL);
+const ASSUMPTIONS: Assumptions =
+    Assumptions { premises: Premises { fates: Fates::AtSend, reads_clock: true }, splits: Splits::ALL };
 
 /// Opens a checkpoint in a directory, to go on from it.
 fn open(directory: &Path, subject: &Subject) -> Result<Checkpoint, String> {
@@ -88,7 +89,7 @@ fn open(directory: &Path, subject: &Subject) -> Result<Checkpoint, String> {
 fn saved(directory: &Path, what: &Saved) -> PathBuf {
     let checkpoint = open(directory, &subject()).unwrap();
     assert!(!checkpoint.is_resumed());
-    checkpoint.save(&PREMISES, what);
+    checkpoint.save(&ASSUMPTIONS, what);
     assert_eq!(checkpoint.warning(&Coverage::new(&Settings::default())), None);
     checkpoint.path
 }
@@ -110,7 +111,7 @@ fn what_was_saved_is_gone_on_from_once() {
         assert_eq!(path, directory.path().join("p").join(format!("{}.checkpoint", pin::file_stem(&subject().test))));
         let checkpoint = open(directory.path(), &subject()).unwrap();
         assert!(checkpoint.is_resumed());
-        assert_eq!(checkpoint.take(), Some((PREMISES, what)));
+        assert_eq!(checkpoint.take(), Some((ASSUMPTIONS, what)));
         assert_eq!(checkpoint.take(), None);
         let left = std::fs::read_dir(path.parent().unwrap()).unwrap();
         assert_eq!(left.count(), 1, "no temporary file stays behind");
@@ -194,7 +195,7 @@ fn a_checkpoint_of_another_binary_is_refused() {
     let path = saved(directory.path(), &sampling());
     let mut binary = Binary::own().unwrap();
     binary.checksum ^= 1;
-    save(&path, &Head::of(&subject(), binary), &PREMISES, &sampling()).unwrap();
+    save(&path, &Head::of(&subject(), binary), &ASSUMPTIONS, &sampling()).unwrap();
     let error = open(directory.path(), &subject()).unwrap_err();
     assert!(error.starts_with("the test binary is another one than when the checkpoint"), "{error}");
 }
