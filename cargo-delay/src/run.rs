@@ -101,6 +101,25 @@ pub(crate) fn run(plan: &Plan<'_>, mut tell: impl FnMut(RunEvent) -> Result<(), 
     })
 }
 
+/// Runs the tests one after another with their own settings. Returns one run for each.
+pub(crate) fn each(tests: &[Test], request: Request, interrupt: &Interrupt) -> Result<Vec<TestRun>, Error> {
+    let plan =
+        Plan { tests, request, overrides: Overrides::default(), threads: 1, on_failure: OnFailure::GoOn, interrupt };
+    let mut runs = Vec::new();
+    run(&plan, |event| {
+        if let RunEvent::Ended(_, run) = event {
+            runs.push(*run);
+        }
+        Ok(())
+    })?;
+    if runs.len() < tests.len() { Err(Error::Interrupted) } else { Ok(runs) }
+}
+
+/// Runs one test with its own settings.
+pub(crate) fn one(test: &Test, request: Request, interrupt: &Interrupt) -> Result<TestRun, Error> {
+    each(std::slice::from_ref(test), request, interrupt)?.pop().ok_or(Error::Interrupted)
+}
+
 /// Passes on what the workers send until all are gone.
 fn listen(
     receiver: &mpsc::Receiver<Result<RunEvent, Error>>,

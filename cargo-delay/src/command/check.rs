@@ -11,10 +11,10 @@ use crate::{
     interrupt::Interrupt,
     outcome::TestRun,
     report::{style::WARNING, terminal::Terminal},
-    run::{self, OnFailure, Plan, RunEvent},
+    run,
     workspace::Workspace,
 };
-use delay_core::protocol::{Command, ErrorKind, Extent, Kind, Overrides, Verdict};
+use delay_core::protocol::{Command, ErrorKind, Extent, Kind, Verdict};
 use std::{fs::File, io::Write as _, path, path::PathBuf};
 
 /// What stands behind the name of the function in the name of its test.
@@ -31,7 +31,7 @@ pub(crate) fn check(arguments: &CheckArgs, output: &OutputArgs) -> Result<Code, 
     let workspace = Workspace::load(cargo)?;
     let observers = chosen(find(Kind::Observer, &workspace, cargo, output)?, observer.as_deref())?;
     let extent = if *part { Extent::Part } else { Extent::Whole };
-    let runs = run_all(&observers, Command::Check { recordings, extent })?;
+    let runs = run::each(&observers, Command::Check { recordings, extent }, &Interrupt::listen()?)?;
     let somebody_heard = runs.iter().any(|run| !is_unheard(run));
     let mut terminal = Terminal::new(anstream::stderr(), verbosity(output));
     for (test, run) in observers.iter().zip(&runs) {
@@ -83,27 +83,6 @@ fn chosen(observers: Vec<Test>, wanted: Option<&str>) -> Result<Vec<Test>, Error
     let hint = nearest.filter(|name| similarity(name) > SIMILARITY_MIN);
     let hint = hint.map(|name| format!("; did you mean `{name}`?")).unwrap_or_default();
     Err(Error::NoTests(format!("there is no observer `{wanted}`{hint}\nthere are: {}", names.join(", "))))
-}
-
-fn run_all(observers: &[Test], request: Command) -> Result<Vec<TestRun>, Error> {
-    let interrupt = Interrupt::listen()?;
-    let plan = Plan {
-        tests: observers,
-        request,
-        overrides: Overrides::default(),
-        threads: 1,
-        on_failure: OnFailure::GoOn,
-        interrupt: &interrupt,
-    };
-    let mut runs = Vec::new();
-    run::run(&plan, |happening| {
-        match happening {
-            RunEvent::Ended(_, run) => runs.push(*run),
-            RunEvent::Started(_) | RunEvent::Progress(_, _) | RunEvent::Quiet => {}
-        }
-        Ok(())
-    })?;
-    if runs.len() < observers.len() { Err(Error::Interrupted) } else { Ok(runs) }
 }
 
 /// Why the observer could not say anything, if it says so.

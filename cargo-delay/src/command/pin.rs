@@ -4,7 +4,7 @@
 
 use super::{
     find_tests,
-    replay::{found, in_package, the_test},
+    replay::{found, in_package, shown, the_test},
 };
 use crate::{
     cli::{OutputArgs, PinArgs},
@@ -14,14 +14,14 @@ use crate::{
     interrupt::Interrupt,
     outcome::{Leave, Status},
     report::style::{GOOD, WARNING},
-    run::{self, OnFailure, Plan, RunEvent},
+    run,
     trace_header::TraceHeader,
     workspace::Workspace,
 };
 use anstyle::Style;
 use delay_core::{
     coverage::count,
-    protocol::{self, Command, ErrorKind, Overrides},
+    protocol::{self, Command, ErrorKind},
     trace::{Trace, Verdict, pin},
 };
 use std::{
@@ -30,7 +30,7 @@ use std::{
     path::{self, Path},
 };
 
-/// What today's program makes of a trace.
+/// What the current program makes of a trace.
 enum Followed {
     To(Box<Trace>),
     /// Why it no longer applies.
@@ -74,13 +74,12 @@ impl Pinner<'_> {
             // After the fix, the old events are the only record of the bug.
             Followed::To(_) => (pin::load(file)?, "it passes now"),
         };
-        let (package, name) = (test.binary.directory.as_std_path(), pin::name(&trace));
+        let (package, mut name) = (test.binary.directory.as_std_path(), pin::name(&trace));
         let pins = pin::pins(package, &trace.test).pins;
         if let Some(same) = pins.iter().find(|it| pin::name(&it.trace) == name) {
             return say("Unchanged", GOOD, &format!("{}: this schedule is pinned already", shown(&same.path)));
         }
         // An updated pin keeps its name, so the name may be taken by another schedule.
-        let mut name = name;
         while pins.iter().any(|it| it.name == name) {
             name.push('_');
         }
@@ -159,22 +158,11 @@ impl Pinner<'_> {
         let trace = path::absolute(file).map_err(|error| Error::File { path: file.to_owned(), error })?;
         let scratch = tempfile::tempdir().map_err(|error| Error::File { path: env::temp_dir(), error })?;
         let to = scratch.path().join("followed.trace");
-        let plan = Plan {
-            tests: std::slice::from_ref(test),
-            request: Command::Follow { trace: trace.display().to_string(), to: to.display().to_string() },
-            overrides: Overrides::default(),
-            threads: 1,
-            on_failure: OnFailure::Stop,
-            interrupt: &self.interrupt,
-        };
-        let mut ended = None;
-        run::run(&plan, |happening| {
-            if let RunEvent::Ended(_, run) = happening {
-                ended = Some(run);
-            }
-            Ok(())
-        })?;
-        let run = ended.filter(|run| run.leave == Leave::Undisturbed).ok_or(Error::Interrupted)?;
+        let request = Command::Follow { trace: trace.display().to_string(), to: to.display().to_string() };
+        let run = run::one(test, request, &self.interrupt)?;
+        if run.leave != Leave::Undisturbed {
+            return Err(Error::Interrupted);
+        }
         match (run.status(), run.story.finished.map(|finished| finished.verdict)) {
             (_, Some(protocol::Verdict::Error { kind: ErrorKind::Diverged, message })) => Ok(Followed::Stale(message)),
             // Under `#[should_panic]` the process fails although the test has done its work.
@@ -192,10 +180,6 @@ fn change(then: &Trace, now: &Trace) -> &'static str {
         (Verdict::Pass, Verdict::Fail) => "it fails again",
         _ => "same outcome, other steps",
     }
-}
-
-fn shown(path: &Path) -> String {
-    path.strip_prefix(env::current_dir().unwrap_or_default()).unwrap_or(path).display().to_string()
 }
 
 fn say(label: &str, style: Style, text: &str) -> Result<(), Error> {

@@ -15,11 +15,11 @@ use crate::{
     interrupt::Interrupt,
     outcome::{Story, TestRun},
     report::terminal::Terminal,
-    run::{self, OnFailure, Plan, RunEvent},
+    run,
     trace_header::TraceHeader,
     workspace::Workspace,
 };
-use delay_core::protocol::{Command, ErrorKind, Finished, Overrides, ReplayOutcome, TestRecord, Verdict};
+use delay_core::protocol::{Command, ErrorKind, Finished, ReplayOutcome, TestRecord, Verdict};
 use std::path::{self, Path, PathBuf};
 
 /// Replays the trace named on the command line.
@@ -42,7 +42,7 @@ pub(crate) fn replay(arguments: &ReplayArgs, output: &OutputArgs) -> Result<Code
     if *attach != AttachArgs::default() {
         return attach::attach(test, &trace, attach);
     }
-    let run = follow(test, &trace)?;
+    let run = run::one(test, Command::Replay { trace: trace.to_string_lossy().into_owned() }, &Interrupt::listen()?)?;
     let mut terminal = Terminal::new(anstream::stderr(), verbosity(output));
     match &run.story.replayed {
         Some(replayed) => terminal.replayed(test, replayed, &run),
@@ -64,10 +64,13 @@ fn nothing_to_replay(workspace: &Workspace) -> String {
     if traces.is_empty() {
         return "which trace? `cargo delay test` saves one for each failure and names it; there is none yet".to_owned();
     }
-    let here = std::env::current_dir().unwrap_or_default();
-    let line =
-        |trace: &PathBuf| format!("\n  cargo delay replay {}", trace.strip_prefix(&here).unwrap_or(trace).display());
+    let line = |trace: &PathBuf| format!("\n  cargo delay replay {}", shown(trace));
     format!("which trace? These can be replayed:{}", traces.iter().map(line).collect::<String>())
+}
+
+/// The path from the current directory, if it lies below that.
+pub(super) fn shown(path: &Path) -> String {
+    path.strip_prefix(std::env::current_dir().unwrap_or_default()).unwrap_or(path).display().to_string()
 }
 
 /// `arguments`, narrowed to `package` unless they name packages themselves.
@@ -114,28 +117,6 @@ pub(super) fn the_test<'a>(tests: &'a [Test], header: &TraceHeader) -> Result<&'
 fn same_file(a: &str, b: &str) -> bool {
     let (a, b) = (a.replace('\\', "/"), b.replace('\\', "/"));
     Path::new(&a).ends_with(&b) || Path::new(&b).ends_with(&a)
-}
-
-/// Has `test` follow the trace.
-fn follow(test: &Test, trace: &Path) -> Result<TestRun, Error> {
-    let interrupt = Interrupt::listen()?;
-    let plan = Plan {
-        tests: std::slice::from_ref(test),
-        request: Command::Replay { trace: trace.to_string_lossy().into_owned() },
-        overrides: Overrides::default(),
-        threads: 1,
-        on_failure: OnFailure::Stop,
-        interrupt: &interrupt,
-    };
-    let mut ended = None;
-    run::run(&plan, |happening| {
-        match happening {
-            RunEvent::Ended(_, run) => ended = Some(run),
-            RunEvent::Started(_) | RunEvent::Progress(_, _) | RunEvent::Quiet => {}
-        }
-        Ok(())
-    })?;
-    ended.map(|run| *run).ok_or(Error::Interrupted)
 }
 
 /// The exit code of a replay.

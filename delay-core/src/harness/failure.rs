@@ -4,7 +4,7 @@ use super::{schedule::Table, session::Failure};
 use crate::{
     coverage::count,
     replay::story::{Ending, Neighbour, Story},
-    trace::event::{Event, is_users},
+    trace::event::Event,
     verdict::{Violation, Wait, place},
 };
 use std::fmt::Write as _;
@@ -63,7 +63,7 @@ pub(super) fn waits(waits: &[Wait]) -> String {
 
 /// An event in one line.
 pub(super) fn sentence(event: &Event) -> String {
-    let site = event.site.filter(|site| is_users(site)).map(|site| format!(", at {}", place(site)));
+    let site = event.user_site().map(|site| format!(", at {}", place(site)));
     format!("{} {}{}", event.process, event.text.lines().next().unwrap_or_default(), site.unwrap_or_default())
 }
 

@@ -229,7 +229,7 @@ fn replay<'b, R: Registry>(checker: &Checker<R>, trace: &Trace, body: &'b Body<'
     // An expected failure is not explained, which would take many more runs.
     match by_itself(&checker.expect(Expect::Fail), &by_name::<R>, &trace.explorer, body, todo) {
         Some(Done::Replayed(now)) => now.trace,
-        Some(Done::Explored { .. } | Done::Inspected(_)) => crate::bug!("replayed, got an exploration"),
+        Some(Done::Explored(_) | Done::Inspected(_)) => crate::bug!("replayed, got an exploration"),
         None => panic!("{}", unknown_explorer(&trace.explorer, R::NAMES)),
     }
 }
@@ -242,7 +242,7 @@ fn check_by<'b, R>(
     names: &[&str],
 ) -> Report {
     match by_itself(checker, runner, explorer, body, Work::Explore) {
-        Some(Done::Explored { outcome, failure }) => Report { coverage: outcome.coverage, stop: outcome.stop, failure },
+        Some(Done::Explored(report)) => report,
         Some(Done::Replayed(_) | Done::Inspected(_)) => crate::bug!("explored, got something else"),
         None => panic!("{}", unknown_explorer(explorer, names)),
     }

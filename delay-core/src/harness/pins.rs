@@ -4,12 +4,12 @@
 //! over silently; a test writes pins only through insta, and only if the environment asks for that.
 
 use super::{
-    Done, Failure, Resolved, Work,
+    Failure, Resolved,
     config::Expect,
     quiet,
+    replaying::divergence,
     session::Shown,
     test::{Ended, Pin, Run, finished},
-    unknown_explorer,
 };
 use crate::{
     live::panics,
@@ -75,21 +75,15 @@ impl Run<'_, '_> {
         pins
     }
 
-    /// Finds the execution that a trace stands for in today's program.
+    /// Finds the execution that a trace stands for in the current program.
     fn follow(&self, resolved: &Resolved, trace: &Trace) -> Result<Replayed, (ErrorKind, String)> {
-        let replay = |trace: Trace| {
-            let explorer = trace.explorer.clone();
-            match self.work(resolved, &explorer, Work::Replay(Box::new(trace), Shown::No), &|_| {}) {
-                Some(Done::Replayed(now)) => Ok(now),
-                _ => Err((ErrorKind::Invalid, unknown_explorer(&explorer, self.names).to_string())),
-            }
-        };
-        let mut now = replay(trace.clone())?;
+        let replay = |trace: &Trace| self.replay(resolved, trace, Shown::No).map_err(|why| (ErrorKind::Invalid, why));
+        let mut now = replay(trace)?;
         if trace.verdict == Verdict::Pass && now.repaired.as_ref().is_some_and(|it| it.replayed.violation.is_none()) {
             // A task that panics does not end, so a repair that aims for these events avoids the bug.
             let events = trace.events.iter().filter(|line| line.text != "ends").cloned().collect();
             let failing =
-                replay(Trace { events, ..trace.clone() })?.repaired.filter(|it| it.replayed.violation.is_some());
+                replay(&Trace { events, ..trace.clone() })?.repaired.filter(|it| it.replayed.violation.is_some());
             now.repaired = failing.or(now.repaired);
         }
         // A fix changes some events. If half of them are gone, this is another program.
@@ -99,7 +93,7 @@ impl Run<'_, '_> {
         match (repaired, &now.trace.verdict) {
             (Some(repaired), _) => Ok(repaired.replayed),
             (None, Verdict::Diverged { step, expected, saw }) => {
-                Err((ErrorKind::Diverged, format!("diverged at step {step}: expected {expected}, saw {saw}")))
+                Err((ErrorKind::Diverged, divergence(*step, expected, saw)))
             }
             (None, Verdict::Fail | Verdict::Pass) => Ok(now),
         }
@@ -155,7 +149,7 @@ impl Run<'_, '_> {
         pins.problem.get_or_insert((verdict, message));
     }
 
-    /// Lets insta count the pin as used and record a change. What insta thinks of it decides nothing.
+    /// Lets insta count the pin as used and record a change. Its verdict does not affect the test.
     pub(super) fn hand_to_insta(&self, name: &str, trace: &Trace) {
         if !insta_is_asked() {
             return;

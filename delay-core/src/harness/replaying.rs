@@ -1,13 +1,12 @@
 //! Replays one trace for a person: at the request of `cargo delay replay`, or of the variable `DELAY_REPLAY`.
 
 use super::{
-    Done, Expect, Failure, Resolved, Work,
+    Expect, Failure, Resolved,
     config::variable,
     failure,
     schedule::Table,
     session::Shown,
     test::{Ended, Run, finished},
-    unknown_explorer,
 };
 use crate::{
     protocol::{ErrorKind, Event, ReplayOutcome, Replayed as ReplayedEvent, Verdict as VerdictEvent},
@@ -84,10 +83,7 @@ impl Run<'_, '_> {
     }
 
     fn show(&self, resolved: &Resolved, trace: &Trace, shown: Shown) -> Result<Replayed, String> {
-        let done = self.work(resolved, &trace.explorer, Work::Replay(Box::new(trace.clone()), shown), &|_| {});
-        let Some(Done::Replayed(now)) = done else {
-            return Err(unknown_explorer(&trace.explorer, self.names).to_string());
-        };
+        let now = self.replay(resolved, trace, shown)?;
         if let Some(repaired) = &now.repaired {
             let problem = repaired.problem().map(|problem| format!("; {problem}")).unwrap_or_default();
             self.warn(format!("the program has changed, so the trace was followed by its events{problem}"));
@@ -125,6 +121,6 @@ fn sentence(trace: &Trace) -> String {
     }
 }
 
-fn divergence(step: u64, expected: &str, saw: &str) -> String {
+pub(super) fn divergence(step: u64, expected: &str, saw: &str) -> String {
     format!("diverged at step {step}: expected {expected}, saw {saw}")
 }

@@ -3,7 +3,7 @@
 use crate::{
     coverage::count,
     replay::story::{Ending, Story, Turn},
-    trace::event::{Event, is_users},
+    trace::event::Event,
     verdict::place,
 };
 use std::{ffi::OsStr, fmt::Write as _, path::Path, time::Duration};
@@ -93,8 +93,8 @@ impl<'s> Table<'s> {
             Some(Fold::Repeated)
         } else {
             event
-                .site
-                .filter(|site| is_users(site) && self.turn(at).is_none())
+                .user_site()
+                .filter(|_| self.turn(at).is_none())
                 .and_then(|site| dependency(site.file()))
                 .map(Fold::Dependency)
         }
@@ -127,7 +127,7 @@ impl<'s> Table<'s> {
         let mark = if story.chain.contains(&at) { '>' } else { ' ' };
         let step = if event.step == 0 { String::new() } else { event.step.to_string() };
         let time = if event.now == shown_time { String::new() } else { time(event) };
-        let site = event.site.filter(|site| is_users(site)).map(place).unwrap_or_default();
+        let site = event.user_site().map(place).unwrap_or_default();
         let mut lines = event.text.lines();
         let first = lines.next().unwrap_or_default();
         let row = format!("{mark} {step:>4}  {:<who$}  {first:<what$}  {time:<when$}{site}", event.process);

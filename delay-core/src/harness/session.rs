@@ -1,7 +1,7 @@
 //! What a test does with an explorer at hand: explore, confirm, minimise; or replay a trace.
 
 use super::{
-    Checkpoint, Expect,
+    Checkpoint, Expect, Report,
     checkpoint::Assumptions,
     inspect::{Counting, Inspected},
     quiet::{self, Prints},
@@ -75,7 +75,7 @@ pub(super) struct Recorded {
 /// What came of it.
 #[derive(Debug)]
 pub(super) enum Done {
-    Explored { outcome: Outcome, failure: Option<Failure> },
+    Explored(Report),
     Inspected(Inspected),
     Replayed(Replayed),
 }
@@ -106,8 +106,8 @@ impl std::fmt::Debug for Session<'_, '_> {
 impl<'b> Session<'_, 'b> {
     pub(super) fn run<E: Explorer>(&mut self, explorer: &E) {
         let done = match self.work.clone() {
-            Work::Explore => self.explore(explorer),
-            Work::Inspect(counting) => self.inspect(explorer, counting),
+            Work::Explore => Done::Explored(self.explore(explorer)),
+            Work::Inspect(counting) => Done::Inspected(self.inspect(explorer, counting)),
             Work::Replay(trace, shown) => Done::Replayed(self.replay(explorer, &trace, &shown)),
         };
         self.done = Some(done);
@@ -151,7 +151,7 @@ impl<'b> Session<'_, 'b> {
         replayed
     }
 
-    pub(super) fn explore<E: Explorer>(&mut self, explorer: &E) -> Done {
+    pub(super) fn explore<E: Explorer>(&mut self, explorer: &E) -> Report {
         let silence = self.prints.silence();
         self.warm_up(explorer);
         let (mut outcome, first) = self.refine(explorer);
@@ -163,7 +163,7 @@ impl<'b> Session<'_, 'b> {
                 // What this shard did not meet the others may have met.
                 outcome.coverage.unmet = impossible;
             }
-            return Done::Explored { outcome, failure: None };
+            return Report { coverage: outcome.coverage, stop: outcome.stop, failure: None };
         };
         // From here on it is about this execution, which a replay must find under the same.
         (self.program.options.premises_are_given, self.program.options.patience) = (true, u64::MAX);
@@ -172,7 +172,7 @@ impl<'b> Session<'_, 'b> {
         let path = self.narrate(explorer, &failure.trace, &mut failure.story);
         drop(silence);
         self.prints.show(&mut self.narrator(&failure.trace), &path, "the failing execution once more");
-        Done::Explored { outcome, failure: Some(failure) }
+        Report { coverage: outcome.coverage, stop: outcome.stop, failure: Some(failure) }
     }
 
     pub(super) fn search<E: Explorer>(&self, explorer: &E, from: Option<Saved>) -> Outcome {

@@ -11,6 +11,7 @@ use super::{
     problem,
     quiet::{self, Prints},
     registry::Registry,
+    session::Shown,
     unknown_explorer, warn, work,
 };
 use crate::{
@@ -19,11 +20,12 @@ use crate::{
         Command, ErrorKind, Event, Finding, Finished, Overrides, Progress as ProgressEvent, REQUEST_ENV, Request,
         Started, TestRecord, Verdict as VerdictEvent,
     },
+    replay::Replayed,
     search::{
         Mode, Stop,
         budget::{Budget, Limits, Progress},
     },
-    trace::{TestName, pin, text},
+    trace::{TestName, Trace, pin, text},
     verdict::Violation,
 };
 use std::{
@@ -239,17 +241,15 @@ impl Run<'_, '_> {
         Ok(Some(checkpoint))
     }
 
-    pub(super) fn work(
-        &self,
-        resolved: &Resolved,
-        explorer: &str,
-        todo: Work,
-        on_failure: &(dyn Fn(&Failure) + Sync),
-    ) -> Option<Done> {
-        self.work_saved(resolved, explorer, todo, on_failure, None)
+    /// Replays a trace. Fails if its explorer is unknown.
+    pub(super) fn replay(&self, resolved: &Resolved, trace: &Trace, shown: Shown) -> Result<Replayed, String> {
+        match self.work(resolved, &trace.explorer, Work::Replay(Box::new(trace.clone()), shown), &|_| {}, None) {
+            Some(Done::Replayed(now)) => Ok(now),
+            _ => Err(unknown_explorer(&trace.explorer, self.names).to_string()),
+        }
     }
 
-    fn work_saved(
+    fn work(
         &self,
         resolved: &Resolved,
         explorer: &str,
@@ -292,7 +292,7 @@ impl Run<'_, '_> {
             self.tell(failure, &format!("mode {}", resolved.config.mode.name()), path(), pins);
         };
         let is_resumed = checkpoint.is_some_and(Checkpoint::is_resumed);
-        let done = self.work_saved(resolved, &resolved.explorer, Work::Inspect(counting), &on_failure, checkpoint);
+        let done = self.work(resolved, &resolved.explorer, Work::Inspect(counting), &on_failure, checkpoint);
         let Some(Done::Inspected(mut inspected)) = done else {
             return self.error(ErrorKind::Invalid, unknown_explorer(&resolved.explorer, self.names).to_string(), None);
         };

@@ -23,6 +23,13 @@ pub struct Event {
     pub subject: Subject,
 }
 
+impl Event {
+    /// Its site, if that is in the user's code.
+    pub(crate) fn user_site(&self) -> Option<Site> {
+        self.site.filter(|site| is_users(site))
+    }
+}
+
 /// What an event touches, to find the event that caused it.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct Subject {
@@ -31,10 +38,9 @@ pub struct Subject {
     pub(crate) message: Option<Message>,
 }
 
-/// Whether a place is the user's: what the engine does by itself, or a trait of std for the user, is shown without one.
+/// Whether a site is outside this crate and the standard library.
 pub(crate) fn is_users(site: Site) -> bool {
     let file = Path::new(site.file());
-    // Of this very file.
     let is_ours = Path::new(file!()).ancestors().nth(2).is_some_and(|sources| file.starts_with(sources));
     let is_stds = site.file().starts_with("/rustc/") || site.file().contains("/lib/rustlib/src/rust/library/");
     !is_ours && !is_stds

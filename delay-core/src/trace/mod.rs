@@ -10,7 +10,7 @@ pub mod event;
 pub mod pin;
 mod quote;
 mod reader;
-mod temporary;
+pub mod temporary;
 pub mod text;
 mod value;
 

@@ -12,6 +12,7 @@
 use super::{
     TestName, Trace,
     error::TraceError,
+    temporary,
     text::{parse_bytes, print, print_decisions},
 };
 use crate::{
@@ -159,14 +160,6 @@ pub fn save(path: &Path, text: &str) -> Result<(), PinError> {
     write(path, text).map_err(|error| PinError { path: path.to_owned(), kind: PinErrorKind::Write(error) })
 }
 
-/// A file beside the one that it is to replace once it is whole; makes the directories that it lies in.
-///
-/// # Errors
-/// No file can be made there.
-pub fn beside(path: &Path) -> io::Result<tempfile::NamedTempFile> {
-    super::temporary::create(path)
-}
-
 /// At most one byte more than a trace may have.
 fn read(path: &Path) -> io::Result<Vec<u8>> {
     let mut bytes = Vec::new();
@@ -175,7 +168,7 @@ fn read(path: &Path) -> io::Result<Vec<u8>> {
 }
 
 fn write(path: &Path, text: &str) -> io::Result<()> {
-    let mut file = beside(path)?;
+    let mut file = temporary::beside(path)?;
     file.write_all(text.as_bytes())?;
     file.persist(path)?;
     Ok(())

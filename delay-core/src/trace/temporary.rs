@@ -10,7 +10,10 @@ use std::{
 use tempfile::NamedTempFile;
 
 /// Creates a temporary file in the directory of `path`, after removing what earlier saves to `path` left there.
-pub(super) fn create(path: &Path) -> io::Result<NamedTempFile> {
+///
+/// # Errors
+/// The directory or the file cannot be created.
+pub fn beside(path: &Path) -> io::Result<NamedTempFile> {
     let directory = path.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new("."));
     fs::create_dir_all(directory)?;
     // Saves to other paths are left alone: shards may share a directory on a file system whose locks are local to each
@@ -51,7 +54,7 @@ mod tests {
     #[test]
     fn only_abandoned_saves_to_the_same_path_are_removed() {
         let directory = tempfile::tempdir().unwrap();
-        let begin = |name| create(&directory.path().join(name)).unwrap();
+        let begin = |name| beside(&directory.path().join(name)).unwrap();
         let kill = |save: NamedTempFile| {
             let (file, path) = save.keep().unwrap();
             file.unlock().unwrap();
@@ -71,7 +74,7 @@ mod tests {
         let path = directory.path().join("a");
         std::thread::scope(|scope| {
             for _ in 0..4 {
-                scope.spawn(|| (0..50).for_each(|_| drop(create(&path).unwrap().persist(&path).unwrap())));
+                scope.spawn(|| (0..50).for_each(|_| drop(beside(&path).unwrap().persist(&path).unwrap())));
             }
         });
         assert_eq!(fs::read_dir(directory.path()).unwrap().count(), 1);

@@ -50,13 +50,11 @@ impl<T: Stored> Controlled<T> {
     /// None if it is open as something else.
     fn open_in(context: &mut Context, name: &str, keeps: Keeps, payload: Payload<T>) -> Option<Self> {
         let (node, execution) = (context.world.node_of(context.world.actor()), context.execution);
-
         let store = context.world.open_store(Fingerprint::of_text(Domain::Store, name), keeps);
         if let Some(open) = context.stores.iter().find(|open| open.node == node && open.name == name) {
             let values = Arc::clone(&open.values).downcast().ok().filter(|_| open.keeps == keeps)?;
             return Some(Self { store, execution, values, payload });
         }
-
         let owner = node.map(|root| context.labels.process(&context.world, root));
         let label = owner.map_or_else(|| format!("{name:?}"), |owner| format!("{name:?} on {owner}"));
         context.labels.name_store(store, label);

@@ -16,7 +16,7 @@ use crate::{
         saved::{Entry, Position, Sampled, Saved, Start},
         visited::Prints,
     },
-    trace::pin,
+    trace::temporary,
     world::{
         premises::{Fates, Premises},
         split::Splits,
@@ -122,7 +122,7 @@ struct SavedEntry {
 
 /// Saves a search.
 pub(super) fn save(path: &Path, head: &Head, assumptions: &Assumptions, saved: &Saved) -> io::Result<()> {
-    let file = pin::beside(path)?;
+    let file = temporary::beside(path)?;
     let mut out = Checked { inner: BufWriter::new(file), bytes: 0, checksum: 0 };
     out.inner.write_all(&[0; HEADER_BYTES as usize])?;
     let (covered, search, entries) = match saved {

@@ -14,7 +14,7 @@ use crate::{
     coverage::Coverage,
     protocol::Shard,
     search::{Reduction, saved::Saved},
-    trace::{TestName, pin},
+    trace::{TestName, pin, temporary},
     world::{premises::Premises, split::Splits},
 };
 pub(super) use format::{FormatError, Head};
@@ -96,7 +96,7 @@ impl Checkpoint {
         }
         let found = found.map(|(_, assumptions, saved)| (assumptions, saved));
         // Made for the sake of its directory, and gone at once.
-        pin::beside(&path).map_err(|error| at(Kind::Write(error)))?;
+        temporary::beside(&path).map_err(|error| at(Kind::Write(error)))?;
         let (found, problem) = (Mutex::new(found), Mutex::new(None));
         Ok(Self { path, every: place.every, head, found, problem })
     }

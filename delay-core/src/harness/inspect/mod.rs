@@ -1,14 +1,14 @@
 //! Checks on a test itself: what it reaches, whether its messages get through, whether it is deterministic.
 //!
 //! They record executions of their own, outside the search. The search skips states that it has seen and replays steps without
-//! running user code, so it could not count executions even at a price.
+//! running user code, so it cannot count executions.
 
 mod outcome;
 mod reach;
 mod repeat;
 mod sampler;
 
-use super::{Done, Expect, Report, Session, quiet};
+use super::{Expect, Report, Session, quiet};
 use crate::{
     explorer::Explorer,
     protocol::Reach,
@@ -37,13 +37,10 @@ pub(super) struct Inspected {
 }
 
 impl Session<'_, '_> {
-    pub(super) fn inspect<E: Explorer>(&mut self, explorer: &E, counting: Counting) -> Done {
+    pub(super) fn inspect<E: Explorer>(&mut self, explorer: &E, counting: Counting) -> Inspected {
         let initial = self.program;
         let passed_at_first = self.passes_by_default(&initial, explorer) == Some(true);
-        let Done::Explored { outcome, failure } = self.explore(explorer) else {
-            crate::bug!("explored without a result")
-        };
-        let report = Report { coverage: outcome.coverage, stop: outcome.stop, failure };
+        let report = self.explore(explorer);
         let keeps_state =
             passed_at_first && report.is_failure() && self.passes_by_default(&initial, explorer) == Some(false);
 
@@ -54,12 +51,12 @@ impl Session<'_, '_> {
         let looks_passed = self.expect == Expect::Pass && report.coverage.doubt(&report.stop).is_none();
         let is_nondeterministic = matches!(report.stop, Stop::Nondeterministic(_));
         let counts = counting == Counting::Yes && !keeps_state && super::problem(&report.stop).is_none();
-        Done::Inspected(quiet::muted(|| Inspected {
+        quiet::muted(|| Inspected {
             only_failures: looks_passed.then(sampler).and_then(reach::only_failures),
             difference: is_nondeterministic.then(sampler).and_then(repeat::difference),
             reach: counts.then(sampler).map(reach::count_lines),
             keeps_state,
             report,
-        }))
+        })
     }
 }

@@ -3,14 +3,11 @@
 use super::sampler::Sampler;
 use crate::{
     explorer::Explorer,
-    harness::{Done, Expect, Failure, Resolved, Session, Shown, Work, pins::is_setup_mistake, test::Run},
+    harness::{Expect, Failure, Resolved, Session, Shown, pins::is_setup_mistake, test::Run},
     limits,
     live::Status,
     search::{Program, Ran, run},
-    trace::{
-        Verdict,
-        event::{Event, is_users},
-    },
+    trace::{Verdict, event::Event},
     verdict::{Violation, place},
 };
 
@@ -44,8 +41,7 @@ impl Run<'_, '_> {
         let mut resolved = resolved.clone();
         resolved.config.expect = Expect::Fail;
         for _ in 0..(REPEATED_STEPS_MAX / (trace.steps + 1)).clamp(1, REPEATS_MAX) {
-            let work = Work::Replay(Box::new(trace.clone()), Shown::No);
-            let Some(Done::Replayed(now)) = self.work(&resolved, &trace.explorer, work, &|_| {}) else { break };
+            let Ok(now) = self.replay(&resolved, trace, Shown::No) else { break };
             if now.trace.verdict == Verdict::Pass {
                 return true;
             }
@@ -74,9 +70,9 @@ pub(super) fn difference<E: Explorer>(mut sampler: Sampler<'_, '_, E>) -> Option
 
 fn first_difference(one: &[Event], other: &[Event]) -> Option<String> {
     let words = |event: Option<&Event>| {
-        let Some(Event { process, text, site, .. }) = event else { return "nothing more".to_owned() };
-        let at = site.filter(|site| is_users(site)).map(|site| format!(" at {}", place(site))).unwrap_or_default();
-        format!("{process} {}{at}", text.replace('\n', " "))
+        let Some(event) = event else { return "nothing more".to_owned() };
+        let at = event.user_site().map(|site| format!(" at {}", place(site))).unwrap_or_default();
+        format!("{} {}{at}", event.process, event.text.replace('\n', " "))
     };
     let mut pairs = (0..one.len().max(other.len())).map(|at| (words(one.get(at)), words(other.get(at))));
     let (one, other) = pairs.find(|(one, other)| one != other)?;

@@ -68,18 +68,8 @@ impl Queue {
             frame_bytes_max: Arc::clone(&frame_bytes_max),
             room: Arc::clone(&room),
         };
-        (
-            Arc::new(Self {
-                node: node.to_owned(),
-                room,
-                frames: sender,
-                frame_bytes_max,
-                connected,
-                connection,
-                lost,
-            }),
-            drain,
-        )
+        let queue = Self { node: node.to_owned(), room, frames: sender, frame_bytes_max, connected, connection, lost };
+        (Arc::new(queue), drain)
     }
 
     fn put(self: &Arc<Self>, frame: Vec<u8>) -> Put {
