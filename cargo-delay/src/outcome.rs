@@ -28,7 +28,7 @@ pub(crate) struct Story {
     /// In their order.
     pub(crate) warnings: Vec<String>,
     pub(crate) notes: Vec<String>,
-    /// If it was asked for.
+    /// What the test reached, with `--reach`.
     pub(crate) reach: Option<Reach>,
     /// The end.
     pub(crate) finished: Option<Finished>,

@@ -51,6 +51,7 @@ use proc_macro::TokenStream;
 /// | `samples` | number, at least 1 | executions to sample; not with `ses` |
 /// | `expect` | `"pass"`, `"fail"` | `"fail"`: the test passes when it finds a violation |
 /// | `flavor` | `"multi_thread"`, `"current_thread"` | which of tokio's runtimes is explored |
+/// | `time` | `"real"`, `"any"`, `"ordered"` | which timers may fire when |
 /// | `drift` | number | by how many parts per million the clock of a node may run fast |
 /// | `horizon` | `"2s"` | the virtual time after which no timer fires |
 /// | `inconclusive` | `"allow"`, `"warn"`, `"deny"` | what happens if a search finds nothing but proves little |

@@ -69,7 +69,7 @@ pub(super) struct Config {
     pub(super) waiting: Waiting,
     pub(super) flavor: Flavor,
     pub(super) faults: Faults,
-    /// None for real time: a new variant would break a `match` of released programs.
+    /// `None` for real time. `Time` is public and exhaustive, so a variant for it would be a breaking change.
     pub(super) time: Option<Time>,
     pub(super) skew: Duration,
     pub(super) drift: u32,

@@ -43,7 +43,7 @@ impl Run<'_, '_> {
     pub(super) fn found_nothing(&self, report: &Report, config: &Config, only_failures: Option<&str>) -> Ended {
         let (name, mut coverage) = (&self.name.path, report.sentences());
         let is_interrupted = report.stop == Stop::Interrupted;
-        // What this shard did not find another may.
+        // One shard of several need not find the failure.
         if config.expect == Expect::Fail && !is_interrupted && config.shard.is_whole() {
             let message = format!("expected to find a failure, found none: {coverage}");
             return self.error(ErrorKind::NotFound, message, Some(report));

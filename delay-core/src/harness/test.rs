@@ -379,7 +379,7 @@ impl Run<'_, '_> {
         report
     }
 
-    /// A path as short as it works from the workspace's root.
+    /// The path from the workspace's root, if it lies below that.
     pub(super) fn shown(&self, path: &Path) -> String {
         let root = self.manifest_dir.ancestors().find(|directory| directory.join("Cargo.lock").exists());
         let short = root.and_then(|root| path.strip_prefix(root).ok()).unwrap_or(path);

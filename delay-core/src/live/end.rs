@@ -160,7 +160,7 @@ impl Live<'_> {
 }
 
 impl Context {
-    /// Empty for one that a learnt step has registered, until the path is executed.
+    /// Empty for a monitor that a learnt step has registered, until the path is executed.
     fn monitor_name(&self, monitor: usize) -> String {
         self.monitors.get(monitor).map(|monitor| monitor.name.clone()).unwrap_or_default()
     }

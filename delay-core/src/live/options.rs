@@ -53,8 +53,7 @@ pub struct Options {
     pub patience: u64,
     /// Right or wrong: a path is executed that was found under them.
     pub premises_are_given: bool,
-    /// Which timers may fire when.
-    /// None for real time.
+    /// Which timers may fire when; `None` for real time.
     pub time: Option<Time>,
     /// How far the clocks of two nodes may differ, in nanoseconds.
     pub skew: u64,

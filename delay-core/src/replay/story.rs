@@ -25,7 +25,7 @@ const DEVIATIONS_MAX: usize = 12;
 pub struct Story {
     /// What was violated.
     pub violation: Option<Violation>,
-    /// At least one for each step.
+    /// The events, at least one for each step.
     pub events: Vec<Event>,
     /// Where the execution leaves the explorer's order.
     pub turns: Vec<Turn>,

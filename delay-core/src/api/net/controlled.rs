@@ -230,7 +230,7 @@ pub(super) struct Watching {
     peer: Address,
     execution: u64,
     leaf: Leaf,
-    /// It has broken. The news takes time, so it is never ready in the poll that asks.
+    /// Set once the connection has broken. Noticing that takes a step, so the first poll is never ready.
     news: Option<Leaf>,
 }
 

@@ -103,7 +103,7 @@ struct Route<S, R> {
     unbound: Option<R>,
     /// What becomes of messages until then: they are kept before the first time, later that is up to the node that crashed.
     mail: Mail,
-    /// Where it is deployed, from when it is first needed.
+    /// Only in a deployed network; created on first use.
     connection: Option<connection::Connection>,
 }
 

@@ -76,7 +76,7 @@ impl Instant {
         Self(At::Virtual { nanos, seen, is_computed: true })
     }
 
-    /// What it is, for a comparison.
+    /// Like `look`, and tells the World if a possible deadline is being compared.
     fn compared(self) -> At {
         if let At::Virtual { nanos, is_computed: true, .. } = self.0 {
             context::with(|context| context.world.compare_deadline(nanos.saturating_sub(EPOCH)));
