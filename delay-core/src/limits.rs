@@ -42,6 +42,12 @@ pub const CACHE_BYTES_DEFAULT: u64 = 4 << 30;
 pub const RECORDED_LINE_BYTES_MAX: u64 = 1 << 28;
 /// Steps of one execution, unless the test says otherwise.
 pub const STEPS_DEFAULT: u32 = 100_000;
+/// Steps from which an execution counts as long: the search then tries shorter limits on the length first.
+pub const LONG_STEPS: u32 = 2_048;
+/// Most tasks and objects of a state whose steps are cached: each new step looks at all of them.
+pub const CACHED_PARTS_MAX: usize = 128;
+/// Most tasks of a program that is learnt. With more, nearly every step is new, and keeping it for undo costs more than it saves.
+pub const LEARNT_TASKS_MAX: usize = 512;
 /// Most configurations of one part of an object whose linearizability is checked: 8 pending calls have at most 109,601.
 /// Past it the monitor refuses the history and says so.
 pub const CONFIGURATIONS_MAX: usize = 1 << 17;

@@ -90,3 +90,25 @@ fn the_next_life_gets_old_messages_only_if_mail_is_kept() {
     passes(&checker, || body(Mail::Lost));
     finds(&checker, "of another life", || body(Mail::Kept));
 }
+
+#[test]
+fn a_request_that_is_lost_before_the_first_bind_breaks_the_connection() {
+    passes(&CHECKER.faults(Faults::NONE.crash(1).restart(1)), || async {
+        let net = Network::<u8>::new(Delivery::PerSender);
+        let there = net.clone();
+        Node::start("server", move || {
+            let net = there.clone();
+            async move {
+                task::yield_now().await;
+                let mut server = net.endpoint("server");
+                let request = server.recv().await;
+                let _ = server.send(request.from, 1).await;
+            }
+        });
+        let (mut client, server) = (net.endpoint("client"), net.address("server"));
+        let broken = client.disconnected(server);
+        if client.send(server, 1).await.is_ok() {
+            delay::select! { _ = client.recv() => {} () = broken => {} }
+        }
+    });
+}

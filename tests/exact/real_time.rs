@@ -1,15 +1,14 @@
 //! `time = "real"`: deadlines pass in order, with or without a timer, and tasks may be slow.
 
-use crate::{finds, passes};
+use crate::{CHECKER, finds, passes};
 use delay::{
-    Checker, Time,
+    Time,
     prelude::*,
     sync::Mutex,
     time::{Duration, Instant, sleep, timeout},
 };
 use std::future::pending;
 
-const CHECKER: Checker = crate::CHECKER.real_time();
 const TICK: Duration = Duration::from_millis(100);
 
 /// On tokio, whose thread is held up for a minute once everything waits.
@@ -127,4 +126,65 @@ fn the_time_that_is_left_can_run_out() {
         sleep(TICK).await;
         assert!(!expiry.duration_since(Instant::now()).is_zero(), "over");
     });
+}
+
+/// Tokio with a stalled thread and the search both find that a short sleep loses against a long deadline.
+fn loses_if_slow<F: Future<Output = bool>>(loses: impl Fn() -> F + Send + Sync) {
+    assert!(stalled_on_tokio(loses()));
+    finds(&CHECKER, "lost", || async { assert!(!loses().await, "lost") });
+}
+
+#[test]
+fn a_deadline_passes_while_its_task_waits_for_something_else() {
+    loses_if_slow(|| async {
+        let end = Instant::now() + TICK * 9;
+        sleep(TICK).await;
+        time::timeout_at(end, sleep(TICK)).await.is_err()
+    });
+    loses_if_slow(|| async {
+        let end = sleep(TICK * 9);
+        sleep(TICK).await;
+        delay::select! { biased; () = sleep(TICK) => false, () = end => true }
+    });
+    for ticks in 1..=2 {
+        loses_if_slow(|| async {
+            let mut interval = time::interval(TICK * 9);
+            for _ in 0..ticks {
+                interval.tick().await;
+            }
+            if ticks == 1 {
+                sleep(TICK).await;
+            }
+            delay::select! { biased; () = sleep(TICK) => false, _ = interval.tick() => true }
+        });
+    }
+}
+
+#[test]
+fn an_older_timer_has_less_time_left() {
+    let body = || async {
+        let (old, mut interval) = (sleep(TICK * 3), time::interval(TICK * 3));
+        interval.tick().await;
+        sleep(TICK * 2).await;
+        assert!(timeout(TICK * 2, old).await.is_ok());
+        assert!(timeout(TICK, interval.tick()).await.is_ok());
+        assert!(timeout(TICK, sleep(TICK)).await.is_ok());
+    };
+    stalled_on_tokio(body());
+    passes(&CHECKER, body);
+    passes(&CHECKER.time(Time::Ordered), body);
+}
+
+#[test]
+fn timers_run_between_their_polls() {
+    let body = || async {
+        let (start, mut interval, mut timer) = (Instant::now(), time::interval(TICK), Box::pin(sleep(TICK)));
+        delay::select! { biased; () = &mut timer => {} () = task::yield_now() => {} }
+        sleep(TICK * 3).await;
+        assert!(timer.is_elapsed());
+        assert_eq!(interval.tick().await, start);
+    };
+    stalled_on_tokio(body());
+    passes(&CHECKER, body);
+    passes(&CHECKER.time(Time::Ordered), body);
 }

@@ -77,3 +77,75 @@ fn an_execution_of_a_million_steps_is_no_trouble() {
     exhaustive.assert_passed();
     assert!(exhaustive.coverage.states >= 1_000_000, "{}", exhaustive.coverage.states);
 }
+
+const PATIENT: Checker = Checker::new().jobs(1).budget(Duration::from_hours(1));
+
+async fn beats() {
+    loop {
+        time::sleep(Duration::from_secs(1)).await;
+    }
+}
+
+#[test]
+fn an_endless_task_does_not_hide_a_shallow_bug() {
+    let report = PATIENT.check(|| async {
+        task::spawn(beats());
+        assert_ne!(delay::choose(5).await, 4);
+    });
+    assert!(report.is_failure() && report.coverage.states < 1_000, "{}", report.sentences());
+}
+
+#[test]
+fn neither_does_a_loop_that_begins_after_a_delay() {
+    let report = PATIENT.mode(Mode::Ses).max_states(10_000).check(|| async {
+        match delay::choose(5).await {
+            0 => {}
+            4 => panic!("behind the loops"),
+            _ => beats().await,
+        }
+    });
+    assert!(report.is_failure(), "{}", report.sentences());
+}
+
+async fn late_choice(outcomes: usize) {
+    for _ in 0..3_000 {
+        task::yield_now().await;
+    }
+    assert!(delay::choose(outcomes).await < 2);
+}
+
+#[test]
+fn long_executions_are_still_searched_to_their_ends() {
+    let report = PATIENT.check(|| late_choice(2));
+    assert!(report.is_complete(), "{}", report.sentences());
+    assert_eq!(report.coverage.states, 1 + 3_000 + 2);
+    let beside_a_loop = PATIENT.mode(Mode::Ses).check(|| async {
+        task::spawn(beats());
+        late_choice(3).await;
+    });
+    assert!(beside_a_loop.is_failure());
+}
+
+#[test]
+fn a_cut_execution_names_its_loop_and_the_remedies() {
+    let said = PATIENT.max_steps(50).check(spins_for_ever).sentences();
+    let line = include_str!("endless.rs").lines().position(|line| line.contains("yield_now")).expect("the loop") + 1;
+    assert!(said.contains(&format!("still running then: loop at {}:{line}", file!())), "{said}");
+    assert!(said.contains("`checkpoint`") && said.contains("end = \"body\"") && said.contains("`horizon`"), "{said}");
+}
+
+/// One random execution in fifty fails, and none with fewer than 27 delays.
+async fn many_heads() {
+    let mut heads = 0;
+    for _ in 0..40 {
+        heads += u32::from(delay::flip().await);
+    }
+    assert!(heads < 27);
+}
+
+#[test]
+fn without_a_mode_a_large_search_samples_first() {
+    let checker = PATIENT.max_states(20_000);
+    assert!(checker.check(many_heads).sentences().starts_with("found in a sample"));
+    assert!(!checker.mode(Mode::Ses).check(many_heads).is_failure());
+}

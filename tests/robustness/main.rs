@@ -6,6 +6,7 @@ mod beginning;
 mod edited;
 mod endless;
 mod ends;
+mod many;
 mod memory;
 mod orders;
 mod panics;

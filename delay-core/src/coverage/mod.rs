@@ -1,6 +1,7 @@
 //! The numbers behind every printed promise, and the only place that builds such a sentence.
 
 mod doubt;
+mod open;
 mod shards;
 mod wire;
 
@@ -52,6 +53,10 @@ pub struct Coverage {
     pub asleep: u64,
     /// Executions cut at `max_steps`.
     pub truncated: u64,
+    /// The number of steps after which they were cut, if the search did not get as far as `max_steps`.
+    pub cut_after: Option<u32>,
+    /// Executions that were sampled beside the search, if it did not end or one of them failed.
+    pub probed: u64,
     /// States visited.
     pub states: u64,
     /// States visited when each delay bound was completed.
@@ -96,6 +101,8 @@ impl Coverage {
             executions: 0,
             asleep: 0,
             truncated: 0,
+            cut_after: None,
+            probed: 0,
             states: 0,
             states_per_bound: Vec::new(),
             transitions: 0,
@@ -210,6 +217,9 @@ impl Coverage {
             (_, Cache::Off) => count(self.executions, "execution"),
             (_, Cache::State | Cache::StateExplorer) => count(self.states, "state"),
         };
+        if self.probed > 0 {
+            return format!("found in a sample after {visited}");
+        }
         let sampled = if self.strata.is_empty() { "" } else { ", then sampling from the frontier" };
         format!("found within {} after {visited}{sampled}", count(u64::from(self.bound), "delay"))
     }
@@ -364,12 +374,7 @@ impl Coverage {
         for line in [self.of_shards(stop), self.executed_live()].into_iter().flatten() {
             add(line);
         }
-        if self.truncated > 0 {
-            add(format!(
-                "{} cut at max_steps or the horizon: nothing is claimed of what follows",
-                count(self.truncated, "execution")
-            ));
-        }
+        self.left_open(&mut add);
         if let Some(Alike { count, apart: Some(why) }) = &self.totals.copies {
             add(format!("{count} identical tasks are told apart in all states: {why}"));
         }

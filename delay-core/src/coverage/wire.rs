@@ -111,6 +111,9 @@ impl Coverage {
             part,
             shared,
             unmet: covered.unmet,
+            // Shards and saved searches do neither.
+            cut_after: None,
+            probed: 0,
             max_delays,
             reduction,
             asleep: covered.asleep,
@@ -197,6 +200,7 @@ fn noticed(totals: &Totals) -> wire::Noticed {
         steps,
         merged_ops,
         reads_clock,
+        still_running,
         // What the search does next depends on these; what it has covered does not.
         lacks: _,
         has_checkpoints: _,
@@ -218,6 +222,7 @@ fn noticed(totals: &Totals) -> wire::Noticed {
         steps,
         merged_ops,
         reads_clock,
+        still_running,
         foreign_wakes,
         woken_first,
         unheard,
@@ -239,6 +244,7 @@ fn totals(noticed: wire::Noticed) -> Totals {
         steps,
         merged_ops,
         reads_clock,
+        still_running,
         foreign_wakes,
         woken_first,
         unheard,
@@ -257,6 +263,7 @@ fn totals(noticed: wire::Noticed) -> Totals {
         steps,
         merged_ops,
         reads_clock,
+        still_running,
 
         foreign_wakes,
         woken_first,

@@ -64,6 +64,7 @@ impl<R> Checker<R> {
     #[must_use]
     pub const fn mode(mut self, mode: Mode) -> Self {
         self.config.mode = mode;
+        self.config.has_mode = true;
         self
     }
 

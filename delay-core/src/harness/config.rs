@@ -48,6 +48,8 @@ pub(super) struct Config {
     pub(super) explorer: &'static str,
     pub(super) seed: u64,
     pub(super) mode: Mode,
+    /// The mode was asked for.
+    pub(super) has_mode: bool,
     pub(super) max_delays: Option<u32>,
     pub(super) delta: Delta,
     pub(super) max_steps: u32,
@@ -88,6 +90,7 @@ impl Config {
         explorer: "rtc",
         seed: 0,
         mode: Mode::Ses,
+        has_mode: false,
         max_delays: None,
         delta: Delta::Rising,
         max_steps: limits::STEPS_DEFAULT,
@@ -109,7 +112,7 @@ impl Config {
         waiting: Waiting::Allow,
         flavor: Flavor::MultiThread,
         faults: Faults::NONE,
-        time: Some(Time::Any),
+        time: None,
         skew: Duration::ZERO,
         drift: 0,
         horizon: None,
@@ -190,7 +193,7 @@ impl Resolved {
             self.explorer.clone_from(explorer);
         }
         if let Some(mode) = mode {
-            config.mode = parse_mode(mode)?;
+            (config.mode, config.has_mode) = (parse_mode(mode)?, true);
         }
         if let Some(reduction) = reduction {
             config.reduction = parse_reduction(reduction)?;
@@ -251,6 +254,8 @@ impl Resolved {
         let limits = Limits { time: Some(budget), states: max_states, cache: max_cache };
         Settings {
             divides: true,
+            depth_max: u32::MAX,
+            also_samples: !self.config.has_mode,
             mode,
             max_delays,
             delta,

@@ -17,6 +17,7 @@ mod inspect;
 mod observe;
 mod outcome;
 mod pins;
+mod plan;
 mod quiet;
 mod refine;
 pub mod registry;

@@ -4,13 +4,14 @@
 
 use super::{
     Checkpoint, Expect, Failure,
+    plan::Size,
     session::{Recorded, Session},
 };
 use crate::{
     explorer::Explorer,
     limits,
     search::{
-        Cache, Execution, Finding, Mode, Outcome, Reduction, Stop,
+        Cache, Finding, Mode, Outcome, Reduction, Stop,
         budget::{Budget, Limits},
         scout,
     },
@@ -23,7 +24,7 @@ use crate::{
 
 impl<'s> Session<'s, '_> {
     /// The last search, and what it has found, recorded.
-    pub(super) fn refine<E: Explorer>(&mut self, explorer: &E) -> (Outcome, Option<Failure>) {
+    pub(super) fn refine<E: Explorer>(&mut self, explorer: &E, mut size: Size) -> (Outcome, Option<Failure>) {
         let cache = self.settings.cache;
         // What is lacking is neither saved nor told to other shards.
         let is_patient = self.checkpoint.is_none() && self.settings.shard.is_whole();
@@ -46,7 +47,7 @@ impl<'s> Session<'s, '_> {
         });
         loop {
             let premises = self.program.options.premises;
-            let mut outcome = self.search(explorer, from.take());
+            let mut outcome = self.search_by_size(explorer, from.take(), &mut size);
             let lacks = outcome.coverage.totals.lacks;
             // If there is another round, the other shards have divided another search.
             self.settings.divides &= outcome.coverage.shared.is_none();
@@ -83,7 +84,11 @@ impl<'s> Session<'s, '_> {
     }
 
     /// Makes sure that tokio can show a finding, or one like it. None if that takes another search, with the splits that were added.
-    fn confirm<E: Explorer>(&mut self, explorer: &E, finding: &mut Finding) -> Result<Option<Failure>, Divergence> {
+    pub(super) fn confirm<E: Explorer>(
+        &mut self,
+        explorer: &E,
+        finding: &mut Finding,
+    ) -> Result<Option<Failure>, Divergence> {
         loop {
             let Recorded { failure, path, doubts } = self.record(explorer, finding)?;
             let before = self.program.options.splits;
@@ -100,7 +105,7 @@ impl<'s> Session<'s, '_> {
         }
     }
 
-    fn split<E: Explorer>(&mut self, explorer: &E, more: &Splits) {
+    pub(super) fn split<E: Explorer>(&mut self, explorer: &E, more: &Splits) {
         if self.program.options.splits.is_empty() {
             self.survey(explorer);
             self.program.options.patience /= 8;
@@ -140,11 +145,11 @@ impl<'s> Session<'s, '_> {
         true
     }
 
-    /// The budget and a tenth, for what follows a search.
-    fn overtime(&self) -> Budget<'s> {
+    /// The budget and a little more, for what follows a search.
+    pub(super) fn overtime(&self) -> Budget<'s> {
         let limits = self.budget.limits();
         self.budget.with_limits(Limits {
-            time: limits.time.map(|time| time.max(self.budget.elapsed()).saturating_add(time / 10)),
+            time: limits.time.map(|time| time.max(self.budget.elapsed()).saturating_add(time / 32)),
             ..limits
         })
     }
@@ -159,42 +164,5 @@ impl<'s> Session<'s, '_> {
     fn survey<E: Explorer>(&mut self, explorer: &E) {
         let found = scout::survey(self.program, explorer, &self.settings, &self.overtime());
         self.program.options.splits.extend(&found);
-    }
-
-    /// After a search that has found nothing: some schedules at random.
-    fn probe<E: Explorer>(&mut self, explorer: &E, outcome: &mut Outcome, cache: Cache) -> Option<Failure> {
-        #[cfg(feature = "test-hooks")]
-        if self.program.options.first_splits.is_some() || self.program.options.wire.is_some() {
-            return None;
-        }
-        let settings = self.settings;
-        let is_due = match settings.mode {
-            // A test that asks for each execution once, live, gets no others.
-            Mode::Ses
-                if cache == Cache::Off && settings.execution == Execution::Live
-                    || settings.reduction != Reduction::None =>
-            {
-                false
-            }
-            Mode::Ses if outcome.stop == Stop::Time => settings.max_delays.is_none() && self.checkpoint.is_none(),
-            Mode::Ses | Mode::SesSs => outcome.stop == Stop::Exhausted && outcome.coverage.truncated == 0,
-            Mode::Random => outcome.stop == Stop::Samples,
-            Mode::Ss => false,
-        };
-        if !is_due || !settings.shard.is_whole() || !self.program.live().is_unmasked() {
-            return None;
-        }
-        self.program.options.premises_are_given = true;
-        let budget = self.overtime();
-        // Long steps first: each order of them is likelier.
-        [false, true].into_iter().find_map(|is_split| {
-            if is_split {
-                self.split(explorer, &Splits::ALL);
-            }
-            let mut finding = scout::probe(self.program, explorer, &settings, &budget, outcome)?;
-            let failure = self.confirm(explorer, &mut finding).ok()??;
-            outcome.stop = Stop::Found(finding);
-            Some(failure)
-        })
     }
 }

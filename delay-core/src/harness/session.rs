@@ -4,6 +4,7 @@ use super::{
     Checkpoint, Expect, Report,
     checkpoint::Assumptions,
     inspect::{Counting, Inspected},
+    plan::Size,
     quiet::{self, Prints},
     stepper,
 };
@@ -153,8 +154,8 @@ impl<'b> Session<'_, 'b> {
 
     pub(super) fn explore<E: Explorer>(&mut self, explorer: &E) -> Report {
         let silence = self.prints.silence();
-        self.warm_up(explorer);
-        let (mut outcome, first) = self.refine(explorer);
+        let size = self.warm_up(explorer);
+        let (mut outcome, first) = self.refine(explorer, size);
         let (Stop::Found(finding), Some(first)) = (outcome.stop.clone(), first) else {
             let impossible = self.impossible(&outcome);
             if self.settings.shard.is_whole() {
@@ -175,7 +176,7 @@ impl<'b> Session<'_, 'b> {
         Report { coverage: outcome.coverage, stop: outcome.stop, failure: Some(failure) }
     }
 
-    pub(super) fn search<E: Explorer>(&self, explorer: &E, from: Option<Saved>) -> Outcome {
+    pub(super) fn search<E: Explorer>(&self, explorer: &E, from: Option<Saved>, budget: &Budget<'_>) -> Outcome {
         let assumptions = Assumptions { premises: self.program.options.premises, splits: self.program.options.splits };
         let save = |saved: &Saved| {
             if let Some(checkpoint) = self.checkpoint {
@@ -186,7 +187,7 @@ impl<'b> Session<'_, 'b> {
             Some(checkpoint) => Keep::by(&save, checkpoint.every, from),
             None => Keep::nowhere(),
         };
-        search::search(self.program, explorer, &self.settings, self.budget, &keep)
+        search::search(self.program, explorer, &self.settings, budget, &keep)
     }
 
     /// What was asked for though there is nothing it could happen to: the test does not test what it seems to.
@@ -206,10 +207,12 @@ impl<'b> Session<'_, 'b> {
     }
 
     /// One execution that counts for nothing: lazy initialisation differs in the first execution only.
-    fn warm_up<E: Explorer>(&self, explorer: &E) {
+    fn warm_up<E: Explorer>(&self, explorer: &E) -> Size {
         let mut program = self.program;
         program.options.max_steps = program.options.max_steps.min(limits::WARM_UP_STEPS_MAX);
-        run(&mut program.live(), explorer, &[], None, &mut self.budget.meter());
+        let mut live = program.live();
+        run(&mut live, explorer, &[], None, &mut self.budget.meter());
+        Size { has_long_executions: live.path().len() >= limits::LONG_STEPS as usize, has_many_states: false }
     }
 
     /// A narrated program that watches the trace's loop.
@@ -239,7 +242,11 @@ impl<'b> Session<'_, 'b> {
 
     fn minimise<E: Explorer>(&self, explorer: &E, finding: &Finding, first: Failure) -> Failure {
         let unlimited = self.unlimited();
-        let smallest = minimise::minimise(self.program, explorer, finding.clone(), &unlimited);
+        // In a program that never ends, each candidate that passes would run up to `max_steps`.
+        let mut program = self.program;
+        let enough = u32::try_from(2 * first.events.len().max(finding.steps as usize)).unwrap_or(u32::MAX);
+        program.options.max_steps = program.options.max_steps.min(enough.saturating_add(256));
+        let smallest = minimise::minimise(program, explorer, finding.clone(), &unlimited);
         if smallest == *finding {
             return first;
         }

@@ -66,9 +66,24 @@ impl Live<'_> {
         let is_cut = self.world().steps() >= max_steps;
         match self.watch.take() {
             Some(watch) => self.watched(watch),
-            None if is_cut => Status::Truncated,
+            None if is_cut => self.cut(),
             None => Status::Running,
         }
+    }
+
+    #[cold]
+    fn cut(&mut self) -> Status {
+        let Context { world, labels, .. } = self.outside();
+        let actor = world.actor();
+        if self.totals.still_running.is_none() && world.is_live(actor) {
+            let state = world.process(actor);
+            let task = match state.waiting().next().filter(|_| !state.is_interrupted()) {
+                Some(pending) => format!("{} at {}", labels.process(world, actor), place(pending.site)),
+                None => labels.process_at(world, actor),
+            };
+            self.totals.still_running = Some(task);
+        }
+        Status::Truncated
     }
 
     #[cold]

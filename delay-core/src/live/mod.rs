@@ -380,6 +380,7 @@ impl<'b> Live<'b> {
             met_faults: context.world.met_faults(),
             links: std::mem::take(&mut context.links),
             unbound: None,
+            still_running: None,
             unseen: std::mem::take(&mut context.unseen),
             panics: 0,
             copies: Alike::of(context.world.names.copies()),

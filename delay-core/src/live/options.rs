@@ -85,7 +85,7 @@ impl Default for Options {
             premises_are_given: false,
             splits: Splits::NONE,
             patience: u64::MAX,
-            time: Some(Time::Any),
+            time: None,
             skew: 0,
             clocks: Clocks::default(),
             temperature: None,

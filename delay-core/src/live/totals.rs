@@ -16,6 +16,8 @@ pub struct Totals {
     pub merged_ops: bool,
     /// The program reads a clock that stops only at the deadlines it knows.
     pub reads_clock: bool,
+    /// The task that was running when the first execution was cut, and where it waited.
+    pub still_running: Option<String>,
     /// The splits that the search lacked.
     pub lacks: Splits,
     /// The program calls `checkpoint`.
@@ -80,6 +82,7 @@ impl Totals {
             steps,
             merged_ops,
             reads_clock,
+            still_running,
             lacks,
             has_checkpoints,
             foreign_wakes,
@@ -112,6 +115,7 @@ impl Totals {
             (&mut self.woken_first, woken_first),
             (&mut self.unheard_first, unheard_first),
             (&mut self.unbound, unbound),
+            (&mut self.still_running, still_running),
         ] {
             if first.is_none() {
                 first.clone_from(other);

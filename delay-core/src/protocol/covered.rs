@@ -133,6 +133,9 @@ pub struct Noticed {
     /// The program reads a clock that stops only at known deadlines.
     #[serde(default)]
     pub reads_clock: bool,
+    /// The task that was running when the first execution was cut, and where it waited.
+    #[serde(default)]
+    pub still_running: Option<String>,
     /// Wakes by uncontrolled code.
     pub foreign_wakes: u64,
     /// Who was woken so first.

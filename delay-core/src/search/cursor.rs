@@ -91,6 +91,12 @@ impl<E: Explorer> Cursor<E> {
         self.explorer.clone_from(explorer);
     }
 
+    /// Swaps its explorer for another.
+    #[inline]
+    pub fn exchange(&mut self, explorer: &mut E) {
+        std::mem::swap(&mut self.explorer, explorer);
+    }
+
     /// Turns to the first choice of a state, which must have one: the next of an execution, once the explorer was told what happened.
     #[inline]
     pub fn come_to(&mut self, world: &impl Choices) -> Result<(), Unsound> {

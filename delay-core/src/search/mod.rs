@@ -12,6 +12,7 @@ mod audit;
 pub mod budget;
 pub mod cache;
 pub mod cursor;
+pub mod deepen;
 mod divide;
 mod dpor;
 mod frontier;
@@ -224,6 +225,10 @@ pub struct Settings {
     pub shard: Shard,
     /// An exhaustive search leaves their parts to the other shards.
     pub divides: bool,
+    /// SES stops, as if out of states, at a path with this many choices.
+    pub depth_max: u32,
+    /// No mode was asked for: a large exhaustive search shares its budget with sampling.
+    pub also_samples: bool,
     /// When to stop.
     pub limits: Limits,
 }
@@ -244,6 +249,8 @@ impl Default for Settings {
             deterministic: false,
             shard: Shard::WHOLE,
             divides: true,
+            depth_max: u32::MAX,
+            also_samples: false,
             limits: Limits::default(),
         }
     }

@@ -1,16 +1,17 @@
-//! A few executions at random beside a search: before it splits steps, and after it has ended. Both are bounded by counts, so they
-//! are the same on every machine.
+//! A few executions at random beside a search: before it splits steps, and after it has ended. All but a timed probe are bounded by
+//! counts, so they are the same on every machine.
 
 use super::{
-    Deviation, Finding, Outcome, Program, Settings,
+    Deviation, Finding, Program, Settings,
     budget::Budget,
     cursor::Cursor,
     parallel::{Sample, Worker},
     random::sample,
     run::again,
-    ss::generator,
+    ss::{self, generator},
 };
 use crate::{
+    coverage::Coverage,
     explorer::Explorer,
     live::{Live, Status},
     random::SplitMix64,
@@ -31,9 +32,22 @@ const PROBED_MAX: u64 = 1 << 14;
 
 /// Most steps of one execution, so that one that never ends leaves some to others.
 const STEPS_MAX: u32 = 1 << 10;
+const TIMED_STEPS_MAX: u32 = 1 << 12;
 
-fn scout<'b, 'm>(mut program: Program<'b>, settings: &Settings, budget: &'m Budget<'_>) -> Worker<'b, 'm> {
-    program.options.max_steps = program.options.max_steps.min(STEPS_MAX);
+/// A stratified sample takes an execution for each of its delays.
+const DELAYS_MAX: u32 = 16;
+
+fn scout<'b, 'm>(program: Program<'b>, settings: &Settings, budget: &'m Budget<'_>) -> Worker<'b, 'm> {
+    scout_up_to(STEPS_MAX, program, settings, budget)
+}
+
+fn scout_up_to<'b, 'm>(
+    steps: u32,
+    mut program: Program<'b>,
+    settings: &Settings,
+    budget: &'m Budget<'_>,
+) -> Worker<'b, 'm> {
+    program.options.max_steps = program.options.max_steps.min(steps);
     // It counts steps, of which these executions have others.
     program.options.temperature = None;
     Worker::new(program, settings, budget)
@@ -84,24 +98,41 @@ fn is_slow(live: &Live<'_>) -> bool {
     matches!(live.violation(), Some(Violation::Uncontrolled { .. } | Violation::Spinning { .. }))
 }
 
+/// How long a probe goes on.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Probe {
+    /// For a number of steps that grows with the search, each a uniform choice.
+    Short,
+    /// Until the time is up. Every other sample is stratified, with a few more delays than the search got to.
+    Timed,
+}
+
 /// Looks for what a search cannot see: orders that differ only in memory which tasks share unseen. Or for what it had no time for.
 pub fn probe<E: Explorer>(
     program: Program<'_>,
     explorer: &E,
     settings: &Settings,
     budget: &Budget<'_>,
-    outcome: &Outcome,
+    (probe, coverage): (Probe, &mut Coverage),
 ) -> Option<Finding> {
-    let mut worker = scout(program, settings, budget);
+    let is_timed = probe == Probe::Timed;
+    let mut worker = scout_up_to(if is_timed { TIMED_STEPS_MAX } else { STEPS_MAX }, program, settings, budget);
     worker.live.restart();
     // Nodes share memory only with their test, whose notes are meant to be one with the op beside them.
     if worker.live.world().has_nodes() && program.options.splits.has_class(Class::After) {
         return None;
     }
-    let steps = (outcome.coverage.transitions + 4).saturating_mul(PROBED_FOR_EACH).min(PROBED_MAX);
+    let steps = (coverage.transitions + 4).saturating_mul(PROBED_FOR_EACH).min(PROBED_MAX);
     for number in 0.. {
-        match sample(&mut worker, explorer, settings, number) {
+        let sampled = if is_timed && number % 2 == 1 {
+            let delays = coverage.bound.min(DELAYS_MAX) + (number / 2 % 4) as u32;
+            ss::sample(&mut worker, explorer, settings, &[ss::Start::default()], delays, number)
+        } else {
+            sample(&mut worker, explorer, settings, number)
+        };
+        match sampled {
             Sample::Found(deviations) => return Some(Finding::of(&worker.live, deviations)),
+            Sample::Taken if is_timed => coverage.probed += 1,
             Sample::Taken if worker.coverage.transitions + number < steps => {}
             _ => break,
         }

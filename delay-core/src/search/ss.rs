@@ -111,7 +111,7 @@ fn goes_on(
 }
 
 /// Takes one sample.
-fn sample<E: Explorer>(
+pub(super) fn sample<E: Explorer>(
     worker: &mut Worker<'_, '_>,
     explorer: &E,
     settings: &Settings,

@@ -32,6 +32,10 @@ pub(super) struct Trail<'s, 'b, E> {
     cursors: Vec<Cursor<E>>,
     /// The explorer after the present step, once it was told.
     next: Option<E>,
+    /// One that was told nothing, and so is cheap to copy.
+    blank: E,
+    /// The explorer of the state where the path ends is not needed again: it is moved, since a copy takes time for each task.
+    is_leaving: bool,
     /// Delays spent on the path.
     spent: Vec<Deviation>,
     /// The paths of the next frontier.
@@ -70,6 +74,8 @@ impl<'s, 'b, E: Explorer> Trail<'s, 'b, E> {
             explorers: vec![first],
             cursors: Vec::new(),
             next: None,
+            blank: explorer.clone(),
+            is_leaving: false,
             spent: Vec::new(),
             paths: Paths::default(),
             way: Vec::new(),
@@ -90,19 +96,26 @@ impl<'s, 'b, E: Explorer> Trail<'s, 'b, E> {
     }
 
     /// The choice that so many delays at this state lead to. The live execution stands here, if that is what makes steps.
+    /// `is_last` if the search turns to no other choice of this state under the present bound.
     ///
     /// # Errors
     /// The explorer is unsound.
     #[inline]
-    pub(super) fn turn(&mut self, delays: u32) -> Result<Choice, Halt> {
+    pub(super) fn turn(&mut self, delays: u32, is_last: bool) -> Result<Choice, Halt> {
         let here = self.places.len() - 1;
         if self.cursors.len() == here {
-            self.cursors.push(Cursor::before(self.explorers[here].clone()));
+            self.cursors.push(Cursor::before(self.blank.clone()));
         }
         let (place, cursor) = (&mut self.places[here], &mut self.cursors[here]);
+        // The way to another entry of the frontier may lead through a state that is on one already.
+        self.is_leaving = is_last && here > 0 && place.before.is_none();
         // A search turns to the choices of a state one after the other.
         if !place.is_turned || cursor.spent() > delays {
-            cursor.begin(&self.explorers[here]);
+            if self.is_leaving {
+                cursor.exchange(&mut self.explorers[here]);
+            } else {
+                cursor.begin(&self.explorers[here]);
+            }
             cursor.come_to(&self.walk).map_err(Halt::Unsound)?;
             place.is_turned = true;
         }
@@ -143,14 +156,13 @@ impl<'s, 'b, E: Explorer> Trail<'s, 'b, E> {
     /// Tells the explorer what happened in the last step.
     #[inline]
     pub(super) fn tell(&mut self) {
-        let turned = self.cursors[self.places.len() - 1].explorer();
-        let next = match &mut self.next {
-            Some(next) => {
-                next.clone_from(turned);
-                next
-            }
-            none => none.insert(turned.clone()),
-        };
+        let turned = &mut self.cursors[self.places.len() - 1];
+        let next = self.next.get_or_insert_with(|| self.blank.clone());
+        if self.is_leaving {
+            turned.exchange(next);
+        } else {
+            next.clone_from(turned.explorer());
+        }
         explorer::tell(next, self.walk.events());
     }
 
@@ -178,8 +190,9 @@ impl<'s, 'b, E: Explorer> Trail<'s, 'b, E> {
     fn come_to(&mut self, delays: u32, before: Option<(u32, Node)>) {
         let length = self.places.len();
         if length == self.explorers.len() {
-            self.explorers.push(self.told().clone());
-        } else if let Some(next) = &mut self.next {
+            self.explorers.push(self.blank.clone());
+        }
+        if let Some(next) = &mut self.next {
             std::mem::swap(next, &mut self.explorers[length]);
         }
         let node = self.paths.add(self.places[length - 1].node, delays);
@@ -252,8 +265,9 @@ impl<'s, 'b, E: Explorer> Trail<'s, 'b, E> {
         for (node, delays) in way.drain(..).rev() {
             self.stand()?;
             // Whom the explorer delays here can no more be delayed: the program is another than before.
-            let choice =
-                self.turn(delays).map_err(|_| self.diverged_here("a choice that it had before", "no such choice"))?;
+            let choice = self
+                .turn(delays, false)
+                .map_err(|_| self.diverged_here("a choice that it had before", "no such choice"))?;
             if self.step(choice, delays)? != Status::Running {
                 return Err(self.diverged_here("a step that it made before", "that it cannot make it"));
             }

@@ -178,7 +178,7 @@ impl<'s, 'b, E: Explorer> Worker<'s, 'b, E> {
                 self.postpone();
                 continue;
             }
-            if visited.count() >= self.states_max {
+            if visited.count() >= self.states_max || self.trail.length() >= self.settings.depth_max as usize {
                 return Err(Halt::States);
             }
             if !visited.has_room() {
@@ -217,7 +217,8 @@ impl<'s, 'b, E: Explorer> Worker<'s, 'b, E> {
     /// Executes one transition of the top state and arrives at its successor.
     #[inline]
     fn execute<V: Visited>(&mut self, spent: u32, delays: u32, round: &Round, visited: &mut V) -> Result<(), Halt> {
-        let choice = self.trail.turn(spent)?;
+        // At the bound this state is left for good after this choice.
+        let choice = self.trail.turn(spent, !V::ORDERED && delays == self.bound)?;
         let moved = self.lassos.as_ref().and_then(|_| self.trail.walk.world().moved_by(choice));
         let status = self.trail.step(choice, spent)?;
         self.coverage.transitions += 1;

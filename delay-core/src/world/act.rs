@@ -19,6 +19,7 @@ use crate::{
     explorer::Event,
     hash::{Domain, Fingerprint},
     ids::{Message, Object, Process},
+    name::Point,
 };
 
 impl World {
@@ -67,8 +68,17 @@ impl World {
     /// What happens now must not happen in the step that the start, or the op, before it was taken into.
     #[inline]
     pub(super) fn apart_from_inside(&mut self) {
-        if self.inside.is_some() && self.notes.early.is_none() {
-            self.notes.early = self.inside;
+        if let Some(point) = self.inside {
+            self.note_early(point);
+        }
+    }
+
+    #[cold]
+    fn note_early(&mut self, point: Point) {
+        let first = *self.notes.early.get_or_insert(point);
+        // The path is executed anew for the first: not once more for each task that was spawned with it.
+        if first != point && self.first_poll && self.names.keeps_histories() && !self.journal.is_over {
+            self.names.remember_apart(point);
         }
     }
 

@@ -175,21 +175,21 @@ impl World {
             }
             Time::Any => self.sleepers.len() as u32,
             Time::Ordered if self.enabled > 0 => 0,
-            Time::Ordered => self.sleepers.iter().filter(|sleeper| self.is_due(**sleeper)).count() as u32,
+            Time::Ordered => self.due_timers().count() as u32,
         }
     }
 
-    /// Whether a timer may fire next where time is ordered: it is the first of its node, and none is before it for certain.
-    pub(super) fn is_due(&self, sleeper: (Process, Slot)) -> bool {
-        let node = |process: Process| self.processes.unnoted(process.index()).node;
-        let (deadline, own) = (self.deadline(sleeper), node(sleeper.0));
+    /// The timers that may fire next. Where time is ordered, each is the first of its node, and none is before it for certain.
+    pub(super) fn due_timers(&self) -> impl Iterator<Item = (Process, Slot)> {
         // The timers of a blocked task's futures wait for it.
-        self.may_fire(sleeper)
-            && self.sleepers.iter().filter(|other| self.may_fire(**other)).all(|other| {
-                let before = self.deadline(*other);
-                let slack = if node(other.0) == own { 0 } else { self.environment.skew };
-                deadline <= before.saturating_add(slack)
-            })
+        let all = || self.sleepers.iter().copied().filter(|sleeper| self.may_fire(*sleeper));
+        let node = |(process, _): (Process, Slot)| self.processes.unnoted(process.index()).node;
+        let first = if self.lets_time_pass() { None } else { all().map(|sleeper| self.deadline(sleeper)).min() };
+        all().filter(move |sleeper| {
+            let deadline = self.deadline(*sleeper);
+            let leads_node = || all().all(|other| node(other) != node(*sleeper) || deadline <= self.deadline(other));
+            first.is_none_or(|first| deadline == first || deadline - first <= self.environment.skew && leads_node())
+        })
     }
 
     /// Whether time may pass while something else can happen.
@@ -246,17 +246,16 @@ impl World {
         if self.sleepers.len() == 1 {
             return (n == 0 && self.may_fire(self.sleepers[0])).then(|| self.sleepers[0]);
         }
-        let mut sleepers = self.sleepers.clone();
-        sleepers.retain(|sleeper| self.may_fire(*sleeper));
-        if self.environment.time == Time::Ordered {
-            sleepers.retain(|sleeper| self.is_due(*sleeper));
-        }
-        sleepers.sort_by(|a, b| {
+        let order = |a: &(Process, Slot), b: &(Process, Slot)| {
             let by_slot = || if a.0 == b.0 { self.cmp_slots(a.0, a.1, b.1) } else { Ordering::Equal };
             let by_name = || self.names.cmp_processes(a.0, b.0).then_with(by_slot);
             self.deadline(*a).cmp(&self.deadline(*b)).then_with(by_name)
-        });
-        sleepers.get(n as usize).copied()
+        };
+        if n == 0 {
+            return self.due_timers().min_by(order);
+        }
+        let mut due: Vec<_> = self.due_timers().collect();
+        ((n as usize) < due.len()).then(|| *due.select_nth_unstable_by(n as usize, order).1)
     }
 
     pub(super) fn deadline(&self, (process, slot): (Process, Slot)) -> u64 {

@@ -31,6 +31,13 @@ impl World {
         }
     }
 
+    /// Breaks those to an endpoint whose node turns out to have crashed before it bound the name.
+    pub(super) fn break_connections_to(&mut self, to: Object) {
+        while let Some(broken) = self.environment.connections.iter().find(|connection| connection.to == to) {
+            self.close_signal(broken.signal);
+        }
+    }
+
     fn is_broken(&self, connection: &Connection) -> bool {
         let peer = &self.mailboxes[connection.to.index()];
         peer.host.is_some() && !peer.is_bound || !self.reaches(connection.from, peer.host)

@@ -38,22 +38,23 @@ impl World {
         if first == 0 || then == 0 {
             return;
         }
-        let is_split = self.splits(Class::Timers.key());
-        self.has_order |= is_split;
-        for earlier in Slot::each(first).filter(|_| is_split) {
+        if !self.splits(Class::Timers.key()) {
+            if self.environment.is_real_time || !self.lets_time_pass() {
+                self.doubt_if_first(then);
+            }
+            return;
+        }
+        self.has_order = true;
+        for earlier in Slot::each(first) {
             // An earlier poll may have had them the other way round.
             self.processes[actor.index()].pending[earlier.index()].behind &= !then;
         }
         for later in Slot::each(then) {
             let is_ahead = |slot: &Slot| self.deadline((actor, *slot)) <= self.deadline((actor, later));
             let ahead = Slot::each(first).filter(is_ahead).fold(0, |slots, slot| slots | slot.bit());
-            if is_split {
-                self.processes[actor.index()].pending[later.index()].behind |= ahead;
-                self.touch_print(actor);
-            } else if ahead != 0 && self.environment.is_real_time {
-                self.doubt(Class::Timers.key());
-            }
+            self.processes[actor.index()].pending[later.index()].behind |= ahead;
         }
+        self.touch_print(actor);
     }
 
     /// A timer has fired, or was given up.
@@ -66,14 +67,28 @@ impl World {
 
     /// The actor compares a time that it has computed.
     pub(crate) fn compare_deadline(&mut self, shown: u64) {
-        if self.environment.is_real_time && shown > self.actors_now() {
+        if self.environment.is_real_time && shown >= self.actors_now() {
             self.need(Class::Deadline.key());
+        }
+    }
+
+    /// The actor polls a timer whose deadline it fixed earlier. If timers keep their order, it matters how slow the actor was since.
+    pub(crate) fn resume_deadline(&mut self) {
+        if self.splits(Class::Timers.key()) && self.lets_time_pass() {
+            self.need(Class::Deadline.key());
+        }
+    }
+
+    /// The actor fixes a deadline that it may not wait for until later.
+    pub(crate) fn keep_deadline(&mut self, shown: u64) {
+        if self.splits(Class::Timers.key()) {
+            self.add_deadline(shown);
         }
     }
 
     /// The actor has computed a time.
     pub(crate) fn add_deadline(&mut self, shown: u64) {
-        if !self.splits(Class::Deadline.key()) {
+        if !self.splits(Class::Deadline.key()) || !self.reads_clock() {
             return;
         }
         self.note_time(Act::AddDeadline(shown));
@@ -90,7 +105,9 @@ impl World {
     #[inline]
     pub(super) fn next_deadline(&self) -> Option<u64> {
         let computed = self.environment.deadlines.first().copied();
-        if computed.is_none() && !self.has_order || self.enabled == 0 && self.sleepers.is_empty() {
+        if computed.is_none() && !(self.has_order && self.lets_time_pass())
+            || self.enabled == 0 && self.sleepers.is_empty()
+        {
             return None;
         }
         let is_behind_timer = |(process, slot): &&(Process, Slot)| {

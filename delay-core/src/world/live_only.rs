@@ -4,7 +4,7 @@
 //! whoever has found one reason goes on noting the others.
 
 use super::World;
-use crate::ids::Process;
+use crate::{ids::Process, limits};
 
 /// Something that has to be executed. The numbers stand in saved reports: those of what is learnt by now (1 to 5, 10) are not used again.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -133,9 +133,9 @@ impl World {
         }
     }
 
-    /// Whether the program does what cannot be done again without processes.
+    /// Whether the program does what cannot be done again without processes, or is faster executed.
     pub fn is_beyond_learning(&self) -> bool {
-        self.journal.cannot != 0
+        self.journal.cannot != 0 || self.present.len() > limits::LEARNT_TASKS_MAX
     }
 
     /// What of it the program does, a bit each.

@@ -57,6 +57,7 @@ pub mod store;
 mod task;
 mod tracked;
 mod undo;
+mod versioned;
 mod wait;
 pub mod waiters;
 pub mod words;
@@ -88,6 +89,7 @@ pub use step::{Further, Next};
 use store::StoreState;
 use tracked::Tracked;
 use undo::Before;
+use versioned::Versioned;
 
 /// Where scheduling points stand.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Hash, Default)]
@@ -122,7 +124,7 @@ pub struct World {
     /// Pending timers. Unordered; ordered when looked at.
     sleepers: Vec<(Process, Slot)>,
     /// In the order in which they were opened.
-    stores: Vec<StoreState>,
+    stores: Versioned<Vec<StoreState>>,
     /// State of each monitor, in order of registration.
     monitors: Vec<Fingerprint>,
     /// What processes show to invariants.
@@ -226,7 +228,7 @@ impl World {
             shared: Tracked::new(Part::object, looked.clone()),
             present_shared: Vec::new(),
             sleepers: Vec::new(),
-            stores: Vec::new(),
+            stores: Versioned::default(),
             monitors: Vec::new(),
             shown: ObservedValues::default(),
             hot_since: Vec::new(),

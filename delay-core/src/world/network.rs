@@ -88,9 +88,22 @@ impl World {
     /// A node may crash before it binds a name. Only a later life shows whose messages those were.
     fn lose_old_mail(&mut self, root: Process, object: Object) {
         let first = self.node(root).first_message;
+        let under_way = |world: &Self| {
+            world.mailboxes[object.index()].queue.len()
+                + world.environment.late.iter().filter(|(to, _)| *to == object).count()
+        };
+        let has_crashed = self.node(root).past != Fingerprint::default();
+        let before = if has_crashed { under_way(self) } else { 0 };
+        if before == 0 {
+            return;
+        }
+        self.names.remember_old_mail();
         self.mailboxes[object.index()].queue.retain(|queued| queued.message.0 >= first);
         self.environment.late.retain(|(to, queued)| *to != object || queued.message.0 >= first);
         self.refresh_readers(object);
+        if under_way(self) < before {
+            self.break_connections_to(object);
+        }
     }
 
     /// The messages that a node would lose so.

@@ -155,7 +155,7 @@ impl World {
 
     pub(super) fn heal(&mut self) -> Next {
         self.environment.is_cut = false;
-        for node in &mut self.environment.nodes {
+        for node in self.environment.nodes.iter_mut() {
             node.side = false;
         }
         self.happened.push(EnvironmentEvent::Healed);

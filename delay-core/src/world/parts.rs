@@ -349,12 +349,12 @@ impl World {
     pub fn rest_of_parts(&self) -> Rest {
         let off = |sleeper: (Process, Slot)| self.deadline(sleeper).wrapping_sub(self.now);
         let is_ordered = self.environment.time == Time::Ordered;
-        let may_fire = |sleeper: &&(Process, Slot)| self.may_fire(**sleeper) && (!is_ordered || self.is_due(**sleeper));
+
         Rest {
             choosing: self.choosing.clone(),
             sleepers: self.sleepers.iter().map(|sleeper| (sleeper.0, sleeper.1, off(*sleeper))).collect(),
             timers: self.timers_print(),
-            due: self.sleepers.iter().filter(may_fire).count() as u32,
+            due: self.due_timers().count() as u32,
             is_ordered,
             environment: self.environment_bag(),
         }

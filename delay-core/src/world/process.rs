@@ -9,7 +9,7 @@ use crate::{
     hash::{Domain, Fingerprint},
     ids::{Message, Object, Process, Slot},
 };
-use std::mem::take;
+use std::{mem::take, ptr};
 
 /// How far a process has come.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -192,15 +192,23 @@ impl ProcessState {
 
     /// The first number that no op has that waits in this place.
     fn number_at(&self, site: Site) -> u32 {
-        let is_taken = |number| {
-            let mut there = self.pending.iter().filter(|pending| pending.is_in_use() && pending.site == site);
-            there.any(|pending| pending.number == number)
-        };
-        let mut number = 0;
-        while is_taken(number) {
-            number += 1;
+        let is_there =
+            |pending: &&Pending| pending.is_in_use() && (ptr::eq(pending.site, site) || pending.site == site);
+        let mut from = 0;
+        loop {
+            let (mut taken, mut count, mut end) = (0u128, 0, 0);
+            for pending in self.pending.iter().filter(is_there) {
+                taken |= 1u128.checked_shl(pending.number.wrapping_sub(from)).unwrap_or(0);
+                (count, end) = (count + 1, end.max(pending.number + 1));
+            }
+            if count == end {
+                return end;
+            }
+            if taken != u128::MAX {
+                return from + taken.trailing_ones();
+            }
+            from += u128::BITS;
         }
-        number
     }
 
     #[inline]

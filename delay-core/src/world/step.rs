@@ -222,6 +222,7 @@ impl World {
             Op::Sleep(deadline) => {
                 self.reach(process, deadline);
                 self.remove_timer(process, slot);
+                self.doubt_timer(process, slot);
                 (Observation::Done, None)
             }
             Op::Choose(_) | Op::Turn(_) => crate::bug!("{op:?} is granted elsewhere"),

@@ -183,7 +183,7 @@ impl World {
 
     /// A node crashes: what becomes of its unsynced writes is to be decided, in the order in which its stores were opened.
     pub(super) fn endanger_stores(&mut self, root: Process) {
-        for state in &self.stores {
+        for state in self.stores.iter() {
             if state.node == Some(root) && state.unsynced() > 0 {
                 self.environment.decisions.push_back(Decision::Lose(state.id()));
             }
@@ -212,10 +212,11 @@ impl World {
 
     /// What the stores add to a fingerprint.
     pub(super) fn stores_print(&self) -> Fingerprint {
-        self.stores.iter().fold(Fingerprint::default(), |bag, state| {
+        let add = |bag: Fingerprint, state: &StoreState| {
             // Node and kind are told by the name, the rest by the contents.
             let StoreState { name, node: _, keeps: _, written: _, synced, is_torn: _ } = state;
-            bag.plus(Fingerprint::of(Domain::Store).and(*name).with(*synced as u64).and(state.contents()))
-        })
+            bag.plus(state.contents().with_added(*name, *synced as u64))
+        };
+        self.stores.print(|stores| stores.iter().fold(Fingerprint::default(), add))
     }
 }

@@ -3,10 +3,13 @@
 //! A step that may be taken back begins with [`World::begin_kept_step`]; what it changes in the tables is kept there
 //! (`tracked.rs`), the rest here. Between steps only, after [`World::fingerprint`]: nothing is stale then.
 
-use super::{Notes, World, environment::Environment, op::Outcomes, store::StoreState};
+use super::{
+    Notes, World, environment::Environment, op::Outcomes, store::StoreState, tracked::Assign, versioned::Versioned,
+};
 use crate::{
     hash::Fingerprint,
     ids::{Process, Slot},
+    limits,
 };
 
 /// What the state was before each of some steps, each after the one before.
@@ -18,7 +21,7 @@ pub(super) struct Before {
     choosing: Vec<(Process, Slot, Outcomes)>,
     sleepers: Vec<(Process, Slot)>,
     /// By step. They stay when steps are taken back, for the room that they have.
-    environments: Vec<(Environment, Vec<StoreState>)>,
+    environments: Vec<(Environment, Versioned<Vec<StoreState>>)>,
 }
 
 /// What is kept of one state.
@@ -94,8 +97,8 @@ impl World {
         if kept.environment {
             environments.resize_with(environments.len().max(steps.len()), Default::default);
             let (environment, stores) = &mut environments[steps.len() - 1];
-            environment.copy_state(&self.environment);
-            stores.clone_from(&self.stores);
+            environment.assign(&self.environment);
+            stores.assign(&self.stores);
         }
     }
 
@@ -166,19 +169,20 @@ impl World {
     fn restore_environment(&mut self, is_kept: bool) {
         if is_kept {
             let (environment, stores) = &self.before.environments[self.before.steps.len()];
-            self.environment.copy_state(environment);
-            self.stores.clone_from(stores);
+            self.environment.assign(environment);
+            self.stores.assign(stores);
         } else {
             self.environment.make_blank();
             self.stores.clear();
         }
     }
 
-    /// Whether all of the state is in the parts that known steps look at (`parts.rs`).
+    /// Whether all of the state is in the parts that known steps look at (`parts.rs`), and these are few.
     pub(crate) fn is_made_of_parts(&self) -> bool {
         self.environment.has_budgets_only()
             && self.stores.is_empty()
             && !self.has_order
+            && self.present.len() + self.present_mailboxes.len() + self.present_shared.len() <= limits::CACHED_PARTS_MAX
             && !self.reads_clock()
             && self.notes.late_set_up == Fingerprint::default()
     }

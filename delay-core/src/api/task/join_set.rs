@@ -223,7 +223,7 @@ impl<T: 'static> JoinSet<T> {
     /// Forgets them all: they go on by themselves.
     pub fn detach_all(&mut self) {
         match &mut self.inner {
-            Side::Controlled(members) => members.tasks.clear(),
+            Side::Controlled(members) => members.detach_all(),
             Side::Tokio(set) => set.detach_all(),
         }
     }

@@ -1,7 +1,7 @@
 //! The tasks of a controlled `JoinSet`.
 //!
 //! Any task that has ended may be joined next: as a rule nothing orders their ends. Where something may (`Class::Join`), each end is
-//! a message to a mailbox of the set, which keeps their order.
+//! a message to a mailbox of the set, which keeps their order. So are the ends of the later tasks of a large set, which would take long to poll.
 
 use super::{AbortHandle, Id, JoinError, JoinHandle, handle::Joining};
 use crate::{
@@ -23,8 +23,12 @@ use std::task::{self, Poll};
 
 type Joined<T> = Result<(Id, T), JoinError>;
 
+const POLLED_MAX: usize = 32;
+
 pub(super) struct Members<T> {
     pub(super) tasks: Vec<Joining<T>>,
+    /// How many of the first tasks are polled. The others report to `ends`.
+    polled: usize,
     execution: u64,
     split: Key,
     ends: Option<Object>,
@@ -35,20 +39,21 @@ pub(super) struct Members<T> {
 impl<T> Members<T> {
     pub(super) fn new(context: &mut Context) -> Self {
         let split = Class::Join.at(context.world.origin());
-        let ends = context.world.splits(split).then(|| {
-            let ends = context.world.create(Delivery::Fifo, u32::MAX, true);
-            context.labels.name_object(ends, "JoinSet", None);
-            ends
-        });
-        Self { tasks: Vec::new(), execution: context.execution, split, ends, leaf: None }
+        let ends = context.world.splits(split).then(|| mailbox(context));
+        Self { tasks: Vec::new(), polled: 0, execution: context.execution, split, ends, leaf: None }
     }
 
     /// Takes in the task that is spawned, before it can run.
     #[track_caller]
     pub(super) fn insert(&mut self, _spawning: point::Atomic, handle: JoinHandle<T>) -> AbortHandle {
         let Side::Controlled(joining) = handle.into_side() else { backend::misplaced() };
+        if self.polled == POLLED_MAX && self.ends.is_none() {
+            self.ends = Some(backend::within(self.execution, mailbox));
+        }
         if let Some(ends) = self.ends {
             backend::within(self.execution, |context| context.world.report_to(joining.target().process, ends));
+        } else {
+            self.polled += 1;
         }
         let abort = joining.abort_handle();
         self.tasks.push(joining);
@@ -58,6 +63,9 @@ impl<T> Members<T> {
     #[track_caller]
     pub(super) fn try_next(&mut self) -> Option<Joined<T>> {
         let _op = point::op(Class::Look);
+        if self.polled > 0 && self.tasks.len() > 1 {
+            backend::within(self.execution, |Context { world, .. }| world.need(self.split));
+        }
         if let Some(ends) = self.ends {
             self.leaf = None;
             while let Immediate::Done(end) = backend::within(self.execution, |context| context.world.receive_now(ends))
@@ -66,15 +74,11 @@ impl<T> Members<T> {
                     return Some(joined);
                 }
             }
-            return None;
         }
-        if self.tasks.len() > 1 {
-            backend::within(self.execution, |Context { world, .. }| world.need(self.split));
-        }
-        for task in &self.tasks {
+        for task in &self.tasks[..self.polled] {
             task.target().asked_in_order();
         }
-        for index in 0..self.tasks.len() {
+        for index in 0..self.polled {
             if let Some(joined) = self.tasks[index].join_now() {
                 return Some(self.remove(index, joined));
             }
@@ -84,6 +88,19 @@ impl<T> Members<T> {
 
     pub(super) fn poll_next(&mut self, cx: &task::Context<'_>) -> Poll<Option<Joined<T>>> {
         let Some(site) = self.tasks.first().map(Joining::site) else { return Poll::Ready(None) };
+        if self.polled == 0 {
+            return self.poll_reported(cx, site);
+        }
+        let mut round = Round::new(Order::Open(self.split));
+        for index in 0..self.polled {
+            if let Poll::Ready(joined) = round.poll(|| self.tasks[index].poll(cx)) {
+                return Poll::Ready(Some(self.remove(index, joined)));
+            }
+        }
+        if self.ends.is_some() { round.poll(|| self.poll_reported(cx, site)) } else { Poll::Pending }
+    }
+
+    fn poll_reported(&mut self, cx: &task::Context<'_>, site: Site) -> Poll<Option<Joined<T>>> {
         while let Some(ends) = self.ends {
             let leaf = self.leaf.get_or_insert_with(|| Leaf::new(self.execution, site));
             let seen = task::ready!(leaf.poll_with(cx, || Op::Receive(ends), |_, seen| seen));
@@ -93,19 +110,13 @@ impl<T> Members<T> {
                 return Poll::Ready(Some(joined));
             }
         }
-        let mut round = Round::new(Order::Open(self.split));
-        for index in 0..self.tasks.len() {
-            if let Poll::Ready(joined) = round.poll(|| self.tasks[index].poll(cx)) {
-                return Poll::Ready(Some(self.remove(index, joined)));
-            }
-        }
         Poll::Pending
     }
 
     /// Joins the task whose end this is, unless it was detached.
     fn join_reported(&mut self, end: Message) -> Option<Joined<T>> {
         let index = backend::within(self.execution, |context| {
-            self.tasks.iter().position(|task| context.world.process(task.target().process).report == Some(end))
+            self.tasks.iter().rposition(|task| context.world.process(task.target().process).report == Some(end))
         })?;
         let joined = self.tasks[index].join_now()?;
         Some(self.remove(index, joined))
@@ -113,6 +124,7 @@ impl<T> Members<T> {
 
     fn remove(&mut self, index: usize, joined: Result<T, JoinError>) -> Joined<T> {
         let id = self.tasks.remove(index).target().id();
+        self.polled -= usize::from(index < self.polled);
         backend::within(self.execution, |Context { world, recorder, .. }| {
             if recorder.is_some() && self.tasks.iter().any(|other| !world.is_live(other.target().process)) {
                 world.doubt(self.split);
@@ -132,6 +144,17 @@ impl<T> Members<T> {
     /// Stops waiting.
     pub(super) fn give_up(&mut self) {
         self.leaf = None;
-        self.tasks.iter_mut().for_each(Joining::give_up);
+        self.tasks[..self.polled].iter_mut().for_each(Joining::give_up);
     }
+
+    pub(super) fn detach_all(&mut self) {
+        self.tasks.clear();
+        self.polled = 0;
+    }
+}
+
+fn mailbox(context: &mut Context) -> Object {
+    let ends = context.world.create(Delivery::Fifo, u32::MAX, true);
+    context.labels.name_object(ends, "JoinSet", None);
+    ends
 }

@@ -71,6 +71,11 @@ impl Instant {
         Self(At::Virtual { nanos: EPOCH.saturating_add(since_start), seen: false, is_computed: false })
     }
 
+    /// When a timer is due: the clock may pass it before the timer is seen to fire.
+    pub(super) fn deadline(since_start: u64) -> Self {
+        Self::computed(EPOCH.saturating_add(since_start), true)
+    }
+
     fn computed(nanos: u64, seen: bool) -> Self {
         context::with(|context| context.world.add_deadline(nanos.saturating_sub(EPOCH)));
         Self(At::Virtual { nanos, seen, is_computed: true })

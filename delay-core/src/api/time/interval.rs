@@ -9,6 +9,7 @@ use crate::{
         backend::{self, Side},
         leaf::Leaf,
     },
+    live::context::Context,
     world::op::{Op, Site},
 };
 use std::{
@@ -41,7 +42,7 @@ pub fn interval(period: Duration) -> Interval {
     assert!(period > Duration::ZERO, "`period` must be non-zero.");
     let inner = backend::choose(
         |context| {
-            let next = Next::Turn(Leaf::new(context.execution, site));
+            let next = Next::turn(context, site, period);
             Ticking { execution: context.execution, next, period, behavior: MissedTickBehavior::default(), site }
         },
         || tokio::time::interval(period),
@@ -72,8 +73,22 @@ pub fn interval_at(start: Instant, period: Duration) -> Interval {
 #[derive(Debug)]
 enum Next {
     /// It ticks at once: when it is its process's turn.
-    Turn(Leaf),
+    Turn {
+        leaf: Leaf,
+        /// When the tick was due, and the poll that it was due in.
+        due: u64,
+        poll: u64,
+    },
     Timer(Timer),
+}
+
+impl Next {
+    fn turn(context: &mut Context, site: Site, period: Duration) -> Self {
+        let due = context.world.actors_now();
+        context.polling.deadlines = context.polling.deadlines.wrapping_add(due);
+        context.world.keep_deadline(due.saturating_add(nanos(period)));
+        Self::Turn { leaf: Leaf::new(context.execution, site), due, poll: context.polling.began }
+    }
 }
 
 /// A virtual interval. Each tick is due one period after the wait for it has begun: a timer may be late by any time, so
@@ -100,15 +115,25 @@ impl Ticking {
     fn give_up(&mut self) {
         match &mut self.next {
             Next::Timer(timer) => timer.set_aside(),
-            Next::Turn(leaf) => *leaf = Leaf::new(self.execution, self.site),
+            Next::Turn { leaf, .. } => *leaf = Leaf::new(self.execution, self.site),
         }
     }
 
     fn poll(&mut self, cx: &task::Context<'_>) -> Poll<Instant> {
         let time = match &mut self.next {
-            Next::Timer(timer) => task::ready!(timer.poll(cx)),
-            Next::Turn(leaf) => {
+            Next::Timer(timer) => {
+                timer.repeats_after(nanos(self.period));
+                task::ready!(timer.poll(cx))
+            }
+            Next::Turn { leaf, due, poll } => {
                 let site = leaf.site();
+                backend::within(self.execution, |Context { world, polling, .. }| {
+                    if leaf.is_new() && *poll != polling.began && world.orders_timers() {
+                        // Time may have passed, and no timer of the World says how much.
+                        world.see_time(*due);
+                    }
+                });
+
                 task::ready!(leaf.poll_with(
                     cx,
                     || Op::Ready,
@@ -116,7 +141,7 @@ impl Ticking {
                         context.record(site, |_| "sees its interval start".to_owned());
                         let now = context.world.actors_now();
                         context.world.hold_time(now);
-                        now
+                        if context.world.reads_clock() { *due } else { now }
                     }
                 ))
             }
@@ -186,7 +211,10 @@ impl Interval {
     /// The next tick is due at once.
     pub fn reset_immediately(&mut self) {
         match &mut self.inner {
-            Side::Controlled(ticking) => ticking.next = Next::Turn(Leaf::new(ticking.execution, ticking.site)),
+            Side::Controlled(ticking) => {
+                ticking.next =
+                    backend::within(ticking.execution, |context| Next::turn(context, ticking.site, ticking.period));
+            }
             Side::Tokio(interval) => interval.reset_immediately(),
         }
     }
@@ -217,7 +245,7 @@ impl Interval {
         }
     }
 
-    /// Says what to do about ticks that nobody waited for in time. Without effect on virtual time.
+    /// Says what to do about ticks that nobody waited for in time.
     pub fn set_missed_tick_behavior(&mut self, behavior: MissedTickBehavior) {
         match &mut self.inner {
             Side::Controlled(ticking) => ticking.behavior = behavior,

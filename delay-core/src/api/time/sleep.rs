@@ -85,6 +85,7 @@ pub(super) struct Timer {
 
 /// A deadline is kept outside the World, from this poll on.
 fn keep(context: &mut Context, deadline: u64) -> (u64, u64) {
+    context.world.keep_deadline(deadline);
     context.polling.deadlines = context.polling.deadlines.wrapping_add(deadline);
     (deadline, context.polling.began)
 }
@@ -114,6 +115,22 @@ impl Timer {
     fn due(mut self, due: Due) -> Self {
         self.due = due;
         self
+    }
+
+    /// Another deadline follows this one, and a slow task may miss both.
+    pub(super) fn repeats_after(&self, period: u64) {
+        backend::within(self.execution, |context| {
+            if self.leaf.is_new() && context.world.lets_time_pass() && context.world.orders_timers() {
+                let time = self.fixed_time(context);
+                context.world.see_time(time);
+                context.world.resume_deadline();
+                context.world.keep_deadline(time.saturating_add(period));
+            }
+        });
+    }
+
+    fn fixed_time(&self, context: &Context) -> u64 {
+        self.aside.map_or_else(|| self.time(context), |(deadline, _)| deadline)
     }
 
     /// Says where it is waited for, unless the wait has begun.
@@ -156,6 +173,7 @@ impl Timer {
         } else if is_ordered || context.world.reads_clock() {
             // Time may have passed, and no timer of the World says how much.
             context.world.see_time(deadline);
+            context.world.resume_deadline();
         }
         let counts = context.world.reads_clock() || is_ordered && poll == context.polling.began;
         if counts && (self.was_polled || deadline != self.time(context)) {
@@ -195,6 +213,7 @@ impl Timer {
             let is_known_before = self.settled.is_some() || matches!(self.due, Due::At(_));
             if is_known_before && self.leaf.is_new() {
                 context.world.needs_time_of_day();
+                context.world.resume_deadline();
                 is_due = self.is_due(context);
             }
             self.time(context)
@@ -236,20 +255,21 @@ impl Sleep {
         match &self.inner {
             Inner::Virtual { timer } => {
                 let time = backend::within(timer.execution, |context| {
-                    let time = timer.aside.map_or_else(|| timer.time(context), |(deadline, _)| deadline);
+                    let time = timer.fixed_time(context);
                     context.world.see_time(time);
                     time
                 });
-                Instant::seen(time)
+                Instant::deadline(time)
             }
             Inner::Real { sleep } => Instant::of_tokio(sleep.deadline()),
         }
     }
 
-    /// Whether it is over.
+    /// Whether it is over. As in tokio, a timer runs only once it has been polled.
+    #[track_caller]
     pub fn is_elapsed(&self) -> bool {
         match &self.inner {
-            Inner::Virtual { timer } => timer.fired,
+            Inner::Virtual { timer } => timer.fired || timer.was_polled && self.deadline() <= Instant::now(),
             Inner::Real { sleep } => sleep.is_elapsed(),
         }
     }

@@ -31,7 +31,7 @@ use std::{
 };
 
 const MAGIC: [u8; 8] = *b"\xdd\x02dlysav";
-const VERSION: u32 = 6;
+const VERSION: u32 = 7;
 const HEADER_BYTES: u64 = 8 + 4 + 8 + 4;
 
 /// Bytes of head or entries are read in pieces of so many: a length that is damage must not cost memory.
@@ -96,6 +96,7 @@ enum Search {
         bound: u32,
         processes: Vec<(u32, u32)>,
         objects: Vec<(u32, u32, bool)>,
+        sees_old_mail: bool,
         now: u64,
         /// Fingerprints of 128 bits.
         wide: bool,
@@ -178,6 +179,7 @@ fn exhaustive(position: &Position, head: &Head) -> (Covered, Search, Vec<SavedEn
         bound: *bound,
         processes: names.processes.clone(),
         objects: names.objects.clone(),
+        sees_old_mail: names.sees_old_mail,
         now: now.len() as u64,
         wide: visited.fingerprints == Fingerprints::Bits128,
         states: visited.states.len() as u64,
@@ -274,7 +276,7 @@ fn taken_up(
         deviations.into_iter().map(|(step, delays)| Deviation { step, delays }).collect::<Vec<_>>()
     };
     let saved = match search {
-        Search::Exhaustive { bound, processes, objects, now, .. } => {
+        Search::Exhaustive { bound, processes, objects, sees_old_mail, now, .. } => {
             let entry = |SavedEntry { deviations: delayed, steps, executed, check }| Entry {
                 deviations: deviations(delayed),
                 steps,
@@ -290,7 +292,7 @@ fn taken_up(
                 now: now_and_next,
                 next,
                 visited,
-                names: Order { processes, objects },
+                names: Order { processes, objects, sees_old_mail },
             })
         }
         Search::Sampling { delays, next, before } => {

@@ -62,7 +62,11 @@ fn exhaustive() -> Saved {
             pairs: vec![4, 5, 1, u64::MAX, 6, 2],
             forgotten: 7,
         },
-        names: Order { processes: vec![(0, 0), (1, 0)], objects: vec![(0, 0, true), (1, 1, false)] },
+        names: Order {
+            processes: vec![(0, 0), (1, 0)],
+            objects: vec![(0, 0, true), (1, 1, false)],
+            sees_old_mail: true,
+        },
     })
 }
 
@@ -154,7 +158,7 @@ fn another_version_and_another_file_are_named() {
     newer[8] = 9;
     std::fs::write(&path, newer).unwrap();
     let error = open(directory.path(), &subject()).unwrap_err();
-    assert!(error.ends_with("it was written by a newer delay: version 9; this one reads 6"), "{error}");
+    assert!(error.ends_with("it was written by a newer delay: version 9; this one reads 7"), "{error}");
     std::fs::write(&path, "a letter to a friend, longer than a header").unwrap();
     assert!(open(directory.path(), &subject()).unwrap_err().ends_with("it is no checkpoint of delay"));
 }

@@ -1,6 +1,6 @@
 //! The part of the fingerprint that is the environment's.
 
-use super::{Decision, Environment, Kind, Node, World};
+use super::{Decision, Environment, Faults, Kind, Node, World};
 use crate::hash::{Domain, Fingerprint};
 
 impl World {
@@ -49,23 +49,42 @@ impl World {
         let times = deadlines.iter().map(|time| Fingerprint::of(Domain::Clock).with(*time));
         let open = connections.iter().map(|connection| self.connection_print(connection));
         let mut bag = times.chain(open).fold(Fingerprint::default(), Fingerprint::plus);
+        bag = bag
+            .plus(budgets.print(|budgets| self.budgets_print(budgets)))
+            .plus(nodes.print(|nodes| self.nodes_print(nodes)));
+        for node in nodes.iter().take_while(|_| self.names.sees_old_mail()) {
+            bag = bag.plus(self.names.process_print(node.root).and(self.old_mail_print(node.first_message)));
+        }
+        for message in late {
+            let (object, queued) = message;
+            let sender = self.names.sender_print(queued.sender);
+            let late = Fingerprint::of(Domain::Late).and(self.names.object_print(*object)).and(sender).and(queued.id);
+            bag = bag.plus(self.late_print(late, message));
+        }
+        Some((bag, u64::from(*is_cut) | u64::from(*is_over) << 1 | (decisions.len() as u64) << 2))
+    }
+
+    #[cfg_attr(not(feature = "test-hooks"), expect(clippy::unused_self, reason = "only the hook asks the World"))]
+    fn budgets_print(&self, budgets: &[(Fingerprint, Faults)]) -> Fingerprint {
         #[cfg(feature = "test-hooks")]
         let budgets = self.unless(crate::world::masked::Part::Budgets, budgets);
         // Pitfall B.3: what can still go wrong decides what can still be reached.
-        for (name, faults) in budgets {
-            let words = Kind::ALL.into_iter().map(|kind| faults.left(kind));
-            bag = bag.plus(
-                words.fold(Fingerprint::of(Domain::Budget).and(*name), |print, left| print.with(u64::from(left))),
-            );
-        }
-        for node in nodes {
+        budgets.iter().fold(Fingerprint::default(), |bag, (name, faults)| {
+            let words = Kind::ALL.into_iter().map(|kind| u64::from(faults.left(kind)));
+            bag.plus(words.fold(Fingerprint::of(Domain::Budget).and(*name), Fingerprint::with))
+        })
+    }
+
+    fn nodes_print(&self, nodes: &[Node]) -> Fingerprint {
+        nodes.iter().fold(Fingerprint::default(), |bag, node| {
             // Its mail and its budget are what its spawner said, which is in `initial`; who watches or has a handle, histories tell.
             let Node {
                 root,
                 initial,
                 is_up,
                 side,
-                first_message,
+                // In `old_mail_print`.
+                first_message: _,
                 past: _,
                 mail: _,
                 rule: _,
@@ -75,18 +94,11 @@ impl World {
                 drift,
                 slow,
             } = node;
-            let flags = u64::from(*is_up) | u64::from(*is_cut && *side != nodes[0].side) << 1 | u64::from(*drift) << 2;
-            let name = self.names.process_print(*root).plus(self.old_mail_print(*first_message));
+            let flags = u64::from(*is_up) | u64::from(*side != nodes[0].side) << 1 | u64::from(*drift) << 2;
+            let name = self.names.process_print(*root);
             // A restart begins with what its spawner knew, whatever was forgotten since.
-            bag = bag.plus(Fingerprint::of(Domain::Node).and(name).and(*initial).with(flags).with(*ahead).with(*slow));
-        }
-        for message in late {
-            let (object, queued) = message;
-            let sender = self.names.sender_print(queued.sender);
-            let late = Fingerprint::of(Domain::Late).and(self.names.object_print(*object)).and(sender).and(queued.id);
-            bag = bag.plus(self.late_print(late, message));
-        }
-        Some((bag, u64::from(*is_cut) | u64::from(*is_over) << 1 | (decisions.len() as u64) << 2))
+            bag.plus(Fingerprint::of(Domain::Node).and(name).and(*initial).with(flags).with(*ahead).with(*slow))
+        })
     }
 }
 

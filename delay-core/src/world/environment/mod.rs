@@ -17,6 +17,8 @@ use super::{
     premises::Premises,
     step::Next,
     store::Store,
+    tracked::Assign,
+    versioned::Versioned,
 };
 use crate::{
     hash::Fingerprint,
@@ -54,11 +56,11 @@ pub(super) struct Environment {
     /// The budget of the test, in full.
     asked: Faults,
     /// What is left of it, then of those of rules, each with its name.
-    pub(super) budgets: Vec<(Fingerprint, Faults)>,
+    pub(super) budgets: Versioned<Vec<(Fingerprint, Faults)>>,
     /// Something may go wrong at all.
     is_hostile: bool,
     /// In canonical order of names.
-    pub(super) nodes: Vec<Node>,
+    pub(super) nodes: Versioned<Vec<Node>>,
     pub(super) is_cut: bool,
     /// Messages that were held back.
     pub(super) late: Vec<(Object, Queued)>,
@@ -94,18 +96,6 @@ impl Environment {
     #[inline]
     pub(super) fn has_budgets_only(&self) -> bool {
         self.nodes.is_empty() && self.deadlines.is_empty() && self.connections.is_empty()
-    }
-
-    /// Copies what a step can change. What was possible and met, was so in some execution.
-    pub(super) fn copy_state(&mut self, other: &Self) {
-        self.budgets.clone_from(&other.budgets);
-        self.nodes.clone_from(&other.nodes);
-        self.late.clone_from(&other.late);
-        self.deadlines.clone_from(&other.deadlines);
-        self.connections.clone_from(&other.connections);
-        self.decisions.clone_from(&other.decisions);
-        (self.is_hostile, self.is_cut, self.is_over) = (other.is_hostile, other.is_cut, other.is_over);
-        (self.is_crashing, self.spent) = (other.is_crashing, other.spent);
     }
 
     /// Takes back a step that began where it was blank.
@@ -151,6 +141,46 @@ impl Environment {
         decisions.clear();
         (*is_cut, *is_over, *is_crashing) = (false, false, false);
         (*spent, *possible, *met) = (0, 0, 0);
+    }
+}
+
+impl Assign for Environment {
+    #[inline]
+    fn assign(&mut self, other: &Self) {
+        let Self {
+            // Constant for a search.
+            time: _,
+            is_real_time: _,
+            premises: _,
+            skew: _,
+            clocks: _,
+            asked: _,
+            budgets,
+            is_hostile,
+            nodes,
+            is_cut,
+            late,
+            deadlines,
+            connections,
+            decisions,
+            is_over,
+            is_crashing,
+            spent,
+            // These count for all executions.
+            possible: _,
+            met: _,
+        } = other;
+        self.budgets.assign(budgets);
+        self.nodes.assign(nodes);
+        let listed = |it: &Self| it.late.len() + it.deadlines.len() + it.connections.len() + it.decisions.len();
+        if listed(self) + listed(other) > 0 {
+            self.late.clone_from(late);
+            self.deadlines.clone_from(deadlines);
+            self.connections.clone_from(connections);
+            self.decisions.clone_from(decisions);
+        }
+        (self.is_hostile, self.is_cut, self.is_over) = (*is_hostile, *is_cut, *is_over);
+        (self.is_crashing, self.spent) = (*is_crashing, *spent);
     }
 }
 
@@ -313,7 +343,7 @@ impl World {
             }
             go_on(fault)
         };
-        for node in &environment.nodes {
+        for node in environment.nodes.iter() {
             let can_crash = node.is_up && self.left(node.rule, Kind::Crash) > 0;
             if can_crash && !show(Move::Crash(node.root)) {
                 return;

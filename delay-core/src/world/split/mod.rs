@@ -12,7 +12,8 @@ mod point;
 pub(super) mod race;
 mod set;
 
-use super::World;
+use super::{World, order::Slots};
+use crate::ids::{Process, Slot};
 pub use set::{Class, Key, Origin, Splits};
 use std::ops::RangeInclusive;
 
@@ -48,6 +49,8 @@ struct Record {
     applied: Applied,
     /// Without these, the execution may be one that tokio cannot show.
     doubts: Splits,
+    /// Timers that were polled after other timers of their process.
+    polled_later: Vec<(Process, Slot)>,
 }
 
 impl World {
@@ -153,6 +156,22 @@ impl World {
         self.need(key);
         self.doubt(key);
         !self.splitting.has.rules_out(key) && !self.splitting.has.contains(key)
+    }
+
+    /// The actor has polled these timers after others. They may not be able to win.
+    pub(super) fn doubt_if_first(&mut self, timers: Slots) {
+        if let Some(Record { polled_later, .. }) = &mut self.splitting.record {
+            polled_later.retain(|(process, slot)| *process != self.actor || timers & slot.bit() == 0);
+            polled_later.extend(Slot::each(timers).map(|slot| (self.actor, slot)));
+        }
+    }
+
+    /// A timer has fired.
+    pub(super) fn doubt_timer(&mut self, process: Process, slot: Slot) {
+        let was_later = |record: &Record| record.polled_later.contains(&(process, slot));
+        if self.splitting.record.as_ref().is_some_and(was_later) && self.timer_slots(process) != 0 {
+            self.doubt(Class::Timers.key());
+        }
     }
 
     /// This execution may be impossible for want of this split. That matters only if it fails.

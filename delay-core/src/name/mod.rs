@@ -33,6 +33,7 @@ pub struct Names {
     compares_states: bool,
     /// Some monitor was hot: whether one can stay so for ever has to be looked for.
     sees_heat: bool,
+    sees_old_mail: bool,
     /// Tasks that were spawned as copies of one another.
     copies: Copies,
     /// Why states in which copies have changed places are told apart, if they are.
@@ -115,6 +116,8 @@ pub struct Order {
     pub processes: Vec<(u32, u32)>,
     /// Creator and number of its creation, and whether the order of arrival decides in it.
     pub objects: Vec<(u32, u32, bool)>,
+    /// See [`Names::sees_old_mail`].
+    pub sees_old_mail: bool,
 }
 
 #[derive(Debug, Clone)]
@@ -160,6 +163,7 @@ impl Default for Names {
             keeps_histories: true,
             compares_states: true,
             sees_heat: false,
+            sees_old_mail: false,
             copies: Copies::None,
             no_exchange: Some("this search looks at executions, not at states"),
             revision: 0,
@@ -355,11 +359,12 @@ impl Names {
     pub fn order(&self) -> Order {
         let processes = self.processes.iter().skip(1).map(|name| (name.parent.number(), name.k));
         let objects = self.objects.iter().map(|name| (name.creator.number(), name.k, name.shows_arrival));
-        Order { processes: processes.collect(), objects: objects.collect() }
+        Order { processes: processes.collect(), objects: objects.collect(), sees_old_mail: self.sees_old_mail }
     }
 
     /// Gives names the ids that they have in another search, before any execution gives them others.
     pub fn follow(&mut self, order: &Order) {
+        self.sees_old_mail = order.sees_old_mail;
         for (number, (parent, k)) in (1..).zip(&order.processes) {
             let id = self.child(Process::new(*parent), *k);
             assert_eq!(id.number(), number, "the names are those of a search that has not begun");
@@ -369,6 +374,17 @@ impl Names {
             assert_eq!(id.index(), number, "the names are those of a search that has not begun");
             self.objects[id.index()].shows_arrival = *shows_arrival;
         }
+    }
+
+    /// Whether some node has bound a name for the first time after a restart, with mail waiting. Then the age of mail is part of the state.
+    pub fn sees_old_mail(&self) -> bool {
+        self.sees_old_mail
+    }
+
+    /// Remembers that one has.
+    pub fn remember_old_mail(&mut self) {
+        self.revision += u32::from(!self.sees_old_mail);
+        self.sees_old_mail = true;
     }
 
     /// Whether some monitor was hot in some execution of this search.
@@ -459,31 +475,4 @@ impl Names {
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn the_same_name_is_the_same_id_in_any_order() {
-        // Pitfall B.12: ids must not depend on the global order of creation.
-        let mut names = Names::default();
-        let a = names.child(Process::BODY, 0);
-        let b = names.child(Process::BODY, 1);
-        let (a0, b0) = (names.child(a, 0), names.child(b, 0));
-        assert_eq!(names.child(b, 0), b0);
-        assert_eq!(names.child(a, 0), a0);
-        assert_ne!(names.process_print(a0), names.process_print(b0));
-        assert_eq!(names.cmp_processes(a0, b0), Ordering::Less);
-        assert_eq!(names.cmp_processes(b, a0), Ordering::Greater);
-        assert_eq!(names.cmp_processes(a, a0), Ordering::Less);
-        assert_eq!(names.cmp_processes(Process::BODY, b0), Ordering::Less);
-        let (x, y) = (names.object(b, 0), names.object(a, 0));
-        assert_eq!(names.cmp_objects(y, x), Ordering::Less);
-
-        names.remember_arrival(x);
-        let mut other = Names::default();
-        other.follow(&names.order());
-        assert_eq!(other.order(), names.order());
-        assert_eq!((other.child(a, 0), other.object(b, 0)), (a0, x));
-        assert!(other.shows_arrival(x) && !other.shows_arrival(y) && other.revision() == 0);
-    }
-}
+mod tests;
