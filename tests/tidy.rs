@@ -386,6 +386,16 @@ fn the_guides_examples_run() {
     }
 }
 
+#[test]
+fn every_key_of_the_attribute_is_in_both_tables() {
+    let check = read("delay-macros/src/check.rs");
+    for (key, _) in check.lines().filter_map(|line| line.strip_prefix("    (\"")?.split_once("\", ")) {
+        for page in ["delay-macros/src/lib.rs", "docs/reference.md"] {
+            assert!(read(page).contains(&format!("| `{key}")), "{page} lacks `{key}`");
+        }
+    }
+}
+
 fn is_path(name: &str) -> bool {
     let plain = name.chars().all(|c| c.is_ascii_alphanumeric() || "._-/".contains(c));
     let extension = Path::new(name).extension().and_then(|extension| extension.to_str());

@@ -7,7 +7,8 @@ use crate::{
     cargo_config::CargoConfig,
     cli::OutputArgs,
     error::Error,
-    workspace::{Workspace, cargo},
+    report::style::columns,
+    workspace::{Workspace, can_hold_tests, cargo},
 };
 use cargo_metadata::{
     Artifact, Message, Package, TargetKind,
@@ -72,6 +73,11 @@ pub(crate) fn build(
 ) -> Result<Vec<TestBinary>, Error> {
     let mut command = Command::new(cargo());
     command.args(["test", "--no-run", "--message-format=json-render-diagnostics"]);
+    // `cargo run` sets these for this program. Some build scripts watch them, and would run again.
+    let is_ours = |name: &str| name.starts_with("CARGO_PKG_") || name.starts_with("CARGO_MANIFEST_");
+    for (name, _) in env::vars_os().filter(|(name, _)| name.to_str().is_some_and(is_ours)) {
+        command.env_remove(name);
+    }
     command.args(["--color", output.color.as_str()]);
     if output.quiet {
         command.arg("--quiet");
@@ -81,7 +87,9 @@ pub(crate) fn build(
     let mut binaries = Vec::new();
     for artifact in &products.tests {
         // Only members are tested, and the metadata has all members.
-        if let Some(package) = workspace.package(&artifact.package_id) {
+        if let Some(package) = workspace.package(&artifact.package_id)
+            && (can_hold_tests(package) || arguments.packages.is_explicit())
+        {
             binaries.extend(test_binary(artifact, package, workspace, &products));
         }
     }
@@ -161,6 +169,7 @@ fn test_binary(
         // A pinned trace that differs is told by the test; insta's picture of it would be the same once more.
         variables.push((INSTA_OUTPUT.to_owned(), "none".into()));
     }
+    variables.extend(columns(&console::Term::stderr()).map(|width| ("COLUMNS".to_owned(), width.to_string().into())));
     for program in products.programs.iter().filter(|program| program.package_id == package.id) {
         let path = program.executable.as_ref().map(OsString::from).unwrap_or_default();
         variables.push((format!("CARGO_BIN_EXE_{}", program.target.name), path));

@@ -2,11 +2,13 @@
 //!
 //! Invariant: the whole file goes through the reader that the test uses, so a damaged trace is refused before anything is built.
 
+use crate::workspace::Workspace;
 use delay_core::trace::{
     TestName,
     pin::{self, PinError},
+    source,
 };
-use std::{fs, path::Path};
+use std::path::Path;
 
 /// Which test a trace belongs to.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -25,20 +27,20 @@ impl TraceHeader {
     /// Reads the trace in the file `path`.
     pub(crate) fn load(path: &Path) -> Result<Self, PinError> {
         let TestName { package, krate, path: test } = pin::load(path)?.test;
-        let source = fs::read_to_string(path).ok().and_then(|text| source(&text));
-        Ok(Self { package, krate, test, source })
+        Ok(Self { package, krate, test, source: source::of(path) })
     }
-}
 
-/// Only insta's header can have such a line: a trace indents all text of the user's.
-fn source(text: &str) -> Option<String> {
-    let path = text.lines().find_map(|line| line.strip_prefix("source: "))?;
-    Some(path.trim_end().trim_matches('"').to_owned())
+    /// As [`Self::load`], but a pin belongs to the package that holds it, which may have been renamed.
+    pub(crate) fn load_in(workspace: &Workspace, path: &Path) -> Result<Self, PinError> {
+        let header = Self::load(path)?;
+        Ok(Self { package: workspace.owner(path).map_or(header.package, str::to_owned), ..header })
+    }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use std::fs;
 
     #[test]
     fn a_byte_order_mark_and_blank_lines_do_not_hide_the_test() {

@@ -1,11 +1,12 @@
 //! The workspace as `cargo metadata` describes it: which packages are meant, and which of them can hold delay tests.
 //!
-//! Invariant: a package that does not name `delay-test` among its dependencies is not built unless the command line names it;
-//! it cannot hold a delay test. Dependencies are not resolved for that, which keeps this at a few milliseconds.
+//! Invariant: a package that does not name `delay-test` among its dependencies is not built unless the command line names it or
+//! the whole workspace; it cannot hold a delay test. Dependencies are not resolved for that, which keeps this at a few milliseconds.
 
 use crate::{cargo_args::CargoArgs, cargo_config::CargoConfig, error::Error};
 use cargo_metadata::{Metadata, MetadataCommand, Package, camino::Utf8Path};
 use std::{
+    cmp::Reverse,
     env,
     ffi::OsString,
     path::{Path, PathBuf},
@@ -68,12 +69,11 @@ impl Workspace {
         if packages.is_explicit() {
             return Some(packages.words());
         }
-        let meant = if packages.workspace || packages.all {
-            self.metadata.workspace_packages()
-        } else {
-            self.default_packages(arguments)
-        };
-        let able = meant.into_iter().filter(|package| can_hold_tests(package));
+        if packages.workspace || packages.all {
+            // Fewer packages would resolve other features, and rebuild what `cargo test --workspace` has built.
+            return self.metadata.packages.iter().any(can_hold_tests).then(|| packages.words());
+        }
+        let able = self.default_packages(arguments).into_iter().filter(|package| can_hold_tests(package));
         let words: Vec<OsString> =
             able.flat_map(|package| ["--package".into(), package.id.repr.clone().into()]).collect();
         if words.is_empty() { None } else { Some(words) }
@@ -95,22 +95,47 @@ impl Workspace {
         packages.into_iter().filter(|package| is_nearest(&package.manifest_path)).collect()
     }
 
-    /// The pinned traces of all members, sorted; what a person can replay.
+    /// The pins of all members, accepted or pending, sorted.
     pub(crate) fn pinned_traces(&self) -> Vec<PathBuf> {
-        let directories = self.metadata.packages.iter().filter_map(|package| package.manifest_path.parent());
-        let mut traces: Vec<PathBuf> = directories
-            .filter_map(|directory| std::fs::read_dir(directory.join(SNAPSHOTS)).ok())
-            .flatten()
-            .filter_map(|entry| Some(entry.ok()?.path()))
-            .filter(|path| path.to_string_lossy().ends_with(".snap") || path.to_string_lossy().ends_with(".snap.new"))
-            .collect();
-        traces.sort();
+        files(self.metadata.packages.iter().map(pin_directory), &[".snap", ".snap.new"])
+    }
+
+    /// The last failure of each test, newest first.
+    pub(crate) fn fresh_traces(&self) -> Vec<PathBuf> {
+        let directories = self.metadata.packages.iter().map(|package| self.trace_directory(&package.name));
+        let mut traces = files(directories, &[".trace"]);
+        traces.sort_by_cached_key(|path| Reverse(path.metadata().and_then(|file| file.modified()).ok()));
         traces
+    }
+
+    /// Where the tests of `package` save their failures.
+    pub(crate) fn trace_directory(&self, package: &str) -> PathBuf {
+        self.target_directory().join("delay").join(package)
+    }
+
+    /// The member that has `file` among its pins.
+    pub(crate) fn owner(&self, file: &Path) -> Option<&str> {
+        let file = file.canonicalize().ok()?;
+        let holds = |package: &&Package| pin_directory(package).canonicalize().is_ok_and(|pins| file.starts_with(pins));
+        self.metadata.packages.iter().find(holds).map(|package| package.name.as_str())
     }
 }
 
+fn pin_directory(package: &Package) -> PathBuf {
+    package.manifest_path.with_file_name(SNAPSHOTS).into()
+}
+
+/// The files in `directories` that have one of these endings, sorted.
+fn files(directories: impl Iterator<Item = PathBuf>, endings: &[&str]) -> Vec<PathBuf> {
+    let entries = directories.filter_map(|directory| directory.read_dir().ok()).flatten().flatten();
+    let mut files: Vec<PathBuf> = entries.map(|entry| entry.path()).collect();
+    files.retain(|path| endings.iter().any(|ending| path.to_string_lossy().ends_with(ending)));
+    files.sort();
+    files
+}
+
 /// Whether a delay test can be in `package`.
-fn can_hold_tests(package: &Package) -> bool {
+pub(crate) fn can_hold_tests(package: &Package) -> bool {
     package.name == FACADE || package.dependencies.iter().any(|dependency| dependency.name == FACADE)
 }
 

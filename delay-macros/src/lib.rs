@@ -51,7 +51,9 @@ use proc_macro::TokenStream;
 /// | `samples` | number, at least 1 | executions to sample; not with `ses` |
 /// | `expect` | `"pass"`, `"fail"` | `"fail"`: the test passes when it finds a violation |
 /// | `flavor` | `"multi_thread"`, `"current_thread"` | which of tokio's runtimes is explored |
+/// | `faults` | `faults(drop = 1, crash = 1)` | how often each fault may happen: `drop`, `duplicate`, `reorder`, `delay`, `partition`, `crash`, `restart` |
 /// | `time` | `"real"`, `"any"`, `"ordered"` | which timers may fire when |
+/// | `skew` | `"5ms"` | how far the clocks of two nodes may differ |
 /// | `drift` | number | by how many parts per million the clock of a node may run fast |
 /// | `horizon` | `"2s"` | the virtual time after which no timer fires |
 /// | `inconclusive` | `"allow"`, `"warn"`, `"deny"` | what happens if a search finds nothing but proves little |

@@ -141,6 +141,7 @@ fn a_time_that_was_handed_out_and_not_looked_at_is_part_of_the_state() {
                 sleep(seconds(10_000)).await;
                 let _ = sender.send(());
             });
+            task::yield_now().await;
             let mut interval = interval(seconds(10));
             interval.tick().await;
             let tick = interval.tick().await;

@@ -74,7 +74,13 @@ fn the_chain_follows_messages_that_read_alike() {
     });
     assert_says(
         &report,
-        &["\n1 sender sends", "\n> 2 sender sends", "\n3 sender sends", "another message that reads the same"],
+        &[
+            "\n1 sender sends",
+            "\n> 2 sender sends",
+            "\n3 sender sends",
+            "(sent at step 2), at HERE\ninstead:",
+            "(sent at step 1)",
+        ],
     );
 }
 
@@ -132,6 +138,7 @@ fn a_fault_is_shown_however_early_it_was() {
         assert_eq!(sum, 3);
     });
     assert_says(&report, &[".. steps 1 to 2: 2 events not shown", "faults duplicates 1"]);
+    assert!(report.lines().any(|line| line.starts_with('>') && line.contains("faults duplicates")), "{report}");
 }
 
 #[test]
@@ -161,4 +168,29 @@ fn the_events_of_a_dependency_are_folded() {
         panic!("afterwards");
     });
     assert_says(&report, &["found\n.. steps 1 to 3: 3 events in library\n3 main panics"]);
+}
+
+#[test]
+fn a_deadlock_points_to_the_await() {
+    let line = line!() + 3;
+    let checked = Checker::new().check(async || {
+        let (_tx, rx) = delay::sync::oneshot::channel::<()>();
+        rx.await.unwrap();
+    });
+    assert_says(&failure::report(&checked.failure.unwrap(), "", None), &[&format!(", at {}:{line}\n", file!())]);
+}
+
+#[test]
+fn a_failure_that_shows_once_after_the_search_is_no_pass() {
+    use std::sync::atomic::{AtomicU32, Ordering::Relaxed};
+    let check = |failing| {
+        let runs = AtomicU32::new(0);
+        let checked = Checker::new().mode(Mode::Ses).check(async || {
+            flip().await;
+            assert!(runs.fetch_add(1, Relaxed) != failing);
+        });
+        (checked.stop, runs.into_inner())
+    };
+    let (stop, _) = check(check(u32::MAX).1 - 1);
+    assert!(matches!(stop, delay::Stop::Nondeterministic(_)), "{stop:?}");
 }

@@ -252,13 +252,16 @@ pub(crate) struct PinArgs {
     /// The trace to keep; the report of a failure ends with its path.
     #[arg(group = "action")]
     pub(crate) trace: Option<PathBuf>,
+    /// Move the pin to this test, after a rename.
+    #[arg(long, value_name = "TEST", conflicts_with_all = ["update", "prune", "check"])]
+    pub(crate) to: Option<String>,
     /// Rewrite the pins whose steps or events have changed; those of fixed bugs stay as they are.
     #[arg(long, group = "action")]
     pub(crate) update: bool,
-    /// Delete the pins that can no longer be followed, and those whose test is gone.
+    /// Delete the pins that their test can no longer follow.
     #[arg(long, group = "action")]
     pub(crate) prune: bool,
-    /// List what --update and --prune would change, and fail if there is anything.
+    /// List the pins that are changed, stale or without a test, and fail if there are any.
     #[arg(long, group = "action")]
     pub(crate) check: bool,
     #[command(flatten)]

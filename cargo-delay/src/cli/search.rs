@@ -4,12 +4,15 @@ use clap::Args;
 use delay_core::protocol::{INCONCLUSIVE, JOBS_MAX, MODES, Overrides, REDUCTIONS, Shard};
 use std::path::PathBuf;
 
+/// The built-in explorers. Their crate holds the compiled searches, so a test compares the lists instead.
+const EXPLORERS: [&str; 5] = ["rtc", "rr", "prr", "ordered", "rtc-recv"];
+
 /// Settings that win over the tests' own.
 #[derive(Debug, Clone, Default, Args)]
 #[command(next_help_heading = "Search options (override attributes and DELAY_* variables)")]
 pub(crate) struct SearchArgs {
-    /// The explorer: the order that costs no delay, such as rtc, rr, prr, ordered.
-    #[arg(long, value_name = "NAME")]
+    /// The explorer: the order that costs no delay.
+    #[arg(long, value_name = "NAME", value_parser = EXPLORERS)]
     pub(crate) explorer: Option<String>,
     /// How executions are visited.
     #[arg(long, value_name = "MODE", value_parser = MODES)]
@@ -101,6 +104,7 @@ pub(crate) fn parse_budget(text: &str) -> Result<u64, String> {
         "s" => 1_000,
         "m" => 60_000,
         "h" => 3_600_000,
+        "" => return Err(format!("a time needs a unit: {number}ms, {number}s, {number}m or {number}h")),
         _ => return Err(format!("unknown unit `{unit}`, expected ms, s, m or h")),
     };
     number.checked_mul(factor).ok_or_else(|| "longer than can be counted".to_owned())

@@ -1,6 +1,7 @@
 //! `cargo delay replay` with `--step`, `--stop-at` or `--debugger`: the test gets the terminal.
 
 use crate::{discover::Test, error::Error, exit_code::Code};
+use delay_core::protocol::ATTACHED_ENV;
 use std::{path::Path, process::Command};
 
 // No doc comment: clap would take it for the command's.
@@ -26,13 +27,17 @@ pub(super) fn attach(test: &Test, trace: &Path, arguments: &AttachArgs) -> Resul
     };
     command.args(["--exact", &test.record.path, "--nocapture", "--include-ignored", "--quiet"]);
     // With more threads libtest warns of a slow test in the middle of the prompt.
-    command.arg("--test-threads=1");
+    command.arg("--test-threads=1").env(ATTACHED_ENV, "1");
     command.env("DELAY_REPLAY", trace).env("DELAY_STOP_AT", stop_at.as_deref().unwrap_or(if *step { "1" } else { "" }));
     // With no process in between, Ctrl-C reaches only the debugger and nothing can be left behind.
     #[cfg(unix)]
     let ended = Err(std::os::unix::process::CommandExt::exec(&mut command));
     #[cfg(not(unix))]
-    let ended = command.status().map(|status| if status.success() { Code::Ok } else { Code::TestFailed });
+    let ended = command.status().map(|status| match status.code() {
+        Some(0) => Code::Ok,
+        Some(120) => Code::Diverged,
+        _ => Code::TestFailed,
+    });
     ended.map_err(|error| Error::Process { program: command.get_program().display().to_string(), error })
 }
 

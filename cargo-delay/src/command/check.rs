@@ -33,7 +33,7 @@ pub(crate) fn check(arguments: &CheckArgs, output: &OutputArgs) -> Result<Code, 
     let extent = if *part { Extent::Part } else { Extent::Whole };
     let runs = run::each(&observers, Command::Check { recordings, extent }, &Interrupt::listen()?)?;
     let somebody_heard = runs.iter().any(|run| !is_unheard(run));
-    let mut terminal = Terminal::new(anstream::stderr(), verbosity(output));
+    let mut terminal = Terminal::stderr(verbosity(output));
     for (test, run) in observers.iter().zip(&runs) {
         if is_unheard(run) && somebody_heard {
             // Of another protocol, as it seems.

@@ -38,7 +38,7 @@ pub(crate) fn merge(arguments: &MergeArgs, output: &OutputArgs) -> Result<Code, 
     fit(&reports).map_err(ReportError)?;
     let (_, first) = &reports[0];
     let tests: Vec<Test> = first.tests.iter().map(named).collect();
-    let terminal = Terminal::new(anstream::stderr(), verbosity(output));
+    let terminal = Terminal::stderr(verbosity(output));
     let mut report = Report::new(&tests, 0, terminal, Meter::Silent);
     export.begin(&tests)?;
     report.begin()?;
@@ -205,7 +205,7 @@ fn by(shard: Shard, text: &str) -> String {
 /// What can be said if no shard found anything.
 fn all(shards: &[(Shard, &SavedTest)]) -> Result<(Verdict, String), String> {
     let mut parts = Vec::new();
-    let mut expects_failure = false;
+    let (mut expects_failure, mut denies) = (false, false);
     for (shard, test) in shards {
         let Some(covered) = covered(test) else {
             // Stopped before it could say anything: there is nothing to put together.
@@ -214,6 +214,8 @@ fn all(shards: &[(Shard, &SavedTest)]) -> Result<(Verdict, String), String> {
             return is_stopped.then(|| (Verdict::Unfinished, String::new())).ok_or_else(says_nothing);
         };
         expects_failure |= covered.settings.get(EXPECT).is_some_and(|expect| expect == "fail");
+        denies |= covered.settings.get("inconclusive").is_some_and(|level| level == "deny")
+            && test.end != Some(Status::Stopped);
         let (coverage, stop) = delay_core::coverage::Coverage::from_wire(covered.clone())
             .map_err(|error| by(*shard, &error.to_string()))?;
         parts.push((coverage, stop.ok_or_else(|| by(*shard, "it does not say why it stopped"))?));
@@ -232,6 +234,10 @@ fn all(shards: &[(Shard, &SavedTest)]) -> Result<(Verdict, String), String> {
     let mut statements = shards.iter().filter_map(|(_, test)| test.finished.as_ref());
     let only_failures = statements.any(|finished| finished.coverage.starts_with(Doubt::OnlyFailures.label()));
     Ok(match coverage.doubt(&stop).or(only_failures.then_some(Doubt::OnlyFailures)) {
+        Some(doubt) if denies => {
+            let message = format!("{}\n  this is an error because `inconclusive` is \"deny\"", doubt.qualify(&text));
+            (Verdict::Error { kind: ErrorKind::Inconclusive, message }, text)
+        }
         Some(doubt) => (Verdict::Unfinished, doubt.qualify(&text)),
         None => (Verdict::Passed, text),
     })

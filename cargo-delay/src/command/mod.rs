@@ -9,6 +9,7 @@ pub(crate) mod pin;
 pub(crate) mod replay;
 pub(crate) mod show;
 pub(crate) mod test;
+mod unused_pins;
 
 use crate::{
     build,

@@ -1,10 +1,11 @@
 //! `cargo delay pin`: keeps a trace as a pin, and updates and deletes pins.
 //!
-//! Invariants: the test decides what becomes of a trace; only `--prune` deletes, and never a pin that it could not judge.
+//! Invariants: the test decides what becomes of a trace; `--prune` deletes only what a test has found stale.
 
 use super::{
     find_tests,
     replay::{found, in_package, shown, the_test},
+    unused_pins,
 };
 use crate::{
     cli::{OutputArgs, PinArgs},
@@ -22,12 +23,12 @@ use anstyle::Style;
 use delay_core::{
     coverage::count,
     protocol::{self, Command, ErrorKind},
-    trace::{Trace, Verdict, pin},
+    trace::{TestName, Trace, Verdict, pin},
 };
 use std::{
     env, fs,
     io::Write as _,
-    path::{self, Path},
+    path::{self, Path, PathBuf},
 };
 
 /// What the current program makes of a trace.
@@ -57,27 +58,51 @@ pub(crate) fn pin(arguments: &PinArgs, output: &OutputArgs) -> Result<Code, Erro
     };
     let Some(trace) = &arguments.trace else { return build(&arguments.cargo)?.review_all() };
     let trace = found(trace, workspace);
-    let header = TraceHeader::load(&trace)?;
+    let header = TraceHeader::load_in(workspace, &trace)?;
     if !workspace.has_package(&header.package) {
         return Err(Error::TraceTest(format!("the trace's package `{}` is not in this workspace", header.package)));
     }
-    build(&in_package(&arguments.cargo, &header.package))?.keep(&trace, &header)?;
+    let pinner = build(&in_package(&arguments.cargo, &header.package))?;
+    match &arguments.to {
+        Some(name) => pinner.hand_over(&trace, name)?,
+        None => drop(pinner.keep(&trace, the_test(&pinner.tests, &header)?)?),
+    }
     Ok(Code::Ok)
 }
 
 impl Pinner<'_> {
-    fn keep(&self, file: &Path, header: &TraceHeader) -> Result<(), Error> {
-        let test = the_test(&self.tests, header)?;
-        let (trace, remark) = match self.follow(test, file)? {
+    /// Moves a pin to the test `name`.
+    fn hand_over(&self, file: &Path, name: &str) -> Result<(), Error> {
+        let is_meant =
+            |test: &&Test| test.record.path == name || name_of(test).to_string() == name || test.label() == name;
+        let test = match self.tests.iter().filter(is_meant).collect::<Vec<_>>()[..] {
+            [test] => test,
+            [] => return Err(Error::Usage(format!("there is no test `{name}`: see `cargo delay list`"))),
+            [one, ..] => {
+                return Err(Error::Usage(format!("several tests are called `{name}`: write `{}`", one.label())));
+            }
+        };
+        let kept = self.keep(file, test)?;
+        if self.workspace.owner(file).is_none() || kept.canonicalize().ok() == file.canonicalize().ok() {
+            return Ok(());
+        }
+        delete(file, "it has moved")
+    }
+
+    /// Returns the pin's file.
+    fn keep(&self, file: &Path, test: &Test) -> Result<PathBuf, Error> {
+        let (mut trace, remark) = match self.follow(test, file)? {
             Followed::Stale(why) => return Err(Error::TraceTest(format!("{} is stale: {why}", shown(file)))),
             Followed::To(now) if now.verdict == Verdict::Fail => (*now, "it still fails"),
             // After the fix, the old events are the only record of the bug.
             Followed::To(_) => (pin::load(file)?, "it passes now"),
         };
+        trace.test = name_of(test);
         let (package, mut name) = (test.binary.directory.as_std_path(), pin::name(&trace));
         let pins = pin::pins(package, &trace.test).pins;
         if let Some(same) = pins.iter().find(|it| pin::name(&it.trace) == name) {
-            return say("Unchanged", GOOD, &format!("{}: this schedule is pinned already", shown(&same.path)));
+            return say("Unchanged", GOOD, &format!("{}: this schedule is pinned already", shown(&same.path)))
+                .map(|()| same.path.clone());
         }
         // An updated pin keeps its name, so the name may be taken by another schedule.
         while pins.iter().any(|it| it.name == name) {
@@ -85,7 +110,7 @@ impl Pinner<'_> {
         }
         let path = pin::directory(package).join(format!("{name}.snap"));
         pin::save(&path, &pin::snapshot(&trace, &test.record.file))?;
-        say("Pinned", GOOD, &format!("{}: {remark}", shown(&path)))
+        say("Pinned", GOOD, &format!("{}: {remark}", shown(&path))).map(|()| path)
     }
 
     fn review_all(&self) -> Result<Code, Error> {
@@ -106,16 +131,14 @@ impl Pinner<'_> {
     /// Returns whether the pin was up to date, or `None` if its test was not built.
     fn review(&self, path: &Path) -> Result<Option<bool>, Error> {
         let is_beside = |test: &&Test| path.starts_with(pin::directory(test.binary.directory.as_std_path()));
-        let Some(neighbour) = self.tests.iter().find(is_beside) else { return Ok(None) };
-        // The package may have been renamed.
-        let header = TraceHeader { package: neighbour.record.package.clone(), ..TraceHeader::load(path)? };
+        if !self.tests.iter().any(|test| is_beside(&test)) {
+            return Ok(None);
+        }
+        let header = TraceHeader::load_in(self.workspace, path)?;
         let is_named = |test: &Test| test.record.krate == header.krate && test.record.path == header.test;
         if !self.tests.iter().filter(is_beside).any(is_named) {
-            if self.may_exist(&header) {
-                return Ok(None);
-            }
-            self.stale(path, &format!("there is no test `{}::{}`", header.krate, header.test))?;
-            return Ok(Some(false));
+            let advice = unused_pins::advice(self.workspace, &self.arguments.cargo, &self.tests, path);
+            return advice.map(|advice| say("Unused", WARNING, &advice).map(|()| false)).transpose();
         }
         let (test, then) = (the_test(&self.tests, &header)?, pin::load(path)?);
         let source = &test.record.file;
@@ -138,20 +161,11 @@ impl Pinner<'_> {
         Ok(Some(false))
     }
 
-    /// Whether a test that was not built may be behind a feature, a platform or a target option.
-    fn may_exist(&self, header: &TraceHeader) -> bool {
-        let source = header.source.as_ref().and_then(|file| fs::read_to_string(self.workspace.root().join(file)).ok());
-        // rstest turns a function into a module.
-        let defines = |text: String| header.test.split("::").any(|name| text.contains(&format!("async fn {name}(")));
-        self.arguments.cargo.narrows_targets() || source.is_some_and(defines)
-    }
-
     fn stale(&self, path: &Path, why: &str) -> Result<(), Error> {
         if !self.arguments.prune {
             return say("Stale", WARNING, &format!("{}: {why} (--prune deletes it)", shown(path)));
         }
-        fs::remove_file(path).map_err(|error| Error::File { path: path.to_owned(), error })?;
-        say("Deleted", GOOD, &format!("{}: {why}", shown(path)))
+        delete(path, why)
     }
 
     fn follow(&self, test: &Test, file: &Path) -> Result<Followed, Error> {
@@ -172,6 +186,15 @@ impl Pinner<'_> {
             _ => Ok(Followed::To(Box::new(pin::load(&to)?))),
         }
     }
+}
+
+fn name_of(Test { record, .. }: &Test) -> TestName {
+    TestName { package: record.package.clone(), krate: record.krate.clone(), path: record.path.clone() }
+}
+
+fn delete(path: &Path, why: &str) -> Result<(), Error> {
+    fs::remove_file(path).map_err(|error| Error::File { path: path.to_owned(), error })?;
+    say("Deleted", GOOD, &format!("{}: {why}", shown(path)))
 }
 
 fn change(then: &Trace, now: &Trace) -> &'static str {

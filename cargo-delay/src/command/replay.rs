@@ -30,7 +30,7 @@ pub(crate) fn replay(arguments: &ReplayArgs, output: &OutputArgs) -> Result<Code
     };
     let workspace = Workspace::load(cargo)?;
     let trace = &found(trace, &workspace);
-    let header = TraceHeader::load(trace)?;
+    let header = TraceHeader::load_in(&workspace, trace)?;
     let trace = path::absolute(trace).map_err(|error| Error::File { path: trace.clone(), error })?;
     if !workspace.has_package(&header.package) {
         let TraceHeader { package, krate: _, test, source: _ } = header;
@@ -43,7 +43,7 @@ pub(crate) fn replay(arguments: &ReplayArgs, output: &OutputArgs) -> Result<Code
         return attach::attach(test, &trace, attach);
     }
     let run = run::one(test, Command::Replay { trace: trace.to_string_lossy().into_owned() }, &Interrupt::listen()?)?;
-    let mut terminal = Terminal::new(anstream::stderr(), verbosity(output));
+    let mut terminal = Terminal::stderr(verbosity(output));
     match &run.story.replayed {
         Some(replayed) => terminal.replayed(test, replayed, &run),
         None => terminal.ended(test, &run),
@@ -60,7 +60,7 @@ pub(super) fn found(trace: &Path, workspace: &Workspace) -> PathBuf {
 
 /// What to say to `cargo delay replay` without a trace.
 fn nothing_to_replay(workspace: &Workspace) -> String {
-    let traces = workspace.pinned_traces();
+    let traces = [workspace.fresh_traces(), workspace.pinned_traces()].concat();
     if traces.is_empty() {
         return "which trace? `cargo delay test` saves one for each failure and names it; there is none yet".to_owned();
     }
@@ -76,9 +76,7 @@ pub(super) fn shown(path: &Path) -> String {
 /// `arguments`, narrowed to `package` unless they name packages themselves.
 pub(super) fn in_package(arguments: &CargoArgs, package: &str) -> CargoArgs {
     let mut arguments = arguments.clone();
-    if !arguments.packages.is_explicit() {
-        arguments.packages.workspace = false;
-        arguments.packages.all = false;
+    if !arguments.packages.is_explicit() && !arguments.packages.workspace && !arguments.packages.all {
         arguments.packages.packages = vec![package.to_owned()];
     }
     arguments

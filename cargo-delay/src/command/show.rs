@@ -7,12 +7,12 @@ use crate::{
     diagram::{Diagram, html, mermaid, text},
     error::Error,
     exit_code::Code,
-    report::style::{COLUMNS, GOOD},
+    report::style::{COLUMNS, GOOD, columns},
     saving::Saving,
     workspace::Workspace,
 };
 use anstream::adapter::strip_str;
-use delay_core::trace::pin;
+use delay_core::trace::{notes::Notes, pin};
 use std::{
     io::{ErrorKind, Write as _},
     path::{Path, PathBuf},
@@ -23,8 +23,16 @@ pub(crate) fn show(arguments: &ShowArgs, output: &OutputArgs) -> Result<Code, Er
     let ShowArgs { trace, format, output: file } = arguments;
     let workspace = Workspace::load(&CargoArgs::default()).ok();
     let trace = workspace.as_ref().map_or_else(|| trace.clone(), |workspace| found(trace, workspace));
-    let diagram = Diagram::of(&pin::load(&trace)?);
-    let columns = console::Term::stdout().size_checked().map_or(COLUMNS, |(_, columns)| columns.into());
+    let saved = pin::load(&trace)?;
+    let directory = workspace.as_ref().map(|it| it.trace_directory(it.owner(&trace).unwrap_or(&saved.test.package)));
+    let notes =
+        trace.parent().into_iter().chain(directory.as_deref()).find_map(|directory| Notes::load(directory, &saved));
+    if notes.is_none() && !output.quiet {
+        let note = "note: for names, source lines and monitors, `cargo delay replay` this trace\n      first, on the code that it was recorded with";
+        writeln!(anstream::stderr(), "{note}").map_err(Error::Output)?;
+    }
+    let diagram = Diagram::of(&saved, &notes.unwrap_or_else(|| Notes::bare(&saved)));
+    let columns = columns(&console::Term::stdout()).unwrap_or(COLUMNS);
     let (drawn, default) = match format {
         DiagramFormat::Html => (html::draw(&diagram), Some(page_path(&trace, workspace.as_ref()))),
         DiagramFormat::Mermaid => (mermaid::draw(&diagram), None),

@@ -1,6 +1,6 @@
 //! `cargo delay test`: builds, finds, runs, reports.
 
-use super::{find_tests, verbosity};
+use super::{find_tests, unused_pins, verbosity};
 use crate::{
     cargo_config::CargoConfig,
     cli::{NoTests, OutputArgs, RunnerArgs, SearchArgs, TestArgs, parse_budget},
@@ -32,7 +32,9 @@ pub(crate) fn test(arguments: &TestArgs, output: &OutputArgs) -> Result<Code, Er
     let workspace = Workspace::load(cargo)?;
     let shard = shard(search, &workspace.config)?;
     let mut export = Export::new(export, workspace.root().as_std_path())?;
-    let (tests, skipped) = filter.select(find_tests(&workspace, cargo, output)?);
+    let built = find_tests(&workspace, cargo, output)?;
+    let unused_pins = unused_pins::all(&workspace, cargo, &built);
+    let (tests, skipped) = filter.select(built);
     export.begin(&tests)?;
     if tests.is_empty() {
         export.finish(&tests, &Summary { skipped, ..Summary::default() })?;
@@ -48,7 +50,7 @@ pub(crate) fn test(arguments: &TestArgs, output: &OutputArgs) -> Result<Code, Er
         on_failure: on_failure(runner),
         interrupt: &interrupt,
     };
-    let terminal = Terminal::new(anstream::stderr(), verbosity(output));
+    let terminal = Terminal::stderr(verbosity(output));
     let meter = Meter::new(runner.show_progress, tests.len());
     let budget = search.budget.or_else(|| parse_budget(workspace.config.variable(BUDGET_ENV)?.to_str()?).ok());
     let mut report = Report::new(&tests, skipped, terminal, meter).with_budget(budget);
@@ -69,6 +71,9 @@ pub(crate) fn test(arguments: &TestArgs, output: &OutputArgs) -> Result<Code, Er
     let summary = report.finish()?;
     export.finish(&tests, &summary)?;
     result?;
+    for advice in unused_pins {
+        writeln!(anstream::stderr(), "{WARNING}warning{WARNING:#}: unused pin {advice}").map_err(Error::Output)?;
+    }
     if runner.reach {
         reach.write(&mut anstream::stderr(), workspace.root().as_std_path()).map_err(Error::Output)?;
     }

@@ -4,6 +4,7 @@
 //! the stepping, and the picture is whole without it.
 
 use super::{Diagram, Kind, Row, messages::Message};
+use delay_core::trace::action::Action;
 use maud::{DOCTYPE, Markup, PreEscaped, html};
 
 /// In pixels: a row, the column of step numbers, and what the lanes share unless they are very few or very many.
@@ -32,7 +33,7 @@ pub(crate) fn draw(diagram: &Diagram) -> String {
                     pre { (diagram.violation.join("\n")) }
                 }
                 (picture(diagram))
-                (panel())
+                (panel(diagram))
                 script { (PreEscaped(include_str!("page.js"))) }
             }
         }
@@ -64,7 +65,10 @@ fn picture(diagram: &Diagram) -> Markup {
             }
             ol #rows {
                 @for row in rows {
-                    li class=(class(row.kind)) data-step=(row.step) { b { (row.subject()) } " " span { (row.text) } }
+                    li class=(class(row.kind)) data-step=(row.step) data-told[row.action() == Action::Announces] {
+                        b { (row.subject()) } " " span { (row.text) }
+                        @if let Some(place) = &row.place { " " small { (place) } }
+                    }
                 }
             }
         }
@@ -72,13 +76,21 @@ fn picture(diagram: &Diagram) -> Markup {
 }
 
 /// The script fills it for the selected row.
-fn panel() -> Markup {
+fn panel(diagram: &Diagram) -> Markup {
     html! {
         aside {
             h2 #step {}
             p #event aria-live="polite" {}
             h2 { "Sent and not yet received" }
             ul #mail {}
+            @if !diagram.monitors.is_empty() {
+                h2 { "Monitors after this step" }
+                ul #monitors {
+                    @for state in &diagram.monitors {
+                        li hidden data-step=(state.step) data-monitor=(state.monitor) { (state.text) }
+                    }
+                }
+            }
             h2 { "Told to monitors and invariants" }
             ul #told {}
             h2 { "Keys" }
@@ -100,12 +112,11 @@ fn lifeline(diagram: &Diagram, lane: usize) -> String {
     let mut parts = Vec::new();
     let mut since = None;
     for (at, row) in diagram.rows.iter().enumerate() {
-        let does = |verb: &str| row.text.strip_prefix(verb) == Some(name);
-        if does("crashes ") || (row.actor == name && ["ends", "is aborted"].contains(&row.text.as_str())) {
-            parts.extend(since.take().map(|since| format!("M{x} {since}V{}", y(at))));
-        } else if ["spawns ", "starts node ", "restarts "].into_iter().any(does)
-            || (row.actor == name && parts.is_empty())
+        let action = row.action();
+        if action == Action::Crashes(name) || (row.actor == name && matches!(action, Action::Ends | Action::IsAborted))
         {
+            parts.extend(since.take().map(|since| format!("M{x} {since}V{}", y(at))));
+        } else if action.starts(name) || (row.actor == name && parts.is_empty()) {
             since.get_or_insert(y(at));
         }
     }
@@ -132,7 +143,7 @@ fn arrow(diagram: &Diagram, message: &Message) -> Markup {
 
 fn mark(row: &Row, x: usize, y: usize) -> Markup {
     html! {
-        @if row.kind == Kind::Fault && !row.text.starts_with("restarts ") {
+        @if row.kind == Kind::Fault && !matches!(row.action(), Action::Restarts(_)) {
             path.cross.fault d={ "M" (x - 5) " " (y - 5) "l10 10m0 -10l-10 10" } {}
         } @else {
             circle class=(class(row.kind)) cx=(x) cy=(y) r="4" {}

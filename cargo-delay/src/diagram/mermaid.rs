@@ -6,7 +6,7 @@ use super::{Diagram, Kind, Row};
 
 /// The source of the diagram.
 pub(crate) fn draw(diagram: &Diagram) -> String {
-    let Diagram { test, summary, violation, lanes, rows, messages: _ } = diagram;
+    let Diagram { test, summary, violation, lanes, rows, messages: _, monitors: _ } = diagram;
     let all = format!("p0,p{}", lanes.len() - 1);
     let mut lines = vec!["sequenceDiagram".to_owned()];
     lines.extend(lanes.iter().enumerate().map(|(lane, name)| format!("participant p{lane} as {}", escape(name))));
@@ -18,6 +18,7 @@ pub(crate) fn draw(diagram: &Diagram) -> String {
             let text = if is_own { row.text.clone() } else { format!("{} {}", row.subject(), row.text) };
             format!("Note over {over}: {}. {}", row.step, escape(&text))
         });
+        let line = line + &escape(&row.at());
         match background(row.kind) {
             Some(colour) => {
                 lines.extend([format!("rect rgba({colour}, 0.2)"), format!("    {line}"), "end".to_owned()]);

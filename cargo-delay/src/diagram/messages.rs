@@ -3,6 +3,7 @@
 //! Invariant: where several sends fit and the order of a channel does not decide, the oldest is taken and marked as a guess.
 
 use super::{Kind, Row};
+use delay_core::trace::action::{self, Action, Receipt};
 use std::collections::{BTreeMap, VecDeque};
 
 /// One copy of a message.
@@ -34,7 +35,7 @@ enum Clue<'a> {
     Oldest,
     /// It comes from this endpoint.
     From(&'a str),
-    /// A fault in the step of a send hits that send.
+    /// It was sent in this step. A fault in the step of a send hits that send.
     Step(u64),
 }
 
@@ -50,8 +51,13 @@ struct Matcher<'a> {
 
 /// Finds the messages, and notes in each row the one that ends there.
 pub(super) fn connect(rows: &mut [Row]) -> Vec<Message> {
-    let receives = rows.iter().filter(|row| row.text.starts_with("receives "));
-    let owners = receives.filter_map(|row| Some((row.text.rsplit_once(" on ")?.1, row))).collect();
+    let owners = rows
+        .iter()
+        .filter_map(|row| match row.action() {
+            Action::Receives(received) => Some((action::endpoint(received)?, row)),
+            _ => None,
+        })
+        .collect();
     let mut matcher = Matcher { rows, owners, ..Matcher::default() };
     for at in 0..rows.len() {
         matcher.read(at);
@@ -71,41 +77,38 @@ pub(super) fn connect(rows: &mut [Row]) -> Vec<Message> {
 impl<'a> Matcher<'a> {
     fn read(&mut self, at: usize) -> Option<()> {
         let row = &self.rows[at];
-        match (row.kind, row.text.split_once(' ')?) {
-            (Kind::Event, ("sends", key)) => self.send(key, at),
-            (Kind::Event, ("receives", rest)) => self.receive(rest, at),
-            (Kind::Fault, ("loses", key)) => self.end(key, Clue::Step(row.step), at),
-            (Kind::Fault, ("duplicates", key)) => self.duplicate(key, at),
+        match (row.kind, row.action()) {
+            (Kind::Event, Action::Sends(key)) => self.send(key, at),
+            (Kind::Event, Action::Receives(rest)) => self.receive(rest, at),
+            (Kind::Fault, Action::Loses(key)) => self.end(key, Clue::Step(row.sent.unwrap_or(row.step)), at),
+            (Kind::Fault, Action::Duplicates(key)) => self.duplicate(key, at),
             _ => None,
         }
     }
 
     fn send(&mut self, key: &'a str, at: usize) -> Option<()> {
-        let (value, mailbox) = key.rsplit_once(" to ").filter(|(value, _)| !value.ends_with(" in vain"))?;
+        let (value, mailbox) = action::route(key)?;
         let equal = self.equal.entry(key).or_default();
         equal.latest = self.messages.len();
         equal.pending.push_back(equal.latest);
         // Each receiver of a broadcast has a position of its own, which a trace does not tell.
-        let is_guess = mailbox.starts_with("broadcast ");
+        let is_guess = action::is_broadcast(mailbox);
         let (value, mailbox) = (value.to_owned(), mailbox.to_owned());
         self.messages.push(Message { value, mailbox, sent: at, since: at, ended: None, is_guess });
         Some(())
     }
 
-    /// `rest` is `VALUE from ENDPOINT on MAILBOX`, `VALUE from ENDPOINT` or `VALUE from CHANNEL`.
     fn receive(&mut self, rest: &str, at: usize) -> Option<()> {
-        let actor = self.rows[at].actor.as_str();
-        rest.rmatch_indices(" from ").find_map(|(split, word)| {
-            let (value, source) = (&rest[..split], &rest[split + word.len()..]);
-            let named = source.rsplit_once(" on ").map(|(source, mailbox)| (mailbox, Clue::From(source)));
-            let mut readings = named.into_iter().chain([(actor, Clue::From(source)), (source, Clue::Oldest)]);
-            readings.find_map(|(mailbox, clue)| self.end(&format!("{value} to {mailbox}"), clue, at))
+        let row = &self.rows[at];
+        action::receipts(rest, &row.actor).find_map(|Receipt { route, from }| {
+            let clue = from.map_or(Clue::Oldest, |from| row.sent.map_or(Clue::From(from), Clue::Step));
+            self.end(&route, clue, at)
         })
     }
 
     fn duplicate(&mut self, key: &str, at: usize) -> Option<()> {
         let equal = self.equal.get(key)?;
-        let chosen = self.choose(equal, Clue::Step(self.rows[at].step));
+        let chosen = self.choose(equal, Clue::Step(self.rows[at].sent.unwrap_or(self.rows[at].step)));
         let (original, is_guess) = chosen.map_or((equal.latest, true), |(place, guess)| (equal.pending[place], guess));
         self.equal.get_mut(key)?.pending.push_back(self.messages.len());
         self.messages.push(Message { since: at, ended: None, is_guess, ..self.messages[original].clone() });

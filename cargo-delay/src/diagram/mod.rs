@@ -1,6 +1,6 @@
 //! A trace as a space-time diagram: a lane for each task and node, a row for each event. One file a format draws it.
 //!
-//! Invariants: only the trace is read, and no test runs; an event whose wording is not known here is still a row with its
+//! Invariants: only the trace and its notes are read, and no test runs; an event whose wording is not known here is still a row with its
 //! text; no text in a diagram has control characters.
 
 pub(crate) mod html;
@@ -11,16 +11,16 @@ pub(crate) mod text;
 use crate::printable::printable;
 use delay_core::{
     coverage::count,
-    trace::{Line, Trace, Verdict},
+    trace::{
+        Trace, Verdict,
+        action::{Action, FAULTS, LOOP},
+        notes::{MonitorState, Note, Notes},
+    },
 };
 use messages::Message;
 
 /// Further tasks share one lane: a wider picture shows nothing, and each row names its task anyway.
 const LANES_MAX: usize = 40;
-
-/// What a trace calls the actor of faults, and of the marks around a loop.
-const FAULTS: &str = "faults";
-const LOOP: &str = "--";
 
 /// What all formats show.
 #[derive(Debug)]
@@ -33,6 +33,7 @@ pub(crate) struct Diagram {
     lanes: Vec<String>,
     rows: Vec<Row>,
     messages: Vec<Message>,
+    monitors: Vec<MonitorState>,
 }
 
 /// An event, or a deviation from the explorer's order.
@@ -43,6 +44,10 @@ struct Row {
     actor: String,
     text: String,
     kind: Kind,
+    /// `file:line`.
+    place: Option<String>,
+    /// The step that sent its message, if the notes say so.
+    sent: Option<u64>,
     /// None if it concerns all lanes.
     lane: Option<usize>,
     /// The message that is received or lost here.
@@ -64,8 +69,8 @@ enum Kind {
 
 impl Diagram {
     /// The diagram of `trace`.
-    pub(crate) fn of(trace: &Trace) -> Self {
-        let mut rows = rows(trace);
+    pub(crate) fn of(trace: &Trace, notes: &Notes) -> Self {
+        let mut rows = rows(trace, notes);
         let lanes = assign_lanes(&mut rows);
         let messages = messages::connect(&mut rows);
         // A loop fails as a whole, and a fault keeps its own mark.
@@ -79,10 +84,15 @@ impl Diagram {
         Self {
             test: printable(&trace.test.to_string()),
             summary: printable(&summary),
-            violation: trace.violation.iter().map(|line| printable(line)).collect(),
+            violation: notes.violation.iter().map(|line| printable(line)).collect(),
             lanes,
             rows,
             messages,
+            monitors: notes
+                .monitors
+                .iter()
+                .map(|state| MonitorState { text: one_line(&state.text), ..*state })
+                .collect(),
         }
     }
 
@@ -102,25 +112,42 @@ impl Diagram {
 }
 
 impl Row {
-    fn of(line: &Line) -> Self {
-        let begins = |words: [&str; 2]| words.iter().any(|word| line.text.starts_with(word));
+    fn of(line: &Note) -> Self {
+        let action = Action::of(&line.text);
         let (kind, actor) = match line.process.as_str() {
             FAULTS => (Kind::Fault, ""),
             LOOP => (Kind::Loop, ""),
-            actor if begins(["crashes ", "restarts "]) => (Kind::Fault, actor),
-            actor if begins(["announces ", "observes "]) => (Kind::Announcement, actor),
+            actor if action.node().is_some() => (Kind::Fault, actor),
+            actor if action == Action::Announces => (Kind::Announcement, actor),
             actor => (Kind::Event, actor),
         };
-        Self::new(line.step, kind, actor, &line.text)
+        Self {
+            place: line.place.as_deref().map(printable),
+            sent: line.sent,
+            ..Self::new(line.step, kind, actor, &line.text)
+        }
     }
 
     fn new(step: u64, kind: Kind, actor: &str, text: &str) -> Self {
-        Self { step, actor: printable(actor), text: printable(text), kind, lane: None, message: None }
+        Self {
+            step,
+            actor: printable(actor),
+            text: one_line(text),
+            kind,
+            place: None,
+            sent: None,
+            lane: None,
+            message: None,
+        }
     }
 
-    /// The node that crashes or restarts here.
-    fn node(&self) -> Option<&str> {
-        self.text.strip_prefix("crashes ").or_else(|| self.text.strip_prefix("restarts "))
+    fn action(&self) -> Action<'_> {
+        Action::of(&self.text)
+    }
+
+    /// What follows its text, in formats without a column for it.
+    fn at(&self) -> String {
+        self.place.as_ref().map(|place| format!(", at {place}")).unwrap_or_default()
     }
 
     /// What stands before its text.
@@ -133,15 +160,20 @@ impl Row {
     }
 }
 
+fn one_line(text: &str) -> String {
+    printable(&text.lines().map(str::trim).collect::<Vec<_>>().join(" "))
+}
+
 /// The events, with each deviation before the step that it chose.
-fn rows(trace: &Trace) -> Vec<Row> {
+fn rows(trace: &Trace, notes: &Notes) -> Vec<Row> {
     let mut rows = Vec::new();
     // An execution that left its trace was not made by the trace's deviations.
     let is_followed = matches!(trace.verdict, Verdict::Fail | Verdict::Pass);
-    let mut deviations = trace.schedule.iter().filter(|_| is_followed).peekable();
-    for line in &trace.events {
-        while let Some(deviation) = deviations.next_if(|deviation| u64::from(deviation.step) < line.step) {
-            let text = format!("{}: now {}", count(deviation.delays.into(), "delay"), deviation.process);
+    let mut deviations = trace.schedule.iter().zip(&notes.movers).filter(|_| is_followed).peekable();
+    for line in &notes.events {
+        while let Some((deviation, mover)) = deviations.next_if(|(deviation, _)| u64::from(deviation.step) < line.step)
+        {
+            let text = format!("{}: now {mover}", count(deviation.delays.into(), "delay"));
             rows.push(Row::new(u64::from(deviation.step) + 1, Kind::Delay, "", &text));
         }
         rows.push(Row::of(line));
@@ -153,7 +185,7 @@ fn rows(trace: &Trace) -> Vec<Row> {
 fn assign_lanes(rows: &mut [Row]) -> Vec<String> {
     let mut lanes: Vec<String> = Vec::new();
     for row in rows {
-        let name = row.node().unwrap_or(&row.actor);
+        let name = row.action().node().unwrap_or(&row.actor);
         if name.is_empty() {
             continue;
         }

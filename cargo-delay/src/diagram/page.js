@@ -8,6 +8,7 @@ const messages = [...document.querySelectorAll(".message")].map((arrow) => {
   const { sent, since, ended, mailbox, value } = arrow.dataset;
   return { arrow, sent: +sent, since: +since, ended: +(ended ?? Infinity), text: `${mailbox} ← ${value}` };
 });
+const states = [...document.querySelectorAll("#monitors li")];
 let current = 0;
 
 function list(id, texts) {
@@ -25,9 +26,11 @@ function select(at) {
   byId("step").textContent = `Step ${rows[at].dataset.step}`;
   byId("event").textContent = rows[at].textContent;
   list("mail", messages.filter(({ since, ended }) => since <= at && at < ended).map(({ text }) => text));
-  // By text, since the failing row may be one of them and has another class.
-  const told = rows.slice(0, at + 1).filter((row) => /^(announces|observes) /.test(row.lastChild.textContent));
-  list("told", told.map((row) => row.textContent));
+  const told = rows.slice(0, at + 1).filter((row) => "told" in row.dataset);
+  list("told", told.map(({ children: [task, text] }) => `${task.textContent} ${text.textContent}`));
+  const past = states.filter(({ dataset }) => +dataset.step <= +rows[at].dataset.step);
+  const latest = new Map(past.map((state) => [state.dataset.monitor, state]));
+  for (const state of states) state.hidden = latest.get(state.dataset.monitor) !== state;
   rows[at].scrollIntoView({ block: "nearest" });
 }
 

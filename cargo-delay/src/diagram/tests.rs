@@ -2,13 +2,14 @@
 
 use super::*;
 use anstream::adapter::strip_str;
-use delay_core::trace::text::parse;
+use delay_core::trace::{Line, text::parse};
 
 const CRASH: &str = include_str!("../../tests/traces/crash.trace");
 const NETWORK: &str = include_str!("../../tests/traces/network.trace");
 
 fn of(text: &str) -> Diagram {
-    Diagram::of(&parse(text).unwrap())
+    let trace = parse(text).unwrap();
+    Diagram::of(&trace, &Notes::bare(&trace))
 }
 
 /// Each event is `TASK: TEXT`, in a step of its own.
@@ -18,7 +19,8 @@ fn with_events(events: &[impl AsRef<str>]) -> Diagram {
         Line { step, process: process.to_owned(), text: text.to_owned() }
     };
     let events = (0..).zip(events.iter().map(AsRef::as_ref)).map(line).collect();
-    Diagram::of(&Trace { events, schedule: Vec::new(), ..parse(CRASH).unwrap() })
+    let trace = Trace { events, schedule: Vec::new(), ..parse(CRASH).unwrap() };
+    Diagram::of(&trace, &Notes::bare(&trace))
 }
 
 #[test]
@@ -42,7 +44,8 @@ fn the_users_text_stays_text() {
     assert_eq!(page.matches("</script>").count(), 1);
     assert!(!page.contains("<i>") && !page.contains("<once>"));
     assert!(!mermaid::draw(&diagram).replace("<br/>", "").contains(['<', '%', '$', '\u{1b}']));
-    assert!(text::draw(&diagram, 80).contains("\\u{1b}[31m\\n"));
+    assert!(text::draw(&diagram, 80).contains("\\u{1b}[31m"));
+    assert!(!page.contains("\\n"));
 }
 
 #[test]

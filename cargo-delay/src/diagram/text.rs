@@ -4,6 +4,7 @@ use super::{Diagram, Kind, Row};
 use crate::report::style::{ERROR, FAULT, WARNING};
 use anstyle::Style;
 use console::measure_text_width;
+use delay_core::trace::wrap::wrap;
 
 const LANE: &str = "|  ";
 
@@ -12,9 +13,9 @@ const TEXT_COLUMNS_MIN: usize = 30;
 
 /// The diagram in colour, `columns` wide.
 pub(crate) fn draw(diagram: &Diagram, columns: usize) -> String {
-    let Diagram { test, summary, violation, lanes, rows, messages: _ } = diagram;
+    let Diagram { test, summary, violation, lanes, rows, messages: _, monitors: _ } = diagram;
     let mut lines: Vec<String> =
-        [test, summary].into_iter().chain(violation).flat_map(|line| wrap(line, columns)).collect();
+        [test, summary].into_iter().chain(violation).flat_map(|line| wrap(line, columns, measure_text_width)).collect();
     lines.push(String::new());
     let digits = rows.iter().map(|row| row.step).max().unwrap_or(0).to_string().len();
     lines.extend(lanes.iter().enumerate().map(|(lane, name)| format!("{:digits$}  {}{name}", "", LANE.repeat(lane))));
@@ -26,9 +27,9 @@ pub(crate) fn draw(diagram: &Diagram, columns: usize) -> String {
             Kind::Fault => FAULT,
             Kind::Failure => ERROR,
         };
-        let text = format!("{} {}{}", row.subject(), row.text, diagram.sent_at(row));
+        let text = format!("{} {}{}{}", row.subject(), row.text, diagram.sent_at(row), row.at());
         let mut left = format!("{:>digits$}  {}", row.step, graph(diagram, row));
-        for part in wrap(&text, columns.saturating_sub(idle.len() + 2).max(TEXT_COLUMNS_MIN)) {
+        for part in wrap(&text, columns.saturating_sub(idle.len() + 2).max(TEXT_COLUMNS_MIN), measure_text_width) {
             lines.push(format!("{left}{style}{part}{style:#}"));
             left = format!("{idle}  ");
         }
@@ -53,16 +54,4 @@ fn graph(diagram: &Diagram, row: &Row) -> String {
         Kind::Failure => '!',
     };
     cells.into_iter().collect()
-}
-
-/// Breaks `text` at spaces; a word that is longer than a line stays whole.
-fn wrap(text: &str, columns: usize) -> Vec<String> {
-    let mut lines: Vec<String> = Vec::new();
-    for word in text.split(' ') {
-        match lines.last_mut() {
-            Some(line) if measure_text_width(line) + measure_text_width(word) < columns => line.extend([" ", word]),
-            _ => lines.push(word.to_owned()),
-        }
-    }
-    lines
 }

@@ -57,6 +57,7 @@ impl ReachTable {
     pub(crate) fn write(&self, out: &mut impl Write, root: &Path) -> io::Result<()> {
         writeln!(out, "\n{GOOD}{:>12}{GOOD:#} counted in these executions, run after each search:", "Reach")?;
         self.counted.iter().try_for_each(|counted| writeln!(out, "{:13}{counted}", ""))?;
+        writeln!(out, "{:13}(many executions share a state, so they can outnumber states)", "")?;
         if self.files.is_empty() {
             return writeln!(out, "{:13}{WARNING}no operation of delay was reached{WARNING:#}", "");
         }

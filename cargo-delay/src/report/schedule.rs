@@ -1,6 +1,7 @@
 //! Colours the schedule in a test's report: delays, faults, and the event that fails.
 
 use crate::report::style::{ERROR, FAULT, WARNING};
+use delay_core::trace::action::{FAULTS, LOOP};
 
 /// `report` with colours and otherwise as it is. Only the report of a failure has a line `schedule:`.
 pub(crate) fn coloured(report: &str) -> String {
@@ -10,8 +11,8 @@ pub(crate) fn coloured(report: &str) -> String {
     let colour = |(at, line): (usize, &&str)| {
         let style = match actor(line) {
             _ if at <= start => None,
-            Some("faults") => Some(FAULT),
-            Some("--") => Some(WARNING),
+            Some(FAULTS) => Some(FAULT),
+            Some(LOOP) => Some(WARNING),
             Some(_) => (Some(at) == last).then_some(ERROR),
             None => line.trim_start().starts_with("-- ").then_some(WARNING),
         };

@@ -10,12 +10,15 @@ use crate::{
         Summary, Verbosity,
         footnotes::Footnotes,
         libtest, schedule,
-        style::{BINARY, COLUMNS, COUNT, ERROR, GOOD, NAME, WARNING},
+        style::{BINARY, COLUMNS, COUNT, ERROR, GOOD, NAME, WARNING, columns},
     },
 };
 use anstyle::Style;
-use console::truncate_str;
-use delay_core::protocol::{Finding, Pin, PinVerdict, ReplayOutcome, Replayed, TestRecord};
+use console::{Term, measure_text_width, truncate_str};
+use delay_core::{
+    protocol::{Finding, Pin, PinVerdict, ReplayOutcome, Replayed, TestRecord},
+    trace::wrap::wrap,
+};
 use std::{
     collections::BTreeSet,
     env,
@@ -43,12 +46,21 @@ pub(crate) struct Terminal<W> {
     /// How many tests the run has; 0 outside a run.
     tests: usize,
     footnotes: Footnotes,
+    columns: usize,
+}
+
+impl Terminal<anstream::Stderr> {
+    /// Standard error. Sentences are wrapped for a screen, and stay whole in a log.
+    pub(crate) fn stderr(verbosity: Verbosity) -> Self {
+        Self { columns: columns(&Term::stderr()).unwrap_or(usize::MAX), ..Self::new(anstream::stderr(), verbosity) }
+    }
 }
 
 impl<W: Write> Terminal<W> {
     /// A terminal that writes to `out`.
     pub(crate) fn new(out: W, verbosity: Verbosity) -> Self {
-        Self { out, verbosity, here: env::current_dir().unwrap_or_default(), tests: 0, footnotes: Footnotes::default() }
+        let here = env::current_dir().unwrap_or_default();
+        Self { out, verbosity, here, tests: 0, footnotes: Footnotes::default(), columns: usize::MAX }
     }
 
     /// What will run.
@@ -154,6 +166,7 @@ impl<W: Write> Terminal<W> {
                     self.details(&format!("{GOOD}fixed{GOOD:#}: the pinned trace {name} no longer fails"))?;
                     continue;
                 }
+                PinVerdict::Fails if run.status() == Status::Failed => "fails",
                 PinVerdict::Passes | PinVerdict::Fixed | PinVerdict::Fails | PinVerdict::Diverged
                     if self.verbosity != Verbosity::Verbose =>
                 {
@@ -262,7 +275,9 @@ impl<W: Write> Terminal<W> {
 
     /// `text`, each line indented under the test.
     fn details(&mut self, text: &str) -> io::Result<()> {
-        text.lines().try_for_each(|line| writeln!(self.out, "{INDENT}{line}"))
+        let room = self.columns.saturating_sub(INDENT.len());
+        let mut lines = text.lines().flat_map(|line| wrap(line, room, measure_text_width));
+        lines.try_for_each(|line| writeln!(self.out, "{INDENT}{line}"))
     }
 
     /// `text` as it is, with a line end.

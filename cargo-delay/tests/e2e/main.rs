@@ -16,6 +16,7 @@ mod quiet;
 mod readme;
 mod replay;
 mod run;
+mod screen;
 mod shards;
 mod show;
 mod stop;

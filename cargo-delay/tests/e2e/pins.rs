@@ -21,7 +21,11 @@ fn a_pin_is_a_bug_report_then_a_regression_test() {
     let text = || project.read(&format!("delay-snapshots/{pin}"));
     let original = text();
     insta::assert_snapshot!("pin", original);
-    project.delay(&["test", "-v"]).ends_with(100).says(&["still fails: delay-snapshots/"]).does_not_say("keep it");
+    project
+        .delay(&["test"])
+        .ends_with(100)
+        .says(&["pinned trace pinned__elects@", " fails: delay-snapshots/"])
+        .does_not_say("keep it");
 
     // All steps have shifted, and the events still lead to the bug.
     let edited = RING.replace("// one more step here", "delay::task::yield_now().await;");
@@ -38,9 +42,9 @@ fn a_pin_is_a_bug_report_then_a_regression_test() {
     project.delay(&["pin", "--check"]).ends_with(0).says(&["1 pin checked, 0 found out of date"]);
 
     project.write("src/lib.rs", RING);
-    project.delay(&BLIND).ends_with(100).says(&["FAIL", "two leaders"]);
+    project.delay(&BLIND).ends_with(100).says(&["FAIL", "pinned trace pinned__elects@", "two leaders"]);
 
-    let rewritten = "#[delay::test] async fn elects() { delay::flip().await; }\n#[cfg(any())] async fn gated() {}";
+    let rewritten = "#[delay::test] async fn elects() { delay::flip().await; }\n#[cfg(any())] make_test!(gated);";
     project.write("src/lib.rs", rewritten);
     project.cargo_test(&[], &["--lib"]).ends_with(0).says(&["warning: the pin", "is stale", "cargo delay pin --prune"]);
     for test in ["gated", "gone"] {
@@ -48,8 +52,10 @@ fn a_pin_is_a_bug_report_then_a_regression_test() {
     }
     project.write("delay-snapshots/damaged.snap", "delay trace 1\n");
     let pruned = project.delay(&["pin", "--prune"]).ends_with(96);
-    pruned.says(&["error", "damaged.snap", "Deleted", "diverged at step", "Deleted", "no test `pinned::gone`"]);
-    assert_eq!(project.pins(), ["damaged.snap", "pinned__gated@0.snap"]);
+    pruned
+        .says(&["error", "damaged.snap", "Deleted", "diverged at step", "Unused", "no test `pinned::gone`"])
+        .does_not_say("gated");
+    assert_eq!(project.pins(), ["damaged.snap", "pinned__gated@0.snap", "pinned__gone@0.snap"]);
 }
 
 #[test]
@@ -86,4 +92,32 @@ fn insta_writes_pins_when_asked_and_cannot_make_a_failure_pass() {
     project.write("src/lib.rs", &RING.replace("// one more step here", "delay::task::yield_now().await;"));
     project.delay(&BLIND).ends_with(100).says(&["FAIL", "two leaders"]);
     project.delay(&["pin", "--check"]).ends_with(100).says(&["it fails again"]);
+}
+
+#[test]
+fn a_pin_survives_renaming_its_test_or_its_package() {
+    let project = Project::new("renamed", RING);
+    project.delay(&["test"]).ends_with(100);
+    project.delay(&["pin", Project::trace("renamed", "renamed__elects").to_str().unwrap()]).ends_with(0);
+    let [name] = project.pins().try_into().unwrap();
+    let pin = format!("delay-snapshots/{name}");
+    let text = project.read(&pin);
+    project.write("old.trace", &text.replace("renamed", "earlier"));
+    let replayed = project.cargo_test(&[("DELAY_REPLAY", "old.trace")], &["--lib", "--", "--nocapture"]);
+    replayed.says(&["replayed one execution"]);
+
+    for (now, then) in [("elects", "chooses"), ("renamed", "earlier")] {
+        let old = pin.replace(now, then);
+        fs::remove_file(project.path(&pin)).unwrap();
+        project.write(&old, &text.replace(now, then));
+        let advice = format!("cargo delay pin {old} --to renamed::elects");
+        project.delay(&BLIND).ends_with(0).says(&["warning: unused pin", &advice]);
+        project.cargo_test(&[], &["--lib"]).says(&["is unused: there is no test"]);
+        project.delay(&["pin", "--check"]).ends_with(100).says(&["Unused", &advice]);
+        project.delay(&["pin", &old, "--to", "nobody"]).ends_with(2);
+        project.delay(&["pin", &old, "--to", "renamed::elects"]).ends_with(0);
+        assert_eq!((project.pins().len(), &project.read(&pin)), (1, &text));
+    }
+    project.delay(&["pin", &pin, "--to", "elects"]).ends_with(0);
+    project.delay(&BLIND).ends_with(100).does_not_say("unused");
 }

@@ -130,7 +130,7 @@ impl Project {
             ["DELAY_", "INSTA_", "CARGO_DELAY_", "GITHUB_", "NEXTEST", "RUST_BACKTRACE", "RUST_TEST_"]
                 .iter()
                 .any(|start| name.starts_with(start))
-                || ["CI", "TF_BUILD", "RUSTFLAGS", "NO_COLOR", "CLICOLOR_FORCE"].contains(&name)
+                || ["CI", "COLUMNS", "TF_BUILD", "RUSTFLAGS", "NO_COLOR", "CLICOLOR_FORCE"].contains(&name)
         };
         for (name, _) in env::vars_os() {
             if name.to_str().is_some_and(foreign) {

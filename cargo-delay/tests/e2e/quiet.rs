@@ -30,5 +30,7 @@ fn a_backtrace_is_shown_if_asked_for() {
     let mut command = votes.command(&["test", "--lib", "--exact", "fails"]);
     command.env("CI", "1").env("RUST_BACKTRACE", "1");
     let outcome = votes.outcome(command).ends_with(100);
-    outcome.says(&["main | thread 'fails'", "main | stack backtrace:", "votes::fails::fails::{{closure}}"]);
+    outcome
+        .says(&["main | thread 'fails'", "main | stack backtrace:", "votes::fails::fails::{{closure}}"])
+        .does_not_say("delay_core");
 }

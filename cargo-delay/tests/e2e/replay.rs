@@ -21,6 +21,7 @@ fn a_trace_replays_the_same_each_time_until_the_program_changes() {
     let pinned = format!("delay-snapshots/{pin}");
     assert_eq!(project.delay(&["replay", &pinned]).ends_with(0).report(), first, "the pin is the same trace");
 
+    project.delay(&["replay"]).ends_with(2).says(&["replay TARGET/delay/ring/ring__elects.trace", &pinned]);
     steps(&project, trace.to_str().unwrap());
     let by_variable = |value| project.cargo_test(&[("DELAY_REPLAY", value)], &["--lib", "--", "--nocapture"]);
     by_variable("last").ends_with(101).says(&["replayed one execution, without a search: fail"]);
@@ -30,11 +31,13 @@ fn a_trace_replays_the_same_each_time_until_the_program_changes() {
     replay().ends_with(0).says(&["goes on", "as recorded: fail", "the trace was followed by its events\n"]);
 
     project.write("src/lib.rs", &RING.replace("choose(2)", "choose(1)"));
+    project.delay(&["replay", &pinned, "--step"]).ends_with(120);
     let diverged = replay().ends_with(120);
     insta::assert_snapshot!("diverged", diverged.report());
 
     project.write("src/lib.rs", &RING.replace("leaders < 2", "leaders < 9"));
     replay().ends_with(100).says(&["DIFFERS", "recorded: fail: panic in main: two leaders", "seen now: pass"]);
+    project.delay(&["replay", &pinned, "--step"]).ends_with(100);
     by_variable(trace.to_str().unwrap()).ends_with(0).says(&["without a search: pass"]);
     assert!(by_variable("last").ends_with(0).stdout.contains("every reachable state"));
 }
@@ -46,7 +49,7 @@ fn steps(project: &Project, trace: &str) {
         command.stdin(std::fs::File::open(project.path("input")).unwrap());
         project.outcome(command)
     };
-    typed("--step", "\nt\n9\n/nothing\n/main  joins b\n1\nc\n").says(&[
+    typed("--step", "next\nt\n9\n/nothing\n/main  joins b\n1\ncontinue\n").ends_with(0).says(&[
         "stopped before step 1 of 4: a chooses 1 of 2, at src/lib.rs:8",
         "stopped before step 2",
         "main waits for a to end",
@@ -56,7 +59,7 @@ fn steps(project: &Project, trace: &str) {
         "starting again\nstopped before step 1",
         "panics: two leaders",
     ]);
-    typed("--stop-at=b chooses", "").says(&["stopped before step 2"]).does_not_say("joins");
+    typed("--stop-at=b chooses", "").ends_with(0).says(&["stopped before step 2"]).does_not_say("joins");
     typed("--debugger=env", "").ends_with(101).says(&["replayed one execution"]);
     typed("--debugger=no-such-debugger", "").says(&["error", "no-such-debugger"]);
 }
@@ -64,7 +67,10 @@ fn steps(project: &Project, trace: &str) {
 #[test]
 fn what_cannot_be_replayed_is_said() {
     let project = Project::votes();
-    project.delay(&["replay"]).ends_with(2).says(&["which trace? `cargo delay test` saves one for each failure"]);
+    Project::new("unbuilt", "")
+        .delay(&["replay"])
+        .ends_with(2)
+        .says(&["which trace? `cargo delay test` saves one for each failure"]);
     project.delay(&["replay", "no.trace"]).ends_with(96).says(&["cannot read no.trace: "]);
     project.write("target/foreign.trace", "fn main() {}\n");
     let outcome = project.delay(&["replay", "target/foreign.trace"]).ends_with(96);

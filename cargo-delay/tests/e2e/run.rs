@@ -93,9 +93,11 @@ fn what_is_misspelt_is_refused() {
         .delay(&["test", "--", "--include-ignore"])
         .ends_with(2)
         .says(&["unknown option `--include-ignore` behind `--`"]);
-    votes.delay(&["test", "--budget", "10"]).ends_with(2).says(&["unknown unit ``, expected ms, s, m or h"]);
-    let outcome = votes.delay(&["test", "--lib", "--exact", "passes", "--explorer", "rct"]).ends_with(100);
-    outcome.says(&["ERROR", "explorer is \"rct\", expected one of \"rtc\", \"rr\""]);
+    votes.delay(&["test", "--budget", "10"]).ends_with(2).says(&["a time needs a unit: 10ms, 10s"]);
+    let outcome = votes.delay(&["test", "--lib", "--exact", "passes", "--explorer", "rct"]).ends_with(2);
+    let refused = votes.cargo_test(&[("DELAY_EXPLORER", "rct")], &["--lib", "--", "--exact", "passes"]).stdout;
+    let known = refused.lines().find_map(|line| line.split_once("expected one of ")).unwrap().1.replace('"', "");
+    outcome.says(&["invalid value 'rct'", &format!("[possible values: {known}]")]);
     let outcome = votes.delay(&["test", "--mode", "dfs"]).ends_with(2);
     outcome.says(&["invalid value 'dfs' for '--mode <MODE>'", "[possible values: ses, ss, ses+ss, random]"]);
     let outcome = votes.delay(&["test", "--reduction", "dpro"]).ends_with(2);

@@ -45,6 +45,12 @@ fn shards_together_are_as_inconclusive() {
         PROJECT.delay(&["test", "open_closed", "open_sequential", "--shard", shard, "--report", report]).ends_with(0);
     }
     PROJECT.delay_alone(&["merge", "1.json", "2.json"]).ends_with(0).says(&["0 passed, 2 inconclusive"]);
+    // No sampling shard can tell by itself that there is nothing to schedule.
+    for (shard, report) in [("1/2", "1.json"), ("2/2", "2.json")] {
+        let sampling = ["test", "open_sequential", "--mode=random", "--samples=4", "--inconclusive=deny"];
+        PROJECT.delay(&[&sampling[..], &["--shard", shard, "--report", report]].concat()).ends_with(0);
+    }
+    PROJECT.delay_alone(&["merge", "1.json", "2.json"]).ends_with(100).says(&["because `inconclusive` is \"deny\""]);
 }
 
 #[test]

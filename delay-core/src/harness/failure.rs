@@ -1,6 +1,9 @@
 //! The text a person reads when a test fails.
 
-use super::{schedule::Table, session::Failure};
+use super::{
+    schedule::{Table, hanging},
+    session::Failure,
+};
 use crate::{
     coverage::count,
     replay::story::{Ending, Neighbour, Story},
@@ -21,11 +24,16 @@ pub fn title(failure: &Failure) -> String {
 
 /// The whole report. `how` says how it was found, `replay` how to see it again.
 pub fn report(failure: &Failure, how: &str, replay: Option<&str>) -> String {
+    report_within(usize::MAX, failure, how, replay)
+}
+
+/// The report for a screen that is `columns` wide. The user's message and commands stay whole.
+pub(super) fn report_within(columns: usize, failure: &Failure, how: &str, replay: Option<&str>) -> String {
     let mut text = String::new();
     match violation(failure) {
         Violation::Deadlock { waits } | Violation::Waiting { waits } => {
             let _ = writeln!(text, "{}", title(failure));
-            text.push_str(&self::waits(waits));
+            text.extend(self::waits(waits).lines().map(|line| hanging("  ", line.trim_start(), columns)));
         }
         violation => {
             let _ = writeln!(text, "{violation}");
@@ -35,16 +43,16 @@ pub fn report(failure: &Failure, how: &str, replay: Option<&str>) -> String {
         let _ = writeln!(text, "  at {place}");
     }
     let trace = &failure.trace;
-    let _ = writeln!(
-        text,
-        "\nschedule: {} and {} of explorer \"{}\" (seed {}); {how}",
+    let size = format!(
+        "{} and {} of explorer \"{}\" (seed {}); {how}",
         count(trace.steps, "step"),
         count(trace.delays, "delay"),
         trace.explorer,
         trace.seed
     );
-    text.push_str(&Table::of(&failure.story).folded());
-    why(&mut text, &failure.story);
+    text.extend(["\n", &hanging("schedule: ", &size, columns)]);
+    text.push_str(&Table::of(&failure.story, columns).folded());
+    why(&mut text, &failure.story, columns);
     if let Some(replay) = replay {
         let _ = writeln!(text, "\nreplay it with: {replay}");
     }
@@ -67,11 +75,11 @@ pub(super) fn sentence(event: &Event) -> String {
     format!("{} {}{}", event.process, event.text.lines().next().unwrap_or_default(), site.unwrap_or_default())
 }
 
-fn why(text: &mut String, story: &Story) {
+fn why(text: &mut String, story: &Story, columns: usize) {
     if !story.chain.is_empty() {
         text.push_str("(> marks the chain of causes that ends in the failure)\n");
     }
-    let Some(Neighbour { instead, ending }) = &story.nearest else {
+    let Some(Neighbour { step, difference, ending }) = &story.nearest else {
         if story.failing > 0 {
             let _ = writeln!(
                 text,
@@ -85,10 +93,9 @@ fn why(text: &mut String, story: &Story) {
         Ending::Cut(steps) => format!("runs {} without failing", count(*steps as u64, "step")),
         _ => "passes".to_owned(),
     };
-    let here = story.events.iter().find(|event| event.step == instead.step).map(sentence).unwrap_or_default();
-    let _ = writeln!(text, "\nwhy: the test {outcome} if step {} goes differently", instead.step);
-    let _ = writeln!(text, "  here:     {here}\n  instead:  {}", sentence(instead));
-    if here == sentence(instead) && instead.text.starts_with("receives ") {
-        text.push_str("  (another message that reads the same; `Payload::visible()` shows values)\n");
+    let _ = writeln!(text, "\nwhy: the test {outcome} if step {step} goes differently");
+    for (label, event) in ["  here:     ", "  instead:  "].into_iter().zip(difference.iter().flatten()) {
+        let later = if event.step == *step { String::new() } else { format!("in step {}, ", event.step) };
+        text.push_str(&hanging(label, &(later + &sentence(event)), columns));
     }
 }

@@ -6,6 +6,7 @@
 //! Invariants: a test that is told as passed has replayed its pins and stands behind its coverage statement; a failure
 //! is saved before it is minimised.
 
+mod backtrace;
 mod checker;
 mod checkpoint;
 mod config;
@@ -28,6 +29,7 @@ mod settings_text;
 mod stepper;
 mod streams;
 mod test;
+mod unused_pins;
 mod warn;
 
 use crate::{

@@ -15,7 +15,7 @@ use crate::{
     live::panics,
     protocol::{ErrorKind, Event, Pin as PinEvent, PinVerdict, Verdict as VerdictEvent},
     replay::Replayed,
-    trace::{Trace, Verdict, pin, text},
+    trace::{Trace, Verdict, action::Action, pin, text},
     verdict::Violation,
 };
 use std::{env, path::Path};
@@ -81,7 +81,7 @@ impl Run<'_, '_> {
         let mut now = replay(trace)?;
         if trace.verdict == Verdict::Pass && now.repaired.as_ref().is_some_and(|it| it.replayed.violation.is_none()) {
             // A task that panics does not end, so a repair that aims for these events avoids the bug.
-            let events = trace.events.iter().filter(|line| line.text != "ends").cloned().collect();
+            let events = trace.events.iter().filter(|line| Action::of(&line.text) != Action::Ends).cloned().collect();
             let failing =
                 replay(&Trace { events, ..trace.clone() })?.repaired.filter(|it| it.replayed.violation.is_some());
             now.repaired = failing.or(now.repaired);
@@ -123,6 +123,7 @@ impl Run<'_, '_> {
                 pins.violations.push(violation.clone());
                 if resolved.config.expect == Expect::Pass {
                     let message = format!("{}: the pinned trace {name} fails: {violation}", self.name.path);
+                    self.save_notes(&failure.trace, &failure.story);
                     let report = self.tell(&failure, "pinned", Some(&pinned.path), pins);
                     pins.problem.get_or_insert((VerdictEvent::Failed, message));
                     self.say(&format!("the pinned trace {name} fails: {report}"));

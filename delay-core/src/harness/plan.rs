@@ -131,7 +131,8 @@ impl<'s> Session<'s, '_> {
                 self.split(explorer, &splits);
             }
             let mut finding = scout::probe(self.program, explorer, &settings, &budget, (probe, &mut outcome.coverage))?;
-            let failure = self.confirm(explorer, &mut finding).ok()??;
+            let confirmed = self.confirm(explorer, &mut finding);
+            let failure = confirmed.map_err(|divergence| outcome.stop = Stop::Nondeterministic(divergence)).ok()??;
             outcome.coverage.probed += 1;
             outcome.stop = Stop::Found(finding);
             Some(failure)

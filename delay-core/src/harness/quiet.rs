@@ -7,7 +7,7 @@
 //! Invariants: what stands here is about the outside only, no execution depends on it; streams are as they were when
 //! their guard is gone, a panic included; what the harness itself has to say is never silenced ([`aloud`]).
 
-use super::streams;
+use super::{backtrace, streams};
 use crate::{
     ids::Process,
     live::{Live, Status, panics, traced},
@@ -133,7 +133,7 @@ pub(super) fn install_hook() {
         let previous = std::panic::take_hook();
         std::panic::set_hook(Box::new(move |info| {
             if !MUTED.try_with(Cell::get).unwrap_or(false) {
-                aloud(|| previous(info));
+                aloud(|| backtrace::of_task(info).map_or_else(|| previous(info), |text| eprintln!("{text}")));
             }
         }));
     });

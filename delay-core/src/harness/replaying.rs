@@ -4,14 +4,14 @@ use super::{
     Expect, Failure, Resolved,
     config::variable,
     failure,
-    schedule::Table,
+    schedule::{Table, columns},
     session::Shown,
     test::{Ended, Run, finished},
 };
 use crate::{
-    protocol::{ErrorKind, Event, ReplayOutcome, Replayed as ReplayedEvent, Verdict as VerdictEvent},
+    protocol::{ATTACHED_ENV, ErrorKind, Event, ReplayOutcome, Replayed as ReplayedEvent, Verdict as VerdictEvent},
     replay::{self, Replayed},
-    trace::{Trace, Verdict, pin},
+    trace::{TestName, Trace, Verdict, pin},
 };
 use std::path::{Path, PathBuf};
 
@@ -24,6 +24,7 @@ impl Run<'_, '_> {
             Err(message) => return self.error(ErrorKind::Invalid, message, None),
         };
         let ((outcome, seen), report) = (compare(&trace, &now), report(now.closest()));
+        self.save_notes(&now.closest().trace, &now.closest().story);
         self.say(&report);
         self.emitter.send(Event::Replayed(ReplayedEvent {
             outcome,
@@ -52,7 +53,7 @@ impl Run<'_, '_> {
         let path = if is_last { Some(self.trace_file()).filter(|path| path.exists())? } else { self.locate(&value) };
         let invalid = |message| Some(self.error(ErrorKind::Invalid, format!("DELAY_REPLAY: {message}"), None));
         let trace = match pin::load(&path) {
-            Ok(trace) => Some(trace).filter(|trace| trace.test == self.name)?,
+            Ok(trace) => Some(trace).filter(|trace| self.is_called(&trace.test))?,
             Err(error) => return invalid(error.to_string()),
         };
         let stop = variable("DELAY_STOP_AT");
@@ -63,6 +64,15 @@ impl Run<'_, '_> {
         let closest = now.closest();
         if stop.is_none() {
             self.say(&report(closest));
+        } else if variable(ATTACHED_ENV).is_some() {
+            let (outcome, seen) = compare(&trace, &now);
+            let (how, code) = match outcome {
+                ReplayOutcome::AsRecorded => ("as recorded", 0),
+                ReplayOutcome::VerdictDiffers => ("not as recorded", 100),
+                ReplayOutcome::Diverged => ("not as recorded", 120),
+            };
+            self.say(&format!("{how}: {seen}"));
+            std::process::exit(code);
         }
         let (verdict, panics_with) = match (&closest.violation, compare(&trace, &now)) {
             (Some(_), _) if resolved.config.expect == Expect::Fail => (VerdictEvent::ExpectedFailure, None),
@@ -76,8 +86,18 @@ impl Run<'_, '_> {
         Some(Ended { finished: finished(verdict, None), panics_with })
     }
 
+    /// Whether `name` is this test's, or was before its package was renamed.
+    fn is_called(&self, name: &TestName) -> bool {
+        let is_gone = || {
+            let packages = std::fs::read_to_string(self.locate("Cargo.lock")).unwrap_or_default();
+            !packages.contains(&format!("name = \"{}\"", name.package))
+        };
+        let fits = name.to_string() == self.name.to_string() || name.in_package(&self.name.package) == self.name;
+        *name == self.name || fits && is_gone()
+    }
+
     /// A test runs in its package's directory, and reports name traces from the workspace's.
-    fn locate(&self, path: &str) -> PathBuf {
+    pub(super) fn locate(&self, path: &str) -> PathBuf {
         let mut candidates = self.manifest_dir.ancestors().map(|directory| directory.join(path));
         candidates.find(|path| path.exists()).unwrap_or_else(|| path.into())
     }
@@ -93,8 +113,10 @@ impl Run<'_, '_> {
 }
 
 fn report(now: &Replayed) -> String {
-    Failure::of(now)
-        .map_or_else(|| Table::of(&now.story).folded(), |failure| failure::report(&failure, "replayed", None))
+    Failure::of(now).map_or_else(
+        || Table::of(&now.story, columns()).folded(),
+        |failure| failure::report_within(columns(), &failure, "replayed", None),
+    )
 }
 
 /// How a replay compares with its trace, and what was seen.

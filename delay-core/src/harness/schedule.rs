@@ -3,7 +3,7 @@
 use crate::{
     coverage::count,
     replay::story::{Ending, Story, Turn},
-    trace::event::Event,
+    trace::{event::Event, wrap::wrap},
     verdict::place,
 };
 use std::{ffi::OsStr, fmt::Write as _, path::Path, time::Duration};
@@ -11,12 +11,18 @@ use std::{ffi::OsStr, fmt::Write as _, path::Path, time::Duration};
 /// Only this many events at the end are shown in full.
 const EVENTS_MAX: usize = 200;
 
+/// The width of the mark and the step's number.
+const MARGIN: usize = 8;
+/// On a very narrow screen lines get too long rather than their text narrower than this.
+const TEXT_MIN: usize = 24;
+
 /// A story with the widths of its columns.
 pub(super) struct Table<'s> {
     story: &'s Story,
     who: usize,
     what: usize,
     when: usize,
+    columns: usize,
 }
 
 /// Why an event may be left out.
@@ -28,14 +34,14 @@ enum Fold {
 }
 
 impl<'s> Table<'s> {
-    pub(super) fn of(story: &'s Story) -> Self {
+    pub(super) fn of(story: &'s Story, columns: usize) -> Self {
         let widest = |width: fn(&Event) -> usize| story.events.iter().map(width).max().unwrap_or(0);
-        Self {
-            story,
-            who: widest(|event| event.process.chars().count()).min(24),
-            what: widest(|event| event.text.chars().count()).min(60),
-            when: widest(|event| if event.now == 0 { 0 } else { time(event).chars().count() + 2 }),
-        }
+        let who = widest(|event| width(&event.process)).min(24);
+        let when = widest(|event| if event.now == 0 { 0 } else { width(&time(event)) + 2 });
+        let site = widest(|event| event.user_site().map_or(0, |site| width(&place(site))));
+        let what = widest(|event| event.user_site().and(event.text.lines().next()).map_or(0, width));
+        let room = columns.saturating_sub(MARGIN + who + 4 + when + site);
+        Self { story, who, what: what.min(60).min(room), when, columns }
     }
 
     /// The schedule of a report.
@@ -75,13 +81,11 @@ impl<'s> Table<'s> {
     fn fold(&self, at: usize) -> Option<Fold> {
         let Story { events, chain, .. } = self.story;
         let event = &events[at];
-        let is_fault =
-            event.process == "faults" || ["crashes ", "restarts "].iter().any(|verb| event.text.starts_with(verb));
         let is_same = |other: &Event| {
             (other.step, &other.process, &other.text, other.site)
                 == (event.step, &event.process, &event.text, event.site)
         };
-        if is_fault
+        if event.is_fault()
             || chain.contains(&at)
             || at + 1 == events.len()
             || self.turn(at).is_some_and(|turn| turn.without.is_some())
@@ -110,7 +114,7 @@ impl<'s> Table<'s> {
 
     /// Writes one event, with its time unless that is `shown_time`.
     fn row(&self, text: &mut String, at: usize, shown_time: u64) {
-        let Self { story, who, what, when } = *self;
+        let Self { story, who, what, when, columns } = *self;
         if let Some(Turn { deviation, process, without }) = self.turn(at) {
             let matters = match without {
                 None => String::new(),
@@ -121,7 +125,8 @@ impl<'s> Table<'s> {
                 Some(Ending::FailsOtherwise) => " (needed: fails differently without)".to_owned(),
                 Some(Ending::FailsAlike) => " (not needed: also fails without)".to_owned(),
             };
-            let _ = writeln!(text, "        -- {}: now {process}{matters}", count(deviation.delays.into(), "delay"));
+            let turn = format!("{}: now {process}{matters}", count(deviation.delays.into(), "delay"));
+            text.push_str(&hanging("        -- ", &turn, columns));
         }
         let event = &story.events[at];
         let mark = if story.chain.contains(&at) { '>' } else { ' ' };
@@ -130,12 +135,42 @@ impl<'s> Table<'s> {
         let site = event.user_site().map(place).unwrap_or_default();
         let mut lines = event.text.lines();
         let first = lines.next().unwrap_or_default();
-        let row = format!("{mark} {step:>4}  {:<who$}  {first:<what$}  {time:<when$}{site}", event.process);
+        let head = format!("{mark} {step:>4}  {:<who$}  ", event.process);
+        let said = hanging(&head, first, columns);
+        let (said, column) = (said.trim_end(), MARGIN + who + 4 + what);
+        let (tail, column) =
+            if time.is_empty() { (site, column + when) } else { (format!("{time:<when$}{site}"), column) };
+        let used = said.lines().last().map_or(0, width);
+        // Time and place keep their column if they can, then their line.
+        let row = if used + 2 <= column {
+            format!("{said}{}{tail}", " ".repeat(column - used))
+        } else if used + 2 + width(tail.trim()) <= columns {
+            format!("{said}  {}", tail.trim())
+        } else {
+            format!("{said}\n{:column$}{tail}", "")
+        };
         let _ = writeln!(text, "{}", row.trim_end());
-        for more in lines {
-            let _ = writeln!(text, "        {:<who$}  {more}", "");
-        }
+        text.extend(lines.map(|more| hanging(&" ".repeat(width(&head)), more, columns)));
     }
+}
+
+/// The width for reports: `COLUMNS`, which `cargo delay` sets to its terminal's, or this terminal's, or 80.
+pub(super) fn columns() -> usize {
+    let columns = std::env::var("COLUMNS").ok().and_then(|columns| columns.parse().ok());
+    #[cfg(unix)]
+    let columns = columns
+        .or_else(|| Some(super::quiet::aloud(|| rustix::termios::tcgetwinsize(std::io::stderr())).ok()?.ws_col.into()));
+    columns.filter(|columns| *columns > 0).unwrap_or(80)
+}
+
+/// `head` and `text` in whole lines, with `text` continued under its own beginning.
+pub(super) fn hanging(head: &str, text: &str, columns: usize) -> String {
+    let lines = wrap(text, columns.saturating_sub(width(head)).max(TEXT_MIN), width);
+    format!("{head}{}\n", lines.join(&format!("\n{}", " ".repeat(width(head)))))
+}
+
+fn width(text: &str) -> usize {
+    text.chars().count()
 }
 
 fn time(event: &Event) -> String {

@@ -1,6 +1,9 @@
 //! Runs an execution up to a step or an event, and from there as the user says.
 
-use super::{failure, schedule::Table};
+use super::{
+    failure,
+    schedule::{Table, columns},
+};
 use crate::{
     live::{Live, Status, native::platform},
     replay::story::Story,
@@ -8,11 +11,11 @@ use crate::{
 };
 use std::io::{self, Write as _};
 
-const HELP: &str = "Enter: next step, NUMBER or /TEXT: go to a step or event, t: tasks, c: continue, q: quit\n";
+const HELP: &str = "n(ext) or Enter, c(ontinue), t(asks), q(uit); NUMBER or /TEXT goes to a step\n";
 
 /// Runs the execution `path`, which `story` tells, and stops before `stop`: a step's number or a part of an event.
 pub(super) fn step_through(live: &mut Live<'_>, path: &[Choice], story: &Story, stop: &str) {
-    let table = Table::of(story);
+    let table = Table::of(story, columns());
     let mut target = find(story, stop, 0).unwrap_or_else(|problem| {
         say(&problem);
         1
@@ -61,10 +64,10 @@ fn ask(live: &Live<'_>, story: &Story) -> Option<u64> {
             return None;
         };
         match line.trim() {
-            "" | "n" | "s" => return Some(next_step(live) + 1),
-            "c" => return Some(u64::MAX),
-            "q" => return None,
-            "t" => say(&failure::waits(&live.waits())),
+            "" | "n" | "next" | "s" | "step" => return Some(next_step(live) + 1),
+            "c" | "continue" => return Some(u64::MAX),
+            "q" | "quit" | "exit" => return None,
+            "t" | "tasks" => say(&failure::waits(&live.waits())),
             stop if stop.starts_with('/') || stop.parse::<u64>().is_ok() => match find(story, stop, next_step(live)) {
                 Ok(step) => return Some(step),
                 Err(problem) => say(&problem),

@@ -1,7 +1,7 @@
 //! What `#[delay_test]` expands to: replay the pins, explore, save, report, and end as libtest wants.
 
 use super::{
-    Checker, Checkpoint, Done, Failure, NONDETERMINISM, Report, Resolved, Runner, Setup, Work,
+    Checker, Checkpoint, Done, Failure, Inconclusive, NONDETERMINISM, Report, Resolved, Runner, Setup, Work,
     checkpoint::Subject,
     config::{self, Config, Expect},
     emit::Emitter,
@@ -11,6 +11,7 @@ use super::{
     problem,
     quiet::{self, Prints},
     registry::Registry,
+    schedule,
     session::Shown,
     unknown_explorer, warn, work,
 };
@@ -20,7 +21,7 @@ use crate::{
         Command, ErrorKind, Event, Finding, Finished, Overrides, Progress as ProgressEvent, REQUEST_ENV, Request,
         Started, TestRecord, Verdict as VerdictEvent,
     },
-    replay::Replayed,
+    replay::{Replayed, story::Story},
     search::{
         Mode, Stop,
         budget::{Budget, Limits, Progress},
@@ -199,6 +200,7 @@ impl Run<'_, '_> {
             Ok(checkpoint) => checkpoint,
             Err(ended) => return ended,
         };
+        self.warn_of_unused_pins();
         let pins = self.replay_pins(&resolved);
         let ended = self.explore(&resolved, &pins, checkpoint.as_ref(), counting);
         match pins.problem {
@@ -307,7 +309,12 @@ impl Run<'_, '_> {
             self.warn("the search went on from a checkpoint: if the program, or what it reads, was changed since, remove the checkpoint to begin anew".to_owned());
         }
         let mut ended = self.judged(&inspected, resolved, pins, path());
-        ended.finished.covered = Some(Box::new(report.coverage.to_wire(&report.stop, resolved.words())));
+        let mut settings = resolved.words();
+        if resolved.config.inconclusive == Some(Inconclusive::Deny) {
+            // Some doubts only show when shards are merged.
+            settings.insert("inconclusive".to_owned(), "deny".to_owned());
+        }
+        ended.finished.covered = Some(Box::new(report.coverage.to_wire(&report.stop, settings)));
         ended
     }
 
@@ -332,6 +339,7 @@ impl Run<'_, '_> {
             return self.nondeterministic(&what, place.map(|place| format!("at {place}")), None);
         }
         let how = format!("{} by {}", report.sentences(), report.coverage.mode.name());
+        self.save_notes(&failure.trace, &failure.story);
         let text = self.tell(failure, &how, path, pins);
         // A pin that fails in this way has shown its schedule already.
         if expect == Expect::Fail || !pins.lead_to(&failure.violation) {
@@ -363,10 +371,15 @@ impl Run<'_, '_> {
         saved.map_err(|error| self.warn(error.to_string())).is_ok()
     }
 
+    /// Saves what `cargo delay show` adds to a trace. It works without, so an error does not matter.
+    pub(super) fn save_notes(&self, trace: &Trace, story: &Story) {
+        let _ = story.notes().save(&self.trace_file().with_file_name(""), trace);
+    }
+
     /// Tells cargo-delay of a failure, saved in the file `path`; returns the report.
     pub(super) fn tell(&self, failure: &Failure, how: &str, path: Option<&Path>, pins: &Pins) -> String {
         let replay = path.map(|path| format!("cargo delay replay {}", self.shown(path)));
-        let mut report = failure::report(failure, how, replay.as_deref());
+        let mut report = failure::report_within(schedule::columns(), failure, how, replay.as_deref());
         if let Some(path) = path.filter(|_| pins.lack(&failure.violation)) {
             report.extend(["keep it with:   cargo delay pin ", &self.shown(path), "\n"]);
         }

@@ -4,7 +4,10 @@
 
 use crate::{
     ids::{Object, Process},
-    trace::event::{Subject, is_users},
+    trace::{
+        event::{Subject, is_users},
+        notes::MonitorState,
+    },
     world::op::Site,
 };
 use std::{cell::Cell, collections::BTreeMap, path::Path};
@@ -16,6 +19,11 @@ pub(super) struct Aliases {
     pub(super) objects: BTreeMap<Object, String>,
     /// What the text of the event being recorded has named.
     pub(super) mentioned: Cell<Subject>,
+    /// Where a task awaits the handle that was created at a site.
+    pub(super) awaited: BTreeMap<(Process, Site), Site>,
+    /// The user's `await`s that are being polled, innermost last.
+    pub(super) awaits: Vec<(Process, Site)>,
+    pub(super) monitors: Vec<MonitorState>,
     uses: BTreeMap<String, u32>,
 }
 

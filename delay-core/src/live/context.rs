@@ -153,6 +153,7 @@ impl Context {
 
     #[cold]
     pub(crate) fn record_text(&mut self, process: Process, site: Site, text: String) {
+        let (site, text) = self.narrated(process, site, text);
         let process = self.labels.process(&self.world, process);
         let (step, now) = (self.world.choices(), self.world.now());
         if let Some(events) = &mut self.recorder {

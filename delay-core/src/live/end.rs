@@ -167,7 +167,7 @@ impl Live<'_> {
             Wait {
                 process: labels.process(world, *process),
                 ops: pending.iter().map(|pending| labels.op(world, pending.op)).collect(),
-                sites: pending.iter().map(|pending| place(pending.site)).collect(),
+                sites: pending.iter().map(|pending| place(labels.awaited_at(*process, pending.site))).collect(),
             }
         })
         .collect()

@@ -28,7 +28,7 @@ pub(crate) struct Labels {
     /// Where the object that is being created was asked for.
     pub(crate) creation: Option<Site>,
     /// Present while executions are narrated.
-    aliases: Option<Box<Aliases>>,
+    pub(super) aliases: Option<Box<Aliases>>,
 }
 
 impl Labels {
@@ -39,6 +39,11 @@ impl Labels {
     #[inline]
     pub(crate) fn is_narrated(&self) -> bool {
         self.aliases.is_some()
+    }
+
+    /// Where `process` awaits what was created at `site`, if that is known; else `site`.
+    pub(super) fn awaited_at(&self, process: Process, site: Site) -> Site {
+        self.aliases.as_ref().and_then(|aliases| aliases.awaited.get(&(process, site)).copied()).unwrap_or(site)
     }
 
     /// What was named since the last event. Each event names its subject, so no op has to pass it as well.

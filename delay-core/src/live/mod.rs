@@ -18,7 +18,7 @@ mod interrupted;
 mod labels;
 mod lasso;
 mod learning;
-mod narrate;
+pub(crate) mod narrate;
 pub(crate) mod native;
 mod nodes;
 pub(crate) mod observed;

@@ -29,3 +29,6 @@ pub const REQUEST_ENV: &str = "CARGO_DELAY_REQUEST";
 
 /// Names the file to which a test appends its [`Envelope`]s, one JSON value a line.
 pub const EVENTS_ENV: &str = "CARGO_DELAY_EVENTS";
+
+/// Set if the test has taken the place of `cargo delay replay`. After stepping it then exits with the command's exit codes.
+pub const ATTACHED_ENV: &str = "CARGO_DELAY_ATTACHED";

@@ -1,6 +1,6 @@
 //! Aligns the events of a growing execution with those of a trace: an edit distance, computed one event at a time.
 
-use crate::trace::Line;
+use crate::trace::{Line, action};
 use std::collections::BTreeSet;
 
 /// The cost of an event that the trace does not have.
@@ -38,7 +38,7 @@ impl<'t> Wanted<'t> {
     pub(super) fn advance(&self, alignments: &[Alignment], event: &Line) -> Vec<Alignment> {
         let mut all = Vec::new();
         for from in alignments {
-            let mut added = if event.process == "faults" { UNREACHED } else { ADDED };
+            let mut added = if event.process == action::FAULTS { UNREACHED } else { ADDED };
             for (at, line) in self.lines.iter().enumerate().skip(from.next).take(SKIPS_MAX) {
                 let Some(distance) = self.distance(line, event) else { continue };
                 if distance == 0 {
@@ -67,7 +67,7 @@ impl<'t> Wanted<'t> {
 
     /// How much two events differ, or `None` if their verbs do. Edits change values and names.
     fn distance(&self, then: &Line, now: &Line) -> Option<usize> {
-        if then.text.split(' ').next() != now.text.split(' ').next() {
+        if action::verb(&then.text) != action::verb(&now.text) {
             return None;
         }
         let who = match now.process.as_str() {

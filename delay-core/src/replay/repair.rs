@@ -16,7 +16,10 @@ use crate::{
         budget::{Meter, Progress},
         cursor::Cursor,
     },
-    trace::{Line, Trace, Verdict},
+    trace::{
+        Line, Trace, Verdict,
+        action::{Action, LOOP},
+    },
 };
 use std::{cmp::Reverse, collections::BTreeMap};
 
@@ -110,7 +113,7 @@ fn close_loop<E: Explorer>(
 
 /// The marks of a loop and a panic belong to the outcome.
 pub(super) fn is_followed(line: &Line) -> bool {
-    line.process != "--" && !line.text.starts_with("panics: ")
+    line.process != LOOP && Action::of(&line.text) != Action::Panics
 }
 
 fn outcome(violation: &str) -> Line {

@@ -7,8 +7,11 @@ use crate::{
     explorer::Explorer,
     live::{Live, Status},
     search::{Deviation, Ran, budget::Meter, run},
-    trace::event::Event,
-    verdict::Violation,
+    trace::{
+        event::Event,
+        notes::{MonitorState, Note, Notes},
+    },
+    verdict::{Violation, place},
     world::split::Splits,
 };
 use std::collections::BTreeSet;
@@ -35,6 +38,8 @@ pub struct Story {
     pub nearest: Option<Neighbour>,
     /// How many executions failed in the search for that one.
     pub failing: u32,
+    /// How the monitors change.
+    pub monitors: Vec<MonitorState>,
 }
 
 /// A deviation, and whether it matters.
@@ -64,8 +69,10 @@ pub enum Ending {
 /// An execution that makes one decision differently and then follows the explorer.
 #[derive(Clone, Debug)]
 pub struct Neighbour {
-    /// The first event of the step that differs.
-    pub instead: Event,
+    /// The step that is decided differently.
+    pub step: u64,
+    /// The first events that read differently: the failing execution's and this one's.
+    pub difference: Option<[Event; 2]>,
     /// `Passes` or `Cut`.
     pub ending: Ending,
 }
@@ -83,7 +90,32 @@ impl Story {
             .filter(|_| live.is_narrated())
             .map(|violation| causes::chain(&events, violation))
             .unwrap_or_default();
-        Self { violation, events, turns: turns.collect(), chain, nearest: None, failing: 0 }
+        Self {
+            violation,
+            events,
+            turns: turns.collect(),
+            chain,
+            nearest: None,
+            failing: 0,
+            monitors: live.monitor_states(),
+        }
+    }
+
+    /// What a diagram needs.
+    pub(crate) fn notes(&self) -> Notes {
+        let note = |(at, event): (usize, &Event)| Note {
+            step: event.step,
+            process: event.process.clone(),
+            text: event.text.clone(),
+            place: event.user_site().map(place),
+            sent: causes::sent_at(&self.events, at),
+        };
+        Notes {
+            violation: self.violation.as_ref().map(Violation::lines).unwrap_or_default(),
+            movers: self.turns.iter().map(|turn| turn.process.clone()).collect(),
+            events: self.events.iter().enumerate().map(note).collect(),
+            monitors: self.monitors.clone(),
+        }
     }
 
     /// Runs the neighbours of the failing execution that `live` has just narrated.
@@ -100,12 +132,43 @@ impl Story {
         // A program that never ends would run to `max_steps` each time.
         live.cut_after(live.world().steps().saturating_mul(4).saturating_add(500));
         let mut trials = Trials { live, explorer, meter, violation, faults, doubts, runs: 0, failures: 0, steps: 0 };
-        self.nearest = trials.nearest(&deviations, length);
+        self.nearest = trials.nearest(&deviations, length, &self.events);
         self.failing = trials.failures;
         for (at, turn) in self.turns.iter_mut().enumerate().rev().take(DEVIATIONS_MAX) {
             turn.without = trials.without(&deviations, at);
         }
+        self.mark_decisions();
     }
+
+    /// Adds the decisions that the failure needs to the chain, which has only followed messages and locks so far.
+    fn mark_decisions(&mut self) {
+        let needed = self.turns.iter().filter(|turn| turn.without.is_some_and(|ending| ending != Ending::FailsAlike));
+        let steps = needed.map(|turn| u64::from(turn.deviation.step) + 1);
+        for step in steps.chain(self.nearest.as_ref().map(|nearest| nearest.step)) {
+            let first = self.events.partition_point(|event| event.step < step);
+            let events = (first..).zip(&self.events[first..]).take_while(|(_, event)| event.step == step);
+            for (at, event) in events.filter(|(at, event)| *at == first || event.is_fault()) {
+                self.chain.insert(at);
+                self.chain.extend(causes::cause(&self.events[..at], event));
+            }
+        }
+    }
+}
+
+/// The first events from `step` on that a reader can tell apart. Messages that read alike are told by when they were sent.
+fn difference(runs: [&[Event]; 2], step: u64) -> Option<[Event; 2]> {
+    (runs[0].partition_point(|event| event.step < step)..runs[0].len().min(runs[1].len())).find_map(|at| {
+        let line = |run: &[Event]| run[at].text.lines().next().unwrap_or_default().to_owned();
+        let [here, there] = runs.map(|run| (&run[at].process, line(run), run[at].user_site().map(place)));
+        if here != there {
+            return Some(runs.map(|run| run[at].clone()));
+        }
+        let [here, there] = runs.map(|run| {
+            let text = format!("{} (sent at step {})", line(run), causes::sent_at(run, at)?);
+            Some(Event { text, ..run[at].clone() })
+        });
+        Some([here?, there?]).filter(|[here, there]| here.text != there.text)
+    })
 }
 
 /// Runs neighbours of one failing execution.
@@ -159,7 +222,7 @@ impl<E: Explorer> Trials<'_, '_, '_, E> {
     }
 
     /// Tries the other choices at the last deviation, which is the likeliest culprit, then at each step from the last.
-    fn nearest(&mut self, deviations: &[Deviation], length: u32) -> Option<Neighbour> {
+    fn nearest(&mut self, deviations: &[Deviation], length: u32, events: &[Event]) -> Option<Neighbour> {
         let last = deviations.last().map(|deviation| deviation.step);
         for step in last.into_iter().chain((0..length).rev().filter(|step| Some(*step) != last)) {
             let (before, rest) = deviations.split_at(deviations.partition_point(|deviation| deviation.step < step));
@@ -172,8 +235,9 @@ impl<E: Explorer> Trials<'_, '_, '_, E> {
                 if let Some(ending @ (Ending::Passes | Ending::Cut(_))) = self.ending()
                     && self.live.world().faults() <= self.faults
                 {
-                    let instead = self.live.events_of_all_steps().into_iter().find(|event| event.step > step.into())?;
-                    return Some(Neighbour { instead, ending });
+                    let step = u64::from(step) + 1;
+                    let difference = difference([events, &self.live.events_of_all_steps()], step);
+                    return Some(Neighbour { step, difference, ending });
                 }
             }
         }

@@ -1,5 +1,6 @@
 //! What happened in an execution, in people's names.
 
+use super::action::{Action, FAULTS};
 use crate::{
     ids::{Message, Object},
     world::{op::Site, store::Store},
@@ -24,6 +25,14 @@ pub struct Event {
 }
 
 impl Event {
+    pub(crate) fn action(&self) -> Action<'_> {
+        Action::of(&self.text)
+    }
+
+    pub(crate) fn is_fault(&self) -> bool {
+        self.process == FAULTS || self.action().node().is_some()
+    }
+
     /// Its site, if that is in the user's code.
     pub(crate) fn user_site(&self) -> Option<Site> {
         self.site.filter(|site| is_users(site))

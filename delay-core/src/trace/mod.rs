@@ -5,14 +5,18 @@
 //!   decisions and what happened in people's names.
 //! - `parse(print(t)) == t` for every trace that keeps the invariants of its fields.
 
+pub mod action;
 mod error;
 pub mod event;
+pub mod notes;
 pub mod pin;
 mod quote;
 mod reader;
+pub mod source;
 pub mod temporary;
 pub mod text;
 mod value;
+pub mod wrap;
 
 use crate::{
     live::{End, Lasso, Waiting},
@@ -82,6 +86,16 @@ pub struct TestName {
     pub krate: String,
     /// Modules and function, joined by `::`.
     pub path: String,
+}
+
+impl TestName {
+    /// The name after its package was renamed, which also renames the package's library.
+    #[must_use]
+    pub fn in_package(&self, package: &str) -> Self {
+        let is_library = self.krate == self.package.replace('-', "_");
+        let krate = if is_library { package.replace('-', "_") } else { self.krate.clone() };
+        Self { package: package.to_owned(), krate, path: self.path.clone() }
+    }
 }
 
 impl fmt::Display for TestName {

@@ -214,7 +214,7 @@ pub(crate) fn file_stem(test: &TestName) -> String {
 }
 
 /// Eight hexadecimal digits that tell texts apart.
-fn digest(text: &str) -> String {
+pub(super) fn digest(text: &str) -> String {
     format!("{:08x}", Fingerprint::of_text(Domain::Content, text).short() >> 32)
 }
 

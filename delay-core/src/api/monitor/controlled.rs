@@ -19,6 +19,7 @@ use std::{
 /// The execution and the number in it; none if there is no room.
 pub(super) fn register<M: Monitor>(monitor: M) -> Option<(u64, usize)> {
     let (state, is_hot) = (monitor.state(), monitor.is_hot());
+    let shown = shown(&monitor);
     // One that is not taken is dropped outside the borrow.
     let mut registered = Some(Registered::new(monitor));
     context::with(|context| {
@@ -27,6 +28,9 @@ pub(super) fn register<M: Monitor>(monitor: M) -> Option<(u64, usize)> {
         }
         context.specifies();
         context.monitors.extend(registered.take());
+        if let Some(shown) = &shown {
+            context.note_monitor(context.monitors.len() - 1, shown);
+        }
         Some((context.execution, context.world.add_monitor(state, is_hot)))
     })
     .flatten()
@@ -83,10 +87,19 @@ pub(super) fn announce<E: fmt::Debug + 'static>(event: &E, site: Site) {
     }
 }
 
+/// A monitor's state in words, if the execution is narrated. It runs the user's code, so the context must not be borrowed.
+fn shown(listener: &dyn Listener) -> Option<String> {
+    context::with(|context| context.labels.is_narrated())?.then(|| listener.shown())
+}
+
 fn tell(index: usize, ear: Tell, mut listener: Box<dyn Listener>, event: &dyn Any) {
     let said = panics::said(|| ear(listener.as_mut(), event));
     let (state, is_hot) = (listener.state(), listener.is_hot());
+    let shown = shown(listener.as_ref());
     context::with(|context| {
+        if let Some(shown) = &shown {
+            context.note_monitor(index, shown);
+        }
         context.world.set_monitor(index, state, is_hot);
         context.monitors[index].listener = Some(listener);
         if let Err(message) = said {

@@ -20,6 +20,9 @@ pub(crate) trait Listener: Send {
     fn on(&mut self, event: &dyn Any) -> Result<(), String>;
     #[cfg(feature = "controlled")]
     fn state(&self) -> Fingerprint;
+    /// What follows its name in a diagram.
+    #[cfg(feature = "controlled")]
+    fn shown(&self) -> String;
     fn is_hot(&self) -> bool;
 }
 
@@ -31,6 +34,12 @@ impl<M: Monitor> Listener for M {
     #[cfg(feature = "controlled")]
     fn state(&self) -> Fingerprint {
         Fingerprint::of_value(Domain::Monitor, self)
+    }
+
+    #[cfg(feature = "controlled")]
+    fn shown(&self) -> String {
+        let hot = if Monitor::is_hot(self) { " (hot)" } else { "" };
+        format!("{hot}: {}", self.state_text().unwrap_or_else(|| super::hashed::text(self)))
     }
 
     fn is_hot(&self) -> bool {

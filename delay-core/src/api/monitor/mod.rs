@@ -7,6 +7,8 @@
 
 #[cfg_attr(not(feature = "controlled"), path = "../plain/monitor.rs")]
 mod controlled;
+#[cfg(feature = "controlled")]
+mod hashed;
 mod installed;
 pub(crate) mod listener;
 
@@ -141,6 +143,12 @@ pub trait Monitor: Hash + Send + 'static {
     /// It must be a function of what takes part in `Hash`.
     fn is_hot(&self) -> bool {
         false
+    }
+
+    /// Its state as `cargo delay show` displays it, such as `Some(format!("{self:?}"))`. By default the diagram lists the values
+    /// that the monitor hashes.
+    fn state_text(&self) -> Option<String> {
+        None
     }
 }
 

@@ -10,6 +10,7 @@ use crate::{
         payload::Payload,
         point::{self, Class},
     },
+    live::narrate::Await,
     world::{
         look::MailboxQuery,
         mailbox::Reception,
@@ -315,10 +316,12 @@ impl<T> Future for Receiver<T> {
     type Output = Result<T, RecvError>;
 
     #[inline]
+    #[track_caller]
     fn poll(self: Pin<&mut Self>, cx: &mut task::Context<'_>) -> Poll<Self::Output> {
         match &mut self.get_mut().inner {
             Side::Controlled(ReceiverCore { core, leaf, over, .. }) => {
                 assert!(!*over, "called after complete");
+                let _await = Await::of(leaf.site());
                 let received = task::ready!(core.poll_receive(leaf, cx));
                 *over = true;
                 Poll::Ready(received.ok_or(RecvError(())))

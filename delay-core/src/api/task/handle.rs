@@ -9,7 +9,7 @@ use crate::{
         point::{self, Class},
     },
     ids::Process,
-    live::context,
+    live::{context, narrate::Await},
     world::op::{Op, Site},
 };
 use std::{
@@ -209,9 +209,13 @@ impl<T> JoinHandle<T> {
 impl<T> Future for JoinHandle<T> {
     type Output = Result<T, JoinError>;
 
+    #[track_caller]
     fn poll(self: Pin<&mut Self>, cx: &mut task::Context<'_>) -> Poll<Self::Output> {
         match &mut self.get_mut().inner {
-            Side::Controlled(joining) => joining.poll(cx),
+            Side::Controlled(joining) => {
+                let _await = Await::of(joining.site());
+                joining.poll(cx)
+            }
             Side::Tokio(handle) => Pin::new(handle).poll(cx).map_err(JoinError::from_tokio),
         }
     }

@@ -3,7 +3,7 @@
 use super::{Duration, Instant, Sleep, sleep, sleep_until};
 use crate::{
     api::race::{Order, Round},
-    live::context,
+    live::{context, narrate::Await},
 };
 use std::{
     future::{Future, IntoFuture},
@@ -123,10 +123,12 @@ impl<F> Timeout<F> {
 impl<F: Future> Future for Timeout<F> {
     type Output = Result<F::Output, Elapsed>;
 
+    #[track_caller]
     fn poll(self: Pin<&mut Self>, cx: &mut task::Context<'_>) -> Poll<Self::Output> {
         match self.project().inner.project() {
             // The future first: one that is ready at the deadline has made it.
             InnerPinned::Virtual { future, timer } => {
+                let _await = Await::around();
                 let mut round = Round::new(Order::Timeout);
                 match round.poll(|| future.poll(cx)) {
                     Poll::Ready(output) => Poll::Ready(Ok(output)),

@@ -3,7 +3,6 @@
 //! They record executions of their own, outside the search. The search skips states that it has seen and replays steps without
 //! running user code, so it cannot count executions.
 
-mod outcome;
 mod reach;
 mod repeat;
 mod sampler;

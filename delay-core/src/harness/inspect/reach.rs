@@ -1,13 +1,16 @@
 //! Counts the operations in recorded executions, by line of code and by task.
 
-use super::{outcome, sampler::Sampler};
+use super::sampler::Sampler;
 use crate::{
     coverage::{count, grouped},
     explorer::Explorer,
     live::Status,
     protocol::{Reach, ReachedLine},
     search::Deviation,
-    trace::event::is_users,
+    trace::{
+        action::{self, Action},
+        event::is_users,
+    },
     verdict::place,
     world::op::Site,
 };
@@ -43,9 +46,9 @@ impl Tally {
         let key = |site: Site| is_users(site).then(|| (site.file(), site.line()));
         let mut outcomes: BTreeMap<_, BTreeSet<_>> =
             sampler.waits.iter().filter_map(|site| Some((key(site)?, BTreeSet::new()))).collect();
-        for event in sampler.live.events().iter().filter(|event| !event.text.starts_with("waits for")) {
+        for event in sampler.live.events().iter().filter(|event| event.action() != Action::Waits) {
             if let Some(key) = event.site.and_then(key) {
-                outcomes.entry(key).or_default().insert(outcome::of(&event.text));
+                outcomes.entry(key).or_default().insert(action::outcome(&event.text));
             }
         }
         for (key, outcomes) in outcomes {
@@ -118,12 +121,12 @@ pub(super) fn only_failures<E: Explorer>(mut sampler: Sampler<'_, '_, E>) -> Opt
     let mut executions = 1;
     loop {
         for event in sampler.live.events() {
-            match (outcome::of(&event.text), event.site) {
-                (Ok(outcome::SENT | outcome::RECEIVED | "changes" | "sees a change"), _) => {
+            match (action::outcome(&event.text), event.site) {
+                _ if action::communicates(&event.text) => {
                     cleared.insert(event.process.clone());
                 }
-                (Err(failure @ (outcome::REFUSED | outcome::CLOSED)), Some(site)) => {
-                    let key = (failure == outcome::CLOSED, event.process.clone());
+                (Err(failure @ (action::REFUSED | action::CLOSED)), Some(site)) => {
+                    let key = (failure == action::CLOSED, event.process.clone());
                     failed.entry(key).or_insert_with(|| format!("{} at {}", event.text, place(site)));
                 }
                 _ => {}

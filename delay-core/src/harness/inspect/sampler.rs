@@ -89,7 +89,10 @@ impl<'s, 'b, E: Explorer> Sampler<'s, 'b, E> {
         loop {
             let world = self.live.world();
             let tasks = world.processes().iter().filter(|it| !it.is_environment() && world.is_live(**it));
-            self.waits.extend(tasks.flat_map(|task| world.process(*task).waiting()).map(|pending| pending.site));
+            for task in tasks {
+                self.waits
+                    .extend(world.process(*task).waiting().map(|pending| self.live.awaited_at(*task, pending.site)));
+            }
             self.steps += 1;
             if self.meter.tick(|| Progress { steps: self.steps, ..Progress::default() }).is_some() {
                 return None;

@@ -19,9 +19,12 @@ pub(in crate::live) fn watch_waits() {
 /// Stops this thread in the debugger, and returns whether one is attached.
 pub(crate) fn break_into_debugger() -> bool {
     let status = std::fs::read_to_string("/proc/self/status").unwrap_or_default();
-    let is_traced = status.lines().any(|line| line.strip_prefix("TracerPid:").is_some_and(|id| id.trim() != "0"));
+    let tracer = status.lines().find_map(|line| line.strip_prefix("TracerPid:")).unwrap_or_default().trim();
+    let name = std::fs::read_to_string(format!("/proc/{tracer}/comm")).unwrap_or_default();
+    // Other tracers, such as strace, pass the signal on, and it kills the process.
+    let is_debugged = name.contains("gdb") || name.contains("lldb");
     // SAFETY: `raise` has no preconditions.
-    is_traced && unsafe { libc::raise(libc::SIGTRAP) } == 0
+    is_debugged && unsafe { libc::raise(libc::SIGTRAP) } == 0
 }
 
 /// # Safety
