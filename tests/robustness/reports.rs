@@ -137,8 +137,7 @@ fn a_fault_is_shown_however_early_it_was() {
         }
         assert_eq!(sum, 3);
     });
-    assert_says(&report, &[".. steps 1 to 2: 2 events not shown", "faults duplicates 1"]);
-    assert!(report.lines().any(|line| line.starts_with('>') && line.contains("faults duplicates")), "{report}");
+    assert_says(&report, &["> 1 main sends 1", "> 3 faults duplicates 1", ".. steps 6 to 56: 51 events not shown"]);
 }
 
 #[test]

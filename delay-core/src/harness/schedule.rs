@@ -4,9 +4,8 @@ use crate::{
     coverage::count,
     replay::story::{Ending, Story, Turn},
     trace::{event::Event, wrap::wrap},
-    verdict::place,
 };
-use std::{ffi::OsStr, fmt::Write as _, path::Path, time::Duration};
+use std::{collections::BTreeMap, ffi::OsStr, fmt::Write as _, path::Path, time::Duration};
 
 /// Only this many events at the end are shown in full.
 const EVENTS_MAX: usize = 200;
@@ -23,6 +22,8 @@ pub(super) struct Table<'s> {
     what: usize,
     when: usize,
     columns: usize,
+    /// How each source file is written.
+    files: BTreeMap<&'static str, &'static str>,
 }
 
 /// Why an event may be left out.
@@ -38,10 +39,32 @@ impl<'s> Table<'s> {
         let widest = |width: fn(&Event) -> usize| story.events.iter().map(width).max().unwrap_or(0);
         let who = widest(|event| width(&event.process)).min(24);
         let when = widest(|event| if event.now == 0 { 0 } else { width(&time(event)) + 2 });
-        let site = widest(|event| event.user_site().map_or(0, |site| width(&place(site))));
         let what = widest(|event| event.user_site().and(event.text.lines().next()).map_or(0, width));
-        let room = columns.saturating_sub(MARGIN + who + 4 + when + site);
-        Self { story, who, what: what.min(60).min(room), when, columns }
+        let sites = story.events.iter().filter_map(Event::user_site);
+        let files = sites.map(|site| (site.file(), site.file())).collect();
+        let mut table = Self { story, who, what: what.min(60), when, columns, files };
+        // Editors can open a whole path, so it stays unless it takes much room that the events need.
+        if table.room() < table.what && table.files.keys().any(|file| width(file) > columns / 5) {
+            table.files = table.files.keys().map(|file| (*file, table.shortest(file))).collect();
+        }
+        Self { what: table.what.min(table.room()), ..table }
+    }
+
+    /// What the other columns leave for the text.
+    fn room(&self) -> usize {
+        let place = self.story.events.iter().map(|event| width(&self.place(event))).max().unwrap_or(0);
+        self.columns.saturating_sub(MARGIN + self.who + 4 + self.when + place)
+    }
+
+    /// The shortest end of a path that tells it from the other files.
+    fn shortest(&self, file: &'static str) -> &'static str {
+        let is_unique = |end: &str| self.files.keys().all(|other| *other == file || !Path::new(other).ends_with(end));
+        let mut ends = file.rmatch_indices(['/', '\\']).map(|(at, _)| &file[at + 1..]);
+        ends.find(|end| *end != "mod.rs" && is_unique(end)).unwrap_or(file)
+    }
+
+    fn place(&self, event: &Event) -> String {
+        event.user_site().map(|site| format!("{}:{}", self.files[site.file()], site.line())).unwrap_or_default()
     }
 
     /// The schedule of a report.
@@ -114,7 +137,7 @@ impl<'s> Table<'s> {
 
     /// Writes one event, with its time unless that is `shown_time`.
     fn row(&self, text: &mut String, at: usize, shown_time: u64) {
-        let Self { story, who, what, when, columns } = *self;
+        let Self { story, who, what, when, columns, files: _ } = *self;
         if let Some(Turn { deviation, process, without }) = self.turn(at) {
             let matters = match without {
                 None => String::new(),
@@ -132,7 +155,7 @@ impl<'s> Table<'s> {
         let mark = if story.chain.contains(&at) { '>' } else { ' ' };
         let step = if event.step == 0 { String::new() } else { event.step.to_string() };
         let time = if event.now == shown_time { String::new() } else { time(event) };
-        let site = event.user_site().map(place).unwrap_or_default();
+        let site = self.place(event);
         let mut lines = event.text.lines();
         let first = lines.next().unwrap_or_default();
         let head = format!("{mark} {step:>4}  {:<who$}  ", event.process);
@@ -182,4 +205,37 @@ fn dependency(file: &str) -> Option<&OsStr> {
     let sources =
         Path::new(file).ancestors().find(|directory| directory.is_absolute() && directory.ends_with("src"))?;
     sources.parent()?.file_name()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::trace::event::Subject;
+    use std::collections::BTreeSet;
+
+    #[test]
+    fn long_texts_are_wrapped_and_long_paths_shortened() {
+        let event = Event {
+            step: 1,
+            now: 5,
+            process: "main".into(),
+            text: "word ".repeat(40),
+            site: None,
+            subject: Subject::default(),
+        };
+        let story = Story {
+            violation: None,
+            events: vec![event],
+            turns: Vec::new(),
+            chain: BTreeSet::new(),
+            nearest: None,
+            failing: 0,
+            monitors: Vec::new(),
+        };
+        let files = ["src/a/net.rs", "src/b/net.rs", "src/a/mod.rs", "tests/subnet.rs"];
+        let table = Table { files: files.map(|file| (file, file)).into(), ..Table::of(&story, 80) };
+        assert_eq!(files.map(|file| table.shortest(file)), ["a/net.rs", "b/net.rs", "a/mod.rs", "subnet.rs"]);
+        let text = table.folded();
+        assert!(text.lines().all(|line| line.len() <= 80) && text.matches("word").count() == 40, "{text}");
+    }
 }

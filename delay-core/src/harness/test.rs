@@ -402,7 +402,9 @@ impl Run<'_, '_> {
     /// `target/delay/<package>/<crate>__<test>.trace`.
     pub(super) fn trace_file(&self) -> PathBuf {
         let exe = env::current_exe().unwrap_or_default();
-        let target = exe.ancestors().find(|dir| dir.join("CACHEDIR.TAG").exists());
+        // Cargo tags the directory only if it has created it.
+        let target =
+            exe.ancestors().find(|dir| ["CACHEDIR.TAG", ".rustc_info.json"].iter().any(|file| dir.join(file).exists()));
         let target = target.map_or_else(|| self.manifest_dir.join("target"), Path::to_path_buf);
         let file = format!("{}.trace", pin::file_stem(&self.name));
         target.join("delay").join(&self.name.package).join(file)

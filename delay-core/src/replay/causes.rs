@@ -18,8 +18,12 @@ const DISTANCE_MAX: usize = 1_000;
 pub(super) fn chain(events: &[Event], violation: &Violation) -> BTreeSet<usize> {
     let last_of = |process: &str| events.iter().rposition(|event| event.process == process);
     let ends: Vec<usize> = match violation {
+        // The task goes on to the end of its step.
+        Violation::Monitor { process, .. } => {
+            let is_announcement = |event: &Event| event.process == *process && event.action() == Action::Announces;
+            events.iter().rposition(is_announcement).into_iter().collect()
+        }
         Violation::Panic { process, .. }
-        | Violation::Monitor { process, .. }
         | Violation::Invariant { process, .. }
         | Violation::Unhandled { process, .. } => last_of(process).into_iter().collect(),
         Violation::Error { .. } => last_of("main").into_iter().collect(),
