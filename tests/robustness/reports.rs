@@ -173,7 +173,7 @@ fn the_events_of_a_dependency_are_folded() {
 fn a_deadlock_points_to_the_await() {
     let line = line!() + 3;
     let checked = Checker::new().check(async || {
-        let (_tx, rx) = delay::sync::oneshot::channel::<()>();
+        let (_tx, rx) = sync::oneshot::channel::<()>();
         rx.await.unwrap();
     });
     assert_says(&failure::report(&checked.failure.unwrap(), "", None), &[&format!(", at {}:{line}\n", file!())]);

@@ -425,7 +425,7 @@ mod tests {
             terminal.finish(&tests, &Summary { meant: 4, passed: 3, expected: 1, ..Summary::default() }, Duration::ZERO)
         };
         let text = text_of(show, Verbosity::Normal);
-        assert!(text.lines().all(|line| console::measure_text_width(line) <= COLUMNS), "{text}");
+        assert!(text.lines().all(|line| measure_text_width(line) <= COLUMNS), "{text}");
         insta::assert_snapshot!("large", text);
     }
 
