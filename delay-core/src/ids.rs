@@ -22,6 +22,7 @@ impl Process {
     pub const FAULTS: Self = Self(u32::MAX - 1);
 
     /// The id with this index.
+    #[inline]
     #[must_use]
     pub const fn new(index: u32) -> Self {
         Self(index)
@@ -46,12 +47,14 @@ impl Process {
     }
 
     /// Index into tables kept per process.
+    #[inline]
     #[must_use]
     pub const fn index(self) -> usize {
         self.0 as usize
     }
 
     /// The number behind the id.
+    #[inline]
     #[must_use]
     pub const fn number(self) -> u32 {
         self.0
@@ -74,12 +77,14 @@ pub struct Object(u32);
 
 impl Object {
     /// The id with this index.
+    #[inline]
     #[must_use]
     pub const fn new(index: u32) -> Self {
         Self(index)
     }
 
     /// Index into tables kept per object.
+    #[inline]
     #[must_use]
     pub const fn index(self) -> usize {
         self.0 as usize
@@ -96,6 +101,7 @@ pub struct Slot(pub u32);
 
 impl Slot {
     /// Index into the op table of its process.
+    #[inline]
     #[must_use]
     pub const fn index(self) -> usize {
         self.0 as usize

@@ -244,3 +244,13 @@ fn a_select_of_another_crate_is_learnt_in_either_order() {
         });
     }
 }
+
+#[test]
+fn a_send_that_waits_for_ever_could_have_come_first() {
+    finds(&CHECKER.search_from(&delay_core::world::split::Splits::NONE), "Full", || async {
+        let (sender, _receiver) = mpsc::channel(1);
+        let other = sender.clone();
+        task::spawn(async move { other.send(()).await });
+        sender.try_send(()).expect("there is room");
+    });
+}

@@ -5,7 +5,7 @@ use crate::{
     reference::outcomes,
     run::Run,
 };
-use delay::{Checker, Execution, Flavor, Report, Time, time};
+use delay::{Checker, Execution, Flavor, Reduction, Report, Time, time};
 use delay_core::world::split::Splits;
 use std::{collections::BTreeSet, env, ops::Range, sync::Mutex, time::Duration};
 
@@ -101,6 +101,18 @@ fn learned_execution_visits_the_same() {
             )
         });
         if live == learned { Ok(()) } else { Err(format!("{live:?} live, {learned:?} learned")) }
+    });
+}
+
+#[test]
+fn movers_lead_to_the_same_ends() {
+    each(40, |program| {
+        let search = SEARCH.execution(Execution::Learned).as_if_large();
+        let [all, some] = [search.reduction(Reduction::None), search].map(|search| {
+            let report = check(&search, program, |_| ());
+            (report.coverage.end_states, report.stop)
+        });
+        if all == some { Ok(()) } else { Err(format!("{all:?} in all orders, {some:?} with movers")) }
     });
 }
 

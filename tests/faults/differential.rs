@@ -226,6 +226,8 @@ fn what_can_happen_does_not_depend_on_how_it_is_searched() {
                 assert_eq!(found, expected, "program {number} with {granularity:?} and {explorer}: {program:?}");
             }
         }
+        let moved = outcomes(&program, Checker::new().granularity(coarsest).as_if_large(), false);
+        assert_eq!(moved.as_ref(), Some(&expected), "program {number} with movers: {program:?}");
         if let Some(found) = outcomes(&program, Checker::new(), true) {
             looked_at += 1;
             assert_eq!(found, expected, "program {number} when somebody looks: {program:?}");

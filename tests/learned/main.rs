@@ -3,6 +3,7 @@
 mod beyond;
 mod handles;
 mod invariants;
+mod movers;
 mod programs;
 mod random_programs;
 mod shared_programs;

@@ -57,6 +57,11 @@ pub struct Coverage {
     pub cut_after: Option<u32>,
     /// Executions that were sampled beside the search, if it did not end or one of them failed.
     pub probed: u64,
+    /// Independent steps were made in one order only.
+    pub has_movers: bool,
+    /// Distinct states in which executions ended, where a test compares searches by them.
+    #[cfg(feature = "test-hooks")]
+    pub end_states: u64,
     /// States visited.
     pub states: u64,
     /// States visited when each delay bound was completed.
@@ -103,6 +108,9 @@ impl Coverage {
             truncated: 0,
             cut_after: None,
             probed: 0,
+            has_movers: false,
+            #[cfg(feature = "test-hooks")]
+            end_states: 0,
             states: 0,
             states_per_bound: Vec::new(),
             transitions: 0,
@@ -140,6 +148,11 @@ impl Coverage {
         self.longest = self.longest.max(other.longest);
         self.choices = self.choices.max(other.choices);
         self.met_choice |= other.met_choice;
+        self.has_movers |= other.has_movers;
+        #[cfg(feature = "test-hooks")]
+        {
+            self.end_states += other.end_states;
+        }
         for stratum in &other.strata {
             self.stratum(stratum.delays, stratum.samples, stratum.exact);
         }
@@ -217,6 +230,9 @@ impl Coverage {
             (_, Cache::Off) => count(self.executions, "execution"),
             (_, Cache::State | Cache::StateExplorer) => count(self.states, "state"),
         };
+        if self.has_movers && self.probed == 0 {
+            return format!("found after {visited}");
+        }
         if self.probed > 0 {
             return format!("found in a sample after {visited}");
         }
@@ -270,10 +286,11 @@ impl Coverage {
 
     /// What states were counted up to.
     fn up_to_copies(&self) -> String {
-        match &self.totals.copies {
+        let copies = match &self.totals.copies {
             Some(Alike { count, apart: None }) => format!(" up to which of {count} identical tasks is which"),
             _ => String::new(),
-        }
+        };
+        if self.has_movers { copies + ", independent steps in one order" } else { copies }
     }
 
     /// Of executions that differ only in the order of independent steps, one stands for all: they are a class.

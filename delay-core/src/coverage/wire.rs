@@ -111,9 +111,12 @@ impl Coverage {
             part,
             shared,
             unmet: covered.unmet,
-            // Shards and saved searches do neither.
+            // Shards and saved searches do none of this.
             cut_after: None,
             probed: 0,
+            has_movers: false,
+            #[cfg(feature = "test-hooks")]
+            end_states: 0,
             max_delays,
             reduction,
             asleep: covered.asleep,

@@ -64,7 +64,7 @@ impl<R> Checker<R> {
     #[must_use]
     pub const fn mode(mut self, mode: Mode) -> Self {
         self.config.mode = mode;
-        self.config.has_mode = true;
+        self.config.plan.samples = false;
         self
     }
 
@@ -130,6 +130,7 @@ impl<R> Checker<R> {
     #[must_use]
     pub const fn reduction(mut self, reduction: Reduction) -> Self {
         self.config.reduction = reduction;
+        self.config.plan.movers = false;
         self
     }
 
@@ -280,6 +281,15 @@ impl<R> Checker<R> {
     #[must_use]
     pub const fn search_from(mut self, splits: &'static crate::world::split::Splits) -> Self {
         self.config.first_splits = Some(splits);
+        self
+    }
+
+    /// Treats the program as a large one, so that movers are made at once: for this repository's own tests.
+    #[doc(hidden)]
+    #[cfg(feature = "test-hooks")]
+    #[must_use]
+    pub const fn as_if_large(mut self) -> Self {
+        self.config.plan.small_states = 0;
         self
     }
 

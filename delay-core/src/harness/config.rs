@@ -12,7 +12,7 @@ use crate::{
     live::{End, Options, Waiting},
     numbers,
     protocol::{INCONCLUSIVE, JOBS_MAX, MODES, Overrides, REDUCTIONS, shard},
-    search::{Cache, Delta, Execution, Fingerprints, Mode, Reduction, Settings, Shard, budget::Limits},
+    search::{Cache, Delta, Execution, Fingerprints, Mode, Plan, Reduction, Settings, Shard, budget::Limits},
     world::{
         Clocks, Granularity,
         fault::{Faults, Time},
@@ -48,8 +48,7 @@ pub(super) struct Config {
     pub(super) explorer: &'static str,
     pub(super) seed: u64,
     pub(super) mode: Mode,
-    /// The mode was asked for.
-    pub(super) has_mode: bool,
+    pub(super) plan: Plan,
     pub(super) max_delays: Option<u32>,
     pub(super) delta: Delta,
     pub(super) max_steps: u32,
@@ -90,7 +89,7 @@ impl Config {
         explorer: "rtc",
         seed: 0,
         mode: Mode::Ses,
-        has_mode: false,
+        plan: Plan::DEFAULT,
         max_delays: None,
         delta: Delta::Rising,
         max_steps: limits::STEPS_DEFAULT,
@@ -193,10 +192,10 @@ impl Resolved {
             self.explorer.clone_from(explorer);
         }
         if let Some(mode) = mode {
-            (config.mode, config.has_mode) = (parse_mode(mode)?, true);
+            (config.mode, config.plan.samples) = (parse_mode(mode)?, false);
         }
         if let Some(reduction) = reduction {
-            config.reduction = parse_reduction(reduction)?;
+            (config.reduction, config.plan.movers) = (parse_reduction(reduction)?, false);
         }
         config.max_delays = max_delays.or(config.max_delays);
         config.seed = seed.unwrap_or(config.seed);
@@ -255,7 +254,7 @@ impl Resolved {
         Settings {
             divides: true,
             depth_max: u32::MAX,
-            also_samples: !self.config.has_mode,
+            plan: self.config.plan,
             mode,
             max_delays,
             delta,

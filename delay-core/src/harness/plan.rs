@@ -3,19 +3,20 @@
 use super::{Failure, session::Session};
 use crate::{
     explorer::Explorer,
-    limits,
+    live::End,
     search::{
-        Cache, Execution, Mode, Outcome, Reduction, Stop,
+        Cache, Execution, Mode, Outcome, Reduction, Settings, Stop,
         budget::{Budget, Limits},
         deepen,
         saved::Saved,
         scout::{self, Probe},
     },
-    world::split::Splits,
+    verdict::Violation,
+    world::{Granularity, split::Splits},
 };
 
-/// A search with more states than this lets a short probe go first.
-const SMALL_STATES_MAX: u64 = 1 << 14;
+/// After a failure with needless delays, a search for one with few visits this many states more than it took to find it.
+const PLAIN_STATES: u64 = 1 << 16;
 
 /// Percent of the time after which the search gives way to samples, and these to samples with a step for every operation.
 const SEARCH_PERCENT: u32 = 80;
@@ -32,36 +33,62 @@ impl<'s> Session<'s, '_> {
     /// One search under the present assumptions.
     pub(super) fn search_by_size<E: Explorer>(&self, explorer: &E, from: Option<Saved>, size: &mut Size) -> Outcome {
         if !self.may_begin_anew() {
-            return self.search(explorer, from, self.budget);
+            return self.search(explorer, from);
         }
-        let deepens = self.program.options.max_steps > limits::LONG_STEPS && self.settings.max_delays != Some(0);
-        let mut search = |budget: &Budget<'_>| {
-            if deepens {
-                deepen::search(self.program, explorer, &self.settings, budget, &mut size.has_long_executions)
-            } else {
-                self.search(explorer, None, budget)
-            }
+        let budget = self.until(if self.also_samples() { SEARCH_PERCENT } else { 100 });
+        let plain = self.settings.with_movers(false);
+        let alone = Settings { jobs: 1, ..plain };
+        let takes_movers = self.takes_movers();
+        if !takes_movers && !self.also_samples() || budget.states_max() <= plain.plan.small_states {
+            return self.deepen(explorer, &plain, &budget, size);
+        }
+        let up_to = |states: u64| {
+            budget.with_limits(Limits { states: Some(states.min(budget.states_max())), ..budget.limits() })
         };
-        if !self.also_samples() {
-            return search(self.budget);
+        let mut small = None;
+        if !size.has_many_states && plain.plan.small_states > 0 {
+            let outcome = self.deepen(explorer, &alone, &up_to(plain.plan.small_states), size);
+            if outcome.stop != Stop::States {
+                return outcome;
+            }
+            size.has_many_states = true;
+            small = Some(outcome);
         }
-        let budget = self.until(SEARCH_PERCENT);
-        if size.has_many_states || budget.states_max() <= SMALL_STATES_MAX {
-            return search(&budget);
-        }
-        let mut small = search(&budget.with_limits(Limits { states: Some(SMALL_STATES_MAX), ..budget.limits() }));
-        if small.stop != Stop::States {
-            return small;
-        }
-        size.has_many_states = true;
-        let found = scout::probe(self.program, explorer, &self.settings, &budget, (Probe::Short, &mut small.coverage));
-        if let Some(finding) = found {
-            small.coverage.probed += 1;
-            return Outcome { stop: Stop::Found(finding), ..small };
-        }
-        let large = search(&budget);
-        let is_behind = large.stop == Stop::Time && large.coverage.states < small.coverage.states;
-        if is_behind { Outcome { stop: Stop::Time, ..small } } else { large }
+        let sampled =
+            small.clone().filter(|_| self.also_samples()).and_then(|small| self.sample_first(explorer, small, &budget));
+        let large = sampled.unwrap_or_else(|| self.deepen(explorer, &plain.with_movers(takes_movers), &budget, size));
+        let is_failure = |outcome: &Outcome| matches!(&outcome.stop, Stop::Found(finding) if !matches!(finding.violation, Violation::Premises(_)));
+        let coverage = &large.coverage;
+        let better =
+            if is_failure(&large) && (coverage.has_movers || coverage.probed > 0) && plain.plan.small_states > 0 {
+                Some(self.deepen(explorer, &alone, &up_to(coverage.states + PLAIN_STATES), size)).filter(is_failure)
+            } else {
+                let is_ahead = |small: &Outcome| large.stop == Stop::Time && small.coverage.states > coverage.states;
+                small.filter(is_ahead).map(|small| Outcome { stop: Stop::Time, ..small })
+            };
+        better.unwrap_or(large)
+    }
+
+    fn deepen<E: Explorer>(&self, explorer: &E, settings: &Settings, budget: &Budget<'_>, size: &mut Size) -> Outcome {
+        deepen::search(self.program, explorer, settings, budget, &mut size.has_long_executions)
+    }
+
+    fn sample_first<E: Explorer>(&self, explorer: &E, mut small: Outcome, budget: &Budget<'_>) -> Option<Outcome> {
+        let finding =
+            scout::probe(self.program, explorer, &self.settings, budget, (Probe::Short, &mut small.coverage))?;
+        small.coverage.probed += 1;
+        Some(Outcome { stop: Stop::Found(finding), ..small })
+    }
+
+    /// Movers change what a delay is, rest on the state cache, and could come after the end of the body.
+    fn takes_movers(&self) -> bool {
+        let (settings, options) = (&self.settings, &self.program.options);
+        settings.plan.movers
+            && settings.max_delays.is_none()
+            && (settings.cache, settings.execution) == (Cache::State, Execution::Learned)
+            && options.granularity != Granularity::Op
+            && options.end == End::Quiescent
+            && (!self.is_hooked() || settings.plan.small_states == 0)
     }
 
     /// Whether this is plain SES that no file or other shard depends on.
@@ -75,7 +102,7 @@ impl<'s> Session<'s, '_> {
 
     fn also_samples(&self) -> bool {
         let settings = &self.settings;
-        settings.also_samples
+        settings.plan.samples
             && settings.max_delays.is_none()
             && settings.execution == Execution::Learned
             && self.may_begin_anew()

@@ -176,7 +176,7 @@ impl<'b> Session<'_, 'b> {
         Report { coverage: outcome.coverage, stop: outcome.stop, failure: Some(failure) }
     }
 
-    pub(super) fn search<E: Explorer>(&self, explorer: &E, from: Option<Saved>, budget: &Budget<'_>) -> Outcome {
+    pub(super) fn search<E: Explorer>(&self, explorer: &E, from: Option<Saved>) -> Outcome {
         let assumptions = Assumptions { premises: self.program.options.premises, splits: self.program.options.splits };
         let save = |saved: &Saved| {
             if let Some(checkpoint) = self.checkpoint {
@@ -187,7 +187,7 @@ impl<'b> Session<'_, 'b> {
             Some(checkpoint) => Keep::by(&save, checkpoint.every, from),
             None => Keep::nowhere(),
         };
-        search::search(self.program, explorer, &self.settings, budget, &keep)
+        search::search(self.program, explorer, &self.settings.with_movers(false), self.budget, &keep)
     }
 
     /// What was asked for though there is nothing it could happen to: the test does not test what it seems to.

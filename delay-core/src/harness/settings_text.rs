@@ -20,7 +20,7 @@ impl Resolved {
             explorer: _,
             seed,
             mode,
-            has_mode: _,
+            plan: _,
             max_delays,
             delta,
             max_steps,

@@ -14,6 +14,7 @@ mod queues;
 mod reaction;
 pub mod state;
 pub mod steps;
+mod view;
 
 use crate::{
     hash::{Fingerprint, IdMap},

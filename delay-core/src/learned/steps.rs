@@ -24,7 +24,6 @@ use crate::{
     world::{
         Choice, World,
         parts::{Alternatives, Line, Moved, Part, PartState, Rest, Seen, Unit, Waits},
-        words::Delivery,
     },
 };
 
@@ -90,10 +89,10 @@ impl Then {
 pub struct TransitionCache {
     by_identity: IdMap<Fingerprint, u32>,
     /// By number, from 1.
-    parts: Vec<PartState>,
-    messages: Messages,
+    pub(super) parts: Vec<PartState>,
+    pub(super) messages: Messages,
     rest_by_identity: IdMap<Fingerprint, u32>,
-    rests: Vec<Rest>,
+    pub(super) rests: Vec<Rest>,
     /// From a choice to where its tree begins.
     starts: IndexTable,
     /// From a point and what was seen there to how it goes on, unless that stands in the point.
@@ -433,38 +432,6 @@ impl TransitionCache {
             self.rests.push(rest.clone());
             self.rests.len() as u32
         })
-    }
-
-    /// The prints of the parts of a state.
-    pub fn prints<'s>(&'s self, state: &'s State) -> impl Iterator<Item = Fingerprint> {
-        state.parts().map(|part| self.parts[state.number(part) as usize - 1].print)
-    }
-
-    /// Its queues: the print of each, and of each message its sender and what it is.
-    pub fn queues<'s>(
-        &'s self,
-        state: &'s State,
-    ) -> impl Iterator<Item = (Object, Fingerprint, Delivery, impl Iterator<Item = (Process, Fingerprint)>)> {
-        state.queues().map(|queue| queue.content(&self.messages))
-    }
-
-    /// What belongs to no part, if there is anything.
-    #[inline]
-    pub fn rest(&self, state: &State) -> Option<&Rest> {
-        self.rests.get((state.sums.rest as usize).wrapping_sub(1))
-    }
-
-    /// The order of arrivals, where the fingerprint leaves it out.
-    pub fn arrivals(&self, state: &State, world: &World) -> Fingerprint {
-        let of = |queue: &Queue| queue.arrivals(&self.messages, world);
-        state.queues().fold(Fingerprint::default(), |bag, queue| bag.plus(of(queue)))
-    }
-
-    /// Whether a process has ended.
-    #[inline]
-    pub fn has_ended(&self, state: &State, process: Process) -> bool {
-        let number = state.number(Part::process(process.index()));
-        number == 0 || !self.parts[number as usize - 1].is_live
     }
 }
 

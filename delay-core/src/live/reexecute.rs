@@ -6,7 +6,7 @@ use crate::{
     ids::{Object, Process},
     name::{Histories, Order},
     verdict::Divergence,
-    world::{Choice, op::Op, parts::Rest, process::Status as ProcessStatus, words::Delivery},
+    world::{Choice, op::Op, parts::Rest, process::Status as ProcessStatus, split::Key, words::Delivery},
 };
 
 /// What a process looked like after one of its steps: compared when a path is re-executed.
@@ -66,6 +66,16 @@ impl Live<'_> {
     /// Copies of a task turn out to be told apart: all that was visited counts for nothing.
     pub fn tell_copies_apart(&mut self, why: &'static str) {
         self.outside_mut().world.names.tell_copies_apart(why);
+    }
+
+    /// See [`crate::world::World::assume_movers`].
+    pub fn assume_movers(&mut self, racy: Option<&[Key]>) {
+        self.outside_mut().world.assume_movers(racy);
+    }
+
+    /// The next step of a process is not to be taken for a mover.
+    pub fn refuse_mover(&mut self, process: Process) {
+        self.outside_mut().world.refuse_mover(process);
     }
 
     /// Gives names the ids that they have in another search. Nothing was executed yet.

@@ -381,7 +381,12 @@ impl Names {
         self.sees_old_mail
     }
 
-    /// Remembers that one has.
+    /// An assumption of the search was wrong.
+    pub fn revise(&mut self) {
+        self.revision += 1;
+    }
+
+    /// Remembers that a node has.
     pub fn remember_old_mail(&mut self) {
         self.revision += u32::from(!self.sees_old_mail);
         self.sees_old_mail = true;

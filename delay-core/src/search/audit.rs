@@ -45,15 +45,21 @@ impl<E: Explorer> Hit<E> {
     pub(super) fn walk_on(&self, live: &mut Live<'_>, visited: &impl Visited) -> Result<Status, Halt> {
         let mut explorer = self.explorer.clone();
         live.go_to(&self.path, 0, &[]).map_err(Halt::Diverged)?;
-        let (mut met, mut last_new) = (IdMap::default(), 0);
+        let (mut met, mut last_new, mut mover) = (IdMap::default(), 0, None);
         for steps in 0..WALK_MAX {
             if live.status() != Status::Running || steps > 2 * last_new + ROUND {
                 break;
             }
             let cursor = Cursor::at(live.world(), explorer).map_err(Halt::Unsound)?;
-            let status = live.step(cursor.choice());
+            let status = live.step(mover.map_or(cursor.choice(), |process| Choice { process, alternative: 0 }));
             explorer = cursor.into_explorer();
             explorer::tell(&mut explorer, live.world().events());
+            let world = live.world();
+            mover = world.next_mover();
+            // Which of several copies comes to its choice first depends on their names.
+            if mover.is_some() || world.assumes_movers() && world.choosing().is_some() {
+                continue;
+            }
             let state = live.key();
             if met.insert(state, steps).is_none() {
                 last_new = steps;

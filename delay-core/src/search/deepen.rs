@@ -25,6 +25,9 @@ pub fn search<E: Explorer>(
     budget: &Budget<'_>,
     is_long: &mut bool,
 ) -> Outcome {
+    if program.options.max_steps <= LONG_STEPS || settings.max_delays == Some(0) {
+        return ses::search(program, explorer, settings, budget, &Keep::nowhere());
+    }
     if !*is_long {
         let until_long = Settings { depth_max: LONG_STEPS, ..*settings };
         let outcome = ses::search(program, explorer, &until_long, budget, &Keep::nowhere());
@@ -75,7 +78,7 @@ fn up_to<E: Explorer>(
     budget: &Budget<'_>,
 ) -> Outcome {
     let max_steps = std::mem::replace(&mut program.options.max_steps, length);
-    let mut outcome = ses::search(program, explorer, settings, budget, &Keep::nowhere());
+    let mut outcome = ses::search(program, explorer, &settings.with_movers(false), budget, &Keep::nowhere());
     outcome.coverage.cut_after =
         (length < max_steps && outcome.coverage.longest >= u64::from(length)).then_some(length);
     outcome

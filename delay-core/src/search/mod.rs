@@ -196,6 +196,22 @@ impl Delta {
     }
 }
 
+/// What a large exhaustive search does unless a test says otherwise (`harness/plan.rs`).
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct Plan {
+    /// A search with more states than this is large.
+    pub small_states: u64,
+    /// It shares its budget with sampling. Asking for a mode turns that off.
+    pub samples: bool,
+    /// It makes independent steps at once, in one order. Asking for a reduction turns that off.
+    pub movers: bool,
+}
+
+impl Plan {
+    /// That of a test without settings.
+    pub const DEFAULT: Self = Self { small_states: 4_096, samples: true, movers: true };
+}
+
 /// What a search is asked to do.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Settings {
@@ -227,10 +243,18 @@ pub struct Settings {
     pub divides: bool,
     /// SES stops, as if out of states, at a path with this many choices.
     pub depth_max: u32,
-    /// No mode was asked for: a large exhaustive search shares its budget with sampling.
-    pub also_samples: bool,
+    /// What SES does if it is large.
+    pub plan: Plan,
     /// When to stop.
     pub limits: Limits,
+}
+
+impl Settings {
+    /// The same, with or without movers.
+    #[must_use]
+    pub fn with_movers(self, movers: bool) -> Self {
+        Self { plan: Plan { movers, ..self.plan }, ..self }
+    }
 }
 
 impl Default for Settings {
@@ -250,7 +274,7 @@ impl Default for Settings {
             shard: Shard::WHOLE,
             divides: true,
             depth_max: u32::MAX,
-            also_samples: false,
+            plan: Plan { movers: false, ..Plan::DEFAULT },
             limits: Limits::default(),
         }
     }

@@ -118,6 +118,25 @@ fn delayed<E: Explorer>(cursor: &mut Cursor<E>, world: &World, delays: u32) -> R
     Ok(true)
 }
 
+/// Executes the present path again, and returns the delays with which the explorer takes it.
+pub(super) fn deviations_of<E: Explorer>(live: &mut Live<'_>, explorer: &E) -> Result<Vec<Deviation>, Divergence> {
+    let (path, mut cursor, mut deviations) = (live.path().to_vec(), Cursor::before(explorer.clone()), Vec::new());
+    live.restart();
+    for (step, choice) in (0..).zip(path) {
+        cursor.tell(live.world().events());
+        let mut has_choice = live.status() == Status::Running && cursor.come_to(live.world()).is_ok();
+        while has_choice && cursor.choice() != choice {
+            has_choice = cursor.delay(live.world()) == Ok(true);
+        }
+        if !has_choice {
+            return Err(live.divergence_here("a choice that it had before", "no such choice"));
+        }
+        deviations.extend((cursor.spent() > 0).then_some(Deviation { step, delays: cursor.spent() }));
+        live.step(choice);
+    }
+    Ok(deviations)
+}
+
 /// Most steps of an execution that are repeated: what differs, differs early.
 const REPEATED_STEPS_MAX: usize = 4_096;
 

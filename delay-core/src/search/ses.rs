@@ -28,6 +28,7 @@ use crate::{
     explorer::Explorer,
     live::{Live, Options},
     name::{Copies, Order},
+    world::split::Key,
 };
 use std::{
     any::Any,
@@ -74,11 +75,14 @@ fn sweep<E: Explorer, V: Visited>(
     let mut found: Option<(Outcome, Vec<Frontier>)> = None;
     let nowhere = Keep::nowhere();
     let mut apart = no_exchange(&program.options, &settings, keep);
+    let mut racy = settings.plan.movers.then(Vec::new);
     loop {
         // What was found is not saved, nor what was visited since then.
         let keep = if found.is_some() { &nowhere } else { keep };
         let mut search = Search::<V>::new(program, &settings, budget);
         search.apart = apart;
+        search.racy.clone_from(&racy);
+        locked(&search.seen_racy).clone_from(&racy);
         let stop = match keep.position().map_or(Ok(()), |saved| search.take_up(saved)) {
             Ok(()) => search.run(&mut live, explorer, keep),
             // What was saved stays as it is.
@@ -86,8 +90,10 @@ fn sweep<E: Explorer, V: Visited>(
         };
         let is_found = matches!(stop, Ok(Stop::Found(_) | Stop::Nondeterministic(_)));
         let seen_apart = locked(&search.seen_apart).take();
+        racy = locked(&search.seen_racy).take();
         match stop {
             // That can be said to all workers.
+            Err(Halt::Restart) if racy != search.racy => {}
             Err(Halt::Restart) if apart.is_none() && seen_apart.is_some() => apart = seen_apart,
             // Learnt that states were told apart too little: all of it again. What one worker has learnt the others do not know.
             Err(Halt::Restart) => settings.jobs = 1,
@@ -149,6 +155,9 @@ pub(super) struct Search<'a, 'b, V: Visited> {
     apart: Option<&'static str>,
     /// Some worker has seen what tells them apart.
     seen_apart: Mutex<Option<&'static str>>,
+    /// The places without movers, as assumed and as seen by now; `None` for all places.
+    racy: Option<Vec<Key>>,
+    seen_racy: Mutex<Option<Vec<Key>>>,
     pub(super) round: Mutex<Arc<Round>>,
     then: Mutex<Then>,
     /// What was covered by workers that have ended, and before.
@@ -185,6 +194,8 @@ impl<'a, 'b, V: Visited> Search<'a, 'b, V> {
             visited: V::nothing(settings.fingerprints, budget.cache_max()),
             names: None,
             apart: None,
+            racy: None,
+            seen_racy: Mutex::default(),
             seen_apart: Mutex::default(),
             round: Mutex::default(),
             then: Mutex::default(),
@@ -230,6 +241,7 @@ impl<'a, 'b, V: Visited> Search<'a, 'b, V> {
             live.follow_names(names);
         }
         live.exchange_copies(self.apart);
+        live.assume_movers(self.racy.as_deref());
         // Where nothing is merged, every execution is to be executed. A test that masks a part wants to see what is missed.
         if V::MERGES && live.is_unmasked() && self.settings.execution == Execution::Learned {
             live.learn();
@@ -336,6 +348,10 @@ impl<'a, 'b, V: Visited> Search<'a, 'b, V> {
             Halt::Diverged(divergence) => Some(Stop::Nondeterministic(divergence.clone())),
             Halt::Unsound(Unsound(process)) => Some(Stop::Unsound(worker.live().label(*process))),
             Halt::Restart => {
+                let mut seen = locked(&self.seen_racy);
+                *seen = seen.take().zip(worker.live().world().racy_places()).map(|(known, own)| {
+                    known.iter().chain(own.iter().filter(|key| !known.contains(key))).copied().collect()
+                });
                 if let Copies::Apart(_, why) = worker.live().world().names.copies() {
                     locked(&self.seen_apart).get_or_insert(why);
                 }

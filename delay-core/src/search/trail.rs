@@ -5,20 +5,24 @@
 //! needs.
 
 use super::{
+    Finding,
     audit::Hit,
     cursor::{Cursor, Unsound},
     frontier::Frontier,
     paths::{Node, Paths},
-    run::Deviation,
+    run::{Deviation, deviations_of},
     walk::Walk,
     worker::Halt,
 };
 use crate::{
-    explorer::{self, Explorer},
+    explorer::{self, Event, Explorer},
     live::{GaveUp, Live, Status},
     verdict::Divergence,
     world::Choice,
 };
+
+/// Most movers in a row. More may be a loop.
+const MOVERS_MAX: u32 = 256;
 
 /// See the module.
 #[derive(Debug)]
@@ -33,7 +37,7 @@ pub(super) struct Trail<'s, 'b, E> {
     /// The explorer after the present step, once it was told.
     next: Option<E>,
     /// One that was told nothing, and so is cheap to copy.
-    blank: E,
+    pub(super) blank: E,
     /// The explorer of the state where the path ends is not needed again: it is moved, since a copy takes time for each task.
     is_leaving: bool,
     /// Delays spent on the path.
@@ -44,6 +48,12 @@ pub(super) struct Trail<'s, 'b, E> {
     way: Vec<(Node, u32)>,
     /// Steps are made by what was learnt.
     learns: bool,
+    /// Each step takes the movers with it that follow. Then the walk has more choices than the trail.
+    takes_movers: bool,
+    /// The events of the last step with its movers.
+    events: Vec<Event>,
+    /// How much was known of what tells states apart when the search began.
+    revision: u32,
 }
 
 /// A state of the path.
@@ -55,10 +65,12 @@ struct Place {
     before: Option<(u32, Node)>,
     /// A choice was turned to here.
     is_turned: bool,
+    /// How many choices of the walk lead here.
+    choices: u32,
 }
 
 impl Place {
-    const FIRST: Self = Self { node: Paths::ROOT, before: None, is_turned: false };
+    const FIRST: Self = Self { node: Paths::ROOT, before: None, is_turned: false, choices: 0 };
 }
 
 impl<'s, 'b, E: Explorer> Trail<'s, 'b, E> {
@@ -69,6 +81,9 @@ impl<'s, 'b, E: Explorer> Trail<'s, 'b, E> {
         let mut first = explorer.clone();
         explorer::tell(&mut first, walk.events());
         Self {
+            takes_movers: walk.live().world().assumes_movers(),
+            events: Vec::new(),
+            revision: walk.live().world().revision(),
             walk,
             places: vec![Place::FIRST],
             explorers: vec![first],
@@ -143,14 +158,67 @@ impl<'s, 'b, E: Explorer> Trail<'s, 'b, E> {
     #[inline]
     pub(super) fn step(&mut self, choice: Choice, delays: u32) -> Result<Status, Halt> {
         let step = self.length() as u32;
+        let status = self.make(choice)?;
+        if delays > 0 {
+            self.spent.push(Deviation { step, delays });
+        }
+        if self.takes_movers { self.take_movers(status) } else { Ok(status) }
+    }
+
+    #[inline]
+    fn make(&mut self, choice: Choice) -> Result<Status, Halt> {
         let status = self.walk.step(choice).map_err(|divergence| self.diverged(divergence))?;
         if status == Status::Diverged {
             return Err(self.diverged_here("a choice", "no such choice"));
         }
-        if delays > 0 {
-            self.spent.push(Deviation { step, delays });
-        }
         Ok(status)
+    }
+
+    /// Makes movers until none is left. The states between are neither stored nor left in any other way.
+    fn take_movers(&mut self, mut status: Status) -> Result<Status, Halt> {
+        self.events.clear();
+        let mut left = MOVERS_MAX;
+        loop {
+            // Endless movers would starve other tasks; and what is not learnt may be a use that the World does not see.
+            if status == Status::Truncated
+                || !self.walk.live().is_learning()
+                || self.walk.live().world().names.sees_heat()
+            {
+                self.walk.assume_no_movers();
+                return Err(Halt::Restart);
+            }
+            self.is_current()?;
+            self.events.extend_from_slice(self.walk.events());
+            let Some(process) = self.walk.next_mover().filter(|_| status == Status::Running) else { return Ok(status) };
+            if left == 0 {
+                let refused = self.walk.here().map(|live| live.refuse_mover(process));
+                return Err(refused.map_or_else(|divergence| self.diverged(divergence), |()| Halt::Restart));
+            }
+            left -= 1;
+            status = self.make(Choice { process, alternative: 0 })?;
+        }
+    }
+
+    /// Whether the last step, which is not kept yet, took movers with it.
+    #[inline]
+    pub(super) fn has_moved(&self) -> bool {
+        self.takes_movers && self.walk.path().len() > self.places[self.length()].choices as usize + 1
+    }
+
+    /// What a search has to know from its beginning is what was known then.
+    #[inline]
+    pub(super) fn is_current(&self) -> Result<(), Halt> {
+        if self.walk.live().world().revision() == self.revision { Ok(()) } else { Err(Halt::Restart) }
+    }
+
+    /// The violation that the execution stands at, which the explorer came to with these delays.
+    pub(super) fn finding(live: &mut Live<'_>, explorer: &E, spent: Vec<Deviation>) -> Result<Finding, Halt> {
+        let mut finding = Finding::of(live, spent);
+        if live.world().assumes_movers() {
+            // A trace knows no movers: each is a choice, and may cost delays.
+            finding.deviations = deviations_of(live, explorer).map_err(Halt::Diverged)?;
+        }
+        Ok(finding)
     }
 
     /// Tells the explorer what happened in the last step.
@@ -163,7 +231,7 @@ impl<'s, 'b, E: Explorer> Trail<'s, 'b, E> {
         } else {
             next.clone_from(turned.explorer());
         }
-        explorer::tell(next, self.walk.events());
+        explorer::tell(next, if self.takes_movers { &self.events } else { self.walk.events() });
     }
 
     /// The explorer after the last step, if it was told of it, or at the initial state.
@@ -176,7 +244,7 @@ impl<'s, 'b, E: Explorer> Trail<'s, 'b, E> {
     #[cold]
     pub(super) fn hit(&self) -> Hit<E> {
         let mut explorer = self.cursors[self.places.len() - 1].explorer().clone();
-        explorer::tell(&mut explorer, self.walk.events());
+        explorer::tell(&mut explorer, if self.takes_movers { &self.events } else { self.walk.events() });
         Hit { path: self.walk.path().into(), spent: self.spent.as_slice().into(), explorer }
     }
 
@@ -196,14 +264,14 @@ impl<'s, 'b, E: Explorer> Trail<'s, 'b, E> {
             std::mem::swap(next, &mut self.explorers[length]);
         }
         let node = self.paths.add(self.places[length - 1].node, delays);
-        self.places.push(Place { node, before, is_turned: false });
+        self.places.push(Place { node, before, is_turned: false, choices: self.walk.path().len() as u32 });
     }
 
     /// The last step is not kept.
     #[inline]
     pub(super) fn undo(&mut self) {
         let length = self.length();
-        self.walk.back_to(length);
+        self.walk.back_to(self.places[length].choices as usize);
         self.forget_spent(length);
     }
 
@@ -217,7 +285,7 @@ impl<'s, 'b, E: Explorer> Trail<'s, 'b, E> {
     /// Takes kept steps back, until so many are left.
     #[inline]
     pub(super) fn back_to(&mut self, length: usize) {
-        self.walk.back_to(length);
+        self.walk.back_to(self.places[length].choices as usize);
         while self.places.len() > length + 1 {
             if let Some(place) = self.places.pop() {
                 self.paths.leave(place.node);

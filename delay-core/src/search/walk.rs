@@ -218,6 +218,20 @@ impl<'s, 'b> Walk<'s, 'b> {
         Ok(status)
     }
 
+    /// The mover that can be made here.
+    #[inline]
+    pub(super) fn next_mover(&self) -> Option<Process> {
+        let world = self.live.world();
+        self.numbers
+            .as_ref()
+            .map_or_else(|| world.next_mover(), |numbers| numbers.steps.next_mover(&numbers.state, world))
+    }
+
+    /// No step is taken for a mover any more.
+    pub(super) fn assume_no_movers(&mut self) {
+        self.live.assume_movers(None);
+    }
+
     /// Whether the last step has left all as it was, as far as that is known.
     #[inline]
     pub(super) fn stays(&self) -> bool {

@@ -66,8 +66,7 @@ pub(super) struct Worker<'s, 'b, E> {
     pub(super) keep: Option<&'s Keep<'s>>,
     /// States on the way down, each below the one before. The trail ends at the last.
     stack: Vec<Frame>,
-    /// How much was known of what tells states apart when the search began.
-    revision: u32,
+
     bound: u32,
     waiting: Vec<Entry>,
     /// What was on the stack when it was halted.
@@ -87,7 +86,6 @@ impl<'s, 'b, E: Explorer> Worker<'s, 'b, E> {
     pub(super) fn new(live: &'s mut Live<'b>, explorer: &E, settings: &'s Settings, budget: &'s Budget<'s>) -> Self {
         let trail = Trail::begin(live, explorer);
         Self {
-            revision: trail.walk.live().world().revision(),
             trail,
             settings,
             budget,
@@ -178,7 +176,7 @@ impl<'s, 'b, E: Explorer> Worker<'s, 'b, E> {
                 self.postpone();
                 continue;
             }
-            if visited.count() >= self.states_max || self.trail.length() >= self.settings.depth_max as usize {
+            if visited.count() >= self.states_max || self.trail.walk.path().len() >= self.settings.depth_max as usize {
                 return Err(Halt::States);
             }
             if !visited.has_room() {
@@ -222,13 +220,14 @@ impl<'s, 'b, E: Explorer> Worker<'s, 'b, E> {
         let moved = self.lassos.as_ref().and_then(|_| self.trail.walk.world().moved_by(choice));
         let status = self.trail.step(choice, spent)?;
         self.coverage.transitions += 1;
-        self.is_current()?;
+        self.coverage.has_movers |= self.trail.has_moved();
+        self.trail.is_current()?;
         self.look_at_footprint(V::MERGES, status)?;
         // Pitfall B.22: before the cache, which may know the state from an execution that did nothing wrong.
         if status == Status::Violated && self.trail.walk.live().shows_violations() {
             return Err(self.violated());
         }
-        if V::MERGES && !V::ORDERED && self.trail.walk.stays() {
+        if V::MERGES && !V::ORDERED && self.trail.walk.stays() && !self.trail.has_moved() {
             if !self.ended(status) {
                 let trail = &self.trail;
                 self.audit.hit(|| trail.hit());
@@ -253,6 +252,10 @@ impl<'s, 'b, E: Explorer> Worker<'s, 'b, E> {
             self.verify_if_due()?;
         }
         let ended = self.ended(status);
+        #[cfg(feature = "test-hooks")]
+        {
+            self.coverage.end_states += u64::from(is_new && ended && self.settings.plan.small_states == 0);
+        }
         if is_new && !ended {
             self.arrive(state, spent, delays);
         } else {
@@ -269,13 +272,7 @@ impl<'s, 'b, E: Explorer> Worker<'s, 'b, E> {
     #[inline]
     fn key(&mut self, state: Fingerprint) -> Result<Fingerprint, Halt> {
         let key = self.trail.walk.key(state).map_err(|divergence| self.trail.diverged(divergence))?;
-        self.is_current().map(|()| key)
-    }
-
-    /// What a search has to know from its beginning is what was known then.
-    #[inline]
-    fn is_current(&self) -> Result<(), Halt> {
-        if self.trail.walk.live().world().revision() == self.revision { Ok(()) } else { Err(Halt::Restart) }
+        self.trail.is_current().map(|()| key)
     }
 
     /// Whether the state where the trail ends must be expanded. Where that is asked, the explorer was told how it was reached.
@@ -372,18 +369,21 @@ impl<'s, 'b, E: Explorer> Worker<'s, 'b, E> {
     #[inline]
     fn arrived(&mut self, state: Fingerprint, delays: u32) -> Frame {
         let choices = self.trail.walk.choice_count();
-        self.coverage.met_choice |= choices > 1;
+        self.coverage.met_choice |= choices > 1 || self.coverage.has_movers;
         Frame { state, executed: 0, choices, delays }
     }
 
     fn violated(&mut self) -> Halt {
         let spent = self.trail.spent().to_vec();
-        match self.trail.walk.here() {
-            Ok(live) => {
-                self.found = Some(Finding::of(live, spent));
+        if let Err(divergence) = self.trail.walk.here() {
+            return self.trail.diverged(divergence);
+        }
+        match self.trail.walk.aside(|live| Trail::finding(live, &self.trail.blank, spent)) {
+            Ok(finding) => {
+                self.found = Some(finding);
                 Halt::Found
             }
-            Err(divergence) => self.trail.diverged(divergence),
+            Err(halt) => halt,
         }
     }
 
@@ -431,10 +431,12 @@ impl<'s, 'b, E: Explorer> Worker<'s, 'b, E> {
                     live.tell_copies_apart(OTHERWISE);
                     return Err(Halt::Restart);
                 }
-                Ok((walked? == Status::Violated).then(|| Finding::of(live, hit.spent.into_vec())))
+                (walked? == Status::Violated)
+                    .then(|| Trail::finding(live, &self.trail.blank, hit.spent.into_vec()))
+                    .transpose()
             });
+            self.trail.is_current()?;
             self.found = found?;
-            self.is_current()?;
             if self.found.is_some() {
                 return Err(Halt::Found);
             }

@@ -147,7 +147,8 @@ impl World {
         rule: Rule,
         fate: Fate,
     ) -> Observation {
-        self.uses(to, Aspect::Contents, Use::Write);
+        let how = if self.assumes_movers() { self.use_of_send(sender, to) } else { Use::Write };
+        self.uses(to, Aspect::Contents, how);
         let message = self.next_message();
         if self.is_lost(from, to) {
             return Observation::Lost(message);
@@ -361,6 +362,7 @@ impl World {
             return false;
         }
         self.histories[self.actor.index()].local = state;
+        self.histories[self.actor.index()].has_forgotten = true;
         self.notes.forgotten |= self.choices > 0;
         self.follow_value(state);
         let actor = self.actor;

@@ -70,6 +70,7 @@ impl World {
         // The rate of a clock is chosen after the step that starts its node.
         if self.reads_clock() && (self.lets_time_pass() || self.environment.clocks.drift > 0) {
             self.apart_from_inside();
+            self.rule_out_mover();
         }
     }
 

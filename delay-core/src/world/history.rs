@@ -13,6 +13,8 @@ pub struct History {
     pub(super) local: Fingerprint,
     /// What that was at its start, shortened.
     pub(super) initial: u32,
+    /// `local` goes back to a checkpoint.
+    pub(super) has_forgotten: bool,
     pub(super) spawned: u32,
     pub(super) created: u32,
     pub(super) drawn: u32,
@@ -105,6 +107,7 @@ impl History {
         let Self {
             local,
             initial: _,
+            has_forgotten: _,
             spawned: _,
             created: _,
             drawn,

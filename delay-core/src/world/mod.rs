@@ -50,6 +50,7 @@ mod queue;
 mod read_set;
 mod refresh;
 mod refused;
+mod rest;
 pub mod shared;
 pub mod split;
 mod step;

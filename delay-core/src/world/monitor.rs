@@ -7,7 +7,7 @@ use super::{
     access::{Kind, Place},
     journal::Act,
     parts::{Part, PartState, Seen},
-    split::race::Use,
+    split::race::{Aspect, Use},
 };
 use crate::hash::{Domain, Fingerprint};
 
@@ -16,6 +16,7 @@ impl World {
     pub fn add_monitor(&mut self, state: Fingerprint, is_hot: bool) -> usize {
         self.note_set_up(Act::AddMonitor(state, is_hot));
         self.touch(Place::MONITORS, Kind::Write);
+        self.note_for_movers(Place::MONITORS, Aspect::Contents, Use::Write);
         self.shared_op();
         let monitor = self.monitors.len();
         self.monitors.push(state);
@@ -63,6 +64,7 @@ impl World {
     pub fn count_monitors(&mut self) -> usize {
         self.journal.note(|| Act::CountMonitors);
         self.touch(Place::MONITORS, Kind::Read);
+        self.note_for_movers(Place::MONITORS, Aspect::Contents, Use::Read);
         let count = self.monitors.len();
         self.journal.note(|| Act::Answered(count as u64));
         count

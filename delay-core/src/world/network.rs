@@ -7,11 +7,13 @@
 //! nobody sees the message before that; there are more states.
 
 use super::{
-    World, access,
+    World,
+    access::{self, Place},
     environment::EnvironmentEvent,
     fault::{Kind, Mail, Rule},
     journal::Act,
     mailbox::{Mailbox, Queued},
+    split::race::{Aspect, Use},
     words::Delivery,
 };
 use crate::{
@@ -71,6 +73,10 @@ impl World {
         self.journal.note(|| Act::Bind(object));
         self.touch_object(object, access::Kind::Write);
         let host = self.node_of(self.actor);
+        self.rule_out_mover();
+        if host.is_some() && self.choices > 0 {
+            self.note_for_movers(Place::object(object), Aspect::Host, Use::Write);
+        }
         let mailbox = &mut self.mailboxes[object.index()];
         let is_free = !std::mem::replace(&mut mailbox.is_bound, true);
         if is_free {
@@ -143,6 +149,23 @@ impl World {
             None => !mailbox.is_bound,
         };
         !self.decides_at_send(to) && !may_crash
+    }
+
+    /// How a send uses the contents of its mailbox. Where a receive can take messages in either order, it only enables that.
+    pub(super) fn use_of_send(&mut self, sender: Process, to: Object) -> Use {
+        let Mailbox { is_networked, delivery, .. } = *self.mailboxes.unnoted(to.index());
+        if is_networked && !self.mailboxes[to.index()].is_bound {
+            self.note_for_movers(Place::object(to), Aspect::Host, Use::Read);
+        }
+        if delivery == Delivery::PerSender {
+            // Several tasks may send from one endpoint.
+            self.note_for_movers(
+                sender.endpoint().map_or(Place::process(sender), Place::object),
+                Aspect::Outbox,
+                Use::Write,
+            );
+        }
+        if delivery == Delivery::Fifo || self.decides_at_send(to) { Use::Write } else { Use::Give }
     }
 
     /// Whether a message, or a copy of one, may be held back.

@@ -236,7 +236,8 @@ impl World {
         self.refresh_watchers(root);
         self.processes[root.index()].begin_again();
         // With nothing left but its name, and what counts what it made: names are given once.
-        self.histories[root.index()].local = initial;
+        let history = &mut self.histories[root.index()];
+        (history.local, history.has_forgotten) = (initial, false);
         self.touch_print(root);
         self.events.push(Event::Start(root));
         if self.names.is_apart(Point::Start(initial)) {

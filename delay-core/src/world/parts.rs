@@ -9,12 +9,9 @@
 use super::{
     World,
     contents::{print_of_bag, print_of_sequence},
-    environment::with_environment,
-    fault::Time,
-    fingerprint::with_timers,
     history::History,
     mailbox::{Mailbox, Queued},
-    op::{Grant, Op, Outcomes, Pending},
+    op::{Grant, Op, Pending},
     process::{ProcessState, Status},
     read_set::Noted,
     words::Delivery,
@@ -22,12 +19,13 @@ use super::{
 pub use super::{
     contents::{identity_of_message, print_in_bag},
     read_set::{Moved, Seen},
+    rest::Rest,
     waiters::{Line, Waits, leave},
 };
 use crate::{
     explorer::Event,
     hash::{Domain, Fingerprint, Sequence},
-    ids::{Object, Process, Slot},
+    ids::{Object, Process},
 };
 
 /// A process without its history, its history, a mailbox without what is queued in it and who waits for it, another object that is shared, a
@@ -117,58 +115,6 @@ enum Whose {
     Shown(usize),
 }
 
-/// What belongs to no part, as far as steps are learnt that touch it: what is to be chosen first, the pending timers, and what may still go
-/// wrong with messages.
-#[derive(Clone, PartialEq, Eq, Debug, Default)]
-pub struct Rest {
-    choosing: Vec<(Process, Slot, Outcomes)>,
-    /// Each with how far off it is.
-    sleepers: Vec<(Process, Slot, u64)>,
-    /// What the timers add to the fingerprint, and how many of them may fire: where time is ordered, only when nothing else can happen.
-    timers: Fingerprint,
-    due: u32,
-    is_ordered: bool,
-    /// What the environment adds to the fingerprint.
-    environment: Option<(Fingerprint, u64)>,
-}
-
-impl Rest {
-    /// Whether there is nothing.
-    pub fn is_nothing(&self) -> bool {
-        self.choosing.is_empty() && self.sleepers.is_empty() && self.environment.is_none()
-    }
-
-    /// All that steps can tell.
-    pub fn identity(&self) -> Fingerprint {
-        let Self { choosing, sleepers, timers, due: _, is_ordered: _, environment } = self;
-        let choosing = choosing.iter().fold(Fingerprint::of(Domain::Part), |print, (process, slot, outcomes)| {
-            print.and(Fingerprint::of_value(Domain::Part, &(process.number(), slot.0, outcomes)))
-        });
-        // In no order: which of them comes first, how far off they are tells, and their names.
-        let sleepers = sleepers.iter().fold(*timers, |bag, (process, slot, off)| {
-            bag.plus(Fingerprint::of_value(Domain::Clock, &(process.number(), slot.0, off)))
-        });
-        environment.map_or(choosing.and(sleepers), |(bag, flags)| choosing.and(sleepers).and(bag).with(flags))
-    }
-
-    /// How many timers may fire where so many processes can run.
-    #[inline]
-    pub fn timer_choices(&self, enabled: u32) -> u32 {
-        if self.is_ordered && enabled > 0 { 0 } else { self.due }
-    }
-
-    /// All of it.
-    pub(super) fn list(&self) -> &[(Process, Slot, Outcomes)] {
-        &self.choosing
-    }
-
-    /// Whose explicit choice is being resolved, and among how many outcomes.
-    #[inline]
-    pub fn choosing(&self) -> Option<(Process, u32)> {
-        self.choosing.first().map(|(process, _, outcomes)| (*process, outcomes.count))
-    }
-}
-
 /// How many alternatives a process has.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Alternatives {
@@ -191,6 +137,7 @@ impl Alternatives {
 
 /// What is to be known of a part.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[expect(clippy::struct_excessive_bools, reason = "facts that have nothing to do with each other")]
 pub struct PartState {
     /// All that steps can tell.
     pub identity: Fingerprint,
@@ -200,6 +147,8 @@ pub struct PartState {
     pub alternatives: Alternatives,
     /// Whether it is a process that has not ended.
     pub is_live: bool,
+    /// Whether it is a process whose step is assumed to be a mover.
+    pub is_mover: bool,
     /// Whether it has to be looked at where an execution ends: it waits for something unknown, or has messages and no name.
     pub needs_final_check: bool,
     /// Whether it is what invariants look at.
@@ -210,7 +159,15 @@ impl PartState {
     /// Of a part that is no process.
     pub(super) const fn of(identity: Fingerprint, print: Fingerprint) -> Self {
         let alternatives = Alternatives::Are(0);
-        Self { identity, print, alternatives, is_live: false, needs_final_check: false, is_shown: false }
+        Self {
+            identity,
+            print,
+            alternatives,
+            is_live: false,
+            is_mover: false,
+            needs_final_check: false,
+            is_shown: false,
+        }
     }
 }
 
@@ -251,9 +208,10 @@ impl World {
     /// Whether steps can be cut into units: nothing else is remembered from one to the next.
     pub fn has_units(&self) -> bool {
         #[cfg(feature = "test-hooks")]
-        return !self.is_carried();
-        #[cfg(not(feature = "test-hooks"))]
-        true
+        if self.is_carried() {
+            return false;
+        }
+        !self.assumes_movers()
     }
 
     /// What a FIFO mailbox with so many messages, of which this is the sequence, adds to the fingerprint.
@@ -332,7 +290,7 @@ impl World {
         self.has_part(part).then(|| match part.of() {
             Whose::Process(process) => {
                 let state = &self.processes[process.index()];
-                Self::look_at_state(process, state, self.alternatives_told(state))
+                self.look_at_state(process, state, self.alternatives_told(state))
             }
             Whose::History(process) => Self::look_at_history(process, &self.histories[process.index()]),
             Whose::Object(object) if self.present_shared.contains(&object) => {
@@ -345,43 +303,18 @@ impl World {
         })
     }
 
-    /// What belongs to no part.
-    pub fn rest_of_parts(&self) -> Rest {
-        let off = |sleeper: (Process, Slot)| self.deadline(sleeper).wrapping_sub(self.now);
-        let is_ordered = self.environment.time == Time::Ordered;
-
-        Rest {
-            choosing: self.choosing.clone(),
-            sleepers: self.sleepers.iter().map(|sleeper| (sleeper.0, sleeper.1, off(*sleeper))).collect(),
-            timers: self.timers_print(),
-            due: self.due_timers().count() as u32,
-            is_ordered,
-            environment: self.environment_bag(),
-        }
-    }
-
-    /// The fingerprint of a state with this sum of the prints of its parts, and this rest, where nothing else can be told of it.
-    pub fn print_with_rest(&self, sum: Fingerprint, rest: &Rest) -> Fingerprint {
-        let Rest { choosing, sleepers, timers, due: _, is_ordered: _, environment } = rest;
-        let mut print = Self::print_of_rest(sum, choosing, |who| self.names.process_print(who));
-        if !sleepers.is_empty() {
-            print = with_timers(print, *timers);
-        }
-        environment.map_or(print, |(bag, flags)| with_environment(print, bag, flags))
-    }
-
     /// Looks at the actor in the midst of a step: how many alternatives it had before, nobody asks any more.
     fn look_at_actor(&self) -> Option<PartState> {
         let state = self.processes.get(self.actor.index())?;
         let had_some = u32::from(state.alternatives > 0);
-        Some(Self::look_at_state(self.actor, state, Alternatives::Are(had_some)))
+        Some(self.look_at_state(self.actor, state, Alternatives::Are(had_some)))
     }
 
     fn alternatives_told(&self, state: &ProcessState) -> Alternatives {
         self.counted_by(state).map_or(Alternatives::Are(state.alternatives), Alternatives::Queued)
     }
 
-    fn look_at_state(process: Process, state: &ProcessState, told: Alternatives) -> PartState {
+    fn look_at_state(&self, process: Process, state: &ProcessState, told: Alternatives) -> PartState {
         let ProcessState {
             status,
             pending,
@@ -418,13 +351,26 @@ impl World {
             print: *print,
             alternatives: told,
             is_live: state.is_live(),
+            is_mover: told == Alternatives::Are(1) && self.mover(process).is_some(),
             needs_final_check: state.is_live() && state.waiting().next().is_none(),
             is_shown: false,
         }
     }
 
     fn look_at_history(process: Process, history: &History) -> PartState {
-        let History { local, initial: _, spawned, created, drawn, handed, made, inherited, print, stale: _ } = history;
+        let History {
+            local,
+            initial: _,
+            has_forgotten: _,
+            spawned,
+            created,
+            drawn,
+            handed,
+            made,
+            inherited,
+            print,
+            stale: _,
+        } = history;
         let counted = (spawned, created, drawn, handed, inherited);
         let identity = Fingerprint::of_value(Domain::History, &(process.number(), counted)).and(*local).and(*made);
         PartState::of(identity, *print)

@@ -88,6 +88,9 @@ impl World {
         }
         let (process, slot, alternative) = self.locate(choice)?;
         self.begin_step(process);
+        if self.assumes_movers() {
+            self.begin_mover(process);
+        }
         #[cfg(feature = "test-hooks")]
         if self.is_carried()
             && let Some(next) = self.lose(process, slot, alternative)
@@ -124,6 +127,7 @@ impl World {
         self.begin_phase(outcomes.is_committed);
         self.processes[process.index()].is_interrupted = false;
         self.begin_step(process);
+        self.resume_mover(self.processes[process.index()].pending[slot.index()].site);
         self.steps += 1;
         let seen = Fingerprint::default().with(u64::from(choice.alternative));
         self.follow_value(seen);
@@ -393,7 +397,7 @@ impl World {
             return None;
         }
         self.inside = Some(point);
-        self.begin_phase(false);
+        self.continue_phase();
         self.touch_process(process, Kind::Inside);
         match further {
             Further::Receive(slot, from) => {

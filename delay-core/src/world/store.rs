@@ -6,9 +6,11 @@
 
 use super::{
     World,
+    access::Place,
     environment::{Decision, EnvironmentEvent},
     journal::Act,
     op::Observation,
+    split::race::{Aspect, Use},
     words::Keeps,
 };
 use crate::{
@@ -145,6 +147,12 @@ impl World {
         access: Access,
     ) -> (Observation, Option<Fingerprint>) {
         self.commit();
+
+        self.note_for_movers(
+            Place::process(self.node_of(process).unwrap_or(Process::BODY)),
+            Aspect::Stores,
+            Use::Write,
+        );
         match access {
             Access::Write(content) => {
                 let message = self.next_message();

@@ -8,7 +8,10 @@ use super::{
     network::Fate,
     op::{Observation, Op, Site},
     process::Status,
-    split::{Class, Origin, race::Use},
+    split::{
+        Class, Origin,
+        race::{Aspect, Use},
+    },
 };
 use crate::{
     explorer::Event,
@@ -134,6 +137,7 @@ impl World {
     pub fn abort(&mut self, target: Process, site: Site) {
         self.journal.note(|| Act::Abort(target, site));
         self.touch_process(target, Kind::Abort);
+        self.note_for_movers(Place::process(target), Aspect::Handles, Use::Write);
         self.shared_op();
         let state = &self.processes[target.index()];
         if !state.is_live() || state.cancelled {

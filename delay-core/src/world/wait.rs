@@ -11,6 +11,7 @@ use super::{
     network::Fate,
     op::{Grant, Manner, Observation, Op, Outcomes, Pending, Site},
     shared::Ask,
+    split::race::{Aspect, Use},
     store::Access,
     waiters::leave,
 };
@@ -54,6 +55,9 @@ impl World {
         self.journal.note(|| Act::Wait(send, site));
         let slot = self.processes[process.index()].insert(send, site);
         self.mailboxes[to.index()].writers.push(process);
+        if self.mailboxes[to.index()].capacity != u32::MAX {
+            self.note_wanted(to, Aspect::Room, Use::Take);
+        }
         slot
     }
 
@@ -83,7 +87,11 @@ impl World {
         };
         let slot = self.processes[process.index()].insert(op, site);
         match op {
-            Op::Reserve(object) | Op::Closed(object) => self.mailboxes[object.index()].writers.push(process),
+            Op::Closed(object) => self.mailboxes[object.index()].writers.push(process),
+            Op::Reserve(object) => {
+                self.mailboxes[object.index()].writers.push(process);
+                self.note_wanted(object, Aspect::Room, Use::Take);
+            }
             Op::Join(child) => self.processes[child.index()].joiners.push(process),
             Op::Sleep(_) => {
                 if !self.processes[process.index()].cancelled && !self.is_past_horizon(op) {
@@ -91,8 +99,14 @@ impl World {
                 }
                 self.meets_time();
             }
-            Op::Shared { object, .. } => self.wait_shared(process, object),
+            Op::Shared { object, ask } => {
+                self.wait_shared(process, object);
+                if ask == Ask::Deserted {
+                    self.note_wanted(object, Aspect::Receivers, Use::Take);
+                }
+            }
             Op::Choose(outcomes) => {
+                self.link_choice(site);
                 if self.choosing.iter().any(|(other, ..)| *other == process) {
                     (self.notes.two_choices, self.notes.must_stop) = (true, true);
                 }

@@ -112,9 +112,10 @@ pub enum Order {
     Deep,
 }
 
-/// Visits all states of `voting`, each op a step of its own.
-pub fn exhaust_voting(participants: usize, order: Order) -> Work {
-    exhaust(checker().granularity(Granularity::Op), order, move || voting(participants))
+/// Exhausts `voting`, with movers or with each op a step of its own.
+pub fn exhaust_voting(participants: usize, reduces: bool) -> Work {
+    let granularity = if reduces { Granularity::Send } else { Granularity::Op };
+    exhaust(checker().granularity(granularity), Order::Bounded, move || voting(participants))
 }
 
 /// Visits all states of a protocol, its messages carried as stateright's network carries them.

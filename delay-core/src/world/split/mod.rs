@@ -8,6 +8,7 @@
 
 mod block;
 mod eager;
+mod mover;
 mod point;
 pub(super) mod race;
 mod set;
@@ -36,6 +37,7 @@ pub(super) struct Splitting {
     /// Interrupted processes are run to the end of their polls.
     is_draining: bool,
     races: race::Races,
+    movers: mover::Movers,
     phase: point::Phase,
     /// The splits of a trace, which stand in for `has`.
     followed: Option<Applied>,

@@ -28,6 +28,8 @@ pub(super) struct Phase {
     pub(super) is_committed: bool,
     /// The split that would make a step of the present op, if that is joined.
     pub(super) joined: Option<Key>,
+    /// The place of the step, if it is assumed to be a mover.
+    pub(super) mover: Option<Key>,
     last: Option<Class>,
     has_observed: bool,
     pub(super) attempts: u32,
@@ -40,6 +42,12 @@ impl World {
     #[inline]
     pub(in crate::world) fn begin_phase(&mut self, is_committed: bool) {
         self.splitting.phase = Phase { is_committed, ..Phase::default() };
+    }
+
+    /// A further op is granted inside the step.
+    #[inline]
+    pub(in crate::world) fn continue_phase(&mut self) {
+        self.splitting.phase = Phase { mover: self.splitting.phase.mover, ..Phase::default() };
     }
 
     /// The actor did what is no right-mover.
@@ -122,6 +130,7 @@ impl World {
 
     /// The present op commutes with nothing.
     pub(in crate::world) fn need_own_step(&mut self) {
+        self.rule_out_mover();
         if let Some(key) = self.splitting.phase.joined {
             self.need(key);
         }

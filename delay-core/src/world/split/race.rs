@@ -24,6 +24,12 @@ pub(in crate::world) enum Aspect {
     Receivers,
     /// How many handles there are, beyond whether there is one.
     Handles,
+    /// The node that an endpoint is bound on.
+    Host,
+    /// The order of what is sent from an endpoint.
+    Outbox,
+    /// The stores of a node, which count as one.
+    Stores,
 }
 
 /// How it is used.
@@ -82,7 +88,29 @@ impl World {
     /// Notes a use that commits nothing.
     #[inline]
     pub(in crate::world) fn note_use(&mut self, place: Place, aspect: Aspect, how: Use) {
-        let new = Entry { aspect, how, joined: self.splitting.phase.joined, by: Some(self.actor) };
+        self.note_entry(place, aspect, how, self.splitting.phase.joined);
+        if self.splitting.phase.mover.is_some() {
+            self.note_for_movers(place, aspect, how);
+        }
+    }
+
+    /// Notes a use that matters only to movers.
+    #[inline]
+    pub(in crate::world) fn note_for_movers(&mut self, place: Place, aspect: Aspect, how: Use) {
+        if self.assumes_movers() {
+            self.note_entry(place, aspect, how, self.splitting.phase.mover);
+        }
+    }
+
+    /// The actor begins to wait for this use. An op that comes too early may keep it from ever happening.
+    #[inline]
+    pub(in crate::world) fn note_wanted(&mut self, object: Object, aspect: Aspect, how: Use) {
+        self.note_entry(Place::object(object), aspect, how, None);
+    }
+
+    #[inline]
+    fn note_entry(&mut self, place: Place, aspect: Aspect, how: Use, joined: Option<Key>) {
+        let new = Entry { aspect, how, joined, by: Some(self.actor) };
         let covers = |known: &Entry| known.is_like(new) && (known.by.is_none() || known.by == new.by);
         if !self.splitting.races.0.get(place.index()).is_some_and(|entries| entries.iter().any(covers)) {
             self.add_use(place, new);
@@ -119,8 +147,15 @@ impl World {
             entries.iter().filter(|known| known.aspect == new.aspect && (known.by != new.by || new.by.is_none()))
         {
             for (first, later) in [(known, &new), (&new, known)] {
-                if let Some(key) = first.joined.filter(|_| first.how.races_with(later.how)) {
-                    self.need(key);
+                match first.joined.filter(|_| first.how.races_with(later.how)) {
+                    // Its op is possible already, so more room changes nothing.
+                    Some(key)
+                        if key.class() == Class::Mover
+                            && (first.aspect, first.how, later.how) == (Aspect::Room, Use::Take, Use::Give)
+                            && self.present_mailboxes.iter().any(|object| Place::object(*object) == place) => {}
+                    Some(key) if key.class() == Class::Mover => self.mark_racy(key),
+                    Some(key) => self.need(key),
+                    None => {}
                 }
             }
         }

@@ -71,11 +71,13 @@ pub enum Class {
     Timers,
     /// The clock may pass an `Instant` that was computed. Has no place. Not among [`Splits::ALL`].
     Deadline,
+    /// No split: it names the steps that begin at a place, for `mover.rs`.
+    Mover,
 }
 
 impl Class {
     /// All classes in order, with their names in traces.
-    pub const ALL: [(Self, &'static str); 29] = [
+    pub const ALL: [(Self, &'static str); 30] = [
         (Self::Send, "send"),
         (Self::Signal, "signal"),
         (Self::Look, "look"),
@@ -105,6 +107,7 @@ impl Class {
         (Self::Spin, "spin"),
         (Self::Timers, "timers"),
         (Self::Deadline, "deadline"),
+        (Self::Mover, "mover"),
     ];
 
     /// Its name in traces.
@@ -146,6 +149,12 @@ impl Origin {
         let word = u64::from(site.line()) << 32 | u64::from(site.column()) << 16 | site.file().len() as u64;
         Self((word.wrapping_mul(0x9E37_79B9_7F4A_7C15) >> 32) as u32 & !CLASS_BITS)
     }
+
+    /// This place, in the tasks that are spawned at another.
+    #[inline]
+    pub(super) fn within(self, task: Self) -> Self {
+        Self(self.0.wrapping_add(task.0.wrapping_mul(3)))
+    }
 }
 
 /// One split.
@@ -153,6 +162,7 @@ impl Origin {
 pub struct Key(u32);
 
 impl Key {
+    #[inline]
     pub(super) fn class(self) -> Class {
         Class::ALL[(self.0 & CLASS_BITS) as usize].0
     }
@@ -207,10 +217,12 @@ impl Splits {
         self.everywhere & Self::CURRENT_THREAD.everywhere == Self::CURRENT_THREAD.everywhere
     }
 
+    #[inline]
     fn keys(&self) -> &[u32] {
         &self.keys[..self.count]
     }
 
+    #[inline]
     pub(super) fn contains(&self, key: Key) -> bool {
         self.everywhere & key.class().bit() != 0 || self.keys().contains(&key.0)
     }
