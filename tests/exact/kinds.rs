@@ -254,3 +254,17 @@ fn a_send_that_waits_for_ever_could_have_come_first() {
         sender.try_send(()).expect("there is room");
     });
 }
+
+#[test]
+fn a_new_permit_goes_to_a_waiter_that_gives_up() {
+    finds(&CHECKER.search_from(&delay_core::world::split::Splits::NONE), "neither", || async {
+        let permits = std::sync::Arc::new(delay::sync::Semaphore::new(0));
+        let theirs = permits.clone();
+        let waiter = task::spawn(async move {
+            delay::select! { _ = theirs.acquire() => true, () = task::yield_now() => false }
+        });
+        permits.add_permits(1);
+        let has_it = permits.try_acquire().is_ok();
+        assert!(has_it || waiter.await.expect("it ends"), "neither");
+    });
+}

@@ -1,4 +1,6 @@
-//! A search that makes movers at once ends in the same states as one that tries all orders. `MOVER_PROGRAMS=5000` makes it long.
+//! A search that makes movers at once ends in the same states as one that tries all orders. `MOVER_PROGRAMS=1000` makes it long.
+//!
+//! Counts can differ without a missed outcome: the history of a `watch` receiver has its rank among the others, which no task can see.
 
 use crate::{
     programs::{self, Random},

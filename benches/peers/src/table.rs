@@ -3,9 +3,12 @@
 use crate::measure::Result;
 
 /// Prints a table.
-pub fn print(title: &str, unit: &str, results: &[Result]) {
+pub fn print(title: &str, unit: &str, results: &[Result]) { print_by(title, unit, unit, results); }
+
+/// Prints a table whose rates are of something else than what it counts.
+pub fn print_by(title: &str, unit: &str, rated: &str, results: &[Result]) {
     println!("\n{title}\n");
-    println!("| | points | {unit} | transitions | live | {unit} per second (lowest to highest) | the first is |");
+    println!("| | points | {unit} | transitions | live | {rated} per second (lowest to highest) | the first is |");
     println!("|---|---|---|---|---|---|---|");
     let first = results.first().map_or(1.0, |result| result.rates[1]);
     for result in results {
@@ -29,6 +32,6 @@ fn of(rate: f64) -> String {
         rate if rate >= 1e5 => format!("{:.0} k", rate / 1e3),
         rate if rate >= 1e4 => format!("{:.1} k", rate / 1e3),
         rate if rate >= 1e3 => format!("{:.2} k", rate / 1e3),
-        rate => format!("{rate:.0}"),
+        rate if rate >= 1e2 => format!("{rate:.0}"), rate => format!("{rate:.2}"),
     }
 }

@@ -239,7 +239,7 @@ impl<R> Checker<R> {
         self
     }
 
-    /// Time as on a machine: deadlines pass in order, and tasks may be slow.
+    /// Time as on a machine: deadlines pass in order, and tasks may be slow. The default.
     #[must_use]
     pub const fn real_time(mut self) -> Self {
         self.config.time = None;

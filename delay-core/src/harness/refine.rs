@@ -32,6 +32,8 @@ impl<'s> Session<'s, '_> {
             _ if !is_patient => 0,
             // Samples are as good with splits, unless a seed was chosen that finds a known bug.
             Mode::Ss | Mode::Random if self.expect == Expect::Pass => 0,
+            // Without a bound on delays no bug gets out of reach.
+            Mode::Ses if self.settings.max_delays.is_none() => limits::UNSPLIT_STEPS / 16,
             _ => limits::UNSPLIT_STEPS,
         };
         #[cfg(feature = "test-hooks")]

@@ -1,4 +1,4 @@
-//! Spin, if it is installed: all states of `voting.pml`, optimised, without reduction.
+//! Spin, if it is installed: all states of `voting.pml`, optimised.
 
 use crate::measure::Work;
 use std::{
@@ -21,18 +21,18 @@ fn output(command: &mut Command) -> Result<String, String> {
 }
 
 impl Verifier {
-    /// Builds it for so many participants.
+    /// Builds it for so many participants, with its partial-order reduction or without.
     ///
     /// # Errors
     /// What is missing: Spin, or a C compiler.
-    pub fn build(participants: usize) -> Result<Self, String> {
-        let dir = std::env::temp_dir().join(format!("delay-peers-{}", std::process::id()));
+    pub fn build(participants: usize, reduces: bool) -> Result<Self, String> {
+        let dir = std::env::temp_dir().join(format!("delay-peers-{}-{reduces}", std::process::id()));
         fs::create_dir_all(&dir).map_err(|error| format!("{}: {error}", dir.display()))?;
         let model = Path::new(env!("CARGO_MANIFEST_DIR")).join("src/programs/voting.pml");
         let size = format!("-DN={participants}");
         output(Command::new("spin").current_dir(&dir).args([&size, "-a"]).arg(model))?;
-        let flags = ["-O2", "-w", "-DSAFETY", "-DNOREDUCE", "-o", "pan", "pan.c"];
-        output(Command::new("cc").current_dir(&dir).args(flags))?;
+        let flags = ["-O2", "-w", "-DSAFETY",  "-o", "pan", "pan.c"];
+        output(Command::new("cc").current_dir(&dir).args(flags).args((!reduces).then_some("-DNOREDUCE")))?;
         Ok(Self { path: dir })
     }
 

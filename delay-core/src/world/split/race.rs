@@ -147,15 +147,12 @@ impl World {
             entries.iter().filter(|known| known.aspect == new.aspect && (known.by != new.by || new.by.is_none()))
         {
             for (first, later) in [(known, &new), (&new, known)] {
-                match first.joined.filter(|_| first.how.races_with(later.how)) {
-                    // Its op is possible already, so more room changes nothing.
-                    Some(key)
-                        if key.class() == Class::Mover
-                            && (first.aspect, first.how, later.how) == (Aspect::Room, Use::Take, Use::Give)
-                            && self.present_mailboxes.iter().any(|object| Place::object(*object) == place) => {}
-                    Some(key) if key.class() == Class::Mover => self.mark_racy(key),
-                    Some(key) => self.need(key),
-                    None => {}
+                // A mover's send is possible already, so more room changes nothing.
+                let has_room = (first.aspect, first.how, later.how) == (Aspect::Room, Use::Take, Use::Give)
+                    && first.joined.is_some_and(|key| key.class() == Class::Mover)
+                    && self.present_mailboxes.iter().any(|object| Place::object(*object) == place);
+                if first.how.races_with(later.how) && !has_room {
+                    self.races(first);
                 }
             }
         }
@@ -163,7 +160,22 @@ impl World {
             Some(known) => known.by = None,
             None => entries.push(new),
         }
+        // What is given goes to a waiter, who may give up later. A look can tell that, even the giver's own.
+        let uses = |how| entries.iter().filter(move |entry| (entry.aspect, entry.how) == (new.aspect, how));
+        if uses(Use::Read).chain(uses(Use::Write)).next().is_some() {
+            for give in uses(Use::Give).filter(|give| uses(Use::Take).any(|take| take.by != give.by)) {
+                self.races(give);
+            }
+        }
         self.splitting.races.0[place.index()] = entries;
+    }
+
+    fn races(&mut self, entry: &Entry) {
+        match entry.joined {
+            Some(key) if key.class() == Class::Mover => self.mark_racy(key),
+            Some(key) => self.need(key),
+            None => {}
+        }
     }
 }
 
