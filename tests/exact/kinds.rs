@@ -28,7 +28,7 @@ fn every_search_comes_between_two_sends() {
     for mode in Mode::ALL {
         finds(&CHECKER.mode(mode).samples(200).max_delays(4), "torn", two_pairs);
     }
-    finds(&CHECKER.jobs(2), "torn", two_pairs);
+    finds(&CHECKER.jobs(2).mode(Mode::Ses).reduction(delay::Reduction::None), "torn", two_pairs);
     finds(&CHECKER.reduction(delay::Reduction::Dpor), "torn", two_pairs);
 }
 
@@ -258,7 +258,7 @@ fn a_send_that_waits_for_ever_could_have_come_first() {
 #[test]
 fn a_new_permit_goes_to_a_waiter_that_gives_up() {
     finds(&CHECKER.search_from(&delay_core::world::split::Splits::NONE), "neither", || async {
-        let permits = std::sync::Arc::new(delay::sync::Semaphore::new(0));
+        let permits = Arc::new(sync::Semaphore::new(0));
         let theirs = permits.clone();
         let waiter = task::spawn(async move {
             delay::select! { _ = theirs.acquire() => true, () = task::yield_now() => false }

@@ -2,6 +2,7 @@
 
 mod connections;
 mod kinds;
+mod movers;
 mod program;
 mod random;
 mod real_time;

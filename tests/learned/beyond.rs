@@ -132,7 +132,12 @@ async fn some_of_each() {
 fn the_reasons_are_the_same_for_any_number_of_threads() {
     let all = format!("{WEAK} and {LATE}");
     for jobs in [1, 2, 4] {
-        let report = Checker::new().jobs(jobs).budget(Duration::from_mins(2)).check(some_of_each);
+        let report = Checker::new()
+            .jobs(jobs)
+            .mode(Mode::Ses)
+            .reduction(delay::Reduction::None)
+            .budget(Duration::from_mins(2))
+            .check(some_of_each);
         assert!(report.is_complete(), "{}", report.sentences());
         assert_eq!(reasons(&report), all, "{jobs} threads");
     }

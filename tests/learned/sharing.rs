@@ -61,7 +61,7 @@ fn a_name_that_was_free_once_is_not_free_for_ever() {
 /// A tree of choices: what was learnt is used.
 #[test]
 fn a_program_that_shares_nothing_is_seldom_executed() {
-    let report = Checker::new().check(|| async {
+    let report = Checker::new().reduction(delay::Reduction::None).check(|| async {
         let (sender, mut receiver) = mpsc::unbounded_channel_with(Payload::visible());
         for number in 0..5 {
             let sender = sender.clone();

@@ -149,3 +149,17 @@ fn without_a_mode_a_large_search_samples_first() {
     assert!(checker.check(many_heads).sentences().starts_with("found in a sample"));
     assert!(!checker.mode(Mode::Ses).check(many_heads).is_failure());
 }
+
+#[test]
+fn a_failure_at_the_end_of_every_long_execution_is_found_early() {
+    let report = PATIENT.check(|| async {
+        for _ in 0..20 {
+            task::spawn(task::yield_now());
+        }
+        for _ in 0..3 {
+            late_choice(1).await;
+        }
+        Err::<(), _>("at last")
+    });
+    assert!(report.is_failure() && report.coverage.states < 10_000, "{}", report.sentences());
+}

@@ -289,9 +289,11 @@ fn a_search_that_is_saved() {
 #[test]
 fn what_one_of_several_threads_has_seen() {
     for jobs in [2, 4] {
-        is_told_apart_by(&checker().jobs(jobs), "comes from another of them", |spawned| {
-            answers_mention_others(3, spawned)
-        });
+        is_told_apart_by(
+            &checker().jobs(jobs).mode(Mode::Ses).reduction(Reduction::None),
+            "comes from another of them",
+            |spawned| answers_mention_others(3, spawned),
+        );
     }
 }
 

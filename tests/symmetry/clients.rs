@@ -126,7 +126,11 @@ fn what_is_found_among_all_states_is_found_among_those_and_replays() {
 fn the_totals_do_not_depend_on_the_number_of_threads() {
     for script in [SCRIPTS[2], SCRIPTS[5]] {
         let totals = |jobs| {
-            let report = checker().jobs(jobs).check(|| serve(3, Spawned::Identical, script, None));
+            let report = checker()
+                .jobs(jobs)
+                .mode(delay::Mode::Ses)
+                .reduction(delay::Reduction::None)
+                .check(|| serve(3, Spawned::Identical, script, None));
             assert_eq!(report.stop, Stop::Exhausted);
             (visited(&report), report.coverage.executions, report.coverage.longest)
         };

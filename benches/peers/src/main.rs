@@ -117,17 +117,18 @@ fn actor_states() {
 /// The same program: tasks and channels.
 fn channel_states() {
     for participants in [6, 7] {
-    // Each counts other states, so whole searches are compared.
-    let whole = |work: Work| Work { units: 1, each: Some(work.units), ..work };
-    let ours = |name, reduces| Contestant::searcher(name, move || whole(ours::exhaust_voting(participants, reduces)));
-    let mut contestants = vec![ours("ours, ses", true), ours("ours, every op a step", false)];
-    for (name, reduces) in [("Spin, -O2 -DSAFETY", true), ("Spin, -O2 -DSAFETY -DNOREDUCE", false)] {
-        match spin::Verifier::build(participants, reduces) {
-            Ok(verifier) => contestants.push(Contestant::searcher(name, move || whole(verifier.exhaust()))),
-            Err(error) => println!("\nSpin is left out: {}", error.trim()),
+        // Each counts other states, so whole searches are compared.
+        let whole = |work: Work| Work { units: 1, each: Some(work.units), ..work };
+        let ours =
+            |name, reduces| Contestant::searcher(name, move || whole(ours::exhaust_voting(participants, reduces)));
+        let mut contestants = vec![ours("ours, ses", true), ours("ours, every op a step", false)];
+        for (name, reduces) in [("Spin, -O2 -DSAFETY", true), ("Spin, -O2 -DSAFETY -DNOREDUCE", false)] {
+            match spin::Verifier::build(participants, reduces) {
+                Ok(verifier) => contestants.push(Contestant::searcher(name, move || whole(verifier.exhaust()))),
+                Err(error) => println!("\nSpin is left out: {}", error.trim()),
+            }
         }
+        let title = format!("Exhausting two-phase commit with channels, {participants} participants");
+        table::print_by(&title, "states", "searches", &interleaved(contestants));
     }
-    let title = format!("Exhausting two-phase commit with channels, {participants} participants");
-    table::print_by(&title, "states", "searches", &interleaved(contestants));
-}
 }

@@ -3,7 +3,9 @@
 use crate::measure::Result;
 
 /// Prints a table.
-pub fn print(title: &str, unit: &str, results: &[Result]) { print_by(title, unit, unit, results); }
+pub fn print(title: &str, unit: &str, results: &[Result]) {
+    print_by(title, unit, unit, results);
+}
 
 /// Prints a table whose rates are of something else than what it counts.
 pub fn print_by(title: &str, unit: &str, rated: &str, results: &[Result]) {
@@ -32,6 +34,7 @@ fn of(rate: f64) -> String {
         rate if rate >= 1e5 => format!("{:.0} k", rate / 1e3),
         rate if rate >= 1e4 => format!("{:.1} k", rate / 1e3),
         rate if rate >= 1e3 => format!("{:.2} k", rate / 1e3),
-        rate if rate >= 1e2 => format!("{rate:.0}"), rate => format!("{rate:.2}"),
+        rate if rate >= 1e2 => format!("{rate:.0}"),
+        rate => format!("{rate:.2}"),
     }
 }

@@ -169,7 +169,7 @@ fn rows(trace: &Trace, notes: &Notes) -> Vec<Row> {
     let mut rows = Vec::new();
     // An execution that left its trace was not made by the trace's deviations.
     let is_followed = matches!(trace.verdict, Verdict::Fail | Verdict::Pass);
-    let mut deviations = trace.schedule.iter().zip(&notes.movers).filter(|_| is_followed).peekable();
+    let mut deviations = trace.schedule.iter().zip(&notes.chosen).filter(|_| is_followed).peekable();
     for line in &notes.events {
         while let Some((deviation, mover)) = deviations.next_if(|(deviation, _)| u64::from(deviation.step) < line.step)
         {

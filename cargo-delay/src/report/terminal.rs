@@ -98,7 +98,8 @@ impl<W: Write> Terminal<W> {
             // A test that is alone in its process lets nothing through while it explores.
             let TestRecord { package, path, .. } = &test.record;
             let how = format!("cargo test -p {package} -- {path} --nocapture");
-            self.details(&format!("its last prints may be missing here; they show in: {how}"))?;
+            self.details("its last prints may be missing here; they show in:")?;
+            writeln!(self.out, "{INDENT}{how}")?;
         }
         self.coverage(run, why)?;
         self.notes(run, why)?;

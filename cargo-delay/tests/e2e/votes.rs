@@ -93,7 +93,7 @@ async fn takes_long() {
     for id in 0..12 {
         task::spawn_named(format!("p{id}"), async {
             for _ in 0..6 {
-                task::yield_now().await;
+                delay::choose(4).await;
             }
         });
     }

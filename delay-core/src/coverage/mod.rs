@@ -1,6 +1,7 @@
 //! The numbers behind every printed promise, and the only place that builds such a sentence.
 
 mod doubt;
+mod found;
 mod open;
 mod shards;
 mod wire;
@@ -221,25 +222,6 @@ impl Coverage {
         text
     }
 
-    /// What it took to find a violation.
-    fn until_found(&self) -> String {
-        let visited = match (self.mode, self.cache) {
-            (Mode::Random, _) => return format!("found after {}", count(self.executions, "execution")),
-            (Mode::Ss, _) => return format!("found in a sample with {}", count(u64::from(self.bound), "delay")),
-            _ if self.reduction == Reduction::Dpor => count(self.executions, "execution"),
-            (_, Cache::Off) => count(self.executions, "execution"),
-            (_, Cache::State | Cache::StateExplorer) => count(self.states, "state"),
-        };
-        if self.has_movers && self.probed == 0 {
-            return format!("found after {visited}");
-        }
-        if self.probed > 0 {
-            return format!("found in a sample after {visited}");
-        }
-        let sampled = if self.strata.is_empty() { "" } else { ", then sampling from the frontier" };
-        format!("found within {} after {visited}{sampled}", count(u64::from(self.bound), "delay"))
-    }
-
     fn exhaustive(&self, stop: &Stop) -> String {
         let Self { states, transitions, executions, frontier, .. } = self;
         let most = self.at_most();
@@ -249,7 +231,7 @@ impl Coverage {
                     "{most}{} and {}{}",
                     count(*states, "state"),
                     count(*transitions, "transition"),
-                    self.up_to_copies()
+                    self.reductions()
                 )
             }
             Cache::Off => format!("{} and {}", count(*executions, "execution"), count(*transitions, "transition")),
@@ -285,7 +267,7 @@ impl Coverage {
     }
 
     /// What states were counted up to.
-    fn up_to_copies(&self) -> String {
+    fn reductions(&self) -> String {
         let copies = match &self.totals.copies {
             Some(Alike { count, apart: None }) => format!(" up to which of {count} identical tasks is which"),
             _ => String::new(),

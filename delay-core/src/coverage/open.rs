@@ -5,7 +5,7 @@ use super::{Coverage, count};
 impl Coverage {
     pub(super) fn left_open(&self, add: &mut impl FnMut(String)) {
         if self.probed > 0 {
-            add(format!("{} sampled besides", count(self.probed, "execution")));
+            add(format!("{} also sampled", count(self.probed, "execution")));
         }
         if self.truncated == 0 {
             return;

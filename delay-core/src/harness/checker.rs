@@ -61,6 +61,8 @@ impl<R> Checker<R> {
     }
 
     /// How the executions are visited.
+    ///
+    /// Unless this is set, a large exhaustive search also takes samples.
     #[must_use]
     pub const fn mode(mut self, mode: Mode) -> Self {
         self.config.mode = mode;
@@ -127,6 +129,8 @@ impl<R> Checker<R> {
     }
 
     /// Which executions an exhaustive search leaves out because others stand for them. See [`Reduction`].
+    ///
+    /// Unless this is set, a large search makes independent steps in one order only.
     #[must_use]
     pub const fn reduction(mut self, reduction: Reduction) -> Self {
         self.config.reduction = reduction;

@@ -27,6 +27,8 @@ const LONG_STEPS_PERCENT: u32 = 95;
 pub(super) struct Size {
     pub(super) has_long_executions: bool,
     pub(super) has_many_states: bool,
+    /// It could not be learnt, so its steps may depend on each other in ways that the World does not see.
+    pub(super) is_live: bool,
 }
 
 impl<'s> Session<'s, '_> {
@@ -51,12 +53,14 @@ impl<'s> Session<'s, '_> {
             if outcome.stop != Stop::States {
                 return outcome;
             }
-            size.has_many_states = true;
+            size.is_live = outcome.coverage.totals.beyond_learning != 0;
             small = Some(outcome);
         }
         let sampled =
             small.clone().filter(|_| self.also_samples()).and_then(|small| self.sample_first(explorer, small, &budget));
-        let large = sampled.unwrap_or_else(|| self.deepen(explorer, &plain.with_movers(takes_movers), &budget, size));
+        size.has_many_states = sampled.is_none();
+        let large = sampled
+            .unwrap_or_else(|| self.deepen(explorer, &plain.with_movers(takes_movers && !size.is_live), &budget, size));
         let is_failure = |outcome: &Outcome| matches!(&outcome.stop, Stop::Found(finding) if !matches!(finding.violation, Violation::Premises(_)));
         let coverage = &large.coverage;
         let better =
@@ -74,8 +78,7 @@ impl<'s> Session<'s, '_> {
     }
 
     fn sample_first<E: Explorer>(&self, explorer: &E, mut small: Outcome, budget: &Budget<'_>) -> Option<Outcome> {
-        let finding =
-            scout::probe(self.program, explorer, &self.settings, budget, (Probe::Short, &mut small.coverage))?;
+        let finding = scout::probe(self.program, explorer, &self.settings, budget, Probe::Short, &mut small.coverage)?;
         small.coverage.probed += 1;
         Some(Outcome { stop: Stop::Found(finding), ..small })
     }
@@ -153,16 +156,28 @@ impl<'s> Session<'s, '_> {
         } else {
             (Probe::Short, [(Splits::NONE, self.overtime()), (Splits::ALL, self.overtime())])
         };
-        rounds.into_iter().find_map(|(splits, budget)| {
+        for (splits, budget) in rounds {
             if !splits.is_empty() {
                 self.split(explorer, &splits);
             }
-            let mut finding = scout::probe(self.program, explorer, &settings, &budget, (probe, &mut outcome.coverage))?;
-            let confirmed = self.confirm(explorer, &mut finding);
-            let failure = confirmed.map_err(|divergence| outcome.stop = Stop::Nondeterministic(divergence)).ok()??;
-            outcome.coverage.probed += 1;
-            outcome.stop = Stop::Found(finding);
-            Some(failure)
-        })
+            while let Some(mut finding) =
+                scout::probe(self.program, explorer, &settings, &budget, probe, &mut outcome.coverage)
+            {
+                match self.confirm(explorer, &mut finding) {
+                    // Once more, with the splits that were added.
+                    Ok(None) => {}
+                    Ok(failure) => {
+                        outcome.coverage.probed += 1;
+                        outcome.stop = Stop::Found(finding);
+                        return failure;
+                    }
+                    Err(divergence) => {
+                        outcome.stop = Stop::Nondeterministic(divergence);
+                        return None;
+                    }
+                }
+            }
+        }
+        None
     }
 }

@@ -102,7 +102,10 @@ impl<'s> Session<'s, '_> {
             if self.program.options.splits == before {
                 return Ok(Some(failure));
             }
-            let Some(near) = scout::retrace(self.program, explorer, &path, &finding.violation) else { return Ok(None) };
+            let Some(near) = scout::retrace(self.program, explorer, &path, &finding.violation, &self.budget.part(16))
+            else {
+                return Ok(None);
+            };
             *finding = near;
         }
     }

@@ -212,7 +212,11 @@ impl<'b> Session<'_, 'b> {
         program.options.max_steps = program.options.max_steps.min(limits::WARM_UP_STEPS_MAX);
         let mut live = program.live();
         run(&mut live, explorer, &[], None, &mut self.budget.meter());
-        Size { has_long_executions: live.path().len() >= limits::LONG_STEPS as usize, has_many_states: false }
+        Size {
+            has_long_executions: live.path().len() >= limits::LONG_STEPS as usize,
+            has_many_states: false,
+            is_live: false,
+        }
     }
 
     /// A narrated program that watches the trace's loop.

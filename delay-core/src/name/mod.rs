@@ -386,7 +386,7 @@ impl Names {
         self.revision += 1;
     }
 
-    /// Remembers that a node has.
+    /// Makes the age of mail part of the state.
     pub fn remember_old_mail(&mut self) {
         self.revision += u32::from(!self.sees_old_mail);
         self.sees_old_mail = true;

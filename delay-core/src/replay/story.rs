@@ -112,7 +112,7 @@ impl Story {
         };
         Notes {
             violation: self.violation.as_ref().map(Violation::lines).unwrap_or_default(),
-            movers: self.turns.iter().map(|turn| turn.process.clone()).collect(),
+            chosen: self.turns.iter().map(|turn| turn.process.clone()).collect(),
             events: self.events.iter().enumerate().map(note).collect(),
             monitors: self.monitors.clone(),
         }

@@ -80,6 +80,20 @@ impl<'a> Budget<'a> {
         Self { limits, ..*self }
     }
 
+    /// One of so many equal parts of the time, from now on.
+    #[must_use]
+    pub fn part(&self, parts: u32) -> Self {
+        self.with_limits(Limits {
+            time: self.limits.time.map(|time| self.elapsed().saturating_add(time / parts)),
+            ..self.limits
+        })
+    }
+
+    /// Whether the time is up.
+    pub fn is_spent(&self) -> bool {
+        self.limits.time.is_some_and(|time| self.elapsed() >= time)
+    }
+
     /// Most states.
     pub fn states_max(&self) -> u64 {
         self.limits.states.unwrap_or(u64::MAX)
@@ -102,7 +116,7 @@ impl<'a> Budget<'a> {
 
     /// A meter for one worker.
     pub fn meter(&self) -> Meter<'_> {
-        Meter { budget: self, left: 1, interval: 16, looked: Duration::ZERO, told: Duration::ZERO }
+        Meter { budget: self, left: 1, interval: 1, looked: Duration::ZERO, told: Duration::ZERO }
     }
 }
 

@@ -5,12 +5,13 @@
 //! was cut off in one must not count as visited in the next. Quotas are counts, so the result is the same on every machine.
 
 use super::{
-    Outcome, Program, Settings, Stop,
+    Finding, Outcome, Program, Settings, Stop,
     budget::{Budget, Limits},
+    run,
     saved::Keep,
     ses,
 };
-use crate::{explorer::Explorer, limits::LONG_STEPS};
+use crate::{coverage::Coverage, explorer::Explorer, limits::LONG_STEPS};
 use std::iter::successors;
 
 const LENGTH_MIN: u32 = 128;
@@ -31,7 +32,7 @@ pub fn search<E: Explorer>(
     if !*is_long {
         let until_long = Settings { depth_max: LONG_STEPS, ..*settings };
         let outcome = ses::search(program, explorer, &until_long, budget, &Keep::nowhere());
-        *is_long = outcome.stop == Stop::States && outcome.coverage.states < budget.states_max();
+        *is_long = outcome.stop == Stop::States && outcome.coverage.longest >= u64::from(LONG_STEPS);
         if !*is_long {
             return outcome;
         }
@@ -65,6 +66,14 @@ pub fn search<E: Explorer>(
         largest = Some(larger(largest, outcome));
         // A higher limit needs room for several executions, and changes nothing if this one was not reached.
         if !was_cut || open.get(at).is_none_or(|next| u64::from(*next) > quota / u64::from(GROWTH)) {
+            if quota == QUOTA_MIN
+                && let Some(finding) = without_delays(program, explorer, budget)
+            {
+                return Outcome {
+                    coverage: Coverage { states: visited, ..Coverage::new(settings) },
+                    stop: Stop::Found(finding),
+                };
+            }
             (at, quota) = (0, quota.saturating_mul(u64::from(GROWTH)));
         }
     }
@@ -82,6 +91,13 @@ fn up_to<E: Explorer>(
     outcome.coverage.cut_after =
         (length < max_steps && outcome.coverage.longest >= u64::from(length)).then_some(length);
     outcome
+}
+
+/// A failure at the end of every execution need not wait for the longest limit.
+fn without_delays<E: Explorer>(program: Program<'_>, explorer: &E, budget: &Budget<'_>) -> Option<Finding> {
+    let mut live = program.live();
+    run(&mut live, explorer, &[], None, &mut budget.part(8).meter());
+    live.violation().map(|_| Finding::of(&live, Vec::new()))
 }
 
 /// The search that says more, with the splits that either lacked.

@@ -1,4 +1,4 @@
-//! A few executions at random beside a search: before it splits steps, and after it has ended. All but a timed probe are bounded by
+//! A few executions at random beside a search: before it splits steps or grows large, and after it has ended. All but a timed probe are bounded by
 //! counts, so they are the same on every machine.
 
 use super::{
@@ -113,7 +113,8 @@ pub fn probe<E: Explorer>(
     explorer: &E,
     settings: &Settings,
     budget: &Budget<'_>,
-    (probe, coverage): (Probe, &mut Coverage),
+    probe: Probe,
+    coverage: &mut Coverage,
 ) -> Option<Finding> {
     let is_timed = probe == Probe::Timed;
     let mut worker = scout_up_to(if is_timed { TIMED_STEPS_MAX } else { STEPS_MAX }, program, settings, budget);
@@ -141,9 +142,15 @@ pub fn probe<E: Explorer>(
 }
 
 /// Looks for a violation near a path that was found with fewer splits. A search from the start might take long to come there again.
-pub fn retrace<E: Explorer>(program: Program<'_>, explorer: &E, path: &[Choice], like: &Violation) -> Option<Finding> {
+pub fn retrace<E: Explorer>(
+    program: Program<'_>,
+    explorer: &E,
+    path: &[Choice],
+    like: &Violation,
+    budget: &Budget<'_>,
+) -> Option<Finding> {
     let mut live = program.live();
-    (0..=PROBED_MAX / (path.len() as u64 + 16)).find_map(|number| {
+    (0..=PROBED_MAX / (path.len() as u64 + 16)).take_while(|_| !budget.is_spent()).find_map(|number| {
         let deviations = walk_near(&mut live, explorer, path, &mut generator(0, 0, number))?;
         live.violation()?.is_like(like).then(|| Finding::of(&live, deviations))
     })

@@ -179,6 +179,9 @@ impl<'s, 'b, E: Explorer> Trail<'s, 'b, E> {
         self.events.clear();
         let mut left = MOVERS_MAX;
         loop {
+            if status == Status::Violated {
+                return Ok(status);
+            }
             // Endless movers would starve other tasks; and what is not learnt may be a use that the World does not see.
             if status == Status::Truncated
                 || !self.walk.live().is_learning()
@@ -199,13 +202,13 @@ impl<'s, 'b, E: Explorer> Trail<'s, 'b, E> {
         }
     }
 
-    /// Whether the last step, which is not kept yet, took movers with it.
+    /// How many movers the last step, which is not kept yet, took with it.
     #[inline]
-    pub(super) fn has_moved(&self) -> bool {
-        self.takes_movers && self.walk.path().len() > self.places[self.length()].choices as usize + 1
+    pub(super) fn moved(&self) -> usize {
+        self.walk.path().len() - self.places[self.length()].choices as usize - 1
     }
 
-    /// What a search has to know from its beginning is what was known then.
+    /// Restarts the search if an assumption has changed.
     #[inline]
     pub(super) fn is_current(&self) -> Result<(), Halt> {
         if self.walk.live().world().revision() == self.revision { Ok(()) } else { Err(Halt::Restart) }

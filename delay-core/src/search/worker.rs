@@ -176,7 +176,11 @@ impl<'s, 'b, E: Explorer> Worker<'s, 'b, E> {
                 self.postpone();
                 continue;
             }
-            if visited.count() >= self.states_max || self.trail.walk.path().len() >= self.settings.depth_max as usize {
+            if visited.count() >= self.states_max {
+                return Err(Halt::States);
+            }
+            if self.trail.walk.path().len() >= self.settings.depth_max as usize {
+                self.coverage.longest = self.coverage.longest.max(u64::from(self.settings.depth_max));
                 return Err(Halt::States);
             }
             if !visited.has_room() {
@@ -220,14 +224,18 @@ impl<'s, 'b, E: Explorer> Worker<'s, 'b, E> {
         let moved = self.lassos.as_ref().and_then(|_| self.trail.walk.world().moved_by(choice));
         let status = self.trail.step(choice, spent)?;
         self.coverage.transitions += 1;
-        self.coverage.has_movers |= self.trail.has_moved();
+        let movers = self.trail.moved();
+        if movers > 0 {
+            self.coverage.has_movers = true;
+            self.meter.retraced(movers);
+        }
         self.trail.is_current()?;
         self.look_at_footprint(V::MERGES, status)?;
         // Pitfall B.22: before the cache, which may know the state from an execution that did nothing wrong.
         if status == Status::Violated && self.trail.walk.live().shows_violations() {
             return Err(self.violated());
         }
-        if V::MERGES && !V::ORDERED && self.trail.walk.stays() && !self.trail.has_moved() {
+        if V::MERGES && !V::ORDERED && self.trail.walk.stays() && movers == 0 {
             if !self.ended(status) {
                 let trail = &self.trail;
                 self.audit.hit(|| trail.hit());

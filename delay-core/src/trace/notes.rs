@@ -15,7 +15,7 @@ pub struct Notes {
     /// The lines of the violation.
     pub violation: Vec<String>,
     /// The task that moves at each deviation.
-    pub movers: Vec<String>,
+    pub chosen: Vec<String>,
     /// The events.
     pub events: Vec<Note>,
     /// In the order of their steps.
@@ -54,7 +54,7 @@ impl Notes {
         let note = |super::Line { step, process, text }| Note { step, process, text, place: None, sent: None };
         Self {
             violation: trace.violation.clone(),
-            movers: trace.schedule.iter().map(|deviation| deviation.process.clone()).collect(),
+            chosen: trace.schedule.iter().map(|deviation| deviation.process.clone()).collect(),
             events: trace.events.iter().cloned().map(note).collect(),
             monitors: Vec::new(),
         }

@@ -72,7 +72,7 @@ pub(super) fn write_splits(out: &mut impl fmt::Write, splits: &Applied) -> fmt::
 pub(super) fn read_splits(value: &str) -> Result<Applied, TraceErrorKind> {
     let read = |split: &str| {
         let (name, range) = split.split_once(' ')?;
-        let (class, _) = Class::ALL.into_iter().find(|(_, other)| *other == name)?;
+        let (class, _) = Class::ALL.into_iter().find(|(class, other)| *other == name && *class != Class::Mover)?;
         let (from, to) = range.split_once('-')?;
         Some((class, read_u32(from).ok()?..=read_u32(to).ok()?)).filter(|(_, range)| !range.is_empty())
     };

@@ -85,6 +85,9 @@ impl World {
     pub(super) fn read_clock(&mut self) {
         self.note_time(Act::ReadClock);
         self.uses_place(Place::CLOCK, Use::Read);
+        if self.lets_time_pass() {
+            self.rule_out_mover();
+        }
     }
 
     /// An act that depends on the time of day.
@@ -295,6 +298,7 @@ impl World {
 
     /// Holds a message back. Late messages stand in a canonical order: by mailbox, then by what they are.
     pub(super) fn hold_back(&mut self, object: Object, queued: Queued) {
+        self.note_coming(Place::object(object));
         let names = &self.names;
         let at = self.environment.late.partition_point(|(other, message)| {
             let by_sender = || names.cmp_senders(message.sender, queued.sender);

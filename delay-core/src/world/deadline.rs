@@ -98,6 +98,7 @@ impl World {
             && let Err(at) = self.environment.deadlines.binary_search(&time)
         {
             self.environment.deadlines.insert(at, time);
+            self.note_coming(Place::CLOCK);
         }
     }
 

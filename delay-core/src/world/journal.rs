@@ -79,6 +79,8 @@ pub enum Act {
     AddHandle(Process),
     /// It gave such a handle up, and saw whether the process was over: then its result is dropped here.
     ReleaseHandle(Process),
+    /// [`World::abandon_result`].
+    AbandonResult(Process),
     /// It aborted a process.
     Abort(Process, Site),
     /// It made a mailbox.
@@ -230,7 +232,6 @@ impl World {
         let actor = self.actor;
         match act {
             Act::Wait(op, site) => _ = self.wait(op, site),
-
             Act::LookAtWait(slot) => _ = self.look_at(actor, slot),
             Act::AskInOrder(first, then) => self.asked_in_order(first, then),
             Act::Point(class) => {
@@ -243,7 +244,6 @@ impl World {
                 self.attempt(slot);
                 return Answer::Value(self.local_of(actor).short());
             }
-
             Act::Interrupt => self.interrupt(),
             Act::ReportTo(process, object) => self.report_to(process, object),
             Act::Cancel(slot) => self.cancel(actor, slot),
@@ -251,6 +251,7 @@ impl World {
             Act::Copies(count) => self.declare_copies(count),
             Act::AddHandle(process) => self.add_handle(process),
             Act::ReleaseHandle(process) => return Answer::Value(u64::from(self.release_handle(process))),
+            Act::AbandonResult(process) => self.abandon_result(process),
             Act::Abort(process, site) => self.abort(process, site),
             Act::Create { delivery, capacity, one_message } => _ = self.create(delivery, capacity, one_message),
             Act::Bind(object) => return Answer::Value(u64::from(self.bind(object))),

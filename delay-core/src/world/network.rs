@@ -157,6 +157,10 @@ impl World {
         if is_networked && !self.mailboxes[to.index()].is_bound {
             self.note_for_movers(Place::object(to), Aspect::Host, Use::Read);
         }
+        if self.mailboxes[to.index()].closed {
+            // Through a permit: the message would have been dropped with the receiver.
+            self.note_for_movers(Place::object(to), Aspect::Receivers, Use::Settled);
+        }
         if delivery == Delivery::PerSender {
             // Several tasks may send from one endpoint.
             self.note_for_movers(

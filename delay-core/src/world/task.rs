@@ -55,7 +55,7 @@ impl World {
     /// A freshly spawned process is about to be polled within its spawner's step.
     pub fn begin_first_poll(&mut self, child: Process) {
         self.actor = child;
-        self.begin_phase(false);
+        self.continue_phase();
         self.first_poll = child != Process::BODY;
         self.inside = self.first_poll.then(|| Point::Start(self.local_of(child)));
     }
@@ -131,6 +131,12 @@ impl World {
         let is_over = state.status.is_over();
         self.journal.note(|| Act::Answered(u64::from(is_over)));
         is_over
+    }
+
+    /// A result with a destructor will not be joined. The task drops it, or the actor if the task has ended.
+    pub fn abandon_result(&mut self, process: Process) {
+        self.journal.note(|| Act::AbandonResult(process));
+        self.note_for_movers(Place::process(process), Aspect::Contents, Use::Read);
     }
 
     /// Aborts a process: it is dropped where it waits.

@@ -31,7 +31,7 @@ impl Verifier {
         let model = Path::new(env!("CARGO_MANIFEST_DIR")).join("src/programs/voting.pml");
         let size = format!("-DN={participants}");
         output(Command::new("spin").current_dir(&dir).args([&size, "-a"]).arg(model))?;
-        let flags = ["-O2", "-w", "-DSAFETY",  "-o", "pan", "pan.c"];
+        let flags = ["-O2", "-w", "-DSAFETY", "-o", "pan", "pan.c"];
         output(Command::new("cc").current_dir(&dir).args(flags).args((!reduces).then_some("-DNOREDUCE")))?;
         Ok(Self { path: dir })
     }

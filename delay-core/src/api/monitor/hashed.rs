@@ -31,8 +31,15 @@ macro_rules! numbers {
 }
 
 impl Hasher for Values {
-    numbers!(write_u8 u8, write_u16 u16, write_u32 u32, write_u64 u64, write_u128 u128, write_usize usize);
+    numbers!( write_u16 u16, write_u32 u32, write_u64 u64, write_u128 u128, write_usize usize);
     numbers!(write_i8 i8, write_i16 i16, write_i32 i32, write_i64 i64, write_i128 i128, write_isize isize);
+
+    fn write_u8(&mut self, number: u8) {
+        // A `str` ends with this byte.
+        if number != 0xff || !self.0.last().is_some_and(|last| last.starts_with('"')) {
+            self.push(|| number.to_string());
+        }
+    }
 
     fn write(&mut self, bytes: &[u8]) {
         let more = if bytes.len() > VALUES_MAX { ".." } else { "" };

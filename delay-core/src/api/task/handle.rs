@@ -87,6 +87,14 @@ pub(super) struct Joining<T> {
     leaf: Leaf,
 }
 
+impl<T> Drop for Joining<T> {
+    fn drop(&mut self) {
+        if std::mem::needs_drop::<T>() && !self.leaf.is_done() {
+            backend::within_if(self.target.execution, |context| context.world.abandon_result(self.target.process));
+        }
+    }
+}
+
 impl<T> Joining<T> {
     pub(super) fn new(process: Process, execution: u64, cell: Arc<Owned<Option<T>>>, site: Site) -> Self {
         Self { target: Target::new(process, execution), cell, leaf: Leaf::new(execution, site) }

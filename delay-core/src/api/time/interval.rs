@@ -92,7 +92,7 @@ impl Next {
 }
 
 /// A virtual interval. Each tick is due one period after the wait for it has begun: a timer may be late by any time, so
-/// when the tick before was due makes no difference. Where timers fire in order, a wait that goes on after something else was done goes on for
+/// when the tick before was due makes no difference unless the program reads the clock. Where timers fire in order, a wait that goes on after something else was done goes on for
 /// what is left of the period.
 #[derive(Debug)]
 struct Ticking {

@@ -1,7 +1,7 @@
 //! Time. Mirrors `tokio::time`.
 //!
-//! Inside a controlled execution time is virtual: no real time passes, and a timer may fire at any moment after it was
-//! set, early and late timers in any order; the clock then jumps to its deadline. That a timer fires is a choice like
+//! Inside a controlled execution time is virtual: no real time passes, deadlines pass in order and at any moment,
+//! and a task may be slow to see it. That a timer fires is a choice like
 //! any other, ranked after what the processes themselves can do. Outside one, the clock is tokio's.
 //!
 //! Invariant: what time it is becomes part of the program state only once the program looks: timers are kept by how

@@ -44,7 +44,7 @@ impl World {
         self.splitting.phase = Phase { is_committed, ..Phase::default() };
     }
 
-    /// A further op is granted inside the step.
+    /// A further op is granted inside the step, or a task that it spawned is polled.
     #[inline]
     pub(in crate::world) fn continue_phase(&mut self) {
         self.splitting.phase = Phase { mover: self.splitting.phase.mover, ..Phase::default() };

@@ -108,6 +108,11 @@ impl World {
         self.note_entry(Place::object(object), aspect, how, None);
     }
 
+    /// The clock may change a place from now on, if the execution lasts until then.
+    pub(in crate::world) fn note_coming(&mut self, place: Place) {
+        self.add_use(place, Entry { aspect: Aspect::Contents, how: Use::Write, joined: None, by: None });
+    }
+
     #[inline]
     fn note_entry(&mut self, place: Place, aspect: Aspect, how: Use, joined: Option<Key>) {
         let new = Entry { aspect, how, joined, by: Some(self.actor) };
@@ -137,7 +142,7 @@ impl World {
     #[inline(never)]
     fn add_use(&mut self, place: Place, new: Entry) {
         // Before the first spawn nothing races.
-        if self.journal.is_over || self.choices == 0 && self.is_alone() {
+        if self.journal.is_over || self.choices == 0 && self.is_alone() && new.by.is_some() {
             return;
         }
         let places = &mut self.splitting.races.0;
