@@ -245,12 +245,16 @@ impl<'b> Session<'_, 'b> {
     }
 
     fn minimise<E: Explorer>(&self, explorer: &E, finding: &Finding, first: Failure) -> Failure {
-        let unlimited = self.unlimited();
         // In a program that never ends, each candidate that passes would run up to `max_steps`.
         let mut program = self.program;
         let enough = u32::try_from(2 * first.events.len().max(finding.steps as usize)).unwrap_or(u32::MAX);
         program.options.max_steps = program.options.max_steps.min(enough.saturating_add(256));
-        let smallest = minimise::minimise(program, explorer, finding.clone(), &unlimited);
+        let smallest = minimise::minimise(
+            program,
+            explorer,
+            finding.clone(),
+            &self.budget.with_limits(Limits { time: self.overtime().limits().time, ..Limits::default() }),
+        );
         if smallest == *finding {
             return first;
         }

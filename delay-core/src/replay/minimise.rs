@@ -30,7 +30,7 @@ pub fn minimise<E: Explorer>(program: Program<'_>, explorer: &E, finding: Findin
     }
     let program = Program { options: Options { temperature: None, ..program.options }, ..program };
     let finding = fewer_delays(&program, explorer, finding, budget);
-    let mut smaller = Smaller { live: program.live(), explorer, meter: budget.meter(), best: finding };
+    let mut smaller = Smaller { live: program.live(), explorer, budget, meter: budget.meter(), best: finding };
     smaller.drop_deviations();
     smaller.spend_less();
     smaller.shift();
@@ -51,12 +51,16 @@ fn fewer_delays<E: Explorer>(program: &Program<'_>, explorer: &E, finding: Findi
 struct Smaller<'x, 'b, E> {
     live: crate::live::Live<'b>,
     explorer: &'x E,
+    budget: &'x Budget<'x>,
     meter: Meter<'x>,
     best: Finding,
 }
 
 impl<E: Explorer> Smaller<'_, '_, E> {
     fn attempt(&mut self, deviations: &[Deviation]) -> Option<Finding> {
+        if self.budget.is_spent() {
+            return None;
+        }
         confirm(&mut self.live, self.explorer, deviations, &self.best, &mut self.meter)
     }
 
