@@ -39,7 +39,7 @@ pub(super) struct Members<T> {
 impl<T> Members<T> {
     pub(super) fn new(context: &mut Context) -> Self {
         let split = Class::Join.at(context.world.origin());
-        let ends = context.world.splits(split).then(|| mailbox(context));
+        let ends = context.world.splits(split).then(|| mailbox(context, u32::MAX));
         Self { tasks: Vec::new(), polled: 0, execution: context.execution, split, ends, leaf: None }
     }
 
@@ -48,7 +48,8 @@ impl<T> Members<T> {
     pub(super) fn insert(&mut self, _spawning: point::Atomic, handle: JoinHandle<T>) -> AbortHandle {
         let Side::Controlled(joining) = handle.into_side() else { backend::misplaced() };
         if self.polled == POLLED_MAX && self.ends.is_none() {
-            self.ends = Some(backend::within(self.execution, mailbox));
+            // With a bound each receive is a step from the start. Finding that out would take an execution for each.
+            self.ends = Some(backend::within(self.execution, |context| mailbox(context, u32::MAX - 1)));
         }
         if let Some(ends) = self.ends {
             backend::within(self.execution, |context| context.world.report_to(joining.target().process, ends));
@@ -153,8 +154,8 @@ impl<T> Members<T> {
     }
 }
 
-fn mailbox(context: &mut Context) -> Object {
-    let ends = context.world.create(Delivery::Fifo, u32::MAX, true);
+fn mailbox(context: &mut Context, capacity: u32) -> Object {
+    let ends = context.world.create(Delivery::Fifo, capacity, true);
     context.labels.name_object(ends, "JoinSet", None);
     ends
 }
