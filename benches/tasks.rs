@@ -2,7 +2,7 @@
 
 use delay::{
     Checker,
-    sync::{Mutex, mpsc},
+    sync::{Mutex, mpsc, oneshot},
     task::{self, JoinSet},
     time,
 };
@@ -14,18 +14,28 @@ use std::{
 async fn run(program: &str, tasks: u64) {
     let ((sender, mut receiver), lock) = (mpsc::channel(8), Arc::new(Mutex::new(0)));
     let (mut handles, mut set) = (Vec::new(), JoinSet::new());
+    let (server, mut requests) = mpsc::unbounded_channel();
     for number in 0..tasks {
         let (sender, lock) = (sender.clone(), lock.clone());
         match program {
             "yield" => handles.push(task::spawn(task::yield_now())),
             "join set" => _ = set.spawn(task::yield_now()),
             "send" => handles.push(task::spawn(async move { sender.send(()).await.expect("it is open") })),
+            "request" => {
+                let (reply, answer) = oneshot::channel();
+                server.send(reply).expect("it is open");
+                handles.push(task::spawn(async { answer.await.expect("it answers") }));
+            }
             "lock" => handles.push(task::spawn(async move { *lock.lock().await += 1 })),
             _ => handles.push(task::spawn(time::sleep(Duration::from_millis(number)))),
         }
     }
-    drop(sender);
+    drop((sender, server));
     while receiver.recv().await.is_some() {}
+    while let Some(reply) = requests.recv().await {
+        reply.send(()).expect("it waits");
+    }
+
     set.join_all().await;
     for handle in handles {
         handle.await.expect("it ends");
@@ -35,7 +45,7 @@ async fn run(program: &str, tasks: u64) {
 fn main() {
     let checker = Checker::new().jobs(1).max_delays(0).budget(Duration::from_hours(1));
     println!("| | 1,000 tasks | 4,000 | 10,000 |\n|---|---|---|---|");
-    for program in ["yield", "join set", "send", "lock", "sleep"] {
+    for program in ["yield", "join set", "send", "request", "lock", "sleep"] {
         let time = |tasks| {
             let began = Instant::now();
             checker.check(|| run(program, tasks)).assert_passed();

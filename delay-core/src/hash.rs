@@ -102,6 +102,13 @@ impl Fingerprint {
         Self { high: self.high.wrapping_add(other.high), low: self.low.wrapping_add(other.low) }
     }
 
+    /// The sum of so many copies.
+    #[inline]
+    #[must_use]
+    pub const fn times(self, count: u64) -> Self {
+        Self { high: self.high.wrapping_mul(count), low: self.low.wrapping_mul(count) }
+    }
+
     /// Takes out of a multiset what [`Fingerprint::plus`] put in.
     #[inline]
     #[must_use]

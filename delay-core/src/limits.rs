@@ -23,6 +23,9 @@ pub const SELF_WAKES_MAX: u32 = 1_000;
 pub const POLL_BUDGET: u32 = 128;
 /// Looks and rounds of `select!` in one step after which a task counts as spinning: they become steps of their own.
 pub const LOOKS_MAX: u32 = 1 << 16;
+
+/// Most readings of the clock in a poll that cannot be interrupted.
+pub const CLOCK_READS_MAX: u32 = 1 << 18;
 /// Rounds without news after which a loop that calls `spin_loop` or `yield_now` counts as waiting; and ops on what threads share
 /// after which any poll lets others move.
 pub const SPINS_MAX: u32 = 1_000;

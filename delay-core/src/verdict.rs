@@ -208,7 +208,8 @@ impl fmt::Display for Violation {
 
 fn write_waits(f: &mut fmt::Formatter<'_>, waits: &[Wait]) -> fmt::Result {
     for wait in waits {
-        write!(f, "\n  {} waits for {}", wait.process, wait.ops.join(" or "))?;
+        let what = if wait.ops.is_empty() { "ever".to_owned() } else { wait.ops.join(" or ") };
+        write!(f, "\n  {} waits for {what}", wait.process)?;
     }
     Ok(())
 }

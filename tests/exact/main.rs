@@ -2,6 +2,7 @@
 
 mod connections;
 mod kinds;
+mod moved;
 mod movers;
 mod program;
 mod random;

@@ -188,3 +188,44 @@ fn timers_run_between_their_polls() {
     passes(&CHECKER, body);
     passes(&CHECKER.time(Time::Ordered), body);
 }
+
+#[test]
+fn a_timer_that_has_run_out_wins_a_biased_select() {
+    let body = |waits_first: bool, is_biased: bool| async move {
+        let (sender, receiver) = sync::oneshot::channel();
+        let mut timer = std::pin::pin!(sleep(TICK));
+        let other = task::spawn(async {
+            sleep(TICK * 2).await;
+            let _ = sender.send(());
+        });
+        if waits_first {
+            other.await.expect("it ends");
+        }
+        if is_biased {
+            delay::select! { biased; () = &mut timer => {} _ = receiver => panic!("overtaken") }
+        } else {
+            delay::select! { () = &mut timer => {} _ = receiver => panic!("overtaken") }
+        }
+    };
+    for waits_first in [false, true] {
+        stalled_on_tokio(body(waits_first, true));
+        finds(&CHECKER, "overtaken", || body(waits_first, false));
+        finds(&CHECKER.time(Time::Any), "overtaken", || body(waits_first, true));
+    }
+    passes(&CHECKER, || body(true, true));
+    // The task may be slow between the two branches.
+    finds(&CHECKER, "overtaken", || body(false, true));
+}
+
+#[test]
+fn a_loop_that_reads_the_clock_ends_or_is_refused() {
+    let spins = || async {
+        let end = Instant::now() + TICK;
+        while Instant::now() < end {}
+    };
+    finds(&CHECKER, "got through", || async {
+        task::spawn(spins()).await.expect("it ends");
+        panic!("got through")
+    });
+    finds(&CHECKER, "spins on `Instant::now()`", spins);
+}

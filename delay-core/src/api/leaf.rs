@@ -87,7 +87,9 @@ impl Leaf {
     #[inline(always)]
     #[expect(clippy::inline_always, reason = "which op it is, is known where it is called")]
     fn begin_plainly(&mut self, context: &mut Context, cx: &task::Context<'_>, op: impl Fn() -> Op) -> bool {
-        let is_plain = !context.world.has_splits() && context.survey.is_none();
+        let is_plain = !context.world.may_split(Class::Poll)
+            && !context.world.may_split(Class::Expire)
+            && context.survey.is_none();
         if is_plain {
             self.wait_lazily(context, cx, op());
         }
@@ -111,7 +113,12 @@ impl Leaf {
                     return Some(context.world.awaits_attempt(slot));
                 }
                 // It was moved to another task, which waits from here on.
-                State::Waiting(process, slot) => context.world.cancel(process, slot),
+                State::Waiting(process, slot) => {
+                    if let Some(slot) = context.world.take_over(process, slot) {
+                        self.state = State::Waiting(context.world.actor(), slot);
+                        return Some(self.is_eager);
+                    }
+                }
                 State::New => {}
                 State::Done => panic!("a future of delay was polled after it had completed"),
             }

@@ -7,6 +7,7 @@ use crate::{
         context::{self, Context},
         native::{stack, stack::Pause},
     },
+    verdict::Violation,
     world::{
         op::{Observation, Outcomes, Site},
         split::Key,
@@ -26,7 +27,7 @@ pub(crate) fn op(class: Class) -> Atomic {
         context::pause(Pause::Interrupted);
     }
     match class {
-        Class::Look => spin(
+        Class::Look | Class::Clock => spin(
             context::with(|context| class.at(context.world.origin())).unwrap_or_else(|| crate::bug!("it is polled")),
         ),
         // A poll that a crash cuts short is run out with its sends and announcements muted. These cannot be.
@@ -64,6 +65,13 @@ pub(crate) fn spin(key: Key) {
             if is_draining
                 || context::with(|Context { world, .. }| !world.is_alone() && world.demand(key)) == Some(true) =>
         {
+            context::unwind()
+        }
+        Some((limits::CLOCK_READS_MAX, _)) if key.class() == Class::Clock => {
+            let message =
+                "a task spins on `Instant::now()`, and time does not pass within this poll: use `sleep_until`"
+                    .to_owned();
+            context::with(|context| context.violate(Violation::Refused { message }));
             context::unwind()
         }
         _ => {}

@@ -45,12 +45,14 @@ pub(crate) struct Round {
     has_acted: bool,
     /// Some branch has got on, and waits again.
     has_advanced: bool,
+    /// No earlier round has left anything pending.
+    is_first: bool,
 }
 
 impl Round {
     pub(crate) fn new(order: Order) -> Self {
         let outside = context::with(|context| context.polling.left).unwrap_or_default();
-        Self { order, outside, left: outside, asked: 0, has_acted: false, has_advanced: false }
+        Self { order, outside, left: outside, asked: 0, has_acted: false, has_advanced: false, is_first: true }
     }
 
     /// Polls the next branch.
@@ -58,6 +60,7 @@ impl Round {
         let before = context::with(|context| {
             let before = context.polling;
             (context.polling.asked, context.polling.left) = (0, self.outside);
+            context.polling.is_biased |= self.order == Order::Biased && self.is_first;
             before
         });
         let output = poll();
@@ -91,6 +94,7 @@ impl Round {
             polling.left = self.left;
         }
         polling.asked |= before.asked;
+        polling.is_biased = before.is_biased;
     }
 }
 
@@ -119,8 +123,8 @@ impl Select {
 
     /// A poll begins: with which branch.
     pub fn start(&self) -> u32 {
-        let order = self.round().order;
-        *self.round() = Round::new(order);
+        let Round { order, asked, .. } = *self.round();
+        *self.round() = Round { is_first: asked == 0, ..Round::new(order) };
         let Order::Open(key) = order else { return 0 };
         if context::with(|context| context.world.splits(key)) != Some(true) {
             point::spin(key);

@@ -3,10 +3,10 @@
 use super::{Failure, session::Session};
 use crate::{
     explorer::Explorer,
-    live::End,
+    live::{End, mechanism},
     search::{
         Cache, Execution, Mode, Outcome, Reduction, Settings, Stop,
-        budget::{Budget, Limits},
+        budget::Budget,
         deepen,
         saved::Saved,
         scout::{self, Probe},
@@ -24,32 +24,34 @@ const LONG_STEPS_PERCENT: u32 = 95;
 
 /// What earlier searches have shown of a program.
 #[derive(Clone, Copy, Debug)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub(super) struct Size {
     pub(super) has_long_executions: bool,
     pub(super) has_many_states: bool,
     /// It could not be learnt, so its steps may depend on each other in ways that the World does not see.
     pub(super) is_live: bool,
+    /// The short probe has been made under the present assumptions.
+    pub(super) is_probed: bool,
 }
 
-impl<'s> Session<'s, '_> {
+impl Session<'_, '_> {
     /// One search under the present assumptions.
     pub(super) fn search_by_size<E: Explorer>(&self, explorer: &E, from: Option<Saved>, size: &mut Size) -> Outcome {
+        size.is_probed = false;
         if !self.may_begin_anew() {
             return self.search(explorer, from);
         }
-        let budget = self.until(if self.also_samples() { SEARCH_PERCENT } else { 100 });
+        let budget = self.budget.until(if self.also_samples() { SEARCH_PERCENT } else { 100 });
         let plain = self.settings.with_movers(false);
         let alone = Settings { jobs: 1, ..plain };
         let takes_movers = self.takes_movers();
         if !takes_movers && !self.also_samples() || budget.states_max() <= plain.plan.small_states {
             return self.deepen(explorer, &plain, &budget, size);
         }
-        let up_to = |states: u64| {
-            budget.with_limits(Limits { states: Some(states.min(budget.states_max())), ..budget.limits() })
-        };
+
         let mut small = None;
         if !size.has_many_states && plain.plan.small_states > 0 {
-            let outcome = self.deepen(explorer, &alone, &up_to(plain.plan.small_states), size);
+            let outcome = self.deepen(explorer, &alone, &budget.up_to(plain.plan.small_states), size);
             if outcome.stop != Stop::States {
                 return outcome;
             }
@@ -59,13 +61,15 @@ impl<'s> Session<'s, '_> {
         let sampled =
             small.clone().filter(|_| self.also_samples()).and_then(|small| self.sample_first(explorer, small, &budget));
         size.has_many_states = sampled.is_none();
+        size.is_probed = small.is_some() && self.also_samples();
         let large = sampled
             .unwrap_or_else(|| self.deepen(explorer, &plain.with_movers(takes_movers && !size.is_live), &budget, size));
         let is_failure = |outcome: &Outcome| matches!(&outcome.stop, Stop::Found(finding) if !matches!(finding.violation, Violation::Premises(_)));
         let coverage = &large.coverage;
         let better =
             if is_failure(&large) && (coverage.has_movers || coverage.probed > 0) && plain.plan.small_states > 0 {
-                Some(self.deepen(explorer, &alone, &up_to(coverage.states + PLAIN_STATES), size)).filter(is_failure)
+                Some(self.deepen(explorer, &alone, &budget.up_to(coverage.states + PLAIN_STATES), size))
+                    .filter(is_failure)
             } else {
                 let is_ahead = |small: &Outcome| large.stop == Stop::Time && small.coverage.states > coverage.states;
                 small.filter(is_ahead).map(|small| Outcome { stop: Stop::Time, ..small })
@@ -87,6 +91,7 @@ impl<'s> Session<'s, '_> {
     fn takes_movers(&self) -> bool {
         let (settings, options) = (&self.settings, &self.program.options);
         settings.plan.movers
+            && !mechanism::is_off("movers")
             && settings.max_delays.is_none()
             && (settings.cache, settings.execution) == (Cache::State, Execution::Learned)
             && options.granularity != Granularity::Op
@@ -113,21 +118,25 @@ impl<'s> Session<'s, '_> {
     }
 
     /// Whether a test of the engine wants the search alone.
+    #[cfg_attr(not(feature = "test-hooks"), expect(clippy::unused_self, reason = "there are no hooks"))]
     fn is_hooked(&self) -> bool {
         #[cfg(feature = "test-hooks")]
-        if self.program.options.first_splits.is_some() || self.program.options.wire.is_some() {
-            return true;
+        {
+            let options = &self.program.options;
+            options.first_splits.is_some() || options.wire.is_some() || options.masked.is_some()
         }
-        !self.program.live().is_unmasked()
-    }
-
-    fn until(&self, percent: u32) -> Budget<'s> {
-        let limits = self.budget.limits();
-        self.budget.with_limits(Limits { time: limits.time.map(|time| time / 100 * percent), ..limits })
+        #[cfg(not(feature = "test-hooks"))]
+        false
     }
 
     /// After a search that has found nothing: some schedules at random. `cache` is the one that the test asked for.
-    pub(super) fn probe<E: Explorer>(&mut self, explorer: &E, outcome: &mut Outcome, cache: Cache) -> Option<Failure> {
+    pub(super) fn probe<E: Explorer>(
+        &mut self,
+        explorer: &E,
+        outcome: &mut Outcome,
+        cache: Cache,
+        size: Size,
+    ) -> Option<Failure> {
         let settings = self.settings;
         let is_due = match settings.mode {
             // A test that asks for each execution once, live, gets no others.
@@ -151,12 +160,15 @@ impl<'s> Session<'s, '_> {
         let (probe, rounds) = if outcome.stop == Stop::Time && self.also_samples() {
             (
                 Probe::Timed,
-                [(outcome.coverage.totals.lacks, self.until(LONG_STEPS_PERCENT)), (Splits::ALL, self.until(100))],
+                [
+                    (outcome.coverage.totals.lacks, self.budget.until(LONG_STEPS_PERCENT)),
+                    (Splits::ALL, self.budget.until(100)),
+                ],
             )
         } else {
-            (Probe::Short, [(Splits::NONE, self.overtime()), (Splits::ALL, self.overtime())])
+            (Probe::Short, [(Splits::NONE, self.budget.overtime()), (Splits::ALL, self.budget.overtime())])
         };
-        for (splits, budget) in rounds {
+        for (splits, budget) in rounds.into_iter().skip(usize::from(probe == Probe::Short && size.is_probed)) {
             if !splits.is_empty() {
                 self.split(explorer, &splits);
             }

@@ -10,11 +10,7 @@ use super::{
 use crate::{
     explorer::Explorer,
     limits,
-    search::{
-        Cache, Finding, Mode, Outcome, Reduction, Stop,
-        budget::{Budget, Limits},
-        scout,
-    },
+    search::{Cache, Finding, Mode, Outcome, Reduction, Stop, scout},
     verdict::{Divergence, Violation},
     world::{
         live_only::LiveOnlyReason,
@@ -22,7 +18,7 @@ use crate::{
     },
 };
 
-impl<'s> Session<'s, '_> {
+impl Session<'_, '_> {
     /// The last search, and what it has found, recorded.
     pub(super) fn refine<E: Explorer>(&mut self, explorer: &E, mut size: Size) -> (Outcome, Option<Failure>) {
         let cache = self.settings.cache;
@@ -32,6 +28,8 @@ impl<'s> Session<'s, '_> {
             _ if !is_patient => 0,
             // Samples are as good with splits, unless a seed was chosen that finds a known bug.
             Mode::Ss | Mode::Random if self.expect == Expect::Pass => 0,
+            // It executes every class, so a search without splits would cost as much again.
+            Mode::Ses if self.settings.reduction != Reduction::None && self.expect == Expect::Pass => 0,
             // Without a bound on delays no bug gets out of reach.
             Mode::Ses if self.settings.max_delays.is_none() => limits::UNSPLIT_STEPS / 16,
             _ => limits::UNSPLIT_STEPS,
@@ -80,7 +78,7 @@ impl<'s> Session<'s, '_> {
             if self.settings.cache != cache {
                 totals.beyond_learning |= LiveOnlyReason::Differences.bit();
             }
-            let failure = self.probe(explorer, &mut outcome, cache);
+            let failure = self.probe(explorer, &mut outcome, cache, size);
             return (outcome, failure);
         }
     }
@@ -97,7 +95,7 @@ impl<'s> Session<'s, '_> {
             if !doubts.is_empty() {
                 self.split(explorer, &doubts);
             } else if !failure.trace.splits.is_empty() {
-                self.split(explorer, &scout::survey_near(self.program, explorer, &path));
+                self.split(explorer, &scout::survey_near(self.program, explorer, &path, &self.budget.overtime()));
             }
             if self.program.options.splits == before {
                 return Ok(Some(failure));
@@ -133,7 +131,7 @@ impl<'s> Session<'s, '_> {
             }
             // Equal states had different futures. With checkpoints it is likelier that one of them leaves something out.
             Stop::Nondeterministic(_)
-                if may_unmerge && scout::repeats(self.program, explorer, &self.settings, &self.overtime()) =>
+                if may_unmerge && scout::repeats(self.program, explorer, &self.settings, &self.budget.overtime()) =>
             {
                 self.settings.cache = Cache::Off;
             }
@@ -150,15 +148,6 @@ impl<'s> Session<'s, '_> {
         true
     }
 
-    /// The budget and a little more, for what follows a search.
-    pub(super) fn overtime(&self) -> Budget<'s> {
-        let limits = self.budget.limits();
-        self.budget.with_limits(Limits {
-            time: limits.time.map(|time| time.max(self.budget.elapsed()).saturating_add(time / 32)),
-            ..limits
-        })
-    }
-
     fn merges(&self) -> bool {
         let settings = &self.settings;
         matches!(settings.mode, Mode::Ses | Mode::SesSs)
@@ -167,7 +156,7 @@ impl<'s> Session<'s, '_> {
     }
 
     fn survey<E: Explorer>(&mut self, explorer: &E) {
-        let found = scout::survey(self.program, explorer, &self.settings, &self.overtime());
+        let found = scout::survey(self.program, explorer, &self.settings, &self.budget.overtime());
         self.program.options.splits.extend(&found);
     }
 }

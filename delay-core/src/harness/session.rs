@@ -216,6 +216,7 @@ impl<'b> Session<'_, 'b> {
             has_long_executions: live.path().len() >= limits::LONG_STEPS as usize,
             has_many_states: false,
             is_live: false,
+            is_probed: false,
         }
     }
 
@@ -253,7 +254,7 @@ impl<'b> Session<'_, 'b> {
             program,
             explorer,
             finding.clone(),
-            &self.budget.with_limits(Limits { time: self.overtime().limits().time, ..Limits::default() }),
+            &self.budget.with_limits(Limits { time: self.budget.overtime().limits().time, ..Limits::default() }),
         );
         if smallest == *finding {
             return first;

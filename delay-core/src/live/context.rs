@@ -53,6 +53,8 @@ pub(crate) struct Polling {
     /// The lazy ops that it has asked for and waits for.
     pub(crate) asked: Slots,
     pub(crate) left: Left,
+    /// It is in the first poll of a biased `select!`. A timer that runs out later can lose: the task may be slow between two branches.
+    pub(crate) is_biased: bool,
     /// Ops that it has performed without waiting, and grants that it has seen.
     pub(crate) ops: u32,
     pub(crate) grants: u32,

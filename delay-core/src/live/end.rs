@@ -95,7 +95,7 @@ impl Live<'_> {
         if let Some(waiter) = self.waits_uncontrolled()
             && (!body_ended || self.inbox.has_any())
         {
-            if self.inbox.wait() {
+            if self.may_be_woken() && self.inbox.wait() {
                 self.take_foreign_wakes();
                 return self.decide();
             }
@@ -148,12 +148,19 @@ impl Live<'_> {
         Status::Violated
     }
 
-    /// A live process that waits for nothing the engine knows.
+    /// Whether uncontrolled code could wake a task. Steps that were looked up know of no wakers; a failure is executed anyway.
+    fn may_be_woken(&self) -> bool {
+        self.is_attached()
+            && (self.world().processes().iter().any(|process| self.is_waker_held(process.index()))
+                || self.inbox.has_arrived())
+    }
+
+    /// A live process that waits for nothing the engine knows. A task that is parked in `pending()` is part of an ordinary deadlock.
     fn waits_uncontrolled(&self) -> Option<Process> {
         let world = self.world();
         let lost = |process: &&Process| {
             let state = world.process(**process);
-            state.is_live() && state.waiting().next().is_none()
+            state.is_live() && state.waiting().next().is_none() && (**process == Process::BODY || self.may_be_woken())
         };
         world.processes().iter().find(lost).copied()
     }

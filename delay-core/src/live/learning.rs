@@ -55,9 +55,11 @@ impl GaveUp {
 impl Live<'_> {
     /// From the next restart on, learns what processes do, if the program lends itself to it.
     pub fn learn(&mut self) {
-        if self.gave_up.is_none() {
+        if self.gave_up.is_none() && !super::mechanism::is_off("reactions") {
+            // A search that begins anew with fewer movers meets the same reactions.
+            let known = self.learning.take().filter(|_| self.world().assumes_movers());
             self.learning = Some(Box::new(Learning {
-                automata: Automata::new(limits::ACTS_MAX),
+                automata: known.map_or_else(|| Automata::new(limits::ACTS_MAX), |known| known.automata),
                 attached: true,
                 in_place: false,
                 is_live_step: false,

@@ -18,6 +18,7 @@ mod interrupted;
 mod labels;
 mod lasso;
 mod learning;
+pub(crate) mod mechanism;
 pub(crate) mod narrate;
 pub(crate) mod native;
 mod nodes;
@@ -238,6 +239,12 @@ impl<'b> Live<'b> {
         self.outside().violation.as_ref()
     }
 
+    /// How often the program was started.
+    #[inline]
+    pub fn executions(&self) -> u64 {
+        self.totals.executions
+    }
+
     /// Sums over all executions.
     pub fn totals(&mut self) -> Totals {
         self.absorb();
@@ -297,6 +304,9 @@ impl<'b> Live<'b> {
             (context.violation, context.unheard, context.unseen, context.foreign_wakes) = (None, 0, 0, 0);
             context.threads.reset();
             context.world.reset();
+            if mechanism::is_off("fast-path") {
+                context.world.close_fast_path();
+            }
             context.world.rewind_splits(recording);
             context.labels.forget_execution();
             // Pitfall B.18: no execution continues a clone of another.

@@ -344,7 +344,7 @@ impl<'b> Live<'b> {
         while self.tasks.len() <= process.index() {
             self.tasks.push(None);
             let handle = Handle::new(Process::new(self.handles.len() as u32), &self.inbox);
-            self.outside_mut().wakers.push(handle.waker.clone());
+            self.outside_mut().wakers.push(Waker::clone(&handle.waker));
             self.handles.push(handle);
         }
         self.tasks[process.index()] = Some(task);
@@ -392,10 +392,15 @@ impl<'b> Live<'b> {
         }
     }
 
+    /// Whether the program has a waker of the process with this index.
+    pub(super) fn is_waker_held(&self, index: usize) -> bool {
+        self.handles[index].inner.is_shared(OWN_REFERENCES)
+    }
+
     /// Gives each process whose waker somebody may still hold a new one: a late wake must not reach the next execution.
     pub(super) fn renew_wakers(&mut self) {
         for index in 0..self.handles.len() {
-            if self.handles[index].inner.is_shared(OWN_REFERENCES) {
+            if self.is_waker_held(index) {
                 self.handles[index].inner.retire();
                 let handle = Handle::new(Process::new(index as u32), &self.inbox);
                 self.outside_mut().wakers[index].clone_from(&handle.waker);

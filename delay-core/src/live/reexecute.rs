@@ -6,7 +6,14 @@ use crate::{
     ids::{Object, Process},
     name::{Histories, Order},
     verdict::Divergence,
-    world::{Choice, op::Op, parts::Rest, process::Status as ProcessStatus, split::Key, words::Delivery},
+    world::{
+        Choice,
+        op::Op,
+        parts::Rest,
+        process::Status as ProcessStatus,
+        split::{Key, Races},
+        words::Delivery,
+    },
 };
 
 /// What a process looked like after one of its steps: compared when a path is re-executed.
@@ -66,6 +73,11 @@ impl Live<'_> {
     /// Copies of a task turn out to be told apart: all that was visited counts for nothing.
     pub fn tell_copies_apart(&mut self, why: &'static str) {
         self.outside_mut().world.names.tell_copies_apart(why);
+    }
+
+    /// See [`crate::world::World::merge_races`].
+    pub fn merge_races(&mut self, races: &Races) {
+        self.outside_mut().world.merge_races(races);
     }
 
     /// See [`crate::world::World::assume_movers`].

@@ -6,8 +6,10 @@
 use super::context::{self, Wake};
 use crate::{ids::Process, limits};
 use std::{
+    cell::Cell,
+    rc::Rc,
     sync::{
-        Arc, Condvar, Mutex, MutexGuard, PoisonError,
+        Arc, Condvar, Mutex, MutexGuard, PoisonError, atomic,
         atomic::{AtomicBool, Ordering},
     },
     task::Waker,
@@ -38,6 +40,12 @@ impl Inbox {
         self.any.load(Ordering::Relaxed)
     }
 
+    /// The same, of a wake that another thread has just made.
+    pub(super) fn has_arrived(&self) -> bool {
+        atomic::fence(Ordering::Acquire);
+        self.has_any()
+    }
+
     pub(super) fn take(&self) -> Vec<Process> {
         let mut woken = self.lock();
         self.any.store(false, Ordering::Release);
@@ -46,9 +54,14 @@ impl Inbox {
 
     /// Waits until somebody is woken from another thread, but not for ever.
     pub(super) fn wait(&self) -> bool {
-        let limit = Duration::from_millis(limits::FOREIGN_WAIT_MS);
+        thread_local! {
+        /// After a wait in vain the test has failed, and is only executed again to be reported.
+        static WAS_IN_VAIN: Cell<bool> = const { Cell::new(false) };
+        }
+        let limit = Duration::from_millis(limits::FOREIGN_WAIT_MS / if WAS_IN_VAIN.get() { 20 } else { 1 });
         let waited = self.arrived.wait_timeout_while(self.lock(), limit, |woken| woken.is_empty());
         let (woken, _) = waited.unwrap_or_else(PoisonError::into_inner);
+        WAS_IN_VAIN.set(WAS_IN_VAIN.get() || woken.is_empty());
         !woken.is_empty()
     }
 }
@@ -94,13 +107,14 @@ impl std::task::Wake for ProcessWaker {
 
 /// A process's waker, twice: to poll with, and to ask who else holds it.
 pub(super) struct Handle {
-    pub(super) waker: Waker,
+    /// A poll on a stack takes a clone, which so needs no atomic operation.
+    pub(super) waker: Rc<Waker>,
     pub(super) inner: Arc<ProcessWaker>,
 }
 
 impl Handle {
     pub(super) fn new(process: Process, inbox: &Arc<Inbox>) -> Self {
         let inner = ProcessWaker::new(process, inbox);
-        Self { waker: Waker::from(Arc::clone(&inner)), inner }
+        Self { waker: Rc::new(Waker::from(Arc::clone(&inner))), inner }
     }
 }

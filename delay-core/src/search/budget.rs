@@ -80,13 +80,33 @@ impl<'a> Budget<'a> {
         Self { limits, ..*self }
     }
 
-    /// One of so many equal parts of the time, from now on.
+    /// One of so many equal parts of the time, from now on, or as much of it as [`Budget::overtime`] has.
     #[must_use]
     pub fn part(&self, parts: u32) -> Self {
-        self.with_limits(Limits {
-            time: self.limits.time.map(|time| self.elapsed().saturating_add(time / parts)),
-            ..self.limits
-        })
+        let end = self.overtime().limits.time.unwrap_or(Duration::MAX);
+        self.with_time(|time| self.elapsed().saturating_add(time / parts).min(end))
+    }
+
+    /// The first so many percent of the time.
+    #[must_use]
+    pub fn until(&self, percent: u32) -> Self {
+        self.with_time(|time| time / 100 * percent)
+    }
+
+    /// The time and a little more, for what follows a search.
+    #[must_use]
+    pub fn overtime(&self) -> Self {
+        self.with_time(|time| time.max(self.elapsed()).saturating_add(time / 32))
+    }
+
+    /// The same with at most so many states.
+    #[must_use]
+    pub fn up_to(&self, states: u64) -> Self {
+        self.with_limits(Limits { states: Some(states.min(self.states_max())), ..self.limits })
+    }
+
+    fn with_time(&self, time: impl FnOnce(Duration) -> Duration) -> Self {
+        self.with_limits(Limits { time: self.limits.time.map(time), ..self.limits })
     }
 
     /// Whether the time is up.
@@ -145,6 +165,12 @@ impl Meter<'_> {
     pub fn tick(&mut self, progress: impl FnOnce() -> Progress) -> Option<Spent> {
         self.left -= 1;
         if self.left > 0 { None } else { self.look(&progress()) }
+    }
+
+    /// The program was executed, which may take far longer than the steps before.
+    #[inline]
+    pub fn look_next(&mut self) {
+        self.left = 1;
     }
 
     /// So many steps were made again, to come back to a state.

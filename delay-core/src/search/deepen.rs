@@ -4,13 +4,7 @@
 //! different limits on the length take turns, each with the same growing quota of states. Each starts with an empty cache: a state that
 //! was cut off in one must not count as visited in the next. Quotas are counts, so the result is the same on every machine.
 
-use super::{
-    Finding, Outcome, Program, Settings, Stop,
-    budget::{Budget, Limits},
-    run,
-    saved::Keep,
-    ses,
-};
+use super::{Finding, Outcome, Program, Settings, Stop, budget::Budget, run, saved::Keep, ses};
 use crate::{coverage::Coverage, explorer::Explorer, limits::LONG_STEPS};
 use std::iter::successors;
 
@@ -45,8 +39,8 @@ pub fn search<E: Explorer>(
     loop {
         let length = open[at];
         let states = if open.len() == 1 { u64::MAX } else { quota }.min(budget.states_max());
-        let share = budget.with_limits(Limits { states: Some(states), ..budget.limits() });
-        let mut outcome = up_to(length, program, explorer, settings, &share);
+
+        let mut outcome = up_to(length, program, explorer, settings, &budget.up_to(states));
         visited += outcome.coverage.states;
         let was_cut = outcome.coverage.cut_after.is_some();
         let is_over = outcome.stop != Stop::States || states == budget.states_max();

@@ -7,7 +7,7 @@
 
 use super::{
     Outcome, Program, Settings, Stop,
-    budget::{Budget, Limits},
+    budget::Budget,
     frontier::Frontier,
     saved::{Keep, Sampled},
     ses, ss,
@@ -51,9 +51,8 @@ fn exhaustive<E: Explorer>(
     budget: &Budget<'_>,
     keep: &Keep<'_>,
 ) -> Result<Sampled, Outcome> {
-    let limits = budget.limits();
     // Half of the time each, unless a budget of states or memory ends the first part earlier.
-    let half = budget.with_limits(Limits { time: limits.time.map(|time| time / 2), ..limits });
+    let half = budget.until(50);
     let (Outcome { mut coverage, stop }, frontiers) = ses::explore(program, explorer, settings, &half, keep);
     if !matches!(stop, Stop::Time | Stop::States | Stop::Memory) {
         return Err(Outcome { coverage, stop });

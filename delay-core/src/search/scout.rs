@@ -80,13 +80,18 @@ pub fn repeats<E: Explorer>(program: Program<'_>, explorer: &E, settings: &Setti
 }
 
 /// A survey near a failing path, which may lead where no random execution did. Returns only what rules splits out.
-pub fn survey_near<E: Explorer>(mut program: Program<'_>, explorer: &E, path: &[Choice]) -> Splits {
+pub fn survey_near<E: Explorer>(
+    mut program: Program<'_>,
+    explorer: &E,
+    path: &[Choice],
+    budget: &Budget<'_>,
+) -> Splits {
     (program.options.splits, program.options.premises_are_given) = (Splits::NONE, true);
     let (mut live, mut found) = (program.live(), Splits::NONE);
     for number in 0..(SURVEYED_STEPS_MAX / (path.len() as u64 + 1)).clamp(1, SURVEYED_MAX) {
         walk_near(&mut live, explorer, path, &mut generator(0, 0, number));
         found.extend(&live.survey());
-        if is_slow(&live) {
+        if is_slow(&live) || budget.is_spent() {
             break;
         }
     }

@@ -28,7 +28,7 @@ use crate::{
     explorer::Explorer,
     live::{Live, Options},
     name::{Copies, Order},
-    world::split::Key,
+    world::split::{Key, Races},
 };
 use std::{
     any::Any,
@@ -158,6 +158,8 @@ pub(super) struct Search<'a, 'b, V: Visited> {
     /// The places without movers, as assumed and as seen by now; `None` for all places.
     racy: Option<Vec<Key>>,
     seen_racy: Mutex<Option<Vec<Key>>>,
+    /// The tables of the workers beside the first, once a round is over.
+    races: Mutex<Vec<Races>>,
     pub(super) round: Mutex<Arc<Round>>,
     then: Mutex<Then>,
     /// What was covered by workers that have ended, and before.
@@ -195,6 +197,7 @@ impl<'a, 'b, V: Visited> Search<'a, 'b, V> {
             names: None,
             apart: None,
             racy: None,
+            races: Mutex::default(),
             seen_racy: Mutex::default(),
             seen_apart: Mutex::default(),
             round: Mutex::default(),
@@ -333,6 +336,7 @@ impl<'a, 'b, V: Visited> Search<'a, 'b, V> {
         }
         if !is_first {
             locked(&self.others).push(worker.covered());
+            locked(&self.races).push(worker.live().world().race_table().clone());
         }
         searched
     }
@@ -377,6 +381,8 @@ impl<'a, 'b, V: Visited> Search<'a, 'b, V> {
         }
         self.completed(round.bound, &mut so_far);
         *locked(&self.then) = Then::Halt;
+        locked(&self.races).drain(..).for_each(|races| worker.trail.walk.merge_races(&races));
+        worker.trail.is_current()?;
         worker.look_for_lassos(explorer)?;
         *locked(&self.then) = self.next(&round, &so_far);
         Ok(())

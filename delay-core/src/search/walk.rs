@@ -13,11 +13,12 @@ use crate::{
     ids::Process,
     learned::{state::State, steps::TransitionCache},
     limits,
-    live::{End, Footprint, Live, Status, Totals, Waiting},
+    live::{End, Footprint, Live, Status, Totals, Waiting, mechanism},
     verdict::Divergence,
     world::{
         Choice, World,
         parts::{Rest, Unit},
+        split::Races,
     },
 };
 
@@ -70,7 +71,12 @@ impl<'s, 'b> Walk<'s, 'b> {
         let is_late = live.world().may_hold_back();
         let is_counted = live.options().temperature.is_none() && !live.world().names.sees_heat() && !is_late;
         walk.exchanges = live.world().exchanges();
-        if status == Ok(Status::Running) && live.is_learning() && is_counted && live.world().is_made_of_parts() {
+        if status == Ok(Status::Running)
+            && live.is_learning()
+            && is_counted
+            && !mechanism::is_off("known-steps")
+            && live.world().is_made_of_parts()
+        {
             let mut steps = TransitionCache::new(limits::POINTS_MAX);
             let (state, apart) = (steps.begin(live.world()), live.world().names.apart());
             walk.numbers = Some(Box::new(CachedState { state, steps, was_known: false, apart }));
@@ -225,6 +231,11 @@ impl<'s, 'b> Walk<'s, 'b> {
         self.numbers
             .as_ref()
             .map_or_else(|| world.next_mover(), |numbers| numbers.steps.next_mover(&numbers.state, world))
+    }
+
+    /// Adds the uses that another worker has seen.
+    pub(super) fn merge_races(&mut self, races: &Races) {
+        self.live.merge_races(races);
     }
 
     /// No step is taken for a mover any more.

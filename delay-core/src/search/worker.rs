@@ -57,7 +57,7 @@ pub(super) enum Halt {
 
 /// See the module.
 pub(super) struct Worker<'s, 'b, E> {
-    trail: Trail<'s, 'b, E>,
+    pub(super) trail: Trail<'s, 'b, E>,
     settings: &'s Settings,
     budget: &'s Budget<'s>,
     meter: Meter<'s>,
@@ -222,7 +222,11 @@ impl<'s, 'b, E: Explorer> Worker<'s, 'b, E> {
         // At the bound this state is left for good after this choice.
         let choice = self.trail.turn(spent, !V::ORDERED && delays == self.bound)?;
         let moved = self.lassos.as_ref().and_then(|_| self.trail.walk.world().moved_by(choice));
+        let executions = self.live().executions();
         let status = self.trail.step(choice, spent)?;
+        if self.live().executions() != executions {
+            self.meter.look_next();
+        }
         self.coverage.transitions += 1;
         let movers = self.trail.moved();
         if movers > 0 {
@@ -303,6 +307,7 @@ impl<'s, 'b, E: Explorer> Worker<'s, 'b, E> {
         if !self.audit.is_due(self.states) {
             return Ok(());
         }
+        self.meter.look_next();
         match self.trail.walk.verify() {
             Ok(true) => Ok(()),
             Ok(false) => Err(self.trail.diverged_here("what it did before", "something else")),
@@ -448,6 +453,7 @@ impl<'s, 'b, E: Explorer> Worker<'s, 'b, E> {
             if self.found.is_some() {
                 return Err(Halt::Found);
             }
+            self.meter.look_next();
             if let Some(spent) = self.meter.tick(Progress::default) {
                 return Err(Halt::Spent(spent));
             }

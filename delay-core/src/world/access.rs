@@ -57,6 +57,15 @@ impl Place {
         Process::new(self.0 >> 2)
     }
 
+    /// What all workers call it.
+    pub(super) fn name(self, names: &crate::name::Names) -> u64 {
+        match self.0 & 3 {
+            0 => names.object_short(Object::new(self.0 >> 2)),
+            1 => names.process_short(self.as_process()),
+            _ => u64::from(self.0),
+        }
+    }
+
     /// Index into tables kept per place.
     pub const fn index(self) -> usize {
         self.0 as usize

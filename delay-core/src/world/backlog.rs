@@ -11,7 +11,7 @@ use crate::ids::{Object, Process};
 
 impl World {
     /// The channel in whose backlog an op stands, and its place there.
-    fn place_in_backlog(&self, process: Process, pending: &Pending) -> Option<(Object, usize)> {
+    pub(super) fn place_in_backlog(&self, process: Process, pending: &Pending) -> Option<(Object, usize)> {
         let (Op::Send { to, .. } | Op::Reserve(to)) = pending.op else { return None };
         let backlog = &self.mailboxes[to.index()].backlog;
         Some((to, backlog.iter().position(|entry| *entry == (process, pending.mark()))?))

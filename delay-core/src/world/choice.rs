@@ -61,7 +61,7 @@ impl World {
     /// Whether nothing but a process can move: no timer is set, no message held back, nothing to be decided or to go wrong.
     #[inline]
     fn is_still(&self) -> bool {
-        self.choosing.is_empty() && self.sleepers.is_empty() && self.environment.is_still()
+        self.choosing.is_empty() && self.timers.is_empty() && self.environment.is_still()
     }
 
     /// How many alternatives a process has. 0 means it is not enabled.

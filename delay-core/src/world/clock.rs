@@ -2,13 +2,12 @@
 
 use super::{
     World, access::Place, environment::EnvironmentEvent, fault::Time, journal::Act, live_only::LiveOnlyReason,
-    mailbox::Queued, node::Node, op::Op, split::race::Use, step::Next, words::Delivery,
+    mailbox::Queued, node::Node, op::Op, split::race::Use, step::Next, timers::Timer, words::Delivery,
 };
 use crate::{
     hash::{Domain, Fingerprint},
     ids::{Message, Object, Process, Slot},
 };
-use std::cmp::Ordering;
 
 /// How fast clocks run, and how far. With either, the time of day is part of the state.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
@@ -174,25 +173,23 @@ impl World {
     #[inline]
     pub(super) fn timer_choices(&self) -> u32 {
         match self.environment.time {
-            Time::Any if self.has_order || self.has_splits() => {
-                self.sleepers.iter().filter(|sleeper| self.may_fire(**sleeper)).count() as u32
-            }
-            Time::Any => self.sleepers.len() as u32,
+            Time::Any if !self.has_order && !self.has_splits() => self.timers.len() as u32,
             Time::Ordered if self.enabled > 0 => 0,
-            Time::Ordered => self.due_timers().count() as u32,
+            _ => self.due_timers().count() as u32,
         }
     }
 
-    /// The timers that may fire next. Where time is ordered, each is the first of its node, and none is before it for certain.
-    pub(super) fn due_timers(&self) -> impl Iterator<Item = (Process, Slot)> {
+    /// The timers that may fire next, in order. Where time is ordered, each is the first of its node, and none is before it for certain.
+    pub(super) fn due_timers(&self) -> impl Iterator<Item = &Timer> {
         // The timers of a blocked task's futures wait for it.
-        let all = || self.sleepers.iter().copied().filter(|sleeper| self.may_fire(*sleeper));
-        let node = |(process, _): (Process, Slot)| self.processes.unnoted(process.index()).node;
-        let first = if self.lets_time_pass() { None } else { all().map(|sleeper| self.deadline(sleeper)).min() };
-        all().filter(move |sleeper| {
-            let deadline = self.deadline(*sleeper);
-            let leads_node = || all().all(|other| node(other) != node(*sleeper) || deadline <= self.deadline(other));
-            first.is_none_or(|first| deadline == first || deadline - first <= self.environment.skew && leads_node())
+        let all = || self.timers.iter().filter(|timer| self.may_fire(timer));
+        let node = |timer: &Timer| self.processes.unnoted(timer.process.index()).node;
+        let first = all().next().filter(|_| !self.lets_time_pass()).map(|timer| timer.deadline);
+        let near =
+            all().take_while(move |timer| first.is_none_or(|first| timer.deadline - first <= self.environment.skew));
+        near.filter(move |timer| {
+            first.is_none()
+                || all().take_while(|other| other.deadline < timer.deadline).all(|other| node(other) != node(timer))
         })
     }
 
@@ -247,19 +244,7 @@ impl World {
 
     /// The n-th timer in order of deadline, then of its process's name.
     pub(super) fn sleeper(&self, n: u32) -> Option<(Process, Slot)> {
-        if self.sleepers.len() == 1 {
-            return (n == 0 && self.may_fire(self.sleepers[0])).then(|| self.sleepers[0]);
-        }
-        let order = |a: &(Process, Slot), b: &(Process, Slot)| {
-            let by_slot = || if a.0 == b.0 { self.cmp_slots(a.0, a.1, b.1) } else { Ordering::Equal };
-            let by_name = || self.names.cmp_processes(a.0, b.0).then_with(by_slot);
-            self.deadline(*a).cmp(&self.deadline(*b)).then_with(by_name)
-        };
-        if n == 0 {
-            return self.due_timers().min_by(order);
-        }
-        let mut due: Vec<_> = self.due_timers().collect();
-        ((n as usize) < due.len()).then(|| *due.select_nth_unstable_by(n as usize, order).1)
+        self.due_timers().nth(n as usize).map(|timer| (timer.process, timer.slot))
     }
 
     pub(super) fn deadline(&self, (process, slot): (Process, Slot)) -> u64 {

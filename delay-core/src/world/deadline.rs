@@ -14,6 +14,7 @@ use super::{
     order::Slots,
     split::{Class, race::Use},
     step::Next,
+    timers::Timer,
 };
 use crate::ids::{Process, Slot};
 
@@ -21,11 +22,6 @@ use crate::ids::{Process, Slot};
 const PAST: u64 = 1_000_000;
 
 impl World {
-    /// The timers that a process waits for.
-    pub(super) fn timer_slots(&self, process: Process) -> Slots {
-        self.sleepers.iter().filter(|sleeper| sleeper.0 == process).fold(0, |slots, sleeper| slots | sleeper.1.bit())
-    }
-
     /// Whether it matters which of two deadlines is the earlier.
     pub(crate) fn orders_timers(&mut self) -> bool {
         !self.lets_time_pass() || self.splits(Class::Timers.key())
@@ -57,12 +53,15 @@ impl World {
         self.touch_print(actor);
     }
 
-    /// A timer has fired, or was given up.
-    pub(super) fn remove_timer(&mut self, process: Process, slot: Slot) {
-        self.sleepers.retain(|sleeper| *sleeper != (process, slot));
-        if self.has_order {
-            self.set_order(process, |behind| behind & !slot.bit());
+    /// Whether a timer that is polled before other futures must be ready, since a later one has fired.
+    pub(crate) fn is_overdue(&mut self, shown: u64) -> bool {
+        if !self.lets_time_pass() || shown >= self.actors_now() {
+            return false;
         }
+        if self.environment.is_real_time {
+            self.doubt(Class::Timers.key());
+        }
+        self.splits(Class::Timers.key())
     }
 
     /// The actor compares a time that it has computed.
@@ -107,14 +106,14 @@ impl World {
     pub(super) fn next_deadline(&self) -> Option<u64> {
         let computed = self.environment.deadlines.first().copied();
         if computed.is_none() && !(self.has_order && self.lets_time_pass())
-            || self.enabled == 0 && self.sleepers.is_empty()
+            || self.enabled == 0 && self.timers.is_empty()
         {
             return None;
         }
-        let is_behind_timer = |(process, slot): &&(Process, Slot)| {
+        let is_behind_timer = |Timer { process, slot, .. }: &&Timer| {
             self.processes.unnoted(process.index()).pending[slot.index()].behind & self.timer_slots(*process) != 0
         };
-        let held = self.sleepers.iter().filter(is_behind_timer).map(|sleeper| self.deadline(*sleeper));
+        let held = self.timers.iter().filter(is_behind_timer).map(|timer| timer.deadline);
         held.filter(|time| *time > self.now).chain(computed).min()
     }
 

@@ -108,8 +108,8 @@ impl World {
     pub fn demands(&self) -> Vec<Demand> {
         let enabled = self.present.iter().filter(|process| self.alternatives(**process) > 0);
         let mut demands: Vec<Demand> = enabled.map(|process| Demand::Process(*process)).collect();
-        let timers = self.sleepers.iter().filter(|sleeper| self.may_fire(**sleeper));
-        demands.extend(timers.map(|sleeper| Demand::Timer(sleeper.0, self.op_mark(sleeper.0, sleeper.1))));
+        let timers = self.timers.iter().filter(|timer| self.may_fire(timer));
+        demands.extend(timers.map(|timer| Demand::Timer(timer.process, self.op_mark(timer.process, timer.slot))));
         demands.extend(self.environment_demands());
         for object in &self.present_mailboxes {
             let mailbox = &self.mailboxes[object.index()];

@@ -51,7 +51,7 @@ impl World {
 
     /// From here on somebody may watch, until the execution is over.
     #[inline]
-    pub(super) fn close_fast_path(&mut self) {
+    pub(crate) fn close_fast_path(&mut self) {
         self.is_fast_path_open = false;
     }
 
@@ -191,7 +191,8 @@ impl World {
         let mailbox = self.mailboxes.plain(from.index());
         let has_message = mailbox.queue.first_unnoted().is_some();
         let now = if has_message { 1 } else { u32::from(mailbox.is_over_once_empty()) };
-        if has_message && state.handles == 0 && self.receive_in_fast_path(process, from, true) {
+        if has_message && state.handles == 0 && !self.has_many_tasks() && self.receive_in_fast_path(process, from, true)
+        {
             return After::Took;
         }
         let before = self.processes.plain(process.index()).alternatives;

@@ -28,14 +28,10 @@ impl World {
             (state.print, history.print, history.stale) = (print, seen, false);
         }
         while let Some(object) = self.stale_mailboxes.pop() {
+            let queued = self.print_of_queued(object);
             let mailbox = &self.mailboxes[object.index()];
-            let queue = mailbox.queue.iter().map(|queued| (queued.sender, queued.id));
             // Two prints that are added up, so that one who knows what became of each knows the sum.
-            let print = mailbox.fingerprint(self.names.object_print(object), &self.names).plus(self.print_of_queue(
-                object,
-                mailbox.delivery,
-                queue,
-            ));
+            let print = mailbox.fingerprint(self.names.object_print(object), &self.names).plus(queued);
             #[cfg(feature = "test-hooks")]
             let print = self.masked_mailbox(object, print);
             let mailbox = &mut self.mailboxes[object.index()];
@@ -80,6 +76,16 @@ impl World {
         queue.fold(name, |print, (sender, id)| print.and(self.names.sender_print(sender)).and(id))
     }
 
+    fn print_of_queued(&mut self, object: Object) -> Fingerprint {
+        let mailbox = &mut self.mailboxes[object.index()];
+        if mailbox.delivery == Delivery::Fifo && !self.names.shows_arrival(object) {
+            let (count, sequence) = (mailbox.queue.len(), mailbox.queue.sequence());
+            return self.print_of_sequence(object, count, sequence);
+        }
+        let mailbox = &self.mailboxes[object.index()];
+        self.print_of_queue(object, mailbox.delivery, mailbox.queue.iter().map(|queued| (queued.sender, queued.id)))
+    }
+
     /// What these messages of a mailbox add to the fingerprint, of each its sender and what it is.
     pub(super) fn print_of_queue(
         &self,
@@ -110,7 +116,7 @@ impl World {
     fn rest(&self) -> Fingerprint {
         let Self {
             sum,
-            sleepers,
+            timers,
             stores,
             // In `print_of_rest`, below.
             choosing: _,
@@ -153,6 +159,7 @@ impl World {
             stale_mailboxes: _,
             stale_shared: _,
             scratch: _,
+            reports: _,
             journal: _,
             accesses: _,
             before: _,
@@ -174,10 +181,11 @@ impl World {
                 as_set: _,
         } = self;
         let mut print = Self::print_of_rest(*sum, &self.choosing, |who| self.names.process_print(who));
+        let has_timers = !timers.is_empty();
         #[cfg(feature = "test-hooks")]
-        let sleepers = self.unless(masked::Part::Timers, sleepers);
-        if !sleepers.is_empty() {
-            print = with_timers(print, self.timers_print());
+        let has_timers = has_timers && !self.masks(masked::Part::Timers);
+        if has_timers {
+            print = with_timers(print, timers.print(*now));
         }
         #[cfg(feature = "test-hooks")]
         let stores = self.unless(masked::Part::Storage, stores);
@@ -205,18 +213,6 @@ impl World {
                 .with(u64::from(outcomes.count) | u64::from(outcomes.is_committed) << 32);
         }
         print
-    }
-
-    /// The pending timers.
-    pub(super) fn timers_print(&self) -> Fingerprint {
-        // Pitfall B.11: deadlines are relative, since absolute time would make every state different.
-        self.sleepers.iter().fold(Fingerprint::default(), |bag, sleeper| {
-            let who = self.names.process_print(sleeper.0);
-            let timer = Fingerprint::of(Domain::Clock)
-                .and(who)
-                .with(self.op_mark(sleeper.0, sleeper.1) ^ u64::from(!self.may_fire(*sleeper)) << 63);
-            bag.plus(timer.with(self.deadline(*sleeper).wrapping_sub(self.now)))
-        })
     }
 }
 

@@ -123,7 +123,7 @@ impl World {
     /// Whether looks can be made at all that a state is made of. Where shared objects are made, that was seen.
     fn is_followed_whole(&self) -> bool {
         let print = Fingerprint::default();
-        self.sleepers.is_empty()
+        self.timers.is_empty()
             && self.stores.is_empty()
             && !self.reads_clock()
             && self.environment_print(print) == print

@@ -135,7 +135,13 @@ impl World {
 
     /// Whether the program does what cannot be done again without processes, or is faster executed.
     pub fn is_beyond_learning(&self) -> bool {
-        self.journal.cannot != 0 || self.present.len() > limits::LEARNT_TASKS_MAX
+        self.journal.cannot != 0 || self.has_many_tasks()
+    }
+
+    /// Whether finding something out by executing the program again would cost more than it saves.
+    #[inline]
+    pub(super) fn has_many_tasks(&self) -> bool {
+        self.present.len() > limits::LEARNT_TASKS_MAX
     }
 
     /// What of it the program does, a bit each.

@@ -37,6 +37,7 @@ pub mod mailbox;
 #[cfg(feature = "test-hooks")]
 pub mod masked;
 mod monitor;
+mod moved;
 mod network;
 mod node;
 mod observe;
@@ -56,6 +57,7 @@ pub mod split;
 mod step;
 pub mod store;
 mod task;
+mod timers;
 mod tracked;
 mod undo;
 mod versioned;
@@ -66,7 +68,7 @@ pub mod words;
 use crate::{
     explorer::Event,
     hash::Fingerprint,
-    ids::{Object, Process, Slot},
+    ids::{Message, Object, Process, Slot},
     name::{Names, Point},
 };
 use access::Accesses;
@@ -123,7 +125,9 @@ pub struct World {
     /// Those of this execution in order of creation.
     present_shared: Vec<Object>,
     /// Pending timers. Unordered; ordered when looked at.
-    sleepers: Vec<(Process, Slot)>,
+    timers: timers::Timers,
+    /// The ends of processes that were reported to mailboxes, by ascending message.
+    reports: Vec<(Message, Process)>,
     /// In the order in which they were opened.
     stores: Versioned<Vec<StoreState>>,
     /// State of each monitor, in order of registration.
@@ -228,7 +232,8 @@ impl World {
             present_mailboxes: Vec::new(),
             shared: Tracked::new(Part::object, looked.clone()),
             present_shared: Vec::new(),
-            sleepers: Vec::new(),
+            timers: timers::Timers::default(),
+            reports: Vec::new(),
             stores: Versioned::default(),
             monitors: Vec::new(),
             shown: ObservedValues::default(),
@@ -276,7 +281,7 @@ impl World {
         }
         self.present_mailboxes.clear();
         self.present_shared.clear();
-        self.sleepers.clear();
+        self.timers.replace([]);
         self.stores.clear();
         self.monitors.clear();
         self.shown.reset();

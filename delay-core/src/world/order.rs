@@ -4,7 +4,7 @@
 //! An op keeps which others are ahead of it: those that were ready when their process last asked, until they no longer are. What gets
 //! ready while the process waits is a race with the rest, as it is on a real machine.
 
-use super::{World, journal::Act, op::Pending, split::race::Use};
+use super::{World, journal::Act, op::Pending, split::race::Use, timers::Timer};
 use crate::ids::{Process, Slot};
 
 /// Some of the ops that a process waits for, a bit for each slot. Those past the last bit are never ahead, nor behind.
@@ -97,7 +97,7 @@ impl World {
 
     /// Whether a timer may fire before what else its process waits for.
     #[inline]
-    pub(super) fn may_fire(&self, (process, slot): (Process, Slot)) -> bool {
+    pub(super) fn may_fire(&self, Timer { process, slot, .. }: &Timer) -> bool {
         let state = self.processes.unnoted(process.index());
         !state.is_interrupted && state.pending[slot.index()].behind == 0 || state.pending[slot.index()].is_blocking()
     }

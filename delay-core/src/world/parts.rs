@@ -327,7 +327,7 @@ impl World {
             is_interrupted,
             origin,
             reports_to,
-            report: _,
+
             node,
             handles,
             joiners,

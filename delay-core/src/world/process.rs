@@ -7,7 +7,7 @@ use super::{
 };
 use crate::{
     hash::{Domain, Fingerprint},
-    ids::{Message, Object, Process, Slot},
+    ids::{Object, Process, Slot},
 };
 use std::{mem::take, ptr};
 
@@ -55,7 +55,6 @@ pub struct ProcessState {
     pub(super) origin: Origin,
     /// The mailbox that is told of its end, and the message that did.
     pub(super) reports_to: Option<Object>,
-    pub(crate) report: Option<Message>,
     /// The node it belongs to, by the node's first process.
     pub(super) node: Option<Process>,
     /// Handles through which it can be aborted. A function of the states of those who hold them.
@@ -89,7 +88,6 @@ impl ProcessState {
             is_interrupted: false,
             origin: Origin::default(),
             reports_to: None,
-            report: None,
             node: None,
             handles: 0,
             joiners: Vec::new(),
@@ -112,7 +110,6 @@ impl ProcessState {
             is_interrupted,
             origin,
             reports_to,
-            report,
             node,
             handles,
             joiners: _,
@@ -120,7 +117,7 @@ impl ProcessState {
         } = self;
         (*status, *in_use, *unseen, *alternatives, *cancelled) = (Status::Live, 0, 0, 0, false);
         (*handles, *node, *print, *fast_path) = (0, None, Fingerprint::default(), None);
-        (*lingers, *is_interrupted, *origin, *reports_to, *report) = (false, false, Origin::default(), None, None);
+        (*lingers, *is_interrupted, *origin, *reports_to) = (false, false, Origin::default(), None);
     }
 
     /// Goes on from the turn in this slot.
@@ -253,7 +250,6 @@ impl ProcessState {
             is_interrupted: _,
             origin: _,
             reports_to: _,
-            report: _,
             // The nearest ancestor, by name, that is the root of a node: those stand in the environment's part.
             node: _,
             handles: _,

@@ -7,7 +7,10 @@ use super::{
     mailbox::Queued,
     read_set::{Moved, ReadSet, Seen},
 };
-use crate::ids::{Object, Process};
+use crate::{
+    hash::Sequence,
+    ids::{Object, Process},
+};
 use std::{
     cell::Cell,
     ops::{Index, RangeFrom},
@@ -25,6 +28,8 @@ pub(super) struct Queue {
     looked: ReadSet,
     /// What the step that is watched has done to it.
     done: Cell<Done>,
+    /// The print of the first so many messages, so that a long queue is not hashed anew in each step.
+    hashed: (Sequence, usize),
 }
 
 /// So many messages are taken at least, and as many as are left, before those are moved to the front: a move costs no more than what was taken since.
@@ -57,7 +62,7 @@ enum Order {
 
 impl Queue {
     pub(super) fn new(object: Object, looked: ReadSet) -> Self {
-        Self { items: Vec::new(), head: 0, object, looked, done: Cell::default() }
+        Self { items: Vec::new(), head: 0, object, looked, done: Cell::default(), hashed: Default::default() }
     }
 
     #[inline]
@@ -72,6 +77,23 @@ impl Queue {
         self.items.extend_from_slice(other.items());
         self.head = 0;
         self.done.set(Done::default());
+        self.hashed = other.hashed;
+    }
+
+    /// The print of the messages in their order.
+    pub(super) fn sequence(&mut self) -> Sequence {
+        let (sequence, count) = &mut self.hashed;
+        for queued in &self.items[self.head + *count..] {
+            sequence.push(queued.id, *count);
+            *count += 1;
+        }
+        *sequence
+    }
+
+    /// For a change that is neither at the front nor at the end.
+    fn rearrange(&mut self) -> &mut Vec<Queued> {
+        self.hashed = Default::default();
+        &mut self.items
     }
 
     fn done(&self) -> Done {
@@ -224,7 +246,8 @@ impl Queue {
                 None => self.saw_senders(),
             }
         }
-        place.map(|place| self.items.remove(self.head + place))
+        let at = self.head + place?;
+        Some(self.rearrange().remove(at))
     }
 
     /// A message of this sender is about to be added, and it matters whether it has others here.
@@ -306,6 +329,10 @@ impl Queue {
     /// Takes the first, which there is, and which was looked at.
     #[inline]
     pub(super) fn drop_first_unnoted(&mut self) {
+        if self.hashed.1 > 0 {
+            self.hashed.0.take_first(self.items[self.head].id);
+            self.hashed.1 -= 1;
+        }
         self.head += 1;
         if self.head == self.items.len() {
             self.items.clear();
@@ -333,7 +360,8 @@ impl Queue {
             self.done.set(Done { gone, added, order: Order::Shifted, beyond_heads: true, ..done });
             self.looked.moved(self.object, Moved::Taken(place as u32));
         }
-        (place < self.items().len()).then(|| self.items.remove(self.head + place))
+        let at = self.head + place;
+        (at < self.items.len()).then(|| self.rearrange().remove(at))
     }
 
     /// The message that the step has taken from this place is there again, and was all that it took or added.
@@ -343,14 +371,16 @@ impl Queue {
             self.done.set(Done { watch: self.looked.watch(), ..Done::default() });
             self.looked.not_moved(self.object);
         }
-        self.items.insert(self.head + place as usize, message);
+        let at = self.head + place as usize;
+        self.rearrange().insert(at, message);
     }
 
     pub(super) fn insert(&mut self, place: usize, message: Queued) {
         if self.looked.is_open() {
             self.muddle();
         }
-        self.items.insert(self.head + place, message);
+        let at = self.head + place;
+        self.rearrange().insert(at, message);
     }
 
     pub(super) fn retain(&mut self, keep: impl FnMut(&Queued) -> bool) {
@@ -358,14 +388,14 @@ impl Queue {
             self.muddle();
         }
         self.forget_taken();
-        self.items.retain(keep);
+        self.rearrange().retain(keep);
     }
 
     pub(super) fn clear(&mut self) {
         if self.looked.is_open() {
             self.muddle();
         }
-        self.items.clear();
+        self.rearrange().clear();
         self.head = 0;
     }
 
@@ -373,7 +403,8 @@ impl Queue {
         if self.looked.is_open() {
             self.muddle();
         }
-        self.items[self.head + places.start..].iter_mut()
+        let from = self.head + places.start;
+        self.rearrange()[from..].iter_mut()
     }
 }
 
@@ -404,7 +435,7 @@ mod tests {
                     arrival: added,
                     sender,
                     rule: Rule::TEST,
-                    id: Fingerprint::default(),
+                    id: Fingerprint::default().with(added.into()),
                 });
                 added += 1;
             }
@@ -412,6 +443,7 @@ mod tests {
                 assert_eq!(queue.pop_front().map(|queued| queued.message), Some(Message(taken)));
                 taken += 1;
             }
+            assert_eq!(queue.sequence(), Sequence::of(queue.iter().map(|queued| queued.id)));
             assert_eq!(queue.len(), (added - taken) as usize);
             assert!(queue.head < TAKEN_MIN.max(queue.len()), "{} taken are kept", queue.head);
         }

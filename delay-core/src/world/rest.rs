@@ -1,6 +1,6 @@
 //! The state that belongs to no part (`parts.rs`), for the transition cache.
 
-use super::{World, environment::with_environment, fault::Time, fingerprint::with_timers, op::Outcomes};
+use super::{World, environment::with_environment, fault::Time, fingerprint::with_timers, op::Outcomes, timers::Timer};
 use crate::{
     hash::{Domain, Fingerprint},
     ids::{Process, Slot},
@@ -11,8 +11,8 @@ use crate::{
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Rest {
     choosing: Vec<(Process, Slot, Outcomes)>,
-    /// Each with how far off it is.
-    sleepers: Vec<(Process, Slot, u64)>,
+    /// Each with how far off it is, and whether it may fire.
+    sleepers: Vec<(Process, Slot, u64, bool)>,
     /// What the timers add to the fingerprint, and how many of them may fire: where time is ordered, only when nothing else can happen.
     timers: Fingerprint,
     due: u32,
@@ -34,8 +34,8 @@ impl Rest {
             print.and(Fingerprint::of_value(Domain::Part, &(process.number(), slot.0, outcomes)))
         });
         // In no order: which of them comes first, how far off they are tells, and their names.
-        let sleepers = sleepers.iter().fold(*timers, |bag, (process, slot, off)| {
-            bag.plus(Fingerprint::of_value(Domain::Clock, &(process.number(), slot.0, off)))
+        let sleepers = sleepers.iter().fold(*timers, |bag, (process, slot, off, may_fire)| {
+            bag.plus(Fingerprint::of_value(Domain::Clock, &(process.number(), slot.0, off, may_fire)))
         });
         environment.map_or(choosing.and(sleepers), |(bag, flags)| choosing.and(sleepers).and(bag).with(flags))
     }
@@ -61,13 +61,14 @@ impl Rest {
 impl World {
     /// What belongs to no part.
     pub fn rest_of_parts(&self) -> Rest {
-        let off = |sleeper: (Process, Slot)| self.deadline(sleeper).wrapping_sub(self.now);
+        let off =
+            |timer: &Timer| (timer.process, timer.slot, timer.deadline.wrapping_sub(self.now), self.may_fire(timer));
         let is_ordered = self.environment.time == Time::Ordered;
 
         Rest {
             choosing: self.choosing.clone(),
-            sleepers: self.sleepers.iter().map(|sleeper| (sleeper.0, sleeper.1, off(*sleeper))).collect(),
-            timers: self.timers_print(),
+            sleepers: self.timers.iter().map(off).collect(),
+            timers: self.timers.print(self.now),
             due: self.due_timers().count() as u32,
             is_ordered,
             environment: self.environment_bag(),

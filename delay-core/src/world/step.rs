@@ -225,7 +225,7 @@ impl World {
             }
             Op::Sleep(deadline) => {
                 self.reach(process, deadline);
-                self.remove_timer(process, slot);
+                self.remove_timer(process, slot, deadline);
                 self.doubt_timer(process, slot);
                 (Observation::Done, None)
             }
@@ -367,7 +367,8 @@ impl World {
             (Granularity::Send, Op::Receive(from)) => {
                 let mailbox = &self.mailboxes[from.index()];
                 let is_fifo = mailbox.delivery == Delivery::Fifo && mailbox.capacity == u32::MAX;
-                let goes_on = is_fifo && !mailbox.queue.is_empty() && pending.state == Grant::Waiting;
+                let goes_on =
+                    is_fifo && !self.has_many_tasks() && !mailbox.queue.is_empty() && pending.state == Grant::Waiting;
                 // Where the network may do something, it is a choice.
                 let is_still = || !self.may_be_overtaken(*from) && self.ready(process, pending) == 1;
                 let goes_on = goes_on && !state.cancelled && (self.is_beyond_network(mailbox) || is_still());

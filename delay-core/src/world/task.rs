@@ -6,7 +6,7 @@ use super::{
     fault::Rule,
     journal::Act,
     network::Fate,
-    op::{Observation, Op, Site},
+    op::{Grant, Observation, Op, Site},
     process::Status,
     split::{
         Class, Origin,
@@ -16,7 +16,7 @@ use super::{
 use crate::{
     explorer::Event,
     hash::{Domain, Fingerprint},
-    ids::{Object, Process, Slot},
+    ids::{Message, Object, Process, Slot},
     name::Point,
 };
 
@@ -82,12 +82,22 @@ impl World {
     pub(super) fn end(&mut self, process: Process, status: Status) {
         self.touch_process(process, Kind::End);
         let mut pending = std::mem::take(&mut self.processes[process.index()].pending);
-        for (index, op) in pending.iter().enumerate() {
-            self.withdraw(process, Slot(index as u32), *op);
+        for (index, op) in pending.iter_mut().enumerate() {
+            if status == Status::Finished {
+                self.need_place(op);
+            }
+            if !self.holds_place(process, op) {
+                self.withdraw(process, Slot(index as u32), *op);
+                op.state = Grant::Free;
+            }
+            op.behind = 0;
         }
-        pending.clear();
+        let in_use = pending.iter().filter(|op| op.is_in_use()).count() as u32;
+        if in_use == 0 {
+            pending.clear();
+        }
         let state = &mut self.processes[process.index()];
-        (state.pending, state.in_use, state.unseen, state.status) = (pending, 0, 0, status);
+        (state.pending, state.in_use, state.unseen, state.status) = (pending, in_use, 0, status);
         (state.fast_path, state.is_interrupted) = (None, false);
         // An abort that came too late leaves no trace.
         state.cancelled &= status == Status::Cancelled;
@@ -95,7 +105,9 @@ impl World {
         if let Some(to) = state.reports_to
             && let Observation::Sent(message) = self.enqueue(process, process, to, None, Rule::TEST, Fate::AheadOf(0))
         {
-            self.processes[process.index()].report = Some(message);
+            // Later numbers are of steps that were taken back.
+            self.reports.truncate(self.reports.partition_point(|(other, _)| other.0 < message.0));
+            self.reports.push((message, process));
         }
         self.uses_place(Place::process(process), Use::Give);
         self.touch_print(process);
@@ -112,6 +124,11 @@ impl World {
     pub fn report_to(&mut self, process: Process, to: Object) {
         self.journal.note(|| Act::ReportTo(process, to));
         self.processes[process.index()].reports_to = Some(to);
+    }
+
+    /// The process whose end this message reports.
+    pub(crate) fn reported_by(&self, message: Message) -> Process {
+        self.reports[self.reports.partition_point(|(other, _)| other.0 < message.0)].1
     }
 
     /// A handle that can abort the process exists: an abort can hit it between any two of its ops.
@@ -155,7 +172,14 @@ impl World {
         (state.cancelled, state.lingers) = (true, lingers);
         state.insert(Op::Cancel, site);
         // It never runs on, whatever its timers do.
-        self.sleepers.retain(|(process, slot)| *process != target || state.pending[slot.index()].is_blocking());
+        for slot in (0..state.pending.len() as u32).map(Slot) {
+            let pending = &self.process(target).pending[slot.index()];
+            if let Op::Sleep(deadline) = pending.op
+                && !pending.is_blocking()
+            {
+                self.remove_timer(target, slot, deadline);
+            }
+        }
         self.choosing.retain(|(process, ..)| *process != target);
         self.touch_print(target);
         if target != self.actor {

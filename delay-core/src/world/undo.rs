@@ -4,7 +4,8 @@
 //! (`tracked.rs`), the rest here. Between steps only, after [`World::fingerprint`]: nothing is stale then.
 
 use super::{
-    Notes, World, environment::Environment, op::Outcomes, store::StoreState, tracked::Assign, versioned::Versioned,
+    Notes, World, environment::Environment, op::Outcomes, store::StoreState, timers::Timer, tracked::Assign,
+    versioned::Versioned,
 };
 use crate::{
     hash::Fingerprint,
@@ -19,7 +20,7 @@ pub(super) struct Before {
     monitors: Vec<(Fingerprint, Option<u64>)>,
     shown: Vec<Fingerprint>,
     choosing: Vec<(Process, Slot, Outcomes)>,
-    sleepers: Vec<(Process, Slot)>,
+    timers: Vec<Timer>,
     /// By step. They stay when steps are taken back, for the room that they have.
     environments: Vec<(Environment, Versioned<Vec<StoreState>>)>,
 }
@@ -40,7 +41,7 @@ struct Kept {
     monitors: usize,
     shown: usize,
     choosing: usize,
-    sleepers: usize,
+    timers: usize,
     /// Whether the environment and the stores are kept: else they were blank.
     environment: bool,
     has_order: bool,
@@ -74,7 +75,7 @@ impl World {
             monitors: self.monitors.len(),
             shown: self.shown.values.len(),
             choosing: self.choosing.len(),
-            sleepers: self.sleepers.len(),
+            timers: self.timers.len(),
             environment: !self.environment.is_blank() || !self.stores.is_empty(),
             has_order: self.has_order,
             now: self.now,
@@ -88,12 +89,12 @@ impl World {
             sum: self.sum,
             bag: self.shown.bag,
         };
-        let Before { steps, monitors, shown, choosing, sleepers, environments } = &mut self.before;
+        let Before { steps, monitors, shown, choosing, timers, environments } = &mut self.before;
         steps.push(kept);
         monitors.extend(self.monitors.iter().copied().zip(self.hot_since.iter().copied()));
         shown.extend(&self.shown.values);
         choosing.extend(&self.choosing);
-        sleepers.extend(&self.sleepers);
+        timers.extend(self.timers.iter());
         if kept.environment {
             environments.resize_with(environments.len().max(steps.len()), Default::default);
             let (environment, stores) = &mut environments[steps.len() - 1];
@@ -116,7 +117,7 @@ impl World {
             monitors,
             shown,
             choosing,
-            sleepers,
+            timers,
             environment,
             has_order,
             now,
@@ -153,9 +154,8 @@ impl World {
         let from = self.before.choosing.len() - choosing;
         self.choosing.clear();
         self.choosing.extend(self.before.choosing.drain(from..));
-        let from = self.before.sleepers.len() - sleepers;
-        self.sleepers.clear();
-        self.sleepers.extend(self.before.sleepers.drain(from..));
+        let from = self.before.timers.len() - timers;
+        self.timers.replace(self.before.timers.drain(from..));
         (self.now, self.has_order) = (now, has_order);
         self.restore_environment(environment);
         self.stale_processes.clear();
@@ -207,11 +207,11 @@ impl World {
         self.histories.forget();
         self.mailboxes.forget();
         self.shared.forget();
-        let Before { steps, monitors, shown, choosing, sleepers, environments: _ } = &mut self.before;
+        let Before { steps, monitors, shown, choosing, timers, environments: _ } = &mut self.before;
         steps.clear();
         monitors.clear();
         shown.clear();
         choosing.clear();
-        sleepers.clear();
+        timers.clear();
     }
 }

@@ -93,9 +93,9 @@ impl World {
                 self.note_wanted(object, Aspect::Room, Use::Take);
             }
             Op::Join(child) => self.processes[child.index()].joiners.push(process),
-            Op::Sleep(_) => {
+            Op::Sleep(deadline) => {
                 if !self.processes[process.index()].cancelled && !self.is_past_horizon(op) {
-                    self.sleepers.push((process, slot));
+                    self.add_timer(process, slot, deadline);
                 }
                 self.meets_time();
             }
@@ -309,7 +309,7 @@ impl World {
             Op::Join(child) => {
                 leave(&mut self.processes[child.index()].joiners, process);
             }
-            Op::Sleep(_) => self.remove_timer(process, slot),
+            Op::Sleep(deadline) => self.remove_timer(process, slot, deadline),
             Op::Choose(_) => self.choosing.retain(|(p, s, _)| (*p, *s) != (process, slot)),
             Op::Down(root) => {
                 leave(&mut self.node_mut(root).watchers, process);

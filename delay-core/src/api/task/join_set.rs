@@ -62,7 +62,7 @@ impl<T> JoinSet<T> {
     /// How many tasks have not been joined.
     pub fn len(&self) -> usize {
         match &self.inner {
-            Side::Controlled(members) => members.tasks.len(),
+            Side::Controlled(members) => members.len(),
             Side::Tokio(set) => set.len(),
         }
     }

@@ -11,24 +11,28 @@ use crate::{
         point::{self, Class},
         race::{Order, Round},
     },
-    ids::{Message, Object},
+    ids::{Message, Object, Process},
     live::context::Context,
     world::{
+        World,
         op::{Immediate, Observation, Op, Site},
         split::Key,
         words::Delivery,
     },
 };
-use std::task::{self, Poll};
+use std::{
+    collections::BTreeMap,
+    task::{self, Poll},
+};
 
 type Joined<T> = Result<(Id, T), JoinError>;
 
 const POLLED_MAX: usize = 32;
 
 pub(super) struct Members<T> {
-    pub(super) tasks: Vec<Joining<T>>,
-    /// How many of the first tasks are polled. The others report to `ends`.
-    polled: usize,
+    polled: Vec<Joining<T>>,
+    /// The tasks that report to `ends`, by [`key`].
+    reporting: BTreeMap<(u32, u64), Joining<T>>,
     execution: u64,
     split: Key,
     ends: Option<Object>,
@@ -40,31 +44,42 @@ impl<T> Members<T> {
     pub(super) fn new(context: &mut Context) -> Self {
         let split = Class::Join.at(context.world.origin());
         let ends = context.world.splits(split).then(|| mailbox(context, u32::MAX));
-        Self { tasks: Vec::new(), polled: 0, execution: context.execution, split, ends, leaf: None }
+        Self { polled: Vec::new(), reporting: BTreeMap::new(), execution: context.execution, split, ends, leaf: None }
+    }
+
+    pub(super) fn len(&self) -> usize {
+        self.polled.len() + self.reporting.len()
+    }
+
+    fn tasks(&self) -> impl Iterator<Item = &Joining<T>> {
+        self.polled.iter().chain(self.reporting.values())
     }
 
     /// Takes in the task that is spawned, before it can run.
     #[track_caller]
     pub(super) fn insert(&mut self, _spawning: point::Atomic, handle: JoinHandle<T>) -> AbortHandle {
         let Side::Controlled(joining) = handle.into_side() else { backend::misplaced() };
-        if self.polled == POLLED_MAX && self.ends.is_none() {
+        if self.polled.len() == POLLED_MAX && self.ends.is_none() {
             // With a bound each receive is a step from the start. Finding that out would take an execution for each.
             self.ends = Some(backend::within(self.execution, |context| mailbox(context, u32::MAX - 1)));
         }
+        let (abort, process) = (joining.abort_handle(), joining.target().process);
         if let Some(ends) = self.ends {
-            backend::within(self.execution, |context| context.world.report_to(joining.target().process, ends));
+            let key = backend::within(self.execution, |Context { world, .. }| {
+                world.report_to(process, ends);
+                key(world, process)
+            });
+            self.reporting.insert(key, joining);
         } else {
-            self.polled += 1;
+            self.polled.push(joining);
         }
-        let abort = joining.abort_handle();
-        self.tasks.push(joining);
         abort
     }
 
     #[track_caller]
     pub(super) fn try_next(&mut self) -> Option<Joined<T>> {
         let _op = point::op(Class::Look);
-        if self.polled > 0 && self.tasks.len() > 1 {
+        if !self.polled.is_empty() && self.len() > 1 {
             backend::within(self.execution, |Context { world, .. }| world.need(self.split));
         }
         if let Some(ends) = self.ends {
@@ -76,11 +91,11 @@ impl<T> Members<T> {
                 }
             }
         }
-        for task in &self.tasks[..self.polled] {
+        for task in &self.polled {
             task.target().asked_in_order();
         }
-        for index in 0..self.polled {
-            if let Some(joined) = self.tasks[index].join_now() {
+        for index in 0..self.polled.len() {
+            if let Some(joined) = self.polled[index].join_now() {
                 return Some(self.remove(index, joined));
             }
         }
@@ -88,13 +103,13 @@ impl<T> Members<T> {
     }
 
     pub(super) fn poll_next(&mut self, cx: &task::Context<'_>) -> Poll<Option<Joined<T>>> {
-        let Some(site) = self.tasks.first().map(Joining::site) else { return Poll::Ready(None) };
-        if self.polled == 0 {
+        let Some(site) = self.tasks().next().map(Joining::site) else { return Poll::Ready(None) };
+        if self.polled.is_empty() {
             return self.poll_reported(cx, site);
         }
         let mut round = Round::new(Order::Open(self.split));
-        for index in 0..self.polled {
-            if let Poll::Ready(joined) = round.poll(|| self.tasks[index].poll(cx)) {
+        for index in 0..self.polled.len() {
+            if let Poll::Ready(joined) = round.poll(|| self.polled[index].poll(cx)) {
                 return Poll::Ready(Some(self.remove(index, joined)));
             }
         }
@@ -116,18 +131,21 @@ impl<T> Members<T> {
 
     /// Joins the task whose end this is, unless it was detached.
     fn join_reported(&mut self, end: Message) -> Option<Joined<T>> {
-        let index = backend::within(self.execution, |context| {
-            self.tasks.iter().rposition(|task| context.world.process(task.target().process).report == Some(end))
-        })?;
-        let joined = self.tasks[index].join_now()?;
-        Some(self.remove(index, joined))
+        let key = backend::within(self.execution, |Context { world, .. }| key(world, world.reported_by(end)));
+        let mut task = self.reporting.remove(&key)?;
+        let joined = task.join_now()?;
+        Some(self.joined(&task, joined))
     }
 
     fn remove(&mut self, index: usize, joined: Result<T, JoinError>) -> Joined<T> {
-        let id = self.tasks.remove(index).target().id();
-        self.polled -= usize::from(index < self.polled);
+        let task = self.polled.remove(index);
+        self.joined(&task, joined)
+    }
+
+    fn joined(&self, task: &Joining<T>, joined: Result<T, JoinError>) -> Joined<T> {
+        let id = task.target().id();
         backend::within(self.execution, |Context { world, recorder, .. }| {
-            if recorder.is_some() && self.tasks.iter().any(|other| !world.is_live(other.target().process)) {
+            if recorder.is_some() && self.tasks().any(|other| !world.is_live(other.target().process)) {
                 world.doubt(self.split);
             }
         });
@@ -136,8 +154,8 @@ impl<T> Members<T> {
 
     /// Aborts all in one op. A drop has no place: then each task is shown with the one where it was put in.
     pub(super) fn abort_all(&self, site: Option<Site>) {
-        let _op = (!self.tasks.is_empty()).then(|| point::op(Class::Abort));
-        for task in &self.tasks {
+        let _op = (self.len() > 0).then(|| point::op(Class::Abort));
+        for task in self.tasks() {
             task.target().abort(site.unwrap_or(task.site()));
         }
     }
@@ -145,12 +163,12 @@ impl<T> Members<T> {
     /// Stops waiting.
     pub(super) fn give_up(&mut self) {
         self.leaf = None;
-        self.tasks[..self.polled].iter_mut().for_each(Joining::give_up);
+        self.polled.iter_mut().for_each(Joining::give_up);
     }
 
     pub(super) fn detach_all(&mut self) {
-        self.tasks.clear();
-        self.polled = 0;
+        self.polled.clear();
+        self.reporting.clear();
     }
 }
 
@@ -158,4 +176,9 @@ fn mailbox(context: &mut Context, capacity: u32) -> Object {
     let ends = context.world.create(Delivery::Fifo, capacity, true);
     context.labels.name_object(ends, "JoinSet", None);
     ends
+}
+
+/// Sorts the tasks of one spawner as they were spawned, in every execution alike.
+fn key(world: &World, process: Process) -> (u32, u64) {
+    (world.names.of_process(process).1, world.names.process_short(process))
 }

@@ -81,6 +81,8 @@ pub(super) struct Timer {
     aside: Option<(u64, u64)>,
     fired: bool,
     was_polled: bool,
+    /// Its leaf waits for nothing, since the deadline has passed.
+    is_due: bool,
 }
 
 /// A deadline is kept outside the World, from this poll on.
@@ -109,6 +111,7 @@ impl Timer {
             aside: due.fixed(context),
             fired: false,
             was_polled: false,
+            is_due: false,
         }
     }
 
@@ -190,7 +193,7 @@ impl Timer {
     }
 
     /// Whether it is ready at once, since its deadline has passed.
-    fn is_due(&self, context: &mut Context) -> bool {
+    fn has_passed(&self, context: &mut Context) -> bool {
         let (now, key) = (context.world.actors_now(), Class::Due.at(Origin::of(self.leaf.site())));
         let has_passed = self.fired || context.world.reads_clock() && self.time(context) <= now;
         if !has_passed {
@@ -201,29 +204,45 @@ impl Timer {
         context.world.splits(key)
     }
 
+    /// Whether it has run out while it was pending, and so must win against the branches after it.
+    fn is_overdue(&self, context: &mut Context, deadline: u64) -> bool {
+        context.polling.is_biased && context.world.is_overdue(deadline) && {
+            context.world.see_time(deadline);
+            self.has_passed(context)
+        }
+    }
+
     /// Polls until it fires; tells its deadline. Polled again after it has fired, it waits for its turn again.
     pub(super) fn poll(&mut self, cx: &task::Context<'_>) -> Poll<u64> {
         let site = self.leaf.site();
         if self.fired && self.leaf.is_done() {
             self.leaf = Leaf::new(self.execution, site);
         }
-        let mut is_due = false;
-        let deadline = backend::within(self.execution, |context| {
+        self.is_due &= !self.leaf.is_new();
+        let (fixed, deadline) = backend::within(self.execution, |context| {
+            let fixed = self.fixed_time(context);
             self.take_up(context);
             let is_known_before = self.settled.is_some() || matches!(self.due, Due::At(_));
             if is_known_before && self.leaf.is_new() {
                 context.world.needs_time_of_day();
                 context.world.resume_deadline();
-                is_due = self.is_due(context);
+                self.is_due = self.has_passed(context);
             }
-            self.time(context)
+            (fixed, self.time(context))
         });
         (self.settled, self.was_polled) = (Some(deadline), true);
         let fires = |context: &mut Context, _| {
             context.world.hold_time(deadline);
             context.record(site, |_| "sees its timer fire".to_owned());
         };
-        task::ready!(self.leaf.poll_with(cx, || if is_due { Op::Ready } else { Op::Sleep(deadline) }, fires));
+        let op = if self.is_due { Op::Ready } else { Op::Sleep(deadline) };
+        if self.leaf.poll_with(cx, || op, fires).is_pending() {
+            if self.is_due || !backend::within(self.execution, |context| self.is_overdue(context, fixed)) {
+                return Poll::Pending;
+            }
+            self.leaf = Leaf::new(self.execution, site);
+            return self.poll(cx);
+        }
         self.fired = true;
         Poll::Ready(deadline)
     }

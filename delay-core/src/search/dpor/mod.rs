@@ -468,6 +468,9 @@ impl<'s, 'b, E: Explorer> Dpor<'s, 'b, E> {
 
     fn tick(&mut self) -> Option<Stop> {
         let Coverage { states, transitions, executions, .. } = self.coverage;
+        if self.live.wants_splits(transitions) {
+            return Some(Stop::Found(Finding::lack_of_splits(self.live)));
+        }
         let delays = self.bound;
         let progress = || Progress { executions, steps: transitions, states, frontier: 0, delays };
         self.meter.tick(progress).map(|spent| match spent {

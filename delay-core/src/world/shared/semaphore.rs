@@ -249,6 +249,16 @@ impl World {
         }
     }
 
+    /// The actor's op in this slot takes the place of another's.
+    pub(in crate::world) fn take_place(&mut self, object: Object, of: (Process, Slot), slot: Slot) {
+        let (process, place) = (self.actor, self.op_mark(self.actor, slot));
+        let Semaphore { queue, woken, .. } = self.semaphore_mut(object);
+        for waiter in queue.iter_mut().chain(woken).filter(|waiter| (waiter.process, waiter.slot) == of) {
+            *waiter = Waiter { process, slot, place, ..*waiter };
+        }
+        self.touch_shared_print(object);
+    }
+
     /// Hands permits to whoever waits.
     fn give(&mut self, object: Object, permits: u64) {
         let known = self.semaphore(object).woken.len();
@@ -261,7 +271,13 @@ impl World {
             let Waiter { process, slot, wanted, .. } = self.semaphore(object).woken[at];
             self.set_ask(process, slot, object, Ask::Woken(wanted));
         }
-        self.update(object);
+        self.touch_shared_print(object);
+        match self.semaphore(object).woken[known..] {
+            [] => {}
+            [waiter] => self.refresh_each(&[waiter.process]),
+            // Saved traces depend on the order in which the explorer hears of them.
+            _ => self.update(object),
+        }
     }
 
     /// Acquires without waiting.

@@ -5,7 +5,7 @@ use super::{
     again::{SharedAct, SharedLook},
 };
 use crate::world::split::race::{
-    Aspect::{self, Contents, Handles, Receivers, Room, Senders},
+    Aspect::{self, Contents, Handles, Kept, Receivers, Senders},
     Use::{self, Give, Read, Take, Write},
 };
 
@@ -33,14 +33,14 @@ impl SharedAct {
             | Self::ChangeWatched(..)
             | Self::ChangeQuietly(..) => &[(Contents, Write)],
             Self::NotifyAll(_) => &[(Contents, Write), (Receivers, Read)],
-            Self::SendToAll(..) => &[(Contents, Write), (Receivers, Read), (Room, Take)],
+            Self::SendToAll(..) => &[(Contents, Write), (Receivers, Read), (Kept, Take)],
             Self::Listen(_) | Self::RemoveWatcher(..) => &[(Receivers, Give)],
-            Self::RemoveListener(..) => &[(Receivers, Give), (Room, Give)],
+            Self::RemoveListener(..) => &[(Receivers, Give), (Kept, Give)],
             Self::AddWatcher(..) | Self::AddListener(_) => &[(Contents, Read), (Receivers, Take)],
             Self::HoldWatched(..) => &[(Receivers, Take)],
             Self::SeeWatched(_) | Self::MarkWatcher(..) => &[(Contents, Read)],
-            Self::TakeNext(..) => &[(Room, Give)],
-            Self::TakeNextNow(..) => &[(Contents, Read), (Senders, Read), (Room, Give)],
+            Self::TakeNext(..) => &[(Kept, Give)],
+            Self::TakeNextNow(..) => &[(Contents, Read), (Senders, Read), (Kept, Give)],
             Self::AddSender(_) | Self::CloneWatcher(..) => &[(Handles, Give)],
             Self::ReviveSender(_) => &[(Senders, Write)],
             Self::DropSender(_) => &[(Senders, Give)],
@@ -53,7 +53,7 @@ impl SharedAct {
                 SharedLook::Senders => &[(Senders, Read), (Handles, Read)],
                 SharedLook::IsAbandoned => &[(Senders, Read)],
                 SharedLook::News(_) => &[(Contents, Read), (Senders, Read)],
-                SharedLook::Kept => &[(Room, Read)],
+                SharedLook::Kept => &[(Kept, Read)],
             },
         }
     }

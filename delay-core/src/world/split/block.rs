@@ -53,8 +53,10 @@ impl World {
             let slot = self.wait(*op, site);
             let state = &mut self.processes[actor.index()];
             state.pending[slot.index()].manner = Manner::Blocking;
-            if state.cancelled && matches!(op, Op::Sleep(_)) {
-                self.sleepers.push((actor, slot));
+            if state.cancelled
+                && let Op::Sleep(deadline) = state.pending[slot.index()].op
+            {
+                self.add_timer(actor, slot, deadline);
             }
         }
         self.interrupt();

@@ -148,6 +148,15 @@ impl World {
         self.doubt_lazy(self.actor);
     }
 
+    /// A future outlives its task, or moves to another. If it is lazy, it lacks the place in a queue that tokio would have given it.
+    pub(in crate::world) fn need_place(&mut self, pending: &Pending) {
+        if self.is_deferred(pending)
+            && matches!(pending.op, Op::Send { .. } | Op::Reserve(_) | Op::Shared { ask: Ask::Acquire(_), .. })
+        {
+            self.demand(Class::Poll.at(Origin::of(pending.site)));
+        }
+    }
+
     /// A process goes on beside its lazy futures, in an order that tokio may not have.
     #[inline]
     pub(crate) fn doubt_lazy(&mut self, process: Process) {

@@ -15,6 +15,7 @@ mod set;
 
 use super::{World, order::Slots};
 use crate::ids::{Process, Slot};
+pub use race::Races;
 pub use set::{Class, Key, Origin, Splits};
 use std::ops::RangeInclusive;
 
@@ -36,7 +37,8 @@ pub(super) struct Splitting {
     is_refused: bool,
     /// Interrupted processes are run to the end of their polls.
     is_draining: bool,
-    races: race::Races,
+    races: Races,
+    entered: race::Entered,
     movers: mover::Movers,
     phase: point::Phase,
     /// The splits of a trace, which stand in for `has`.
@@ -108,10 +110,17 @@ impl World {
         self.processes[self.actor.index()].origin
     }
 
+    /// False if nothing needs to ask for splits of this class.
+    #[inline]
+    pub(crate) fn may_split(&self, class: Class) -> bool {
+        let Splitting { is_any, has, record, .. } = &self.splitting;
+        *is_any && (has.has_class(class) || record.is_some())
+    }
+
     /// Whether a split applies to what the actor does now.
     #[inline]
     pub(crate) fn splits(&mut self, key: Key) -> bool {
-        self.splitting.is_any && self.decide_split(key)
+        self.may_split(key.class()) && self.decide_split(key)
     }
 
     fn decide_split(&mut self, key: Key) -> bool {

@@ -5,6 +5,7 @@
 
 use super::{Class, Key, Origin};
 use crate::{
+    hash::IdMap,
     ids::{Object, Process},
     world::{
         World,
@@ -20,6 +21,8 @@ pub(in crate::world) enum Aspect {
     Contents,
     /// Room for more.
     Room,
+    /// The messages of a broadcast that some receiver has yet to take.
+    Kept,
     Senders,
     Receivers,
     /// How many handles there are, beyond whether there is one.
@@ -58,19 +61,37 @@ impl Use {
 }
 
 #[derive(Clone, Copy, Debug)]
-struct Entry {
+struct Entry<P = Process> {
     aspect: Aspect,
     how: Use,
     joined: Option<Key>,
     /// None for several processes.
-    by: Option<Process>,
+    by: Option<P>,
 }
 
-/// The uses of each place.
+/// The uses of each place, by canonical names. The workers of a search merge theirs: after a `checkpoint`, one may go on where another has been.
+#[derive(Clone, Debug, Default)]
+pub struct Races(IdMap<u64, Vec<Entry<u64>>>);
+
+/// The same by ids, to tell quickly that a use is not new.
 #[derive(Debug, Default)]
-pub(super) struct Races(Vec<Vec<Entry>>);
+pub(super) struct Entered(Vec<Vec<Entry>>);
 
 impl World {
+    /// The uses so far.
+    pub fn race_table(&self) -> &Races {
+        &self.splitting.races
+    }
+
+    /// Adds the uses that another worker has seen.
+    pub fn merge_races(&mut self, other: &Races) {
+        for (place, entries) in &other.0 {
+            for entry in entries {
+                self.add_named(*place, *entry);
+            }
+        }
+    }
+
     /// The actor uses an object, which commits its step.
     #[inline]
     pub(in crate::world) fn uses(&mut self, object: Object, aspect: Aspect, how: Use) {
@@ -110,14 +131,18 @@ impl World {
 
     /// The clock may change a place from now on, if the execution lasts until then.
     pub(in crate::world) fn note_coming(&mut self, place: Place) {
-        self.add_use(place, Entry { aspect: Aspect::Contents, how: Use::Write, joined: None, by: None });
+        self.enter(place, Entry { aspect: Aspect::Contents, how: Use::Write, joined: None, by: None });
     }
 
     #[inline]
     fn note_entry(&mut self, place: Place, aspect: Aspect, how: Use, joined: Option<Key>) {
-        let new = Entry { aspect, how, joined, by: Some(self.actor) };
+        self.enter(place, Entry { aspect, how, joined, by: Some(self.actor) });
+    }
+
+    #[inline]
+    fn enter(&mut self, place: Place, new: Entry) {
         let covers = |known: &Entry| known.is_like(new) && (known.by.is_none() || known.by == new.by);
-        if !self.splitting.races.0.get(place.index()).is_some_and(|entries| entries.iter().any(covers)) {
+        if !self.splitting.entered.0.get(place.index()).is_some_and(|entries| entries.iter().any(covers)) {
             self.add_use(place, new);
         }
     }
@@ -133,7 +158,7 @@ impl World {
             let site = self.process(writer).waiting().find(waits).map(|pending| pending.site);
             if let Some(site) = site {
                 let joined = Some(Class::Poll.at(Origin::of(site)));
-                self.add_use(Place::object(object), Entry { aspect: Aspect::Room, how: Use::Give, joined, by: None });
+                self.enter(Place::object(object), Entry { aspect: Aspect::Room, how: Use::Give, joined, by: None });
             }
             at += 1;
         }
@@ -145,26 +170,30 @@ impl World {
         if self.journal.is_over || self.choices == 0 && self.is_alone() && new.by.is_some() {
             return;
         }
-        let places = &mut self.splitting.races.0;
+        let places = &mut self.splitting.entered.0;
         places.resize_with(places.len().max(place.index() + 1), Vec::new);
-        let mut entries = std::mem::take(&mut places[place.index()]);
+        new.add_to(&mut places[place.index()]);
+        let Entry { aspect, how, joined, by } = new;
+        let name =
+            |by: Process| if by.is_environment() { u64::from(by.number()) } else { self.names.process_short(by) };
+        self.add_named(place.name(&self.names), Entry { aspect, how, joined, by: by.map(name) });
+    }
+
+    fn add_named(&mut self, place: u64, new: Entry<u64>) {
+        let mut entries = self.splitting.races.0.remove(&place).unwrap_or_default();
         for known in
             entries.iter().filter(|known| known.aspect == new.aspect && (known.by != new.by || new.by.is_none()))
         {
             for (first, later) in [(known, &new), (&new, known)] {
                 // A mover's send is possible already, so more room changes nothing.
                 let has_room = (first.aspect, first.how, later.how) == (Aspect::Room, Use::Take, Use::Give)
-                    && first.joined.is_some_and(|key| key.class() == Class::Mover)
-                    && self.present_mailboxes.iter().any(|object| Place::object(*object) == place);
+                    && first.joined.is_some_and(|key| key.class() == Class::Mover);
                 if first.how.races_with(later.how) && !has_room {
                     self.races(first);
                 }
             }
         }
-        match entries.iter_mut().find(|known| known.is_like(new)) {
-            Some(known) => known.by = None,
-            None => entries.push(new),
-        }
+        new.add_to(&mut entries);
         // What is given goes to a waiter, who may give up later. A look can tell that, even the giver's own.
         let uses = |how| entries.iter().filter(move |entry| (entry.aspect, entry.how) == (new.aspect, how));
         if uses(Use::Read).chain(uses(Use::Write)).next().is_some() {
@@ -172,10 +201,10 @@ impl World {
                 self.races(give);
             }
         }
-        self.splitting.races.0[place.index()] = entries;
+        self.splitting.races.0.insert(place, entries);
     }
 
-    fn races(&mut self, entry: &Entry) {
+    fn races(&mut self, entry: &Entry<u64>) {
         match entry.joined {
             Some(key) if key.class() == Class::Mover => self.mark_racy(key),
             Some(key) => self.need(key),
@@ -184,9 +213,35 @@ impl World {
     }
 }
 
-impl Entry {
+impl<P: Copy + PartialEq> Entry<P> {
+    fn add_to(self, entries: &mut Vec<Self>) {
+        match entries.iter_mut().find(|known| known.is_like(self)) {
+            Some(known) => known.by = known.by.filter(|by| Some(*by) == self.by),
+            None => entries.push(self),
+        }
+    }
+
     #[inline]
     fn is_like(&self, other: Self) -> bool {
         (self.aspect, self.how, self.joined) == (other.aspect, other.how, other.joined)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::world::Granularity;
+
+    #[test]
+    fn a_race_between_the_uses_of_two_workers_is_noticed() {
+        let [mut reads, mut writes] = [(); 2].map(|()| World::new(Granularity::Send));
+        reads.reset();
+        writes.reset();
+        reads.begin_step(Process::BODY);
+        reads.note_entry(Place::CLOCK, Aspect::Contents, Use::Read, Some(Class::Clock.key()));
+        writes.note_coming(Place::CLOCK);
+        assert!(reads.lacking_splits().is_empty() && writes.lacking_splits().is_empty());
+        writes.merge_races(reads.race_table());
+        assert!(writes.lacking_splits().has_class(Class::Clock));
     }
 }

@@ -163,7 +163,7 @@ pub struct Key(u32);
 
 impl Key {
     #[inline]
-    pub(super) fn class(self) -> Class {
+    pub(crate) fn class(self) -> Class {
         Class::ALL[(self.0 & CLASS_BITS) as usize].0
     }
 
@@ -177,6 +177,8 @@ impl Key {
 pub struct Splits {
     /// Classes that are split at every place, a bit each.
     everywhere: u32,
+    /// Those that are split at some places.
+    somewhere: u32,
     count: usize,
     /// Ascending.
     keys: [u32; KEYS_MAX],
@@ -190,7 +192,7 @@ impl Default for Splits {
 
 impl Splits {
     /// Steps run from one await to the next.
-    pub const NONE: Self = Self { everywhere: 0, count: 0, keys: [0; KEYS_MAX] };
+    pub const NONE: Self = Self { everywhere: 0, somewhere: 0, count: 0, keys: [0; KEYS_MAX] };
     /// Every op is a step, and so is the plain code between two.
     pub const ALL: Self = Self { everywhere: Class::Pinned.bit() - 1, ..Self::NONE };
     /// Tasks switch only where a poll returns.
@@ -209,8 +211,9 @@ impl Splits {
     }
 
     /// Whether a class is split anywhere.
+    #[inline]
     pub fn has_class(&self, class: Class) -> bool {
-        self.everywhere & class.bit() != 0 || self.keys().iter().any(|key| Key(*key).class() == class)
+        (self.everywhere | self.somewhere) & class.bit() != 0
     }
 
     pub(super) fn is_current_thread(&self) -> bool {
@@ -224,7 +227,8 @@ impl Splits {
 
     #[inline]
     pub(super) fn contains(&self, key: Key) -> bool {
-        self.everywhere & key.class().bit() != 0 || self.keys().contains(&key.0)
+        let bit = 1 << (key.0 & CLASS_BITS);
+        self.everywhere & bit != 0 || self.somewhere & bit != 0 && self.keys().contains(&key.0)
     }
 
     /// Whether there cannot be this split.
@@ -245,6 +249,7 @@ impl Splits {
             self.keys.copy_within(at..self.count, at + 1);
             self.keys[at] = key.0;
             self.count += 1;
+            self.somewhere |= key.class().bit();
         }
         if key.class() == Class::Poll {
             self.everywhere |= Class::Attempt.bit();
