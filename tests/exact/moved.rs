@@ -93,3 +93,22 @@ fn a_task_that_is_parked_for_ever_is_part_of_a_deadlock() {
         let _ = receiver.await;
     });
 }
+
+#[test]
+fn a_lock_that_was_handed_over_and_not_polled_stays_taken() {
+    let body = || async {
+        let lock = Arc::new(Mutex::new(()));
+        let (held, mut waits) = (lock.lock().await, lock.clone().lock_owned().boxed());
+        let caller = task::spawn(async {
+            let is_late = timeout(TICK, &mut waits).await.is_err();
+            sleep(TICK * 9).await;
+            (is_late, waits)
+        });
+        sleep(TICK * 5).await;
+        drop(held);
+        let _kept = caller.await;
+        drop(lock.lock().await);
+    };
+    assert!(!ends_on_tokio(body()));
+    finds(&CHECKER.time(delay::Time::Ordered), "deadlock", body);
+}

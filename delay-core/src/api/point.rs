@@ -67,10 +67,11 @@ pub(crate) fn spin(key: Key) {
         {
             context::unwind()
         }
-        Some((limits::CLOCK_READS_MAX, _)) if key.class() == Class::Clock => {
-            let message =
-                "a task spins on `Instant::now()`, and time does not pass within this poll: use `sleep_until`"
-                    .to_owned();
+        Some((limits::CLOCK_READS_MAX.., _)) if key.class() == Class::Clock => {
+            let message = format!(
+                "a task spins on `Instant::now()`: no time passes within this poll, which may read the clock {} times; use `sleep_until`",
+                limits::CLOCK_READS_MAX
+            );
             context::with(|context| context.violate(Violation::Refused { message }));
             context::unwind()
         }

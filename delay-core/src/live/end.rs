@@ -5,6 +5,7 @@ use crate::{
     ids::Process,
     verdict::{Violation, Wait, place},
 };
+use std::cell::LazyCell;
 
 impl Live<'_> {
     /// Whether there is nothing to say of the execution but that it goes on, as there is after most steps. If not,
@@ -158,9 +159,10 @@ impl Live<'_> {
     /// A live process that waits for nothing the engine knows. A task that is parked in `pending()` is part of an ordinary deadlock.
     fn waits_uncontrolled(&self) -> Option<Process> {
         let world = self.world();
+        let may_be_woken = LazyCell::new(|| self.may_be_woken());
         let lost = |process: &&Process| {
             let state = world.process(**process);
-            state.is_live() && state.waiting().next().is_none() && (**process == Process::BODY || self.may_be_woken())
+            state.is_live() && state.waiting().next().is_none() && (**process == Process::BODY || *may_be_woken)
         };
         world.processes().iter().find(lost).copied()
     }

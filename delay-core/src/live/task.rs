@@ -40,7 +40,7 @@ impl Inbox {
         self.any.load(Ordering::Relaxed)
     }
 
-    /// The same, of a wake that another thread has just made.
+    /// The same, after a waker was seen to be dropped: a wake that came before that drop is seen too.
     pub(super) fn has_arrived(&self) -> bool {
         atomic::fence(Ordering::Acquire);
         self.has_any()

@@ -124,7 +124,7 @@ pub struct World {
     shared: Tracked<Shared>,
     /// Those of this execution in order of creation.
     present_shared: Vec<Object>,
-    /// Pending timers. Unordered; ordered when looked at.
+    /// Pending timers.
     timers: timers::Timers,
     /// The ends of processes that were reported to mailboxes, by ascending message.
     reports: Vec<(Message, Process)>,

@@ -327,7 +327,6 @@ impl World {
             is_interrupted,
             origin,
             reports_to,
-
             node,
             handles,
             joiners,

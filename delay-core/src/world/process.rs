@@ -53,7 +53,7 @@ pub struct ProcessState {
     pub(super) is_interrupted: bool,
     /// Where it was spawned.
     pub(super) origin: Origin,
-    /// The mailbox that is told of its end, and the message that did.
+    /// The mailbox that is told of its end.
     pub(super) reports_to: Option<Object>,
     /// The node it belongs to, by the node's first process.
     pub(super) node: Option<Process>,

@@ -11,8 +11,8 @@ use crate::{
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Rest {
     choosing: Vec<(Process, Slot, Outcomes)>,
-    /// Each with how far off it is, and whether it may fire.
-    sleepers: Vec<(Process, Slot, u64, bool)>,
+    /// The slots of the timers, if there are any, and which of them may fire.
+    sleepers: Option<Fingerprint>,
     /// What the timers add to the fingerprint, and how many of them may fire: where time is ordered, only when nothing else can happen.
     timers: Fingerprint,
     due: u32,
@@ -24,7 +24,7 @@ pub struct Rest {
 impl Rest {
     /// Whether there is nothing.
     pub fn is_nothing(&self) -> bool {
-        self.choosing.is_empty() && self.sleepers.is_empty() && self.environment.is_none()
+        self.choosing.is_empty() && self.sleepers.is_none() && self.environment.is_none()
     }
 
     /// All that steps can tell.
@@ -33,10 +33,7 @@ impl Rest {
         let choosing = choosing.iter().fold(Fingerprint::of(Domain::Part), |print, (process, slot, outcomes)| {
             print.and(Fingerprint::of_value(Domain::Part, &(process.number(), slot.0, outcomes)))
         });
-        // In no order: which of them comes first, how far off they are tells, and their names.
-        let sleepers = sleepers.iter().fold(*timers, |bag, (process, slot, off, may_fire)| {
-            bag.plus(Fingerprint::of_value(Domain::Clock, &(process.number(), slot.0, off, may_fire)))
-        });
+        let sleepers = timers.and(sleepers.unwrap_or_default());
         environment.map_or(choosing.and(sleepers), |(bag, flags)| choosing.and(sleepers).and(bag).with(flags))
     }
 
@@ -61,13 +58,14 @@ impl Rest {
 impl World {
     /// What belongs to no part.
     pub fn rest_of_parts(&self) -> Rest {
-        let off =
-            |timer: &Timer| (timer.process, timer.slot, timer.deadline.wrapping_sub(self.now), self.may_fire(timer));
+        let add = |print: Fingerprint, timer: &Timer| {
+            print.with(u64::from(timer.slot.0) << 1 | u64::from(self.may_fire(timer)))
+        };
         let is_ordered = self.environment.time == Time::Ordered;
 
         Rest {
             choosing: self.choosing.clone(),
-            sleepers: self.timers.iter().map(off).collect(),
+            sleepers: (!self.timers.is_empty()).then(|| self.timers.iter().fold(Fingerprint::of(Domain::Clock), add)),
             timers: self.timers.print(self.now),
             due: self.due_timers().count() as u32,
             is_ordered,
@@ -79,7 +77,7 @@ impl World {
     pub fn print_with_rest(&self, sum: Fingerprint, rest: &Rest) -> Fingerprint {
         let Rest { choosing, sleepers, timers, due: _, is_ordered: _, environment } = rest;
         let mut print = Self::print_of_rest(sum, choosing, |who| self.names.process_print(who));
-        if !sleepers.is_empty() {
+        if sleepers.is_some() {
             print = with_timers(print, *timers);
         }
         environment.map_or(print, |(bag, flags)| with_environment(print, bag, flags))

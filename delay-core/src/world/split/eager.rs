@@ -150,8 +150,11 @@ impl World {
 
     /// A future outlives its task, or moves to another. If it is lazy, it lacks the place in a queue that tokio would have given it.
     pub(in crate::world) fn need_place(&mut self, pending: &Pending) {
-        if self.is_deferred(pending)
-            && matches!(pending.op, Op::Send { .. } | Op::Reserve(_) | Op::Shared { ask: Ask::Acquire(_), .. })
+        if (self.is_lazy(pending) || pending.state == Grant::Held)
+            && matches!(
+                pending.op,
+                Op::Send { .. } | Op::Reserve(_) | Op::Shared { ask: Ask::Acquire(_) | Ask::Woken(_), .. }
+            )
         {
             self.demand(Class::Poll.at(Origin::of(pending.site)));
         }
