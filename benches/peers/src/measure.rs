@@ -10,6 +10,9 @@ const TURNS: usize = 5;
 /// How long a turn lasts, about, where it can be made to.
 const TURN: Duration = Duration::from_millis(400);
 
+/// Most searches in a turn. TraceForge keeps the stacks of each, and a process may have only so many mappings.
+const SEARCHES_MAX: u64 = 64;
+
 /// What a turn came to.
 #[derive(Clone, Copy, PartialEq, Debug)]
 pub struct Work {
@@ -60,7 +63,7 @@ impl<'a> Contestant<'a> {
     /// One who does all there is to do, so many units, and again from nothing until a turn is over.
     pub fn repeater(name: &'a str, each: u64, search: impl Fn() -> Work + 'a) -> Self {
         Self::sampler(name, None, move |units| {
-            let searches = units.div_ceil(each);
+            let searches = units.div_ceil(each).min(SEARCHES_MAX);
             for _ in 0..searches {
                 assert_eq!(search().units, each, "{name} has something else to do than the others");
             }
@@ -83,10 +86,11 @@ impl<'a> Contestant<'a> {
         let mut units = 8;
         while self.is_sized {
             let (work, time) = self.turn(units);
-            if time > TURN / 8 {
+            // In a shorter turn, the set-up of a search would pass for its rate. Some searches end sooner.
+if time > TURN / 2 || work.units < units / 2 {
                 return ((work.units as f64 * TURN.as_secs_f64() / time.as_secs_f64()) as u64).max(1);
             }
-            units *= 4;
+            units *= 2;
         }
         0
     }

@@ -7,6 +7,8 @@
 //! A step that takes further ops inside is several units, one after the other: what the second does depends on what the first took, not on all
 //! that the first could have taken.
 //!
+//! Looking up all successors of a state together, so that their loads overlap, would gain at most 7 %.
+//!
 //! Invariants:
 //! - A number stands for one part and one identity ([`crate::world::parts`]); 0 for a part that is not there.
 //! - What a step changes, it has looked at, but for messages that it adds or takes, and who begins or ends to wait. So by how much it changes a sum over the

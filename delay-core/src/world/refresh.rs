@@ -90,7 +90,12 @@ impl World {
         if !waits_in_line || mailbox.queue.may_have_been_empty() {
             self.refresh_readers(object);
         }
-        if is_full {
+        if is_full && self.has_many_tasks() {
+            // Last first: the default explorer then finds each on top of its stack.
+            for at in (0..self.mailboxes[object.index()].writers.all().len()).rev() {
+                self.refresh_each(&[self.mailboxes[object.index()].writers.all()[at]]);
+            }
+        } else if is_full {
             self.refresh_writers(object);
         }
     }

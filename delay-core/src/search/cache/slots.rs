@@ -23,6 +23,8 @@
 //! is near the end; it is put in last. Until then nothing runs over the end: of the keys whose new home is j or above all stood in the
 //! old table at or above j's place in it, which is not farther from its end than j is from the new one. Memory is read and written from one
 //! end to the other. Where the system can move pages without copying them (`mremap`), there is never an old table beside a new one.
+//!
+//! Slots in lines of eight would make hits slower, and plain stores are no faster than the compare-and-swap.
 
 use super::sync::{AtomicU64, spin_loop};
 use std::{collections::TryReserveError, sync::atomic::Ordering::Relaxed};
