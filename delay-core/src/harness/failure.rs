@@ -64,7 +64,8 @@ pub(super) fn waits(waits: &[Wait]) -> String {
     let mut text = String::new();
     for wait in waits {
         let places = wait.ops.iter().zip(&wait.sites).map(|(op, site)| format!("{op}, at {site}"));
-        let _ = writeln!(text, "  {} waits for {}", wait.process, places.collect::<Vec<_>>().join(" or for "));
+        let what = if wait.ops.is_empty() { "ever".to_owned() } else { places.collect::<Vec<_>>().join(" or for ") };
+        let _ = writeln!(text, "  {} waits for {what}", wait.process);
     }
     text
 }
@@ -97,5 +98,16 @@ fn why(text: &mut String, story: &Story, columns: usize) {
     for (label, event) in ["  here:     ", "  instead:  "].into_iter().zip(difference.iter().flatten()) {
         let later = if event.step == *step { String::new() } else { format!("in step {}, ", event.step) };
         text.push_str(&hanging(label, &(later + &sentence(event)), columns));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_parked_task_waits_for_ever() {
+        let parked = Wait { process: "worker".to_owned(), ops: Vec::new(), sites: Vec::new() };
+        assert_eq!(waits(&[parked]), "  worker waits for ever\n");
     }
 }
