@@ -71,6 +71,22 @@ pub(crate) fn build(
     arguments: &CargoArgs,
     output: &OutputArgs,
 ) -> Result<Vec<TestBinary>, Error> {
+    let is_wanted = |package: &Package| can_hold_tests(package) || arguments.packages.is_explicit();
+    binaries(workspace, command(packages, arguments, output), is_wanted)
+}
+
+/// A command that starts `program` in the directory and environment of `plain`.
+pub(crate) fn in_place_of(plain: &Command, program: &OsStr) -> Command {
+    let mut command = Command::new(program);
+    command.envs(plain.get_envs().filter_map(|(name, value)| Some((name, value?))));
+    if let Some(directory) = plain.get_current_dir() {
+        command.current_dir(directory);
+    }
+    command
+}
+
+/// The call of cargo that builds tests.
+pub(crate) fn command(packages: &[OsString], arguments: &CargoArgs, output: &OutputArgs) -> Command {
     let mut command = Command::new(cargo());
     command.args(["test", "--no-run", "--message-format=json-render-diagnostics"]);
     // `cargo run` sets these for this program. Some build scripts watch them, and would run again.
@@ -83,12 +99,21 @@ pub(crate) fn build(
         command.arg("--quiet");
     }
     command.args(packages).args(arguments.build_words());
+    command
+}
+
+/// Runs such a command, and returns the test binaries of the packages that are wanted.
+pub(crate) fn binaries(
+    workspace: &Workspace,
+    command: Command,
+    is_wanted: impl Fn(&Package) -> bool,
+) -> Result<Vec<TestBinary>, Error> {
     let products = run_cargo(command)?;
     let mut binaries = Vec::new();
     for artifact in &products.tests {
         // Only members are tested, and the metadata has all members.
         if let Some(package) = workspace.package(&artifact.package_id)
-            && (can_hold_tests(package) || arguments.packages.is_explicit())
+            && is_wanted(package)
         {
             binaries.extend(test_binary(artifact, package, workspace, &products));
         }

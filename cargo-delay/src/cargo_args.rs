@@ -3,11 +3,14 @@
 //! Invariant: what cargo nextest hands on is handed on, with its names; only `-j` is renamed, to `--build-jobs`.
 
 use clap::{ArgAction, Args};
-use std::ffi::OsString;
+use std::{ffi::OsString, path::Path};
 
 /// cargo's options.
 #[derive(Debug, Clone, Default, Args)]
 pub(crate) struct CargoArgs {
+    /// Take the ordinary tokio tests instead of the delay tests. No file has to change.
+    #[arg(long, help_heading = None::<&str>)]
+    pub(crate) tokio: bool,
     #[command(flatten)]
     pub(crate) packages: PackageArgs,
     #[command(flatten)]
@@ -173,6 +176,27 @@ impl CargoArgs {
         self.compilation.target.as_deref()
     }
 
+    /// The value of `--target-dir`.
+    pub(crate) fn target_directory(&self) -> Option<&Path> {
+        self.compilation.target_dir.as_deref().map(Path::new)
+    }
+
+    /// The same options with this `--target` and `--target-dir`.
+    pub(crate) fn building_for(&self, target: &str, directory: &Path) -> Self {
+        let mut arguments = self.clone();
+        arguments.compilation.target = Some(target.to_owned());
+        arguments.compilation.target_dir = Some(directory.into());
+        arguments
+    }
+
+    /// The words for a cargo command that has to write a lockfile.
+    pub(crate) fn unlocked_words(&self) -> Vec<OsString> {
+        let mut words = Words::default();
+        words.flag("--offline", self.manifest.offline || self.manifest.frozen);
+        self.other.add(&mut words);
+        words.0
+    }
+
     /// Whether options such as `--lib` leave targets out.
     pub(crate) fn narrows_targets(&self) -> bool {
         let mut words = Words::default();
@@ -182,7 +206,7 @@ impl CargoArgs {
 
     /// The words for `cargo test`, but for the packages.
     pub(crate) fn build_words(&self) -> Vec<OsString> {
-        let Self { packages: _, targets, features, compilation, manifest, other } = self;
+        let Self { tokio: _, packages: _, targets, features, compilation, manifest, other } = self;
         let mut words = Words::default();
         targets.add(&mut words);
         features.add(&mut words);

@@ -9,18 +9,20 @@ use std::{env, ffi::OsString, path::Path, process::Command};
 pub(crate) struct CargoConfig {
     variables: Vec<(String, OsString)>,
     runner: Option<PathAndArgs>,
+    /// The triple that tests are built for.
+    pub(crate) target: String,
 }
 
 impl CargoConfig {
     /// Reads the configuration of the current directory; `target` is the value of `--target`.
     pub(crate) fn load(target: Option<&str>) -> Result<Self, Error> {
         let config = Config::load().map_err(Error::Config)?;
-        let runner = match config.build_target_for_config(target).map_err(Error::Config)?.as_slice() {
-            [target] => config.runner(target).map_err(Error::Config)?,
+        let (runner, target) = match config.build_target_for_config(target).map_err(Error::Config)?.as_slice() {
+            [target] => (config.runner(target).map_err(Error::Config)?, target.triple().to_owned()),
             _ => return Err(Error::Usage("`build.target` names several targets: choose one with --target".to_owned())),
         };
         let applied = config.env.into_iter().filter(|(name, entry)| entry.force || env::var_os(name).is_none());
-        Ok(Self { variables: applied.map(|(name, entry)| (name, entry.value)).collect(), runner })
+        Ok(Self { variables: applied.map(|(name, entry)| (name, entry.value)).collect(), runner, target })
     }
 
     /// The value that a test finds in the variable `name`.

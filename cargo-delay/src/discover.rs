@@ -25,6 +25,8 @@ pub(crate) struct Test {
     pub(crate) record: TestRecord,
     /// Whether libtest ignores it unless asked.
     pub(crate) ignored: bool,
+    /// Set for an ordinary test that the simulator explores.
+    pub(crate) tokio: Option<crate::tokio::Job>,
 }
 
 impl Test {
@@ -47,7 +49,7 @@ pub(crate) fn discover(binaries: Vec<TestBinary>) -> Result<Vec<Test>, Error> {
 }
 
 /// The records in the binary, each test once.
-fn records(binary: &TestBinary) -> Result<Vec<TestRecord>, Error> {
+pub(crate) fn records(binary: &TestBinary) -> Result<Vec<TestRecord>, Error> {
     let path = || binary.path.clone();
     let bytes = fs::read(&binary.path).map_err(|error| Error::Binary { path: path(), error })?;
     let records = read_records(&bytes).map_err(|error| Error::Record { path: path(), error })?;
@@ -78,13 +80,17 @@ fn known_to_libtest(binary: TestBinary, records: Vec<TestRecord>) -> Result<Vec<
     let ignored = list(&binary, &["--ignored"])?;
     let binary = Arc::new(binary);
     let known = records.into_iter().filter(|record| record.package == binary.package && all.contains(&record.path));
-    let tests =
-        known.map(|record| Test { ignored: ignored.contains(&record.path), binary: Arc::clone(&binary), record });
+    let tests = known.map(|record| Test {
+        ignored: ignored.contains(&record.path),
+        binary: Arc::clone(&binary),
+        record,
+        tokio: None,
+    });
     Ok(tests.collect())
 }
 
 /// The names libtest lists.
-fn list(binary: &TestBinary, options: &[&str]) -> Result<BTreeSet<String>, Error> {
+pub(crate) fn list(binary: &TestBinary, options: &[&str]) -> Result<BTreeSet<String>, Error> {
     let failed = |why: String| Error::List { path: binary.path.clone(), why };
     let mut command = binary.command();
     command.args(["--list", "--format", "terse"]).args(options).stdin(Stdio::null());
@@ -115,7 +121,7 @@ pub(crate) mod tests {
             config: "explorer=rtc;mode=ses".to_owned(),
             kind: delay_core::protocol::Kind::Test,
         };
-        Test { binary: Arc::new(binary), record, ignored }
+        Test { binary: Arc::new(binary), record, ignored, tokio: None }
     }
 
     /// A record of this very binary: what the attribute leaves, in the section it is left in.

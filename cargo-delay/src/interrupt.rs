@@ -6,7 +6,7 @@ use crate::error::Error;
 use std::{
     io,
     sync::{
-        Arc,
+        Arc, OnceLock,
         atomic::{AtomicU32, Ordering},
     },
 };
@@ -29,15 +29,19 @@ pub(crate) enum Wish {
 }
 
 impl Interrupt {
-    /// Listens to the signals from now on; once a process.
+    /// Listens to the signals from now on.
     pub(crate) fn listen() -> Result<Self, Error> {
+        static LISTENING: OnceLock<Interrupt> = OnceLock::new();
+        if let Some(interrupt) = LISTENING.get() {
+            return Ok(interrupt.clone());
+        }
         let interrupt = Self::default();
         let heard = interrupt.clone();
         ctrlc::set_handler(move || heard.signal()).map_err(|error| Error::Process {
             program: "with a signal handler".to_owned(),
             error: io::Error::other(error),
         })?;
-        Ok(interrupt)
+        Ok(LISTENING.get_or_init(|| interrupt).clone())
     }
 
     /// Counts a signal.

@@ -246,6 +246,9 @@ fn start(test: &Test, files: &Files) -> io::Result<(Child, Output, Option<Watchd
     if test.ignored {
         command.arg("--ignored");
     }
+    if let Some(job) = &test.tokio {
+        command = job.command(&command)?;
+    }
     command.env(REQUEST_ENV, &files.request).env(EVENTS_ENV, &files.events);
     command.stdin(Stdio::null()).stdout(writer.try_clone()?).stderr(writer);
     detach(&mut command);

@@ -4,10 +4,11 @@
 
 use crate::workspace::Workspace;
 use delay_core::trace::{
-    TestName,
+    TestName, Trace,
     pin::{self, PinError},
     source,
 };
+use delay_sim::wire::Settings;
 use std::path::Path;
 
 /// Which test a trace belongs to.
@@ -21,13 +22,15 @@ pub(crate) struct TraceHeader {
     pub(crate) test: String,
     /// The source file in a snapshot's header; tells tests of the same name apart.
     pub(crate) source: Option<String>,
+    /// Whether it was found with `--tokio`.
+    pub(crate) is_tokio: bool,
 }
 
 impl TraceHeader {
     /// Reads the trace in the file `path`.
     pub(crate) fn load(path: &Path) -> Result<Self, PinError> {
-        let TestName { package, krate, path: test } = pin::load(path)?.test;
-        Ok(Self { package, krate, test, source: source::of(path) })
+        let Trace { test: TestName { package, krate, path: test }, explorer, .. } = pin::load(path)?;
+        Ok(Self { package, krate, test, source: source::of(path), is_tokio: explorer.starts_with(Settings::PREFIX) })
     }
 
     /// As [`Self::load`], but a pin belongs to the package that holds it, which may have been renamed.

@@ -3,7 +3,11 @@
 //! Invariant: a package that does not name `delay-test` among its dependencies is not built unless the command line names it or
 //! the whole workspace; it cannot hold a delay test. Dependencies are not resolved for that, which keeps this at a few milliseconds.
 
-use crate::{cargo_args::CargoArgs, cargo_config::CargoConfig, error::Error};
+use crate::{
+    cargo_args::{CargoArgs, PackageArgs},
+    cargo_config::CargoConfig,
+    error::Error,
+};
 use cargo_metadata::{Metadata, MetadataCommand, Package, camino::Utf8Path};
 use std::{
     cmp::Reverse,
@@ -73,10 +77,39 @@ impl Workspace {
             // Fewer packages would resolve other features, and rebuild what `cargo test --workspace` has built.
             return self.metadata.packages.iter().any(can_hold_tests).then(|| packages.words());
         }
-        let able = self.default_packages(arguments).into_iter().filter(|package| can_hold_tests(package));
-        let words: Vec<OsString> =
-            able.flat_map(|package| ["--package".into(), package.id.repr.clone().into()]).collect();
-        if words.is_empty() { None } else { Some(words) }
+        words_for(self.default_packages(arguments).into_iter().filter(|package| can_hold_tests(package)))
+    }
+
+    /// The same for tokio tests: all that are meant with `--tokio`, else those of them that depend on `delay-tokio`.
+    pub(crate) fn tokio_words(&self, arguments: &CargoArgs) -> Option<Vec<OsString>> {
+        let PackageArgs { packages, workspace, exclude, all } = &arguments.packages;
+        if arguments.tokio {
+            return Some(arguments.packages.words());
+        }
+        let is_in = |specs: &[String], package: &Package| {
+            specs.iter().any(|spec| spec.split('@').next() == Some(&package.name))
+        };
+        let mut meant = if *workspace || *all || !packages.is_empty() {
+            self.metadata.workspace_packages()
+        } else {
+            self.default_packages(arguments)
+        };
+        meant.retain(|package| (packages.is_empty() || is_in(packages, package)) && !is_in(exclude, package));
+        words_for(
+            meant
+                .into_iter()
+                .filter(|package| package.dependencies.iter().any(|dependency| dependency.name == "delay-tokio")),
+        )
+    }
+
+    /// The names of the members' crates.
+    pub(crate) fn crates(&self) -> Vec<String> {
+        self.metadata
+            .packages
+            .iter()
+            .flat_map(|package| &package.targets)
+            .map(|target| target.name.replace('-', "_"))
+            .collect()
     }
 
     /// What cargo means without package options: the package of the nearest manifest, or the default members if that
@@ -119,6 +152,12 @@ impl Workspace {
         let holds = |package: &&Package| pin_directory(package).canonicalize().is_ok_and(|pins| file.starts_with(pins));
         self.metadata.packages.iter().find(holds).map(|package| package.name.as_str())
     }
+}
+
+fn words_for<'a>(packages: impl Iterator<Item = &'a Package>) -> Option<Vec<OsString>> {
+    let words: Vec<OsString> =
+        packages.flat_map(|package| ["--package".into(), package.id.repr.clone().into()]).collect();
+    (!words.is_empty()).then_some(words)
 }
 
 fn pin_directory(package: &Package) -> PathBuf {

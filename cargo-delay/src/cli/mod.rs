@@ -192,6 +192,8 @@ pub(crate) struct TestArgs {
     #[command(flatten)]
     pub(crate) search: SearchArgs,
     #[command(flatten)]
+    pub(crate) tokio: crate::tokio::TokioArgs,
+    #[command(flatten)]
     pub(crate) runner: RunnerArgs,
     #[command(flatten)]
     pub(crate) export: ExportArgs,

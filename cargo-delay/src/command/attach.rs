@@ -20,6 +20,9 @@ pub(crate) struct AttachArgs {
 
 /// Becomes the test that replays `trace`, or its debugger.
 pub(super) fn attach(test: &Test, trace: &Path, arguments: &AttachArgs) -> Result<Code, Error> {
+    if test.tokio.is_some() {
+        return Err(Error::Usage("--step, --stop-at and --debugger do not work with tokio tests".to_owned()));
+    }
     let AttachArgs { step, stop_at, debugger } = arguments;
     let mut command = match debugger {
         Some(debugger) => under(debugger, test)?,
@@ -46,14 +49,11 @@ fn under(debugger: &str, test: &Test) -> Result<Command, Error> {
     let mut words = debugger.split_whitespace();
     let program =
         words.next().ok_or_else(|| Error::Usage("--debugger needs a command, such as rust-gdb".to_owned()))?;
-    let (mut command, plain) = (Command::new(program), test.binary.command());
+    let mut command = crate::build::in_place_of(&test.binary.command(), program.as_ref());
     let separator = [("gdb", "--args"), ("lldb", "--")].into_iter().find(|(name, _)| program.ends_with(name));
     let separator =
         separator.map(|(_, separator)| separator).filter(|separator| words.clone().all(|word| word != *separator));
     command.args(words).args(separator).arg(&test.binary.path);
-    command.envs(plain.get_envs().filter_map(|(name, value)| Some((name, value?))));
-    if let Some(directory) = plain.get_current_dir() {
-        command.current_dir(directory);
-    }
+
     Ok(command)
 }

@@ -39,7 +39,7 @@ fn human(tests: &[Test]) -> String {
 /// The tests of one binary.
 fn paragraph(tests: &[Test]) -> String {
     let width = tests.iter().map(|test| test.record.path.len()).max().unwrap_or_default();
-    let line = |Test { binary: _, record, ignored }: &Test| {
+    let line = |Test { binary: _, record, ignored, tokio: _ }: &Test| {
         let TestRecord { package: _, krate: _, path, file, line, config, kind: _ } = record;
         let ignored = if *ignored { " (ignored)" } else { "" };
         let text = format!("    {NAME}{path:width$}{NAME:#}  {file}:{line}  {}", config.replace(';', " "));
@@ -51,7 +51,7 @@ fn paragraph(tests: &[Test]) -> String {
 
 /// One object, so that a reader can trust the end of it.
 fn json(tests: &[Test]) -> Value {
-    let one = |Test { binary, record, ignored }: &Test| {
+    let one = |Test { binary, record, ignored, tokio: _ }: &Test| {
         json!({
             "package": record.package,
             "binary-id": binary.id,

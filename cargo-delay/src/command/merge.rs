@@ -124,7 +124,7 @@ fn named(test: &SavedTest) -> Test {
         config: String::new(),
         kind: Kind::Test,
     };
-    Test { binary: Arc::new(TestBinary::named(binary, package)), record, ignored: false }
+    Test { binary: Arc::new(TestBinary::named(binary, package)), record, ignored: false, tokio: None }
 }
 
 /// What the shards of a test come to, as if one process had said it.

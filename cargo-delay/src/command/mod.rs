@@ -22,9 +22,13 @@ use crate::{
 };
 use delay_core::protocol::Kind;
 
-/// Builds what `arguments` select of `workspace` and returns its delay tests.
+/// Builds what `arguments` select of `workspace` and returns the tests to explore.
 fn find_tests(workspace: &Workspace, arguments: &CargoArgs, output: &OutputArgs) -> Result<Vec<Test>, Error> {
-    find(Kind::Test, workspace, arguments, output)
+    let mut tests = if arguments.tokio { Vec::new() } else { find(Kind::Test, workspace, arguments, output)? };
+    if let Some(packages) = workspace.tokio_words(arguments) {
+        tests.extend(crate::tokio::find_tests(workspace, &packages, arguments, output)?);
+    }
+    Ok(tests)
 }
 
 /// Builds what `arguments` select of `workspace` and returns what it has of this kind.

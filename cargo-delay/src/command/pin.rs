@@ -4,7 +4,7 @@
 
 use super::{
     find_tests,
-    replay::{found, in_package, shown, the_test},
+    replay::{for_trace, found, shown, the_test},
     unused_pins,
 };
 use crate::{
@@ -62,7 +62,7 @@ pub(crate) fn pin(arguments: &PinArgs, output: &OutputArgs) -> Result<Code, Erro
     if !workspace.has_package(&header.package) {
         return Err(Error::TraceTest(format!("the trace's package `{}` is not in this workspace", header.package)));
     }
-    let pinner = build(&in_package(&arguments.cargo, &header.package))?;
+    let pinner = build(&for_trace(&arguments.cargo, &header))?;
     match &arguments.to {
         Some(name) => pinner.hand_over(&trace, name)?,
         None => drop(pinner.keep(&trace, the_test(&pinner.tests, &header)?)?),

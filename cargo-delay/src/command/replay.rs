@@ -33,11 +33,11 @@ pub(crate) fn replay(arguments: &ReplayArgs, output: &OutputArgs) -> Result<Code
     let header = TraceHeader::load_in(&workspace, trace)?;
     let trace = path::absolute(trace).map_err(|error| Error::File { path: trace.clone(), error })?;
     if !workspace.has_package(&header.package) {
-        let TraceHeader { package, krate: _, test, source: _ } = header;
+        let TraceHeader { package, test, .. } = header;
         let text = format!("the trace is of the test `{test}` of package `{package}`, which is not in this workspace");
         return Err(Error::TraceTest(text));
     }
-    let tests = find_tests(&workspace, &in_package(cargo, &header.package), output)?;
+    let tests = find_tests(&workspace, &for_trace(cargo, &header), output)?;
     let test = the_test(&tests, &header)?;
     if *attach != AttachArgs::default() {
         return attach::attach(test, &trace, attach);
@@ -73,8 +73,15 @@ pub(super) fn shown(path: &Path) -> String {
     path.strip_prefix(std::env::current_dir().unwrap_or_default()).unwrap_or(path).display().to_string()
 }
 
+/// `arguments`, changed to build the test of a trace.
+pub(super) fn for_trace(arguments: &CargoArgs, header: &TraceHeader) -> CargoArgs {
+    let mut arguments = in_package(arguments, &header.package);
+    arguments.tokio = header.is_tokio;
+    arguments
+}
+
 /// `arguments`, narrowed to `package` unless they name packages themselves.
-pub(super) fn in_package(arguments: &CargoArgs, package: &str) -> CargoArgs {
+fn in_package(arguments: &CargoArgs, package: &str) -> CargoArgs {
     let mut arguments = arguments.clone();
     if !arguments.packages.is_explicit() && !arguments.packages.workspace && !arguments.packages.all {
         arguments.packages.packages = vec![package.to_owned()];
@@ -84,7 +91,7 @@ pub(super) fn in_package(arguments: &CargoArgs, package: &str) -> CargoArgs {
 
 /// The one test that the header names.
 pub(super) fn the_test<'a>(tests: &'a [Test], header: &TraceHeader) -> Result<&'a Test, Error> {
-    let TraceHeader { package, krate, test: name, source } = header;
+    let TraceHeader { package, krate, test: name, source, is_tokio: _ } = header;
     let named = |test: &&Test| {
         let TestRecord { package: of, krate: its_crate, path, .. } = &test.record;
         (of, its_crate, path) == (package, krate, name)
@@ -151,6 +158,7 @@ mod tests {
             krate: krate.to_owned(),
             test: test.to_owned(),
             source: source.map(str::to_owned),
+            is_tokio: false,
         }
     }
 

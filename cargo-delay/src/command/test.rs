@@ -13,6 +13,7 @@ use crate::{
     run::{self, OnFailure, Plan, RunEvent},
     saved_report::SavedReport,
     saving::Saving,
+    tokio::TokioArgs,
     workspace::Workspace,
 };
 use delay_core::protocol::{Command, Overrides, Shard};
@@ -25,20 +26,22 @@ const BUDGET_ENV: &str = "DELAY_BUDGET";
 
 /// Runs the tests that the filter admits.
 pub(crate) fn test(arguments: &TestArgs, output: &OutputArgs) -> Result<Code, Error> {
-    let TestArgs { filter, search, runner, export, cargo } = arguments;
+    let TestArgs { filter, search, tokio, runner, export, cargo } = arguments;
     let filter = Filter::new(filter)?;
     // Before anything is built and run: to lose the report of a long run helps nobody.
     let saving = runner.report.as_deref().map(Saving::begin).transpose()?;
     let workspace = Workspace::load(cargo)?;
     let shard = shard(search, &workspace.config)?;
     let mut export = Export::new(export, workspace.root().as_std_path())?;
-    let built = find_tests(&workspace, cargo, output)?;
+    TokioArgs::check(arguments, workspace.tokio_words(cargo).is_some())?;
+    let mut built = find_tests(&workspace, cargo, output)?;
+    tokio.apply(&mut built);
     let unused_pins = unused_pins::all(&workspace, cargo, &built);
     let (tests, skipped) = filter.select(built);
     export.begin(&tests)?;
     if tests.is_empty() {
         export.finish(&tests, &Summary { skipped, ..Summary::default() })?;
-        return without_tests(runner.no_tests, skipped);
+        return without_tests(runner.no_tests, skipped, cargo.tokio);
     }
     let interrupt = Interrupt::listen()?;
     let threads = runner.test_threads as usize;
@@ -94,9 +97,10 @@ fn shard(search: &SearchArgs, config: &CargoConfig) -> Result<Option<Shard>, Err
 }
 
 /// What is said and done if the filter admits nothing.
-fn without_tests(action: NoTests, skipped: usize) -> Result<Code, Error> {
+fn without_tests(action: NoTests, skipped: usize, is_tokio: bool) -> Result<Code, Error> {
     let text = match skipped {
-        0 => "no delay tests to run: is `delay-test` a (dev-)dependency of the selected packages?".to_owned(),
+        0 if is_tokio => "no tests to run: the selected packages have none".to_owned(),
+0 => "no delay tests to run: is `delay-test` a (dev-)dependency of the selected packages?\n(--tokio explores ordinary tokio tests)".to_owned(),
         skipped => format!("no delay tests to run: the filter leaves out all {skipped}"),
     };
     match action {

@@ -15,8 +15,14 @@ pub(super) fn all(workspace: &Workspace, cargo: &CargoArgs, tests: &[Test]) -> V
 
 /// What to do about the pin in `path`, if it is unused.
 pub(super) fn advice(workspace: &Workspace, cargo: &CargoArgs, tests: &[Test], path: &Path) -> Option<String> {
-    let TraceHeader { package, krate, test, source } = TraceHeader::load_in(workspace, path).ok()?;
-    let built = || tests.iter().map(|test| &test.record).filter(|record| record.package == package);
+    let TraceHeader { package, krate, test, source, is_tokio } = TraceHeader::load_in(workspace, path).ok()?;
+    let built = || {
+        tests
+            .iter()
+            .filter(|test| test.tokio.is_some() == is_tokio)
+            .map(|test| &test.record)
+            .filter(|record| record.package == package)
+    };
     if built().any(|it| it.krate == krate && it.path == test)
         || cargo.narrows_targets() && built().all(|it| it.krate != krate)
     {

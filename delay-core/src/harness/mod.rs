@@ -11,7 +11,7 @@ mod checker;
 mod checkpoint;
 mod config;
 pub mod conformance;
-mod emit;
+
 pub mod failure;
 mod inconclusive;
 mod inspect;

@@ -3,11 +3,10 @@
 //! Invariant: without a request nothing is claimed. The test is ignored then, and run all the same it makes its observer, so that mistakes in
 //! that show, and says how it is meant to be run.
 
-use super::emit::Emitter;
 use crate::{
     api::record::{self, Checked, Extent, Observer, Verdict},
     protocol::{
-        self, Command, ErrorKind, Event, Finding, Finished, REQUEST_ENV, Request, Started, TestRecord,
+        self, Command, Emitter, ErrorKind, Event, Finding, Finished, REQUEST_ENV, Request, Started, TestRecord,
         Verdict as VerdictEvent,
     },
     search::budget::{Budget, Limits},

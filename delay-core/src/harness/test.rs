@@ -4,7 +4,6 @@ use super::{
     Checker, Checkpoint, Done, Failure, Inconclusive, NONDETERMINISM, Report, Resolved, Runner, Setup, Work,
     checkpoint::Subject,
     config::{self, Config, Expect},
-    emit::Emitter,
     failure,
     inspect::{Counting, Inspected},
     pins::Pins,
@@ -18,8 +17,8 @@ use super::{
 use crate::{
     live::Body,
     protocol::{
-        Command, ErrorKind, Event, Finding, Finished, Overrides, Progress as ProgressEvent, REQUEST_ENV, Request,
-        Started, TestRecord, Verdict as VerdictEvent,
+        Command, Emitter, ErrorKind, Event, Finding, Finished, Overrides, Progress as ProgressEvent, REQUEST_ENV,
+        Request, Started, TestRecord, Verdict as VerdictEvent,
     },
     replay::{Replayed, story::Story},
     search::{

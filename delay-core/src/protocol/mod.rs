@@ -5,6 +5,7 @@
 //! know instead of guessing; a change of any field is a new [`VERSION`].
 
 pub mod covered;
+mod emit;
 pub mod event;
 pub mod reach;
 pub mod record;
@@ -12,6 +13,7 @@ pub mod request;
 pub mod shard;
 
 pub use covered::Covered;
+pub use emit::Emitter;
 pub use event::{
     Envelope, ErrorKind, Event, EventError, Finding, Finished, Pin, PinVerdict, Progress, ReplayOutcome, Replayed,
     Started, Verdict,

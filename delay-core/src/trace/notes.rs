@@ -65,7 +65,8 @@ impl Notes {
         serde_json::from_slice(&fs::read(file(directory, trace)).ok()?).ok()
     }
 
-    pub(crate) fn save(&self, directory: &Path, trace: &Trace) -> Result<(), pin::PinError> {
+    /// Saves them where [`Self::load`] looks.
+    pub fn save(&self, directory: &Path, trace: &Trace) -> Result<(), pin::PinError> {
         pin::save(&file(directory, trace), &serde_json::json!(self).to_string())
     }
 }

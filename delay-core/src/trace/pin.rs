@@ -201,7 +201,7 @@ fn is_same(a: &TestName, b: &TestName) -> bool {
 
 /// The test in a form that every file system takes as the start of a file's name; unique in its package but for unusual
 /// names.
-pub(crate) fn file_stem(test: &TestName) -> String {
+pub fn file_stem(test: &TestName) -> String {
     let whole = test.to_string();
     let name = whole.replace("::", "__");
     let keep = |c: char| c.is_alphanumeric() || matches!(c, '_' | '-' | '.');

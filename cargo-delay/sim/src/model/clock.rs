@@ -1,0 +1,48 @@
+//! Virtual time, in nanoseconds since the start of the execution.
+//!
+//! Tasks take almost no time, so a timeout fires only when nothing else can happen. They take some, because programs expect two
+//! readings to differ, and a loop that waits for a deadline without sleeping has to end.
+
+/// A century: no test waits for a later deadline.
+pub(super) const NEVER: u64 = 100 * 365 * 86_400 * 1_000_000_000;
+
+/// After this many steps without a sleep, a step takes about as long as in a real debug build.
+const QUICK_STEPS: u32 = 200_000;
+
+#[derive(Default)]
+pub(crate) struct Clock {
+    now: u64,
+    busy_steps: u32,
+    /// By `tokio::time::pause`: it moves only by jumps.
+    pub(crate) is_paused: bool,
+}
+
+impl Clock {
+    pub(crate) fn now(&self) -> u64 {
+        self.now
+    }
+
+    pub(crate) fn after(&self, nanoseconds: u64) -> u64 {
+        self.now.saturating_add(nanoseconds)
+    }
+
+    pub(super) fn tick(&mut self) {
+        self.busy_steps += 1;
+        self.pass(if self.busy_steps > QUICK_STEPS { 100 } else { 1 });
+    }
+
+    /// A process has yielded `rounds` times in a row, perhaps to wait for a timer.
+    pub(super) fn spin(&mut self, rounds: u32) {
+        self.pass(u64::from(rounds) * 20);
+    }
+
+    fn pass(&mut self, nanoseconds: u64) {
+        if !self.is_paused {
+            self.now += nanoseconds;
+        }
+    }
+
+    pub(crate) fn jump_to(&mut self, time: u64) {
+        (self.now, self.busy_steps) = (self.now.max(time.min(NEVER)), 0);
+    }
+}

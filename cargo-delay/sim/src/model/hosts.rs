@@ -1,0 +1,70 @@
+//! Hosts, their addresses, partitions and crashes. Host 0 is the test itself.
+
+use super::{Model, Wait};
+use crate::wire::{Fault, Site};
+use std::{
+    collections::BTreeMap,
+    net::{IpAddr, Ipv4Addr},
+};
+
+const FIRST_ADDRESS: Ipv4Addr = Ipv4Addr::new(10, 77, 0, 1);
+const PARTITION_NANOSECONDS: u64 = 30_000_000_000;
+
+#[derive(Default)]
+pub(crate) struct Hosts {
+    /// The names of the hosts from 1.
+    pub(crate) nodes: Vec<String>,
+    /// When two hosts, the lower first, can reach each other again.
+    heals: BTreeMap<(usize, usize), u64>,
+}
+
+impl Hosts {
+    pub(crate) fn named(&self, name: &str) -> Option<usize> {
+        self.nodes.iter().position(|node| node == name).map(|index| index + 1)
+    }
+
+    pub(crate) fn address(host: usize) -> IpAddr {
+        Ipv4Addr::from_bits(FIRST_ADDRESS.to_bits() + host as u32).into()
+    }
+
+    /// The host that `ip` means on the host `from`.
+    pub(crate) fn route(&self, from: usize, ip: IpAddr) -> Option<usize> {
+        let ip = ip.to_canonical();
+        if ip.is_loopback() || ip.is_unspecified() {
+            return Some(from);
+        }
+        (0..=self.nodes.len()).find(|host| Self::address(*host) == ip)
+    }
+}
+
+impl Model {
+    /// If the hosts are cut off from each other, or the schedule does that now: until when.
+    pub(crate) fn partition(&mut self, from: usize, to: usize, site: Site) -> Option<u64> {
+        let pair = (from.min(to), from.max(to));
+        if from != to && self.choose_fault(Fault::Partition, site, &["is cut off from its peer for 30 s"]) > 0 {
+            self.hosts.heals.insert(pair, self.clock.after(PARTITION_NANOSECONDS));
+        }
+        self.hosts.heals.get(&pair).copied().filter(|heals| *heals > self.clock.now())
+    }
+
+    /// Whether the schedule crashes the running node now.
+    pub(crate) fn chooses_crash(&mut self, site: Site) -> bool {
+        let host = self.me().host;
+        // An interrupted process may hold a lock that all hosts share, such as that of standard output.
+        let is_safe = || self.queue.interrupted().chain(self.stalled.clone()).all(|it| self.processes[it].host != host);
+        host != 0 && is_safe() && {
+            let outcome = format!("crashes with {}", self.hosts.nodes[host - 1]);
+            self.choose_fault(Fault::Crash, site, &[&outcome]) > 0
+        }
+    }
+
+    /// The processes of `host` never run again, not even their destructors.
+    pub(crate) fn crash(&mut self, host: usize) {
+        for process in self.processes.iter_mut().filter(|process| process.host == host) {
+            (process.has_crashed, process.has_ended) = (true, true);
+        }
+        self.queue.retain(|process| !self.processes[process].has_crashed);
+        self.blocked.retain(|blocked| !self.processes[blocked.process].has_crashed);
+        self.wake(1, |wait| *wait == Wait::Crash(host));
+    }
+}

@@ -1,0 +1,299 @@
+//! The state of one execution: who is ready, who waits for what, and where the schedule deviates. All of it is safe code.
+//!
+//! Invariant: a process is running, in the queue, in `blocked`, or none of these because it is a task that waits for its waker.
+
+pub(crate) mod clock;
+pub(crate) mod hosts;
+pub(crate) mod log;
+pub(crate) mod queue;
+pub(crate) mod tasks;
+
+use crate::wire::{Fact, Fault, Kind, Limits, MAIN, Schedule, Site, Switch, mix};
+use clock::Clock;
+use hosts::Hosts;
+use log::{Entry, Log};
+use queue::{Queue, Turn};
+use std::collections::BTreeMap;
+use tasks::{Job, Tasks};
+
+/// After this many yields in a row a process is taken to spin.
+const YIELDS_MAX: u32 = 32;
+
+/// The index of libtest's own thread is 0; the first that it starts runs the test.
+pub(crate) const BODY: usize = 1;
+
+/// A task or a thread.
+#[derive(Default)]
+pub(crate) struct Process {
+    /// The same in every schedule, as far as possible.
+    pub(crate) name: String,
+    /// Of its name and the seed.
+    hash: u64,
+    steps: u32,
+    /// Its steps at which the schedule deviates, and the alternatives.
+    deviations: Vec<(u32, u32)>,
+    /// Its last operation, or where it was spawned.
+    pub(crate) site: Site,
+    yields: u32,
+    draws: u64,
+    children: u32,
+    /// The next poll of a task.
+    job: Option<Job>,
+    /// The runtime of a task that is in the middle of a poll.
+    polled_by: Option<usize>,
+    pub(crate) host: usize,
+    pub(crate) has_ended: bool,
+    has_crashed: bool,
+    pub(crate) has_timed_out: bool,
+}
+
+/// Why a thread, or a task in the middle of a poll, cannot go on.
+#[derive(Clone, PartialEq, Eq)]
+pub(crate) enum Wait {
+    Futex(usize),
+    End(usize),
+    /// File descriptors and their events for `poll`.
+    Io(Vec<(i32, i16)>),
+    Time,
+    /// Until nobody else is ready.
+    Idle,
+    /// Until no task of this runtime is being polled.
+    Drained(usize),
+    Crash(usize),
+}
+
+struct Blocked {
+    process: usize,
+    wait: Wait,
+    deadline: Option<u64>,
+}
+
+pub(crate) struct Model {
+    pub(crate) schedule: Schedule,
+    pub(crate) limits: Limits,
+    pub(crate) processes: Vec<Process>,
+    pub(crate) current: usize,
+    pub(crate) steps: u32,
+    threads: u32,
+    queue: Queue,
+    blocked: Vec<Blocked>,
+    /// Delayed until the clock has moved.
+    stalled: Vec<usize>,
+    pub(crate) clock: Clock,
+    pub(crate) tasks: Tasks,
+    pub(crate) hosts: Hosts,
+    pub(crate) log: Log,
+    pub(crate) budgets: BTreeMap<Fault, u32>,
+    pub(crate) facts: BTreeMap<Fact, String>,
+}
+
+impl Model {
+    pub(crate) fn new(schedule: Schedule, limits: Limits) -> Self {
+        Self {
+            queue: Queue::new(schedule.settings.explorer),
+            budgets: schedule.settings.faults.iter().copied().collect(),
+            schedule,
+            limits,
+            processes: vec![Process::default()],
+            current: 0,
+            steps: 0,
+            threads: 0,
+            blocked: Vec::new(),
+            stalled: Vec::new(),
+            clock: Clock::default(),
+            tasks: Tasks::default(),
+            hosts: Hosts::default(),
+            log: Log::default(),
+            facts: BTreeMap::new(),
+        }
+    }
+
+    pub(crate) fn me(&mut self) -> &mut Process {
+        &mut self.processes[self.current]
+    }
+
+    pub(crate) fn has(&self, switch: Switch) -> bool {
+        self.schedule.settings.has(switch)
+    }
+
+    pub(crate) fn learn(&mut self, fact: Fact, text: &str) {
+        self.facts.entry(fact).or_insert_with(|| text.to_owned());
+    }
+
+    fn add(&mut self, name: String, site: Site) -> usize {
+        if site.caller != 0 {
+            self.note(Kind::Note, site, 0, format!("spawns {name}"));
+        }
+        let own = self.schedule.deviations.iter().filter(|deviation| deviation.process == name);
+        let deviations = own.map(|deviation| (deviation.nth, deviation.alternative)).collect();
+        let hash = name.bytes().fold(self.schedule.seed, |hash, byte| mix(hash, byte.into()));
+        let host = self.me().host;
+        self.processes.push(Process { name, hash, deviations, site, host, ..Process::default() });
+        self.processes.len() - 1
+    }
+
+    pub(crate) fn add_thread(&mut self, site: Site) -> usize {
+        let name = if self.threads == 0 { MAIN.to_owned() } else { format!("thread {}", self.threads) };
+        self.threads += 1;
+        let thread = self.add(name, site);
+        self.enqueue(thread, Turn::Ranked);
+        thread
+    }
+
+    /// A random number of the running process, which does not depend on what others have drawn.
+    pub(crate) fn draw(&mut self) -> u64 {
+        let me = self.me();
+        me.draws += 1;
+        mix(me.hash, me.draws)
+    }
+
+    /// Counts a step of the running process, and returns the alternative that the schedule has for it.
+    fn step(&mut self, kind: Kind, site: Option<Site>, address: usize, alternatives: u8) -> u32 {
+        self.steps += 1;
+        self.clock.tick();
+        let (process, step) = (self.current as u32, self.steps);
+        let me = self.me();
+        me.steps += 1;
+        let (nth, before) = (me.steps, me.site);
+        let deviation = me.deviations.iter().find(|(at, _)| *at == nth).map_or(0, |(_, alternative)| *alternative);
+        if let Some(site) = site {
+            me.site = if site.caller == 0 { before } else { site };
+            let (is_new_line, is_new_call) = (site.own != before.own, site.caller != before.caller);
+            self.log.push(Entry { kind, step, process, nth, site, address, alternatives, is_new_line, is_new_call });
+        }
+        deviation
+    }
+
+    /// The running process is about to touch `address`. Returns whether it has to let others run first.
+    /// A step without a site is the runtime's own, and the search is not told of it.
+    pub(crate) fn point(&mut self, kind: Kind, site: Option<Site>, address: usize) -> bool {
+        let may_stall = self.has(Switch::RealTime) && !self.clock.is_paused && self.next_deadline().is_some();
+        let alternatives = if may_stall { 3 } else { self.queue.len().min(2) as u8 };
+        let text = match self.step(kind, site, address, alternatives) {
+            0 => return self.steps.is_multiple_of(1024) && self.is_preempted(),
+            1 => {
+                self.enqueue(self.current, Turn::Delayed);
+                "is delayed until the others wait"
+            }
+            2 => {
+                self.enqueue(self.current, Turn::Next);
+                "is delayed for one turn"
+            }
+            _ => {
+                self.stalled.push(self.current);
+                "is delayed past the next timer"
+            }
+        };
+        self.log.postpone(self.steps);
+        self.note(Kind::Deviation, site.unwrap_or_default(), address, text.to_owned());
+        true
+    }
+
+    /// The running process has its turn again after [`Self::point`], and does what it was about to.
+    pub(crate) fn go_on(&mut self) {
+        self.log.catch_up(self.current as u32, self.steps);
+    }
+
+    /// No real scheduler lets a busy process keep others from running for ever.
+    fn is_preempted(&mut self) -> bool {
+        self.expire();
+        let is_starving = self.queue.promote_starving(self.steps);
+        if is_starving {
+            self.enqueue(self.current, Turn::Next);
+        }
+        is_starving
+    }
+
+    /// Returns 0, or the number from 1 of one of the `outcomes`.
+    pub(crate) fn choose(&mut self, site: Site, outcomes: &[&str]) -> u32 {
+        let what = outcomes[0].bytes().fold(0, |hash, byte| mix(hash, byte.into())) as usize;
+        let alternative = self.step(Kind::Choice, Some(site), what, outcomes.len() as u8).min(outcomes.len() as u32);
+        if alternative > 0 {
+            self.note(Kind::Deviation, site, 0, outcomes[alternative as usize - 1].to_owned());
+        }
+        alternative
+    }
+
+    /// The same, while the budget for `fault` lasts.
+    pub(crate) fn choose_fault(&mut self, fault: Fault, site: Site, outcomes: &[&str]) -> u32 {
+        let Some(left) = self.budgets.get(&fault).copied().filter(|left| *left > 0) else { return 0 };
+        let alternative = self.choose(site, outcomes);
+        self.budgets.insert(fault, left - alternative.min(1));
+        alternative
+    }
+
+    fn enqueue(&mut self, process: usize, turn: Turn) {
+        let Process { hash, steps, has_crashed, .. } = self.processes[process];
+        if !has_crashed {
+            self.queue.push(process, turn, (hash, steps), self.steps);
+        }
+    }
+
+    /// Puts the running process back in the queue, behind the delayed ones if it seems to wait for them.
+    pub(crate) fn give_way(&mut self) {
+        self.me().yields += 1;
+        let yields = self.me().yields;
+        if yields > YIELDS_MAX {
+            self.clock.spin(yields);
+            self.release_stalled();
+            self.wake(usize::MAX, |wait| *wait == Wait::Idle);
+        }
+        self.enqueue(self.current, if yields > YIELDS_MAX { Turn::Delayed } else { Turn::Last });
+    }
+
+    pub(crate) fn block(&mut self, wait: Wait, deadline: Option<u64>) {
+        let me = self.me();
+        (me.has_timed_out, me.yields) = (false, 0);
+        let deadline = deadline.filter(|deadline| *deadline < clock::NEVER);
+        self.blocked.push(Blocked { process: self.current, wait, deadline });
+    }
+
+    /// Makes up to `most` blocked processes ready, and returns how many.
+    pub(crate) fn wake(&mut self, most: usize, mut is_over: impl FnMut(&Wait) -> bool) -> usize {
+        let woken: Vec<_> = self.blocked.extract_if(.., |blocked| is_over(&blocked.wait)).take(most).collect();
+        for blocked in &woken {
+            self.enqueue(blocked.process, Turn::Ranked);
+        }
+        woken.len()
+    }
+
+    fn expire(&mut self) {
+        let now = self.clock.now();
+        while let Some(at) = self.blocked.iter().position(|it| it.deadline.is_some_and(|deadline| deadline <= now)) {
+            let process = self.blocked.remove(at).process;
+            self.processes[process].has_timed_out = true;
+            self.enqueue(process, Turn::Ranked);
+        }
+    }
+
+    fn next_deadline(&self) -> Option<u64> {
+        self.blocked.iter().filter_map(|blocked| blocked.deadline).min()
+    }
+
+    fn release_stalled(&mut self) {
+        for process in std::mem::take(&mut self.stalled) {
+            self.enqueue(process, Turn::Delayed);
+        }
+    }
+
+    /// The process that runs next, if one is ready.
+    pub(crate) fn next(&mut self) -> Option<usize> {
+        self.expire();
+        self.current = self.queue.pop()?;
+        Some(self.current)
+    }
+
+    /// Nobody is ready: moves the clock to the next deadline or to `also`. Returns false if nothing can happen any more.
+    pub(crate) fn idle(&mut self, also: Option<u64>) -> bool {
+        if self.stalled.is_empty() && self.wake(usize::MAX, |wait| *wait == Wait::Idle) > 0 {
+            return true;
+        }
+        let deadline = self.next_deadline().into_iter().chain(also).min();
+        match deadline {
+            Some(deadline) => self.clock.jump_to(deadline),
+            None if self.stalled.is_empty() => return false,
+            None => self.release_stalled(),
+        }
+        true
+    }
+}

@@ -1,0 +1,120 @@
+//! tokio's tasks as processes, and their panics.
+
+use super::{BODY, Model, Wait, queue::Turn};
+use crate::wire::{Fact, Site, Switch};
+use std::collections::BTreeMap;
+
+/// One poll of a task.
+#[derive(Clone, Copy)]
+pub(crate) struct Job {
+    pub(crate) runtime: usize,
+    /// Takes `data`, and whether to poll the task or only let go of it.
+    pub(crate) run: unsafe extern "C" fn(usize, bool),
+    pub(crate) data: usize,
+}
+
+#[derive(Default)]
+pub(crate) struct Tasks {
+    /// By tokio's id.
+    processes: BTreeMap<u64, usize>,
+    /// The runtimes that shut down.
+    closed: Vec<usize>,
+    /// By task: who ran it, and whether the body has gone on since. While the body drops its locals, servers lose their
+    /// clients and may panic; that is the end of the test and not a bug.
+    unjoined_panics: BTreeMap<u64, (usize, bool)>,
+    /// The test ends when the body's `block_on` returns.
+    pub(crate) is_tokio_test: bool,
+}
+
+impl Model {
+    /// tokio wants to poll the task `id`.
+    pub(crate) fn schedule(&mut self, id: u64, job: Job, site: impl FnOnce() -> Site) {
+        let task = self.tasks.processes.get(&id).copied().unwrap_or_else(|| {
+            let name = self.next_child();
+            let task = self.add(name, site());
+            self.tasks.processes.insert(id, task);
+            task
+        });
+        // The timer wheel also wakes up for nothing. Only a task that is woken shows that a timer has fired.
+        if self.me().has_timed_out {
+            self.release_stalled();
+        }
+        let process = &mut self.processes[task];
+        process.job = Some(job);
+        if process.polled_by.is_none() {
+            process.yields = 0;
+            self.enqueue(task, Turn::Ranked);
+        }
+    }
+
+    /// `task 2.1` is the first task that the body's second task spawns.
+    fn next_child(&mut self) -> String {
+        let count = self.processes.len();
+        let me = self.me();
+        me.children += 1;
+        match me.name.split_once(' ') {
+            Some((_, path)) if path.len() > 16 => format!("task #{count}"),
+            Some(("task", path)) => format!("task {path}.{}", me.children),
+            Some((_, thread)) => format!("task t{thread}.{}", me.children),
+            None => format!("task {}", me.children),
+        }
+    }
+
+    /// Returns the job of the running task, and whether its runtime still polls.
+    pub(crate) fn begin_poll(&mut self) -> Option<(Job, bool)> {
+        let job = self.me().job.take()?;
+        self.me().polled_by = Some(job.runtime);
+        Some((job, !self.tasks.closed.contains(&job.runtime)))
+    }
+
+    pub(crate) fn end_poll(&mut self) {
+        if let Some(runtime) = self.me().polled_by.take().filter(|runtime| self.tasks.closed.contains(runtime)) {
+            self.wake(usize::MAX, |wait| *wait == Wait::Drained(runtime));
+        }
+        if self.me().job.is_some() {
+            self.give_way();
+        }
+    }
+
+    /// A new runtime may have the address of one that is gone.
+    pub(crate) fn open(&mut self, runtime: usize) {
+        self.tasks.closed.retain(|closed| *closed != runtime);
+    }
+
+    /// Stops the polls of a runtime. Returns whether one is still under way.
+    pub(crate) fn close(&mut self, runtime: usize) -> bool {
+        self.open(runtime);
+        self.tasks.closed.push(runtime);
+        self.processes.iter().any(|it| it.polled_by.or(it.job.map(|job| job.runtime)) == Some(runtime))
+    }
+
+    pub(crate) fn task_ends(&mut self, id: u64) {
+        if let Some(task) = self.tasks.processes.get(&id) {
+            self.processes[*task].has_ended = true;
+        }
+    }
+
+    pub(crate) fn task_panics(&mut self, id: u64) {
+        self.tasks.unjoined_panics.insert(id, (self.current, false));
+    }
+
+    pub(crate) fn task_is_joined(&mut self, id: u64) {
+        self.tasks.unjoined_panics.remove(&id);
+    }
+
+    /// `block_on` polls its future.
+    pub(crate) fn future_is_polled(&mut self) {
+        if self.current == BODY {
+            self.tasks.unjoined_panics.values_mut().for_each(|(_, counts)| *counts = true);
+        }
+        self.release_stalled();
+    }
+
+    pub(super) fn judge_panics(&mut self) {
+        let is_stuck = self.facts.contains_key(&Fact::Deadlock);
+        let panic = self.tasks.unjoined_panics.values().find(|(_, counts)| *counts || is_stuck);
+        if let Some((process, _)) = panic.filter(|_| !self.has(Switch::NoTaskPanics)) {
+            self.facts.insert(Fact::UnjoinedPanic, self.processes[*process].name.clone());
+        }
+    }
+}

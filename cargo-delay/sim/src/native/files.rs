@@ -1,0 +1,108 @@
+//! Files are the real ones. Each operation is a step, and a crash may undo what its node has written and not synced.
+
+use super::{frames, io, turns::Sim};
+use crate::wire::Kind;
+use libc::{c_char, c_void};
+use std::{
+    ffi::CStr,
+    fs::{self, File},
+    os::unix::fs::FileExt as _,
+};
+
+/// All files count as one shared object.
+const FILES: usize = 1;
+
+#[derive(Default)]
+pub(super) struct Files(Vec<Unsynced>);
+
+struct Unsynced {
+    host: usize,
+    inode: u64,
+    file: File,
+    /// What it held before the first write since it was last synced.
+    synced: Vec<u8>,
+}
+
+impl Sim {
+    pub(super) fn before_file_use(&mut self) {
+        self.point(Kind::Write, Some(frames::site()), FILES);
+    }
+
+    fn before_file_change(&mut self) {
+        self.before_file_use();
+        self.crash_point();
+    }
+
+    pub(super) unsafe fn before_file_write(&mut self, fd: i32) {
+        self.before_file_change();
+        let (host, inode, path) = (self.model.me().host, io::status(fd).st_ino, format!("/proc/self/fd/{fd}"));
+        if host != 0
+            && libc::fcntl(fd, libc::F_GETFL) & libc::O_DSYNC == 0
+            && self.files.0.iter().all(|known| known.inode != inode)
+            && let (Ok(file), Ok(synced)) = (File::options().write(true).open(&path), fs::read(&path))
+        {
+            self.files.0.push(Unsynced { host, inode, file, synced });
+        }
+    }
+
+    /// Nothing has to reach the real disk.
+    fn sync(&mut self, fd: i32) -> i32 {
+        self.before_file_change();
+        let inode = io::status(fd).st_ino;
+        self.files.0.retain(|file| file.inode != inode);
+        0
+    }
+
+    pub(super) fn lose_unsynced(&mut self, host: usize) {
+        let lost: Vec<_> = self.files.0.extract_if(.., |file| file.host == host).collect();
+        for Unsynced { file, synced, .. } in lost {
+            let (old, new) = (synced.len() as u64, file.metadata().map_or(0, |metadata| metadata.len()));
+            let outcomes = ["keeps the unsynced writes to a file", "keeps half of the unsynced end of a file"];
+            let length = match self.model.choose(frames::site(), &outcomes) {
+                0 => old,
+                1 => continue,
+                _ => old.midpoint(new.max(old)),
+            };
+            file.write_all_at(&synced, 0).and_then(|()| file.set_len(length)).expect("the file was writable before");
+        }
+    }
+}
+
+wrap! {
+    fn open64(sim, path: *const c_char, flags: i32, mode: u32) -> i32 {
+        // The number of processors must not depend on the machine's quotas, nor the number of steps on their layout.
+        if CStr::from_ptr(path) == c"/proc/self/cgroup" {
+            return super::fail(libc::ENOENT);
+        }
+        sim.before_file_change();
+        libc::open64(path, flags, mode)
+    }
+
+    fn statx(sim, directory: i32, path: *const c_char, flags: i32, mask: u32, status: *mut libc::statx) -> i32 {
+        sim.before_file_use();
+        libc::statx(directory, path, flags, mask, status)
+    }
+
+    fn rename(sim, from: *const c_char, to: *const c_char) -> i32 {
+        sim.before_file_change();
+        libc::rename(from, to)
+    }
+
+    fn unlink(sim, path: *const c_char) -> i32 {
+        sim.before_file_change();
+        libc::unlink(path)
+    }
+
+    fn pwrite64(sim, fd: i32, buffer: *const c_void, length: usize, offset: i64) -> isize {
+        sim.before_file_write(fd);
+        libc::pwrite64(fd, buffer, length, offset)
+    }
+
+    fn fsync(sim, fd: i32) -> i32 {
+        sim.sync(fd)
+    }
+
+    fn fdatasync(sim, fd: i32) -> i32 {
+        sim.sync(fd)
+    }
+}

@@ -1,0 +1,71 @@
+//! Finds who has called an operation, by the frame pointers on the stack.
+
+use crate::wire::{CODE_BYTES, Code, Site};
+use std::{arch::asm, cell::Cell, ffi::c_void, ptr, sync::OnceLock};
+
+/// The address of the executable, and whose code each part of it is.
+static MAP: OnceLock<(usize, Vec<u8>)> = OnceLock::new();
+
+thread_local! {
+    /// The frames of the program lie below this address.
+    static BASE: Cell<usize> = const { Cell::new(0) };
+}
+
+pub(super) fn set_map(map: Vec<u8>) {
+    unsafe extern "C" fn first(info: *mut libc::dl_phdr_info, _: usize, start: *mut c_void) -> i32 {
+        *start.cast() = (*info).dlpi_addr as usize;
+        1
+    }
+    let mut start = 0_usize;
+    // SAFETY: `first` writes a value of this type. The first object is the executable.
+    unsafe { libc::dl_iterate_phdr(Some(first), (&raw mut start).cast()) };
+    MAP.get_or_init(|| (start, map));
+}
+
+fn frame_pointer() -> usize {
+    let frame;
+    // SAFETY: it copies a register.
+    unsafe {
+        #[cfg(target_arch = "x86_64")]
+        asm!("mov {}, rbp", out(reg) frame, options(nomem, nostack));
+        #[cfg(target_arch = "aarch64")]
+        asm!("mov {}, x29", out(reg) frame, options(nomem, nostack));
+    }
+    frame
+}
+
+pub(super) fn mark_base() {
+    BASE.set(frame_pointer());
+}
+
+/// The site of the present call.
+pub(super) fn site() -> Site {
+    walk().0
+}
+
+/// The same, and whether it only counts references.
+pub(super) fn walk() -> (Site, bool) {
+    let (mut site, mut is_refcount, mut depth) = (Site::default(), false, 0);
+    let Some((start, map)) = MAP.get() else { return (site, false) };
+    let (mut frame, base) = (frame_pointer(), BASE.get());
+    while frame < base && frame.is_multiple_of(8) && site.own == 0 {
+        // SAFETY: it is aligned, and between this frame and an older one of the same stack. C code without frame pointers
+        // leaves other numbers in the chain; these end the walk or give a wrong site.
+        let [older, address] = unsafe { ptr::with_exposed_provenance::<[usize; 2]>(frame).read_volatile() };
+        let offset = address.wrapping_sub(start + 1);
+        if let Some(code) = map.get(offset / CODE_BYTES) {
+            depth += 1;
+            let caller = if site.caller == 0 { offset as u32 } else { site.caller };
+            match Code::ALL[usize::from(*code)] {
+                Code::Runtime => break,
+                Code::Refcount if depth <= 3 => (is_refcount, site.callee) = (true, offset as u32),
+                Code::Primitive if site.caller == 0 => site.callee = offset as u32,
+                Code::Crate => site.caller = caller,
+                Code::Own => (site.caller, site.own) = (caller, offset as u32),
+                Code::Glue | Code::Refcount | Code::Primitive => {}
+            }
+        }
+        frame = if older > frame { older } else { base };
+    }
+    (site, is_refcount)
+}

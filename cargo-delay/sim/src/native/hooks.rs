@@ -1,0 +1,106 @@
+//! What the hooks in tokio (`cargo-delay/src/tokio/build/hooks.rs`) and the package `delay-tokio` call. Each returns false outside a simulation.
+
+use super::{frames, turns::Sim};
+use crate::{
+    model::{BODY, Wait, tasks::Job},
+    wire::{Fact, Kind, Switch, parse_fault},
+};
+use std::{slice, str};
+
+#[unsafe(no_mangle)]
+extern "C" fn delay_sim_schedule(runtime: usize, task: u64, run: unsafe extern "C" fn(usize, bool), data: usize) {
+    if let Some(mut sim) = Sim::enter() {
+        sim.model.schedule(task, Job { runtime, run, data }, frames::site);
+    }
+}
+
+/// # Safety
+/// Each pointer and length are those of a `str`.
+#[unsafe(no_mangle)]
+unsafe extern "C" fn delay_sim_call(
+    request: *const u8,
+    length: usize,
+    text: *const u8,
+    bytes: usize,
+    number: u64,
+) -> bool {
+    let [request, text] = [(request, length), (text, bytes)]
+        .map(|(start, bytes)| str::from_utf8_unchecked(slice::from_raw_parts(start, bytes)));
+    Sim::enter().is_some_and(|mut sim| sim.hear_tokio(request, number).unwrap_or_else(|| sim.hear_test(request, text)))
+}
+
+impl Sim {
+    fn hear_tokio(&mut self, request: &str, number: u64) -> Option<bool> {
+        let model = &mut self.model;
+        match request {
+            "test" => model.tasks.is_tokio_test = true,
+            "convert" if model.has(Switch::AsWritten) => return Some(false),
+            "convert" => model.learn(Fact::IsConverted, ""),
+            "runtime" => {
+                model.learn(Fact::HasRuntime, "");
+                model.log.is_open = true;
+            }
+            "open" => model.open(number as usize),
+            "close" => {
+                while self.model.close(number as usize) {
+                    self.block(Wait::Drained(number as usize), None);
+                }
+            }
+            "poll" => model.future_is_polled(),
+            "yield" if model.current == BODY => self.give_way(),
+            "yield" | "is explored" => {}
+            "return" => model.log.is_open &= !(model.tasks.is_tokio_test && model.current == BODY),
+            "end" => model.task_ends(number),
+            "panic" => model.task_panics(number),
+            "join" => model.task_is_joined(number),
+            // tokio pauses only a `current_thread` runtime. For a test that was converted, the virtual clock stands in.
+            "pause" | "advance" if !model.facts.contains_key(&Fact::IsConverted) => return Some(false),
+            "pause" => model.clock.is_paused = number != 0,
+            "advance" => {
+                self.block(Wait::Idle, None);
+                let time = self.model.clock.after(number);
+                self.model.clock.jump_to(time);
+                self.block(Wait::Idle, None);
+            }
+            _ => return None,
+        }
+        Some(true)
+    }
+
+    fn hear_test(&mut self, request: &str, text: &str) -> bool {
+        let model = &mut self.model;
+        match (request, model.hosts.named(text)) {
+            ("faults", _) => model.budgets.extend(parse_fault(text)),
+            ("explore", _) => {
+                model.learn(Fact::SkipsSetUp, "");
+                model.log.explore_from_here();
+            }
+            ("settle", _) => return self.block(Wait::Idle, None),
+            ("add node", None) => model.hosts.nodes.push(text.to_owned()),
+            ("enter node", Some(host)) => model.me().host = host,
+            ("await crash", Some(host)) => return self.block(Wait::Crash(host), None),
+            ("crash", Some(host)) => {
+                model.note(Kind::Note, frames::site(), 0, format!("restarts {text}"));
+                self.crash(host);
+            }
+            _ => return false,
+        }
+        true
+    }
+
+    /// The running node may crash here. If so, this does not return.
+    pub(super) fn crash_point(&mut self) {
+        if self.model.chooses_crash(frames::site()) {
+            let host = self.model.me().host;
+            self.crash(host);
+            self.switch();
+        }
+    }
+
+    fn crash(&mut self, host: usize) {
+        self.lose_unsynced(host);
+        self.net.close_all(host);
+        self.model.crash(host);
+        self.deliver();
+    }
+}

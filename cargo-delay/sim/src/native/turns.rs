@@ -1,0 +1,231 @@
+//! Real threads that run one at a time.
+//!
+//! Threads rather than coroutines, because a task may be stopped with a thread-local borrowed or a lock held. As on tokio, a task
+//! borrows a worker for one poll. Most polls follow each other on the same worker, without a switch.
+
+use super::{errno, fail, files::Files, frames, server, sockets::Net};
+use crate::{
+    model::{Model, Wait},
+    wire::{Fact, Kind, Site},
+};
+use std::{
+    cell::Cell,
+    collections::BTreeMap,
+    ops::{Deref, DerefMut},
+    ptr,
+    sync::{
+        Mutex, MutexGuard, OnceLock, PoisonError,
+        atomic::{AtomicU32, Ordering},
+    },
+    thread,
+    time::Duration,
+};
+
+/// Four times tokio's default, since a runtime may have asked for more.
+const WORKER_STACK_BYTES: usize = 8 << 20;
+
+static STATE: OnceLock<Mutex<State>> = OnceLock::new();
+
+thread_local! {
+    /// Set while a simulated thread runs the program. So a signal handler that interrupts the simulator is passed through.
+    static GATE: Cell<Option<&'static Gate>> = const { Cell::new(None) };
+}
+
+/// Where a thread waits for its turn. Not `thread::park`, which needs thread-locals that an ending thread has lost.
+pub(super) struct Gate(AtomicU32);
+
+impl Gate {
+    pub(super) fn new() -> &'static Self {
+        Box::leak(Box::new(Self(AtomicU32::new(0))))
+    }
+
+    fn futex(&self, operation: i32, value: u32) {
+        // SAFETY: a futex call on a live word, without a timeout.
+        unsafe {
+            libc::syscall(libc::SYS_futex, self.0.as_ptr(), operation | libc::FUTEX_PRIVATE_FLAG, value, 0_usize)
+        };
+    }
+
+    fn open(&self) {
+        self.0.store(1, Ordering::Release);
+        self.futex(libc::FUTEX_WAKE, 1);
+    }
+
+    fn pass(&self) {
+        while self.0.swap(0, Ordering::Acquire) == 0 {
+            self.futex(libc::FUTEX_WAIT, 0);
+        }
+    }
+}
+
+pub(super) struct State {
+    pub(super) model: Model,
+    pub(super) net: Net,
+    pub(super) files: Files,
+    /// The threads of the processes that have one.
+    pub(super) gates: BTreeMap<usize, &'static Gate>,
+    pub(super) pthreads: BTreeMap<libc::pthread_t, usize>,
+    idle_workers: Vec<&'static Gate>,
+}
+
+/// The simulator, as the running thread holds it during one call.
+pub(super) struct Sim {
+    gate: &'static Gate,
+    /// `None` while others run.
+    state: Option<MutexGuard<'static, State>>,
+}
+
+fn lock() -> Option<MutexGuard<'static, State>> {
+    STATE.get().map(|state| state.lock().unwrap_or_else(PoisonError::into_inner))
+}
+
+impl Sim {
+    /// Makes this thread the first of a simulation.
+    pub(super) fn start(model: Model) {
+        let gate = Gate::new();
+        let (net, files, pthreads, idle_workers) = Default::default();
+        STATE
+            .get_or_init(|| Mutex::new(State { model, net, files, gates: [(0, gate)].into(), pthreads, idle_workers }));
+        GATE.set(Some(gate));
+    }
+
+    pub(super) fn enter() -> Option<Self> {
+        GATE.take().map(|gate| Self { gate, state: lock() })
+    }
+
+    /// Waits for the first turn of a new thread.
+    pub(super) fn join(gate: &'static Gate) -> Self {
+        gate.pass();
+        frames::mark_base();
+        Self { gate, state: lock() }
+    }
+
+    /// Other processes may run before the operation that the caller is about to do.
+    pub(super) fn point(&mut self, kind: Kind, site: Option<Site>, address: usize) {
+        if self.model.steps >= self.model.limits.steps {
+            self.end(Fact::Cut, "");
+        }
+        if self.model.point(kind, site, address) {
+            self.switch();
+            self.model.go_on();
+        }
+    }
+
+    pub(super) fn resume(&mut self) {
+        let site = self.model.me().site;
+        self.point(Kind::Resume, Some(site), 0);
+    }
+
+    /// Returns whether the wait ended before the deadline.
+    pub(super) fn block(&mut self, wait: Wait, deadline: Option<u64>) -> bool {
+        self.model.block(wait, deadline);
+        self.switch();
+        self.resume();
+        !self.model.me().has_timed_out
+    }
+
+    pub(super) fn give_way(&mut self) {
+        self.point(Kind::Read, None, 0);
+        self.model.give_way();
+        self.switch();
+    }
+
+    /// Lets the next process run, and returns when it is this thread's turn again.
+    pub(super) fn switch(&mut self) {
+        // An atomic operation between a failed call and the reading of errno must not change it.
+        let errno = errno();
+        let next = self.next_gate();
+        if !ptr::eq(next, self.gate) {
+            self.state = None;
+            next.open();
+            self.gate.pass();
+            self.state = lock();
+        }
+        fail::<i32>(errno);
+    }
+
+    /// This thread ends.
+    pub(super) fn leave(mut self) {
+        let next = self.next_gate();
+        drop(self);
+        GATE.set(None);
+        next.open();
+    }
+
+    fn next_gate(&mut self) -> &'static Gate {
+        let process = self.next_process();
+        let State { gates, idle_workers, .. } = &mut **self;
+        gates.entry(process).or_insert_with(|| idle_workers.pop().unwrap_or_else(start_worker))
+    }
+
+    fn next_process(&mut self) -> usize {
+        let mut has_waited = false;
+        loop {
+            if let Some(process) = self.model.next() {
+                return process;
+            }
+            let release = self.net.next_release(self.model.clock.now());
+            if self.deliver() || self.model.idle(release) {
+                continue;
+            }
+            if has_waited {
+                self.end(Fact::Deadlock, "");
+            }
+            // A signal that the test has sent to itself may still be on its way.
+            thread::sleep(Duration::from_millis(5));
+            has_waited = true;
+        }
+    }
+
+    pub(super) fn end(&mut self, fact: Fact, text: &str) -> ! {
+        self.model.learn(fact, text);
+        server::reply(&mut self.model);
+        // SAFETY: it has no preconditions.
+        unsafe { libc::_exit(0) }
+    }
+}
+
+fn start_worker() -> &'static Gate {
+    let gate = Gate::new();
+    let worker = thread::Builder::new().stack_size(WORKER_STACK_BYTES).spawn(move || work(Sim::join(gate)));
+    worker.expect("the simulator cannot start one more thread");
+    gate
+}
+
+fn work(mut sim: Sim) {
+    let gate = sim.gate;
+    loop {
+        sim.resume();
+        let (job, polls) = sim.model.begin_poll().expect("a process without a thread is a task with a job");
+        drop(sim);
+        // SAFETY: tokio's hook has made the two for each other, and a job is taken once.
+        unsafe { (job.run)(job.data, polls) };
+        sim = Sim::enter().expect("a worker stays in the simulation");
+        let task = sim.model.current;
+        sim.gates.remove(&task);
+        sim.idle_workers.push(gate);
+        sim.model.end_poll();
+        sim.switch();
+    }
+}
+
+impl Drop for Sim {
+    fn drop(&mut self) {
+        self.state = None;
+        GATE.set(Some(self.gate));
+    }
+}
+
+impl Deref for Sim {
+    type Target = State;
+
+    fn deref(&self) -> &State {
+        self.state.as_ref().expect("it is this thread's turn")
+    }
+}
+
+impl DerefMut for Sim {
+    fn deref_mut(&mut self) -> &mut State {
+        self.state.as_mut().expect("it is this thread's turn")
+    }
+}

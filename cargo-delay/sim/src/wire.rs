@@ -1,0 +1,360 @@
+//! What cargo-delay and the simulator say to each other: a [`Schedule`] one way, and [`Reply`] lines the other.
+//!
+//! Both sides are built from the same sources, so only the text of [`Settings`], which traces hold, has to stay readable.
+
+use std::{fmt, str::FromStr};
+
+/// Names the file with a [`Code`] for each [`CODE_BYTES`] of the executable. Without it the simulator passes every call on.
+pub const MAP_ENV: &str = "CARGO_DELAY_SIM_MAP";
+
+/// Names the file for what an execution prints.
+pub const OUTPUT_ENV: &str = "CARGO_DELAY_SIM_OUTPUT";
+
+/// The alignment of functions.
+pub const CODE_BYTES: usize = if cfg!(target_arch = "x86_64") { 16 } else { 4 };
+
+/// The name of the thread that runs the test's body.
+pub const MAIN: &str = "main";
+
+/// Defines an enum whose variants have names in text.
+macro_rules! named {
+    ($(#[$doc:meta])* $name:ident { $($(#[$meaning:meta])* $variant:ident = $word:literal,)* }) => {
+        $(#[$doc])*
+        #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+        pub enum $name { $($(#[$meaning])* $variant,)* }
+
+        impl $name {
+            /// All variants, in order.
+            pub const ALL: &[Self] = &[$(Self::$variant),*];
+        }
+
+        impl fmt::Display for $name {
+            fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+                f.write_str(match self { $(Self::$variant => $word,)* })
+            }
+        }
+
+        impl FromStr for $name {
+            type Err = String;
+
+            fn from_str(word: &str) -> Result<Self, String> {
+                match word {
+                    $($word => Ok(Self::$variant),)*
+                    _ => Err(format!("`{word}` is not one of {}", [$($word),*].join(", "))),
+                }
+            }
+        }
+    };
+}
+
+named! {
+    /// Whose code a function is.
+    Code {
+        /// Only passes calls on.
+        Glue = "glue",
+        /// Clones or drops an `Arc`.
+        Refcount = "refcount",
+        /// A lock, channel, atomic or socket.
+        Primitive = "primitive",
+        /// The runtime, below which no caller is to blame.
+        Runtime = "runtime",
+        /// A dependency.
+        Crate = "crate",
+        /// The user's workspace.
+        Own = "own",
+    }
+}
+
+named! {
+    /// The order of ready tasks that costs no delay.
+    Explorer {
+        /// In the order in which they were woken.
+        Rr = "rr",
+        /// The last one woken first.
+        Rtc = "rtc",
+        /// By a random rank for each wake.
+        Prr = "prr",
+        /// By a random rank for each task.
+        Ordered = "ordered",
+    }
+}
+
+named! {
+    /// A kind of fault with a budget.
+    Fault {
+        Drop = "drop",
+        Duplicate = "duplicate",
+        Partition = "partition",
+        Crash = "crash",
+    }
+}
+
+named! {
+    /// A setting that is on or off.
+    Switch {
+        /// `#[tokio::test]` keeps its flavor.
+        AsWritten = "as-written",
+        /// A delay may last until the next timer.
+        RealTime = "real-time",
+        /// Reads and writes are never cut short.
+        NoShortIo = "no-short-io",
+        /// A panic of a task that nobody joins is no failure.
+        NoTaskPanics = "no-task-panics",
+    }
+}
+
+named! {
+    /// What an event is.
+    Kind {
+        /// An atomic load.
+        Read = "read",
+        /// Any other operation.
+        Write = "write",
+        /// A poll begins, or a thread goes on after it was blocked.
+        Resume = "resume",
+        /// The search may pick another outcome.
+        Choice = "choice",
+        /// It has done so.
+        Deviation = "deviation",
+        /// Only for the reader.
+        Note = "note",
+        /// The address is that of its message in the output.
+        Panic = "panic",
+        /// The last operation of a task that has not ended.
+        Waits = "waits",
+    }
+}
+
+named! {
+    /// What an execution has shown about itself.
+    Fact {
+        HasRuntime = "has-runtime",
+        /// A `current_thread` test ran on the multi-threaded runtime.
+        IsConverted = "is-converted",
+        /// The test has asked that its set-up is not explored.
+        SkipsSetUp = "skips-set-up",
+        /// It has more events than are kept.
+        IsTooLong = "is-too-long",
+        Deadlock = "deadlock",
+        /// It has reached its most steps.
+        Cut = "cut",
+        /// With the name of the task.
+        UnjoinedPanic = "unjoined-panic",
+        /// It ended at something that cannot be simulated, in words.
+        Unsupported = "unsupported",
+        /// It asked for an address outside the test, in words.
+        Unreachable = "unreachable",
+    }
+}
+
+/// Everything that decides an execution but its seed and deviations.
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+pub struct Settings {
+    pub explorer: Explorer,
+    pub switches: Vec<Switch>,
+    pub faults: Vec<(Fault, u32)>,
+}
+
+impl Settings {
+    /// What the text begins with.
+    pub const PREFIX: &str = "tokio ";
+
+    pub fn has(&self, switch: Switch) -> bool {
+        self.switches.contains(&switch)
+    }
+}
+
+/// Reads `drop=1` and the like.
+pub fn parse_fault(text: &str) -> Result<(Fault, u32), String> {
+    let (kind, most) = text.split_once('=').ok_or("expected a fault and a number, such as drop=1")?;
+    Ok((kind.trim().parse()?, most.trim().parse().map_err(|_| format!("`{most}` is not a number"))?))
+}
+
+impl fmt::Display for Settings {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}{}", Self::PREFIX, self.explorer)?;
+        self.switches.iter().try_for_each(|switch| write!(f, " {switch}"))?;
+        self.faults.iter().try_for_each(|(fault, most)| write!(f, " {fault}={most}"))
+    }
+}
+
+impl FromStr for Settings {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Self, String> {
+        let mut words = text.strip_prefix(Self::PREFIX).ok_or("it is not of a tokio test")?.split(' ');
+        let explorer = words.next().unwrap_or_default().parse()?;
+        let (faults, switches): (Vec<_>, Vec<_>) = words.partition(|word| word.contains('='));
+        Ok(Self {
+            explorer,
+            switches: switches.into_iter().map(str::parse).collect::<Result<_, _>>()?,
+            faults: faults.into_iter().map(parse_fault).collect::<Result<_, _>>()?,
+        })
+    }
+}
+
+/// Defines a struct whose text is its fields with a separator after each.
+macro_rules! record {
+    ($(#[$doc:meta])* $name:ident $separator:literal { $($(#[$meaning:meta])* $field:ident: $type:ty,)* }) => {
+        $(#[$doc])*
+        #[derive(Clone, PartialEq, Eq, Hash, Debug)]
+        pub struct $name { $($(#[$meaning])* pub $field: $type,)* }
+
+        impl fmt::Display for $name {
+            fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+                $(write!(f, "{}{}", self.$field, $separator)?;)*
+                Ok(())
+            }
+        }
+
+        impl FromStr for $name {
+            type Err = ();
+
+            fn from_str(text: &str) -> Result<Self, ()> {
+                let mut fields = text.split($separator);
+                Ok(Self { $($field: fields.next().and_then(|field| field.parse().ok()).ok_or(())?,)* })
+            }
+        }
+    };
+}
+
+record! {
+    /// A departure from the explorer's order. It counts the steps of its own task, so it stays valid when others are removed.
+    Deviation ',' {
+        process: String,
+        nth: u32,
+        /// From 1.
+        alternative: u32,
+    }
+}
+
+record! {
+    /// Return addresses of an operation, from the start of the executable; 0 where there is none.
+    #[derive(Copy, Default)]
+    Site ',' {
+        /// In the outermost [`Code::Primitive`].
+        callee: u32,
+        /// In the innermost [`Code::Crate`] or [`Code::Own`].
+        caller: u32,
+        /// In the innermost [`Code::Own`].
+        own: u32,
+    }
+}
+
+record! {
+    /// A deviation that may be worth adding to a schedule.
+    Candidate '\t' {
+        /// The same for all steps at one place in the code.
+        place: u64,
+        /// How often to try the place, relative to others.
+        weight: u32,
+        deviation: Deviation,
+    }
+}
+
+record! {
+    /// Something that a task or thread did.
+    Event '\t' {
+        kind: Kind,
+        step: u32,
+        process: String,
+        nth: u32,
+        site: Site,
+        /// What it touched, if that is shared; else 0.
+        address: usize,
+        text: String,
+    }
+}
+
+record! {
+    /// The size of an execution.
+    #[derive(Copy, Default)]
+    Totals '\t' {
+        steps: u32,
+        /// The virtual time that has passed.
+        nanoseconds: u64,
+        /// Of all events.
+        digest: u64,
+    }
+}
+
+record! {
+    /// How far an execution may go, and what it tells.
+    #[derive(Copy)]
+    Limits ',' {
+        steps: u32,
+        /// Of real time.
+        seconds: u32,
+        /// Events instead of candidates.
+        is_narrated: bool,
+    }
+}
+
+/// One execution.
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+pub struct Schedule {
+    pub settings: Settings,
+    pub seed: u64,
+    pub deviations: Vec<Deviation>,
+}
+
+impl Schedule {
+    /// The line that asks for this execution.
+    pub fn request(&self, limits: Limits) -> String {
+        let mut fields = vec![limits.to_string(), self.settings.to_string(), self.seed.to_string()];
+        fields.extend(self.deviations.iter().map(ToString::to_string));
+        fields.join("\t") + "\n"
+    }
+
+    /// Reads such a line.
+    pub fn from_request(line: &str) -> Option<(Self, Limits)> {
+        let mut fields = line.trim_end().split('\t');
+        let (limits, settings, seed) =
+            (fields.next()?.parse().ok()?, fields.next()?.parse().ok()?, fields.next()?.parse().ok()?);
+        Some((Self { settings, seed, deviations: fields.map(str::parse).collect::<Result<_, _>>().ok()? }, limits))
+    }
+}
+
+/// A line of the answer.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum Reply {
+    Candidate(Candidate),
+    Event(Event),
+    Fact(Fact, String),
+    Totals(Totals),
+    /// The last line: the status from `waitpid`.
+    Exit(i32),
+}
+
+impl fmt::Display for Reply {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Candidate(candidate) => write!(f, "candidate {candidate}"),
+            Self::Event(event) => write!(f, "event {event}"),
+            Self::Fact(fact, text) => write!(f, "{fact} {text}"),
+            Self::Totals(totals) => write!(f, "totals {totals}"),
+            Self::Exit(status) => write!(f, "exit {status}"),
+        }
+    }
+}
+
+impl Reply {
+    /// Reads a line without its end.
+    pub fn parse(line: &str) -> Option<Self> {
+        Some(match line.split_once(' ')? {
+            ("candidate", rest) => Self::Candidate(rest.parse().ok()?),
+            ("event", rest) => Self::Event(rest.parse().ok()?),
+            ("totals", rest) => Self::Totals(rest.parse().ok()?),
+            ("exit", rest) => Self::Exit(rest.parse().ok()?),
+            (fact, rest) => Self::Fact(fact.parse().ok()?, rest.to_owned()),
+        })
+    }
+}
+
+/// SplitMix64's output function over two numbers. Saved traces depend on it, so it cannot come from a library that may change.
+pub fn mix(a: u64, b: u64) -> u64 {
+    let mut x = a.wrapping_add(1).wrapping_mul(0x9e37_79b9_7f4a_7c15) ^ b;
+    x = (x ^ (x >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
+    x = (x ^ (x >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
+    x ^ (x >> 31)
+}

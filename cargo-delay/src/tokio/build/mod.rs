@@ -1,0 +1,122 @@
+//! Builds the simulator, and the user's tests against it, in a target directory of their own.
+
+mod lockfile;
+mod patch;
+pub(super) mod rustc;
+
+use crate::{
+    build::{self, TestBinary},
+    cargo_args::CargoArgs,
+    cli::OutputArgs,
+    error::Error,
+    workspace::{Workspace, cargo},
+};
+use lockfile::Lockfile;
+use std::{
+    env,
+    ffi::OsString,
+    fs::{self, File},
+    io,
+    path::{self, Path},
+    process::Command,
+};
+
+/// Tells this program that cargo calls it as rustc, and where the simulator is.
+pub(super) const DIRECTORY_ENV: &str = "CARGO_DELAY_RUSTC";
+
+const TARGETS: [&str; 2] = ["x86_64-unknown-linux-gnu", "aarch64-unknown-linux-gnu"];
+const LIBRARY: &str = "libdelay_sim.so";
+
+const MANIFEST: &str = r#"
+package = { name = "delay-sim", version = "0.0.0", edition = "2024", rust-version = "1.88" }
+lib.crate-type = ["cdylib"]
+features = { default = ["simulator"], simulator = [] }
+dependencies.libc = "0.2.150"
+profile.release.panic = "abort"
+[workspace]
+"#;
+
+pub(super) fn build(
+    workspace: &Workspace,
+    packages: &[OsString],
+    arguments: &CargoArgs,
+    output: &OutputArgs,
+) -> Result<Vec<TestBinary>, Error> {
+    let target = workspace.config.target.as_str();
+    if !TARGETS.contains(&target) {
+        let targets = TARGETS.join(" and ");
+        return Err(Error::Usage(format!("tokio tests can be explored on {targets}, not on {target}")));
+    }
+    let targets = arguments.target_directory().unwrap_or(workspace.target_directory());
+    let unusable = |error| Error::File { path: targets.to_owned(), error };
+    // No package can have this name, and each has a directory beside it.
+    let directory = path::absolute(targets.join("delay/.tokio")).map_err(unusable)?;
+    let _lock = prepare(targets, &directory).map_err(unusable)?;
+    let mut lockfile = Lockfile::save(workspace.root().as_std_path(), &directory).map_err(unusable)?;
+    lockfile.raise_tokio(arguments)?;
+    build_simulator(&directory, target, arguments)?;
+    // With `--target` the wrapper can tell build scripts and macros from the code under test.
+    let mut command = build::command(packages, &arguments.building_for(target, &directory.join("build")), output);
+    command.env("RUSTC_WRAPPER", env::current_exe().map_err(unusable)?).env(DIRECTORY_ENV, &directory);
+    // A `build.build-dir` would mix these artifacts with ordinary ones.
+    command.env("CARGO_BUILD_BUILD_DIR", directory.join("build"));
+    build::binaries(workspace, command, |_| true)
+}
+
+/// Writes the simulator's sources. Returns the lock that keeps other runs out.
+fn prepare(targets: &Path, directory: &Path) -> io::Result<File> {
+    if !targets.exists() {
+        write(&targets.join(".gitignore"), b"*\n")?;
+    }
+    fs::create_dir_all(directory)?;
+    let lock = File::create(directory.join("lock"))?;
+    if lock.try_lock().is_err() {
+        eprintln!("    Blocking waiting for another `cargo delay` to finish its build");
+        lock.lock()?;
+    }
+    // Cargo does not notice that a wrapper has changed. Binaries name the simulator by its path.
+    let stamp = format!("{}\n{:?}\n{}", directory.display(), rustc::flags(directory), patch::stamp());
+    if fs::read_to_string(directory.join("stamp")).is_ok_and(|old| old != stamp) && directory.join("build").exists() {
+        fs::remove_dir_all(directory.join("build"))?;
+    }
+    write(&directory.join("stamp"), stamp.as_bytes())?;
+    write(&directory.join("sim/Cargo.toml"), MANIFEST.as_bytes())?;
+    for (path, text) in delay_sim::SOURCES {
+        write(&directory.join("sim/src").join(path), text.as_bytes())?;
+    }
+    Ok(lock)
+}
+
+fn build_simulator(directory: &Path, target: &str, arguments: &CargoArgs) -> Result<(), Error> {
+    let failed = |error| Error::Process { program: "cargo build".to_owned(), error };
+    let command = |verb| {
+        let mut command = Command::new(cargo());
+        command.args([verb, "--quiet", "--manifest-path"]).arg(directory.join("sim/Cargo.toml"));
+        command.args(arguments.unlocked_words()).env("CARGO_TARGET_DIR", directory.join("sim/target"));
+        command
+    };
+    if !directory.join("sim/Cargo.lock").exists() {
+        // Prefers a libc that is on this machine already. If there is none, the build fetches one.
+        command("generate-lockfile").env("CARGO_NET_OFFLINE", "true").output().map_err(failed)?;
+    }
+    let mut build = command("build");
+    build.args(["--release", "--target", target]).env("CARGO_ENCODED_RUSTFLAGS", rustc::FRAME_POINTERS);
+    if !build.status().map_err(failed)?.success() {
+        return Err(Error::BuildFailed);
+    }
+    let path = directory.join("sim/target").join(target).join("release").join(LIBRARY);
+    fs::read(&path)
+        .and_then(|bytes| write(&directory.join(LIBRARY), &bytes))
+        .map_err(|error| Error::File { path, error })
+}
+
+/// Replaces a file at once, and leaves it alone if nothing changes: cargo goes by its time.
+pub(super) fn write(path: &Path, bytes: &[u8]) -> io::Result<()> {
+    if fs::read(path).is_ok_and(|old| old == bytes) {
+        return Ok(());
+    }
+    let mut file = delay_core::trace::temporary::beside(path)?;
+    io::Write::write_all(&mut file, bytes)?;
+    file.persist(path)?;
+    Ok(())
+}

@@ -1,0 +1,101 @@
+//! A failing schedule is confirmed, minimised, saved and reported.
+
+use super::{
+    Ended, Session,
+    execution::{Execution, Failure},
+    search::as_written,
+    story::{Names, Story},
+};
+use delay_core::{
+    coverage::count,
+    protocol::{ErrorKind, Event, Finding, Verdict},
+};
+use delay_sim::wire::{Explorer, Fact, Kind, Schedule, Settings};
+use std::io::{self, Write as _};
+
+const REPORT_LINES: usize = 40;
+const AS_WRITTEN_SAMPLES: u64 = 200;
+
+impl Session<'_> {
+    pub(super) fn report(&mut self, schedule: &Schedule, found: &Execution, how: &str) -> io::Result<Ended> {
+        let schedule = self.minimise(schedule.clone(), found)?;
+        let execution = self.narrate(&schedule)?;
+        if execution.outcome != found.outcome {
+            let difference = self.difference(&schedule)?.unwrap_or_default();
+            let message = format!("uncontrolled nondeterminism: one schedule both passes and fails\n{difference}");
+            return Ok((Verdict::Error { kind: ErrorKind::Nondeterministic, message }, String::new()));
+        }
+        let story = Story::of(self.job, &execution)?;
+        let path = self.save(&schedule, &story)?;
+        let shown = path.strip_prefix(&self.job.root).unwrap_or(&path).display();
+        let replay = format!("cargo delay replay {shown}");
+        let mut parts = vec![story.report(&schedule, REPORT_LINES)];
+        parts.extend(self.hints(&schedule, &execution)?.iter().map(|hint| format!("note: {hint}")));
+        parts.push(format!("replay it with: {replay}\nkeep it with:   cargo delay pin {shown}\n"));
+        let (title, trace_path) = (story.title(), Some(path.display().to_string()));
+        self.emitter.send(Event::Finding(Finding { title, report: parts.join("\n\n"), trace_path, replay }));
+        io::stdout().write_all(&execution.output)?;
+        Ok((Verdict::Failed, how.to_owned()))
+    }
+
+    /// Removes deviations, and prefers the explorer whose order is tokio's usual one.
+    fn minimise(&mut self, schedule: Schedule, found: &Execution) -> io::Result<Schedule> {
+        let without = |index| {
+            let mut smaller = schedule.clone();
+            smaller.deviations.remove(index);
+            smaller
+        };
+        let plain =
+            Schedule { settings: Settings { explorer: Explorer::Rr, ..schedule.settings.clone() }, ..schedule.clone() };
+        for smaller in [plain].into_iter().chain((0..schedule.deviations.len()).map(without)) {
+            if smaller != schedule && !self.is_interrupted() && self.execute(&smaller)?.outcome == found.outcome {
+                return self.minimise(smaller, found);
+            }
+        }
+        Ok(schedule)
+    }
+
+    fn hints(&mut self, schedule: &Schedule, execution: &Execution) -> io::Result<Vec<String>> {
+        let mut hints = Vec::new();
+        if execution.has(Fact::IsConverted) {
+            let fails = |other: &Execution| other.outcome == execution.outcome;
+            let written = self.search(&as_written(&schedule.settings), Some(AS_WRITTEN_SAMPLES), 5, fails)?;
+            if written.found.is_none() {
+                hints.push(format!(
+                    "this is a schedule of the multi-threaded runtime. The test's own flavor,\n      current_thread, did not fail \
+                     in {} (--flavor as-written keeps it)",
+                    count(written.sampler.samples, "schedule")
+                ));
+            }
+        }
+        if execution.events.iter().any(|event| event.kind == Kind::Deviation && event.text.contains(" byte")) {
+            hints.push("a socket may move fewer bytes than asked (--without short-io assumes not)".to_owned());
+        }
+        if execution.failure() == Some(Failure::UnjoinedPanic) {
+            hints.push("nobody awaits the task that panics (--without task-panics accepts that)".to_owned());
+        }
+        Ok(hints)
+    }
+
+    /// One line on how `schedule` ends.
+    pub(super) fn title(&mut self, schedule: &Schedule) -> io::Result<String> {
+        Ok(Story::of(self.job, &self.narrate(schedule)?)?.title())
+    }
+
+    /// Where executions of one schedule part, if a few of them do.
+    pub(super) fn difference(&mut self, schedule: &Schedule) -> io::Result<Option<String>> {
+        let first = self.narrate(schedule)?.events;
+        for _ in 0..4 {
+            let other = self.narrate(schedule)?.events;
+            if let Some((a, b)) = first.iter().zip(&other).find(|(a, b)| (a.step, a.site) != (b.step, b.site)) {
+                let names = Names::of(self.job)?;
+                let [a, b] = [a, b].map(|event| format!("{} at {}", event.process, names.place(event.site)));
+                return Ok(Some(format!(
+                    "one schedule ran in two ways, so traces may not replay: once {a}, once {b}. Just before, the test may have \
+                     read a file that it changes, its process id or the processor's own clock"
+                )));
+            }
+        }
+        Ok(None)
+    }
+}

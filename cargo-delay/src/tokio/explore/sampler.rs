@@ -1,0 +1,120 @@
+//! Chooses the next schedule: stratified sampling by the number of delays (Desai et al., Figure 7), and within that by place in the code.
+//!
+//! An execution has thousands of steps, but most repeat a few hundred places. Spreading delays over places instead of steps gives a
+//! line that runs once the same chance as one in a loop. A schedule extends one that has run by a deviation that this has offered.
+
+use super::budget::Budget;
+use delay_sim::wire::{Candidate, Deviation, Explorer, Schedule, Settings, mix};
+use std::{
+    collections::{BTreeMap, BTreeSet, HashSet},
+    rc::Rc,
+};
+
+/// Numbers of delays, in turn; the last stands for all larger ones too.
+const STRATA: [u32; 8] = [1, 1, 0, 1, 2, 1, 2, 3];
+
+/// Seeds to try even if nothing races: `select!` and random numbers depend on them.
+const SEEDS_MIN: u64 = 64;
+
+/// How many samples a default search takes for each place.
+const SAMPLES_PER_PLACE: u64 = 40;
+
+/// Untried schedules that are kept for a place and a number of delays.
+const WAITING_MAX: usize = 8;
+
+#[derive(Default)]
+struct Place {
+    /// Grows with each try, the slower the more weight it has.
+    turn: u32,
+    stride: u32,
+    waiting: Vec<(Rc<Schedule>, Deviation)>,
+}
+
+pub(super) struct Sampler {
+    settings: Settings,
+    explorer: Option<Explorer>,
+    seed: u64,
+    max_delays: u32,
+    /// By the number of delays.
+    strata: BTreeMap<u32, BTreeMap<u64, Place>>,
+    seen: HashSet<Schedule>,
+    seeds: u64,
+    pub(super) samples: u64,
+    pub(super) most_delays: usize,
+    pub(super) places: BTreeSet<u64>,
+    pub(super) tried: BTreeSet<u64>,
+}
+
+impl Sampler {
+    pub(super) fn new(settings: Settings, &Budget { explorer, seed, max_delays, .. }: &Budget) -> Self {
+        let (strata, seen, places, tried) = Default::default();
+        Self { settings, explorer, seed, max_delays, strata, seen, seeds: 0, samples: 0, most_delays: 0, places, tried }
+    }
+
+    /// A schedule that has not run yet. The first is the default one.
+    pub(super) fn next(&mut self) -> Schedule {
+        let delays = match STRATA[self.samples as usize % STRATA.len()] {
+            3 => 3 + self.draw(0) as u32 % (self.strata.len() as u32).saturating_sub(2).max(1),
+            delays => delays,
+        };
+        let schedule = (1..=delays).rev().find_map(|delays| self.extend(delays)).unwrap_or_else(|| self.reseed());
+        self.samples += 1;
+        self.most_delays = self.most_delays.max(schedule.deviations.len());
+        schedule
+    }
+
+    fn draw(&self, salt: u64) -> u64 {
+        mix(mix(self.seed, self.samples), salt)
+    }
+
+    fn reseed(&mut self) -> Schedule {
+        let explorer = self.explorer.unwrap_or(Explorer::ALL[self.seeds as usize % Explorer::ALL.len()]);
+        let seed = self.seed.wrapping_mul(1_000_003).wrapping_add(self.seeds);
+        self.seeds += 1;
+        Schedule { settings: Settings { explorer, ..self.settings.clone() }, seed, deviations: Vec::new() }
+    }
+
+    fn extend(&mut self, delays: u32) -> Option<Schedule> {
+        let lot = self.draw(0);
+        loop {
+            let open = self.strata.get_mut(&delays)?.iter_mut().filter(|(_, place)| !place.waiting.is_empty());
+            let (key, place) = open.min_by_key(|(key, place)| (place.turn + place.stride, mix(lot, **key)))?;
+            let (base, deviation) = place.waiting.swap_remove(lot as usize % place.waiting.len());
+            let mut schedule = Schedule::clone(&base);
+            schedule.deviations.push(deviation);
+            if self.seen.insert(schedule.clone()) {
+                place.turn += place.stride;
+                self.tried.insert(*key);
+                return Some(schedule);
+            }
+        }
+    }
+
+    /// Takes what the execution of `schedule` offers.
+    pub(super) fn learn(&mut self, schedule: &Schedule, candidates: Vec<Candidate>) {
+        let (base, delays) = (Rc::new(schedule.clone()), schedule.deviations.len() as u32 + 1);
+        for Candidate { place: key, weight, deviation } in candidates {
+            if delays <= self.max_delays.max(1) {
+                self.places.insert(key);
+            }
+            if delays <= self.max_delays {
+                let lot = self.draw(key) as usize;
+                let place = self.strata.entry(delays).or_default().entry(key).or_default();
+                place.stride = 64 / weight;
+                if place.waiting.len() == WAITING_MAX {
+                    place.waiting.swap_remove(lot % WAITING_MAX);
+                }
+                place.waiting.push((Rc::clone(&base), deviation));
+            }
+        }
+    }
+
+    /// Whether each place that one delay reaches has had one.
+    pub(super) fn has_tried_all(&self) -> bool {
+        self.strata.get(&1).is_none_or(|places| places.keys().all(|key| self.tried.contains(key)))
+    }
+
+    pub(super) fn has_enough(&self) -> bool {
+        self.samples >= SEEDS_MIN + SAMPLES_PER_PLACE * self.places.len() as u64 && self.has_tried_all()
+    }
+}

@@ -1,0 +1,259 @@
+//! Turns the thousands of operations of an execution into the lines that explain it.
+
+use super::{
+    Job,
+    execution::{Execution, Failure, Outcome},
+};
+use crate::tokio::code_map;
+use delay_core::{
+    coverage::count,
+    trace::{self, notes::Note},
+};
+use delay_sim::wire::{Event, Fact, Kind, MAIN, Schedule, Site};
+use std::{cmp::Reverse, collections::BTreeSet, io};
+
+/// How many operations of a delayed task, before and after the delay, show what it races for.
+const NEAR: u32 = 6;
+const WAITS_MAX: usize = 12;
+
+/// Source lines and functions by address.
+pub(super) struct Names<'a> {
+    loader: addr2line::Loader,
+    root: &'a str,
+}
+
+impl<'a> Names<'a> {
+    pub(super) fn of(job: &'a Job) -> io::Result<Self> {
+        let loader = addr2line::Loader::new(&job.binary).map_err(|error| io::Error::other(error.to_string()))?;
+        Ok(Self { loader, root: &job.root })
+    }
+
+    /// The innermost line that is not inlined from std or tokio, and the function that is inlined there.
+    fn line(&self, address: u32) -> Option<(String, Option<String>)> {
+        let (mut frames, mut inlined) = (self.loader.find_frames(address.into()).ok().filter(|_| address != 0)?, None);
+        while let Some(frame) = frames.next().ok()? {
+            let (file, line) = frame.location.and_then(|place| place.file.zip(place.line)).unwrap_or_default();
+            if line != 0
+                && !file.starts_with("/rustc/")
+                && !file.contains("/rustlib/")
+                && !file.contains("/patched/tokio-")
+            {
+                return Some((format!("{}:{line}", code_map::short_path(file, self.root)), inlined));
+            }
+            inlined = frame.function.and_then(|function| Some(function.raw_name().ok()?.into_owned()));
+        }
+        None
+    }
+
+    pub(super) fn place(&self, site: Site) -> String {
+        match [site.caller, site.own].map(|address| self.line(address).map(|(line, _)| line)) {
+            [Some(caller), Some(own)] if caller != own => format!("{caller}, from {own}"),
+            [caller, own] => caller.or(own).unwrap_or_default(),
+        }
+    }
+
+    fn operation(&self, site: Site) -> String {
+        let symbol = self.loader.find_symbol(site.callee.into()).filter(|_| site.callee != 0).map(str::to_owned);
+        let name =
+            symbol.or_else(|| self.line(site.caller)?.1).map(|name| code_map::short_name(&code_map::demangle(&name)));
+        name.map_or("an atomic operation".to_owned(), |name| name.trim_start_matches(':').to_owned())
+    }
+}
+
+/// How much a line says about the failure.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Weight {
+    Crate,
+    Own,
+    Races,
+    Decides,
+}
+
+pub(super) struct Story<'a> {
+    names: Names<'a>,
+    pub(super) execution: &'a Execution,
+    pub(super) violation: Vec<String>,
+    lines: Vec<(Weight, &'a Event)>,
+}
+
+impl<'a> Story<'a> {
+    pub(super) fn of(job: &'a Job, execution: &'a Execution) -> io::Result<Self> {
+        let culprit = match execution.failure() {
+            Some(Failure::UnjoinedPanic) => &execution.facts[&Fact::UnjoinedPanic],
+            Some(Failure::Test) => MAIN,
+            _ => "",
+        };
+        let events = &execution.events[..];
+        let panic = events.iter().rposition(|event| event.kind == Kind::Panic && event.process == culprit);
+        let lines = lines(&events[..panic.map_or(events.len(), |at| at + 1)]);
+        let mut story = Self { names: Names::of(job)?, execution, violation: Vec::new(), lines };
+        story.violation = story.violation(panic.map(|at| &events[at]));
+        Ok(story)
+    }
+
+    pub(super) fn title(&self) -> String {
+        self.violation.first().map_or("it passes", String::as_str).to_owned()
+    }
+
+    fn violation(&self, panic: Option<&Event>) -> Vec<String> {
+        let Execution { outcome, totals, events, output, .. } = self.execution;
+        let waits = |title: String| {
+            let waiting = events.iter().filter(|event| event.kind == Kind::Waits).take(WAITS_MAX);
+            let line = |Event { process, site, .. }: &Event| {
+                format!("  {process} was last in {} at {}", self.names.operation(*site), self.names.place(*site))
+            };
+            [title].into_iter().chain(waiting.map(line)).collect()
+        };
+        match (outcome, panic) {
+            (Outcome::Passed, _) => Vec::new(),
+            (Outcome::Unknown(why), _) => vec![why.clone()],
+            (_, Some(panic)) => {
+                let (place, message) = self.panic(panic);
+                format!("panic in {}: {message}\n  at {place}", panic.process).lines().map(str::to_owned).collect()
+            }
+            (Outcome::Failed(Failure::Deadlock), _) => {
+                waits("deadlock: all tasks wait, and no timer is set".to_owned())
+            }
+            (Outcome::Failed(Failure::Endless), _) => waits(format!(
+                "the test does not end: it still runs after {} s of virtual time",
+                totals.nanoseconds / 1_000_000_000
+            )),
+            (Outcome::Failed(Failure::Signal(signal)), _) => vec![format!("the test is killed by signal {signal}")],
+            (Outcome::Failed(Failure::UnjoinedPanic), _) => vec!["a task panics".to_owned()],
+            (Outcome::Failed(Failure::Test), _) => {
+                let output = String::from_utf8_lossy(output);
+                let why =
+                    output.lines().rfind(|line| line.starts_with("Error: ") || line.starts_with("note: test did not"));
+                vec![format!("the test fails: {}", why.unwrap_or("see its output"))]
+            }
+        }
+    }
+
+    /// The place and the message, from what std has printed.
+    fn panic(&self, event: &Event) -> (String, String) {
+        let text = String::from_utf8_lossy(self.execution.output.get(event.address..).unwrap_or_default());
+        let mut lines = text.split_once("panicked at ").unwrap_or_default().1.lines();
+        let place = lines.next().unwrap_or_default().rsplitn(3, ':').last().unwrap_or_default();
+        let place =
+            if place.starts_with('/') { code_map::short_path(place, self.names.root) } else { place.to_owned() };
+        let goes_on =
+            |line: &&str| !line.is_empty() && !line.starts_with("note: run with") && !line.ends_with("FAILED");
+        (place, lines.take_while(goes_on).take(20).collect::<Vec<_>>().join("\n"))
+    }
+
+    pub(super) fn deviations(&self, schedule: &Schedule) -> Vec<trace::Deviation> {
+        let applied = |event: &Event| {
+            let asked = schedule.deviations.iter().find(|it| it.process == event.process && it.nth == event.nth)?;
+            Some(trace::Deviation {
+                step: event.step - 1,
+                delays: asked.alternative,
+                process: event.process.clone(),
+                nth: event.nth,
+            })
+        };
+        self.execution.events.iter().filter(|event| event.kind == Kind::Deviation).filter_map(applied).collect()
+    }
+
+    /// The indices of the `most` lines that say the most. Among equals these are the nearest to a deviation or the end.
+    fn selected(&self, most: usize) -> Vec<usize> {
+        let mut indices: Vec<usize> = (0..self.lines.len()).collect();
+        let deviations: Vec<usize> =
+            indices.iter().copied().filter(|at| self.lines[*at].1.kind == Kind::Deviation).collect();
+        let distance =
+            |at: usize| deviations.iter().map(|other| other.abs_diff(at)).fold(self.lines.len() - at, usize::min);
+        indices.sort_by_cached_key(|at| (Reverse(self.lines[*at].0), distance(*at)));
+        indices.truncate(most);
+        indices.sort_unstable();
+        indices
+    }
+
+    fn note(&self, event: &Event) -> Note {
+        let place = || self.names.place(event.site);
+        let (place, text) = match event.kind {
+            Kind::Panic => {
+                let (place, message) = self.panic(event);
+                (place, format!("panics: {}", message.lines().next().unwrap_or_default()))
+            }
+            Kind::Read | Kind::Write => (place(), self.names.operation(event.site)),
+            _ => (place(), event.text.clone()),
+        };
+        Note {
+            step: event.step.into(),
+            process: event.process.clone(),
+            text,
+            place: Some(place).filter(|it| !it.is_empty()),
+            sent: None,
+        }
+    }
+
+    pub(super) fn notes(&self, most: usize) -> Vec<Note> {
+        self.selected(most).into_iter().map(|at| self.note(self.lines[at].1)).collect()
+    }
+
+    pub(super) fn report(&self, schedule: &Schedule, most: usize) -> String {
+        let (steps, delays) =
+            (count(self.execution.totals.steps.into(), "step"), count(schedule.deviations.len() as u64, "delay"));
+        let mut lines = self.violation.clone();
+        lines.push(format!(
+            "\nschedule: {steps} and {delays} of explorer \"{}\" (seed {})",
+            schedule.settings.explorer, schedule.seed
+        ));
+        let notes = self.notes(most);
+        let names = notes.iter().map(|note| note.process.len()).max().unwrap_or(0);
+        let texts = notes.iter().map(|note| note.text.len()).filter(|width| *width <= 28).max().unwrap_or(0);
+        for (at, Note { step, process, text, place, sent: _ }) in self.selected(most).into_iter().zip(&notes) {
+            let (weight, event) = self.lines[at];
+            let (mark, place) = (if weight >= Weight::Races { '>' } else { ' ' }, place.as_deref().unwrap_or_default());
+            let line = match event.kind {
+                Kind::Deviation => {
+                    format!("         -- {process} {text}{}{place}", if place.is_empty() { "" } else { ", at " })
+                }
+                Kind::Panic => format!("{mark}{step:6}  {process:names$}  {text}"),
+                _ => format!("{mark}{step:6}  {process:names$}  {text:texts$}  {place}"),
+            };
+            lines.push(line.trim_end().to_owned());
+        }
+        if self.lines.iter().any(|(weight, _)| *weight == Weight::Races) {
+            lines.push("(> marks what touches the same memory as a delayed task)".to_owned());
+        }
+        if self.lines.len() > most {
+            lines.push(format!("({} left out)", count((self.lines.len() - most) as u64, "line")));
+        }
+        lines.join("\n").trim_start().to_owned()
+    }
+}
+
+/// One line for each call in the user's code, each race, and each turn of a task that runs only other crates.
+fn lines(events: &[Event]) -> Vec<(Weight, &Event)> {
+    let delays: Vec<&Event> =
+        events.iter().filter(|event| event.kind == Kind::Deviation && event.text.starts_with("is delayed")).collect();
+    let is_near = |event: &&Event| {
+        delays.iter().any(|delay| delay.process == event.process && delay.nth.abs_diff(event.nth) <= NEAR)
+    };
+    let contested: BTreeSet<usize> =
+        events.iter().filter(is_near).map(|event| event.address).filter(|address| *address != 0).collect();
+    let mut lines: Vec<(Weight, &Event)> = Vec::new();
+    for event in events {
+        let weight = match event.kind {
+            Kind::Resume | Kind::Choice | Kind::Waits => continue,
+            Kind::Deviation | Kind::Panic => Weight::Decides,
+            _ if contested.contains(&event.address) => Weight::Races,
+            _ if event.site.own != 0 => Weight::Own,
+            _ => Weight::Crate,
+        };
+        let continues = |(before, last): &&mut (Weight, &Event)| {
+            let is_same_call = last.site.caller == event.site.caller || weight.min(*before) < Weight::Races;
+            let is_own_line =
+                weight.max(*before) == Weight::Decides || (last.kind, event.kind) == (Kind::Note, Kind::Note);
+            last.process == event.process && last.site.own == event.site.own && is_same_call && !is_own_line
+        };
+        match lines.last_mut().filter(continues) {
+            Some(last) if last.1.kind != Kind::Note && (weight > last.0 || event.kind == Kind::Note) => {
+                *last = (weight, event)
+            }
+            Some(_) => {}
+            None => lines.push((weight, event)),
+        }
+    }
+    lines
+}

@@ -1,0 +1,8 @@
+//! All of tokio, and the module [`delay`] for tests with several hosts and faults.
+//!
+//! With `tokio = { package = "delay-tokio", .. }` in a manifest, `cargo delay test` explores the package's tests as if `--tokio` were given.
+//! Every other build gets tokio's own types and code.
+
+pub mod delay;
+
+pub use tokio::*;
