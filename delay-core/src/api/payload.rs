@@ -79,6 +79,18 @@ impl<T> Payload<T> {
         Self { show: Some(show::<T>), print: Some(print::<T>), copy: None }
     }
 
+    /// Values are shown and told apart by their `Debug` text: [`Payload::visible`] for types without `Hash`.
+    ///
+    /// Values with the same text count as equal. If `Debug` leaves out a field that matters, the search can miss bugs:
+    /// use [`Payload::debug`] then. The text must not contain addresses, or the order of a std `HashMap`.
+    #[must_use]
+    pub const fn by_debug() -> Self
+    where
+        T: fmt::Debug,
+    {
+        Self { show: Some(show::<T>), print: Some(|value| print(&show(value))), copy: None }
+    }
+
     pub(crate) const fn copies(&self) -> bool {
         self.copy.is_some()
     }

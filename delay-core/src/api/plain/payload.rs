@@ -62,6 +62,15 @@ impl<T> Payload<T> {
         Self::opaque()
     }
 
+    /// Values are shown and told apart by their `Debug` text: [`Payload::visible`] for types without `Hash`.
+    #[must_use]
+    pub const fn by_debug() -> Self
+    where
+        T: fmt::Debug,
+    {
+        Self::opaque()
+    }
+
     /// Values can be copied, so that a network may duplicate them.
     #[must_use]
     pub const fn cloned(self) -> Self
