@@ -50,6 +50,7 @@ pub mod explorer {
 }
 
 mod receive;
+pub mod sans_io;
 
 #[cfg(feature = "controlled")]
 #[doc(hidden)]
@@ -96,6 +97,8 @@ pub mod guide {
     pub mod long_searches {}
     #[doc = include_str!("../docs/guide/14-threads.md")]
     pub mod threads {}
+    #[doc = include_str!("../docs/guide/16-consensus-libraries.md")]
+    pub mod consensus_libraries {}
 }
 
 /// Compiles the README's programs.

@@ -8,5 +8,6 @@ mod granularity;
 mod messages;
 mod nodes;
 mod outcomes;
+mod sans_io;
 mod storage;
 mod time;
