@@ -16,6 +16,10 @@ pub const CODE_BYTES: usize = if cfg!(target_arch = "x86_64") { 16 } else { 4 };
 /// The name of the thread that runs the test's body.
 pub const MAIN: &str = "main";
 
+/// The addresses that stand for all files, and for all sockets.
+pub const FILES: usize = 1;
+pub const SOCKETS: usize = 2;
+
 /// Defines an enum whose variants have names in text.
 macro_rules! named {
     ($(#[$doc:meta])* $name:ident { $($(#[$meaning:meta])* $variant:ident = $word:literal,)* }) => {

@@ -16,7 +16,10 @@ const CLASSES: [(Code, &str); 4] = [
         "tokio:: std::sync:: std::thread::join std::time:: std::net:: std::fs:: std::os:: core::sync:: core::task::wake:: alloc::sync:: \
          parking_lot lock_api:: mio:: socket2:: futures_core::task:: atomic_waker::",
     ),
-    (Code::Glue, "std:: core:: alloc:: hashbrown:: bytes:: futures_core:: futures_util::future:: log:: tracing"),
+    (
+        Code::Glue,
+        "std:: core:: alloc:: hashbrown:: bytes:: futures_core:: futures_util::future:: log:: tracing delay_tokio::",
+    ),
 ];
 
 pub(super) struct Function {
@@ -67,6 +70,8 @@ fn classify(name: &str, own: &[String]) -> Code {
 
 /// `Mutex::lock` for `std::sync::poison::mutex::Mutex<T>::lock`.
 pub(super) fn short_name(name: &str) -> String {
+    // `module::_::<impl Drop for Sleep>::drop`, as macros write it.
+    let name = name.split_once("<impl ").and_then(|(_, rest)| rest.split_once(" for ")).map_or(name, |(_, rest)| rest);
     let mut depth = 0_u32;
     let outside_brackets = |c: &char| {
         depth += u32::from(*c == '<');

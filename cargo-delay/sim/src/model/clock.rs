@@ -15,6 +15,8 @@ pub(crate) struct Clock {
     busy_steps: u32,
     /// By `tokio::time::pause`: it moves only by jumps.
     pub(crate) is_paused: bool,
+    /// While a test builds its runtime, so that tokio's ticks fall on whole milliseconds.
+    pub(crate) is_held: bool,
 }
 
 impl Clock {
@@ -37,9 +39,14 @@ impl Clock {
     }
 
     fn pass(&mut self, nanoseconds: u64) {
-        if !self.is_paused {
+        if !self.is_paused && !self.is_held {
             self.now += nanoseconds;
         }
+    }
+
+    /// Goes on to a tick of tokio's timers. Paused between two, `advance(d)` would stop just short of a `sleep(d)`.
+    pub(crate) fn align(&mut self) {
+        self.now = self.now.next_multiple_of(1_000_000);
     }
 
     pub(crate) fn jump_to(&mut self, time: u64) {

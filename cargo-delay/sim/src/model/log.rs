@@ -60,6 +60,19 @@ impl Log {
         self.first_candidate = self.entries.len();
     }
 
+    /// For each entry, whether another process touches its address later.
+    fn is_overtakable(&self) -> Vec<bool> {
+        let mut later = BTreeMap::new();
+        let look = |entry: &Entry| {
+            let (last, has_others) = later.entry(entry.address).or_insert((entry.process, false));
+            *has_others |= *last != entry.process;
+            *has_others
+        };
+        let mut answers: Vec<bool> = self.entries.iter().rev().map(look).collect();
+        answers.reverse();
+        answers
+    }
+
     /// The addresses that two processes touch and one writes, sorted.
     fn shared(&self) -> Vec<usize> {
         let mut uses = BTreeMap::new();
@@ -122,12 +135,14 @@ impl Model {
         let (shared, salt) = (self.log.shared(), mix(digest, self.schedule.seed));
         let mut follows_shared = vec![false; self.processes.len()];
         let mut places = BTreeMap::new();
-        for entry in &self.log.entries[self.log.first_candidate..] {
+        for (entry, is_overtakable) in
+            self.log.entries.iter().zip(self.log.is_overtakable()).skip(self.log.first_candidate)
+        {
             let is_shared = shared.binary_search(&entry.address).is_ok();
             let follows = &mut follows_shared[entry.process as usize];
             *follows &= !entry.is_new_call;
             if let Some(place) = entry.place(is_shared, *follows) {
-                let lot = mix(salt, entry.step.into());
+                let lot = mix(salt, entry.step.into()) >> if is_overtakable { 0 } else { 2 };
                 let best = places.entry(place).or_insert((lot, entry));
                 *best = std::cmp::max_by_key(*best, (lot, entry), |(lot, _)| *lot);
             }

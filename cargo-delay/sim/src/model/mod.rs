@@ -270,6 +270,13 @@ impl Model {
         self.blocked.iter().filter_map(|blocked| blocked.deadline).min()
     }
 
+    /// The running process wakes another. tokio's driver also times out for nothing, so only this shows that a timer has fired.
+    pub(crate) fn causes_work(&mut self) {
+        if self.me().has_timed_out {
+            self.release_stalled();
+        }
+    }
+
     fn release_stalled(&mut self) {
         for process in std::mem::take(&mut self.stalled) {
             self.enqueue(process, Turn::Delayed);

@@ -35,10 +35,7 @@ impl Model {
             self.tasks.processes.insert(id, task);
             task
         });
-        // The timer wheel also wakes up for nothing. Only a task that is woken shows that a timer has fired.
-        if self.me().has_timed_out {
-            self.release_stalled();
-        }
+        self.causes_work();
         let process = &mut self.processes[task];
         process.job = Some(job);
         if process.polled_by.is_none() {
@@ -107,7 +104,8 @@ impl Model {
         if self.current == BODY {
             self.tasks.unjoined_panics.values_mut().for_each(|(_, counts)| *counts = true);
         }
-        self.release_stalled();
+        self.clock.is_held = false;
+        self.causes_work();
     }
 
     pub(super) fn judge_panics(&mut self) {

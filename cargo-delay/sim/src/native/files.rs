@@ -1,16 +1,13 @@
 //! Files are the real ones. Each operation is a step, and a crash may undo what its node has written and not synced.
 
 use super::{frames, io, turns::Sim};
-use crate::wire::Kind;
+use crate::wire::{FILES, Kind};
 use libc::{c_char, c_void};
 use std::{
     ffi::CStr,
     fs::{self, File},
     os::unix::fs::FileExt as _,
 };
-
-/// All files count as one shared object.
-const FILES: usize = 1;
 
 #[derive(Default)]
 pub(super) struct Files(Vec<Unsynced>);

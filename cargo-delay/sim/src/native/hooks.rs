@@ -33,7 +33,10 @@ impl Sim {
     fn hear_tokio(&mut self, request: &str, number: u64) -> Option<bool> {
         let model = &mut self.model;
         match request {
-            "test" => model.tasks.is_tokio_test = true,
+            "test" => {
+                model.clock.align();
+                (model.tasks.is_tokio_test, model.clock.is_held) = (true, true);
+            }
             "convert" if model.has(Switch::AsWritten) => return Some(false),
             "convert" => model.learn(Fact::IsConverted, ""),
             "runtime" => {
@@ -55,7 +58,10 @@ impl Sim {
             "join" => model.task_is_joined(number),
             // tokio pauses only a `current_thread` runtime. For a test that was converted, the virtual clock stands in.
             "pause" | "advance" if !model.facts.contains_key(&Fact::IsConverted) => return Some(false),
-            "pause" => model.clock.is_paused = number != 0,
+            "pause" => {
+                model.clock.align();
+                model.clock.is_paused = number != 0;
+            }
             "advance" => {
                 self.block(Wait::Idle, None);
                 let time = self.model.clock.after(number);

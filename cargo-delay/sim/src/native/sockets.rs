@@ -12,7 +12,7 @@ use super::{
 };
 use crate::{
     model::Wait,
-    wire::{Fact, Fault, Kind, Site},
+    wire::{Fact, Fault, Kind, SOCKETS, Site},
 };
 use libc::{c_void, sockaddr};
 use std::{
@@ -23,8 +23,6 @@ use std::{
     slice,
 };
 
-/// All sockets count as one shared object.
-const SOCKETS: usize = 2;
 const FIRST_FREE_PORT: u16 = 49_152;
 
 /// Linux's default.

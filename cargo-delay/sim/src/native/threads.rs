@@ -45,7 +45,10 @@ impl Sim {
         let clock =
             if operation & libc::FUTEX_CLOCK_REALTIME == 0 { libc::CLOCK_MONOTONIC } else { libc::CLOCK_REALTIME };
         let deadline = match operation & libc::FUTEX_CMD_MASK {
-            libc::FUTEX_WAKE => return self.model.wake(value as usize, |other| *other == wait) as c_long,
+            libc::FUTEX_WAKE => {
+                self.model.causes_work();
+                return self.model.wake(value as usize, |other| *other == wait) as c_long;
+            }
             libc::FUTEX_WAIT => time.as_ref().map(|time| self.model.clock.after(nanoseconds(time))),
             libc::FUTEX_WAIT_BITSET => time.as_ref().map(|time| self.deadline(clock, time)),
             _ => self.end(Fact::Unsupported, "it uses a futex for more than waiting and waking"),

@@ -11,6 +11,7 @@ const DELAYS: u32 = 3;
 /// A few seconds of a debug build.
 const STEPS: u64 = 5_000_000;
 
+#[derive(Clone, Copy)]
 pub(super) struct Budget {
     time: Option<Duration>,
     pub(super) samples: Option<u64>,

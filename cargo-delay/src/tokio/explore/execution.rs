@@ -62,6 +62,16 @@ impl Execution {
         if let Outcome::Failed(failure) = self.outcome { Some(failure) } else { None }
     }
 
+    /// Passes on what the test has printed, without libtest's summary.
+    pub(super) fn print(&self, job: &Job) -> io::Result<()> {
+        let (text, failed) = (String::from_utf8_lossy(&self.output), format!("{} --- FAILED\n", job.test_name().path));
+        let own =
+            text.rsplit_once(&failed).or_else(|| text.rsplit_once(".\ntest result: ")).map_or(&*text, |(own, _)| own);
+        own.lines()
+            .filter(|line| !line.starts_with("note: run with `RUST_BACKTRACE"))
+            .try_for_each(|line| writeln!(io::stdout(), "{line}"))
+    }
+
     fn judge(&self, status: i32, limits: Limits, usual: Option<Totals>) -> Outcome {
         let Totals { steps, nanoseconds, digest: _ } = self.totals;
         let is_far_beyond =
@@ -71,7 +81,10 @@ impl Execution {
         }
         Outcome::Failed(match status & 0x7f {
             SIGALRM => {
-                return Outcome::Unknown(format!("it computes, or blocks in the kernel, for over {} s", limits.seconds));
+                return Outcome::Unknown(format!(
+                    "it computes, or blocks in the kernel, for over {} s",
+                    limits.seconds
+                ));
             }
             signal @ 1.. => Failure::Signal(signal),
             _ if status != 0 => Failure::Test,

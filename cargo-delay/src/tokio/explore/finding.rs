@@ -11,14 +11,16 @@ use delay_core::{
     protocol::{ErrorKind, Event, Finding, Verdict},
 };
 use delay_sim::wire::{Explorer, Fact, Kind, Schedule, Settings};
-use std::io::{self, Write as _};
+use std::io;
 
 const REPORT_LINES: usize = 40;
+const SIMPLER_SAMPLES: u64 = 500;
 const AS_WRITTEN_SAMPLES: u64 = 200;
 
 impl Session<'_> {
     pub(super) fn report(&mut self, schedule: &Schedule, found: &Execution, how: &str) -> io::Result<Ended> {
-        let schedule = self.minimise(schedule.clone(), found)?;
+        let schedule = self.simplify(schedule.clone(), found)?;
+
         let execution = self.narrate(&schedule)?;
         if execution.outcome != found.outcome {
             let difference = self.difference(&schedule)?.unwrap_or_default();
@@ -34,7 +36,7 @@ impl Session<'_> {
         parts.push(format!("replay it with: {replay}\nkeep it with:   cargo delay pin {shown}\n"));
         let (title, trace_path) = (story.title(), Some(path.display().to_string()));
         self.emitter.send(Event::Finding(Finding { title, report: parts.join("\n\n"), trace_path, replay }));
-        io::stdout().write_all(&execution.output)?;
+        execution.print(self.job)?;
         Ok((Verdict::Failed, how.to_owned()))
     }
 
@@ -53,6 +55,22 @@ impl Session<'_> {
             }
         }
         Ok(schedule)
+    }
+
+    /// Looks for the failure again with fewer delays of the usual order. A random order counts as two: nothing shows which turn mattered.
+    fn simplify(&mut self, schedule: Schedule, found: &Execution) -> io::Result<Schedule> {
+        let schedule = self.minimise(schedule, found)?;
+        let cost = schedule.deviations.len() as u32 + if schedule.settings.explorer == Explorer::Rr { 0 } else { 2 };
+        if cost < 2 {
+            return Ok(schedule);
+        }
+        let asked = self.budget;
+        (self.budget.explorer, self.budget.max_delays) = (Some(Explorer::Rr), cost - 1);
+        let searched =
+            self.search(&schedule.settings, Some(SIMPLER_SAMPLES), 4, |other| other.outcome == found.outcome);
+        self.budget = asked;
+        let Some((simpler, _)) = searched?.found else { return Ok(schedule) };
+        self.simplify(simpler, found)
     }
 
     fn hints(&mut self, schedule: &Schedule, execution: &Execution) -> io::Result<Vec<String>> {

@@ -22,12 +22,19 @@ const SAMPLES_PER_PLACE: u64 = 40;
 /// Untried schedules that are kept for a place and a number of delays.
 const WAITING_MAX: usize = 8;
 
-#[derive(Default)]
 struct Place {
     /// Grows with each try, the slower the more weight it has.
     turn: u32,
     stride: u32,
     waiting: Vec<(Rc<Schedule>, Deviation)>,
+}
+
+impl Place {
+    fn new(weight: u32) -> Self {
+        let stride = 64 / weight;
+        // Even the lightest place has its first try before the heaviest has its third.
+        Self { turn: stride.ilog2() + 2, stride, waiting: Vec::new() }
+    }
 }
 
 pub(super) struct Sampler {
@@ -39,6 +46,8 @@ pub(super) struct Sampler {
     strata: BTreeMap<u32, BTreeMap<u64, Place>>,
     seen: HashSet<Schedule>,
     seeds: u64,
+    /// The places of the default schedule.
+    first: Vec<u64>,
     pub(super) samples: u64,
     pub(super) most_delays: usize,
     pub(super) places: BTreeSet<u64>,
@@ -48,7 +57,20 @@ pub(super) struct Sampler {
 impl Sampler {
     pub(super) fn new(settings: Settings, &Budget { explorer, seed, max_delays, .. }: &Budget) -> Self {
         let (strata, seen, places, tried) = Default::default();
-        Self { settings, explorer, seed, max_delays, strata, seen, seeds: 0, samples: 0, most_delays: 0, places, tried }
+        Self {
+            settings,
+            explorer,
+            seed,
+            max_delays,
+            strata,
+            seen,
+            seeds: 0,
+            first: Vec::new(),
+            samples: 0,
+            most_delays: 0,
+            places,
+            tried,
+        }
     }
 
     /// A schedule that has not run yet. The first is the default one.
@@ -78,7 +100,7 @@ impl Sampler {
         let lot = self.draw(0);
         loop {
             let open = self.strata.get_mut(&delays)?.iter_mut().filter(|(_, place)| !place.waiting.is_empty());
-            let (key, place) = open.min_by_key(|(key, place)| (place.turn + place.stride, mix(lot, **key)))?;
+            let (key, place) = open.min_by_key(|(key, place)| (place.turn, mix(lot, **key)))?;
             let (base, deviation) = place.waiting.swap_remove(lot as usize % place.waiting.len());
             let mut schedule = Schedule::clone(&base);
             schedule.deviations.push(deviation);
@@ -98,9 +120,9 @@ impl Sampler {
                 self.places.insert(key);
             }
             if delays <= self.max_delays {
+                self.first.extend((self.samples == 1).then_some(key));
                 let lot = self.draw(key) as usize;
-                let place = self.strata.entry(delays).or_default().entry(key).or_default();
-                place.stride = 64 / weight;
+                let place = self.strata.entry(delays).or_default().entry(key).or_insert_with(|| Place::new(weight));
                 if place.waiting.len() == WAITING_MAX {
                     place.waiting.swap_remove(lot % WAITING_MAX);
                 }
@@ -109,9 +131,9 @@ impl Sampler {
         }
     }
 
-    /// Whether each place that one delay reaches has had one.
+    /// Whether each place of the default schedule has had a delay.
     pub(super) fn has_tried_all(&self) -> bool {
-        self.strata.get(&1).is_none_or(|places| places.keys().all(|key| self.tried.contains(key)))
+        self.first.iter().all(|key| self.tried.contains(key))
     }
 
     pub(super) fn has_enough(&self) -> bool {

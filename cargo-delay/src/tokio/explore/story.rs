@@ -9,8 +9,12 @@ use delay_core::{
     coverage::count,
     trace::{self, notes::Note},
 };
-use delay_sim::wire::{Event, Fact, Kind, MAIN, Schedule, Site};
-use std::{cmp::Reverse, collections::BTreeSet, io};
+use delay_sim::wire::{Event, Fact, Kind, MAIN, SOCKETS, Schedule, Site};
+use std::{
+    cmp::Reverse,
+    collections::{BTreeSet, HashSet},
+    io,
+};
 
 /// How many operations of a delayed task, before and after the delay, show what it races for.
 const NEAR: u32 = 6;
@@ -32,17 +36,21 @@ impl<'a> Names<'a> {
     fn line(&self, address: u32) -> Option<(String, Option<String>)> {
         let (mut frames, mut inlined) = (self.loader.find_frames(address.into()).ok().filter(|_| address != 0)?, None);
         while let Some(frame) = frames.next().ok()? {
-            let (file, line) = frame.location.and_then(|place| place.file.zip(place.line)).unwrap_or_default();
-            if line != 0
-                && !file.starts_with("/rustc/")
-                && !file.contains("/rustlib/")
-                && !file.contains("/patched/tokio-")
-            {
-                return Some((format!("{}:{line}", code_map::short_path(file, self.root)), inlined));
+            if let Some(line) = frame.location.and_then(|place| self.shown(&place)) {
+                return Some((line, inlined));
             }
             inlined = frame.function.and_then(|function| Some(function.raw_name().ok()?.into_owned()));
         }
-        None
+        // In a macro such as `select!`: the nearest line of the same function.
+        let start = self.loader.find_symbol_info(address.into())?.address();
+        let rows = self.loader.find_location_range(start, address.into()).ok()?;
+        rows.filter_map(|(_, _, place)| self.shown(&place)).last().map(|line| (line, None))
+    }
+
+    fn shown(&self, place: &addr2line::Location<'_>) -> Option<String> {
+        let (file, line) = place.file.zip(place.line)?;
+        let is_plumbing = ["/rustc/", "/rustlib/", "/patched/tokio-"].iter().any(|part| file.contains(part));
+        (!is_plumbing).then(|| format!("{}:{line}", code_map::short_path(file, self.root)))
     }
 
     pub(super) fn place(&self, site: Site) -> String {
@@ -85,7 +93,17 @@ impl<'a> Story<'a> {
         };
         let events = &execution.events[..];
         let panic = events.iter().rposition(|event| event.kind == Kind::Panic && event.process == culprit);
-        let lines = lines(&events[..panic.map_or(events.len(), |at| at + 1)]);
+        let mut lines = lines(&events[..panic.map_or(events.len(), |at| at + 1)]);
+        if execution.has(Fact::Cut) {
+            // What never ends repeats itself.
+            let mut seen = HashSet::new();
+            let last = lines
+                .iter()
+                .enumerate()
+                .filter(|(_, (_, event))| seen.insert((event.kind, event.site)))
+                .fold(0, |_, (at, _)| at);
+            lines.truncate(last + 3);
+        }
         let mut story = Self { names: Names::of(job)?, execution, violation: Vec::new(), lines };
         story.violation = story.violation(panic.map(|at| &events[at]));
         Ok(story)
@@ -231,13 +249,14 @@ fn lines(events: &[Event]) -> Vec<(Weight, &Event)> {
         delays.iter().any(|delay| delay.process == event.process && delay.nth.abs_diff(event.nth) <= NEAR)
     };
     let contested: BTreeSet<usize> =
-        events.iter().filter(is_near).map(|event| event.address).filter(|address| *address != 0).collect();
+        events.iter().filter(is_near).map(|event| event.address).filter(|address| *address > SOCKETS).collect();
     let mut lines: Vec<(Weight, &Event)> = Vec::new();
     for event in events {
         let weight = match event.kind {
             Kind::Resume | Kind::Choice | Kind::Waits => continue,
             Kind::Deviation | Kind::Panic => Weight::Decides,
             _ if contested.contains(&event.address) => Weight::Races,
+            Kind::Read if event.address == 0 => continue,
             _ if event.site.own != 0 => Weight::Own,
             _ => Weight::Crate,
         };

@@ -11,8 +11,7 @@ use delay_core::{
 };
 use delay_sim::wire::{Deviation, Schedule};
 use std::{
-    env,
-    io::{self, Write as _},
+    env, io,
     path::{Path, PathBuf},
 };
 
@@ -100,7 +99,7 @@ impl Session<'_> {
             seen,
             report: story.report(&schedule, TRACE_LINES),
         }));
-        io::stdout().write_all(&execution.output)?;
+        execution.print(self.job)?;
         Ok((if execution.passes() { Verdict::Passed } else { Verdict::Failed }, String::new()))
     }
 
