@@ -26,5 +26,5 @@ pub const SOURCES: &[(&str, &str)] = sources! {
     "model/mod.rs" "model/clock.rs" "model/hosts.rs" "model/log.rs" "model/queue.rs" "model/tasks.rs"
     "native/mod.rs" "native/address.rs" "native/atomics.rs" "native/files.rs" "native/frames.rs" "native/hooks.rs" "native/io.rs"
     "native/readiness.rs" "native/repeatable.rs" "native/server.rs" "native/sockets.rs" "native/threads.rs" "native/transfer.rs"
-    "native/turns.rs"
+    "native/turns.rs" "native/heap.rs"
 };

@@ -58,6 +58,8 @@ named! {
         Glue = "glue",
         /// Clones or drops an `Arc`.
         Refcount = "refcount",
+        /// A table of waiting threads, keyed by address. Its operations are no steps: their number depends on the heap.
+        Parking = "parking",
         /// A lock, channel, atomic or socket.
         Primitive = "primitive",
         /// The runtime, below which no caller is to blame.
@@ -142,6 +144,8 @@ named! {
         Deadlock = "deadlock",
         /// It has reached its most steps.
         Cut = "cut",
+        /// With the site of the first one.
+        Panic = "panic",
         /// With the name of the task.
         UnjoinedPanic = "unjoined-panic",
         /// It ended at something that cannot be simulated, in words.
@@ -252,6 +256,8 @@ record! {
         place: u64,
         /// How often to try the place, relative to others.
         weight: u32,
+        /// How many steps of the execution are at the place.
+        steps: u32,
         deviation: Deviation,
     }
 }

@@ -323,9 +323,9 @@ pub(crate) enum RunIgnored {
 #[derive(Debug, Clone, Args)]
 #[command(next_help_heading = "Runner options")]
 pub(crate) struct RunnerArgs {
-    /// How many tests to run at a time, each in a process of its own.
-    #[arg(long, value_name = "N", default_value_t = 1, value_parser = clap::value_parser!(u32).range(1..))]
-    pub(crate) test_threads: u32,
+    /// How many tests to run at a time, each in a process of its own [default: 1; for tokio tests, one for each core].
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
+    pub(crate) test_threads: Option<u32>,
     /// Stop at the first failing test [default].
     #[arg(long, overrides_with = "no_fail_fast")]
     pub(crate) fail_fast: bool,

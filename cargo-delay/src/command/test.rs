@@ -44,7 +44,13 @@ pub(crate) fn test(arguments: &TestArgs, output: &OutputArgs) -> Result<Code, Er
         return without_tests(runner.no_tests, skipped, cargo.tokio);
     }
     let interrupt = Interrupt::listen()?;
-    let threads = runner.test_threads as usize;
+    // A delay test searches on all cores, a tokio test on one.
+    let usual = if tests.iter().all(|test| test.tokio.is_some()) {
+        search.jobs.map_or_else(cores, |jobs| jobs as usize)
+    } else {
+        1
+    };
+    let threads = runner.test_threads.map_or(usual, |threads| threads as usize);
     let plan = Plan {
         tests: &tests,
         request: if runner.reach { Command::Reach } else { Command::Test },
@@ -123,8 +129,11 @@ fn on_failure(runner: &RunnerArgs) -> OnFailure {
 fn overrides(search: &SearchArgs, config: &CargoConfig, tests_at_a_time: usize) -> Overrides {
     let mut overrides = search.overrides();
     if overrides.jobs.is_none() && config.variable(JOBS_ENV).is_none() {
-        let cores = thread::available_parallelism().map_or(1, usize::from);
-        overrides.jobs = u32::try_from((cores / tests_at_a_time.max(1)).max(1)).ok();
+        overrides.jobs = u32::try_from((cores() / tests_at_a_time.max(1)).max(1)).ok();
     }
     overrides
+}
+
+fn cores() -> usize {
+    thread::available_parallelism().map_or(1, usize::from)
 }

@@ -1,11 +1,12 @@
-//! Tells by their symbols whose code the functions of a binary are. This steers the search and shortens reports; no verdict rests on it.
+//! Tells by their symbols whose code the functions of a binary are. This says where delays may go, and what reports show.
 
 use delay_sim::wire::{CODE_BYTES, Code};
 use object::{Object as _, ObjectSymbol as _, SymbolKind};
 use std::{io, ops::Range};
 
 /// Beginnings of paths. The first match counts.
-const CLASSES: [(Code, &str); 4] = [
+const CLASSES: [(Code, &str); 5] = [
+    (Code::Parking, "parking_lot_core::"),
     (
         Code::Runtime,
         "tokio::runtime::runtime:: tokio::runtime::builder:: tokio::runtime::task::raw::poll tokio::runtime::task::raw::shutdown test::",

@@ -71,3 +71,13 @@ async fn short_read() {
     a.write_all(b"ping").await.unwrap();
     assert!(b.read(&mut [0; 4]).await.unwrap() == 4, "half a message");
 }
+
+/// A send that has passed its check may still queue its message after the receiver has emptied the channel.
+#[tokio::test]
+async fn within_a_send() {
+    let ((tx, rx), message) = (tokio::sync::mpsc::unbounded_channel(), Arc::new(()));
+    let receiver = tokio::spawn(async { drop(rx) });
+    tx.send(message.clone()).ok();
+    receiver.await.unwrap();
+    assert!(Arc::strong_count(&message) == 1, "a message outlives its receiver");
+}

@@ -13,6 +13,9 @@ const RESUME: u32 = 8;
 const CRATE: u32 = 4;
 const WITHIN_CALL: u32 = 1;
 
+/// Later operations of one call share a place.
+const WITHIN_CALL_MAX: u64 = 8;
+
 pub(super) struct Entry {
     pub(super) kind: Kind,
     pub(super) step: u32,
@@ -86,16 +89,18 @@ impl Log {
 }
 
 impl Entry {
-    /// Its place and the weight of that, if a deviation here is worth a try.
-    fn place(&self, is_shared: bool, follows_shared: bool) -> Option<(u64, u32)> {
+    /// Its place and the weight of that, if a deviation here is worth a try. `nth` counts the operations of its call from the first shared one.
+    fn place(&self, is_shared: bool, nth: u64) -> Option<(u64, u32)> {
         let Site { callee: _, caller, own } = self.site;
         let (place, weight) = match self.kind {
             Kind::Choice => (mix(caller.into(), self.address as u64), OWN),
             Kind::Resume => (caller.into(), RESUME),
             // Shared or not: the task that it races with may not have got that far in this execution.
             _ if own != 0 && self.is_new_line => (own.into(), OWN),
-            _ if is_shared && !follows_shared => (caller.into(), CRATE),
-            _ if is_shared || own == caller => (caller.into(), WITHIN_CALL),
+            _ if is_shared && nth == 0 => (caller.into(), CRATE),
+            _ if is_shared || self.kind == Kind::Write && (nth > 0 || own == caller) => {
+                (mix(caller.into(), nth), WITHIN_CALL)
+            }
             _ => return None,
         };
         (self.alternatives > 0).then_some((mix(place, weight.into()), weight))
@@ -133,27 +138,36 @@ impl Model {
     /// One random step for each place.
     fn candidates(&self, digest: u64) -> Vec<Reply> {
         let (shared, salt) = (self.log.shared(), mix(digest, self.schedule.seed));
-        let mut follows_shared = vec![false; self.processes.len()];
+        let mut within_call = vec![0; self.processes.len()];
         let mut places = BTreeMap::new();
         for (entry, is_overtakable) in
             self.log.entries.iter().zip(self.log.is_overtakable()).skip(self.log.first_candidate)
         {
             let is_shared = shared.binary_search(&entry.address).is_ok();
-            let follows = &mut follows_shared[entry.process as usize];
-            *follows &= !entry.is_new_call;
-            if let Some(place) = entry.place(is_shared, *follows) {
-                let lot = mix(salt, entry.step.into()) >> if is_overtakable { 0 } else { 2 };
-                let best = places.entry(place).or_insert((lot, entry));
-                *best = std::cmp::max_by_key(*best, (lot, entry), |(lot, _)| *lot);
+            let nth = &mut within_call[entry.process as usize];
+            if entry.is_new_call || entry.kind == Kind::Resume {
+                *nth = 0;
             }
-            *follows |= is_shared;
+            if let Some(place) = entry.place(is_shared, *nth) {
+                // Every other execution prefers a step that another process can overtake.
+                let lot = mix(salt, entry.step.into()) >> if is_overtakable || salt & 1 == 0 { 0 } else { 2 };
+                let (best, steps) = places.entry(place).or_insert(((lot, entry), 0));
+                *best = std::cmp::max_by_key(*best, (lot, entry), |(lot, _)| *lot);
+                *steps += 1;
+            }
+            *nth = WITHIN_CALL_MAX.min(*nth + u64::from(is_shared || *nth > 0));
         }
-        let candidate = |((place, weight), (lot, entry)): (_, (u64, &Entry))| {
+        let candidate = |((place, weight), ((lot, entry), steps)): (_, ((u64, &Entry), _))| {
             // A long delay shows the most.
             let is_long = entry.kind != Kind::Choice && lot & 1 == 0;
             let alternative = if is_long { 1 } else { 1 + (lot >> 1) as u32 % u32::from(entry.alternatives) };
             let process = self.processes[entry.process as usize].name.clone();
-            Reply::Candidate(Candidate { place, weight, deviation: Deviation { process, nth: entry.nth, alternative } })
+            Reply::Candidate(Candidate {
+                place,
+                weight,
+                steps,
+                deviation: Deviation { process, nth: entry.nth, alternative },
+            })
         };
         places.into_iter().map(candidate).collect()
     }

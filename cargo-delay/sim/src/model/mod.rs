@@ -43,6 +43,8 @@ pub(crate) struct Process {
     polled_by: Option<usize>,
     pub(crate) host: usize,
     pub(crate) has_ended: bool,
+    /// What a thread has returned.
+    pub(crate) result: usize,
     has_crashed: bool,
     pub(crate) has_timed_out: bool,
 }
@@ -151,16 +153,15 @@ impl Model {
     fn step(&mut self, kind: Kind, site: Option<Site>, address: usize, alternatives: u8) -> u32 {
         self.steps += 1;
         self.clock.tick();
+        let Some(site) = site else { return 0 };
         let (process, step) = (self.current as u32, self.steps);
         let me = self.me();
         me.steps += 1;
         let (nth, before) = (me.steps, me.site);
         let deviation = me.deviations.iter().find(|(at, _)| *at == nth).map_or(0, |(_, alternative)| *alternative);
-        if let Some(site) = site {
-            me.site = if site.caller == 0 { before } else { site };
-            let (is_new_line, is_new_call) = (site.own != before.own, site.caller != before.caller);
-            self.log.push(Entry { kind, step, process, nth, site, address, alternatives, is_new_line, is_new_call });
-        }
+        me.site = if site.caller == 0 { before } else { site };
+        let (is_new_line, is_new_call) = (site.own != before.own, site.caller != before.caller);
+        self.log.push(Entry { kind, step, process, nth, site, address, alternatives, is_new_line, is_new_call });
         deviation
     }
 
@@ -171,17 +172,19 @@ impl Model {
         let alternatives = if may_stall { 3 } else { self.queue.len().min(2) as u8 };
         let text = match self.step(kind, site, address, alternatives) {
             0 => return self.steps.is_multiple_of(1024) && self.is_preempted(),
-            1 => {
-                self.enqueue(self.current, Turn::Delayed);
-                "is delayed until the others wait"
-            }
+
             2 => {
                 self.enqueue(self.current, Turn::Next);
                 "is delayed for one turn"
             }
-            _ => {
+            3 if may_stall => {
                 self.stalled.push(self.current);
                 "is delayed past the next timer"
+            }
+            // Also a number that was meant for another step, before an edit.
+            _ => {
+                self.enqueue(self.current, Turn::Delayed);
+                "is delayed until the others wait"
             }
         };
         self.log.postpone(self.steps);

@@ -4,15 +4,24 @@
 //! atomics, so this covers std, tokio and any other crate alike. All orderings are treated as `SeqCst`.
 
 use super::{frames, turns::Sim};
-use crate::wire::Kind;
+use crate::wire::{Code, Kind};
 use std::sync::atomic::{AtomicU8, AtomicU16, AtomicU32, AtomicU64, Ordering::SeqCst, fence};
 
-/// `may_be_last`: if this drops an `Arc`, another task may be about to drop the only other one.
+impl Sim {
+    /// `may_be_last`: if this drops an `Arc`, another task may be about to drop the only other one.
+    pub(super) fn access(&mut self, kind: Kind, address: usize, may_be_last: bool) {
+        match frames::walk() {
+            (_, Some(Code::Parking)) => {}
+            (site, purpose) => {
+                self.point(kind, (site.caller != 0 && (purpose.is_none() || may_be_last)).then_some(site), address)
+            }
+        }
+    }
+}
+
 fn before<T>(kind: Kind, atomic: &T, may_be_last: bool) {
     if let Some(mut sim) = Sim::enter() {
-        let (site, is_refcount) = frames::walk();
-        let matters = site.caller != 0 && (!is_refcount || may_be_last);
-        sim.point(kind, matters.then_some(site), std::ptr::from_ref(atomic).addr());
+        sim.access(kind, std::ptr::from_ref(atomic).addr(), may_be_last);
     }
 }
 

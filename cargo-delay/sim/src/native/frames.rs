@@ -43,10 +43,10 @@ pub(super) fn site() -> Site {
     walk().0
 }
 
-/// The same, and whether it only counts references.
-pub(super) fn walk() -> (Site, bool) {
-    let (mut site, mut is_refcount, mut depth) = (Site::default(), false, 0);
-    let Some((start, map)) = MAP.get() else { return (site, false) };
+/// The same, and [`Code::Refcount`] or [`Code::Parking`] if the call is on behalf of one of these.
+pub(super) fn walk() -> (Site, Option<Code>) {
+    let (mut site, mut purpose, mut depth) = (Site::default(), None, 0);
+    let Some((start, map)) = MAP.get() else { return (site, None) };
     let (mut frame, base) = (frame_pointer(), BASE.get());
     while frame < base && frame.is_multiple_of(8) && site.own == 0 {
         // SAFETY: it is aligned, and between this frame and an older one of the same stack. C code without frame pointers
@@ -58,14 +58,15 @@ pub(super) fn walk() -> (Site, bool) {
             let caller = if site.caller == 0 { offset as u32 } else { site.caller };
             match Code::ALL[usize::from(*code)] {
                 Code::Runtime => break,
-                Code::Refcount if depth <= 3 => (is_refcount, site.callee) = (true, offset as u32),
+                Code::Refcount if depth <= 3 => (purpose, site.callee) = (Some(Code::Refcount), offset as u32),
+                Code::Parking if site.caller == 0 => return (site, Some(Code::Parking)),
                 Code::Primitive if site.caller == 0 => site.callee = offset as u32,
                 Code::Crate => site.caller = caller,
                 Code::Own => (site.caller, site.own) = (caller, offset as u32),
-                Code::Glue | Code::Refcount | Code::Primitive => {}
+                Code::Glue | Code::Refcount | Code::Parking | Code::Primitive => {}
             }
         }
         frame = if older > frame { older } else { base };
     }
-    (site, is_refcount)
+    (site, purpose)
 }

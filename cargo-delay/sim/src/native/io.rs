@@ -1,7 +1,7 @@
 //! The many calls that read and write, each led to a file, a socket or a pipe.
 
 use super::{fail, frames, turns::Sim};
-use crate::wire::{Kind, Site};
+use crate::wire::{Fact, Kind, Site};
 use libc::{c_void, iovec, msghdr, sockaddr};
 use std::{mem, slice};
 
@@ -50,7 +50,9 @@ impl Sim {
             _ if fd <= libc::STDERR_FILENO => {
                 if String::from_utf8_lossy(&gather(&message(parts, count))).contains(" panicked at ") {
                     let offset = libc::lseek(fd, 0, libc::SEEK_CUR) as usize;
-                    self.model.note(Kind::Panic, Site { callee: 0, ..frames::site() }, offset, String::new());
+                    let site = Site { callee: 0, ..frames::site() };
+                    self.model.learn(Fact::Panic, &site.caller.to_string());
+                    self.model.note(Kind::Panic, site, offset, String::new());
                 }
                 return libc::writev(fd, parts, count);
             }

@@ -24,6 +24,7 @@ mod address;
 mod atomics;
 mod files;
 mod frames;
+mod heap;
 mod hooks;
 mod io;
 mod readiness;

@@ -42,7 +42,7 @@ pub(super) unsafe fn fill(sim: &mut Sim, buffer: *mut c_void, length: usize) -> 
 
 wrap! {
     fn clock_gettime(sim, clock: i32, time: *mut timespec) -> i32 {
-        sim.point(Kind::Read, Some(super::frames::site()).filter(|site| site.caller != 0), 0);
+        sim.access(Kind::Read, 0, false);
         let now = sim.epoch(clock) + sim.model.clock.now();
         ((*time).tv_sec, (*time).tv_nsec) = ((now / SECOND) as i64, (now % SECOND) as i64);
         0

@@ -48,7 +48,7 @@ unsafe fn serve(map: &OsStr, output: &OsStr) -> io::Result<()> {
     // Threads take turns, so more arenas would only cost page faults.
     libc::mallopt(libc::M_ARENA_MAX, 1);
     libc::setrlimit(libc::RLIMIT_CORE, &mem::zeroed());
-    let mut line = String::with_capacity(1 << 12);
+    let mut line = String::new();
     while requests.read_line(&mut line)? > 0 {
         let mut status = 0;
         match libc::fork() {
@@ -56,10 +56,8 @@ unsafe fn serve(map: &OsStr, output: &OsStr) -> io::Result<()> {
             0 => return begin(&line, output),
             child => libc::waitpid(child, &raw mut status, 0),
         };
-        // A child that was killed may have left half a line. Without allocating: each child gets the same heap.
-        let mut text = io::Cursor::new([0; 32]);
-        writeln!(text, "\n{}", Reply::Exit(status))?;
-        replies.write_all(&text.get_ref()[..text.position() as usize])?;
+        // A child that was killed may have left half a line.
+        replies.write_all(format!("\n{}\n", Reply::Exit(status)).as_bytes())?;
         line.clear();
     }
     libc::_exit(0)

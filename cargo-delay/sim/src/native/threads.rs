@@ -26,7 +26,8 @@ unsafe extern "C" fn end_after(rounds: *mut c_void) {
         let me = sim.model.current;
         sim.model.me().has_ended = true;
         sim.model.wake(usize::MAX, |wait| *wait == Wait::End(me));
-        sim.leave();
+        // It stays here for good. Really ending would free memory while the next thread runs.
+        sim.switch();
     }
 }
 
@@ -36,7 +37,11 @@ extern "C" fn begin(start: *mut c_void) -> *mut c_void {
     Sim::join(gate).resume();
     // SAFETY: the value is only a number.
     unsafe { libc::pthread_setspecific(*LAST_ROUND, ptr::without_provenance(4)) };
-    routine(argument)
+    let result = routine(argument);
+    if let Some(mut sim) = Sim::enter() {
+        sim.model.me().result = result as usize;
+    }
+    result
 }
 
 impl Sim {
@@ -84,10 +89,12 @@ wrap! {
     }
 
     fn pthread_join(sim, id: pthread_t, result: *mut *mut c_void) -> i32 {
-        if let Some(thread) = sim.pthreads.remove(&id).filter(|thread| !sim.model.processes[*thread].has_ended) {
+        let Some(thread) = sim.pthreads.remove(&id) else { return libc::pthread_join(id, result) };
+        if !sim.model.processes[thread].has_ended {
             sim.block(Wait::End(thread), None);
         }
-        libc::pthread_join(id, result)
+        if let Some(result) = result.as_mut() { *result = sim.model.processes[thread].result as *mut c_void; }
+        0
     }
 
     fn pthread_mutex_lock(sim, mutex: *mut pthread_mutex_t) -> i32 {

@@ -144,14 +144,6 @@ impl Sim {
         fail::<i32>(errno);
     }
 
-    /// This thread ends.
-    pub(super) fn leave(mut self) {
-        let next = self.next_gate();
-        drop(self);
-        GATE.set(None);
-        next.open();
-    }
-
     fn next_gate(&mut self) -> &'static Gate {
         let process = self.next_process();
         let State { gates, idle_workers, .. } = &mut **self;

@@ -54,6 +54,10 @@ impl Execution {
         self.facts.contains_key(&fact)
     }
 
+    pub(super) fn ends_like(&self, other: &Self) -> bool {
+        self.outcome == other.outcome && self.facts.get(&Fact::Panic) == other.facts.get(&Fact::Panic)
+    }
+
     pub(super) fn passes(&self) -> bool {
         self.outcome == Outcome::Passed
     }

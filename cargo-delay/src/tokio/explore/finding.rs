@@ -23,7 +23,7 @@ impl Session<'_> {
 
         let execution = self.narrate(&schedule)?;
         if execution.outcome != found.outcome {
-            let difference = self.difference(&schedule)?.unwrap_or_default();
+            let difference = self.difference(&schedule)?;
             let message = format!("uncontrolled nondeterminism: one schedule both passes and fails\n{difference}");
             return Ok((Verdict::Error { kind: ErrorKind::Nondeterministic, message }, String::new()));
         }
@@ -50,7 +50,7 @@ impl Session<'_> {
         let plain =
             Schedule { settings: Settings { explorer: Explorer::Rr, ..schedule.settings.clone() }, ..schedule.clone() };
         for smaller in [plain].into_iter().chain((0..schedule.deviations.len()).map(without)) {
-            if smaller != schedule && !self.is_interrupted() && self.execute(&smaller)?.outcome == found.outcome {
+            if smaller != schedule && !self.is_interrupted() && self.execute(&smaller)?.ends_like(found) {
                 return self.minimise(smaller, found);
             }
         }
@@ -66,8 +66,7 @@ impl Session<'_> {
         }
         let asked = self.budget;
         (self.budget.explorer, self.budget.max_delays) = (Some(Explorer::Rr), cost - 1);
-        let searched =
-            self.search(&schedule.settings, Some(SIMPLER_SAMPLES), 4, |other| other.outcome == found.outcome);
+        let searched = self.search(&schedule.settings, Some(SIMPLER_SAMPLES), 4, |other| other.ends_like(found));
         self.budget = asked;
         let Some((simpler, _)) = searched?.found else { return Ok(schedule) };
         self.simplify(simpler, found)
@@ -100,20 +99,23 @@ impl Session<'_> {
         Ok(Story::of(self.job, &self.narrate(schedule)?)?.title())
     }
 
-    /// Where executions of one schedule part, if a few of them do.
-    pub(super) fn difference(&mut self, schedule: &Schedule) -> io::Result<Option<String>> {
-        let first = self.narrate(schedule)?.events;
-        for _ in 0..4 {
+    /// Says that executions of `schedule` differ, and where if a few more of them show it.
+    pub(super) fn difference(&mut self, schedule: &Schedule) -> io::Result<String> {
+        let (first, mut lines) =
+            (self.narrate(schedule)?.events, vec!["one schedule ran in two ways, so traces may not replay".to_owned()]);
+        for _ in 0..8 {
             let other = self.narrate(schedule)?.events;
             if let Some((a, b)) = first.iter().zip(&other).find(|(a, b)| (a.step, a.site) != (b.step, b.site)) {
                 let names = Names::of(self.job)?;
-                let [a, b] = [a, b].map(|event| format!("{} at {}", event.process, names.place(event.site)));
-                return Ok(Some(format!(
-                    "one schedule ran in two ways, so traces may not replay: once {a}, once {b}. Just before, the test may have \
-                     read a file that it changes, its process id or the processor's own clock"
-                )));
+                lines.extend(
+                    [a, b].map(|event| {
+                        format!("  step {}: {} at {}", event.step, event.process, names.place(event.site))
+                    }),
+                );
+                break;
             }
         }
-        Ok(None)
+        lines.push("  does the test read files that it changes, its process id, or `rdtsc`?".to_owned());
+        Ok(lines.join("\n"))
     }
 }

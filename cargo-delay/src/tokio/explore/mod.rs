@@ -63,6 +63,8 @@ struct Session<'a> {
     progress: Progress,
     /// Of the first execution that passed.
     usual: Option<Totals>,
+    /// Whether each schedule that ran twice did the same.
+    repeats: bool,
 }
 
 pub(super) fn run(job: &str) -> io::Result<ExitCode> {
@@ -90,8 +92,17 @@ fn serve(job: &Job, emitter: &Emitter, started: Instant) -> io::Result<(Ended, P
     let request = PathBuf::from(env::var_os(REQUEST_ENV).unwrap_or_default());
     let Request { command, overrides, version: _ } = Request::load(&request).map_err(io::Error::other)?;
     let (budget, server) = (Budget::new(&overrides)?, Server::start(job, &request.with_file_name(""))?);
-    let mut session =
-        Session { job, emitter, server, budget, request, started, progress: Progress::default(), usual: None };
+    let mut session = Session {
+        job,
+        emitter,
+        server,
+        budget,
+        request,
+        started,
+        progress: Progress::default(),
+        usual: None,
+        repeats: true,
+    };
     let ended = match command {
         Command::Replay { trace } => session.replay(trace.as_ref()),
         Command::Follow { trace, to } => session.follow(trace.as_ref(), to.as_ref()),

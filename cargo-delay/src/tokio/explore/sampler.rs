@@ -16,8 +16,9 @@ const STRATA: [u32; 8] = [1, 1, 0, 1, 2, 1, 2, 3];
 /// Seeds to try even if nothing races: `select!` and random numbers depend on them.
 const SEEDS_MIN: u64 = 64;
 
-/// How many samples a default search takes for each place.
-const SAMPLES_PER_PLACE: u64 = 40;
+/// How many samples a default search takes for each unit of weight, and for each step that can be delayed.
+const SAMPLES_PER_WEIGHT: u32 = 3;
+const SAMPLES_PER_STEP: u32 = 8;
 
 /// Untried schedules that are kept for a place and a number of delays.
 const WAITING_MAX: usize = 8;
@@ -30,10 +31,11 @@ struct Place {
 }
 
 impl Place {
-    fn new(weight: u32) -> Self {
-        let stride = 64 / weight;
-        // Even the lightest place has its first try before the heaviest has its third.
-        Self { turn: stride.ilog2() + 2, stride, waiting: Vec::new() }
+    fn new(weight: u32, steps: u32) -> Self {
+        // A place in a loop has more schedules to offer.
+        let stride = 1024 / (weight * (steps.ilog2() + 2));
+        // Even the lightest place has its first try before the heaviest has had many.
+        Self { turn: 64 / weight, stride, waiting: Vec::new() }
     }
 }
 
@@ -46,7 +48,8 @@ pub(super) struct Sampler {
     strata: BTreeMap<u32, BTreeMap<u64, Place>>,
     seen: HashSet<Schedule>,
     seeds: u64,
-    /// The places of the default schedule.
+    quota: u64,
+    /// The places of the default schedule, but for those within a call.
     first: Vec<u64>,
     pub(super) samples: u64,
     pub(super) most_delays: usize,
@@ -65,6 +68,7 @@ impl Sampler {
             strata,
             seen,
             seeds: 0,
+            quota: SEEDS_MIN,
             first: Vec::new(),
             samples: 0,
             most_delays: 0,
@@ -76,6 +80,9 @@ impl Sampler {
     /// A schedule that has not run yet. The first is the default one.
     pub(super) fn next(&mut self) -> Schedule {
         let delays = match STRATA[self.samples as usize % STRATA.len()] {
+            // A large program gets few samples, and a new seed changes more than a delay.
+            _ if self.seeds < SEEDS_MIN && self.samples.is_multiple_of(2) => 0,
+            _ if self.seeds < SEEDS_MIN => 1,
             3 => 3 + self.draw(0) as u32 % (self.strata.len() as u32).saturating_sub(2).max(1),
             delays => delays,
         };
@@ -115,14 +122,15 @@ impl Sampler {
     /// Takes what the execution of `schedule` offers.
     pub(super) fn learn(&mut self, schedule: &Schedule, candidates: Vec<Candidate>) {
         let (base, delays) = (Rc::new(schedule.clone()), schedule.deviations.len() as u32 + 1);
-        for Candidate { place: key, weight, deviation } in candidates {
-            if delays <= self.max_delays.max(1) {
-                self.places.insert(key);
+        for Candidate { place: key, weight, steps, deviation } in candidates {
+            if delays <= self.max_delays.max(1) && self.places.insert(key) {
+                self.quota += u64::from(SAMPLES_PER_WEIGHT * weight + SAMPLES_PER_STEP * steps);
             }
             if delays <= self.max_delays {
-                self.first.extend((self.samples == 1).then_some(key));
+                self.first.extend((self.samples == 1 && weight > 1).then_some(key));
                 let lot = self.draw(key) as usize;
-                let place = self.strata.entry(delays).or_default().entry(key).or_insert_with(|| Place::new(weight));
+                let place =
+                    self.strata.entry(delays).or_default().entry(key).or_insert_with(|| Place::new(weight, steps));
                 if place.waiting.len() == WAITING_MAX {
                     place.waiting.swap_remove(lot % WAITING_MAX);
                 }
@@ -137,6 +145,6 @@ impl Sampler {
     }
 
     pub(super) fn has_enough(&self) -> bool {
-        self.samples >= SEEDS_MIN + SAMPLES_PER_PLACE * self.places.len() as u64 && self.has_tried_all()
+        self.samples >= self.quota && self.has_tried_all()
     }
 }

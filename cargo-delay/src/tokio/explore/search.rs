@@ -15,6 +15,9 @@ use std::{collections::BTreeSet, io, time::Instant};
 /// Schedules to try before a test is taken to fail under all of them.
 const TRIAGE_SAMPLES: u64 = 100;
 
+/// One in this many schedules is run twice.
+const AUDIT_EVERY: u64 = 64;
+
 /// What a search has come to.
 pub(super) struct Searched {
     pub(super) sampler: Sampler,
@@ -44,18 +47,12 @@ impl Session<'_> {
         if let Some(ended) = self.replay_pins()? {
             return Ok(ended);
         }
-        let second = self.execute(&default)?;
-        if second.failure().is_some() {
+        if self.execute(&default)?.failure().is_some() {
             return Ok(
                 self.inconclusive("not explored: it passes once and fails when run again; does it leave files behind?")
             );
         }
-        // The first execution may have created files that later ones find.
-        if second.totals != first.totals
-            && let Some(text) = self.difference(&default)?
-        {
-            self.emitter.send(Event::Warning { text });
-        }
+
         let searched = self.search(settings, self.budget.samples, 1, |execution| execution.failure().is_some())?;
         match &searched.found {
             Some((schedule, execution)) => {
@@ -82,6 +79,9 @@ impl Session<'_> {
             if is_wanted(&execution) {
                 return Ok(Searched { sampler, found: Some((schedule, execution)), unknown });
             }
+            if sampler.samples % AUDIT_EVERY == 1 {
+                self.audit(&schedule, &execution)?;
+            }
             if let Outcome::Unknown(why) = execution.outcome {
                 unknown.insert(why);
             }
@@ -91,6 +91,16 @@ impl Session<'_> {
                 return Ok(Searched { sampler, found: None, unknown });
             }
         }
+    }
+
+    /// Warns, once, if a schedule does not do the same again.
+    fn audit(&mut self, schedule: &Schedule, execution: &Execution) -> io::Result<()> {
+        if self.repeats && execution.passes() && self.execute(schedule)?.totals != execution.totals {
+            self.repeats = false;
+            let text = self.difference(schedule)?;
+            self.emitter.send(Event::Warning { text });
+        }
+        Ok(())
     }
 
     /// The default schedule does not pass. That is the test's fault only if another passes, or it also fails outside the simulator.
@@ -155,7 +165,7 @@ impl Session<'_> {
             (first.has(Fact::IsTooLong), "only the first million operations of an execution had delays"),
             (
                 !sampler.has_tried_all(),
-                "inconclusive: the search ended before each place had a first delay (see --budget)",
+                "inconclusive: the search ended before each call that races had a delay (see --budget)",
             ),
         ];
         lines.extend(remarks.into_iter().filter(|(applies, _)| *applies).map(|(_, remark)| remark.to_owned()));

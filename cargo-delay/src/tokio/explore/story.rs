@@ -92,7 +92,13 @@ impl<'a> Story<'a> {
             _ => "",
         };
         let events = &execution.events[..];
-        let panic = events.iter().rposition(|event| event.kind == Kind::Panic && event.process == culprit);
+        let last_panic = |of: &str| {
+            events.iter().rposition(|event| event.kind == Kind::Panic && (of.is_empty() || event.process == of))
+        };
+        // `resume_unwind` passes a task's panic on without a word.
+        let is_passed_on = culprit == MAIN && returned(&execution.output).is_none();
+        let panic =
+            last_panic(culprit).or_else(|| last_panic("").filter(|_| is_passed_on)).filter(|_| !culprit.is_empty());
         let mut lines = lines(&events[..panic.map_or(events.len(), |at| at + 1)]);
         if execution.has(Fact::Cut) {
             // What never ends repeats itself.
@@ -139,10 +145,7 @@ impl<'a> Story<'a> {
             (Outcome::Failed(Failure::Signal(signal)), _) => vec![format!("the test is killed by signal {signal}")],
             (Outcome::Failed(Failure::UnjoinedPanic), _) => vec!["a task panics".to_owned()],
             (Outcome::Failed(Failure::Test), _) => {
-                let output = String::from_utf8_lossy(output);
-                let why =
-                    output.lines().rfind(|line| line.starts_with("Error: ") || line.starts_with("note: test did not"));
-                vec![format!("the test fails: {}", why.unwrap_or("see its output"))]
+                vec![format!("the test fails: {}", returned(output).as_deref().unwrap_or("see its output"))]
             }
         }
     }
@@ -241,12 +244,22 @@ impl<'a> Story<'a> {
     }
 }
 
+/// What libtest says of a test that has failed without a panic.
+fn returned(output: &[u8]) -> Option<String> {
+    let is_reason = |line: &&str| line.starts_with("Error: ") || line.starts_with("note: test did not");
+    String::from_utf8_lossy(output).lines().rfind(is_reason).map(str::to_owned)
+}
+
 /// One line for each call in the user's code, each race, and each turn of a task that runs only other crates.
 fn lines(events: &[Event]) -> Vec<(Weight, &Event)> {
     let delays: Vec<&Event> =
         events.iter().filter(|event| event.kind == Kind::Deviation && event.text.starts_with("is delayed")).collect();
     let is_near = |event: &&Event| {
-        delays.iter().any(|delay| delay.process == event.process && delay.nth.abs_diff(event.nth) <= NEAR)
+        delays.iter().any(|delay| {
+            delay.process == event.process
+                && delay.nth.abs_diff(event.nth) <= NEAR
+                && (delay.site.own == 0 || event.site.own != 0)
+        })
     };
     let contested: BTreeSet<usize> =
         events.iter().filter(is_near).map(|event| event.address).filter(|address| *address > SOCKETS).collect();
