@@ -460,7 +460,9 @@ fn nothing_is_left_over() {
 #[test]
 fn every_published_crate_has_the_licences() {
     // Copies, because a checkout on Windows turns a symbolic link into a file that holds its target's name.
-    for package in ["cargo-delay", "delay-core", "delay-explorers", "delay-macros"] {
+    for package in
+        ["cargo-delay", "cargo-delay/sim", "cargo-delay/tokio", "delay-core", "delay-explorers", "delay-macros"]
+    {
         for licence in ["LICENSE-APACHE", "LICENSE-MIT"] {
             assert!(read(&format!("{package}/{licence}")) == read(licence), "copy {licence} to {package}/");
         }

@@ -20,4 +20,6 @@ mod screen;
 mod shards;
 mod show;
 mod stop;
+#[cfg(all(target_os = "linux", target_env = "gnu"))]
+mod tokio;
 mod verdicts;

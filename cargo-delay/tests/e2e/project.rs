@@ -34,19 +34,27 @@ impl Project {
 
     /// A package that depends on something else too, by lines of its manifest.
     pub(crate) fn depending(name: &str, library: &str, dependencies: &str) -> Self {
+        Self::without_delay(
+            name,
+            library,
+            &format!("delay-test = {{ path = '{}' }}\n{dependencies}", WORKSPACE.display()),
+        )
+    }
+
+    /// A package that depends on these alone.
+    pub(crate) fn without_delay(name: &str, library: &str, dependencies: &str) -> Self {
         let directory = Path::new(env!("CARGO_TARGET_TMPDIR")).join("e2e-packages").join(name);
         fs::create_dir_all(&directory).unwrap();
         let project = Self { directory: directory.canonicalize().unwrap() };
         if !project.pins().is_empty() {
             fs::remove_dir_all(project.path("delay-snapshots")).unwrap();
         }
-        let facade = WORKSPACE.display();
-        // Debug information and incremental files would only cost time here.
+
+        // Debug information, incremental files and an optimised engine would cost more time than they save here.
         let manifest = format!(
             "[package]\nname = \"{name}\"\nversion = \"0.1.0\"\nedition = \"2024\"\n\n[workspace]\n\n\
-             [dependencies]\ndelay-test = {{ path = '{facade}' }}\n{dependencies}\n\
-             [profile.dev]\ndebug = 0\nincremental = false\n\n\
-             [profile.dev.package.delay-core]\nopt-level = 3\n[profile.dev.package.delay-explorers]\nopt-level = 3\n"
+             [dependencies]\n{dependencies}\n\
+             [profile.dev]\ndebug = 0\nincremental = false\n"
         );
         project.write("Cargo.toml", &manifest);
         project.write("src/lib.rs", library);

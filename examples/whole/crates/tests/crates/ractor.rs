@@ -43,17 +43,16 @@ async fn a_new_child_does_not_outlive_its_supervisor() {
     }
 }
 
+#[tokio::test]
+async fn a_call_to_a_stopping_actor_returns() {
+    let actor = echo().await;
+    let caller = actor.clone();
+    let call = async move { drop(caller.call(|reply| reply, None).await) };
+    race(call, async move { actor.stop(None) }).await;
+}
+
 mod bugs {
     use super::*;
-
-    /// A message can enter the mailbox after its last flush, and then keeps the reply port open.
-    #[tokio::test]
-    async fn a_call_to_a_stopping_actor_returns() {
-        let actor = echo().await;
-        let caller = actor.clone();
-        let call = async move { drop(caller.call(|reply| reply, None).await) };
-        race(call, async move { actor.stop(None) }).await;
-    }
 
     /// An actor that is drained before its task first runs fails with `ActorAlreadyStarted`.
     #[tokio::test]
