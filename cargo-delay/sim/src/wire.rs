@@ -20,6 +20,9 @@ pub const MAIN: &str = "main";
 pub const FILES: usize = 1;
 pub const SOCKETS: usize = 2;
 
+/// The weight of a place inside one call of a lock or channel. A search can pass without having tried these.
+pub const WITHIN_CALL: u32 = 1;
+
 /// Defines an enum whose variants have names in text.
 macro_rules! named {
     ($(#[$doc:meta])* $name:ident { $($(#[$meaning:meta])* $variant:ident = $word:literal,)* }) => {
@@ -51,24 +54,29 @@ macro_rules! named {
     };
 }
 
-named! {
-    /// Whose code a function is.
-    Code {
-        /// Only passes calls on.
-        Glue = "glue",
-        /// Clones or drops an `Arc`.
-        Refcount = "refcount",
-        /// A table of waiting threads, keyed by address. Its operations are no steps: their number depends on the heap.
-        Parking = "parking",
-        /// A lock, channel, atomic or socket.
-        Primitive = "primitive",
-        /// The runtime, below which no caller is to blame.
-        Runtime = "runtime",
-        /// A dependency.
-        Crate = "crate",
-        /// The user's workspace.
-        Own = "own",
-    }
+/// Whose code a function is. Of a type and a trait, the later variant wins.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub enum Code {
+    /// Only passes calls on.
+    Glue,
+    /// Clones or drops an `Arc`.
+    Refcount,
+    /// A table of waiting threads, keyed by address. Its operations are no steps: their number depends on the heap.
+    Parking,
+    /// A lock, channel, atomic or socket.
+    Primitive,
+    /// The runtime, below which no caller is to blame.
+    Runtime,
+    /// A dependency.
+    Crate,
+    /// The user's workspace.
+    Own,
+}
+
+impl Code {
+    /// All variants, in order.
+    pub const ALL: [Self; 7] =
+        [Self::Glue, Self::Refcount, Self::Parking, Self::Primitive, Self::Runtime, Self::Crate, Self::Own];
 }
 
 named! {
@@ -135,6 +143,11 @@ named! {
     /// What an execution has shown about itself.
     Fact {
         HasRuntime = "has-runtime",
+        HasNodes = "has-nodes",
+        /// A read or write was cut short.
+        HasShortIo = "has-short-io",
+        /// A timer was set when it ended.
+        HasTimer = "has-timer",
         /// A `current_thread` test ran on the multi-threaded runtime.
         IsConverted = "is-converted",
         /// The test has asked that its set-up is not explored.

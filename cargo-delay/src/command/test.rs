@@ -33,7 +33,9 @@ pub(crate) fn test(arguments: &TestArgs, output: &OutputArgs) -> Result<Code, Er
     let workspace = Workspace::load(cargo)?;
     let shard = shard(search, &workspace.config)?;
     let mut export = Export::new(export, workspace.root().as_std_path())?;
-    TokioArgs::check(arguments, workspace.tokio_words(cargo).is_some())?;
+    if cargo.tokio {
+        TokioArgs::check(arguments, true)?;
+    }
     let mut built = find_tests(&workspace, cargo, output)?;
     tokio.apply(&mut built);
     let unused_pins = unused_pins::all(&workspace, cargo, &built);
@@ -43,6 +45,7 @@ pub(crate) fn test(arguments: &TestArgs, output: &OutputArgs) -> Result<Code, Er
         export.finish(&tests, &Summary { skipped, ..Summary::default() })?;
         return without_tests(runner.no_tests, skipped, cargo.tokio);
     }
+    TokioArgs::check(arguments, tests.iter().any(|test| test.tokio.is_some()))?;
     let interrupt = Interrupt::listen()?;
     // A delay test searches on all cores, a tokio test on one.
     let usual = if tests.iter().all(|test| test.tokio.is_some()) {
@@ -106,7 +109,9 @@ fn shard(search: &SearchArgs, config: &CargoConfig) -> Result<Option<Shard>, Err
 fn without_tests(action: NoTests, skipped: usize, is_tokio: bool) -> Result<Code, Error> {
     let text = match skipped {
         0 if is_tokio => "no tests to run: the selected packages have none".to_owned(),
-0 => "no delay tests to run: is `delay-test` a (dev-)dependency of the selected packages?\n(--tokio explores ordinary tokio tests)".to_owned(),
+        0 => "no delay tests to run: is `delay-test` a (dev-)dependency of the selected packages?\n\
+              (--tokio explores ordinary tokio tests)"
+            .to_owned(),
         skipped => format!("no delay tests to run: the filter leaves out all {skipped}"),
     };
     match action {

@@ -51,8 +51,11 @@ fn tests_of(binary: &Arc<TestBinary>, workspace: &Workspace) -> Result<Vec<Test>
             map: map.clone(),
             root: workspace.root().to_string(),
             traces: workspace.trace_directory(&package),
-            name: [package.clone(), krate.clone(), path.clone()],
-            place: (file.clone(), line),
+            package: package.clone(),
+            krate: krate.clone(),
+            path: path.clone(),
+            file: file.clone(),
+            line,
             settings: TokioArgs::default().settings().to_string(),
         };
         let record = TestRecord { package, krate, path, file, line, config: String::new(), kind: Kind::Test };

@@ -1,7 +1,7 @@
 //! What happened in an execution, and what the search is told of it.
 
 use super::Model;
-use crate::wire::{Candidate, Deviation, Event, Fact, Kind, Reply, Site, Totals, mix};
+use crate::wire::{Candidate, Deviation, Event, Fact, Kind, Reply, Site, Totals, WITHIN_CALL, mix};
 use std::collections::BTreeMap;
 
 /// Later operations are not kept.
@@ -11,7 +11,6 @@ const ENTRIES_MAX: usize = 1 << 20;
 const OWN: u32 = 16;
 const RESUME: u32 = 8;
 const CRATE: u32 = 4;
-const WITHIN_CALL: u32 = 1;
 
 /// Later operations of one call share a place.
 const WITHIN_CALL_MAX: u64 = 8;
@@ -123,6 +122,9 @@ impl Model {
     /// The answer to the request, once the execution is over.
     pub(crate) fn replies(&mut self) -> Vec<Reply> {
         self.judge_panics();
+        if self.next_deadline().is_some() {
+            self.learn(Fact::HasTimer, "");
+        }
         if self.log.entries.len() >= ENTRIES_MAX {
             self.learn(Fact::IsTooLong, "");
         }

@@ -14,7 +14,7 @@ use hosts::Hosts;
 use log::{Entry, Log};
 use queue::{Queue, Turn};
 use std::collections::BTreeMap;
-use tasks::{Job, Tasks};
+use tasks::{Poll, Tasks};
 
 /// After this many yields in a row a process is taken to spin.
 const YIELDS_MAX: u32 = 32;
@@ -38,7 +38,7 @@ pub(crate) struct Process {
     draws: u64,
     children: u32,
     /// The next poll of a task.
-    job: Option<Job>,
+    job: Option<Poll>,
     /// The runtime of a task that is in the middle of a poll.
     polled_by: Option<usize>,
     pub(crate) host: usize,

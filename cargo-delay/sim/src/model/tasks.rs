@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 
 /// One poll of a task.
 #[derive(Clone, Copy)]
-pub(crate) struct Job {
+pub(crate) struct Poll {
     pub(crate) runtime: usize,
     /// Takes `data`, and whether to poll the task or only let go of it.
     pub(crate) run: unsafe extern "C" fn(usize, bool),
@@ -28,7 +28,7 @@ pub(crate) struct Tasks {
 
 impl Model {
     /// tokio wants to poll the task `id`.
-    pub(crate) fn schedule(&mut self, id: u64, job: Job, site: impl FnOnce() -> Site) {
+    pub(crate) fn schedule(&mut self, id: u64, job: Poll, site: impl FnOnce() -> Site) {
         let task = self.tasks.processes.get(&id).copied().unwrap_or_else(|| {
             let name = self.next_child();
             let task = self.add(name, site());
@@ -58,7 +58,7 @@ impl Model {
     }
 
     /// Returns the job of the running task, and whether its runtime still polls.
-    pub(crate) fn begin_poll(&mut self) -> Option<(Job, bool)> {
+    pub(crate) fn begin_poll(&mut self) -> Option<(Poll, bool)> {
         let job = self.me().job.take()?;
         self.me().polled_by = Some(job.runtime);
         Some((job, !self.tasks.closed.contains(&job.runtime)))

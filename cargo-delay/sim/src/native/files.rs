@@ -72,7 +72,11 @@ wrap! {
             return super::fail(libc::ENOENT);
         }
         sim.before_file_change();
-        libc::open64(path, flags, mode)
+        let fd = libc::open64(path, flags, mode);
+        if fd >= 0 && flags & libc::O_TRUNC != 0 {
+            sim.files.0.retain(|file| file.inode != io::status(fd).st_ino);
+        }
+        fd
     }
 
     fn statx(sim, directory: i32, path: *const c_char, flags: i32, mask: u32, status: *mut libc::statx) -> i32 {

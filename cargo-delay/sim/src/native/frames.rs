@@ -7,8 +7,8 @@ use std::{arch::asm, cell::Cell, ffi::c_void, ptr, sync::OnceLock};
 static MAP: OnceLock<(usize, Vec<u8>)> = OnceLock::new();
 
 thread_local! {
-    /// The frames of the program lie below this address.
-    static BASE: Cell<usize> = const { Cell::new(0) };
+    /// The addresses of this thread's stack.
+    static STACK: Cell<(usize, usize)> = const { Cell::new((0, 0)) };
 }
 
 pub(super) fn set_map(map: Vec<u8>) {
@@ -34,8 +34,17 @@ fn frame_pointer() -> usize {
     frame
 }
 
-pub(super) fn mark_base() {
-    BASE.set(frame_pointer());
+pub(super) fn find_stack() {
+    let (mut start, mut bytes) = (ptr::null_mut(), 0);
+    // SAFETY: the attributes are used only if they were initialised.
+    unsafe {
+        let mut attributes = std::mem::zeroed();
+        if libc::pthread_getattr_np(libc::pthread_self(), &raw mut attributes) == 0 {
+            libc::pthread_attr_getstack(&raw const attributes, &raw mut start, &raw mut bytes);
+            libc::pthread_attr_destroy(&raw mut attributes);
+        }
+    }
+    STACK.set((start.addr(), start.addr() + bytes.saturating_sub(size_of::<[usize; 2]>())));
 }
 
 /// The site of the present call.
@@ -47,9 +56,9 @@ pub(super) fn site() -> Site {
 pub(super) fn walk() -> (Site, Option<Code>) {
     let (mut site, mut purpose, mut depth) = (Site::default(), None, 0);
     let Some((start, map)) = MAP.get() else { return (site, None) };
-    let (mut frame, base) = (frame_pointer(), BASE.get());
-    while frame < base && frame.is_multiple_of(8) && site.own == 0 {
-        // SAFETY: it is aligned, and between this frame and an older one of the same stack. C code without frame pointers
+    let (mut frame, (top, base)) = (frame_pointer(), STACK.get());
+    while (top..base).contains(&frame) && frame.is_multiple_of(8) && site.own == 0 {
+        // SAFETY: it is aligned, and in the used part of this thread's stack. C code without frame pointers
         // leaves other numbers in the chain; these end the walk or give a wrong site.
         let [older, address] = unsafe { ptr::with_exposed_provenance::<[usize; 2]>(frame).read_volatile() };
         let offset = address.wrapping_sub(start + 1);

@@ -2,7 +2,7 @@
 
 use super::{frames, turns::Sim};
 use crate::{
-    model::{BODY, Wait, tasks::Job},
+    model::{BODY, Wait, tasks::Poll},
     wire::{Fact, Kind, Switch, parse_fault},
 };
 use std::{slice, str};
@@ -10,7 +10,7 @@ use std::{slice, str};
 #[unsafe(no_mangle)]
 extern "C" fn delay_sim_schedule(runtime: usize, task: u64, run: unsafe extern "C" fn(usize, bool), data: usize) {
     if let Some(mut sim) = Sim::enter() {
-        sim.model.schedule(task, Job { runtime, run, data }, frames::site);
+        sim.model.schedule(task, Poll { runtime, run, data }, frames::site);
     }
 }
 
@@ -82,7 +82,10 @@ impl Sim {
                 model.log.explore_from_here();
             }
             ("settle", _) => return self.block(Wait::Idle, None),
-            ("add node", None) => model.hosts.nodes.push(text.to_owned()),
+            ("add node", None) => {
+                model.learn(Fact::HasNodes, "");
+                model.hosts.nodes.push(text.to_owned());
+            }
             ("enter node", Some(host)) => model.me().host = host,
             ("await crash", Some(host)) => return self.block(Wait::Crash(host), None),
             ("crash", Some(host)) => {

@@ -4,7 +4,7 @@
 //! operation it replaces. Each reads and writes only what that contract allows, or hands its arguments on. Other calls of libc get
 //! pointers to locals. What goes beyond this has a comment of its own.
 //!
-//! This library has its own copy of std, which is neither instrumented nor wrapped, so it never calls itself.
+//! This library has its own copy of std, which is neither instrumented nor wrapped, so it never re-enters its wrappers.
 
 #![expect(unsafe_code, unsafe_op_in_unsafe_fn, reason = "see above")]
 #![expect(clippy::cast_sign_loss, clippy::cast_possible_wrap, reason = "libc mixes signed and unsigned sizes")]
@@ -39,9 +39,13 @@ fn errno() -> i32 {
     std::io::Error::last_os_error().raw_os_error().unwrap_or(0)
 }
 
-/// Fails as a function of libc does.
-fn fail<T: From<i8>>(errno: i32) -> T {
+fn set_errno(errno: i32) {
     // SAFETY: errno is this thread's.
     unsafe { *libc::__errno_location() = errno };
+}
+
+/// Fails as a function of libc does.
+fn fail<T: From<i8>>(errno: i32) -> T {
+    set_errno(errno);
     T::from(-1)
 }

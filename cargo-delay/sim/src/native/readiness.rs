@@ -1,6 +1,6 @@
 //! Waiting for file descriptors. The kernel says what is ready; only the waiting is simulated.
 
-use super::{errno, fail, turns::Sim};
+use super::{errno, set_errno, turns::Sim};
 use crate::model::Wait;
 use libc::{epoll_event, pollfd};
 use std::{mem, slice};
@@ -21,7 +21,7 @@ impl Sim {
         self.net.flush(now);
         let woken =
             self.model.wake(usize::MAX, |wait| matches!(wait, Wait::Io(fds) if fds.iter().copied().any(is_ready)));
-        fail::<i32>(errno);
+        set_errno(errno);
         woken > 0
     }
 

@@ -5,7 +5,7 @@
 use super::{frames, turns::Sim};
 use crate::{
     model::Model,
-    wire::{MAP_ENV, OUTPUT_ENV, Reply, Schedule},
+    wire::{Fact, MAP_ENV, OUTPUT_ENV, Reply, Schedule},
 };
 use std::{
     env,
@@ -82,6 +82,14 @@ unsafe fn begin(request: &str, output: &OsStr) -> io::Result<()> {
     let mut processors = mem::zeroed();
     libc::CPU_SET(libc::sched_getcpu().max(0) as usize, &mut processors);
     libc::sched_setaffinity(0, size_of_val(&processors), &raw const processors);
+    // This is the simulator's own std. It panics when it runs out of threads or descriptors, which is not the test's fault.
+    std::panic::set_hook(Box::new(|panic| {
+        let why = format!(
+            "the simulator has failed: {}",
+            panic.payload().downcast_ref::<String>().map_or("a bug in delay", String::as_str)
+        );
+        let _ = REPLIES.get().map(|mut replies| writeln!(replies, "\n{}", Reply::Fact(Fact::Unsupported, why)));
+    }));
     libc::atexit(at_exit);
     libc::signal(libc::SIGABRT, at_abort as *const () as usize);
     Sim::start(Model::new(schedule, limits));

@@ -7,7 +7,7 @@ use super::{
     address::{self, Endpoint, Name},
     errno, fail, frames, io,
     readiness::is_blocking,
-    transfer::{Cargo, Outbox},
+    transfer::{Outbox, Pending},
     turns::Sim,
 };
 use crate::{
@@ -155,7 +155,7 @@ impl Sim {
         while full.set_nonblocking(true).and_then(|()| full.write(&[0; 1 << 13])).is_ok() {}
         libc::dup2(full.as_raw_fd(), socket.fd);
         self.net.add(Socket { error: libc::ETIMEDOUT, ..socket });
-        self.net.hold(peer.as_raw_fd(), socket.local.host, deadline, Cargo::Shutdown(libc::SHUT_RDWR));
+        self.net.hold(peer.as_raw_fd(), socket.local.host, deadline, Pending::Shutdown(libc::SHUT_RDWR));
         fail(libc::EINPROGRESS)
     }
 
@@ -235,7 +235,7 @@ wrap! {
         if let Some(socket) = sim.net.socket(fd).filter(|socket| socket.peer.is_some() && how != libc::SHUT_RD) {
             socket.is_broken = true;
             let host = socket.local.host;
-            sim.net.hold(fd, host, 0, Cargo::Shutdown(how));
+            sim.net.hold(fd, host, 0, Pending::Shutdown(how));
             return sim.delivered(0);
         }
         sim.delivered(libc::shutdown(fd, how))

@@ -7,7 +7,7 @@ use super::{
     sockets::{Net, Socket},
     turns::Sim,
 };
-use crate::wire::{Fault, Site, Switch};
+use crate::wire::{Fact, Fault, Site, Switch};
 use libc::{iovec, msghdr};
 use std::{
     collections::VecDeque,
@@ -20,7 +20,7 @@ const HELD_BYTES_MAX: usize = 2 << 20;
 const DATAGRAM_BYTES_MAX: usize = 65_507;
 const AT_ONCE: i32 = libc::MSG_DONTWAIT | libc::MSG_NOSIGNAL;
 
-pub(super) enum Cargo {
+pub(super) enum Pending {
     Bytes(Vec<u8>),
     Datagram(Vec<u8>, Endpoint),
     Shutdown(i32),
@@ -35,11 +35,11 @@ pub(super) struct Outbox {
     copy: OwnedFd,
     /// The virtual time before which nothing is sent.
     release: u64,
-    cargo: VecDeque<Cargo>,
+    pending: VecDeque<Pending>,
     bytes: usize,
 }
 
-impl Cargo {
+impl Pending {
     /// Hands the kernel what it takes. Returns whether something is left for later.
     unsafe fn send(&mut self, fd: i32, held_bytes: &mut usize) -> bool {
         match self {
@@ -71,7 +71,7 @@ impl Net {
         self.outboxes.iter_mut().find(|outbox| outbox.inode == io::status(fd).st_ino)
     }
 
-    pub(super) unsafe fn hold(&mut self, fd: i32, host: usize, release: u64, cargo: Cargo) {
+    pub(super) unsafe fn hold(&mut self, fd: i32, host: usize, release: u64, pending: Pending) {
         if self.outbox(fd).is_none() {
             let copy =
                 BorrowedFd::borrow_raw(fd).try_clone_to_owned().expect("the simulator is out of file descriptors");
@@ -81,14 +81,14 @@ impl Net {
                 fd,
                 copy,
                 release,
-                cargo: VecDeque::new(),
+                pending: VecDeque::new(),
                 bytes: 0,
             });
         }
         let outbox = self.outbox(fd).expect("it was just added");
         outbox.release = outbox.release.max(release);
-        outbox.bytes += if let Cargo::Bytes(bytes) = &cargo { bytes.len() } else { 0 };
-        outbox.cargo.push_back(cargo);
+        outbox.bytes += if let Pending::Bytes(bytes) = &pending { bytes.len() } else { 0 };
+        outbox.pending.push_back(pending);
     }
 
     pub(super) fn next_release(&self, now: u64) -> Option<u64> {
@@ -97,20 +97,20 @@ impl Net {
 
     pub(super) fn flush(&mut self, now: u64) {
         let mut outboxes = mem::take(&mut self.outboxes);
-        for Outbox { fd, copy, cargo, bytes, .. } in outboxes.iter_mut().filter(|outbox| outbox.release <= now) {
+        for Outbox { fd, copy, pending, bytes, .. } in outboxes.iter_mut().filter(|outbox| outbox.release <= now) {
             let (was_full, mut is_stuck) = (*bytes >= HELD_BYTES_MAX, false);
-            cargo.retain_mut(|cargo| {
+            pending.retain_mut(|pending| {
                 // SAFETY: the descriptor is the outbox's own.
-                let is_left = is_stuck || unsafe { cargo.send(copy.as_raw_fd(), bytes) };
+                let is_left = is_stuck || unsafe { pending.send(copy.as_raw_fd(), bytes) };
                 // A full receiver does not hold up the datagrams for others.
-                is_stuck = is_left && !matches!(cargo, Cargo::Datagram(..));
+                is_stuck = is_left && !matches!(pending, Pending::Datagram(..));
                 is_left
             });
             if was_full && *bytes < HELD_BYTES_MAX {
                 self.signal_again(*fd);
             }
         }
-        outboxes.retain(|outbox| !outbox.cargo.is_empty());
+        outboxes.retain(|outbox| !outbox.pending.is_empty());
         self.outboxes = outboxes;
     }
 
@@ -146,6 +146,7 @@ impl Sim {
         }
         let iov_len = [whole / 2, 1, whole - 1][self.model.choose(site, &outcomes).checked_sub(1)? as usize];
         self.net.signal_again(fd);
+        self.model.learn(Fact::HasShortIo, "");
         Some(iovec { iov_len, ..*first })
     }
 
@@ -232,7 +233,7 @@ impl Sim {
             socket.is_broken = true;
         }
         let (length, release) = (bytes.len(), self.model.partition(socket.local.host, peer.host, site));
-        self.net.hold(fd, socket.local.host, release.unwrap_or(0), Cargo::Bytes(bytes));
+        self.net.hold(fd, socket.local.host, release.unwrap_or(0), Pending::Bytes(bytes));
         length as isize
     }
 
@@ -248,7 +249,7 @@ impl Sim {
             && self.model.choose_fault(Fault::Drop, site, &["loses a datagram"]) == 0
         {
             for _ in 0..=self.model.choose_fault(Fault::Duplicate, site, &["has a datagram duplicated"]) {
-                self.net.hold(fd, socket.local.host, 0, Cargo::Datagram(bytes.clone(), to));
+                self.net.hold(fd, socket.local.host, 0, Pending::Datagram(bytes.clone(), to));
             }
         }
         bytes.len() as isize

@@ -3,7 +3,7 @@
 //! Threads rather than coroutines, because a task may be stopped with a thread-local borrowed or a lock held. As on tokio, a task
 //! borrows a worker for one poll. Most polls follow each other on the same worker, without a switch.
 
-use super::{errno, fail, files::Files, frames, server, sockets::Net};
+use super::{errno, files::Files, frames, server, set_errno, sockets::Net};
 use crate::{
     model::{Model, Wait},
     wire::{Fact, Kind, Site},
@@ -96,7 +96,7 @@ impl Sim {
     /// Waits for the first turn of a new thread.
     pub(super) fn join(gate: &'static Gate) -> Self {
         gate.pass();
-        frames::mark_base();
+        frames::find_stack();
         Self { gate, state: lock() }
     }
 
@@ -141,7 +141,7 @@ impl Sim {
             self.gate.pass();
             self.state = lock();
         }
-        fail::<i32>(errno);
+        set_errno(errno);
     }
 
     fn next_gate(&mut self) -> &'static Gate {

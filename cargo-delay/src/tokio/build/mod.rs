@@ -52,15 +52,17 @@ pub(super) fn build(
     // No package can have this name, and each has a directory beside it.
     let directory = path::absolute(targets.join("delay/.tokio")).map_err(unusable)?;
     let _lock = prepare(targets, &directory).map_err(unusable)?;
-    let mut lockfile = Lockfile::save(workspace.root().as_std_path(), &directory).map_err(unusable)?;
-    lockfile.raise_tokio(arguments)?;
+    let _lockfile = Lockfile::prepare(workspace.root().as_std_path(), &directory, arguments)?;
     build_simulator(&directory, target, arguments)?;
     // With `--target` the wrapper can tell build scripts and macros from the code under test.
     let mut command = build::command(packages, &arguments.building_for(target, &directory.join("build")), output);
     command.env("RUSTC_WRAPPER", env::current_exe().map_err(unusable)?).env(DIRECTORY_ENV, &directory);
     // A `build.build-dir` would mix these artifacts with ordinary ones.
     command.env("CARGO_BUILD_BUILD_DIR", directory.join("build"));
-    build::binaries(workspace, command, |_| true)
+    let mut binaries = build::binaries(workspace, command, |_| true)?;
+    // The unit tests of a macro are built for the host, without the simulator.
+    binaries.retain(|binary| binary.path.starts_with(directory.join("build").join(target)));
+    Ok(binaries)
 }
 
 /// Writes the simulator's sources. Returns the lock that keeps other runs out.

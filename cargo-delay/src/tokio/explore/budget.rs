@@ -3,7 +3,7 @@
 use crate::cli::parse_budget;
 use delay_core::protocol::Overrides;
 use delay_sim::wire::{Explorer, Limits};
-use std::{env, fmt::Display, io, time::Duration};
+use std::{env, fmt::Display, io, num::NonZeroU64, time::Duration};
 
 const TIME: Duration = Duration::from_secs(10);
 const DELAYS: u32 = 3;
@@ -32,7 +32,7 @@ impl Budget {
         let max_steps = setting(flags.max_steps, "DELAY_MAX_STEPS", str::parse)?.unwrap_or(STEPS);
         Ok(Self {
             time: setting(flags.budget_ms, "DELAY_BUDGET", parse_budget)?.map(Duration::from_millis),
-            samples: setting(flags.samples, "DELAY_SAMPLES", str::parse)?,
+            samples: setting(flags.samples, "DELAY_SAMPLES", |text| text.parse().map(NonZeroU64::get))?,
             max_delays: setting(flags.max_delays, "DELAY_MAX_DELAYS", str::parse)?.unwrap_or(DELAYS),
             max_steps: max_steps.min(1 << 31) as u32,
             seed: setting(flags.seed, "DELAY_SEED", str::parse)?.unwrap_or(0),

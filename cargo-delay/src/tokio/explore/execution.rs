@@ -25,7 +25,7 @@ pub(super) enum Failure {
     Signal(i32),
     UnjoinedPanic,
     Deadlock,
-    /// It was cut after far more steps and virtual time than a passing execution takes.
+    /// It was cut after far more steps than a passing execution takes, and has no timer or has waited far longer too.
     Endless,
 }
 
@@ -68,7 +68,7 @@ impl Execution {
 
     /// Passes on what the test has printed, without libtest's summary.
     pub(super) fn print(&self, job: &Job) -> io::Result<()> {
-        let (text, failed) = (String::from_utf8_lossy(&self.output), format!("{} --- FAILED\n", job.test_name().path));
+        let (text, failed) = (String::from_utf8_lossy(&self.output), format!("{} --- FAILED\n", job.path));
         let own =
             text.rsplit_once(&failed).or_else(|| text.rsplit_once(".\ntest result: ")).map_or(&*text, |(own, _)| own);
         own.lines()
@@ -78,8 +78,10 @@ impl Execution {
 
     fn judge(&self, status: i32, limits: Limits, usual: Option<Totals>) -> Outcome {
         let Totals { steps, nanoseconds, digest: _ } = self.totals;
-        let is_far_beyond =
-            |usual: Totals| steps / 10 > usual.steps && nanoseconds.saturating_sub(MINUTE) / 10 > usual.nanoseconds;
+        let is_far_beyond = |usual: Totals| {
+            steps / 10 > usual.steps && nanoseconds.saturating_sub(MINUTE) / 10 > usual.nanoseconds
+                || steps / 100 > usual.steps && !self.has(Fact::HasTimer)
+        };
         if let Some(why) = self.facts.get(&Fact::Unsupported) {
             return Outcome::Unknown(why.clone());
         }
@@ -113,7 +115,7 @@ pub(super) struct Server {
 
 fn command(job: &Job) -> Command {
     let mut command = Command::new(&job.binary);
-    command.args(["--exact", &job.test_name().path, "--include-ignored", "--nocapture", "--test-threads=1", "--quiet"]);
+    command.args(["--exact", &job.path, "--include-ignored", "--nocapture", "--test-threads=1", "--quiet"]);
     command.env_remove(JOB_ENV).env_remove(REQUEST_ENV).env_remove(EVENTS_ENV);
     command
 }

@@ -10,7 +10,7 @@ use delay_core::{
     coverage::count,
     protocol::{ErrorKind, Event, Finding, Verdict},
 };
-use delay_sim::wire::{Explorer, Fact, Kind, Schedule, Settings};
+use delay_sim::wire::{Explorer, Fact, Schedule, Settings};
 use std::io;
 
 const REPORT_LINES: usize = 40;
@@ -85,7 +85,7 @@ impl Session<'_> {
                 ));
             }
         }
-        if execution.events.iter().any(|event| event.kind == Kind::Deviation && event.text.contains(" byte")) {
+        if execution.has(Fact::HasShortIo) {
             hints.push("a socket may move fewer bytes than asked (--without short-io assumes not)".to_owned());
         }
         if execution.failure() == Some(Failure::UnjoinedPanic) {

@@ -29,9 +29,11 @@ pub(crate) struct Job {
     /// Of the workspace.
     pub(super) root: String,
     pub(super) traces: PathBuf,
-    /// Package, crate and path.
-    pub(super) name: [String; 3],
-    pub(super) place: (String, u32),
+    pub(super) package: String,
+    pub(super) krate: String,
+    pub(super) path: String,
+    pub(super) file: String,
+    pub(super) line: u32,
     pub(super) settings: String,
 }
 
@@ -44,7 +46,7 @@ impl Job {
     }
 
     fn test_name(&self) -> TestName {
-        let [package, krate, path] = self.name.clone();
+        let Self { package, krate, path, .. } = self.clone();
         TestName { package, krate, path }
     }
 }
@@ -69,8 +71,8 @@ struct Session<'a> {
 
 pub(super) fn run(job: &str) -> io::Result<ExitCode> {
     let (job, emitter, started): (Job, _, _) = (serde_json::from_str(job)?, Emitter::from_env(), Instant::now());
-    let (file, line) = job.place.clone();
-    emitter.send(Event::Started(Started { version: protocol::VERSION, test: job.test_name().path, file, line }));
+    let (file, line) = (job.file.clone(), job.line);
+    emitter.send(Event::Started(Started { version: protocol::VERSION, test: job.path.clone(), file, line }));
     let invalid =
         |error: io::Error| (Verdict::Error { kind: ErrorKind::Invalid, message: error.to_string() }, String::new());
     let ((verdict, coverage), Progress { executions, steps, .. }) =

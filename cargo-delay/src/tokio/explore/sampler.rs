@@ -4,7 +4,7 @@
 //! line that runs once the same chance as one in a loop. A schedule extends one that has run by a deviation that this has offered.
 
 use super::budget::Budget;
-use delay_sim::wire::{Candidate, Deviation, Explorer, Schedule, Settings, mix};
+use delay_sim::wire::{Candidate, Deviation, Explorer, Schedule, Settings, WITHIN_CALL, mix};
 use std::{
     collections::{BTreeMap, BTreeSet, HashSet},
     rc::Rc,
@@ -127,7 +127,7 @@ impl Sampler {
                 self.quota += u64::from(SAMPLES_PER_WEIGHT * weight + SAMPLES_PER_STEP * steps);
             }
             if delays <= self.max_delays {
-                self.first.extend((self.samples == 1 && weight > 1).then_some(key));
+                self.first.extend((self.samples == 1 && weight > WITHIN_CALL).then_some(key));
                 let lot = self.draw(key) as usize;
                 let place =
                     self.strata.entry(delays).or_default().entry(key).or_insert_with(|| Place::new(weight, steps));

@@ -118,23 +118,35 @@ impl Session<'_> {
                 let text = format!(
                     "explored as written, because none of {schedules} passes on the multi-threaded runtime: {title}"
                 );
-                self.emitter.send(Event::Warning { text });
-                return self.explore(&written.settings);
+                return Ok(match self.explore(&written.settings)? {
+                    (Verdict::Passed | Verdict::Unfinished, statement) => {
+                        self.inconclusive(&format!("{text}\n  {statement}"))
+                    }
+                    other => other,
+                });
             }
             if first.failure() == Some(Failure::UnjoinedPanic) && !first.has(Fact::Unreachable) {
                 return self.report(default, first, "found in the first schedule");
             }
         }
         let is_finding = is_simulated && first.failure().is_some();
-        let patience = if is_finding { self.budget.time().min(self.budget.patience()) } else { self.budget.patience() };
+        if first.has(Fact::HasNodes) {
+            // It is written for the simulator.
+            let Outcome::Unknown(why) = &first.outcome else {
+                return self.report(default, first, "no schedule passes");
+            };
+            return Ok(self.inconclusive(&format!("not explored: {why}")));
+        }
+        let patience = self.budget.patience() / if first.failure() == Some(Failure::Deadlock) { 3 } else { 1 };
         let passed = execution::run_plainly(self.job, !is_finding, |time| time > patience || self.is_interrupted())?;
         let plainly = match passed {
             Some(true) => "it passes outside the simulator".to_owned(),
             Some(false) => "it fails outside the simulator too".to_owned(),
             None => format!("outside the simulator it does not end within {patience:?}"),
         };
+        let hangs_too = passed.is_none() && !self.is_interrupted() && first.failure() == Some(Failure::Deadlock);
         let why = match (&first.outcome, first.facts.get(&Fact::Unreachable)) {
-            _ if is_finding && passed != Some(true) => {
+            _ if is_finding && (passed == Some(false) || hangs_too) => {
                 return self.report(default, first, &format!("no schedule passes, and {plainly}"));
             }
             (Outcome::Unknown(why), _) => why.clone(),
@@ -162,7 +174,7 @@ impl Session<'_> {
             (true, "schedules are sampled, so a pass is no proof"),
             (!settings.has(Switch::RealTime), "timers fired only when all tasks waited (see --time)"),
             (first.has(Fact::SkipsSetUp), "no delays or faults before `explore_from_here`"),
-            (first.has(Fact::IsTooLong), "only the first million operations of an execution had delays"),
+            (first.has(Fact::IsTooLong), "inconclusive: only the first million operations of an execution had delays"),
             (
                 !sampler.has_tried_all(),
                 "inconclusive: the search ended before each call that races had a delay (see --budget)",
@@ -171,7 +183,7 @@ impl Session<'_> {
         lines.extend(remarks.into_iter().filter(|(applies, _)| *applies).map(|(_, remark)| remark.to_owned()));
         lines.extend(unknown.iter().map(|why| format!("inconclusive: under some schedules {why}")));
         let statement = lines.join("\n  ");
-        if sampler.has_tried_all() && unknown.is_empty() {
+        if sampler.has_tried_all() && unknown.is_empty() && !first.has(Fact::IsTooLong) {
             (Verdict::Passed, statement)
         } else {
             self.inconclusive(&statement)

@@ -219,10 +219,11 @@ impl<'a> Story<'a> {
             "\nschedule: {steps} and {delays} of explorer \"{}\" (seed {})",
             schedule.settings.explorer, schedule.seed
         ));
-        let notes = self.notes(most);
+        let selected = self.selected(most);
+        let notes: Vec<_> = selected.iter().map(|at| self.note(self.lines[*at].1)).collect();
         let names = notes.iter().map(|note| note.process.len()).max().unwrap_or(0);
         let texts = notes.iter().map(|note| note.text.len()).filter(|width| *width <= 28).max().unwrap_or(0);
-        for (at, Note { step, process, text, place, sent: _ }) in self.selected(most).into_iter().zip(&notes) {
+        for (at, Note { step, process, text, place, sent: _ }) in selected.into_iter().zip(&notes) {
             let (weight, event) = self.lines[at];
             let (mark, place) = (if weight >= Weight::Races { '>' } else { ' ' }, place.as_deref().unwrap_or_default());
             let line = match event.kind {
@@ -252,8 +253,7 @@ fn returned(output: &[u8]) -> Option<String> {
 
 /// One line for each call in the user's code, each race, and each turn of a task that runs only other crates.
 fn lines(events: &[Event]) -> Vec<(Weight, &Event)> {
-    let delays: Vec<&Event> =
-        events.iter().filter(|event| event.kind == Kind::Deviation && event.text.starts_with("is delayed")).collect();
+    let delays: Vec<&Event> = events.iter().filter(|event| event.kind == Kind::Deviation).collect();
     let is_near = |event: &&Event| {
         delays.iter().any(|delay| {
             delay.process == event.process

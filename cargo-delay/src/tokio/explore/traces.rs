@@ -1,6 +1,10 @@
 //! Schedules of tokio tests as traces: saving, replaying and pins. The line `explorer:` holds the settings.
 
-use super::{Ended, Session, execution::Execution, story::Story};
+use super::{
+    Ended, Session,
+    execution::{Execution, Outcome},
+    story::Story,
+};
 use delay_core::{
     protocol::{self, ErrorKind, Event, PinVerdict, ReplayOutcome, Replayed, Verdict},
     trace::{
@@ -77,6 +81,9 @@ impl Session<'_> {
         // That it was saved shows that other schedules end far sooner.
         self.usual = (trace.steps >= trace.max_steps.into()).then(Default::default);
         let execution = self.narrate(&schedule)?;
+        if let Outcome::Unknown(why) = &execution.outcome {
+            return Err(io::Error::other(format!("the schedule has no verdict: {why}")));
+        }
         Ok((trace, schedule, execution))
     }
 
@@ -123,7 +130,11 @@ impl Session<'_> {
             let schedule = schedule_of(&trace)?;
             let execution = self.execute(&schedule)?;
             // Not `Fixed`: after an edit the delays may fall on other steps.
-            let verdict = if execution.failure().is_some() { PinVerdict::Fails } else { PinVerdict::Passes };
+            let verdict = match execution.outcome {
+                Outcome::Failed(_) => PinVerdict::Fails,
+                Outcome::Passed => PinVerdict::Passes,
+                Outcome::Unknown(_) => PinVerdict::Diverged,
+            };
             self.emitter.send(Event::Pin(protocol::Pin { name, verdict, path: path.display().to_string() }));
             if verdict == PinVerdict::Fails {
                 return self.report(&schedule, &execution, "found by a pin").map(Some);
