@@ -144,6 +144,8 @@ named! {
     Fact {
         HasRuntime = "has-runtime",
         HasNodes = "has-nodes",
+        /// tokio is built without the multi-threaded runtime.
+        CannotConvert = "cannot-convert",
         /// A read or write was cut short.
         HasShortIo = "has-short-io",
         /// A timer was set when it ended.

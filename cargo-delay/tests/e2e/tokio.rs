@@ -52,6 +52,7 @@ fn each_kind_of_bug_is_found() {
         "current_thread, did not fail",
         "panic in task 1: too early",
         "a message outlives its receiver",
+        "the task has moved",
         "0 passed",
     ]);
     explore("30", "bugs:: --flavor as-written --without short-io").ends_with(0);
@@ -63,6 +64,7 @@ fn faults_reach_sockets_and_files() {
     explore("200", "node_syncs one_request one_datagram booting").ends_with(0).does_not_say("not explored");
     for (words, cause) in [
         ("node_does_not_sync", "crashes with store"),
+        ("node_panics", "cannot start"),
         ("one_request --faults drop=1", "gets no answer"),
         ("one_request --faults partition=1", "is cut off"),
         ("one_request --time real", "past the next timer"),
@@ -101,6 +103,11 @@ fn a_package_without_delay_keeps_its_files_and_can_pin() {
     project.delay(&test).ends_with(100);
     assert_eq!(project.read("Cargo.lock"), lockfile);
     assert_eq!(fs::read_dir(project.path("")).unwrap().count(), 3, "the manifest, the lockfile and src");
+
+    project
+        .delay(&[&test[..], &["--config", "profile.dev.package.stranger.opt-level=3"]].concat())
+        .ends_with(100)
+        .says(&["overbooked"]);
 
     let trace = Project::trace("stranger", "stranger__bugs__atomic");
     let trace = trace.to_str().unwrap();

@@ -81,3 +81,13 @@ async fn within_a_send() {
     receiver.await.unwrap();
     assert!(Arc::strong_count(&message) == 1, "a message outlives its receiver");
 }
+
+#[tokio::test]
+async fn work_moves_to_another_thread() {
+    let task = tokio::spawn(async {
+        let before = std::thread::current().id();
+        task::yield_now().await;
+        before == std::thread::current().id()
+    });
+    assert!(task.await.unwrap(), "the task has moved");
+}

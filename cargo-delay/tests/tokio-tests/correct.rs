@@ -181,3 +181,28 @@ async fn files_unix_sockets_and_signals() {
     tokio::fs::remove_dir_all(directory).await.unwrap();
     assert_eq!(text, "text");
 }
+
+#[tokio::test]
+async fn many_small_writes_need_no_reader() {
+    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let mut client = TcpStream::connect(listener.local_addr().unwrap()).await.unwrap();
+    for _ in 0..300 {
+        client.write_all(b"hello").await.unwrap();
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 1)]
+async fn one_worker_runs_one_task_at_a_time() {
+    static COUNT: AtomicU8 = AtomicU8::new(0);
+    let add = || tokio::spawn(async { COUNT.store(COUNT.load(Ordering::SeqCst) + 1, Ordering::SeqCst) });
+    tokio::try_join!(add(), add()).unwrap();
+    assert_eq!(COUNT.load(Ordering::SeqCst), 2);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn shutdown_releases_a_task_that_blocks_in_place() {
+    let (tx, rx) = std::sync::mpsc::channel::<()>();
+    tokio::spawn(async move { task::block_in_place(|| rx.recv()) });
+    tokio::spawn(async move { tx.send(std::future::pending().await) });
+    time::sleep(Duration::from_millis(1)).await;
+}

@@ -102,3 +102,9 @@ async fn reads_its_own_past() {
     }
     assert_eq!(*RUNS.lock().unwrap(), 0);
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn node_panics_after_a_nested_runtime() {
+    tokio::task::block_in_place(|| tokio::runtime::Runtime::new().unwrap().block_on(async {}));
+    Node::start("broken", async || panic!("cannot start"));
+}

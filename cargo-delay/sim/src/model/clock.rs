@@ -38,7 +38,7 @@ impl Clock {
         self.pass(u64::from(rounds) * 20);
     }
 
-    fn pass(&mut self, nanoseconds: u64) {
+    pub(crate) fn pass(&mut self, nanoseconds: u64) {
         if !self.is_paused && !self.is_held {
             self.now += nanoseconds;
         }

@@ -39,7 +39,7 @@ pub(crate) struct Process {
     children: u32,
     /// The next poll of a task.
     job: Option<Poll>,
-    /// The runtime of a task that is in the middle of a poll.
+    /// The runtime of a task that is in the middle of a poll; 0 after `block_in_place`.
     polled_by: Option<usize>,
     pub(crate) host: usize,
     pub(crate) has_ended: bool,

@@ -24,6 +24,8 @@ pub(crate) struct Tasks {
     unjoined_panics: BTreeMap<u64, (usize, bool)>,
     /// The test ends when the body's `block_on` returns.
     pub(crate) is_tokio_test: bool,
+    /// How many calls of `block_on` the body is in.
+    pub(crate) depth: u32,
 }
 
 impl Model {
@@ -73,6 +75,13 @@ impl Model {
         }
     }
 
+    /// The rest of this poll does not hold up the shutdown of its runtime.
+    pub(crate) fn leave_worker(&mut self) {
+        if let Some(runtime) = self.me().polled_by.as_mut().map(std::mem::take) {
+            self.wake(usize::MAX, |wait| *wait == Wait::Drained(runtime));
+        }
+    }
+
     /// A new runtime may have the address of one that is gone.
     pub(crate) fn open(&mut self, runtime: usize) {
         self.tasks.closed.retain(|closed| *closed != runtime);
@@ -99,11 +108,16 @@ impl Model {
         self.tasks.unjoined_panics.remove(&id);
     }
 
-    /// `block_on` polls its future.
-    pub(crate) fn future_is_polled(&mut self) {
-        if self.current == BODY {
+    /// The running process goes on after a wait of its own choosing.
+    pub(crate) fn has_waited(&mut self) {
+        if self.current == BODY && self.log.is_open {
             self.tasks.unjoined_panics.values_mut().for_each(|(_, counts)| *counts = true);
         }
+    }
+
+    /// `block_on` polls its future.
+    pub(crate) fn future_is_polled(&mut self) {
+        self.has_waited();
         self.clock.is_held = false;
         self.causes_work();
     }

@@ -13,7 +13,7 @@ impl Sim {
         match frames::walk() {
             (_, Some(Code::Parking)) => {}
             (site, purpose) => {
-                self.point(kind, (site.caller != 0 && (purpose.is_none() || may_be_last)).then_some(site), address)
+                self.point(kind, (site.caller != 0 && (purpose.is_none() || may_be_last)).then_some(site), address);
             }
         }
     }

@@ -94,6 +94,32 @@ wrap! {
         libc::unlink(path)
     }
 
+    fn mkdir(sim, path: *const c_char, mode: u32) -> i32 {
+        sim.before_file_change();
+        libc::mkdir(path, mode)
+    }
+
+    fn rmdir(sim, path: *const c_char) -> i32 {
+        sim.before_file_change();
+        libc::rmdir(path)
+    }
+
+    fn flock(sim, fd: i32, operation: i32) -> i32 {
+        sim.before_file_use();
+        loop {
+            let result = libc::flock(fd, operation | libc::LOCK_NB);
+            if result == 0 || operation & libc::LOCK_NB != 0 || super::errno() != libc::EWOULDBLOCK {
+                return result;
+            }
+            sim.give_way();
+        }
+    }
+
+    fn copy_file_range(sim, from: i32, at: *mut i64, to: i32, offset: *mut i64, length: usize, flags: u32) -> isize {
+        sim.before_file_write(to);
+        libc::copy_file_range(from, at, to, offset, length, flags)
+    }
+
     fn pwrite64(sim, fd: i32, buffer: *const c_void, length: usize, offset: i64) -> isize {
         sim.before_file_write(fd);
         libc::pwrite64(fd, buffer, length, offset)

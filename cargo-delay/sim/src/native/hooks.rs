@@ -33,7 +33,13 @@ impl Sim {
     fn hear_tokio(&mut self, request: &str, number: u64) -> Option<bool> {
         let model = &mut self.model;
         match request {
+            // With one worker that the program has asked for, no two tasks run at once.
+            "divert" => return Some(number > 1 || model.facts.contains_key(&Fact::IsConverted)),
+            "block in place" => model.leave_worker(),
             "test" => {
+                if number != 0 {
+                    model.learn(Fact::CannotConvert, "");
+                }
                 model.clock.align();
                 (model.tasks.is_tokio_test, model.clock.is_held) = (true, true);
             }
@@ -51,8 +57,12 @@ impl Sim {
             }
             "poll" => model.future_is_polled(),
             "yield" if model.current == BODY => self.give_way(),
-            "yield" | "is explored" => {}
-            "return" => model.log.is_open &= !(model.tasks.is_tokio_test && model.current == BODY),
+            "block on" if model.current == BODY => model.tasks.depth += 1,
+            "return" if model.current == BODY => {
+                model.tasks.depth -= 1;
+                model.log.is_open &= !model.tasks.is_tokio_test || model.tasks.depth > 0;
+            }
+            "yield" | "block on" | "return" | "is explored" => {}
             "end" => model.task_ends(number),
             "panic" => model.task_panics(number),
             "join" => model.task_is_joined(number),

@@ -1,6 +1,6 @@
 //! The many calls that read and write, each led to a file, a socket or a pipe.
 
-use super::{fail, frames, turns::Sim};
+use super::{fail, frames, readiness::is_blocking, turns::Sim};
 use crate::wire::{Fact, Kind, Site};
 use libc::{c_void, iovec, msghdr, sockaddr};
 use std::{mem, slice};
@@ -58,7 +58,13 @@ impl Sim {
             }
             libc::S_IFSOCK => return self.send(fd, &message(parts, count), 0),
             libc::S_IFREG => self.before_file_write(fd),
-            _ => _ = self.await_if_blocking(fd, libc::POLLOUT, 0),
+            libc::S_IFIFO if is_blocking(fd, 0) => {
+                // A writable pipe takes this much without blocking.
+                let bytes = gather(&message(parts, count));
+                self.await_if_blocking(fd, libc::POLLOUT, 0);
+                return self.delivered(libc::write(fd, bytes.as_ptr().cast(), bytes.len().min(libc::PIPE_BUF)));
+            }
+            _ => {}
         }
         self.delivered(libc::writev(fd, parts, count))
     }
@@ -128,6 +134,7 @@ wrap! {
         if status(fd).st_mode & libc::S_IFMT == libc::S_IFSOCK {
             sim.before_socket_use();
         }
+        sim.net.forget(fd);
         sim.delivered(libc::close(fd))
     }
 }

@@ -1,13 +1,44 @@
 //! Waiting for file descriptors. The kernel says what is ready; only the waiting is simulated.
 
-use super::{errno, set_errno, turns::Sim};
+use super::{
+    errno, set_errno,
+    sockets::Net,
+    turns::{Sim, State},
+};
 use crate::model::Wait;
 use libc::{epoll_event, pollfd};
 use std::{mem, slice};
 
-fn is_ready((fd, events): (i32, i16)) -> bool {
-    // SAFETY: it gets one entry.
-    unsafe { libc::poll(&mut pollfd { fd, events, revents: 0 }, 1, 0) > 0 }
+/// A descriptor that an epoll instance watches.
+pub(super) struct Interest {
+    fd: i32,
+    event: epoll_event,
+    /// Events to report that the kernel does not have.
+    owed: u32,
+}
+
+impl Net {
+    /// After a short read or write tokio waits for a new event, which the kernel has no reason to send.
+    pub(super) fn signal_again(&mut self, fd: i32, events: i32) {
+        self.interests.entry(fd).and_modify(|interest| interest.owed |= events as u32);
+    }
+
+    fn is_any_ready(&self, fds: &[(i32, i16)]) -> bool {
+        fds.iter().any(|&(fd, events)| {
+            // SAFETY: it gets one entry.
+            let is_ready = unsafe { libc::poll(&mut pollfd { fd, events, revents: 0 }, 1, 0) > 0 };
+            is_ready || self.interests.values().any(|interest| interest.is_owed_by(fd))
+        })
+    }
+}
+
+impl Interest {
+    /// mio registers through a copy of the epoll descriptor, and all epoll instances share an inode. Only a try tells them apart.
+    fn is_owed_by(&self, epoll: i32) -> bool {
+        let mut event = self.event;
+        // SAFETY: it repeats the program's own registration, or fails.
+        self.owed != 0 && unsafe { libc::epoll_ctl(epoll, libc::EPOLL_CTL_MOD, self.fd, &raw mut event) } == 0
+    }
 }
 
 pub(super) unsafe fn is_blocking(fd: i32, flags: i32) -> bool {
@@ -19,8 +50,8 @@ impl Sim {
     pub(super) fn deliver(&mut self) -> bool {
         let (errno, now) = (errno(), self.model.clock.now());
         self.net.flush(now);
-        let woken =
-            self.model.wake(usize::MAX, |wait| matches!(wait, Wait::Io(fds) if fds.iter().copied().any(is_ready)));
+        let State { model, net, .. } = &mut **self;
+        let woken = model.wake(usize::MAX, |wait| matches!(wait, Wait::Io(fds) if net.is_any_ready(fds)));
         set_errno(errno);
         woken > 0
     }
@@ -35,7 +66,7 @@ impl Sim {
     fn await_any(&mut self, fds: &[(i32, i16)], milliseconds: i64) -> bool {
         let deadline =
             u64::try_from(milliseconds).ok().map(|time| self.model.clock.after(time.saturating_mul(1_000_000)));
-        while !fds.iter().copied().any(is_ready) {
+        while !self.net.is_any_ready(fds) {
             if milliseconds == 0 || !self.block(Wait::Io(fds.to_vec()), deadline) {
                 return false;
             }
@@ -59,14 +90,18 @@ impl Sim {
 wrap! {
     fn epoll_wait(sim, epoll: i32, events: *mut epoll_event, most: i32, milliseconds: i32) -> i32 {
         sim.await_any(&[(epoll, libc::POLLIN)], milliseconds.into());
-        libc::epoll_wait(epoll, events, most, 0)
+        let Some(interest) = sim.net.interests.values_mut().find(|interest| most > 0 && interest.is_owed_by(epoll)) else {
+            return libc::epoll_wait(epoll, events, most, 0);
+        };
+        *events = epoll_event { events: mem::take(&mut interest.owed), ..interest.event };
+        1
     }
 
     fn epoll_ctl(sim, epoll: i32, operation: i32, fd: i32, event: *mut epoll_event) -> i32 {
         if operation == libc::EPOLL_CTL_DEL {
             sim.net.interests.remove(&fd);
         } else {
-            sim.net.interests.insert(fd, (epoll, *event));
+            sim.net.interests.insert(fd, Interest { fd, event: *event, owed: 0 });
         }
         sim.delivered(libc::epoll_ctl(epoll, operation, fd, event))
     }

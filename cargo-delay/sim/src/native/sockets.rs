@@ -6,7 +6,7 @@
 use super::{
     address::{self, Endpoint, Name},
     errno, fail, frames, io,
-    readiness::is_blocking,
+    readiness::{Interest, is_blocking},
     transfer::{Outbox, Pending},
     turns::Sim,
 };
@@ -34,8 +34,10 @@ pub(super) struct Net {
     sockets: BTreeMap<u64, Socket>,
     /// Options that a Unix socket does not have, by inode, level and name.
     options: BTreeMap<(u64, i32, i32), Vec<u8>>,
-    /// By descriptor: the epoll instance that watches it, and for what.
-    pub(super) interests: BTreeMap<i32, (i32, libc::epoll_event)>,
+    /// By descriptor.
+    pub(super) interests: BTreeMap<i32, Interest>,
+    /// The hosts of all sockets, Unix sockets too, by descriptor.
+    owners: BTreeMap<i32, usize>,
     pub(super) outboxes: Vec<Outbox>,
     ports: u16,
 }
@@ -98,12 +100,15 @@ impl Net {
 
     pub(super) fn close_all(&mut self, host: usize) {
         self.outboxes.retain(|outbox| outbox.host != host);
-        for (inode, socket) in &self.sockets {
-            if socket.local.host == host && io::status(socket.fd).st_ino == *inode {
-                // SAFETY: the descriptor stays open for its owner, as a copy of /dev/null.
-                unsafe { libc::dup2(libc::STDIN_FILENO, socket.fd) };
-            }
+        for (fd, _) in self.owners.iter().filter(|(_, owner)| **owner == host) {
+            // SAFETY: the descriptor stays open for its owner, as a copy of /dev/null.
+            unsafe { libc::dup2(libc::STDIN_FILENO, *fd) };
         }
+    }
+
+    pub(super) fn forget(&mut self, fd: i32) {
+        self.owners.remove(&fd);
+        self.interests.remove(&fd);
     }
 }
 
@@ -112,6 +117,13 @@ impl Sim {
         let site = frames::site();
         self.point(Kind::Write, Some(site).filter(|site| site.caller != 0), SOCKETS);
         site
+    }
+
+    /// Notes that a new socket closes when the running node crashes.
+    fn own(&mut self, fd: i32) -> i32 {
+        let host = self.model.me().host;
+        self.net.owners.insert(fd, host);
+        fd
     }
 
     /// Where `address` leads from the host of `socket`.
@@ -164,9 +176,9 @@ impl Sim {
         if !self.await_if_blocking(fd, libc::POLLIN, 0) {
             return fail(libc::EAGAIN);
         }
-        let Some(&mut listener) = self.net.socket(fd) else { return libc::accept4(fd, from, size, flags) };
+        let Some(&mut listener) = self.net.socket(fd) else { return self.own(libc::accept4(fd, from, size, flags)) };
         let (mut name, mut length) = (Name::EMPTY, Name::SIZE);
-        let fd = libc::accept4(fd, name.pointer(), &raw mut length, flags);
+        let fd = self.own(libc::accept4(fd, name.pointer(), &raw mut length, flags));
         let Some(peer) = name.endpoint() else { return fd };
         address::write(peer.seen_by(listener.local), from, size);
         self.net.add(Socket { fd, peer: Some(peer), ..listener })
@@ -183,9 +195,9 @@ wrap! {
         let ip: IpAddr = match family {
             libc::AF_INET => Ipv4Addr::UNSPECIFIED.into(),
             libc::AF_INET6 => Ipv6Addr::UNSPECIFIED.into(),
-            _ => return libc::socket(family, kind, protocol),
+            _ => return sim.own(libc::socket(family, kind, protocol)),
         };
-        let (fd, is_stream) = (libc::socket(libc::AF_UNIX, kind, 0), kind & 0xf == libc::SOCK_STREAM);
+        let (fd, is_stream) = (sim.own(libc::socket(libc::AF_UNIX, kind, 0)), kind & 0xf == libc::SOCK_STREAM);
         let local = Endpoint { host: sim.model.me().host, address: (ip, 0).into() };
         sim.net.add(Socket { fd, is_stream, local, peer: None, error: 0, is_broken: false })
     }

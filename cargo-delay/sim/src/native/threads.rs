@@ -140,6 +140,11 @@ wrap! {
         sim.end(Fact::Unsupported, WAITS_IN_C)
     }
 
+    // The kernel would pick a thread whose turn it is not.
+    fn kill(sim, process: i32, signal: i32) -> i32 {
+        sim.delivered(if process == libc::getpid() { libc::raise(signal) } else { libc::kill(process, signal) })
+    }
+
     fn fork(sim) -> i32 {
         sim.end(Fact::Unsupported, STARTS_PROCESS)
     }

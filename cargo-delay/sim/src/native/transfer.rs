@@ -107,19 +107,11 @@ impl Net {
                 is_left
             });
             if was_full && *bytes < HELD_BYTES_MAX {
-                self.signal_again(*fd);
+                self.signal_again(*fd, libc::EPOLLOUT);
             }
         }
         outboxes.retain(|outbox| !outbox.pending.is_empty());
         self.outboxes = outboxes;
-    }
-
-    /// After a short read or write tokio waits for a new event, which the kernel has no reason to send.
-    fn signal_again(&mut self, fd: i32) {
-        if let Some((epoll, event)) = self.interests.get_mut(&fd) {
-            // SAFETY: it repeats the program's own registration.
-            unsafe { libc::epoll_ctl(*epoll, libc::EPOLL_CTL_MOD, fd, event) };
-        }
     }
 }
 
@@ -145,7 +137,7 @@ impl Sim {
             return None;
         }
         let iov_len = [whole / 2, 1, whole - 1][self.model.choose(site, &outcomes).checked_sub(1)? as usize];
-        self.net.signal_again(fd);
+
         self.model.learn(Fact::HasShortIo, "");
         Some(iovec { iov_len, ..*first })
     }
@@ -169,6 +161,7 @@ impl Sim {
         let mut short = self.shortened(fd, message, available as usize, site, outcomes);
         if let Some(short) = &mut short {
             (asked.msg_iov, asked.msg_iovlen) = (short, 1);
+            self.net.signal_again(fd, libc::EPOLLIN);
         }
         let socket = self.net.socket(fd).copied();
         if socket.is_some() {
@@ -186,7 +179,7 @@ impl Sim {
                 return self.receive(fd, message, flags);
             }
             (Some(socket), Some(from)) => {
-                _ = address::write(from.seen_by(socket.local), message.msg_name.cast(), &raw mut message.msg_namelen)
+                _ = address::write(from.seen_by(socket.local), message.msg_name.cast(), &raw mut message.msg_namelen);
             }
             (Some(_), None) => {}
             (None, _) => message.msg_namelen = asked.msg_namelen,
@@ -203,6 +196,7 @@ impl Sim {
         let mut short = self.shortened(fd, message, if blocks { 0 } else { usize::MAX }, site, outcomes);
         if let Some(short) = &mut short {
             (asked.msg_iov, asked.msg_iovlen) = (short, 1);
+            self.net.signal_again(fd, libc::EPOLLOUT);
         }
         let result = match self.net.bound(fd) {
             Some(socket) if socket.is_stream => self.send_bytes(fd, &socket, &asked, blocks, site),

@@ -6,7 +6,7 @@
 use super::{errno, files::Files, frames, server, set_errno, sockets::Net};
 use crate::{
     model::{Model, Wait},
-    wire::{Fact, Kind, Site},
+    wire::{Explorer, Fact, Kind, Site},
 };
 use std::{
     cell::Cell,
@@ -18,11 +18,10 @@ use std::{
         atomic::{AtomicU32, Ordering},
     },
     thread,
-    time::Duration,
 };
 
-/// Four times tokio's default, since a runtime may have asked for more.
-const WORKER_STACK_BYTES: usize = 8 << 20;
+/// Far above tokio's default, since a runtime may have asked for more.
+const WORKER_STACK_BYTES: usize = 64 << 20;
 
 static STATE: OnceLock<Mutex<State>> = OnceLock::new();
 
@@ -118,9 +117,13 @@ impl Sim {
 
     /// Returns whether the wait ended before the deadline.
     pub(super) fn block(&mut self, wait: Wait, deadline: Option<u64>) -> bool {
+        let is_chosen = matches!(wait, Wait::Time | Wait::Idle);
         self.model.block(wait, deadline);
         self.switch();
         self.resume();
+        if is_chosen {
+            self.model.has_waited();
+        }
         !self.model.me().has_timed_out
     }
 
@@ -146,26 +149,23 @@ impl Sim {
 
     fn next_gate(&mut self) -> &'static Gate {
         let process = self.next_process();
-        let State { gates, idle_workers, .. } = &mut **self;
-        gates.entry(process).or_insert_with(|| idle_workers.pop().unwrap_or_else(start_worker))
+        let State { gates, idle_workers, model, .. } = &mut **self;
+        // One explorer changes workers for each poll, which shows thread-locals that are kept across an await.
+        let from_end = if model.schedule.settings.explorer == Explorer::Prr { 2 } else { 1 };
+        gates.entry(process).or_insert_with(|| {
+            idle_workers.len().checked_sub(from_end).map_or_else(start_worker, |at| idle_workers.remove(at))
+        })
     }
 
     fn next_process(&mut self) -> usize {
-        let mut has_waited = false;
         loop {
             if let Some(process) = self.model.next() {
                 return process;
             }
             let release = self.net.next_release(self.model.clock.now());
-            if self.deliver() || self.model.idle(release) {
-                continue;
-            }
-            if has_waited {
+            if !self.deliver() && !self.model.idle(release) {
                 self.end(Fact::Deadlock, "");
             }
-            // A signal that the test has sent to itself may still be on its way.
-            thread::sleep(Duration::from_millis(5));
-            has_waited = true;
         }
     }
 

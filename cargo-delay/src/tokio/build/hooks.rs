@@ -48,7 +48,12 @@ pub(crate) fn schedule(runtime: usize, task: crate::runtime::task::Id, poll: Box
 }
 
 /// The future of a `block_on`.
-pub(crate) struct Watched<F>(pub(crate) Pin<Box<F>>);
+pub(crate) struct Watched<F>(Pin<Box<F>>);
+
+pub(crate) fn watch<F>(future: F) -> Watched<F> {
+    tell("block on", 0);
+    Watched(Box::pin(future))
+}
 
 impl<F: Future> Future for Watched<F> {
     type Output = F::Output;

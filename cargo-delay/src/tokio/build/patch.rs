@@ -31,7 +31,7 @@ pub(super) const TOKIO: &[Hook] = &[
     (
         WORKER,
         At::Body("fn schedule_task("),
-        "if crate::__delay::tell(\"is explored\", 0) { \
+        "if crate::__delay::tell(\"divert\", self.shared.remotes.len() as u64) { \
             let (id, handle) = task.__delay_parts(); \
             return crate::__delay::schedule(self as *const Self as usize, id, Box::new(move || { \
                 let entered = crate::runtime::scheduler::Handle::MultiThread(handle.clone()); \
@@ -44,6 +44,7 @@ pub(super) const TOKIO: &[Hook] = &[
         At::Body("fn launch("),
         "for worker in &self.0 { crate::__delay::tell(\"open\", &*worker.handle as *const Handle as u64); }",
     ),
+    (WORKER, At::Body("fn block_in_place<"), "crate::__delay::tell(\"block in place\", 0);"),
     (WORKER, At::Body("fn pre_shutdown("), "crate::__delay::tell(\"close\", &*worker.handle as *const Handle as u64);"),
     (
         "runtime/task/mod.rs",
@@ -56,14 +57,14 @@ pub(super) const TOKIO: &[Hook] = &[
     ("runtime/task/harness.rs", At::Body("fn complete(self"), "crate::__delay::tell_of(\"end\", self.core().task_id);"),
     ("runtime/task/error.rs", At::Body("fn panic("), "crate::__delay::tell_of(\"panic\", id);"),
     ("runtime/task/core.rs", At::Body("fn take_output("), "crate::__delay::tell_of(\"join\", self.task_id);"),
-    ("runtime/runtime.rs", At::Body("pub fn block_on<"), "let future = crate::__delay::Watched(Box::pin(future));"),
+    ("runtime/runtime.rs", At::Body("pub fn block_on<"), "let future = crate::__delay::watch(future);"),
     ("runtime/driver.rs", At::Body("fn new(cfg: Cfg"), "crate::__delay::tell(\"runtime\", 0);"),
     (
         "runtime/builder.rs",
         At::End,
         "impl Builder { #[doc(hidden)] pub fn __delay_test(&mut self, may_convert: bool, is_paused: bool) -> &mut Self { \
             self.start_paused = is_paused; \
-            crate::__delay::tell(\"test\", 0); \
+            crate::__delay::tell(\"test\", (!cfg!(feature = \"rt-multi-thread\")).into()); \
             #[cfg(feature = \"rt-multi-thread\")] \
             if may_convert && crate::__delay::tell(\"convert\", 0) { \
                 crate::__delay::tell(\"pause\", std::mem::take(&mut self.start_paused).into()); \
@@ -75,10 +76,14 @@ pub(super) const TOKIO: &[Hook] = &[
     ("task/yield_now.rs", At::Body("pub async fn yield_now("), "crate::__delay::tell(\"yield\", 0);"),
     ("time/clock.rs", At::Body("pub fn pause("), "if crate::__delay::tell(\"pause\", 1) { return; }"),
     ("time/clock.rs", At::Body("pub fn resume("), "if crate::__delay::tell(\"pause\", 0) { return; }"),
+    // The sleep until the last tick makes the driver catch up.
     (
         "time/clock.rs",
         At::Body("pub async fn advance("),
-        "if crate::__delay::tell(\"advance\", duration.as_nanos().min(u64::MAX.into()) as u64) { return crate::task::yield_now().await; }",
+        "if crate::__delay::tell(\"advance\", duration.as_nanos().min(u64::MAX.into()) as u64) { \
+            crate::time::sleep_until(Instant::now() - Duration::from_nanos(999_999)).await; \
+            return crate::task::yield_now().await; \
+        }",
     ),
 ];
 

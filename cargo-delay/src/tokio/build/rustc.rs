@@ -64,6 +64,16 @@ pub(in crate::tokio) fn compile(directory: &Path) -> io::Result<ExitCode> {
             .map_err(|error| io::Error::other(format!("cannot add delay's hooks to a copy of {package}: {error}")))?;
         *root = copy.join("lib.rs").into();
     }
+    // Inlined into the runtime, a task's code would count as tokio's and get no delays. Other dependencies stay optimised.
+    let is_local = words.iter().all(|word| word != "--cap-lints");
+    let may_spawn = name == "tokio" || words.iter().any(|word| word.to_string_lossy().contains("/libtokio-"));
+    if is_under_test && (is_local || may_spawn) && !words.is_empty() {
+        // Assertions are on by default without optimisation. A later flag of the profile still wins.
+        if words.iter().any(|word| word.to_string_lossy().starts_with("opt-level=")) {
+            words.insert(1, "-Cdebug-assertions=off".into());
+        }
+        words.push("-Copt-level=0".into());
+    }
     let mut rustc = Command::new(words.first().ok_or(io::ErrorKind::InvalidInput)?);
     rustc.args(&words[1..]).args(if is_under_test { flags(directory) } else { Vec::new() });
     Ok(if rustc.status()?.success() { ExitCode::SUCCESS } else { ExitCode::FAILURE })

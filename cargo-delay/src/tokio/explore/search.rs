@@ -173,6 +173,10 @@ impl Session<'_> {
         let remarks = [
             (true, "schedules are sampled, so a pass is no proof"),
             (!settings.has(Switch::RealTime), "timers fired only when all tasks waited (see --time)"),
+            (
+                first.has(Fact::CannotConvert),
+                "warning: explored on current_thread only; update tokio or enable its feature `rt-multi-thread`",
+            ),
             (first.has(Fact::SkipsSetUp), "no delays or faults before `explore_from_here`"),
             (first.has(Fact::IsTooLong), "inconclusive: only the first million operations of an execution had delays"),
             (
