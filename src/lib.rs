@@ -28,9 +28,9 @@ pub use delay_core::{
 };
 #[cfg(feature = "controlled")]
 pub use delay_core::{
-    harness::{Expect, Flavor, Inconclusive, Outcome, Report, conformance},
+    harness::{Expect, Flavor, Inconclusive, Measured, Outcome, Report, conformance},
     live::{End, Waiting},
-    search::{Cache, Execution, Fingerprints, Mode, Reduction, Stop},
+    search::{Algorithm, Cache, Execution, Fingerprints, Mode, Reduction, Stop},
     world::Granularity,
 };
 pub use delay_macros::{delay_test, observer, test};

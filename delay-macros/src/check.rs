@@ -104,8 +104,24 @@ const KEYS: &[(&str, Takes)] = &[
     ("crate", Takes::Facade),
 ];
 
-const MODES: Words =
-    Words { of: "Mode", variants: &[("ses", "Ses"), ("ss", "Ss"), ("ses+ss", "SesSs"), ("random", "Random")] };
+const MODES: Words = Words {
+    of: "Algorithm",
+    variants: &[
+        ("ses", "Ses"),
+        ("ss", "Ss"),
+        ("ses+ss", "SesSs"),
+        ("random", "Random"),
+        ("irs", "Irs"),
+        ("pct", "Pct"),
+        ("pct-5000", "Pct5000"),
+        ("pb", "Pb"),
+        ("pos", "Pos"),
+        ("pctcp", "Pctcp"),
+        ("urw", "Urw"),
+        ("surw", "Surw"),
+        ("portfolio", "Portfolio"),
+    ],
+};
 const GRANULARITIES: Words =
     Words { of: "Granularity", variants: &[("send", "Send"), ("op", "Op"), ("macro", "Macro")] };
 const ENDS: Words = Words { of: "End", variants: &[("quiescent", "Quiescent"), ("body", "Body")] };
@@ -122,15 +138,16 @@ const WAITINGS: Words = Words { of: "Waiting", variants: &[("allow", "Allow"), (
 
 /// Keys that mean something in some modes only.
 const NEEDS_MODE: &[(&str, &[&str])] = &[
-    ("cache", &["ses", "ses+ss"]),
+    ("cache", &["ses", "ses+ss", "pb", "portfolio"]),
     ("delta", &["ses", "ses+ss"]),
     ("deterministic", &["ses", "ses+ss"]),
-    ("execution", &["ses", "ses+ss"]),
-    ("fingerprints", &["ses", "ses+ss"]),
-    ("max_cache", &["ses", "ses+ss"]),
-    ("max_states", &["ses", "ses+ss"]),
+    ("execution", &["ses", "ses+ss", "pb", "portfolio"]),
+    ("fingerprints", &["ses", "ses+ss", "pb", "portfolio"]),
+    ("max_cache", &["ses", "ses+ss", "pb", "portfolio"]),
+    ("max_states", &["ses", "ses+ss", "pb", "portfolio"]),
+    ("max_delays", &["ses", "ss", "ses+ss", "random"]),
     ("reduction", &["ses"]),
-    ("samples", &["ss", "ses+ss", "random"]),
+    ("samples", &["ss", "ses+ss", "random", "irs", "pct", "pct-5000", "pos", "pctcp", "urw", "surw"]),
     ("temperature", &["random"]),
 ];
 

@@ -160,6 +160,10 @@ fn call(facade: &TokenStream, Call { method, argument, span }: &Call) -> TokenSt
             quote! { #number }
         }
         Argument::Variant { of: "Time", name: "Real" } => return quote_spanned! {span=> .real_time() },
+        Argument::Variant { of: "Algorithm", name } => {
+            let name = Ident::new(name, span);
+            return quote_spanned! {span=> .algorithm(#facade::Algorithm::#name) };
+        }
         Argument::Variant { of, name } => {
             let (of, name) = (Ident::new(of, span), Ident::new(name, span));
             quote_spanned! {span=> #facade::#of::#name }

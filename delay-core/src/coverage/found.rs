@@ -1,7 +1,7 @@
 //! What a statement says about a search that found a violation.
 
 use super::{Coverage, count};
-use crate::search::{Cache, Mode, Reduction};
+use crate::search::{Algorithm, Cache, Mode, Reduction};
 
 impl Coverage {
     /// What it took to find a violation.
@@ -16,7 +16,10 @@ impl Coverage {
         if self.probed > 0 {
             return format!("found in a sample after {visited}");
         }
-        if self.has_movers {
+        if self.algorithm == Algorithm::Pb {
+            return format!("found within {} after {visited}", self.preemptions());
+        }
+        if self.has_movers || self.algorithm == Algorithm::Portfolio {
             return format!("found after {visited}");
         }
         let sampled = if self.strata.is_empty() { "" } else { ", then sampling from the frontier" };

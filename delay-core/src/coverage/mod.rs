@@ -1,5 +1,6 @@
 //! The numbers behind every printed promise, and the only place that builds such a sentence.
 
+mod baselines;
 mod doubt;
 mod found;
 mod open;
@@ -9,7 +10,7 @@ mod wire;
 pub use crate::numbers::{bytes, count, grouped, parse_bytes};
 use crate::{
     live::{Alike, Lasso, Totals},
-    search::{Cache, CycleSearchStats, Fingerprints, Mode, Reduction, Settings, Stop},
+    search::{Algorithm, Cache, CycleSearchStats, Fingerprints, Mode, Reduction, Settings, Stop},
 };
 pub use doubt::Doubt;
 pub use shards::{Part, Shared};
@@ -31,6 +32,8 @@ pub struct Stratum {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Coverage {
     /// Which search.
+    pub algorithm: Algorithm,
+    /// The mode that the algorithm is, or is a variant of.
     pub mode: Mode,
     /// What counted as visited.
     pub cache: Cache,
@@ -95,6 +98,7 @@ impl Coverage {
     /// Nothing covered yet.
     pub fn new(settings: &Settings) -> Self {
         Self {
+            algorithm: settings.algorithm(),
             mode: settings.mode,
             cache: settings.cache,
             fingerprints: settings.fingerprints,
@@ -173,7 +177,8 @@ impl Coverage {
     /// The chance that two different states shared a fingerprint, so that one was missed.
     pub fn collision_chance(&self) -> f64 {
         // Of states with explorers there are at most as many as there are ways into one.
-        let keys = if self.cache == Cache::StateExplorer { self.transitions + 1 } else { self.states } as f64;
+        let has_pairs = self.cache == Cache::StateExplorer || self.algorithm == Algorithm::Pb;
+        let keys = if has_pairs { self.transitions + 1 } else { self.states } as f64;
         keys * keys / 2f64.powf(f64::from(self.fingerprints.bits()) + 1.0)
     }
 
@@ -190,7 +195,11 @@ impl Coverage {
 
     /// Whether the claim is about all executions or states, with nothing left out.
     pub fn is_complete(&self, stop: &Stop) -> bool {
-        *stop == Stop::Exhausted && !self.is_partial() && self.truncated == 0 && self.totals.foreign_wakes == 0
+        *stop == Stop::Exhausted
+            && self.algorithm != Algorithm::Pb
+            && !self.is_partial()
+            && self.truncated == 0
+            && self.totals.foreign_wakes == 0
     }
 
     /// Whether there were executions and none came to its end: nothing can be said of the program.
@@ -212,9 +221,11 @@ impl Coverage {
             };
         }
         let mut text = match self.mode {
+            Mode::Ses if self.algorithm == Algorithm::Pb => self.preemption_bounded(stop),
             Mode::Ses if self.reduction == Reduction::Dpor => self.reduced(stop),
             Mode::Ses => self.exhaustive(stop),
-            Mode::Ss | Mode::Random => self.sampled(),
+            Mode::Ss => self.sampled(),
+            Mode::Random => self.sampled_at_random(),
             Mode::SesSs if self.strata.is_empty() => self.exhaustive(stop),
             Mode::SesSs => format!("{}; then {}", self.exhaustive(stop), self.sampled()),
         };
@@ -311,12 +322,6 @@ impl Coverage {
     }
 
     fn sampled(&self) -> String {
-        if self.mode == Mode::Random {
-            return format!(
-                "{} sampled by a uniform choice at each step; nothing is claimed of the others",
-                count(self.executions, "execution")
-            );
-        }
         let from = match self.sampled_frontier {
             0 => String::new(),
             n => format!(" from {} of the frontier, each further delay counted from there", count(n, "state")),

@@ -6,7 +6,7 @@ use super::{Coverage, Part, Shared, Stratum};
 use crate::{
     live::{Alike, Totals},
     protocol::{self, covered as wire},
-    search::{Cache, CycleSearchStats, Fingerprints, Mode, Reduction, Shard, Stop, budget::Limits},
+    search::{Algorithm, Cache, CycleSearchStats, Fingerprints, Reduction, Shard, Stop, budget::Limits},
 };
 use std::{collections::BTreeMap, fmt, str::FromStr};
 
@@ -83,7 +83,7 @@ impl Coverage {
     /// # Errors
     /// Settings of another version.
     pub fn from_wire(covered: wire::Covered) -> Result<(Self, Option<Stop>), WireError> {
-        let mode = setting(&covered, MODE, |word| Mode::ALL.into_iter().find(|mode| mode.name() == word))?;
+        let algorithm = setting(&covered, MODE, Algorithm::named)?;
         let cache = setting(&covered, CACHE, |word| Cache::ALL.into_iter().find(|cache| cache.name() == word))?;
         let fingerprints = setting(&covered, FINGERPRINTS, |word| {
             Fingerprints::ALL.into_iter().find(|fingerprints| fingerprints.bits().to_string() == word)
@@ -104,7 +104,8 @@ impl Coverage {
         let stratum = |wire::Stratum { delays, samples, exact }| Stratum { delays, samples, exact };
         let part = Part::Of(covered.shard.into());
         let coverage = Self {
-            mode,
+            algorithm,
+            mode: algorithm.mode(),
             cache,
             fingerprints,
             cache_max: Limits { cache: max_cache, ..Limits::default() }.cache_max(),

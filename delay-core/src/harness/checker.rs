@@ -9,7 +9,7 @@ use super::{
 use crate::{
     explorer::Explorer,
     live::{End, Waiting},
-    search::{Cache, Delta, Execution, Fingerprints, Mode, Reduction, Shard},
+    search::{Algorithm, Cache, Delta, Execution, Fingerprints, Mode, Reduction, Shard},
     trace::Trace,
     world::{
         Granularity,
@@ -64,9 +64,23 @@ impl<R> Checker<R> {
     ///
     /// Unless this is set, a large exhaustive search also takes samples.
     #[must_use]
-    pub const fn mode(mut self, mode: Mode) -> Self {
-        self.config.mode = mode;
+    pub const fn mode(self, mode: Mode) -> Self {
+        self.algorithm(Algorithm::of(mode))
+    }
+
+    /// Like [`Checker::mode`], for any value that `mode` takes in the attribute.
+    #[must_use]
+    pub const fn algorithm(mut self, algorithm: Algorithm) -> Self {
+        self.config.mode = algorithm;
         self.config.plan.samples = false;
+        self
+    }
+
+    /// Whether random executions run beside the search. They do by default, and find races on memory that the search cannot see.
+    /// Turn them off to measure an algorithm alone.
+    #[must_use]
+    pub const fn probes(mut self, probes: bool) -> Self {
+        self.config.plan.probes = probes;
         self
     }
 
@@ -171,7 +185,7 @@ impl<R> Checker<R> {
         self
     }
 
-    /// Samples per stratum, or in all for mode `random`.
+    /// Samples per stratum, or in all for the samplers that have no strata.
     #[must_use]
     pub const fn samples(mut self, samples: u64) -> Self {
         self.config.samples = Some(samples);

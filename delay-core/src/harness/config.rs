@@ -12,7 +12,7 @@ use crate::{
     live::{End, Options, Waiting},
     numbers,
     protocol::{INCONCLUSIVE, JOBS_MAX, MODES, Overrides, REDUCTIONS, shard},
-    search::{Cache, Delta, Execution, Fingerprints, Mode, Plan, Reduction, Settings, Shard, budget::Limits},
+    search::{Algorithm, Cache, Delta, Execution, Fingerprints, Plan, Reduction, Settings, Shard, budget::Limits},
     world::{
         Clocks, Granularity,
         fault::{Faults, Time},
@@ -47,7 +47,7 @@ pub enum Flavor {
 pub(super) struct Config {
     pub(super) explorer: &'static str,
     pub(super) seed: u64,
-    pub(super) mode: Mode,
+    pub(super) mode: Algorithm,
     pub(super) plan: Plan,
     pub(super) max_delays: Option<u32>,
     pub(super) delta: Delta,
@@ -88,7 +88,7 @@ impl Config {
     pub(super) const DEFAULT: Self = Self {
         explorer: "rtc",
         seed: 0,
-        mode: Mode::Ses,
+        mode: Algorithm::Ses,
         plan: Plan::DEFAULT,
         max_delays: None,
         delta: Delta::Rising,
@@ -151,38 +151,6 @@ impl Resolved {
         Ok(resolved)
     }
 
-    /// Whether the settings fit together.
-    ///
-    /// # Errors
-    /// Two that do not.
-    pub(super) fn fits(&self) -> Result<(), ConfigError> {
-        let Config { mode, temperature, reduction, cache, faults, end, shard, .. } = self.config;
-        if temperature.is_some() && mode != Mode::Random {
-            let allowed = "\"random\", because `temperature` is set: no other mode is fair, and to be hot for long says nothing in an unfair execution";
-            return Err(ConfigError::new("mode", mode.name(), allowed));
-        }
-        if reduction == Reduction::Dpor {
-            let fits = |fits: bool, what, found, allowed| {
-                if fits { Ok(()) } else { Err(ConfigError::new(what, found, allowed)) }
-            };
-            fits(mode == Mode::Ses, "mode", mode.name(), "\"ses\", because `reduction` is \"dpor\"")?;
-            let none = |fits: bool, what: &str, why| {
-                if fits { Ok(()) } else { Err(ConfigError::meaningless(what, "with reduction \"dpor\"", why)) }
-            };
-            none(cache == Cache::State, "cache", "it visits executions and remembers no states")?;
-            let whole =
-                "\"quiescent\", because `reduction` is \"dpor\": the end of the body is no end of the others' steps";
-            fits(end == End::Quiescent, "end", "body", whole)?;
-            none(!faults.is_any(), "faults", "what may go wrong commutes with nothing")?;
-            none(shard.is_whole(), "shard", "it is searched as a whole")?;
-        }
-        if !shard.is_whole() && mode == Mode::SesSs {
-            let allowed = "\"ses\", \"ss\" or \"random\", because the search is divided into shards: how far the exhaustive part of ses+ss gets is up to each of them";
-            return Err(ConfigError::new("mode", mode.name(), allowed));
-        }
-        Ok(())
-    }
-
     fn apply(&mut self, overrides: &Overrides) -> Result<(), ConfigError> {
         let Overrides { explorer, mode, reduction, .. } = overrides;
         let Overrides { max_delays, seed, budget_ms, samples, max_states, .. } = overrides;
@@ -192,7 +160,7 @@ impl Resolved {
             self.explorer.clone_from(explorer);
         }
         if let Some(mode) = mode {
-            (config.mode, config.plan.samples) = (parse_mode(mode)?, false);
+            (config.mode, config.plan.samples) = (mode.parse()?, false);
         }
         if let Some(reduction) = reduction {
             (config.reduction, config.plan.movers) = (parse_reduction(reduction)?, false);
@@ -255,7 +223,8 @@ impl Resolved {
             divides: true,
             depth_max: u32::MAX,
             plan: self.config.plan,
-            mode,
+            mode: mode.mode(),
+            variant: mode.variant(),
             max_delays,
             delta,
             cache,
@@ -291,9 +260,12 @@ fn place(variables: &Overrides, overrides: &Overrides) -> Result<Option<Place>, 
     }))
 }
 
-fn parse_mode(text: &str) -> Result<Mode, ConfigError> {
-    let mode = Mode::ALL.into_iter().find(|mode| mode.name() == text);
-    mode.ok_or_else(|| ConfigError::new("mode", text, &either(&MODES)))
+impl FromStr for Algorithm {
+    type Err = ConfigError;
+
+    fn from_str(text: &str) -> Result<Self, ConfigError> {
+        Self::named(text).ok_or_else(|| ConfigError::new("mode", text, &either(&MODES)))
+    }
 }
 
 fn parse_fingerprints(bits: u32) -> Result<Fingerprints, ConfigError> {
@@ -437,7 +409,7 @@ impl ConfigError {
     }
 
     /// Two settings of which one leaves the other nothing to do.
-    fn meaningless(what: &str, beside: &str, why: &str) -> Self {
+    pub(super) fn meaningless(what: &str, beside: &str, why: &str) -> Self {
         Self(format!("`{what}` has no meaning {beside}: {why}"))
     }
 }
@@ -469,15 +441,20 @@ mod tests {
         let overrides = Overrides { mode: Some("ss".to_owned()), max_delays: Some(7), ..Overrides::default() };
         let resolved = Resolved::new(Config { max_delays: Some(3), ..Config::DEFAULT }, &overrides);
         let config = resolved.map(|resolved| resolved.config).ok();
-        assert_eq!(config.map(|config| (config.mode, config.max_delays)), Some((Mode::Ss, Some(7))));
+        assert_eq!(config.map(|config| (config.mode, config.max_delays)), Some((Algorithm::Ss, Some(7))));
         let bad = Overrides { mode: Some("dfs".to_owned()), ..Overrides::default() };
         let error = Resolved::new(Config::DEFAULT, &bad).err().map(|error| error.to_string());
-        assert_eq!(error.as_deref(), Some("mode is \"dfs\", expected \"ses\", \"ss\", \"ses+ss\" or \"random\""));
+        assert_eq!(
+            error.as_deref(),
+            Some(
+                "mode is \"dfs\", expected \"ses\", \"ss\", \"ses+ss\", \"random\", \"irs\", \"pct\", \"pct-5000\", \"pb\", \"pos\", \"pctcp\", \"urw\", \"surw\" or \"portfolio\""
+            )
+        );
     }
 
     #[test]
     fn a_variable_takes_what_its_flag_takes() {
-        assert_eq!(MODES, Mode::ALL.map(Mode::name));
+        assert_eq!(MODES.map(|name| name.parse::<Algorithm>().unwrap()), Algorithm::ALL);
         assert_eq!(REDUCTIONS, Reduction::ALL.map(Reduction::name));
         let jobs = |text| parse_number::<u32>("DELAY_JOBS", text, 1, 1024).map_err(|error| error.to_string());
         assert_eq!((jobs("1"), jobs("1_024")), (Ok(1), Ok(1024)));

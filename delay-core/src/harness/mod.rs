@@ -13,8 +13,10 @@ mod config;
 pub mod conformance;
 
 pub mod failure;
+mod fits;
 mod inconclusive;
 mod inspect;
+mod measure;
 mod observe;
 mod outcome;
 mod pins;
@@ -41,7 +43,7 @@ use crate::{
         traced,
     },
     search::{
-        Program, Stop,
+        Algorithm, Program, Stop,
         budget::{Budget, Progress},
     },
     trace::{TestName, Trace},
@@ -51,6 +53,7 @@ use checkpoint::Checkpoint;
 use config::Resolved;
 pub use config::{ConfigError, Expect, Flavor, parse_duration};
 pub use inconclusive::Inconclusive;
+pub use measure::Measured;
 pub use observe::observe;
 pub use outcome::Outcome;
 use quiet::Prints;
@@ -62,6 +65,9 @@ pub use test::{Pin, Test, run};
 
 /// The explanation that follows a report of nondeterminism.
 const NONDETERMINISM: &str = "the same choices led to different behaviour; usual causes: iteration order of std HashMap or HashSet (use delay::collections), SystemTime or Instant (use delay::time), a random generator (use delay::rng), statics, Rc or Arc state shared between tasks, threads, a checkpoint that leaves part of the state out";
+
+/// The explorers that the portfolio runs beside the test's own.
+const PORTFOLIO: [&str; 3] = ["rtc", "rr", "prr"];
 
 /// What a check covered and found.
 #[derive(Clone, Debug)]
@@ -183,7 +189,7 @@ fn work(setup: &Setup<'_, '_>, runner: &Runner<'_>, explorer: &str, work: Work) 
     let settings = resolved.settings();
     let seed = match &work {
         Work::Replay(trace, _) => trace.seed,
-        Work::Explore | Work::Inspect(_) => settings.seed,
+        Work::Explore | Work::Find | Work::Enlist | Work::Inspect(_) => settings.seed,
     };
     let mut options = resolved.options();
     if let Work::Replay(trace, _) = &work {
@@ -206,25 +212,44 @@ fn work(setup: &Setup<'_, '_>, runner: &Runner<'_>, explorer: &str, work: Work) 
             on_failure: setup.on_failure,
             prints: setup.prints,
             checkpoint: setup.checkpoint,
-            work,
+            work: Work::Enlist,
+            others: Vec::new(),
             done: None,
             expect: resolved.config.expect,
         };
+        if settings.variant == Some(Algorithm::Portfolio) {
+            for other in PORTFOLIO.into_iter().filter(|other| *other != explorer) {
+                runner(other, seed, Job { session: &mut session });
+            }
+        }
+        session.work = work;
         runner(explorer, seed, Job { session: &mut session })?;
         session.done
     })
 }
 
 fn check<'b, R: Registry>(checker: &Checker<R>, body: &'b Body<'b>) -> Report {
-    check_by(checker, &by_name::<R>, checker.config.explorer, body, R::NAMES)
+    check_by(checker, &by_name::<R>, checker.config.explorer, body, Work::Explore)
 }
 
-fn check_with<'b, R, E: Explorer>(checker: &Checker<R>, make: impl Fn(u64) -> E + Sync, body: &'b Body<'b>) -> Report {
-    let own = |_: &str, seed, job: Job<'_, '_, '_>| {
+fn check_with<'b, R: Registry, E: Explorer>(
+    checker: &Checker<R>,
+    make: impl Fn(u64) -> E + Sync,
+    body: &'b Body<'b>,
+) -> Report {
+    check_by(checker, &own_or_by_name::<R, E>(make), std::any::type_name::<E>(), body, Work::Explore)
+}
+
+fn own_or_by_name<R: Registry, E: Explorer>(
+    make: impl Fn(u64) -> E + Sync,
+) -> impl Fn(&str, u64, Job<'_, '_, '_>) -> Option<()> + Sync {
+    move |name, seed, job| {
+        if name != std::any::type_name::<E>() {
+            return R::run(name, seed, job);
+        }
         job.run(make(seed));
         Some(())
-    };
-    check_by(checker, &own, std::any::type_name::<E>(), body, &[])
+    }
 }
 
 fn replay<'b, R: Registry>(checker: &Checker<R>, trace: &Trace, body: &'b Body<'b>) -> Trace {
@@ -237,17 +262,17 @@ fn replay<'b, R: Registry>(checker: &Checker<R>, trace: &Trace, body: &'b Body<'
     }
 }
 
-fn check_by<'b, R>(
+fn check_by<'b, R: Registry>(
     checker: &Checker<R>,
     runner: &Runner<'_>,
     explorer: &str,
     body: &'b Body<'b>,
-    names: &[&str],
+    todo: Work,
 ) -> Report {
-    match by_itself(checker, runner, explorer, body, Work::Explore) {
+    match by_itself(checker, runner, explorer, body, todo) {
         Some(Done::Explored(report)) => report,
         Some(Done::Replayed(_) | Done::Inspected(_)) => crate::bug!("explored, got something else"),
-        None => panic!("{}", unknown_explorer(explorer, names)),
+        None => panic!("{}", unknown_explorer(explorer, R::NAMES)),
     }
 }
 

@@ -5,9 +5,9 @@ use crate::{
     explorer::Explorer,
     live::{End, mechanism},
     search::{
-        Cache, Execution, Mode, Outcome, Reduction, Settings, Stop,
+        Algorithm, Cache, Execution, Mode, Outcome, Reduction, Settings, Stop,
         budget::Budget,
-        deepen,
+        deepen, portfolio,
         saved::Saved,
         scout::{self, Probe},
     },
@@ -38,6 +38,10 @@ impl Session<'_, '_> {
     /// One search under the present assumptions.
     pub(super) fn search_by_size<E: Explorer>(&self, explorer: &E, from: Option<Saved>, size: &mut Size) -> Outcome {
         size.is_probed = false;
+        if self.settings.variant == Some(Algorithm::Portfolio) {
+            let settings = self.settings.with_movers(self.takes_movers());
+            return portfolio::search(self.program, explorer, &self.others, &settings, self.budget);
+        }
         if !self.may_begin_anew() {
             return self.search(explorer, from);
         }
@@ -102,7 +106,7 @@ impl Session<'_, '_> {
     /// Whether this is plain SES that no file or other shard depends on.
     fn may_begin_anew(&self) -> bool {
         let settings = &self.settings;
-        settings.mode == Mode::Ses
+        settings.algorithm() == Algorithm::Ses
             && settings.reduction == Reduction::None
             && settings.shard.is_whole()
             && self.checkpoint.is_none()
@@ -111,6 +115,7 @@ impl Session<'_, '_> {
     fn also_samples(&self) -> bool {
         let settings = &self.settings;
         settings.plan.samples
+            && settings.plan.probes
             && settings.max_delays.is_none()
             && settings.execution == Execution::Learned
             && self.may_begin_anew()
@@ -152,7 +157,7 @@ impl Session<'_, '_> {
             Mode::Ss => false,
         };
 
-        if !is_due || !settings.shard.is_whole() || self.is_hooked() {
+        if !is_due || !settings.plan.probes || !settings.shard.is_whole() || self.is_hooked() {
             return None;
         }
         self.program.options.premises_are_given = true;

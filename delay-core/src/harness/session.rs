@@ -14,7 +14,7 @@ use crate::{
     live::{Lasso, Live, Status, traced},
     replay::{self, Replayed, minimise, repair, story::Story},
     search::{
-        self, Finding, Outcome, Program, Ran, Settings, Stop,
+        self, AnyExplorer, Finding, Outcome, Program, Ran, Settings, Stop,
         budget::{Budget, Limits},
         run,
         saved::{Keep, Saved},
@@ -28,6 +28,10 @@ use crate::{
 #[derive(Debug, Clone)]
 pub(super) enum Work {
     Explore,
+    /// Explore, and leave a failure as it was found.
+    Find,
+    /// Keep the explorer for the portfolio.
+    Enlist,
     /// Explore, and check the test itself.
     Inspect(Counting),
     Replay(Box<Trace>, Shown),
@@ -87,6 +91,8 @@ pub(super) struct Session<'s, 'b> {
     pub(super) settings: Settings,
     pub(super) test: TestName,
     pub(super) explorer: String,
+    /// The other explorers of the portfolio.
+    pub(super) others: Vec<Box<dyn AnyExplorer>>,
     pub(super) budget: &'s Budget<'s>,
     /// Called with each form of a failure, before it is minimised and after.
     pub(super) on_failure: &'s (dyn Fn(&Failure) + Sync),
@@ -107,7 +113,8 @@ impl std::fmt::Debug for Session<'_, '_> {
 impl<'b> Session<'_, 'b> {
     pub(super) fn run<E: Explorer>(&mut self, explorer: &E) {
         let done = match self.work.clone() {
-            Work::Explore => Done::Explored(self.explore(explorer)),
+            Work::Enlist => return self.others.push(Box::new(explorer.clone())),
+            Work::Explore | Work::Find => Done::Explored(self.explore(explorer)),
             Work::Inspect(counting) => Done::Inspected(self.inspect(explorer, counting)),
             Work::Replay(trace, shown) => Done::Replayed(self.replay(explorer, &trace, &shown)),
         };
@@ -166,6 +173,9 @@ impl<'b> Session<'_, 'b> {
             }
             return Report { coverage: outcome.coverage, stop: outcome.stop, failure: None };
         };
+        if matches!(self.work, Work::Find) {
+            return Report { coverage: outcome.coverage, stop: outcome.stop, failure: Some(first) };
+        }
         // From here on it is about this execution, which a replay must find under the same.
         (self.program.options.premises_are_given, self.program.options.patience) = (true, u64::MAX);
         (self.on_failure)(&first);

@@ -22,7 +22,7 @@ use crate::{
     },
     replay::{Replayed, story::Story},
     search::{
-        Mode, Stop,
+        Algorithm, Stop,
         budget::{Budget, Limits, Progress},
     },
     trace::{TestName, Trace, pin, text},
@@ -191,7 +191,7 @@ impl Run<'_, '_> {
         {
             return ended;
         }
-        if resolved.config.mode == Mode::Random && resolved.config.max_delays.is_some() {
+        if resolved.config.mode == Algorithm::Random && resolved.config.max_delays.is_some() {
             let name = &self.name.path;
             self.warn(format!("{name}: mode \"random\" ignores `max_delays`; mode \"ss\" samples within a bound"));
         }
@@ -337,7 +337,7 @@ impl Run<'_, '_> {
             let what = format!("one schedule both passes and fails: {}", failure.violation);
             return self.nondeterministic(&what, place.map(|place| format!("at {place}")), None);
         }
-        let how = format!("{} by {}", report.sentences(), report.coverage.mode.name());
+        let how = format!("{} by {}", report.sentences(), report.coverage.algorithm.name());
         self.save_notes(&failure.trace, &failure.story);
         let text = self.tell(failure, &how, path, pins);
         // A pin that fails in this way has shown its schedule already.

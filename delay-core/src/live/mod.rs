@@ -61,7 +61,7 @@ use std::{
     },
 };
 use task::{Handle, Inbox};
-pub use totals::{Alike, Totals};
+pub use totals::{Alike, Effort, Totals};
 
 /// The test body of one execution.
 pub type BodyFuture<'b> = Pin<Box<dyn Future<Output = Result<(), String>> + 'b>>;
@@ -72,6 +72,9 @@ pub type Body<'b> = dyn Make<'b> + 'b;
 pub trait Make<'b>: Send + Sync {
     /// A fresh test body, which says by itself what it has returned.
     fn make(&self) -> TaskFuture<'b>;
+
+    /// Called with the work of each `Live` and each exhaustive search when it ends.
+    fn count(&self, _effort: Effort) {}
 }
 
 impl<'b, F: Fn() -> BodyFuture<'b> + Send + Sync> Make<'b> for F {
@@ -243,6 +246,11 @@ impl<'b> Live<'b> {
     #[inline]
     pub fn executions(&self) -> u64 {
         self.totals.executions
+    }
+
+    /// Reports steps that were made without the World to [`Make::count`].
+    pub fn count_steps(&self, steps: u64) {
+        self.body.count(Effort { steps, ..Effort::default() });
     }
 
     /// Sums over all executions.
@@ -463,6 +471,10 @@ impl<'b> Live<'b> {
 
 impl Drop for Live<'_> {
     fn drop(&mut self) {
+        if !std::thread::panicking() {
+            self.absorb();
+        }
+        self.body.count(Effort { executions: self.totals.executions, steps: self.totals.steps, states: 0 });
         self.tear_down();
     }
 }

@@ -48,6 +48,17 @@ pub struct Totals {
     pub beyond_learning: u32,
 }
 
+/// Work that was spent on a test body.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Effort {
+    /// Executions started.
+    pub executions: u64,
+    /// Steps made.
+    pub steps: u64,
+    /// States visited.
+    pub states: u64,
+}
+
 /// Copies of a task.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Alike {

@@ -14,7 +14,8 @@ use std::{
 };
 
 /// The words for a mode.
-pub const MODES: [&str; 4] = ["ses", "ss", "ses+ss", "random"];
+pub const MODES: [&str; 13] =
+    ["ses", "ss", "ses+ss", "random", "irs", "pct", "pct-5000", "pb", "pos", "pctcp", "urw", "surw", "portfolio"];
 
 /// The words for a reduction.
 pub const REDUCTIONS: [&str; 2] = ["none", "dpor"];
@@ -84,7 +85,7 @@ pub struct Overrides {
     /// A name of the registry.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub explorer: Option<String>,
-    /// `ses`, `ss`, `ses+ss` or `random`.
+    /// One of [`MODES`].
     #[serde(skip_serializing_if = "Option::is_none")]
     pub mode: Option<String>,
     /// `none` or `dpor`.

@@ -63,6 +63,15 @@ pub enum Spent {
     Interrupted,
 }
 
+impl From<Spent> for super::Stop {
+    fn from(spent: Spent) -> Self {
+        match spent {
+            Spent::Time => Self::Time,
+            Spent::Interrupted => Self::Interrupted,
+        }
+    }
+}
+
 impl<'a> Budget<'a> {
     /// Starts now. `report` is called now and then with the time passed.
     #[expect(clippy::disallowed_methods, reason = "the one place that looks at the real clock")]

@@ -8,7 +8,10 @@
 
 #![expect(clippy::large_types_passed_by_value, reason = "a `Program` is copied once for each worker")]
 
+mod algorithm;
+mod any_explorer;
 mod audit;
+mod baselines;
 pub mod budget;
 pub mod cache;
 pub mod cursor;
@@ -20,6 +23,7 @@ mod hybrid;
 mod lasso;
 mod parallel;
 mod paths;
+pub(crate) mod portfolio;
 mod random;
 mod resume;
 mod round;
@@ -40,13 +44,15 @@ use crate::{
     live::{Body, Live, Options},
     verdict::{Divergence, Violation},
 };
+pub use algorithm::Algorithm;
+pub(crate) use any_explorer::AnyExplorer;
 use budget::{Budget, Limits};
 pub use lasso::CycleSearchStats;
 pub use run::{Deviation, Ran, run};
 use saved::Keep;
 pub use shard::Shard;
 
-/// How the executions are visited.
+/// How the executions are visited. [`Algorithm`] has more choices.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Hash, Default)]
 pub enum Mode {
     /// Stratified exhaustive search, Figure 5.
@@ -205,11 +211,13 @@ pub struct Plan {
     pub samples: bool,
     /// It makes independent steps at once, in one order. Asking for a reduction turns that off.
     pub movers: bool,
+    /// Random executions run beside the search, whatever its size and mode.
+    pub probes: bool,
 }
 
 impl Plan {
     /// That of a test without settings.
-    pub const DEFAULT: Self = Self { small_states: 4_096, samples: true, movers: true };
+    pub const DEFAULT: Self = Self { small_states: 4_096, samples: true, movers: true, probes: true };
 }
 
 /// What a search is asked to do.
@@ -217,6 +225,8 @@ impl Plan {
 pub struct Settings {
     /// Which search.
     pub mode: Mode,
+    /// The algorithm that takes the place of the mode's own.
+    pub variant: Option<Algorithm>,
     /// Most delays of an execution; none for no bound.
     pub max_delays: Option<u32>,
     /// By how much the delay bound rises from one stratum to the next.
@@ -250,6 +260,11 @@ pub struct Settings {
 }
 
 impl Settings {
+    /// The algorithm to run.
+    pub fn algorithm(&self) -> Algorithm {
+        self.variant.unwrap_or(self.mode.into())
+    }
+
     /// The same, with or without movers.
     #[must_use]
     pub fn with_movers(self, movers: bool) -> Self {
@@ -261,6 +276,7 @@ impl Default for Settings {
     fn default() -> Self {
         Self {
             mode: Mode::Ses,
+            variant: None,
             max_delays: None,
             delta: Delta::default(),
             cache: Cache::State,
@@ -392,6 +408,9 @@ pub fn search<E: Explorer>(
     keep: &Keep<'_>,
 ) -> Outcome {
     match settings.mode {
+        Mode::Ses if settings.variant == Some(Algorithm::Pb) => {
+            baselines::pb::search(program, explorer, settings, budget)
+        }
         Mode::Ses if settings.reduction == Reduction::Dpor => dpor::search(program, explorer, settings, budget),
         Mode::Ses => ses::search(program, explorer, settings, budget, keep),
         Mode::Ss => ss::search(program, explorer, settings, budget, keep),

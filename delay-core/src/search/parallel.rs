@@ -3,7 +3,7 @@
 //! Invariant: which finding is reported depends on the numbers only, never on how many threads there are.
 
 use super::{
-    Finding, Program, Settings, Shard, Stop,
+    Finding, Outcome, Program, Settings, Shard, Stop,
     budget::{Budget, Meter, Spent},
     cursor::Unsound,
     run::{self, Deviation, Positions},
@@ -24,7 +24,7 @@ const REPEATED_FIRST: u64 = 4;
 const REPEATED_EVERY: u64 = 256;
 
 /// One thread's part of a sampling search.
-pub(super) struct Worker<'b, 'm> {
+pub(crate) struct Worker<'b, 'm> {
     pub(super) live: Live<'b>,
     pub(super) meter: Meter<'m>,
     pub(super) coverage: Coverage,
@@ -50,11 +50,30 @@ impl<'b, 'm> Worker<'b, 'm> {
         Sample::Taken
     }
 
+    /// Why the search stops after this sample, if it does.
+    fn stop(&self, sample: Sample) -> Option<Stop> {
+        Some(match sample {
+            Sample::Taken if self.live.wants_splits(0) => Stop::Found(Finding::lack_of_splits(&self.live)),
+            Sample::Taken => return None,
+            Sample::Found(deviations) => Stop::Found(Finding::of(&self.live, deviations)),
+            Sample::Diverged(step) => Stop::Nondeterministic(diverged(&self.live, step)),
+            Sample::Uncontrolled(divergence) => Stop::Nondeterministic(divergence),
+            Sample::Unsound(Unsound(process)) => Stop::Unsound(self.live.label(process)),
+            Sample::Spent(spent) => spent.into(),
+        })
+    }
+
+    /// The result of a worker that sampled alone.
+    pub(super) fn outcome(mut self, last: Sample) -> Outcome {
+        self.coverage.absorb(&self.live.totals());
+        Outcome { stop: self.stop(last).unwrap_or(Stop::Samples), coverage: self.coverage }
+    }
+
     /// Counts an execution.
     pub(super) fn note(&mut self, status: Status, choices: u32) {
         let coverage = &mut self.coverage;
         match status {
-            Status::Truncated => coverage.truncated += 1,
+            Status::Truncated | Status::Running => coverage.truncated += 1,
             _ => coverage.executions += 1,
         }
         let steps = self.live.world().steps();
@@ -66,7 +85,7 @@ impl<'b, 'm> Worker<'b, 'm> {
 }
 
 /// How one sample went.
-pub(super) enum Sample {
+pub(crate) enum Sample {
     /// It is counted.
     Taken,
     /// The last execution violated something.
@@ -160,21 +179,14 @@ impl Shared {
             if number >= self.first.load(Ordering::Relaxed) || self.spent.load(Ordering::Relaxed) {
                 break;
             }
-            let stop = match sampler(&mut worker, number) {
-                Sample::Taken if worker.live.wants_splits(0) => Stop::Found(Finding::lack_of_splits(&worker.live)),
-                Sample::Taken => continue,
-                Sample::Found(deviations) => Stop::Found(Finding::of(&worker.live, deviations)),
-                Sample::Diverged(step) => Stop::Nondeterministic(diverged(&worker.live, step)),
-                Sample::Uncontrolled(divergence) => Stop::Nondeterministic(divergence),
-                Sample::Unsound(Unsound(process)) => Stop::Unsound(worker.live.label(process)),
-                Sample::Spent(spent) => {
-                    self.spent.store(true, Ordering::Relaxed);
-                    let stop = if spent == Spent::Time { Stop::Time } else { Stop::Interrupted };
-                    // Findings come before running out, whatever their number.
-                    self.end(u64::MAX, stop);
-                    break;
-                }
-            };
+            let sample = sampler(&mut worker, number);
+            let Some(stop) = worker.stop(sample) else { continue };
+            if matches!(stop, Stop::Time | Stop::Interrupted) {
+                self.spent.store(true, Ordering::Relaxed);
+                // Findings come before running out, whatever their number.
+                self.end(u64::MAX, stop);
+                break;
+            }
             self.first.fetch_min(number, Ordering::Relaxed);
             self.end(number, stop);
         }

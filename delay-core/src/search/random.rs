@@ -1,7 +1,8 @@
-//! The random baseline: a uniform choice at each step, of all of Choices(s).
+//! The random baseline: a uniform choice at each step, of all of Choices(s). The samplers of `baselines/` share its search.
 
 use super::{
-    Outcome, Program, Settings, Stop,
+    AnyExplorer, Outcome, Program, Settings, Stop,
+    baselines::Sampler,
     budget::Budget,
     cursor::Cursor,
     parallel::{self, Numbers, Sample, Worker},
@@ -11,15 +12,21 @@ use super::{
 };
 use crate::{coverage::Coverage, explorer::Explorer, live::Status};
 
-/// Runs the random baseline: as many samples as asked for, or until the budget ends.
-pub(super) fn search<E: Explorer>(
+/// Takes as many samples as asked for, or until the budget ends.
+pub(super) fn search(
     program: Program<'_>,
-    explorer: &E,
+    explorer: &dyn AnyExplorer,
     settings: &Settings,
     budget: &Budget<'_>,
     keep: &Keep<'_>,
 ) -> Outcome {
-    let sampler = |worker: &mut Worker<'_, '_>, number: u64| sample(worker, explorer, settings, number);
+    let mut worker = Worker::new(program, settings, budget);
+    let sampler = match Sampler::new(settings.algorithm(), explorer, settings, &mut worker) {
+        Ok(sampler) => sampler,
+        Err(trial) => return worker.outcome(trial),
+    };
+    drop(worker);
+    let sampler = |worker: &mut Worker<'_, '_>, number: u64| sampler.sample(worker, number);
     let take = |numbers: Numbers| parallel::sample(program, settings, budget, numbers, &sampler);
     let begin = || Sampled::from_starts(Coverage::new(settings), []);
     let mut sampled = keep.sampled(settings).unwrap_or_else(begin);
@@ -37,6 +44,17 @@ pub(super) fn sample<E: Explorer>(
     settings: &Settings,
     number: u64,
 ) -> Sample {
+    sample_up_to(u32::MAX, worker, explorer, settings, number)
+}
+
+/// Takes a sample that is cut after `depth` choices.
+pub(super) fn sample_up_to<E: Explorer>(
+    depth: u32,
+    worker: &mut Worker<'_, '_>,
+    explorer: &E,
+    settings: &Settings,
+    number: u64,
+) -> Sample {
     let mut random = ss::generator(settings.seed, u32::MAX, number);
     let mut deviations = Vec::new();
     let mut choices = 0;
@@ -44,7 +62,7 @@ pub(super) fn sample<E: Explorer>(
     worker.live.restart();
     let mut cursor = Cursor::before(explorer.clone());
     cursor.tell(worker.live.world().events());
-    while worker.live.status() == Status::Running {
+    while worker.live.status() == Status::Running && step < depth {
         let count = worker.live.world().choice_count();
         let delays = if count > 1 { random.below(count as usize) as u32 } else { 0 };
         choices += u32::from(count > 1);

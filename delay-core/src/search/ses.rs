@@ -26,7 +26,7 @@ use super::{
 use crate::{
     coverage::Coverage,
     explorer::Explorer,
-    live::{Live, Options},
+    live::{Effort, Live, Options},
     name::{Copies, Order},
     world::split::{Key, Races},
 };
@@ -88,6 +88,7 @@ fn sweep<E: Explorer, V: Visited>(
             // What was saved stays as it is.
             Err(coverage) => return (Outcome { coverage: *coverage, stop: Stop::Memory }, Vec::new()),
         };
+        program.body.count(Effort { states: V::of(&search.visited).count(), ..Effort::default() });
         let is_found = matches!(stop, Ok(Stop::Found(_) | Stop::Nondeterministic(_)));
         let seen_apart = locked(&search.seen_apart).take();
         racy = locked(&search.seen_racy).take();

@@ -432,3 +432,9 @@ impl Choices for Walk<'_, '_> {
         }
     }
 }
+
+impl Drop for Walk<'_, '_> {
+    fn drop(&mut self) {
+        self.live.count_steps(self.steps);
+    }
+}

@@ -1,0 +1,114 @@
+//! All values of the setting `mode`.
+
+use super::Mode;
+
+/// A search algorithm: any value of the setting `mode`.
+///
+/// [`Mode`] has only the first four. It is exhaustive, so adding to it would break code that matches on it.
+///
+/// ```
+/// use delay_core::search::Algorithm;
+///
+/// assert_eq!("pct-5000".parse(), Ok(Algorithm::Pct5000));
+/// ```
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Hash)]
+#[non_exhaustive]
+pub enum Algorithm {
+    /// Stratified exhaustive search.
+    Ses,
+    /// Stratified sampling.
+    Ss,
+    /// Exhaustive search, then sampling from its frontier.
+    SesSs,
+    /// A uniform choice at each step.
+    Random,
+    /// A uniform choice at each step, up to a depth that rises.
+    Irs,
+    /// Probabilistic concurrency testing, with depth 5 and an estimated number of steps.
+    Pct,
+    /// Probabilistic concurrency testing, with depth 5 and 5,000 steps.
+    Pct5000,
+    /// Iterative preemption bounding with state caching.
+    Pb,
+    /// Partial order sampling.
+    Pos,
+    /// Probabilistic concurrency testing with chain partitioning.
+    Pctcp,
+    /// Uniform random walk.
+    Urw,
+    /// Selectively uniform random walk.
+    Surw,
+    /// Exhaustive search, taking turns with other explorers and with samplers.
+    Portfolio,
+}
+
+impl Algorithm {
+    /// All algorithms.
+    pub const ALL: &[Self] = &[
+        Self::Ses,
+        Self::Ss,
+        Self::SesSs,
+        Self::Random,
+        Self::Irs,
+        Self::Pct,
+        Self::Pct5000,
+        Self::Pb,
+        Self::Pos,
+        Self::Pctcp,
+        Self::Urw,
+        Self::Surw,
+        Self::Portfolio,
+    ];
+
+    /// Returns its name in attributes and flags.
+    pub const fn name(self) -> &'static str {
+        match self {
+            Self::Ses | Self::Ss | Self::SesSs | Self::Random => self.mode().name(),
+            Self::Irs => "irs",
+            Self::Pct => "pct",
+            Self::Pct5000 => "pct-5000",
+            Self::Pb => "pb",
+            Self::Pos => "pos",
+            Self::Pctcp => "pctcp",
+            Self::Urw => "urw",
+            Self::Surw => "surw",
+            Self::Portfolio => "portfolio",
+        }
+    }
+
+    pub(crate) fn named(name: &str) -> Option<Self> {
+        Self::ALL.iter().copied().find(|algorithm| algorithm.name() == name)
+    }
+
+    pub(crate) const fn of(mode: Mode) -> Self {
+        match mode {
+            Mode::Ses => Self::Ses,
+            Mode::Ss => Self::Ss,
+            Mode::SesSs => Self::SesSs,
+            Mode::Random => Self::Random,
+        }
+    }
+
+    /// The mode that it is, or is a variant of.
+    pub(crate) const fn mode(self) -> Mode {
+        match self {
+            Self::Ses | Self::Pb | Self::Portfolio => Mode::Ses,
+            Self::Ss => Mode::Ss,
+            Self::SesSs => Mode::SesSs,
+            Self::Random | Self::Irs | Self::Pct | Self::Pct5000 | Self::Pos | Self::Pctcp | Self::Urw | Self::Surw => {
+                Mode::Random
+            }
+        }
+    }
+
+    /// Itself, unless it is one of the four modes.
+    pub(crate) fn variant(self) -> Option<Self> {
+        (self != Self::of(self.mode())).then_some(self)
+    }
+}
+
+impl From<Mode> for Algorithm {
+    fn from(mode: Mode) -> Self {
+        Self::of(mode)
+    }
+}
