@@ -33,22 +33,22 @@ use proc_macro::TokenStream;
 /// | key | value | meaning |
 /// |---|---|---|
 /// | `explorer` | `"rtc"`, .. or an expression | the explorer that decides which process goes next |
-/// | `mode` | `"ses"`, `"ss"`, `"ses+ss"`, `"random"` | how its schedules are searched |
+/// | `mode` | `"ses"`, `"ss"`, `"ses+ss"`, `"random"`, `"portfolio"`, `"irs"`, `"pct"`, `"pct-5000"`, `"pb"`, `"pos"`, `"pctcp"`, `"urw"`, `"surw"` | how its schedules are searched |
 /// | `max_delays` | number | the largest delay bound |
 /// | `delta` | number, at least 1 | by how much the delay bound rises each time; `ses` and `ses+ss` only |
 /// | `seed` | number | start of every random decision |
 /// | `max_steps` | number, at least 1 | longer executions are cut off, and counted |
 /// | `granularity` | `"send"`, `"op"`, `"macro"` | how much a process does in one step |
 /// | `end` | `"quiescent"`, `"body"` | what happens when the body returns before its tasks |
-/// | `cache` | `"state"`, `"state+explorer"`, `"off"` | which states count as seen; `ses` and `ses+ss` only |
+/// | `cache` | `"state"`, `"state+explorer"`, `"off"` | which states count as seen; `ses`, `ses+ss`, `pb` and `portfolio` only |
 /// | `deterministic` | `true`, `false` | whether several threads report what one would; `ses` and `ses+ss` only |
-/// | `fingerprints` | 64, 128 | how many bits are kept of a state that was seen; `ses` and `ses+ss` only |
+/// | `fingerprints` | 64, 128 | how many bits are kept of a state that was seen; `ses`, `ses+ss`, `pb` and `portfolio` only |
 /// | `reduction` | `"none"`, `"dpor"` | whether of executions that differ only in the order of independent steps one is enough; `ses` only |
-/// | `execution` | `"learned"`, `"live"` | whether a step that a task was seen making is made without it; `ses` and `ses+ss` only |
+/// | `execution` | `"learned"`, `"live"` | whether a step that a task was seen making is made without it; `ses`, `ses+ss`, `pb` and `portfolio` only |
 /// | `budget` | `"500ms"`, `"10s"`, `"5m"`, `"1h"` | time after which the search stops |
-/// | `max_states` | number, at least 1 | states after which the search stops; `ses` and `ses+ss` only |
-/// | `max_cache` | `"512MiB"`, `"2GiB"` | memory for the states that were seen, after which the search stops; `ses` and `ses+ss` only |
-/// | `samples` | number, at least 1 | executions to sample; not with `ses` |
+/// | `max_states` | number, at least 1 | states after which the search stops; `ses`, `ses+ss`, `pb` and `portfolio` only |
+/// | `max_cache` | `"512MiB"`, `"2GiB"` | memory for the states that were seen, after which the search stops; `ses`, `ses+ss`, `pb` and `portfolio` only |
+/// | `samples` | number, at least 1 | executions to sample; not with `ses`, `pb` or `portfolio` |
 /// | `expect` | `"pass"`, `"fail"` | `"fail"`: the test passes when it finds a violation |
 /// | `flavor` | `"multi_thread"`, `"current_thread"` | which of tokio's runtimes is explored |
 /// | `faults` | `faults(drop = 1, crash = 1)` | how often each fault may happen: `drop`, `duplicate`, `reorder`, `delay`, `partition`, `crash`, `restart` |

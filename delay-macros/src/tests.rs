@@ -164,7 +164,12 @@ fn explorers_are_names_or_expressions() {
 
 #[test]
 fn words_are_known_and_quoted() {
-    refuses(r#"mode = "sess""#, &["did you mean \"ses\"?\n`mode` takes \"ses\", \"ss\", \"ses+ss\" or \"random\""]);
+    refuses(
+        r#"mode = "sess""#,
+        &[
+            "did you mean \"ses\"?\n`mode` takes \"ses\", \"ss\", \"ses+ss\", \"random\", \"irs\", \"pct\", \"pct-5000\", \"pb\", \"pos\", \"pctcp\", \"urw\", \"surw\" or \"portfolio\"",
+        ],
+    );
     refuses(r#"mode = "SES""#, &["did you mean \"ses\"?"]);
     refuses("mode = random", &["takes a string; did you mean \"random\"?"]);
     refuses("mode = true", &["takes a string: \"ses\""]);
@@ -233,17 +238,28 @@ fn without_a_cache_nothing_can_be_said_of_it() {
 #[test]
 fn keys_must_fit_the_mode_written_beside_them() {
     for key in [r#"cache = "off""#, "delta = 2", "max_states = 10", "fingerprints = 128", r#"max_cache = "1MiB""#] {
-        for mode in ["ss", "random"] {
-            refuses(&format!("{key}, mode = \"{mode}\""), &["it needs mode \"ses\" or \"ses+ss\""]);
+        let needs = if key.starts_with("delta") {
+            r#"it needs mode "ses" or "ses+ss""#
+        } else {
+            r#"it needs mode "ses", "ses+ss", "pb" or "portfolio""#
+        };
+        for mode in ["ss", "random", "pct"] {
+            refuses(&format!("{key}, mode = \"{mode}\""), &[needs]);
             accepts(&format!("{key}, mode = \"{mode}\", config = BASE"));
         }
         accepts(key);
         accepts(&format!("{key}, mode = \"ses\""));
         accepts(&format!("{key}, mode = \"ses+ss\""));
     }
-    refuses(r#"mode = "ses", samples = 10"#, &["it needs mode \"ss\", \"ses+ss\" or \"random\""]);
+    refuses(
+        r#"mode = "ses", samples = 10"#,
+        &[
+            "it needs mode \"ss\", \"ses+ss\", \"random\", \"irs\", \"pct\", \"pct-5000\", \"pos\", \"pctcp\", \"urw\" or \"surw\"",
+        ],
+    );
     refuses("samples = 10", &["`samples` has no meaning in mode \"ses\", the default; it needs mode \"ss\""]);
     refuses("samples = 10, mode = \"sess\"", &["`mode` cannot be \"sess\""]);
+    refuses(r#"mode = "pb", max_delays = 2"#, &["`max_delays` has no meaning in mode \"pb\""]);
     accepts("samples = 10, config = SHARED");
     for mode in ["ss", "ses+ss", "random"] {
         accepts(&format!("samples = 10, mode = \"{mode}\""));

@@ -8,7 +8,7 @@ use delay::{
 };
 use std::time::Duration;
 
-async fn four_in_order() {
+pub(crate) async fn four_in_order() {
     let (sender, mut receiver) = mpsc::unbounded_channel_with(Payload::visible());
     for me in 0..4 {
         let sender = sender.clone();
@@ -24,7 +24,7 @@ async fn four_in_order() {
     assert!(seen[0] != 3 || seen[3] != 0, "the last came first and the first last");
 }
 
-async fn four_in_any_order() {
+pub(crate) async fn four_in_any_order() {
     for me in 0..4 {
         task::spawn_named(format!("task {me}"), async move { task::yield_now().await });
     }
@@ -61,7 +61,7 @@ fn the_same_is_covered_with_any_number_of_jobs() {
 }
 
 /// The search begins anew when somebody looks for a message without waiting, or at the clock: in some executions only.
-async fn looks_now_and_then() {
+pub(crate) async fn looks_now_and_then() {
     let net = Network::with_payload(Delivery::Unordered, Payload::visible());
     let (mut receiver, sender) = (net.endpoint("receiver"), net.endpoint("sender"));
     let to = receiver.address();

@@ -18,6 +18,8 @@ mod strata;
 #[expect(dead_code, reason = "shared with the ground truth, which uses all of it")]
 mod wire;
 
+mod algorithms;
+mod baselines;
 mod jobs;
 mod misses;
 

@@ -99,7 +99,10 @@ fn what_is_misspelt_is_refused() {
     let known = refused.lines().find_map(|line| line.split_once("expected one of ")).unwrap().1.replace('"', "");
     outcome.says(&["invalid value 'rct'", &format!("[possible values: {known}]")]);
     let outcome = votes.delay(&["test", "--mode", "dfs"]).ends_with(2);
-    outcome.says(&["invalid value 'dfs' for '--mode <MODE>'", "[possible values: ses, ss, ses+ss, random]"]);
+    outcome.says(&[
+        "invalid value 'dfs' for '--mode <MODE>'",
+        "[possible values: ses, ss, ses+ss, random, irs, pct, pct-5000, pb, pos, pctcp, urw, surw, portfolio]",
+    ]);
     let outcome = votes.delay(&["test", "--reduction", "dpro"]).ends_with(2);
     outcome.says(&["invalid value 'dpro' for '--reduction <NAME>'", "a similar value exists: 'dpor'"]);
     votes.delay(&["test", "--samples", "0"]).ends_with(2).says(&["0 is not in 1.."]);

@@ -453,6 +453,17 @@ mod tests {
     }
 
     #[test]
+    fn a_search_that_cannot_be_saved_refuses_a_checkpoint() {
+        let overrides = Overrides { checkpoint: Some("saved".to_owned()), ..Overrides::default() };
+        let resolve = |mode| Resolved::new(Config { mode, ..Config::DEFAULT }, &overrides);
+        assert_eq!(
+            resolve(Algorithm::Pb).unwrap_err().0,
+            "`checkpoint` has no meaning in mode \"pb\": it cannot be saved"
+        );
+        assert!(resolve(Algorithm::Portfolio).is_err() && resolve(Algorithm::Pct).is_ok());
+    }
+
+    #[test]
     fn a_variable_takes_what_its_flag_takes() {
         assert_eq!(MODES.map(|name| name.parse::<Algorithm>().unwrap()), Algorithm::ALL);
         assert_eq!(REDUCTIONS, Reduction::ALL.map(Reduction::name));

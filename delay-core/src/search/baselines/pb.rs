@@ -34,7 +34,6 @@ pub(in crate::search) fn search(
         if settings.cache != Cache::Off && settings.execution == Execution::Learned {
             live.learn();
         }
-        live.restart();
         let mut search = Search {
             live: &mut live,
             explorer,
@@ -85,6 +84,7 @@ struct Search<'a, 'b> {
 impl Search<'_, '_> {
     /// Returns `Ok` if fingerprints have changed their meaning, so that the search must start again.
     fn run(&mut self) -> Result<(), Stop> {
+        self.live.go_to(&[], 0, &[]).map_err(Stop::Nondeterministic)?;
         let (revision, mut meter) = (self.live.world().revision(), self.budget.meter());
         while self.live.world().revision() == revision {
             self.visit()?;
@@ -134,8 +134,10 @@ impl Search<'_, '_> {
     fn visit(&mut self) -> Result<(), Stop> {
         match self.live.status() {
             Status::Violated => {
-                let deviations = self.explorer.adopt(self.live).map_err(Stop::Nondeterministic)?;
-                return Err(Stop::Found(Finding::of(self.live, deviations)));
+                let found = self
+                    .live
+                    .without_learning(|live| self.explorer.adopt(live).map(|deviations| Finding::of(live, deviations)));
+                return Err(found.map_or_else(Stop::Nondeterministic, Stop::Found));
             }
             Status::Diverged => return Err(self.diverged()),
             Status::Truncated => self.coverage.truncated += 1,

@@ -4,7 +4,7 @@
 //! ASPLOS 2010. d = 5 and k = 5,000 are the parameters of the FSE 2015 evaluation.
 //!
 //! Departures:
-//! - Only steps at which several processes are enabled count towards k.
+//! - The estimate of k is the length of the longest of a few trial runs.
 //! - The clock and the faults draw a new priority after each move, as if each timer and each fault were a thread.
 //! - An execution that is much longer than k goes on as a random walk.
 
@@ -36,9 +36,8 @@ impl Pct {
         Self { priorities: IdMap::default(), changes, step: 0, steps }
     }
 
-    /// Leaves room for change points past the end, so that a short execution can have fewer than d - 1.
     pub(super) fn estimated(profile: &Profile, random: &mut SplitMix64) -> Self {
-        Self::new(profile.contested + CHANGES, random)
+        Self::new(profile.longest.max(CHANGES), random)
     }
 
     /// Picks a process by the priority of the thread that its next step belongs to.
@@ -54,12 +53,11 @@ impl Pct {
         if process.is_environment() {
             self.priorities.remove(&thread(process));
         }
-        if enabled.len() > 1 {
-            if let Some(priority) = self.changes.iter().position(|step| *step == self.step) {
-                self.priorities.insert(thread(process), priority);
-            }
-            self.step += 1;
+
+        if let Some(priority) = self.changes.iter().position(|step| *step == self.step) {
+            self.priorities.insert(thread(process), priority);
         }
+        self.step += 1;
         process
     }
 }

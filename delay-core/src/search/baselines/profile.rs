@@ -22,8 +22,8 @@ type Counts = BTreeMap<(Option<Target>, u64), usize>;
 
 #[derive(Default)]
 pub(super) struct Profile {
-    /// The most steps of a trial at which several processes were enabled.
-    pub(super) contested: usize,
+    /// The steps of the longest trial, without explicit choices.
+    pub(super) longest: usize,
     /// The targets that several processes use, and how often.
     pub(super) shared: Vec<(Target, usize)>,
     counts: Counts,
@@ -33,9 +33,9 @@ impl Profile {
     pub(super) fn of(worker: &mut Worker<'_, '_>, explorer: &dyn AnyExplorer, seed: u64) -> Result<Self, Sample> {
         let (mut profile, mut uses) = (Self::default(), BTreeMap::new());
         for number in 0..TRIALS {
-            let mut trial = Trial { is_calm: number % 2 == 0, contested: 0, counts: Counts::new(), uses: &mut uses };
+            let mut trial = Trial { is_calm: number % 2 == 0, steps: 0, counts: Counts::new(), uses: &mut uses };
             execute(worker, explorer, &mut trial, &mut generator(seed, u32::MAX - 1, number))?;
-            profile.contested = profile.contested.max(trial.contested);
+            profile.longest = profile.longest.max(trial.steps);
             for (key, count) in trial.counts {
                 let most = profile.counts.entry(key).or_default();
                 *most = count.max(*most);
@@ -56,7 +56,7 @@ impl Profile {
 struct Trial<'a> {
     /// The environment moves only when no task can. Early timeouts and crashes would make every trial short.
     is_calm: bool,
-    contested: usize,
+    steps: usize,
     counts: Counts,
     uses: &'a mut BTreeMap<Target, BTreeMap<Process, usize>>,
 }
@@ -64,10 +64,10 @@ struct Trial<'a> {
 impl Scheduler for Trial<'_> {
     fn pick(&mut self, world: &World, enabled: &[Process], random: &mut SplitMix64) -> Process {
         // A task may spin until a timer fires.
-        let is_calm = self.is_calm && self.contested % 256 != 255;
+        let is_calm = self.is_calm && self.steps % 256 != 255;
         let tasks = enabled.partition_point(|process| !process.is_environment());
         let process = any(if is_calm { &enabled[..tasks.max(1)] } else { enabled }, random);
-        self.contested += usize::from(enabled.len() > 1);
+        self.steps += 1;
         for target in targets(world, process) {
             *self.uses.entry(target).or_default().entry(process).or_default() += 1;
         }

@@ -17,7 +17,7 @@ pub(super) trait Scheduler {
     /// Returns the one of `enabled` that moves next.
     fn pick(&mut self, world: &World, enabled: &[Process], random: &mut SplitMix64) -> Process;
 
-    /// The number of contested steps that it expects, if it can starve a process. Well beyond that number the choice is uniform,
+    /// The number of steps that it expects, if it can starve a process. Well beyond that number the choice is uniform,
     /// so that a task that spins does not use up `max_steps`.
     fn expected_steps(&self) -> Option<u64> {
         None
@@ -32,7 +32,7 @@ pub(super) fn execute(
     random: &mut SplitMix64,
 ) -> Result<(), Sample> {
     let fair_after = scheduler.expected_steps().map_or(u64::MAX, |steps| 4 * steps + 100);
-    let (mut processes, mut choices, mut contested) = (Vec::new(), 0, 0);
+    let (mut processes, mut choices, mut steps) = (Vec::new(), 0, 0);
     let live = &mut worker.live;
     live.restart();
     while live.status() == Status::Running {
@@ -41,12 +41,9 @@ pub(super) fn execute(
         let (process, alternatives) = world.choosing().unwrap_or_else(|| {
             processes.clear();
             processes.extend(enabled(world));
-            contested += u64::from(processes.len() > 1);
-            let process = if contested > fair_after {
-                any(&processes, random)
-            } else {
-                scheduler.pick(world, &processes, random)
-            };
+            steps += 1;
+            let process =
+                if steps > fair_after { any(&processes, random) } else { scheduler.pick(world, &processes, random) };
             (process, world.alternatives_of(process))
         });
         live.step(Choice { process, alternative: random.below(alternatives as usize) as u32 });

@@ -30,7 +30,7 @@ impl<'a> Surw<'a> {
             target,
             intended: None,
             free: Vec::new(),
-            steps: profile.contested as u64,
+            steps: profile.longest as u64,
         }
     }
 
