@@ -28,7 +28,7 @@ fn finds_and_replays<F: Future<Output = ()>>(checker: Checker, body: fn() -> F) 
 async fn needs_its_message() {
     let net = Network::with_payload(Delivery::Unordered, Payload::visible());
     let (mut receiver, sender) = (net.endpoint("receiver"), net.endpoint("sender"));
-    sender.send(receiver.address(), flip().await).await.unwrap();
+    sender.send(receiver.address(), flip().await).await.expect("the receiver is bound");
     time::sleep(Duration::from_secs(1)).await;
     receiver.recv().await;
 }

@@ -111,10 +111,10 @@ fn overtaken_at(checker: Checker, tasks: u32, steps: u32) -> Vec<u32> {
         let made = Arc::default();
         relay(tasks, steps, Arc::clone(&made));
         task::yield_now().await;
-        seen.lock().unwrap().push(made.load(Ordering::Relaxed));
+        seen.lock().expect("nothing panics").push(made.load(Ordering::Relaxed));
     });
     report.assert_passed();
-    seen.into_inner().unwrap()
+    seen.into_inner().expect("nothing panics")
 }
 
 #[test]

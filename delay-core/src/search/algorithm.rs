@@ -1,6 +1,33 @@
 //! All values of the setting `mode`.
 
-use super::Mode;
+/// How the executions are visited. [`Algorithm`] has more choices.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Hash, Default)]
+pub enum Mode {
+    /// Stratified exhaustive search, Figure 5.
+    #[default]
+    Ses,
+    /// Stratified sampling, Figure 7 corrected.
+    Ss,
+    /// Exhaustive until its budget, then sampling from the frontier.
+    SesSs,
+    /// A uniform choice at each step, as a baseline.
+    Random,
+}
+
+impl Mode {
+    /// All modes.
+    pub const ALL: [Self; 4] = [Self::Ses, Self::Ss, Self::SesSs, Self::Random];
+
+    /// Its name in attributes, flags and traces.
+    pub const fn name(self) -> &'static str {
+        match self {
+            Self::Ses => "ses",
+            Self::Ss => "ss",
+            Self::SesSs => "ses+ss",
+            Self::Random => "random",
+        }
+    }
+}
 
 /// A search algorithm: any value of the setting `mode`.
 ///

@@ -44,42 +44,13 @@ use crate::{
     live::{Body, Live, Options},
     verdict::{Divergence, Violation},
 };
-pub use algorithm::Algorithm;
+pub use algorithm::{Algorithm, Mode};
 pub(crate) use any_explorer::AnyExplorer;
 use budget::{Budget, Limits};
 pub use lasso::CycleSearchStats;
 pub use run::{Deviation, Ran, run};
 use saved::Keep;
 pub use shard::Shard;
-
-/// How the executions are visited. [`Algorithm`] has more choices.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Hash, Default)]
-pub enum Mode {
-    /// Stratified exhaustive search, Figure 5.
-    #[default]
-    Ses,
-    /// Stratified sampling, Figure 7 corrected.
-    Ss,
-    /// Exhaustive until its budget, then sampling from the frontier.
-    SesSs,
-    /// A uniform choice at each step, as a baseline.
-    Random,
-}
-
-impl Mode {
-    /// All modes.
-    pub const ALL: [Self; 4] = [Self::Ses, Self::Ss, Self::SesSs, Self::Random];
-
-    /// Its name in attributes, flags and traces.
-    pub const fn name(self) -> &'static str {
-        match self {
-            Self::Ses => "ses",
-            Self::Ss => "ss",
-            Self::SesSs => "ses+ss",
-            Self::Random => "random",
-        }
-    }
-}
 
 /// What counts as visited.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Hash, Default)]

@@ -57,8 +57,9 @@ pub(crate) fn search(
                 return outcome;
             }
         }
-        // The caller starts again with the splits that were missing.
-        if round.states == budget.states_max() || !outcome.coverage.totals.lacks.is_empty() {
+        // The caller starts again with the splits that were missing, after as many states as in `deepen.rs`.
+        let wants_splits = !outcome.coverage.totals.lacks.is_empty() && round.states >= program.options.patience / 8;
+        if round.states == budget.states_max() || wants_splits || ends_all(&outcome.stop) {
             break;
         }
         if outcome.stop == Stop::Memory {
