@@ -281,7 +281,7 @@ fn lines(events: &[Event]) -> Vec<(Weight, &Event)> {
         };
         match lines.last_mut().filter(continues) {
             Some(last) if last.1.kind != Kind::Note && (weight > last.0 || event.kind == Kind::Note) => {
-                *last = (weight, event)
+                *last = (weight, event);
             }
             Some(_) => {}
             None => lines.push((weight, event)),
