@@ -326,7 +326,7 @@ pub(crate) struct RunnerArgs {
     /// How many tests to run at a time, each in a process of its own [default: 1; for tokio tests, one for each core].
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
     pub(crate) test_threads: Option<u32>,
-    /// Stop at the first failing test [default].
+    /// Stop at the first failing test [default, except for tokio tests].
     #[arg(long, overrides_with = "no_fail_fast")]
     pub(crate) fail_fast: bool,
     /// Run all tests, whatever fails.

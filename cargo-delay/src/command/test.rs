@@ -3,7 +3,7 @@
 use super::{find_tests, unused_pins, verbosity};
 use crate::{
     cargo_config::CargoConfig,
-    cli::{NoTests, OutputArgs, RunnerArgs, SearchArgs, TestArgs, parse_budget},
+    cli::{NoTests, OutputArgs, SearchArgs, TestArgs, parse_budget},
     error::Error,
     exit_code::Code,
     export::Export,
@@ -48,18 +48,17 @@ pub(crate) fn test(arguments: &TestArgs, output: &OutputArgs) -> Result<Code, Er
     TokioArgs::check(arguments, tests.iter().any(|test| test.tokio.is_some()))?;
     let interrupt = Interrupt::listen()?;
     // A delay test searches on all cores, a tokio test on one.
-    let usual = if tests.iter().all(|test| test.tokio.is_some()) {
-        search.jobs.map_or_else(cores, |jobs| jobs as usize)
-    } else {
-        1
-    };
+    let are_tokio = tests.iter().all(|test| test.tokio.is_some());
+    let usual = if are_tokio { search.jobs.map_or_else(cores, |jobs| jobs as usize) } else { 1 };
+    // A suite that passes on tokio is surveyed whole: one flaky test must not hide the others.
+    let goes_on = runner.no_fail_fast || are_tokio && !runner.fail_fast;
     let threads = runner.test_threads.map_or(usual, |threads| threads as usize);
     let plan = Plan {
         tests: &tests,
         request: if runner.reach { Command::Reach } else { Command::Test },
         overrides: overrides(search, &workspace.config, threads.min(tests.len())),
         threads,
-        on_failure: on_failure(runner),
+        on_failure: if goes_on { OnFailure::GoOn } else { OnFailure::Stop },
         interrupt: &interrupt,
     };
     let terminal = Terminal::stderr(verbosity(output));
@@ -122,11 +121,6 @@ fn without_tests(action: NoTests, skipped: usize, is_tokio: bool) -> Result<Code
         NoTests::Pass => {}
     }
     Ok(Code::Ok)
-}
-
-/// `fail_fast` is the default and there for symmetry; the later of the two options wins.
-fn on_failure(runner: &RunnerArgs) -> OnFailure {
-    if runner.no_fail_fast { OnFailure::GoOn } else { OnFailure::Stop }
 }
 
 /// The overrides, with the cores shared between `tests_at_a_time` unless somebody has said how many to use. More threads

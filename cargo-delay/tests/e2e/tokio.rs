@@ -22,7 +22,7 @@ fn package(name: &str, source: &str, modules: &str) -> Project {
 }
 
 fn explore(samples: &str, words: &str) -> Outcome {
-    let fixed = ["test", "--no-fail-fast", "--test-threads", "1", "--max-steps", "300000", "--samples", samples];
+    let fixed = ["test", "--test-threads", "1", "--max-steps", "300000", "--samples", samples];
     SERVICE.delay(&fixed.into_iter().chain(words.split(' ')).collect::<Vec<_>>())
 }
 
@@ -55,6 +55,7 @@ fn each_kind_of_bug_is_found() {
         "the task has moved",
         "0 passed",
     ]);
+    explore("2000", "bugs:: --fail-fast").ends_with(100).says(&["not run because of the failure"]);
     explore("30", "bugs:: --flavor as-written --without short-io").ends_with(0);
     explore("30", "unjoined_panic --without task-panics").ends_with(0);
 }

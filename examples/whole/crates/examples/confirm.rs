@@ -1,6 +1,7 @@
 //! Shows the findings on plain tokio, without delay: `cargo run --example confirm`. The races need two free cores.
 use deadpool::{managed, unmanaged};
 use futures_util::FutureExt;
+use ractor::{Actor, ActorProcessingErr, ActorRef, ActorRuntime, RpcReplyPort};
 use std::{
     convert::Infallible,
     hint::black_box,
@@ -21,6 +22,7 @@ async fn main() {
     repeat("deadpool: a shrunk pool lends too much", deadpool_shrink).await;
     repeat("deadpool: a closed pool has a size", deadpool_resize).await;
     repeat("flume: a receiver sleeps beside a message", flume).await;
+    repeat("ractor: a drain drops a message", ractor).await;
     repeat("tower: a call never returns", tower).await;
 }
 
@@ -126,6 +128,30 @@ async fn flume() -> bool {
     rx.try_recv().unwrap();
     let receiving = pin!(race(receive.map(drop), || tx.send(2).unwrap()));
     timeout(STALL, receiving).await.is_err() && rx.len() == 1
+}
+
+struct Echo;
+
+impl Actor for Echo {
+    type Arguments = ();
+    type Msg = RpcReplyPort<()>;
+    type State = ();
+
+    async fn pre_start(&self, _: ActorRef<Self::Msg>, (): ()) -> Result<(), ActorProcessingErr> {
+        Ok(())
+    }
+
+    async fn handle(&self, _: ActorRef<Self::Msg>, reply: Self::Msg, (): &mut ()) -> Result<(), ActorProcessingErr> {
+        Ok(reply.send(())?)
+    }
+}
+
+async fn ractor() -> bool {
+    let (actor, _started) = ActorRuntime::spawn_instant(None, Echo, ()).unwrap();
+    let (reply, answer) = tokio::sync::oneshot::channel();
+    actor.cast(reply.into()).unwrap();
+    actor.drain().unwrap();
+    answer.await.is_err()
 }
 
 async fn tower() -> bool {
