@@ -13,10 +13,11 @@ mod native;
 /// The functions of libc that the linker redirects to this library.
 pub const WRAPPED: &str = "\
     accept accept4 bind clock_gettime clock_nanosleep close connect copy_file_range dlsym epoll_ctl epoll_wait \
-    fdatasync flock fork fsync getaddrinfo getentropy getpeername getrandom getsockname getsockopt kill listen mkdir \
-    nanosleep open64 poll posix_spawn posix_spawnp pthread_cond_timedwait pthread_cond_wait pthread_create \
-    pthread_join pthread_mutex_lock pwrite64 read readv recv recvfrom recvmmsg recvmsg rename rmdir \
-    sched_getaffinity sched_yield send sendmsg sendto setsockopt shutdown socket statx syscall unlink write writev";
+    fdatasync flock fork fsync ftruncate64 getaddrinfo getentropy getpeername getrandom getsockname getsockopt kill \
+    linkat listen mkdir nanosleep open64 poll posix_spawn posix_spawnp pread64 pthread_cond_timedwait \
+    pthread_cond_wait pthread_create pthread_join pthread_mutex_lock pwrite64 read readlink readv recv recvfrom \
+    recvmmsg recvmsg rename rmdir sched_getaffinity sched_yield send sendmsg sendto setsockopt shutdown socket statx \
+    symlink syscall unlink write writev";
 
 macro_rules! sources {
     ($($path:literal)*) => { &[$(($path, include_str!($path))),*] };

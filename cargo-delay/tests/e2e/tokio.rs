@@ -77,6 +77,17 @@ fn faults_reach_sockets_and_files() {
 }
 
 #[test]
+fn bugs_beside_the_runtime_are_found() {
+    explore("2000", "early_threads panic_beside truncated_beside fails_as_written").ends_with(100).says(&[
+        "an update is lost",
+        "nobody looks",
+        "the file has shrunk",
+        "can call blocking only",
+        "4 tests run: 0 passed",
+    ]);
+}
+
+#[test]
 fn what_cannot_be_explored_is_said() {
     explore("10", "needs_its_flavor own_past starts_a_process").ends_with(0).says(&[
         "explored as written",

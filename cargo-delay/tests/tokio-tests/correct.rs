@@ -206,3 +206,27 @@ async fn shutdown_releases_a_task_that_blocks_in_place() {
     tokio::spawn(async move { tx.send(std::future::pending().await) });
     time::sleep(Duration::from_millis(1)).await;
 }
+
+#[tokio::test]
+async fn a_supervisor_may_be_late() {
+    let (alive, died) = oneshot::channel::<()>();
+    let worker = tokio::spawn(async move {
+        let _alive = alive;
+        panic!("supervised");
+    });
+    tokio::spawn(async { worker.await.is_err() });
+    assert!(died.await.is_err());
+}
+
+#[tokio::test]
+async fn closing_with_bytes_unread_resets() {
+    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let mut client = TcpStream::connect(listener.local_addr().unwrap()).await.unwrap();
+    let (server, _) = listener.accept().await.unwrap();
+    client.write_all(b"x").await.unwrap();
+    server.readable().await.unwrap();
+    drop(server);
+    client.readable().await.unwrap();
+    assert_eq!(client.peer_addr().unwrap_err().kind(), ErrorKind::NotConnected);
+    assert_eq!(client.write_all(b"y").await.unwrap_err().kind(), ErrorKind::ConnectionReset);
+}

@@ -1,11 +1,11 @@
 //! Tests whose verdict depends on options, on nodes, or on what cannot be simulated.
 
-use std::{collections::HashSet, env, fs, io::Write, sync::Mutex, time::SystemTime};
+use std::{collections::HashSet, env, fs, io::Write, os::unix::fs::FileExt, sync::Mutex, time::SystemTime};
 use tokio::{
     delay::{self, Fault, Node},
     io::{AsyncReadExt, AsyncWriteExt},
     net::{TcpListener, TcpStream, UdpSocket},
-    runtime::{Handle, RuntimeFlavor},
+    runtime::{Handle, Runtime, RuntimeFlavor},
     time::{self, Duration},
 };
 
@@ -107,4 +107,37 @@ async fn reads_its_own_past() {
 async fn node_panics_after_a_nested_runtime() {
     tokio::task::block_in_place(|| tokio::runtime::Runtime::new().unwrap().block_on(async {}));
     Node::start("broken", async || panic!("cannot start"));
+}
+
+#[test]
+fn early_threads() {
+    let count = Mutex::new(0);
+    let increment = || {
+        let seen = *count.lock().unwrap();
+        *count.lock().unwrap() = seen + 1;
+    };
+    std::thread::scope(|scope| drop([scope.spawn(increment), scope.spawn(increment)]));
+    Runtime::new().unwrap().block_on(async { assert!(*count.lock().unwrap() == 2, "an update is lost") });
+}
+
+#[test]
+fn panic_beside_a_handle() {
+    let runtime = Runtime::new().unwrap();
+    runtime.spawn(async { panic!("nobody looks") });
+    runtime.handle().block_on(async { time::sleep(Duration::from_millis(5)).await });
+}
+
+#[tokio::test]
+async fn truncated_beside_a_read() {
+    let path = env::temp_dir().join("truncated");
+    fs::write(&path, [0, 0]).unwrap();
+    let (reader, writer) = (fs::File::open(&path).unwrap(), fs::File::options().write(true).open(&path).unwrap());
+    tokio::task::spawn_blocking(move || writer.set_len(0));
+    let mut all = vec![0; reader.metadata().unwrap().len() as usize];
+    reader.read_exact_at(&mut all, 0).expect("the file has shrunk");
+}
+
+#[tokio::test]
+async fn fails_as_written() {
+    tokio::task::block_in_place(|| ());
 }

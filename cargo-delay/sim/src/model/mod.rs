@@ -136,6 +136,8 @@ impl Model {
 
     pub(crate) fn add_thread(&mut self, site: Site) -> usize {
         let name = if self.threads == 0 { MAIN.to_owned() } else { format!("thread {}", self.threads) };
+        // Threads of the body may race before it starts a runtime.
+        self.log.is_open |= self.threads > 0 && !self.facts.contains_key(&Fact::HasRuntime);
         self.threads += 1;
         let thread = self.add(name, site);
         self.enqueue(thread, Turn::Ranked);

@@ -28,6 +28,12 @@ pub(crate) struct Tasks {
     pub(crate) depth: u32,
 }
 
+impl Tasks {
+    pub(crate) fn has_unjoined_panic(&self) -> bool {
+        self.unjoined_panics.values().any(|(_, counts)| *counts)
+    }
+}
+
 impl Model {
     /// tokio wants to poll the task `id`.
     pub(crate) fn schedule(&mut self, id: u64, job: Poll, site: impl FnOnce() -> Site) {

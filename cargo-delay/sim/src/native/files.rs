@@ -125,6 +125,31 @@ wrap! {
         libc::pwrite64(fd, buffer, length, offset)
     }
 
+    fn pread64(sim, fd: i32, buffer: *mut c_void, length: usize, offset: i64) -> isize {
+        sim.before_file_use();
+        libc::pread64(fd, buffer, length, offset)
+    }
+
+    fn ftruncate64(sim, fd: i32, length: i64) -> i32 {
+        sim.before_file_write(fd);
+        libc::ftruncate64(fd, length)
+    }
+
+    fn linkat(sim, base: i32, target: *const c_char, directory: i32, path: *const c_char, flags: i32) -> i32 {
+        sim.before_file_change();
+        libc::linkat(base, target, directory, path, flags)
+    }
+
+    fn symlink(sim, target: *const c_char, path: *const c_char) -> i32 {
+        sim.before_file_change();
+        libc::symlink(target, path)
+    }
+
+    fn readlink(sim, path: *const c_char, buffer: *mut c_char, length: usize) -> isize {
+        sim.before_file_use();
+        libc::readlink(path, buffer, length)
+    }
+
     fn fsync(sim, fd: i32) -> i32 {
         sim.sync(fd)
     }

@@ -61,6 +61,10 @@ impl Sim {
             "return" if model.current == BODY => {
                 model.tasks.depth -= 1;
                 model.log.is_open &= !model.tasks.is_tokio_test || model.tasks.depth > 0;
+                // A supervisor may not have had its turn yet.
+                if model.tasks.depth == 0 && model.tasks.has_unjoined_panic() {
+                    self.block(Wait::Idle, None);
+                }
             }
             "yield" | "block on" | "return" | "is explored" => {}
             "end" => model.task_ends(number),

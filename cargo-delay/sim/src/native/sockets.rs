@@ -88,6 +88,13 @@ impl Net {
         self.socket(fd).copied()
     }
 
+    /// Whether the connection was reset and has not reported it yet. The kernel does so if the peer closes with bytes unread.
+    pub(super) unsafe fn is_reset(&mut self, fd: i32) -> bool {
+        let mut ready = libc::pollfd { fd, events: 0, revents: 0 };
+        libc::poll(&raw mut ready, 1, 0);
+        self.socket(fd).is_some_and(|socket| socket.error == libc::ECONNRESET || ready.revents & libc::POLLERR != 0)
+    }
+
     /// Both ends of a connection fail.
     pub(super) unsafe fn reset(&mut self, fd: i32, socket: &Socket) {
         let port = |end: Endpoint| (end.host, end.address.port());
@@ -244,6 +251,9 @@ wrap! {
 
     fn shutdown(sim, fd: i32, how: i32) -> i32 {
         sim.before_socket_use();
+        if sim.net.is_reset(fd) {
+            return fail(libc::ENOTCONN);
+        }
         if let Some(socket) = sim.net.socket(fd).filter(|socket| socket.peer.is_some() && how != libc::SHUT_RD) {
             socket.is_broken = true;
             let host = socket.local.host;
@@ -260,7 +270,7 @@ wrap! {
 
     fn getpeername(sim, fd: i32, to: *mut sockaddr, size: *mut u32) -> i32 {
         let Some(&mut Socket { local, peer, .. }) = sim.net.socket(fd) else { return libc::getpeername(fd, to, size) };
-        peer.map_or_else(|| fail(libc::ENOTCONN), |peer| address::write(peer.seen_by(local), to, size))
+        peer.filter(|_| !sim.net.is_reset(fd)).map_or_else(|| fail(libc::ENOTCONN), |peer| address::write(peer.seen_by(local), to, size))
     }
 
     fn setsockopt(sim, fd: i32, level: i32, name: i32, value: *const c_void, size: u32) -> i32 {

@@ -213,7 +213,7 @@ impl Sim {
         let Some(peer) = socket.peer.filter(|_| !socket.is_broken) else {
             return fail(self.take_error(fd).unwrap_or(libc::EPIPE));
         };
-        if self.model.choose_fault(Fault::Drop, site, &["finds its connection reset"]) > 0 {
+        if self.net.is_reset(fd) || self.model.choose_fault(Fault::Drop, site, &["finds its connection reset"]) > 0 {
             self.net.reset(fd, socket);
             return fail(self.take_error(fd).unwrap_or(libc::EPIPE));
         }

@@ -58,6 +58,7 @@ pub(super) const TOKIO: &[Hook] = &[
     ("runtime/task/error.rs", At::Body("fn panic("), "crate::__delay::tell_of(\"panic\", id);"),
     ("runtime/task/core.rs", At::Body("fn take_output("), "crate::__delay::tell_of(\"join\", self.task_id);"),
     ("runtime/runtime.rs", At::Body("pub fn block_on<"), "let future = crate::__delay::watch(future);"),
+    ("runtime/handle.rs", At::Body("pub fn block_on<"), "let future = crate::__delay::watch(future);"),
     ("runtime/driver.rs", At::Body("fn new(cfg: Cfg"), "crate::__delay::tell(\"runtime\", 0);"),
     (
         "runtime/builder.rs",

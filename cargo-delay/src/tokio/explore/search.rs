@@ -52,6 +52,11 @@ impl Session<'_> {
                 self.inconclusive("not explored: it passes once and fails when run again; does it leave files behind?")
             );
         }
+        // Some tests fail on `current_thread` only, and so under `cargo test`.
+        let written = Schedule { settings: as_written(settings), ..default };
+        if first.has(Fact::IsConverted) && self.execute(&written)?.failure().is_some() {
+            return self.explore(&written.settings);
+        }
 
         let searched = self.search(settings, self.budget.samples, 1, |execution| execution.failure().is_some())?;
         match &searched.found {
