@@ -98,6 +98,7 @@ pub mod dispatcher;
 pub mod durable_paxos;
 pub mod failure_detector;
 pub mod paxos;
+pub mod raft;
 pub mod reliable_channel;
 pub mod replicated_commit;
 pub mod ring_election;
