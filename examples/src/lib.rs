@@ -105,3 +105,4 @@ pub mod ring_election;
 pub mod services;
 pub mod timer_client;
 pub mod two_phase_commit;
+pub mod usb_driver;
