@@ -100,6 +100,7 @@ pub mod failure_detector;
 pub mod paxos;
 pub mod reliable_channel;
 pub mod replicated_commit;
+pub mod reported;
 pub mod ring_election;
 pub mod services;
 pub mod timer_client;

@@ -1,0 +1,29 @@
+//! Bugs of real systems, each reduced from its public report to a small program.
+//!
+//! A module holds a protocol and, below it, a `scenario` that runs either [`Version`] of it. The programs are models of
+//! the mistakes and share no code with the systems. Every execution of them ends. `tests/reported.rs` has the faults
+//! and the kind of time that each needs.
+//!
+//! | module | report | what goes wrong |
+//! |---|---|---|
+//! | [`akka_late_vote`] | ktoso/akka-raft #46, with #45 | a vote of an earlier term makes a second leader |
+//! | [`akka_split_vote`] | ktoso/akka-raft #31 | no election follows a split vote |
+//! | [`camunda_forgotten_vote`] | camunda/camunda #5356, #5368; etcd-io/etcd #2461 | a member votes twice |
+//! | [`canonical_transfer`] | canonical/raft #203 | a heartbeat undoes a transfer of leadership |
+//! | [`etcd_stale_read`] | etcd-io/etcd #7331 | a new leader's read misses a finished write |
+
+pub mod akka_late_vote;
+pub mod akka_split_vote;
+pub mod camunda_forgotten_vote;
+pub mod canonical_transfer;
+pub mod etcd_stale_read;
+mod raft;
+
+/// Which form of a protocol a scenario runs.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+pub enum Version {
+    /// With the mistake.
+    Reported,
+    /// Without it. The remedy suffices for the scenario; the real system's may differ.
+    Fixed,
+}

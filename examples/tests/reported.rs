@@ -1,0 +1,56 @@
+//! The bugs from public reports: each is found as reported, and gone in every state once it is fixed.
+//!
+//! The attributes describe the environment only, and are the same for both versions: the fix makes the difference.
+
+use delay::delay_test;
+use delay_examples::reported::{self, Version};
+
+#[delay_test(expect = "fail")]
+async fn akka_elects_two_with_a_late_vote() {
+    reported::akka_late_vote::scenario(Version::Reported).await;
+}
+
+#[delay_test]
+async fn akka_elects_one_if_votes_are_for_a_term() {
+    reported::akka_late_vote::scenario(Version::Fixed).await;
+}
+
+#[delay_test(expect = "fail")]
+async fn akka_falls_silent_after_a_split_vote() {
+    reported::akka_split_vote::scenario(Version::Reported).await;
+}
+
+#[delay_test]
+async fn akka_elects_a_leader_if_candidates_time_out() {
+    reported::akka_split_vote::scenario(Version::Fixed).await;
+}
+
+#[delay_test(expect = "fail")]
+async fn camunda_elects_two_with_a_forgotten_vote() {
+    reported::camunda_forgotten_vote::scenario(Version::Reported).await;
+}
+
+#[delay_test]
+async fn camunda_elects_one_if_the_vote_is_kept() {
+    reported::camunda_forgotten_vote::scenario(Version::Fixed).await;
+}
+
+#[delay_test(expect = "fail")]
+async fn canonical_undoes_a_transfer() {
+    reported::canonical_transfer::scenario(Version::Reported).await;
+}
+
+#[delay_test]
+async fn canonical_transfers_without_pre_votes() {
+    reported::canonical_transfer::scenario(Version::Fixed).await;
+}
+
+#[delay_test(expect = "fail")]
+async fn etcd_serves_a_stale_read() {
+    reported::etcd_stale_read::scenario(Version::Reported).await;
+}
+
+#[delay_test]
+async fn etcd_reads_the_write_if_a_leader_commits_first() {
+    reported::etcd_stale_read::scenario(Version::Fixed).await;
+}
