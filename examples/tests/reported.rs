@@ -25,6 +25,16 @@ async fn akka_elects_a_leader_if_candidates_time_out() {
     reported::akka_split_vote::scenario(Version::Fixed).await;
 }
 
+#[delay_test(faults(crash = 1, restart = 1), expect = "fail")]
+async fn atomix_leaves_a_key_locked() {
+    reported::atomix_orphaned_lock::scenario(Version::Reported).await;
+}
+
+#[delay_test(faults(crash = 1, restart = 1))]
+async fn atomix_frees_the_key_if_the_coordinator_recovers() {
+    reported::atomix_orphaned_lock::scenario(Version::Fixed).await;
+}
+
 #[delay_test(expect = "fail")]
 async fn camunda_elects_two_with_a_forgotten_vote() {
     reported::camunda_forgotten_vote::scenario(Version::Reported).await;
@@ -53,4 +63,34 @@ async fn etcd_serves_a_stale_read() {
 #[delay_test]
 async fn etcd_reads_the_write_if_a_leader_commits_first() {
     reported::etcd_stale_read::scenario(Version::Fixed).await;
+}
+
+#[delay_test(faults(crash = 1, restart = 1), expect = "fail")]
+async fn habitat_holds_a_running_member_dead() {
+    reported::habitat_incarnation::scenario(Version::Reported).await;
+}
+
+#[delay_test(faults(crash = 1, restart = 1))]
+async fn habitat_takes_it_back_if_incarnations_go_on() {
+    reported::habitat_incarnation::scenario(Version::Fixed).await;
+}
+
+#[delay_test(faults(crash = 1, restart = 1), expect = "fail")]
+async fn kafka_loses_an_acknowledged_record() {
+    reported::kafka_truncation::scenario(Version::Reported).await;
+}
+
+#[delay_test(faults(crash = 1, restart = 1))]
+async fn kafka_keeps_it_without_truncation() {
+    reported::kafka_truncation::scenario(Version::Fixed).await;
+}
+
+#[delay_test(faults(crash = 1, restart = 1), time = "ordered", expect = "fail")]
+async fn scylla_leaves_a_running_node_down() {
+    reported::scylla_marked_down::scenario(Version::Reported).await;
+}
+
+#[delay_test(faults(crash = 1, restart = 1), time = "ordered")]
+async fn scylla_leaves_it_up_if_generations_are_compared() {
+    reported::scylla_marked_down::scenario(Version::Fixed).await;
 }

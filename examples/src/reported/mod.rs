@@ -8,16 +8,24 @@
 //! |---|---|---|
 //! | [`akka_late_vote`] | ktoso/akka-raft #46, with #45 | a vote of an earlier term makes a second leader |
 //! | [`akka_split_vote`] | ktoso/akka-raft #31 | no election follows a split vote |
+//! | [`atomix_orphaned_lock`] | atomix/atomix #360 | a key stays locked after the coordinator's crash |
 //! | [`camunda_forgotten_vote`] | camunda/camunda #5356, #5368; etcd-io/etcd #2461 | a member votes twice |
 //! | [`canonical_transfer`] | canonical/raft #203 | a heartbeat undoes a transfer of leadership |
 //! | [`etcd_stale_read`] | etcd-io/etcd #7331 | a new leader's read misses a finished write |
+//! | [`habitat_incarnation`] | habitat-sh/habitat #5581; NodeDB-Lab/nodedb #243 | a restarted member is held dead |
+//! | [`kafka_truncation`] | apache/kafka #2743, #2808 (KIP-101) | a restarted replica drops an acknowledged record |
+//! | [`scylla_marked_down`] | scylladb/scylladb #18257 | a node is marked down after it has come back |
 
 pub mod akka_late_vote;
 pub mod akka_split_vote;
+pub mod atomix_orphaned_lock;
 pub mod camunda_forgotten_vote;
 pub mod canonical_transfer;
 pub mod etcd_stale_read;
+pub mod habitat_incarnation;
+pub mod kafka_truncation;
 mod raft;
+pub mod scylla_marked_down;
 
 /// Which form of a protocol a scenario runs.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
