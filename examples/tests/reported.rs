@@ -35,6 +35,16 @@ async fn atomix_frees_the_key_if_the_coordinator_recovers() {
     reported::atomix_orphaned_lock::scenario(Version::Fixed).await;
 }
 
+#[delay_test(time = "ordered", expect = "fail")]
+async fn base_times_out_late() {
+    reported::base_sliding_timeout::scenario(Version::Reported).await;
+}
+
+#[delay_test(time = "ordered")]
+async fn base_times_out_on_time_with_one_deadline() {
+    reported::base_sliding_timeout::scenario(Version::Fixed).await;
+}
+
 #[delay_test(expect = "fail")]
 async fn camunda_elects_two_with_a_forgotten_vote() {
     reported::camunda_forgotten_vote::scenario(Version::Reported).await;
@@ -75,6 +85,16 @@ async fn habitat_takes_it_back_if_incarnations_go_on() {
     reported::habitat_incarnation::scenario(Version::Fixed).await;
 }
 
+#[delay_test(expect = "fail")]
+async fn iroh_ends_with_a_probe_under_way() {
+    reported::iroh_early_exit::scenario(Version::Reported).await;
+}
+
+#[delay_test]
+async fn iroh_finishes_if_failures_match_too() {
+    reported::iroh_early_exit::scenario(Version::Fixed).await;
+}
+
 #[delay_test(faults(crash = 1, restart = 1), expect = "fail")]
 async fn kafka_loses_an_acknowledged_record() {
     reported::kafka_truncation::scenario(Version::Reported).await;
@@ -83,6 +103,36 @@ async fn kafka_loses_an_acknowledged_record() {
 #[delay_test(faults(crash = 1, restart = 1))]
 async fn kafka_keeps_it_without_truncation() {
     reported::kafka_truncation::scenario(Version::Fixed).await;
+}
+
+#[delay_test(expect = "fail")]
+async fn mcp_misses_the_close() {
+    reported::mcp_missed_close::scenario(Version::Reported).await;
+}
+
+#[delay_test]
+async fn mcp_sees_the_close_with_a_semaphore() {
+    reported::mcp_missed_close::scenario(Version::Fixed).await;
+}
+
+#[delay_test(expect = "fail")]
+async fn mdk_drops_an_event() {
+    reported::mdk_dropped_event::scenario(Version::Reported).await;
+}
+
+#[delay_test]
+async fn mdk_delivers_all_if_only_the_receive_races() {
+    reported::mdk_dropped_event::scenario(Version::Fixed).await;
+}
+
+#[delay_test(expect = "fail")]
+async fn rumqtt_blocks_its_own_event_loop() {
+    reported::rumqtt_blocked_loop::scenario(Version::Reported).await;
+}
+
+#[delay_test]
+async fn rumqtt_goes_on_if_another_task_publishes() {
+    reported::rumqtt_blocked_loop::scenario(Version::Fixed).await;
 }
 
 #[delay_test(faults(crash = 1, restart = 1), time = "ordered", expect = "fail")]

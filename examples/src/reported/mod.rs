@@ -9,22 +9,32 @@
 //! | [`akka_late_vote`] | ktoso/akka-raft #46, with #45 | a vote of an earlier term makes a second leader |
 //! | [`akka_split_vote`] | ktoso/akka-raft #31 | no election follows a split vote |
 //! | [`atomix_orphaned_lock`] | atomix/atomix #360 | a key stays locked after the coordinator's crash |
+//! | [`base_sliding_timeout`] | base/base #782 | unrelated news put off a timeout |
 //! | [`camunda_forgotten_vote`] | camunda/camunda #5356, #5368; etcd-io/etcd #2461 | a member votes twice |
 //! | [`canonical_transfer`] | canonical/raft #203 | a heartbeat undoes a transfer of leadership |
 //! | [`etcd_stale_read`] | etcd-io/etcd #7331 | a new leader's read misses a finished write |
 //! | [`habitat_incarnation`] | habitat-sh/habitat #5581; NodeDB-Lab/nodedb #243 | a restarted member is held dead |
+//! | [`iroh_early_exit`] | n0-computer/iroh #2940 | one failed task ends an actor that has work left |
 //! | [`kafka_truncation`] | apache/kafka #2743, #2808 (KIP-101) | a restarted replica drops an acknowledged record |
+//! | [`mcp_missed_close`] | modelcontextprotocol/rust-sdk #610 | a server misses that its transport has closed |
+//! | [`mdk_dropped_event`] | marmot-protocol/mdk #712 | `select!` cancels a branch that holds an event |
+//! | [`rumqtt_blocked_loop`] | bytebeamio/rumqtt #263, #1025 | an event loop waits for room that only it can make |
 //! | [`scylla_marked_down`] | scylladb/scylladb #18257 | a node is marked down after it has come back |
 
 pub mod akka_late_vote;
 pub mod akka_split_vote;
 pub mod atomix_orphaned_lock;
+pub mod base_sliding_timeout;
 pub mod camunda_forgotten_vote;
 pub mod canonical_transfer;
 pub mod etcd_stale_read;
 pub mod habitat_incarnation;
+pub mod iroh_early_exit;
 pub mod kafka_truncation;
+pub mod mcp_missed_close;
+pub mod mdk_dropped_event;
 mod raft;
+pub mod rumqtt_blocked_loop;
 pub mod scylla_marked_down;
 
 /// Which form of a protocol a scenario runs.
