@@ -46,6 +46,16 @@ async fn base_times_out_on_time_with_one_deadline() {
 }
 
 #[delay_test(expect = "fail")]
+async fn bb8_loses_its_connection() {
+    reported::bb8_lost_connection::scenario(Version::Reported).await;
+}
+
+#[delay_test]
+async fn bb8_keeps_it_if_cancelled_requests_pass_it_on() {
+    reported::bb8_lost_connection::scenario(Version::Fixed).await;
+}
+
+#[delay_test(expect = "fail")]
 async fn camunda_elects_two_with_a_forgotten_vote() {
     reported::camunda_forgotten_vote::scenario(Version::Reported).await;
 }
@@ -93,6 +103,16 @@ async fn iroh_ends_with_a_probe_under_way() {
 #[delay_test]
 async fn iroh_finishes_if_failures_match_too() {
     reported::iroh_early_exit::scenario(Version::Fixed).await;
+}
+
+#[delay_test(expect = "fail")]
+async fn jito_cuts_off_a_slow_client() {
+    reported::jito_lagged_stream::scenario(Version::Reported).await;
+}
+
+#[delay_test]
+async fn jito_streams_to_the_end_if_it_skips_a_lag() {
+    reported::jito_lagged_stream::scenario(Version::Fixed).await;
 }
 
 #[delay_test(faults(crash = 1, restart = 1), expect = "fail")]
@@ -143,4 +163,34 @@ async fn scylla_leaves_a_running_node_down() {
 #[delay_test(faults(crash = 1, restart = 1), time = "ordered")]
 async fn scylla_leaves_it_up_if_generations_are_compared() {
     reported::scylla_marked_down::scenario(Version::Fixed).await;
+}
+
+#[delay_test(expect = "fail")]
+async fn tokio_subscriber_misses_the_shutdown() {
+    reported::tokio_late_subscriber::scenario(Version::Reported).await;
+}
+
+#[delay_test]
+async fn tokio_subscriber_sees_it_with_wait_for() {
+    reported::tokio_late_subscriber::scenario(Version::Fixed).await;
+}
+
+#[delay_test(expect = "fail")]
+async fn tokio_writer_waits_behind_itself() {
+    reported::tokio_parked_writer::scenario(Version::Reported).await;
+}
+
+#[delay_test]
+async fn tokio_writer_gets_the_lock_if_it_drops_the_attempt() {
+    reported::tokio_parked_writer::scenario(Version::Fixed).await;
+}
+
+#[delay_test(expect = "fail")]
+async fn tower_charges_twice() {
+    reported::tower_double_charge::scenario(Version::Reported).await;
+}
+
+#[delay_test]
+async fn tower_charges_once_if_the_bank_is_idempotent() {
+    reported::tower_double_charge::scenario(Version::Fixed).await;
 }
