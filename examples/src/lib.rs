@@ -101,6 +101,7 @@ pub mod paxos;
 pub mod raft;
 pub mod reliable_channel;
 pub mod replicated_commit;
+pub mod reported;
 pub mod ring_election;
 pub mod services;
 pub mod timer_client;
