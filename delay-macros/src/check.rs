@@ -119,6 +119,7 @@ const MODES: Words = Words {
         ("pctcp", "Pctcp"),
         ("urw", "Urw"),
         ("surw", "Surw"),
+        ("sparse", "Sparse"),
         ("portfolio", "Portfolio"),
     ],
 };
@@ -147,7 +148,7 @@ const NEEDS_MODE: &[(&str, &[&str])] = &[
     ("max_states", &["ses", "ses+ss", "pb", "portfolio"]),
     ("max_delays", &["ses", "ss", "ses+ss", "random"]),
     ("reduction", &["ses"]),
-    ("samples", &["ss", "ses+ss", "random", "irs", "pct", "pct-5000", "pos", "pctcp", "urw", "surw"]),
+    ("samples", &["ss", "ses+ss", "random", "irs", "pct", "pct-5000", "pos", "pctcp", "urw", "surw", "sparse"]),
     ("temperature", &["random"]),
 ];
 

@@ -33,7 +33,7 @@ use proc_macro::TokenStream;
 /// | key | value | meaning |
 /// |---|---|---|
 /// | `explorer` | `"rtc"`, .. or an expression | the explorer that decides which process goes next |
-/// | `mode` | `"ses"`, `"ss"`, `"ses+ss"`, `"random"`, `"portfolio"`, `"irs"`, `"pct"`, `"pct-5000"`, `"pb"`, `"pos"`, `"pctcp"`, `"urw"`, `"surw"` | how its schedules are searched |
+/// | `mode` | `"ses"`, `"ss"`, `"ses+ss"`, `"random"`, `"sparse"`, `"portfolio"`, `"irs"`, `"pct"`, `"pct-5000"`, `"pb"`, `"pos"`, `"pctcp"`, `"urw"`, `"surw"` | how its schedules are searched |
 /// | `max_delays` | number | the largest delay bound |
 /// | `delta` | number, at least 1 | by how much the delay bound rises each time; `ses` and `ses+ss` only |
 /// | `seed` | number | start of every random decision |

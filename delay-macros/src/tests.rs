@@ -167,7 +167,7 @@ fn words_are_known_and_quoted() {
     refuses(
         r#"mode = "sess""#,
         &[
-            "did you mean \"ses\"?\n`mode` takes \"ses\", \"ss\", \"ses+ss\", \"random\", \"irs\", \"pct\", \"pct-5000\", \"pb\", \"pos\", \"pctcp\", \"urw\", \"surw\" or \"portfolio\"",
+            "did you mean \"ses\"?\n`mode` takes \"ses\", \"ss\", \"ses+ss\", \"random\", \"irs\", \"pct\", \"pct-5000\", \"pb\", \"pos\", \"pctcp\", \"urw\", \"surw\", \"sparse\" or \"portfolio\"",
         ],
     );
     refuses(r#"mode = "SES""#, &["did you mean \"ses\"?"]);
@@ -254,7 +254,7 @@ fn keys_must_fit_the_mode_written_beside_them() {
     refuses(
         r#"mode = "ses", samples = 10"#,
         &[
-            "it needs mode \"ss\", \"ses+ss\", \"random\", \"irs\", \"pct\", \"pct-5000\", \"pos\", \"pctcp\", \"urw\" or \"surw\"",
+            "it needs mode \"ss\", \"ses+ss\", \"random\", \"irs\", \"pct\", \"pct-5000\", \"pos\", \"pctcp\", \"urw\", \"surw\" or \"sparse\"",
         ],
     );
     refuses("samples = 10", &["`samples` has no meaning in mode \"ses\", the default; it needs mode \"ss\""]);

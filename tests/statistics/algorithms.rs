@@ -61,6 +61,7 @@ fn each_says_what_it_covered() {
         "9 executions sampled by PCT over causal chains (d = 5); nothing is claimed",
         "9 executions sampled by a walk weighted by the steps left; nothing is claimed",
         "9 executions sampled by a walk weighted by the steps left on one object; nothing is claimed",
+        "9 executions sampled by the explorer, with a uniform choice at a few steps; nothing is claimed",
         "every reachable state visited: 16 states and 32 transitions",
     ];
     for (algorithm, statement) in Algorithm::ALL[4..].iter().zip(statements) {
@@ -181,7 +182,26 @@ fn a_measurement_counts_every_execution_and_step() {
         assert!(measured.report.is_failure() && measured.steps > measured.report.coverage.totals.steps);
     }
     let [alone, probed] = [false, true].map(|probes| checker(Algorithm::Ses).probes(probes).measure(four_in_any_order));
-    // The warm-up has four steps.
-    assert_eq!((alone.states, alone.steps), (16, alone.report.coverage.totals.steps + 4));
+    // Beside the search: a warm-up of four steps, and paths that were executed again to learn their next step.
+    assert!(alone.states == 16 && alone.steps > alone.report.coverage.totals.steps + 4);
+    let live = checker(Algorithm::Ses).probes(false).execution(delay::Execution::Live).measure(four_in_any_order);
+    assert_eq!(live.steps, live.report.coverage.totals.steps + 4);
     assert!(probed.executions > alone.executions);
+}
+
+/// The one message that must not be lost is the 300th. A uniform walk spends the loss on one of the first.
+#[test]
+fn sparse_samples_reach_a_late_fault() {
+    let body = || async {
+        let net = Network::new(Delivery::Fifo);
+        let (sender, mut receiver) = (net.endpoint("sender"), net.endpoint("receiver"));
+        for number in 0..400 {
+            sender.send(receiver.address(), ()).await.unwrap();
+            let arrived = time::timeout(Duration::from_secs(1), receiver.recv()).await;
+            assert!(arrived.is_ok() || number != 300, "lost");
+        }
+    };
+    let checker = |algorithm| checker(algorithm).time(delay::Time::Ordered).faults(Faults::NONE.drop(1)).probes(false);
+    assert!(checker(Algorithm::Sparse).samples(20_000).measure(body).report.is_failure());
+    assert!(!checker(Algorithm::Random).samples(200).measure(body).report.is_failure());
 }

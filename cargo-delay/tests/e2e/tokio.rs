@@ -80,9 +80,9 @@ fn faults_reach_sockets_and_files() {
 fn bugs_beside_the_runtime_are_found() {
     explore("2000", "early_threads panic_beside truncated_beside fails_as_written").ends_with(100).says(&[
         "an update is lost",
+        "can call blocking only",
         "nobody looks",
         "the file has shrunk",
-        "can call blocking only",
         "4 tests run: 0 passed",
     ]);
 }

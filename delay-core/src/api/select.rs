@@ -11,8 +11,8 @@ pub fn polls_in_order() -> bool {
     super::backend::is_controlled()
 }
 
-/// Waits for several futures at once and goes on with the first that is ready; as tokio's. In a controlled execution the branches are
-/// polled in order: which of them is granted what it waits for first is the schedule's choice anyway. With `biased;` a branch that is ready when it is polled
+/// Waits for several futures at once and goes on with the first that is ready; as tokio's. In a controlled execution the
+/// schedule decides which of several ready branches wins. With `biased;` a branch that is ready when it is polled
 /// comes before those after it.
 ///
 /// ```

@@ -13,6 +13,7 @@ impl Coverage {
             Algorithm::Pctcp => "PCT over causal chains (d = 5)",
             Algorithm::Urw => "a walk weighted by the steps left",
             Algorithm::Surw => "a walk weighted by the steps left on one object",
+            Algorithm::Sparse => "the explorer, with a uniform choice at a few steps",
             _ => "a uniform choice at each step",
         };
         format!("{} sampled by {how}; nothing is claimed of the others", count(self.executions, "execution"))

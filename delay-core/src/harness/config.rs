@@ -447,7 +447,7 @@ mod tests {
         assert_eq!(
             error.as_deref(),
             Some(
-                "mode is \"dfs\", expected \"ses\", \"ss\", \"ses+ss\", \"random\", \"irs\", \"pct\", \"pct-5000\", \"pb\", \"pos\", \"pctcp\", \"urw\", \"surw\" or \"portfolio\""
+                "mode is \"dfs\", expected \"ses\", \"ss\", \"ses+ss\", \"random\", \"irs\", \"pct\", \"pct-5000\", \"pb\", \"pos\", \"pctcp\", \"urw\", \"surw\", \"sparse\" or \"portfolio\""
             )
         );
     }

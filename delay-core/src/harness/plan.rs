@@ -1,6 +1,9 @@
 //! How a test spends its budget: on the search, on shorter executions first if they are long, and on samples before and after.
 
-use super::{Failure, session::Session};
+use super::{
+    Failure,
+    session::{Session, Work},
+};
 use crate::{
     explorer::Explorer,
     live::{End, mechanism},
@@ -70,14 +73,13 @@ impl Session<'_, '_> {
             .unwrap_or_else(|| self.deepen(explorer, &plain.with_movers(takes_movers && !size.is_live), &budget, size));
         let is_failure = |outcome: &Outcome| matches!(&outcome.stop, Stop::Found(finding) if !matches!(finding.violation, Violation::Premises(_)));
         let coverage = &large.coverage;
-        let better =
-            if is_failure(&large) && (coverage.has_movers || coverage.probed > 0) && plain.plan.small_states > 0 {
-                Some(self.deepen(explorer, &alone, &budget.up_to(coverage.states + PLAIN_STATES), size))
-                    .filter(is_failure)
-            } else {
-                let is_ahead = |small: &Outcome| large.stop == Stop::Time && small.coverage.states > coverage.states;
-                small.filter(is_ahead).map(|small| Outcome { stop: Stop::Time, ..small })
-            };
+        let has_needless_delays = is_failure(&large) && (coverage.has_movers || coverage.probed > 0);
+        let better = if has_needless_delays && plain.plan.small_states > 0 && !matches!(self.work, Work::Find) {
+            Some(self.deepen(explorer, &alone, &budget.up_to(coverage.states + PLAIN_STATES), size)).filter(is_failure)
+        } else {
+            let is_ahead = |small: &Outcome| large.stop == Stop::Time && small.coverage.states > coverage.states;
+            small.filter(is_ahead).map(|small| Outcome { stop: Stop::Time, ..small })
+        };
         better.unwrap_or(large)
     }
 

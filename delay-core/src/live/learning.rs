@@ -1,7 +1,7 @@
 //! Steps without futures: live execution learns what processes do, and makes the steps it knows on the World alone.
 //!
 //! While it is detached, the futures stand somewhere else than the World. A step that is not known attaches it: the path is
-//! executed again, which checks all that was learnt on the way, and goes on from there live.
+//! executed again, which checks all that was learnt on the way, and goes on from there live until the search turns back.
 //!
 //! Invariant: while it is in place, the World can take back as many steps as the path has.
 
@@ -208,8 +208,8 @@ impl Live<'_> {
     pub(super) fn step_learning(&mut self, choice: Choice) -> Status {
         self.fingerprint();
         let before = self.world().steps();
-        // The World must not leave interrupted polls behind.
-        if !self.paused.is_empty() || !self.step_known(choice) {
+        // Futures that stand here go on: if the next step is unknown, it would take the whole path to bring them back.
+        if self.is_attached() || !self.step_known(choice) {
             if !self.attach() {
                 return self.differs();
             }
@@ -285,6 +285,7 @@ impl Live<'_> {
             }
             self.step_watched(*choice);
         }
+        self.count_steps(self.world().steps());
         if let Some(learning) = &mut self.learning {
             learning.attached = true;
             learning.in_place = in_place;
@@ -305,24 +306,18 @@ impl Live<'_> {
             context.world.begin_looking();
         }
         let is_known = learning.follow(&mut context.world, choice).is_some();
-        let must_detach = is_known && learning.attached;
-        if learning.looks {
-            learning.looks = must_detach;
+        if std::mem::take(&mut learning.looks) {
             learning.units.push(context.world.end_looking(true));
             if !is_known {
                 learning.units.clear();
             }
         }
-        if is_known && !must_detach {
+        if is_known {
             self.path.push(choice);
         } else {
             context.world.step_back();
         }
         self.learning = Some(learning);
-        if must_detach {
-            self.detach();
-            return self.step_known(choice);
-        }
         if is_known {
             self.status = self.decide();
         }

@@ -248,7 +248,7 @@ impl<'b> Live<'b> {
         self.totals.executions
     }
 
-    /// Reports steps that were made without the World to [`Make::count`].
+    /// Reports steps that are not in the totals to [`Make::count`].
     pub fn count_steps(&self, steps: u64) {
         self.body.count(Effort { steps, ..Effort::default() });
     }

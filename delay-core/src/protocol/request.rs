@@ -14,8 +14,22 @@ use std::{
 };
 
 /// The words for a mode.
-pub const MODES: [&str; 13] =
-    ["ses", "ss", "ses+ss", "random", "irs", "pct", "pct-5000", "pb", "pos", "pctcp", "urw", "surw", "portfolio"];
+pub const MODES: [&str; 14] = [
+    "ses",
+    "ss",
+    "ses+ss",
+    "random",
+    "irs",
+    "pct",
+    "pct-5000",
+    "pb",
+    "pos",
+    "pctcp",
+    "urw",
+    "surw",
+    "sparse",
+    "portfolio",
+];
 
 /// The words for a reduction.
 pub const REDUCTIONS: [&str; 2] = ["none", "dpor"];

@@ -65,6 +65,8 @@ pub enum Algorithm {
     Urw,
     /// Selectively uniform random walk.
     Surw,
+    /// The explorer's order, with a uniform choice at a few steps.
+    Sparse,
     /// Exhaustive search, taking turns with other explorers and with samplers.
     Portfolio,
 }
@@ -84,6 +86,7 @@ impl Algorithm {
         Self::Pctcp,
         Self::Urw,
         Self::Surw,
+        Self::Sparse,
         Self::Portfolio,
     ];
 
@@ -99,6 +102,7 @@ impl Algorithm {
             Self::Pctcp => "pctcp",
             Self::Urw => "urw",
             Self::Surw => "surw",
+            Self::Sparse => "sparse",
             Self::Portfolio => "portfolio",
         }
     }
@@ -122,9 +126,15 @@ impl Algorithm {
             Self::Ses | Self::Pb | Self::Portfolio => Mode::Ses,
             Self::Ss => Mode::Ss,
             Self::SesSs => Mode::SesSs,
-            Self::Random | Self::Irs | Self::Pct | Self::Pct5000 | Self::Pos | Self::Pctcp | Self::Urw | Self::Surw => {
-                Mode::Random
-            }
+            Self::Random
+            | Self::Irs
+            | Self::Pct
+            | Self::Pct5000
+            | Self::Pos
+            | Self::Pctcp
+            | Self::Urw
+            | Self::Surw
+            | Self::Sparse => Mode::Random,
         }
     }
 

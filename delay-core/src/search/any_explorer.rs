@@ -7,7 +7,7 @@ use super::{
     budget::Budget,
     deepen,
     parallel::{Sample, Worker},
-    random,
+    random::{self, Walk},
     run::{deviations_of, run},
     ss,
 };
@@ -18,8 +18,8 @@ pub(crate) trait AnyExplorer: Sync {
     fn search(&self, program: Program<'_>, settings: &Settings, budget: &Budget<'_>) -> Outcome;
     /// Takes a stratified sample.
     fn stratified(&self, worker: &mut Worker<'_, '_>, settings: &Settings, delays: u32, number: u64) -> Sample;
-    /// Takes a random walk of at most `depth` choices.
-    fn uniform(&self, worker: &mut Worker<'_, '_>, settings: &Settings, depth: u32, number: u64) -> Sample;
+    /// Takes a random walk.
+    fn walk(&self, worker: &mut Worker<'_, '_>, settings: &Settings, walk: Walk, number: u64) -> Sample;
     /// Runs the execution with these deviations.
     fn follow(&self, live: &mut Live<'_>, deviations: &[Deviation], budget: &Budget<'_>);
     /// Runs the present, failing execution again, and returns its deviations from this explorer.
@@ -35,8 +35,8 @@ impl<E: Explorer> AnyExplorer for E {
         ss::sample(worker, self, settings, &[ss::Start::default()], delays, number)
     }
 
-    fn uniform(&self, worker: &mut Worker<'_, '_>, settings: &Settings, depth: u32, number: u64) -> Sample {
-        random::sample_up_to(depth, worker, self, settings, number)
+    fn walk(&self, worker: &mut Worker<'_, '_>, settings: &Settings, walk: Walk, number: u64) -> Sample {
+        random::walk(walk, worker, self, settings, number)
     }
 
     fn follow(&self, live: &mut Live<'_>, deviations: &[Deviation], budget: &Budget<'_>) {

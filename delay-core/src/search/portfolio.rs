@@ -41,7 +41,8 @@ pub(crate) fn search(
     budget: &Budget<'_>,
 ) -> Outcome {
     let others = || others.iter().map(Box::as_ref);
-    let samplers = [Algorithm::Ss, Algorithm::Random, Algorithm::Pct, Algorithm::Pos, Algorithm::Urw];
+    let samplers =
+        [Algorithm::Ss, Algorithm::Random, Algorithm::Pct, Algorithm::Pos, Algorithm::Urw, Algorithm::Sparse];
     let mut arms: Vec<Arm<'_>> = samplers.map(|algorithm| Arm::new(algorithm, lead)).into();
     arms.extend(others().map(|other| Arm::new(Algorithm::Ss, other)));
     arms.extend(others().map(|other| Arm::new(Algorithm::Ses, other)));

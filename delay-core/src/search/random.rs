@@ -12,6 +12,19 @@ use super::{
 };
 use crate::{coverage::Coverage, explorer::Explorer, live::Status};
 
+/// The shape of a random walk.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Walk {
+    /// It is cut after so many choices.
+    pub(super) depth: u32,
+    /// One in so many choices is uniform. The others are the explorer's.
+    pub(super) one_in: usize,
+}
+
+impl Walk {
+    pub(super) const UNIFORM: Self = Self { depth: u32::MAX, one_in: 1 };
+}
+
 /// Takes as many samples as asked for, or until the budget ends.
 pub(super) fn search(
     program: Program<'_>,
@@ -44,12 +57,11 @@ pub(super) fn sample<E: Explorer>(
     settings: &Settings,
     number: u64,
 ) -> Sample {
-    sample_up_to(u32::MAX, worker, explorer, settings, number)
+    walk(Walk::UNIFORM, worker, explorer, settings, number)
 }
 
-/// Takes a sample that is cut after `depth` choices.
-pub(super) fn sample_up_to<E: Explorer>(
-    depth: u32,
+pub(super) fn walk<E: Explorer>(
+    Walk { depth, one_in }: Walk,
     worker: &mut Worker<'_, '_>,
     explorer: &E,
     settings: &Settings,
@@ -64,7 +76,11 @@ pub(super) fn sample_up_to<E: Explorer>(
     cursor.tell(worker.live.world().events());
     while worker.live.status() == Status::Running && step < depth {
         let count = worker.live.world().choice_count();
-        let delays = if count > 1 { random.below(count as usize) as u32 } else { 0 };
+        let delays = if count > 1 && (one_in == 1 || random.below(one_in) == 0) {
+            random.below(count as usize) as u32
+        } else {
+            0
+        };
         choices += u32::from(count > 1);
         if let Err(unsound) = cursor.come_to(worker.live.world()) {
             return Sample::Unsound(unsound);

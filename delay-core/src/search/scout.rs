@@ -2,7 +2,8 @@
 //! counts, so they are the same on every machine.
 
 use super::{
-    Deviation, Finding, Program, Settings,
+    Algorithm, Deviation, Finding, Program, Settings,
+    baselines::Sampler,
     budget::Budget,
     cursor::Cursor,
     parallel::{Sample, Worker},
@@ -36,6 +37,9 @@ const TIMED_STEPS_MAX: u32 = 1 << 12;
 
 /// A stratified sample takes an execution for each of its delays.
 const DELAYS_MAX: u32 = 16;
+
+/// Stratified samples have a few more delays than the search got to. The others do well in `docs/evaluation.md`, each on other bugs.
+const TIMED: [Algorithm; 5] = [Algorithm::Random, Algorithm::Ss, Algorithm::Sparse, Algorithm::Pct, Algorithm::Pos];
 
 fn scout<'b, 'm>(program: Program<'b>, settings: &Settings, budget: &'m Budget<'_>) -> Worker<'b, 'm> {
     scout_up_to(STEPS_MAX, program, settings, budget)
@@ -108,7 +112,7 @@ fn is_slow(live: &Live<'_>) -> bool {
 pub enum Probe {
     /// For a number of steps that grows with the search, each a uniform choice.
     Short,
-    /// Until the time is up. Every other sample is stratified, with a few more delays than the search got to.
+    /// Until the time is up. The samplers of `TIMED` take turns.
     Timed,
 }
 
@@ -129,12 +133,20 @@ pub fn probe<E: Explorer>(
         return None;
     }
     let steps = (coverage.transitions + 4).saturating_mul(PROBED_FOR_EACH).min(PROBED_MAX);
+    let algorithms = if is_timed { &TIMED[..] } else { &[Algorithm::Random] };
+    let samplers = algorithms.iter().map(|algorithm| Sampler::new(*algorithm, explorer, settings, &mut worker));
+    let samplers = match samplers.collect::<Result<Vec<_>, _>>() {
+        Ok(samplers) => samplers,
+        Err(Sample::Found(deviations)) => return Some(Finding::of(&worker.live, deviations)),
+        Err(_) => return None,
+    };
     for number in 0.. {
-        let sampled = if is_timed && number % 2 == 1 {
-            let delays = coverage.bound.min(DELAYS_MAX) + (number / 2 % 4) as u32;
-            ss::sample(&mut worker, explorer, settings, &[ss::Start::default()], delays, number)
+        let (turn, round) = (number as usize % samplers.len(), number / samplers.len() as u64);
+        let sampled = if algorithms[turn] == Algorithm::Ss {
+            let delays = coverage.bound.min(DELAYS_MAX) + (round % 4) as u32;
+            ss::sample(&mut worker, explorer, settings, &[ss::Start::default()], delays, round)
         } else {
-            sample(&mut worker, explorer, settings, number)
+            samplers[turn].sample(&mut worker, round)
         };
         match sampled {
             Sample::Found(deviations) => return Some(Finding::of(&worker.live, deviations)),

@@ -1,6 +1,6 @@
-//! Published algorithms that do not use delays, to compare delaying explorers with.
+//! Algorithms that do not count delays. All but `sparse.rs` are published ones, to compare delaying explorers with.
 //!
-//! They decide which process moves. The explorer only serves to write a failing execution down as deviations.
+//! Those decide which process moves. The explorer only serves to write a failing execution down as deviations.
 //!
 //! The papers know threads or actors only. Here the clock and the faults are one more process each. The samplers choose uniformly
 //! among the alternatives of one process: the branches of a `select!`, the messages of an unordered mailbox, the values of a `choose`.
@@ -12,12 +12,14 @@ mod pctcp;
 mod pos;
 mod profile;
 mod scheduler;
+mod sparse;
 mod surw;
 mod urw;
 
 use super::{
     Algorithm, AnyExplorer, Settings,
     parallel::{Sample, Worker},
+    random::Walk,
     ss::generator,
 };
 use pct::Pct;
@@ -45,7 +47,7 @@ impl<'a> Sampler<'a> {
         worker: &mut Worker<'_, '_>,
     ) -> Result<Self, Sample> {
         let profile = match algorithm {
-            Algorithm::Pct | Algorithm::Pctcp | Algorithm::Urw | Algorithm::Surw => {
+            Algorithm::Pct | Algorithm::Pctcp | Algorithm::Urw | Algorithm::Surw | Algorithm::Sparse => {
                 Profile::of(worker, explorer, settings.seed)?
             }
             _ => Profile::default(),
@@ -57,8 +59,11 @@ impl<'a> Sampler<'a> {
         let Self { algorithm, explorer, settings, ref profile } = *self;
         let random = &mut generator(settings.seed, u32::MAX, number);
         let executed = match algorithm {
-            Algorithm::Random => return explorer.uniform(worker, settings, u32::MAX, number),
-            Algorithm::Irs => return explorer.uniform(worker, settings, irs::depth(number), number),
+            Algorithm::Random => return explorer.walk(worker, settings, Walk::UNIFORM, number),
+            Algorithm::Irs => {
+                return explorer.walk(worker, settings, Walk { depth: irs::depth(number), ..Walk::UNIFORM }, number);
+            }
+            Algorithm::Sparse => return explorer.walk(worker, settings, sparse::walk(profile, number), number),
             Algorithm::Pct => execute(worker, explorer, &mut Pct::estimated(profile, random), random),
             Algorithm::Pct5000 => execute(worker, explorer, &mut Pct::new(5_000, random), random),
             Algorithm::Pos => execute(worker, explorer, &mut Pos::default(), random),
