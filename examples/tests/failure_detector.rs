@@ -1,52 +1,12 @@
 //! A failure detector: the correct protocol by exhaustion, with fast messages and with slow ones; its conformance to a
 //! detector that is never wrong; the seeded bugs.
 
-use delay::{
-    Checker, Faults, Payload, Time, announce,
-    conformance::Traces,
-    delay_test,
-    monitor::register,
-    net::{Address, Delivery, Link, Network},
-    node::Node,
-    task,
-};
+use delay::{Checker, Faults, Time, conformance::Traces, delay_test, monitor::register, task};
 use delay_examples::failure_detector::{
-    Accuracy, Bug, Detection, Detector, Membership, Message, abstraction::watch, answer, follow,
+    Accuracy, Bug, Membership,
+    abstraction::watch,
+    driver::{detect, detects, nodes},
 };
-
-/// Nodes that may crash, and a client that wants to know of it.
-fn nodes(names: &[&'static str]) -> (Network<Message>, Vec<(Node, Address)>) {
-    let net = Network::builder(Delivery::Unordered)
-        .payload(Payload::visible())
-        .link(Link::to("client").faults(Faults::NONE))
-        .build();
-    let nodes = names.iter().copied().map(|name| {
-        let there = net.clone();
-        let node = Node::start(name, move || answer(there.endpoint(name)));
-        let (seen, address) = (node.clone(), net.address(name));
-        task::spawn_named(format!("fate of {name}"), async move {
-            seen.down().await;
-            announce(Membership::Down(address));
-        });
-        (node, address)
-    });
-    let nodes = nodes.collect();
-    task::spawn_named("client", follow(net.endpoint("client")));
-    (net, nodes)
-}
-
-/// A detector goes through two rounds.
-fn detect(names: &[&'static str], bug: Bug) {
-    let (net, nodes) = nodes(names);
-    let addresses = nodes.into_iter().map(|(_, address)| address);
-    let detector = Detector::new(net.endpoint("detector"), addresses, vec![net.address("client")], bug);
-    task::spawn_named("detector", detector.run(2));
-}
-
-fn detects(names: &[&'static str], bug: Bug) {
-    register(Detection::default()).also::<Membership>();
-    detect(names, bug);
-}
 
 /// The detector may be wrong about nodes that are alive; of those that are dead it misses none.
 #[delay_test(explorer = "rtc", mode = "ses", granularity = "macro", faults(crash = 1))]

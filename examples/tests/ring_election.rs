@@ -2,21 +2,8 @@
 
 mod replays;
 
-use delay::{
-    Checker, Payload, choose, delay_test,
-    monitor::register,
-    net::{Delivery, Network},
-};
-use delay_examples::ring_election::{Bug, Number, OneLeader, elect};
-
-/// Every node's application learns of the same leader, and it is the best node.
-async fn election(delivery: Delivery, numbers: &[Number], bug: Bug) {
-    register(OneLeader::default());
-    let net = Network::with_payload(delivery, Payload::visible());
-    for elected in elect(&net, numbers, bug) {
-        assert_eq!(elected.await.ok(), numbers.iter().max().copied());
-    }
-}
+use delay::{Checker, choose, delay_test, net::Delivery};
+use delay_examples::ring_election::{Bug, Number, driver::election};
 
 /// Each way to put three numbers into a ring.
 async fn any_ring_of_three() -> Vec<Number> {

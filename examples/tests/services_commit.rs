@@ -3,7 +3,7 @@
 use delay::{
     Checker, Faults, Granularity, Payload, Time, announce,
     conformance::Traces,
-    delay_test, flip,
+    delay_test,
     monitor::register,
     net::{Delivery, Network},
     node::Node,
@@ -11,68 +11,61 @@ use delay::{
 };
 use delay_examples::services::{
     MessageOf, chain,
-    client::{Client, Patience},
     clock::Ticks,
-    commit::{Account, Bug, finish, transfer},
-    dispatcher::Dispatcher,
-    machine::{
-        HashTable, Machine, Participant,
-        participant::{Op, Ret, Transaction},
-        table,
+    commit::{
+        Bug,
+        driver::{Replication, client, contested_transfers},
     },
+    dispatcher::Dispatcher,
+    machine::{HashTable, table},
     multi_paxos,
     replica::{self, Group, Settings},
     single_node,
 };
 
-/// A client of a node that stands for a replicated machine.
-fn client<M: Machine>(net: &Network<MessageOf<M>>, name: &str, node: &str) -> Client<M> {
-    Client::new(net.endpoint(name), 0, net.address(node), 1, Patience { attempts: 1, ..Patience::default() })
-}
-
-/// A transfer, and somebody who ends it before its coordinator does, or after. The money comes from an account that has it, to one
-/// that may not be there.
-async fn a_transfer_is_ended_by_another(bug: Bug) {
-    let net = Network::with_payload(Delivery::PerSender, Payload::visible());
-    for name in ["left", "right"] {
-        task::spawn_named(name, single_node::serve::<Participant>(net.endpoint(name)));
-    }
-    let of = |name: &str| ["left", "right"].map(|node| client::<Participant>(&net, &format!("{name} at {node}"), node));
-    let [mut left, mut right] = of("ada");
-    left.call(Op::Open("a".into(), 100)).await.expect("it is answered");
-    if flip().await {
-        right.call(Op::Open("b".into(), 0)).await.expect("it is answered");
-    }
-    let transaction = Transaction { client: "ada at left".into(), session: 1, number: 2 };
-
-    let [mut first, mut other] = of("bob");
-    let ends = task::spawn_named("bob", async move { finish(&mut first, &mut other, transaction).await });
-    let (from, to) = (Account { at: &mut left, name: "a" }, Account { at: &mut right, name: "b" });
-    let is_committed = transfer(from, to, 70, bug).await.expect("both answer");
-    assert_eq!(ends.await.expect("nobody aborts it"), Ok(is_committed));
-
-    let mut totals = 0;
-    for client in [&mut left, &mut right] {
-        assert_eq!(client.call(Op::Undecided(9)).await, Ok(Ret::Undecided(vec![])));
-        let Ok(Ret::Total(total)) = client.call(Op::Total).await else { panic!("it is answered") };
-        totals += total;
-    }
-    assert_eq!(totals, 100, "committed: {is_committed}");
-}
-
 #[delay_test(explorer = "rtc", mode = "ses", time = "ordered")]
 async fn a_transfer_is_done_at_both_or_at_none() {
-    a_transfer_is_ended_by_another(Bug::None).await;
+    contested_transfers(Replication::SingleNode, 1, Bug::None).await;
+}
+
+#[delay_test(time = "ordered", faults(drop = 1), budget = "10m")]
+async fn so_it_is_although_a_message_is_lost() {
+    contested_transfers(Replication::SingleNode, 1, Bug::None).await;
+}
+
+#[delay_test(time = "ordered", max_delays = 1, budget = "10m")]
+async fn so_it_is_over_chains() {
+    contested_transfers(Replication::Chain, 1, Bug::None).await;
+}
+
+#[delay_test(time = "ordered", max_delays = 1, budget = "10m")]
+async fn so_it_is_over_multi_paxos() {
+    contested_transfers(Replication::MultiPaxos, 1, Bug::None).await;
 }
 
 #[delay_test(time = "ordered", expect = "fail")]
 async fn t3_the_last_participant_is_not_asked() {
-    a_transfer_is_ended_by_another(Bug::SkipsLast).await;
+    contested_transfers(Replication::SingleNode, 1, Bug::SkipsLast).await;
 }
 
 #[delay_test(time = "ordered", expect = "fail")]
 async fn a_coordinator_is_sure_of_its_own_decision() {
-    a_transfer_is_ended_by_another(Bug::TrustsItself).await;
+    contested_transfers(Replication::SingleNode, 1, Bug::TrustsItself).await;
+}
+
+#[delay_test(time = "ordered", faults(drop = 1), budget = "10m", expect = "fail")]
+async fn a_lost_answer_is_taken_for_an_abort() {
+    contested_transfers(Replication::SingleNode, 1, Bug::TakesSilenceForAbort).await;
+}
+
+#[delay_test(time = "ordered", expect = "fail")]
+async fn a_committed_transfer_is_aborted_at_the_other_participant() {
+    contested_transfers(Replication::SingleNode, 1, Bug::FinishesBlindly).await;
+}
+
+#[delay_test(time = "ordered", expect = "fail")]
+async fn each_participant_hears_another_decision_first() {
+    contested_transfers(Replication::SingleNode, 1, Bug::FinishesBackwards).await;
 }
 
 /// What clients do and see.

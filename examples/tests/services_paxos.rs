@@ -2,11 +2,9 @@
 
 use delay::{
     Faults, Payload, announce, delay_test,
-    linearizability::{Linearizable, invoke, ret},
     monitor::register,
     net::{Delivery, Endpoint, Network},
     node::Node,
-    task,
     time::{Duration, timeout},
 };
 use delay_examples::services::{
@@ -14,10 +12,13 @@ use delay_examples::services::{
     agreement::{Agreement, Applied},
     client::{Client, Patience},
     machine::{
-        HashTable, Single,
+        HashTable,
         table::{Op, Ret},
     },
-    multi_paxos::{Ballot, Bug, Message, Replica},
+    multi_paxos::{
+        Ballot, Bug, Message, Replica,
+        driver::{Links, REPLICAS, put, start, two_lead, two_slots},
+    },
     replica::{self, Group, Settings},
 };
 
@@ -25,64 +26,9 @@ type Net = Network<MessageOf<HashTable>>;
 
 const PATIENCE: Duration = Duration::from_secs(1);
 
-const REPLICAS: [&str; 3] = ["r0", "r1", "r2"];
-
-/// Whether the first two replicas hear of each other.
-#[derive(Clone, Copy, PartialEq)]
-enum Links {
-    All,
-    /// Each of them has the third only.
-    Cut,
-}
-
-/// Three replicas that are woken so often, and lead when they are.
-fn start(links: Links, ticks: [u32; 3], bug: Bug) -> Net {
-    register(Agreement::default());
-    register(Linearizable::new(Single(HashTable::default())));
-    let net = Net::with_payload(Delivery::PerSender, Payload::visible());
-    let addresses = |names: &[&str]| names.iter().map(|name| net.address(name)).collect();
-    let group = Group { replicas: addresses(&REPLICAS), dispatchers: addresses(&["ada", "bob"]) };
-    for ((id, name), ticks) in (0..).zip(REPLICAS).zip(ticks) {
-        let (there, mut group): (Net, Group) = (net.clone(), group.clone());
-        if links == Links::Cut && id < 2 {
-            group.replicas[1 - usize::from(id)] = net.address("nowhere");
-        }
-        Node::start(name, move || {
-            let replica = Replica::<HashTable>::new(id, group.clone(), 2, 0, bug);
-            replica::run(there.endpoint(name), replica, Settings::small(ticks))
-        });
-    }
-    net
-}
-
-/// A client of one of the replicas, which asks once, and stops when nobody answers.
-fn ask(net: &Net, name: &'static str, at: &str, ops: Vec<Op>) {
-    let via = u16::from(name == "bob");
-    let patience = Patience { attempts: 1, ..Patience::default() };
-    let mut client = Client::<HashTable>::new(net.endpoint(name), via, net.address(at), 1, patience);
-    task::spawn_named(name, async move {
-        for op in ops {
-            invoke::<Single<HashTable>>(name, op.clone());
-            let Ok(answer) = client.call(op).await else { return };
-            ret::<Single<HashTable>>(name, answer);
-        }
-    });
-}
-
-fn put(value: &str) -> Op {
-    Op::Put("k".into(), value.into())
-}
-
-/// Two replicas lead, each with the third.
-fn two_lead(bug: Bug) {
-    let net = start(Links::Cut, [1, 1, 0], bug);
-    ask(&net, "ada", "r0", vec![put("a")]);
-    ask(&net, "bob", "r1", vec![put("b")]);
-}
-
 #[delay_test(explorer = "rtc", mode = "ses", granularity = "macro", time = "ordered", max_delays = 4)]
 async fn two_replicas_lead_one_after_the_other() {
-    two_lead(Bug::None);
+    two_lead(Links::Cut, [1, 1, 0], Bug::None);
 }
 
 /// The third replica alone; the other two are the test. It has promised a ballot, and then hears of an older one.
@@ -147,13 +93,6 @@ async fn a_replica_that_missed_something_asks_for_it() {
     what_was_missed_is_asked_for(Bug::None).await;
 }
 
-/// Ada asks one of them twice, so that two slots are under way; a message may be lost.
-fn two_slots(links: Links, ticks: [u32; 3], bug: Bug) {
-    let net = start(links, ticks, bug);
-    ask(&net, "ada", "r0", vec![put("a")]);
-    ask(&net, "bob", "r0", vec![put("b")]);
-}
-
 #[delay_test(explorer = "rtc", mode = "ses", granularity = "macro", max_delays = 1, faults(drop = 1))]
 async fn a_message_that_is_lost_does_no_harm() {
     two_slots(Links::All, [1, 0, 0], Bug::None);
@@ -171,7 +110,7 @@ async fn a_client_is_answered_although_a_message_is_lost() {
 
 #[delay_test(granularity = "macro", expect = "fail")]
 async fn x4_a_promise_is_forgotten() {
-    two_lead(Bug::ForgetsPromise);
+    two_lead(Links::Cut, [1, 1, 0], Bug::ForgetsPromise);
 }
 
 #[delay_test(time = "ordered", expect = "fail")]
@@ -181,19 +120,17 @@ async fn a_promise_is_lost_in_a_crash() {
 
 #[delay_test(granularity = "macro", expect = "fail")]
 async fn m1_a_promise_erases_what_was_accepted() {
-    two_lead(Bug::ErasesAccepted);
+    two_lead(Links::Cut, [1, 1, 0], Bug::ErasesAccepted);
 }
 
 #[delay_test(granularity = "macro", expect = "fail")]
 async fn m3_a_lower_ballot_is_promised() {
-    two_lead(Bug::PromisesLower);
+    two_lead(Links::Cut, [1, 1, 0], Bug::PromisesLower);
 }
 
 #[delay_test(explorer = "rr", granularity = "macro", budget = "60s", expect = "fail")]
 async fn x2_the_first_value_is_taken() {
-    let net = start(Links::Cut, [2, 1, 0], Bug::TakesFirstValue);
-    ask(&net, "ada", "r0", vec![put("a")]);
-    ask(&net, "bob", "r1", vec![put("b")]);
+    two_lead(Links::Cut, [2, 1, 0], Bug::TakesFirstValue);
 }
 
 #[delay_test(granularity = "macro", budget = "30s", faults(drop = 1), expect = "fail")]

@@ -8,28 +8,11 @@ use delay::{
     monitor::register,
     net::{Delivery, Endpoint, Network},
     task,
-    time::Duration,
 };
-use delay_examples::timer_client::{Bug, Client, Message, Patience, abstraction, timer};
-
-/// A client asks so many times. `start` is a timer.
-async fn ask<F>(times: u32, start: impl Fn(Endpoint<Message>) -> F, bug: Bug)
-where
-    F: Future<Output = ()> + Send + 'static,
-{
-    register(Patience::default());
-    let net = Network::with_payload(Delivery::PerSender, Payload::visible());
-    let mut client = Client::new(net.endpoint("client"), net.address("timer"), net.address("server"), bug);
-    task::spawn_named("timer", start(net.endpoint("timer")));
-    task::spawn_named("server", abstraction::server(net.endpoint("server")));
-    for request in 1..=times {
-        client.ask(request).await;
-    }
-}
-
-async fn on_clock(endpoint: Endpoint<Message>) {
-    timer::serve(endpoint, Duration::from_secs(1)).await;
-}
+use delay_examples::timer_client::{
+    Bug, Message, abstraction,
+    driver::{ask, on_clock},
+};
 
 #[delay_test(explorer = "rtc", mode = "ses")]
 async fn the_client_waits_for_each_answer_or_timeout() {

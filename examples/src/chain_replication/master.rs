@@ -1,7 +1,7 @@
 //! Who mends the chain, and who uses it.
 
 use super::{
-    Progress, Value,
+    Bug, Progress, Value,
     protocol::{Message, Request},
 };
 use delay::{
@@ -104,12 +104,13 @@ pub struct Client {
     head: Address,
     tail: Address,
     request: Request,
+    bug: Bug,
 }
 
 impl Client {
     /// A client of the chain between these two.
-    pub fn new(endpoint: Endpoint<Message>, head: Address, tail: Address) -> Self {
-        Self { endpoint, head, tail, request: 0 }
+    pub fn new(endpoint: Endpoint<Message>, head: Address, tail: Address, bug: Bug) -> Self {
+        Self { endpoint, head, tail, request: 0, bug }
     }
 
     /// Writes the register. Once this returns, the value is not lost as long as one server is left.
@@ -143,7 +144,10 @@ impl Client {
         loop {
             match self.endpoint.recv().await.message {
                 Message::Chain(head, tail) => {
-                    (self.head, self.tail) = (head, tail);
+                    self.head = head;
+                    if self.bug != Bug::KeepsOldTail {
+                        self.tail = tail;
+                    }
                     return None;
                 }
                 answer @ (Message::Written(request) | Message::Holds(request, _)) if request == self.request => {

@@ -8,7 +8,10 @@ use delay::{
     announce, checkpoint,
     net::{Address, Endpoint},
 };
-use std::{collections::VecDeque, fmt};
+use std::{
+    collections::{BTreeMap, VecDeque},
+    fmt,
+};
 
 /// What the register holds.
 pub type Value = u32;
@@ -18,6 +21,9 @@ pub type Sequence = usize;
 
 /// Numbers the requests of a client.
 pub type Request = u32;
+
+/// See [`Bug::CompactsRequests`].
+const COMPACTION: Sequence = 200;
 
 /// An update on its way down the chain.
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
@@ -87,9 +93,11 @@ struct State {
     predecessor: Option<Address>,
     successor: Option<Address>,
     register: Option<Value>,
-    /// Every update so far; its number is its place.
-    history: Vec<Update>,
-    /// Those of them that are not known to have reached the tail. Invariant: the end of `history`; empty at the tail.
+    /// How many updates it has carried out.
+    applied: Sequence,
+    /// The last of them for each client.
+    requests: BTreeMap<Address, Update>,
+    /// Those that are not known to have reached the tail. Invariant: the latest updates; empty at the tail.
     sent: VecDeque<Update>,
     bug: Bug,
 }
@@ -102,8 +110,8 @@ impl Server {
         successor: Option<Address>,
         bug: Bug,
     ) -> Self {
-        let (register, history, sent) = (None, Vec::new(), VecDeque::new());
-        Self { endpoint, state: State { predecessor, successor, register, history, sent, bug } }
+        let (register, applied, requests, sent) = (None, 0, BTreeMap::new(), VecDeque::new());
+        Self { endpoint, state: State { predecessor, successor, register, applied, requests, sent, bug } }
     }
 
     /// Serves clients, neighbours and the master.
@@ -150,20 +158,22 @@ impl Server {
 
     /// At the head: a client's update. One that asks again is not carried out again.
     async fn write(&mut self, client: Address, request: Request, value: Value) {
-        let State { history, sent, .. } = &self.state;
-        let sequence = history.len() + 1;
-        let is_same = |update: &&Update| update.client == client && update.request == request;
-        match history.iter().find(is_same) {
-            None => self.apply(Update { sequence, client, request, value }).await,
-            Some(update) if sent.contains(update) => {} // On its way: the tail will answer.
+        let State { applied, requests, sent, bug, .. } = &self.state;
+        match requests.get(&client).filter(|last| last.request >= request) {
+            None => self.apply(Update { sequence: applied + 1, client, request, value }).await,
+            Some(update) if sent.contains(update) && *bug != Bug::ConfirmsEarly => {} // On its way: the tail will answer.
             Some(_) => self.send(client, Message::Written(request)).await,
         }
     }
 
     /// Carries out an update, and passes it on.
     async fn apply(&mut self, update: Update) {
-        let State { predecessor, successor, register, history, sent, bug } = &mut self.state;
-        history.push(update);
+        let State { predecessor, successor, register, applied, requests, sent, bug } = &mut self.state;
+        *applied += 1;
+        requests.insert(update.client, update);
+        if *bug == Bug::CompactsRequests && applied.is_multiple_of(COMPACTION) {
+            requests.clear();
+        }
         if *bug != Bug::HeadForgets || predecessor.is_some() {
             *register = Some(update.value);
         }
@@ -184,7 +194,11 @@ impl Server {
     }
 
     async fn acknowledge(&mut self, sequence: Sequence) {
-        self.state.sent.retain(|update| update.sequence > sequence);
+        if self.state.bug == Bug::RemovesOldest {
+            self.state.sent.pop_front();
+        } else {
+            self.state.sent.retain(|update| update.sequence > sequence);
+        }
         self.send_up(Message::Acknowledge(sequence)).await;
     }
 
@@ -201,12 +215,12 @@ impl Server {
 
     async fn follow(&mut self, master: Address, predecessor: Address) {
         self.state.predecessor = Some(predecessor);
-        let State { history, sent, bug, .. } = &self.state;
-        if *bug == Bug::SilentIfEmpty && history.is_empty() {
+        let State { applied, ref sent, bug, .. } = self.state;
+        if bug == Bug::SilentIfEmpty && applied == 0 {
             return;
         }
-        let reached = Message::Reached(history.len(), history.len() - sent.len());
-        self.send(master, reached).await;
+        let count = |updates: Sequence| if bug == Bug::CountsInAByte { Sequence::from(updates as u8) } else { updates };
+        self.send(master, Message::Reached(count(applied), count(applied - sent.len()))).await;
     }
 
     /// Sends a new successor what it does not have.

@@ -62,6 +62,9 @@ impl Monitor for Register {
                 }
                 *applied = sequence;
                 if self.updates.len() < sequence {
+                    if self.updates.contains(&value) {
+                        return Err(format!("{server} carries out the write of {value} a second time"));
+                    }
                     self.updates.push(value);
                 }
                 let other = self.updates[sequence - 1];

@@ -9,6 +9,7 @@
 
 pub mod abstraction;
 pub mod bugs;
+pub mod driver;
 pub mod protocol;
 pub mod spec;
 

@@ -6,6 +6,7 @@
 //! [`protocol`] is what acceptors do, [`bugs`] the mutations that a search must find.
 
 pub mod bugs;
+pub mod driver;
 pub mod protocol;
 
 pub use bugs::Bug;

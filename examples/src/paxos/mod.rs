@@ -6,6 +6,7 @@
 //! must find.
 
 pub mod bugs;
+pub mod driver;
 pub mod protocol;
 pub mod spec;
 

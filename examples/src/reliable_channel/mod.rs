@@ -10,6 +10,7 @@
 pub mod abstraction;
 pub mod bugs;
 pub mod client;
+pub mod driver;
 pub mod protocol;
 pub mod spec;
 

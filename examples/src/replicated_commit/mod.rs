@@ -11,6 +11,7 @@
 
 pub mod bugs;
 pub mod commit;
+pub mod driver;
 pub mod primary_backup;
 pub mod single_node;
 pub mod spec;

@@ -6,6 +6,7 @@
 //! [`protocol`] is what a node does, [`spec`] what must never happen, [`bugs`] the mutations that a search must find.
 
 pub mod bugs;
+pub mod driver;
 pub mod protocol;
 pub mod spec;
 

@@ -8,6 +8,7 @@
 
 pub mod abstraction;
 pub mod bugs;
+pub mod driver;
 pub mod protocol;
 pub mod spec;
 pub mod timer;

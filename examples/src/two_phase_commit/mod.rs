@@ -8,6 +8,7 @@
 
 pub mod accounts;
 pub mod bugs;
+pub mod driver;
 pub mod protocol;
 pub mod spec;
 

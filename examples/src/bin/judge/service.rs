@@ -123,7 +123,7 @@ impl Teller {
         for _ in 0..FINISHES_MAX {
             match ended {
                 Ok(is_committed) => return Some(is_committed),
-                Err(unfinished) => ended = finish(first, other, unfinished.transaction).await,
+                Err(unfinished) => ended = finish(first, other, unfinished.transaction, Bug::None).await,
             }
         }
         ended.ok()

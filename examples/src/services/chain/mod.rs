@@ -24,6 +24,7 @@
 //! happen is said by [`Agreement`](super::agreement::Agreement), and by linearizability.
 
 pub mod bugs;
+pub mod driver;
 pub mod master;
 pub mod protocol;
 

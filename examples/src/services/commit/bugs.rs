@@ -9,4 +9,10 @@ pub enum Bug {
     SkipsLast,
     /// It tells the other participant what it thinks, instead of what was decided at the first.
     TrustsItself,
+    /// If the first participant does not answer its decision, it takes the transaction for aborted.
+    TakesSilenceForAbort,
+    /// Whoever ends a transaction aborts it at the other participant, whatever was decided at the first.
+    FinishesBlindly,
+    /// Whoever ends a transaction asks the other participant for the decision, instead of the first.
+    FinishesBackwards,
 }

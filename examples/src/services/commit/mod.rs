@@ -10,6 +10,7 @@
 //! [`Participant`] is what votes and keeps the accounts, [`bugs`] are the mutations that a search must find.
 
 pub mod bugs;
+pub mod driver;
 
 use super::{
     client::{CallError, Client},
@@ -78,7 +79,10 @@ async fn decide(
     if bug == Bug::TrustsItself {
         to.at.call(Op::Decide(transaction.clone(), is_agreed)).await?;
     }
-    let is_committed = from.at.call(Op::Decide(transaction.clone(), is_agreed)).await? == Ret::Decided(true);
+    let is_committed = match from.at.call(Op::Decide(transaction.clone(), is_agreed)).await {
+        Err(_) if bug == Bug::TakesSilenceForAbort => false,
+        decided => decided? == Ret::Decided(true),
+    };
     if bug != Bug::TrustsItself {
         to.at.call(Op::Decide(transaction, is_committed)).await?;
     }
@@ -94,10 +98,12 @@ pub async fn finish(
     first: &mut Client<Participant>,
     other: &mut Client<Participant>,
     transaction: Transaction,
+    bug: Bug,
 ) -> Result<bool, Unfinished> {
+    let (first, other) = if bug == Bug::FinishesBackwards { (other, first) } else { (first, other) };
     let ended = async {
         let is_committed = first.call(Op::Decide(transaction.clone(), false)).await? == Ret::Decided(true);
-        other.call(Op::Decide(transaction.clone(), is_committed)).await?;
+        other.call(Op::Decide(transaction.clone(), is_committed && bug != Bug::FinishesBlindly)).await?;
         Ok(is_committed)
     };
     ended.await.map_err(|error| Unfinished { transaction: transaction.clone(), error })

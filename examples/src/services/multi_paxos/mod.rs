@@ -13,6 +13,7 @@
 //! happen is said by [`Agreement`](super::agreement::Agreement), and by linearizability.
 
 pub mod bugs;
+pub mod driver;
 pub mod leader;
 pub mod protocol;
 

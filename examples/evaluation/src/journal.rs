@@ -1,0 +1,121 @@
+//! The runs made so far, one JSON line each. A run that is in the file is not made again, so an evaluation resumes.
+
+use delay::{Measured, Stop};
+use serde::{Deserialize, Serialize};
+use std::{
+    collections::BTreeMap,
+    fs::{self, File},
+    io::{self, Write},
+    path::Path,
+};
+
+/// Names a run.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
+pub(crate) struct Key {
+    pub(crate) program: String,
+    pub(crate) search: String,
+    pub(crate) seed: u64,
+}
+
+impl Key {
+    pub(crate) fn new(program: &str, search: &str, seed: u64) -> Self {
+        Self { program: program.to_owned(), search: search.to_owned(), seed }
+    }
+}
+
+/// Why a run ended.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub(crate) enum End {
+    Found,
+    /// It visited everything, or everything within its delay bound.
+    Exhausted,
+    Time,
+    Memory,
+}
+
+/// What a run took.
+#[derive(Clone, Copy, PartialEq, Debug, Serialize, Deserialize)]
+pub(crate) struct Run {
+    pub(crate) end: End,
+    pub(crate) schedules: u64,
+    /// Of all its searches, and of the last one.
+    pub(crate) states: u64,
+    pub(crate) last_states: u64,
+    pub(crate) steps: u64,
+    pub(crate) seconds: f64,
+    /// Of the failing execution.
+    pub(crate) delays: u64,
+    pub(crate) length: u64,
+}
+
+impl Run {
+    /// Fails if the search has no verdict, as for a program that is not deterministic.
+    pub(crate) fn of(Measured { report, executions, steps, states, time, .. }: &Measured) -> Result<Self, String> {
+        let end = match &report.stop {
+            Stop::Found(_) => End::Found,
+            Stop::Exhausted if !report.is_complete() => return Err(report.sentences()),
+            Stop::Exhausted | Stop::Delays => End::Exhausted,
+            Stop::Time | Stop::Samples => End::Time,
+            Stop::Memory | Stop::States => End::Memory,
+            other => return Err(format!("{other:?}")),
+        };
+        let (delays, length) =
+            report.failure.as_ref().map_or((0, 0), |failure| (failure.trace.delays, failure.trace.steps));
+        let (last_states, seconds) = (report.coverage.states, time.as_secs_f64());
+        Ok(Self { end, schedules: *executions, states: *states, last_states, steps: *steps, seconds, delays, length })
+    }
+}
+
+#[derive(Serialize, Deserialize)]
+struct Line {
+    #[serde(flatten)]
+    key: Key,
+    #[serde(flatten)]
+    run: Run,
+    commit: String,
+}
+
+#[derive(Debug)]
+pub(crate) struct Journal {
+    file: File,
+    /// The commit of this build.
+    commit: String,
+    runs: BTreeMap<Key, Run>,
+    /// Those of the recorded runs, oldest first.
+    pub(crate) commits: Vec<String>,
+}
+
+impl Journal {
+    pub(crate) fn open(path: &Path, commit: String) -> io::Result<Self> {
+        fs::create_dir_all(path.parent().unwrap_or(path))?;
+        let file = File::options().create(true).append(true).open(path)?;
+        file.try_lock().map_err(|_| io::Error::other("another evaluation is using it"))?;
+        let text = fs::read_to_string(path)?;
+        // A run that was killed may have left half a line.
+        let whole = text.rfind('\n').map_or(0, |last| last + 1);
+        file.set_len(whole as u64)?;
+        let mut journal = Self { file, commit, runs: BTreeMap::new(), commits: Vec::new() };
+        for line in text[..whole].lines() {
+            journal.note(serde_json::from_str(line)?);
+        }
+        Ok(journal)
+    }
+
+    pub(crate) fn get(&self, key: &Key) -> Option<Run> {
+        self.runs.get(key).copied()
+    }
+
+    pub(crate) fn add(&mut self, key: Key, run: Run) -> io::Result<()> {
+        let line = Line { key, run, commit: self.commit.clone() };
+        self.file.write_all((serde_json::to_string(&line)? + "\n").as_bytes())?;
+        self.note(line);
+        Ok(())
+    }
+
+    fn note(&mut self, Line { key, run, commit }: Line) {
+        self.runs.insert(key, run);
+        if !self.commits.contains(&commit) {
+            self.commits.push(commit);
+        }
+    }
+}

@@ -1,0 +1,117 @@
+//! Measures which search finds which bug of the examples, and writes `docs/evaluation.md`.
+//!
+//! Source of the method: section 6 of Desai, Qadeer, Seshia, FSE 2015. Differs: every search is charged in the same unit too, steps, and for
+//! all that it executes; runs that miss count in the quartiles.
+
+mod bugs;
+mod cell;
+mod columns;
+mod curves;
+mod journal;
+mod ladders;
+mod lines;
+mod measure;
+mod pages;
+mod tables;
+
+use clap::{Parser, ValueEnum};
+use journal::Journal;
+use std::{
+    error::Error,
+    path::PathBuf,
+    process::{Command, ExitCode},
+    time::Duration,
+};
+
+const TARGET: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../target/evaluation");
+
+/// Measures which search finds which bug, and writes the tables. If it is stopped, the same command goes on.
+#[derive(Parser, Debug)]
+struct Options {
+    /// Only the bugs and protocols whose name contains this.
+    #[arg(default_value = "")]
+    filter: String,
+    /// Only measure this part.
+    #[arg(long, value_enum)]
+    only: Option<Part>,
+    /// Runs of each random search on each bug.
+    #[arg(long, default_value_t = 20, value_parser = clap::value_parser!(u64).range(1..))]
+    seeds: u64,
+    /// Seconds for each search for a bug.
+    #[arg(long, default_value = "10", value_parser = seconds)]
+    budget: Duration,
+    /// Seconds for each exhaustive run.
+    #[arg(long, default_value = "1800", value_parser = seconds)]
+    limit: Duration,
+    /// Cores to use.
+    #[arg(long, default_value_t = 2, value_parser = clap::value_parser!(u32).range(1..))]
+    cores: u32,
+    /// Where the runs are kept. Delete it to measure anew.
+    #[arg(long, default_value = TARGET, hide_default_value = true)]
+    runs: PathBuf,
+    /// Where the pages go [default: docs; with a filter, beside the runs].
+    #[arg(long)]
+    out: Option<PathBuf>,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug, ValueEnum)]
+enum Part {
+    /// The searches for bugs.
+    Bugs,
+    /// The exhaustive runs.
+    Exhaustion,
+    /// Nothing: write the pages from the runs that there are.
+    Pages,
+}
+
+fn seconds(text: &str) -> Result<Duration, String> {
+    let duration = text.parse().ok().and_then(|seconds| Duration::try_from_secs_f64(seconds).ok());
+    duration.filter(|duration| !duration.is_zero()).ok_or_else(|| "a positive number of seconds is expected".to_owned())
+}
+
+fn main() -> ExitCode {
+    evaluate(&Options::parse()).map_or_else(
+        |error| {
+            eprintln!("error: {error}");
+            ExitCode::FAILURE
+        },
+        |()| ExitCode::SUCCESS,
+    )
+}
+
+fn evaluate(options: &Options) -> Result<(), Box<dyn Error>> {
+    let mut rows = bugs::all();
+    let mut ladders: Vec<_> = ladders::protocols().into_iter().chain(ladders::compositions()).collect();
+    rows.retain(|row| row.name().contains(&options.filter));
+    ladders.retain(|ladder| ladder.room.contains(&options.filter));
+    if rows.is_empty() && ladders.is_empty() {
+        return Err(format!("no bug or protocol has `{}` in its name", options.filter).into());
+    }
+    // Runs with other budgets or cores cannot stand in one table.
+    let Options { budget, limit, cores, .. } = options;
+    let path = options.runs.join(format!("runs-{budget:?}-{limit:?}-{cores}.jsonl"));
+    let mut journal = Journal::open(&path, commit()).map_err(|error| format!("{}: {error}", path.display()))?;
+    if journal.commits.iter().any(|other| *other != commit()) {
+        eprintln!("warning: going on from runs of another commit; delete {} to measure anew", path.display());
+    }
+    let is_wanted = |part| options.only.is_none_or(|only| only == part);
+    if is_wanted(Part::Bugs) {
+        measure::bugs(&rows, &mut journal, options)?;
+    }
+    if is_wanted(Part::Exhaustion) {
+        measure::ladders(&ladders, &mut journal, options)?;
+    }
+    let usual = if options.filter.is_empty() { pages::DOCS.into() } else { options.runs.clone() };
+    let out = options.out.clone().unwrap_or(usual);
+    pages::write(&tables::Results { rows: &rows, journal: &journal, options }, &out)?;
+    eprintln!("wrote {}", out.join("evaluation.md").canonicalize()?.display());
+    Ok(())
+}
+
+fn commit() -> String {
+    let git =
+        Command::new("git").args(["describe", "--always", "--dirty"]).current_dir(env!("CARGO_MANIFEST_DIR")).output();
+    let name =
+        git.ok().filter(|output| output.status.success()).and_then(|output| String::from_utf8(output.stdout).ok());
+    name.map_or_else(|| "unknown".to_owned(), |name| name.trim().to_owned())
+}

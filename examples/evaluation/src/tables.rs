@@ -1,0 +1,209 @@
+//! The results as Markdown tables.
+
+use crate::{
+    Options,
+    bugs::Row,
+    cell::{Cell, Cost, short},
+    columns::{BUILT_IN, Column, DEPTH_MAX},
+    journal::{End, Journal, Key},
+    ladders::Ladder,
+    lines,
+    measure::CORRECT,
+};
+use delay::Algorithm;
+use std::{io, iter::once};
+
+/// A bug is long if no search found it in an execution of fewer steps.
+const LONG: u64 = 1_500;
+
+#[derive(Debug)]
+pub(crate) struct Results<'a> {
+    pub(crate) rows: &'a [Row],
+    pub(crate) journal: &'a Journal,
+    pub(crate) options: &'a Options,
+}
+
+impl Results<'_> {
+    pub(crate) fn cell(&self, row: &Row, column: Column) -> Cell {
+        Cell::of(self.journal, row, column, self.options.seeds)
+    }
+
+    fn is_found(&self, row: &Row, column: Column) -> bool {
+        self.cell(row, column).median(Cost::Seconds) <= self.options.budget.as_secs_f64()
+    }
+
+    fn fewest_steps(&self, row: &Row, columns: impl IntoIterator<Item = Column>) -> f64 {
+        columns.into_iter().map(|column| self.cell(row, column).median(Cost::Steps)).fold(f64::INFINITY, f64::min)
+    }
+
+    /// The medians of these searches; of steps the least is bold.
+    pub(crate) fn medians(&self, columns: &[Column], cost: Cost) -> String {
+        self.by_bug(columns, |row, cell| {
+            let median = cell.median(cost);
+            let is_best =
+                cost == Cost::Steps && median.is_finite() && median <= self.fewest_steps(row, Column::ranked());
+            if is_best { format!("**{}**", short(cost, median)) } else { short(cost, median) }
+        })
+    }
+
+    pub(crate) fn quartiles(&self, columns: &[Column], cost: Cost) -> String {
+        self.by_bug(columns, |_, cell| {
+            let [lower, median, upper] = cell.quartiles(cost).map(|value| short(cost, value));
+            if lower == upper { median } else { format!("{median} ({lower}–{upper})") }
+        })
+    }
+
+    fn by_bug(&self, columns: &[Column], text: impl Fn(&Row, &Cell) -> String) -> String {
+        let line = |row: &Row| {
+            once(row.name()).chain(columns.iter().map(|column| text(row, &self.cell(row, *column)))).collect()
+        };
+        table(once("bug".to_owned()).chain(columns.iter().map(|column| column.name())), self.rows.iter().map(line))
+    }
+
+    /// The searches, by the share of their runs that found the bug within the budget.
+    pub(crate) fn ranking(&self) -> String {
+        let (columns, count) = (Column::ranked(), self.rows.len() as f64);
+        let fewest: Vec<f64> = self.rows.iter().map(|row| self.fewest_steps(row, columns.clone())).collect();
+        let line = |&column: &Column| {
+            let cells: Vec<_> = self.rows.iter().map(|row| self.cell(row, column)).collect();
+            let within =
+                |seconds| 100.0 * cells.iter().map(|cell| cell.share(Cost::Seconds, seconds)).sum::<f64>() / count;
+            let found = || self.rows.iter().filter(|row| self.is_found(row, column));
+            let wins = cells
+                .iter()
+                .zip(&fewest)
+                .filter(|(cell, fewest)| fewest.is_finite() && cell.median(Cost::Steps) <= **fewest);
+            let budget = self.options.budget.as_secs_f64();
+            let shares = [budget, budget / 10.0, budget / 100.0].map(within);
+            let counts = [found().count(), found().filter(|row| row.family.is_of_paper()).count(), wins.count()];
+            let texts =
+                shares.map(|share| format!("{share:.1} %")).into_iter().chain(counts.map(|count| count.to_string()));
+            (shares, once(format!("`{}`", column.name())).chain(texts).collect())
+        };
+        let mut lines: Vec<([f64; 3], Vec<String>)> = columns.iter().map(line).collect();
+        lines.sort_by(|a, b| b.0.partial_cmp(&a.0).expect("shares are numbers"));
+        let of_paper = self.rows.iter().filter(|row| row.family.is_of_paper()).count();
+        let head =
+            ["search", "runs that find the bug", "in a tenth of the budget", "in a hundredth"].map(str::to_owned);
+        let counts =
+            [format!("bugs found, of {count}"), format!("of the paper's {of_paper}"), "fewest steps".to_owned()];
+        table(head.into_iter().chain(counts), lines.into_iter().map(|(_, line)| line))
+    }
+
+    /// What the paper claims, and what this tool should do.
+    pub(crate) fn claims(&self) -> String {
+        let all: Vec<&Row> = self.rows.iter().collect();
+        let of_paper: Vec<&Row> = self.rows.iter().filter(|row| row.family.is_of_paper()).collect();
+        let claim = |text: &str, rows: &[&Row], holds: &dyn Fn(&Row) -> bool| {
+            let others: Vec<String> = rows.iter().filter(|row| !holds(row)).map(|row| row.name()).collect();
+            vec![text.to_owned(), format!("{} of {}", rows.len() - others.len(), rows.len()), others.join(", ")]
+        };
+        let beats = |row: &Row, others: &[Column]| {
+            self.fewest_steps(row, Column::delaying()) < self.fewest_steps(row, others.to_vec())
+        };
+        let always = |row: &Row| {
+            self.cell(row, Column::Portfolio).costs(Cost::Steps).last().is_some_and(|cost| cost.is_finite())
+        };
+        let first_seed =
+            |row: &Row| self.cell(row, Column::Default).runs.first().is_some_and(|run| run.end == End::Found);
+        let lines = [
+            claim("`ses rtc` finds the bug", &of_paper, &|row| self.is_found(row, Column::plain(Algorithm::Ses))),
+            claim("`mode = \"ses\"` finds it, with movers and given 30 budgets", &of_paper, &|row| {
+                self.cell(row, Column::Patient).median(Cost::Steps).is_finite()
+            }),
+            claim("the portfolio finds it with every seed, given 30 budgets", &all, &always),
+            claim(
+                "a delaying explorer takes fewer steps than `random`, `irs`, both `pct` and `pb`",
+                &of_paper,
+                &|row| beats(row, &Column::BASELINES),
+            ),
+            claim("a delaying explorer takes fewer steps than `pb`", &of_paper, &|row| {
+                beats(row, &[Column::plain(Algorithm::Pb)])
+            }),
+            claim("`#[delay_test]` without search settings finds it", &all, &first_seed),
+        ];
+        table(["claim", "holds for", "fails for"], lines)
+    }
+
+    /// The bugs that need long executions or many delays.
+    pub(crate) fn depths(&self) -> String {
+        let line = |row: &Row| {
+            let runs = Column::all().into_iter().flat_map(|column| self.cell(row, column).runs);
+            let length = runs.filter(|run| run.end == End::Found).map(|run| run.length).min()?;
+            let depths = BUILT_IN.map(|explorer| self.cell(row, Column::Depth(explorer)).runs.first().copied());
+            let is_deep = depths.iter().all(|run| run.is_some_and(|run| run.end == End::Exhausted));
+            let delays = depths.map(|run| match run {
+                Some(run) if run.end == End::Found => run.delays.to_string(),
+                Some(run) if run.end == End::Exhausted => format!("over {DEPTH_MAX}"),
+                _ => "not known".to_owned(),
+            });
+            (is_deep || length > LONG).then(|| [row.name(), length.to_string()].into_iter().chain(delays).collect())
+        };
+        table(["bug", "shortest failure seen"].into_iter().chain(BUILT_IN), self.rows.iter().filter_map(line))
+    }
+
+    /// The bugs that SES with little memory misses, and SS with some seeds too.
+    pub(crate) fn hybrid(&self) -> String {
+        let columns = [Column::plain(Algorithm::Ss), Column::Small(Algorithm::SesSs), Column::plain(Algorithm::SesSs)];
+        let is_hard = |row: &&Row| {
+            !self.is_found(row, Column::Small(Algorithm::Ses))
+                && self.cell(row, columns[0]).share(Cost::Steps, f64::MAX) < 1.0
+        };
+        let line = |row: &Row| {
+            let hits = |column| {
+                let cell = self.cell(row, column);
+                format!("{} of {}", cell.runs.iter().filter(|run| run.end == End::Found).count(), cell.runs.len())
+            };
+            [row.name(), hits(Column::plain(Algorithm::Ses))].into_iter().chain(columns.map(hits)).collect()
+        };
+        let head = ["bug", "ses rtc"].map(str::to_owned).into_iter().chain(columns.map(Column::name));
+        table(head, self.rows.iter().filter(is_hard).map(line))
+    }
+
+    pub(crate) fn correct(&self) -> String {
+        let runs: Vec<_> =
+            self.rows.iter().filter_map(|row| self.journal.get(&Key::new(&row.name(), CORRECT, 0))).collect();
+        let exhausted = runs.iter().filter(|run| run.end == End::Exhausted).count();
+        format!(
+            "Without their bugs, {} rows have no finding in the default search, which exhausts {exhausted} of them.\n",
+            runs.len()
+        )
+    }
+
+    /// For each ladder the smallest and the largest configuration that was exhausted.
+    pub(crate) fn exhausted(&self, ladders: &[Ladder]) -> String {
+        let line = |ladder: &Ladder| {
+            let climbed = ladder.climbed(self.journal, self.options.limit);
+            let size = climbed.exhausted.last().map_or(ladder.smallest(), |(size, _)| *size);
+            let costs = climbed.exhausted.last().map_or(["*".to_owned(), "*".to_owned()], |(_, run)| {
+                [short(Cost::Steps, run.last_states as f64), short(Cost::Seconds, run.seconds)]
+            });
+            let first = climbed.exhausted.first().map_or(f64::INFINITY, |(_, run)| run.last_states as f64);
+            let smallest = format!("{}: {}", ladder.smallest(), short(Cost::Steps, first));
+            [format!("`{}`", ladder.room), ladder.key(size).search]
+                .into_iter()
+                .chain(costs)
+                .chain([climbed.beyond, smallest])
+                .collect()
+        };
+        table(
+            ["protocol", "largest configuration", "states", "time", "next size", "smallest size: states"],
+            ladders.iter().map(line),
+        )
+    }
+}
+
+pub(crate) fn sizes(ladders: &[Ladder]) -> io::Result<String> {
+    let mut rooms: Vec<_> = ladders.iter().map(|ladder| ladder.room).collect();
+    rooms.sort_unstable();
+    rooms.dedup();
+    let line = |room| Ok(once(format!("`{room}`")).chain(lines::of(room)?.map(|count| count.to_string())).collect());
+    let lines = rooms.into_iter().map(line).collect::<io::Result<Vec<_>>>()?;
+    Ok(table(["protocol", "implementation", "specification", "abstraction", "driver"], lines))
+}
+
+fn table(head: impl IntoIterator<Item: Into<String>>, lines: impl IntoIterator<Item = Vec<String>>) -> String {
+    let head: Vec<String> = head.into_iter().map(Into::into).collect();
+    let rule = vec!["---".to_owned(); head.len()];
+    [head, rule].into_iter().chain(lines).map(|cells| ["| ", &cells.join(" | "), " |\n"].concat()).collect()
+}

@@ -1,0 +1,45 @@
+//! A reduced evaluation, as a user runs it. Its verdicts are decided by counts, not by the time.
+
+use std::{
+    fs,
+    path::Path,
+    process::{Command, Output},
+};
+
+fn evaluate(runs: &Path, words: &str) -> Output {
+    let mut command = Command::new(env!("CARGO_BIN_EXE_delay-evaluation"));
+    command.args(words.split(' ')).arg("--runs").arg(runs).output().expect("it was built")
+}
+
+#[test]
+fn it_fills_the_tables_and_goes_on_after_a_kill() {
+    let runs = tempfile::tempdir().unwrap();
+    let run = || {
+        let output = evaluate(runs.path(), "reported/rumqtt --seeds 3 --budget 600");
+        assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+        fs::read_to_string(runs.path().join("evaluation.md")).unwrap()
+    };
+    let table = |page: &str| page.split("<!-- paper -->").nth(1).unwrap().lines().nth(4).unwrap().to_owned();
+    let page = run();
+    assert!(
+        page.contains("finds it | 1 of 1 |") && page.contains("Without their bugs, 1 rows have no finding"),
+        "{page}"
+    );
+    assert!(table(&page).starts_with("| reported/rumqtt_blocked_loop |") && !table(&page).contains("| * |"), "{page}");
+    assert!(fs::read_to_string(runs.path().join("figures/survival-steps.svg")).unwrap().contains("portfolio"));
+
+    let path = runs.path().join("runs-600s-1800s-2.jsonl");
+    let whole = fs::read_to_string(&path).unwrap();
+    let kept = whole[..whole.len() / 2].rfind('\n').unwrap() + 1;
+    fs::write(&path, &whole[..kept + 10]).unwrap();
+    assert_eq!(table(&run()), table(&page));
+    let resumed = fs::read_to_string(&path).unwrap();
+    assert!(resumed.starts_with(&whole[..kept]) && resumed.lines().count() == whole.lines().count());
+}
+
+#[test]
+fn a_misspelt_name_is_an_error() {
+    let runs = tempfile::tempdir().unwrap();
+    let output = evaluate(runs.path(), "rafft");
+    assert!(!output.status.success() && String::from_utf8_lossy(&output.stderr).contains("has `rafft` in its name"));
+}
