@@ -29,7 +29,7 @@ pub use delay_core::{
 #[cfg(feature = "controlled")]
 pub use delay_core::{
     harness::{Expect, Flavor, Inconclusive, Measured, Outcome, Report, conformance},
-    live::{End, Waiting},
+    live::{End, Inputs, Waiting},
     search::{Algorithm, Cache, Execution, Fingerprints, Mode, Reduction, Stop},
     world::Granularity,
 };
@@ -47,6 +47,16 @@ pub mod explorer {
         ids::Process,
         soundness::{Unsound, check as check_soundness},
     };
+}
+
+#[cfg(feature = "inputs")]
+pub use symbolic::{Sym, assume, input};
+
+/// Inputs that stand for all their values: see [the guide](guide::symbolic_inputs).
+#[cfg(feature = "inputs")]
+pub mod symbolic {
+    pub use delay_core::api::symbolic::*;
+    pub use delay_macros::Input;
 }
 
 mod receive;
@@ -101,6 +111,9 @@ pub mod guide {
     pub mod tokio_tests {}
     #[doc = include_str!("../docs/guide/16-consensus-libraries.md")]
     pub mod consensus_libraries {}
+    #[cfg(feature = "inputs")]
+    #[doc = include_str!("../docs/guide/17-symbolic-inputs.md")]
+    pub mod symbolic_inputs {}
 }
 
 /// Compiles the README's programs.

@@ -56,6 +56,7 @@ pub enum Domain {
     Queue,
     History,
     Copy,
+    Input,
 }
 
 impl Fingerprint {
@@ -209,9 +210,19 @@ impl Sequence {
 #[derive(Clone, Copy, Debug)]
 pub struct PrintHasher(pub Fingerprint);
 
+impl PrintHasher {
+    /// What the engine's hashers finish with. Their results are read otherwise.
+    pub const MARK: u64 = KEYS[2];
+
+    /// Whether a hasher of unknown type is one of the engine's.
+    pub fn is(hasher: &impl Hasher) -> bool {
+        hasher.finish() == Self::MARK
+    }
+}
+
 impl Hasher for PrintHasher {
     fn finish(&self) -> u64 {
-        self.0.short()
+        Self::MARK
     }
 
     fn write(&mut self, bytes: &[u8]) {

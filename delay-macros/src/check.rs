@@ -94,6 +94,7 @@ const KEYS: &[(&str, Takes)] = &[
     ("inconclusive", Takes::Word(&LEVELS)),
     ("waiting", Takes::Word(&WAITINGS)),
     ("flavor", Takes::Word(&FLAVORS)),
+    ("inputs", Takes::Word(&INPUTS)),
     ("faults", Takes::Faults),
     ("time", Takes::Word(&TIMES)),
     ("skew", Takes::Duration),
@@ -121,6 +122,7 @@ const MODES: Words = Words {
         ("surw", "Surw"),
         ("sparse", "Sparse"),
         ("portfolio", "Portfolio"),
+        ("concolic", "Concolic"),
     ],
 };
 const GRANULARITIES: Words =
@@ -134,6 +136,7 @@ const EXPECTATIONS: Words = Words { of: "Expect", variants: &[("pass", "Pass"), 
 const LEVELS: Words = Words { of: "Inconclusive", variants: &[("allow", "Allow"), ("warn", "Warn"), ("deny", "Deny")] };
 const FLAVORS: Words =
     Words { of: "Flavor", variants: &[("multi_thread", "MultiThread"), ("current_thread", "CurrentThread")] };
+const INPUTS: Words = Words { of: "Inputs", variants: &[("delays", "Delays"), ("free", "Free")] };
 const TIMES: Words = Words { of: "Time", variants: &[("real", "Real"), ("any", "Any"), ("ordered", "Ordered")] };
 const WAITINGS: Words = Words { of: "Waiting", variants: &[("allow", "Allow"), ("deny", "Deny")] };
 
@@ -145,9 +148,10 @@ const NEEDS_MODE: &[(&str, &[&str])] = &[
     ("execution", &["ses", "ses+ss", "pb", "portfolio"]),
     ("fingerprints", &["ses", "ses+ss", "pb", "portfolio"]),
     ("max_cache", &["ses", "ses+ss", "pb", "portfolio"]),
-    ("max_states", &["ses", "ses+ss", "pb", "portfolio"]),
+    ("max_states", &["ses", "ses+ss", "pb", "portfolio", "concolic"]),
     ("max_delays", &["ses", "ss", "ses+ss", "random"]),
-    ("reduction", &["ses"]),
+    ("reduction", &["ses", "concolic"]),
+    ("inputs", &["ses", "ss", "ses+ss"]),
     ("samples", &["ss", "ses+ss", "random", "irs", "pct", "pct-5000", "pos", "pctcp", "urw", "surw", "sparse"]),
     ("temperature", &["random"]),
 ];
@@ -162,6 +166,7 @@ const NOT_REDUCED: &[(&str, &str)] = &[
     ("max_cache", "it visits executions and remembers no states"),
     ("deterministic", "it is one thread's"),
     ("execution", "it executes all that it visits"),
+    ("inputs", "each outcome of a choice costs a delay there"),
     ("faults", "what may go wrong commutes with nothing"),
     ("time", "timers commute with nothing"),
     ("skew", "timers commute with nothing"),

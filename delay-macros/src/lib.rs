@@ -16,6 +16,8 @@ mod expand;
 #[cfg(feature = "controlled")]
 mod fallback;
 #[cfg(feature = "controlled")]
+mod input;
+#[cfg(feature = "controlled")]
 mod item;
 #[cfg(feature = "controlled")]
 mod observer;
@@ -33,7 +35,7 @@ use proc_macro::TokenStream;
 /// | key | value | meaning |
 /// |---|---|---|
 /// | `explorer` | `"rtc"`, .. or an expression | the explorer that decides which process goes next |
-/// | `mode` | `"ses"`, `"ss"`, `"ses+ss"`, `"random"`, `"sparse"`, `"portfolio"`, `"irs"`, `"pct"`, `"pct-5000"`, `"pb"`, `"pos"`, `"pctcp"`, `"urw"`, `"surw"` | how its schedules are searched |
+/// | `mode` | `"ses"`, `"ss"`, `"ses+ss"`, `"random"`, `"sparse"`, `"portfolio"`, `"concolic"`, `"irs"`, `"pct"`, `"pct-5000"`, `"pb"`, `"pos"`, `"pctcp"`, `"urw"`, `"surw"` | how its schedules are searched |
 /// | `max_delays` | number | the largest delay bound |
 /// | `delta` | number, at least 1 | by how much the delay bound rises each time; `ses` and `ses+ss` only |
 /// | `seed` | number | start of every random decision |
@@ -43,13 +45,14 @@ use proc_macro::TokenStream;
 /// | `cache` | `"state"`, `"state+explorer"`, `"off"` | which states count as seen; `ses`, `ses+ss`, `pb` and `portfolio` only |
 /// | `deterministic` | `true`, `false` | whether several threads report what one would; `ses` and `ses+ss` only |
 /// | `fingerprints` | 64, 128 | how many bits are kept of a state that was seen; `ses`, `ses+ss`, `pb` and `portfolio` only |
-/// | `reduction` | `"none"`, `"dpor"` | whether of executions that differ only in the order of independent steps one is enough; `ses` only |
+/// | `reduction` | `"none"`, `"dpor"` | whether of executions that differ only in the order of independent steps one is enough; `ses` and `concolic` only |
 /// | `execution` | `"learned"`, `"live"` | whether a step that a task was seen making is made without it; `ses`, `ses+ss`, `pb` and `portfolio` only |
 /// | `budget` | `"500ms"`, `"10s"`, `"5m"`, `"1h"` | time after which the search stops |
-/// | `max_states` | number, at least 1 | states after which the search stops; `ses`, `ses+ss`, `pb` and `portfolio` only |
+/// | `max_states` | number, at least 1 | states after which the search stops; `ses`, `ses+ss`, `pb`, `portfolio` and `concolic` only |
 /// | `max_cache` | `"512MiB"`, `"2GiB"` | memory for the states that were seen, after which the search stops; `ses`, `ses+ss`, `pb` and `portfolio` only |
-/// | `samples` | number, at least 1 | executions to sample; not with `ses`, `pb` or `portfolio` |
+/// | `samples` | number, at least 1 | executions to sample; not with `ses`, `pb`, `portfolio` or `concolic` |
 /// | `expect` | `"pass"`, `"fail"` | `"fail"`: the test passes when it finds a violation |
+/// | `inputs` | `"delays"`, `"free"` | whether a branch on symbolic inputs costs a delay; `ses`, `ss` and `ses+ss` only |
 /// | `flavor` | `"multi_thread"`, `"current_thread"` | which of tokio's runtimes is explored |
 /// | `faults` | `faults(drop = 1, crash = 1)` | how often each fault may happen: `drop`, `duplicate`, `reorder`, `delay`, `partition`, `crash`, `restart` |
 /// | `time` | `"real"`, `"any"`, `"ordered"` | which timers may fire when |
@@ -119,6 +122,24 @@ fn observed(_arguments: TokenStream, mut item: TokenStream) -> TokenStream {
     let only_in_tests: TokenStream = "#[cfg(test)]".parse().expect("it is Rust");
     item.extend([only_in_tests, missing("`cargo delay check` cannot find this observer")]);
     item
+}
+
+/// Makes a struct or an enum an input: any variant, with any values in its fields.
+///
+/// `#[input(crate = path)]` says where the crate `delay` is, if not at `::delay`. Without the feature `controlled` nothing is derived.
+#[proc_macro_derive(Input, attributes(input))]
+pub fn input(item: TokenStream) -> TokenStream {
+    derived(item)
+}
+
+#[cfg(feature = "controlled")]
+fn derived(item: TokenStream) -> TokenStream {
+    input::derive(item.into()).unwrap_or_else(syn::Error::into_compile_error).into()
+}
+
+#[cfg(not(feature = "controlled"))]
+fn derived(_item: TokenStream) -> TokenStream {
+    TokenStream::new()
 }
 
 /// The error that says what `controlled` is for.

@@ -167,7 +167,7 @@ fn words_are_known_and_quoted() {
     refuses(
         r#"mode = "sess""#,
         &[
-            "did you mean \"ses\"?\n`mode` takes \"ses\", \"ss\", \"ses+ss\", \"random\", \"irs\", \"pct\", \"pct-5000\", \"pb\", \"pos\", \"pctcp\", \"urw\", \"surw\", \"sparse\" or \"portfolio\"",
+            "did you mean \"ses\"?\n`mode` takes \"ses\", \"ss\", \"ses+ss\", \"random\", \"irs\", \"pct\", \"pct-5000\", \"pb\", \"pos\", \"pctcp\", \"urw\", \"surw\", \"sparse\", \"portfolio\" or \"concolic\"",
         ],
     );
     refuses(r#"mode = "SES""#, &["did you mean \"ses\"?"]);
@@ -240,6 +240,8 @@ fn keys_must_fit_the_mode_written_beside_them() {
     for key in [r#"cache = "off""#, "delta = 2", "max_states = 10", "fingerprints = 128", r#"max_cache = "1MiB""#] {
         let needs = if key.starts_with("delta") {
             r#"it needs mode "ses" or "ses+ss""#
+        } else if key.starts_with("max_states") {
+            r#"it needs mode "ses", "ses+ss", "pb", "portfolio" or "concolic""#
         } else {
             r#"it needs mode "ses", "ses+ss", "pb" or "portfolio""#
         };

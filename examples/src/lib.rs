@@ -104,6 +104,7 @@ pub mod replicated_commit;
 pub mod reported;
 pub mod ring_election;
 pub mod services;
+pub mod symbolic;
 pub mod timer_client;
 pub mod two_phase_commit;
 pub mod usb_driver;

@@ -2,6 +2,7 @@
 
 use delay::{
     Checker, Reduction, Report,
+    net::{Delivery, Network},
     sync::{mpsc, watch},
     task,
 };
@@ -112,4 +113,22 @@ fn published_counts_of_whole_searches() {
     let report = check(None, || last_zero(5));
     assert!(report.is_complete(), "{}", report.sentences());
     assert_eq!(report.coverage.executions, 64);
+}
+
+#[test]
+fn tasks_that_send_from_one_endpoint_race() {
+    let report = check(None, || {
+        let net = Network::new(Delivery::PerSender);
+        let (shared, mut server) = (Arc::new(net.endpoint("client")), net.endpoint("server"));
+        for number in 0..2 {
+            let (shared, to) = (Arc::clone(&shared), server.address());
+            task::spawn(async move { shared.send(to, number).await.is_ok() });
+        }
+        task::spawn(async move {
+            server.recv().await;
+            std::future::pending::<()>().await;
+        });
+        std::mem::forget(shared);
+    });
+    assert!(report.is_complete() && report.coverage.executions == 2, "{}", report.sentences());
 }

@@ -2,7 +2,7 @@
 
 use crate::model::{Op, Order, Outcome, Program, Random, Seen, draw, executions};
 use delay::{
-    Checker, Execution, Granularity, Payload, Reduction, Report, Stop, choose,
+    Algorithm, Checker, Execution, Granularity, Payload, Reduction, Report, Stop, choose,
     net::{Address, Delivery, Endpoint, Network},
     sync::{mpsc, watch},
     task,
@@ -216,15 +216,17 @@ fn random_programs(count: usize, seed: u64) {
         reduced += usize::from(expected.classes * 2 < expected.schedules);
         for explorer in ["rtc", "rr"] {
             let granularity = [Granularity::Op, Granularity::Send][random.below(2)];
-            let checker = Checker::new().explorer(explorer).granularity(granularity).reduction(Reduction::Dpor);
+            let checker = Checker::new().explorer(explorer).granularity(granularity);
+            let (efficient, outcomes) = check(checker.algorithm(Algorithm::Concolic), &program);
+            assert!(
+                efficient.is_complete() && expected.outcomes.is_subset(&outcomes),
+                "{program:?} {explorer} {granularity:?}"
+            );
+            let checker = checker.reduction(Reduction::Dpor);
             let (live, outcomes) = check(checker.execution(Execution::Live), &program);
             let what = format!("{program:?} {explorer} {granularity:?}: {:?}", live.stop);
             if let Stop::Irreducible(why) = &live.stop {
-                let is_such = |op: &Op| match op {
-                    Op::Choose | Op::ChooseSend(_) => why.contains("choose"),
-                    Op::Put(_) => why.contains("room"),
-                    _ => false,
-                };
+                let is_such = |op: &Op| matches!(op, Op::Put(_)) && why.contains("room");
                 assert!(program.processes.iter().flatten().any(is_such), "{what}: {why}");
                 continue 'programs;
             }
@@ -241,24 +243,17 @@ fn random_programs(count: usize, seed: u64) {
     assert!(reduced * 2 > count, "{reduced} programs had something to leave out");
 }
 
-/// Classes of these were lost: nothing is promised where a program chooses, or a send may wait for room for ever.
+/// A class of this one would be lost.
 #[test]
-fn where_classes_may_be_left_out_nothing_is_promised() {
-    let choice = vec![
-        vec![Op::Spawn, Op::TryRecv],
-        vec![Op::TryRecv, Op::Put(0), Op::ChooseSend(0)],
-        vec![Op::Send(1), Op::Send(2), Op::Put(1), Op::Put(0)],
-    ];
-    let crowd = vec![
+fn where_a_send_may_wait_for_ever_nothing_is_promised() {
+    let processes = vec![
         vec![Op::Put(1), Op::Look],
         vec![Op::Send(2), Op::Take, Op::Put(2), Op::Send(1)],
         vec![Op::Send(2), Op::RecvOrTurn, Op::Put(2), Op::Count],
     ];
-    for (processes, started) in [(choice, 2), (crowd, 3)] {
-        let program = Program { processes, started, order: Order::Fifo };
-        for explorer in ["rtc", "rr"] {
-            let (report, _) = check(Checker::new().explorer(explorer).reduction(Reduction::Dpor), &program);
-            assert!(matches!(report.stop, Stop::Irreducible(_)) && !report.is_complete(), "{:?}", report.stop);
-        }
+    let program = Program { processes, started: 3, order: Order::Fifo };
+    for explorer in ["rtc", "rr"] {
+        let (report, _) = check(Checker::new().explorer(explorer).reduction(Reduction::Dpor), &program);
+        assert!(matches!(report.stop, Stop::Irreducible(_)) && !report.is_complete(), "{:?}", report.stop);
     }
 }

@@ -63,11 +63,12 @@ fn each_says_what_it_covered() {
         "9 executions sampled by a walk weighted by the steps left on one object; nothing is claimed",
         "9 executions sampled by the explorer, with a uniform choice at a few steps; nothing is claimed",
         "every reachable state visited: 16 states and 32 transitions",
+        "every execution visited up to the order of independent steps: ",
     ];
     for (algorithm, statement) in Algorithm::ALL[4..].iter().zip(statements) {
         let report = checker(*algorithm).samples(9).check(four_in_any_order);
         assert!(report.sentences().starts_with(statement), "{}", report.sentences());
-        assert_eq!(report.is_complete(), *algorithm == Algorithm::Portfolio);
+        assert_eq!(report.is_complete(), matches!(algorithm, Algorithm::Portfolio | Algorithm::Concolic));
     }
 }
 

@@ -101,7 +101,7 @@ fn what_is_misspelt_is_refused() {
     let outcome = votes.delay(&["test", "--mode", "dfs"]).ends_with(2);
     outcome.says(&[
         "invalid value 'dfs' for '--mode <MODE>'",
-        "[possible values: ses, ss, ses+ss, random, irs, pct, pct-5000, pb, pos, pctcp, urw, surw, sparse, portfolio]",
+        "[possible values: ses, ss, ses+ss, random, irs, pct, pct-5000, pb, pos, pctcp, urw, surw, sparse, portfolio, concolic]",
     ]);
     let outcome = votes.delay(&["test", "--reduction", "dpro"]).ends_with(2);
     outcome.says(&["invalid value 'dpro' for '--reduction <NAME>'", "a similar value exists: 'dpor'"]);

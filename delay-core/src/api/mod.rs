@@ -37,6 +37,8 @@ pub mod select;
 #[cfg_attr(not(feature = "controlled"), path = "plain/std.rs")]
 pub mod std;
 pub mod storage;
+#[cfg(feature = "inputs")]
+pub mod symbolic;
 #[cfg_attr(not(feature = "controlled"), path = "plain/sync.rs")]
 pub mod sync;
 #[cfg_attr(not(feature = "controlled"), path = "plain/task.rs")]

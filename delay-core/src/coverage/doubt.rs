@@ -14,6 +14,8 @@ pub enum Doubt {
     Uncontrolled,
     /// The search ran out of states, but saw races that it could not explore.
     Races,
+    /// Some values of the inputs were left out.
+    Inputs,
     /// The program has a single execution.
     NoChoice,
     /// Some task never got a message through.
@@ -28,6 +30,7 @@ impl Doubt {
             Self::AllCut => "inconclusive (no execution ended)",
             Self::Uncontrolled => "inconclusive (partly uncontrolled)",
             Self::Races => "inconclusive (some races were not explored)",
+            Self::Inputs => "inconclusive (some inputs were not tried)",
             Self::NoChoice => "inconclusive (there was nothing to schedule)",
             Self::OnlyFailures => "inconclusive (a task's sends and receives all failed)",
         }
@@ -44,11 +47,12 @@ impl Coverage {
     pub fn doubt(&self, stop: &Stop) -> Option<Doubt> {
         let doubts = [
             (!stop.is_end(), Doubt::Unfinished),
-            (self.is_all_cut(), Doubt::AllCut),
+            (self.is_all_cut() || self.vain_assumptions().is_some() && !self.is_partial(), Doubt::AllCut),
             (self.totals.foreign_wakes > 0, Doubt::Uncontrolled),
             (self.totals.merged_ops && *stop == Stop::Exhausted, Doubt::Races),
+            (self.has_input_gaps(), Doubt::Inputs),
             // A shard's share may be empty.
-            (!self.met_choice && !self.is_partial(), Doubt::NoChoice),
+            (!self.met_choice && !self.is_partial() && self.totals.inputs.is_none(), Doubt::NoChoice),
         ];
         doubts.into_iter().find_map(|(holds, doubt)| holds.then_some(doubt))
     }

@@ -19,7 +19,7 @@ impl Coverage {
         if self.algorithm == Algorithm::Pb {
             return format!("found within {} after {visited}", self.preemptions());
         }
-        if self.has_movers || self.algorithm == Algorithm::Portfolio {
+        if self.has_movers || matches!(self.algorithm, Algorithm::Portfolio | Algorithm::Concolic) {
             return format!("found after {visited}");
         }
         let sampled = if self.strata.is_empty() { "" } else { ", then sampling from the frontier" };

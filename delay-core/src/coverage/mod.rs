@@ -3,6 +3,7 @@
 mod baselines;
 mod doubt;
 mod found;
+mod inputs;
 mod open;
 mod shards;
 mod wire;
@@ -195,11 +196,12 @@ impl Coverage {
 
     /// Whether the claim is about all executions or states, with nothing left out.
     pub fn is_complete(&self, stop: &Stop) -> bool {
-        *stop == Stop::Exhausted
-            && self.algorithm != Algorithm::Pb
-            && !self.is_partial()
-            && self.truncated == 0
-            && self.totals.foreign_wakes == 0
+        *stop == Stop::Exhausted && self.algorithm != Algorithm::Pb && !self.is_partial() && self.leaves_nothing_out()
+    }
+
+    /// Pitfall B.5: what was cut may have hidden a shallower way from the cache, or two steps that depend on each other.
+    fn leaves_nothing_out(&self) -> bool {
+        self.truncated == 0 && self.totals.foreign_wakes == 0 && !self.has_input_gaps()
     }
 
     /// Whether there were executions and none came to its end: nothing can be said of the program.
@@ -223,6 +225,7 @@ impl Coverage {
         let mut text = match self.mode {
             Mode::Ses if self.algorithm == Algorithm::Pb => self.preemption_bounded(stop),
             Mode::Ses if self.reduction == Reduction::Dpor => self.reduced(stop),
+            Mode::Ses if self.algorithm == Algorithm::Concolic => self.depth_first(stop),
             Mode::Ses => self.exhaustive(stop),
             Mode::Ss => self.sampled(),
             Mode::Random => self.sampled_at_random(),
@@ -247,8 +250,7 @@ impl Coverage {
             }
             Cache::Off => format!("{} and {}", count(*executions, "execution"), count(*transitions, "transition")),
         };
-        // Pitfall B.5: what was cut may have hidden a shallower way from the cache.
-        let claimed = self.truncated == 0 && self.totals.foreign_wakes == 0 && !self.is_partial();
+        let claimed = self.leaves_nothing_out() && !self.is_partial();
         let by = self.by_whom();
         match (stop, self.cache) {
             (Stop::Exhausted, Cache::Off) if claimed => format!("every execution visited{by}: {counts}"),
@@ -291,10 +293,8 @@ impl Coverage {
         let Self { executions, transitions, frontier, .. } = self;
         let counts = format!("{} and {}", count(*executions, "execution"), count(*transitions, "transition"));
         let (delays, left) = (self.delays(), count(*frontier, "state"));
-        // Whatever was cut may be where two steps that depend on each other come.
-        let claimed = self.truncated == 0 && self.totals.foreign_wakes == 0;
         match stop {
-            Stop::Exhausted if claimed => {
+            Stop::Exhausted if self.leaves_nothing_out() => {
                 format!("every execution visited up to the order of independent steps: {counts}, within {delays}")
             }
             Stop::Exhausted | Stop::Delays => format!(
@@ -332,6 +332,10 @@ impl Coverage {
             self.choices,
             self.longest
         );
+        // The bound does not count the draws of free inputs.
+        if self.totals.inputs.as_ref().is_some_and(|inputs| inputs.are_free) {
+            return text;
+        }
         let mut said = false;
         for stratum in self.strata.iter().filter(|stratum| stratum.exact > 0) {
             let (hit, miss) = (self.hit_chance(stratum), self.miss_chance(stratum));
@@ -378,6 +382,7 @@ impl Coverage {
         for line in [self.of_shards(stop), self.executed_live()].into_iter().flatten() {
             add(line);
         }
+        self.of_inputs(stop, &mut add);
         self.left_open(&mut add);
         if let Some(Alike { count, apart: Some(why) }) = &self.totals.copies {
             add(format!("{count} identical tasks are told apart in all states: {why}"));
@@ -431,37 +436,8 @@ impl Coverage {
             add(format!("{} observed and looked at by no invariant", count(self.totals.unseen, "value")));
         }
         // What was refused was not looked at.
-        if !self.met_choice && !matches!(stop, Stop::Irreducible(_)) {
+        if !self.met_choice && self.totals.inputs.is_none() && !matches!(stop, Stop::Irreducible(_)) {
             add("warning: no choice was met, one execution is all there is: either the test is sequential, or its channels, tasks and timers are not those of delay".to_owned());
-        }
-    }
-}
-
-impl Coverage {
-    /// Why a search that was to learn what tasks do has executed them: that takes longer, and changes nothing else.
-    fn executed_live(&self) -> Option<String> {
-        let names: Vec<&str> = self.totals.reasons_to_execute().collect();
-        let (last, others) = names.split_last()?;
-        if self.cache == Cache::Off {
-            return Some("no states were merged: tasks share memory that delay does not see".to_owned());
-        }
-        let all = if others.is_empty() { (*last).to_owned() } else { format!("{} and {last}", others.join(", ")) };
-        Some(format!("executed live: learned execution does not cover {all}"))
-    }
-
-    /// What is said of loops in which a monitor stays hot.
-    fn loops(&self, stop: &Stop, looked: &CycleSearchStats) -> String {
-        let CycleSearchStats { states, transitions, unconfirmed } = *looked;
-        let graph = format!("{} and {}", count(states, "state"), count(transitions, "transition"));
-        match unconfirmed {
-            0 if self.is_complete(stop) && self.shared.is_none() => {
-                format!("no fair loop stays hot: looked for in all {graph}")
-            }
-            0 => format!("no fair loop that stays hot is among the {graph} seen; nothing is claimed of others"),
-            loops => format!(
-                "{} seemed to stay hot among {graph} and did not when gone around (colliding fingerprints?): nothing is claimed of loops",
-                count(loops, "fair loop")
-            ),
         }
     }
 }

@@ -4,7 +4,7 @@
 
 use super::{Coverage, Part, Shared, Stratum};
 use crate::{
-    live::{Alike, Totals},
+    live::{Alike, Gap, InputTotals, Totals},
     protocol::{self, covered as wire},
     search::{Algorithm, Cache, CycleSearchStats, Fingerprints, Reduction, Shard, Stop, budget::Limits},
 };
@@ -220,6 +220,7 @@ fn noticed(totals: &Totals) -> wire::Noticed {
         panics,
         copies,
         beyond_learning,
+        inputs,
     } = totals.clone();
     wire::Noticed {
         executions,
@@ -239,6 +240,17 @@ fn noticed(totals: &Totals) -> wire::Noticed {
         panics,
         copies: copies.map(|Alike { count, apart }| wire::Alike { count, apart }),
         beyond_learning,
+        inputs: inputs.map(|inputs| {
+            let InputTotals { are_free, branches, gaps, discarded, has_kept } = *inputs;
+            let places = |gap| gaps.iter().filter(|(other, _)| *other == gap).map(|(_, place)| place.clone()).collect();
+            wire::Inputs {
+                are_free,
+                branches,
+                gaps: Gap::ALL.map(places),
+                discarded: discarded.into_iter().collect(),
+                has_kept,
+            }
+        }),
     }
 }
 
@@ -261,6 +273,7 @@ fn totals(noticed: wire::Noticed) -> Totals {
         panics,
         copies,
         beyond_learning,
+        inputs,
     } = noticed;
     Totals {
         executions,
@@ -281,6 +294,19 @@ fn totals(noticed: wire::Noticed) -> Totals {
         panics,
         copies: copies.map(|wire::Alike { count, apart }| Alike { count, apart }),
         beyond_learning,
+        inputs: inputs.map(|wire::Inputs { are_free, branches, gaps, discarded, has_kept }| {
+            let gaps = Gap::ALL
+                .into_iter()
+                .zip(gaps)
+                .flat_map(|(gap, places)| places.into_iter().map(move |place| (gap, place)));
+            Box::new(InputTotals {
+                are_free,
+                branches,
+                gaps: gaps.collect(),
+                discarded: discarded.into_iter().collect(),
+                has_kept,
+            })
+        }),
         ..Totals::default()
     }
 }
@@ -322,6 +348,11 @@ mod tests {
                 woken_first: Some("a".to_owned()),
                 links: vec![("b".to_owned(), true)],
                 beyond_learning: 5,
+                inputs: Some(Box::new(InputTotals {
+                    branches: [("c".to_owned(), [true, false])].into(),
+                    gaps: [(Gap::Solver, "d".to_owned())].into(),
+                    ..InputTotals::default()
+                })),
                 ..Totals::default()
             },
             ..Coverage::new(&Settings {

@@ -8,7 +8,7 @@ use super::{
 };
 use crate::{
     explorer::Explorer,
-    live::{End, Waiting},
+    live::{End, Inputs, Waiting},
     search::{Algorithm, Cache, Delta, Execution, Fingerprints, Mode, Reduction, Shard},
     trace::Trace,
     world::{
@@ -332,6 +332,13 @@ impl<R> Checker<R> {
     #[must_use]
     pub const fn flavor(mut self, flavor: Flavor) -> Self {
         self.config.flavor = flavor;
+        self
+    }
+
+    /// What a branch on symbolic inputs costs.
+    #[must_use]
+    pub const fn inputs(mut self, inputs: Inputs) -> Self {
+        self.config.inputs = inputs;
         self
     }
 

@@ -9,7 +9,7 @@ use super::{
 };
 use crate::{
     limits,
-    live::{End, Options, Waiting},
+    live::{End, Inputs, Options, Waiting},
     numbers,
     protocol::{INCONCLUSIVE, JOBS_MAX, MODES, Overrides, REDUCTIONS, shard},
     search::{Algorithm, Cache, Delta, Execution, Fingerprints, Plan, Reduction, Settings, Shard, budget::Limits},
@@ -69,6 +69,7 @@ pub(super) struct Config {
     pub(super) inconclusive: Option<Inconclusive>,
     pub(super) waiting: Waiting,
     pub(super) flavor: Flavor,
+    pub(super) inputs: Inputs,
     pub(super) faults: Faults,
     /// `None` for real time. `Time` is public and exhaustive, so a variant for it would be a breaking change.
     pub(super) time: Option<Time>,
@@ -110,6 +111,7 @@ impl Config {
         inconclusive: None,
         waiting: Waiting::Allow,
         flavor: Flavor::MultiThread,
+        inputs: Inputs::Delays,
         faults: Faults::NONE,
         time: None,
         skew: Duration::ZERO,
@@ -191,6 +193,7 @@ impl Resolved {
             granularity,
             end,
             waiting,
+            inputs: self.config.inputs,
             max_steps,
             seed,
             faults,
@@ -227,7 +230,7 @@ impl Resolved {
             variant: mode.variant(),
             max_delays,
             delta,
-            cache,
+            cache: if mode == Algorithm::Concolic { Cache::Off } else { cache },
             fingerprints,
             reduction,
             execution,
@@ -447,7 +450,7 @@ mod tests {
         assert_eq!(
             error.as_deref(),
             Some(
-                "mode is \"dfs\", expected \"ses\", \"ss\", \"ses+ss\", \"random\", \"irs\", \"pct\", \"pct-5000\", \"pb\", \"pos\", \"pctcp\", \"urw\", \"surw\", \"sparse\" or \"portfolio\""
+                "mode is \"dfs\", expected \"ses\", \"ss\", \"ses+ss\", \"random\", \"irs\", \"pct\", \"pct-5000\", \"pb\", \"pos\", \"pctcp\", \"urw\", \"surw\", \"sparse\", \"portfolio\" or \"concolic\""
             )
         );
     }

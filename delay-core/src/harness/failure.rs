@@ -43,6 +43,10 @@ pub(super) fn report_within(columns: usize, failure: &Failure, how: &str, replay
         let _ = writeln!(text, "  at {place}");
     }
     let trace = &failure.trace;
+    let inputs: Vec<String> = trace.inputs().map(|(name, value)| format!("{name} = {value}")).collect();
+    if !inputs.is_empty() {
+        text.extend(["\n", &hanging("inputs: ", &inputs.join(", "), columns)]);
+    }
     let size = format!(
         "{} and {} of explorer \"{}\" (seed {}); {how}",
         count(trace.steps, "step"),

@@ -2,7 +2,7 @@
 
 use super::config::{Config, ConfigError, Resolved};
 use crate::{
-    live::End,
+    live::{End, Inputs},
     search::{Algorithm, Cache, Reduction},
 };
 
@@ -21,7 +21,8 @@ impl Resolved {
             let fits = |fits: bool, what, found, allowed| {
                 if fits { Ok(()) } else { Err(ConfigError::new(what, found, allowed)) }
             };
-            fits(mode == Algorithm::Ses, "mode", mode.name(), "\"ses\", because `reduction` is \"dpor\"")?;
+            let is_exhaustive = matches!(mode, Algorithm::Ses | Algorithm::Concolic);
+            fits(is_exhaustive, "mode", mode.name(), "\"ses\" or \"concolic\", because `reduction` is \"dpor\"")?;
             let none = |fits: bool, what: &str, why| {
                 if fits { Ok(()) } else { Err(ConfigError::meaningless(what, "with reduction \"dpor\"", why)) }
             };
@@ -30,6 +31,7 @@ impl Resolved {
                 "\"quiescent\", because `reduction` is \"dpor\": the end of the body is no end of the others' steps";
             fits(end == End::Quiescent, "end", "body", whole)?;
             none(!faults.is_any(), "faults", "what may go wrong commutes with nothing")?;
+            none(self.config.inputs == Inputs::Delays, "inputs", "each outcome of a choice costs a delay there")?;
             none(shard.is_whole(), "shard", "it is searched as a whole")?;
         }
         if !shard.is_whole() && mode == Algorithm::SesSs {
@@ -42,8 +44,12 @@ impl Resolved {
             return refuse("max_delays", "only \"ses\", \"ss\" and \"ses+ss\" keep to a delay bound");
         }
         match mode {
-            Algorithm::Pb | Algorithm::Portfolio if !shard.is_whole() => refuse("shard", "it cannot be divided"),
-            Algorithm::Pb | Algorithm::Portfolio if self.place.is_some() => refuse("checkpoint", "it cannot be saved"),
+            Algorithm::Pb | Algorithm::Portfolio | Algorithm::Concolic if !shard.is_whole() => {
+                refuse("shard", "it cannot be divided")
+            }
+            Algorithm::Pb | Algorithm::Portfolio | Algorithm::Concolic if self.place.is_some() => {
+                refuse("checkpoint", "it cannot be saved")
+            }
             _ => Ok(()),
         }
     }

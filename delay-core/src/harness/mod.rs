@@ -144,8 +144,9 @@ where
     Fut::Output: Outcome,
 {
     fn make(&self) -> TaskFuture<'b> {
-        let future = (self.0)();
-        Box::pin(async move { context::returned(future.await.outcome()) })
+        // Called inside the first poll, where it may panic, block or ask about inputs.
+        let body = self.0;
+        Box::pin(async move { context::returned(body().await.outcome()) })
     }
 }
 

@@ -10,7 +10,7 @@ use crate::{
     search::{
         Algorithm, Cache, Execution, Mode, Outcome, Reduction, Settings, Stop,
         budget::Budget,
-        deepen, portfolio,
+        concolic, deepen, portfolio,
         saved::Saved,
         scout::{self, Probe},
     },
@@ -44,6 +44,9 @@ impl Session<'_, '_> {
         if self.settings.variant == Some(Algorithm::Portfolio) {
             let settings = self.settings.with_movers(self.takes_movers());
             return portfolio::search(self.program, explorer, &self.others, &settings, self.budget);
+        }
+        if self.settings.variant == Some(Algorithm::Concolic) && self.settings.reduction == Reduction::None {
+            return concolic::search(self.program, explorer, &self.settings, self.budget);
         }
         if !self.may_begin_anew() {
             return self.search(explorer, from);

@@ -205,6 +205,9 @@ impl<'b> Session<'_, 'b> {
         if matches!(outcome.stop, Stop::Nondeterministic(_) | Stop::Unsound(_) | Stop::Interrupted) {
             return None;
         }
+        if let Some(places) = outcome.coverage.vain_assumptions().filter(|_| outcome.stop == Stop::Exhausted) {
+            return Some(format!("`assume` ends every execution, so nothing is tested: {places}"));
+        }
         let (faults, totals) = (self.program.options.faults, &outcome.coverage.totals);
         // Where not everything was seen, a message may still come that something can happen to.
         let had = if outcome.stop == Stop::Exhausted { totals.met_faults } else { totals.possible_faults };
@@ -234,6 +237,7 @@ impl<'b> Session<'_, 'b> {
     fn narrator(&self, trace: &Trace) -> Live<'b> {
         let mut live = self.program.live();
         live.narrate();
+        live.tell_inputs(trace);
         live.watch(trace.lasso);
         // A search knows its splits by their places, which also holds for other executions than this one.
         if matches!(self.work, Work::Replay(..)) {

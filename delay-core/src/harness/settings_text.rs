@@ -7,9 +7,10 @@ use super::{
     config::{Config, Expect, Resolved},
 };
 use crate::{
+    live::Inputs,
     search::{Delta, Execution},
     trace::{end_word, granularity_word, waiting_word},
-    world::fault::{Kind, Time},
+    world::fault::{Faults, Kind, Time},
 };
 use std::collections::BTreeMap;
 
@@ -41,6 +42,7 @@ impl Resolved {
             expect,
             waiting,
             flavor,
+            inputs,
             faults,
             time,
             skew,
@@ -56,8 +58,6 @@ impl Resolved {
         } = self.config;
         let number = |number: u64| Some(number.to_string());
         let word = |word: &str| Some(word.to_owned());
-        let budgets = Kind::ALL.into_iter().filter(|kind| faults.left(*kind) > 0);
-        let budgets: Vec<String> = budgets.map(|kind| format!("{} = {}", kind.name(), faults.left(kind))).collect();
         let words = [
             ("explorer", word(&self.explorer)),
             ("mode", word(mode.name())),
@@ -76,8 +76,9 @@ impl Resolved {
             ("granularity", word(granularity_word(granularity))),
             ("end", word(end_word(end))),
             ("waiting", word(waiting_word(waiting))),
-            ("faults", (!budgets.is_empty()).then(|| budgets.join(", "))),
+            ("faults", budgets(faults)),
             ("flavor", (flavor == Flavor::CurrentThread).then(|| "current_thread".to_owned())),
+            ("inputs", (inputs == Inputs::Free).then(|| "free".to_owned())),
             ("time", word(time.map_or("real", Time::name))),
             ("skew", Some(format!("{skew:?}"))),
             ("drift", (drift > 0).then(|| drift.to_string())),
@@ -87,4 +88,10 @@ impl Resolved {
         ];
         words.into_iter().filter_map(|(name, value)| Some((name.to_owned(), value?))).collect()
     }
+}
+
+fn budgets(faults: Faults) -> Option<String> {
+    let kinds = Kind::ALL.into_iter().filter(|kind| faults.left(*kind) > 0);
+    let budgets: Vec<String> = kinds.map(|kind| format!("{} = {}", kind.name(), faults.left(kind))).collect();
+    (!budgets.is_empty()).then(|| budgets.join(", "))
 }

@@ -5,6 +5,7 @@
 
 use super::{
     blocked::Threads,
+    inputs::InputState,
     interrupted::Unwound,
     labels::Labels,
     native::stack::{self, Pause, Resume},
@@ -48,6 +49,8 @@ pub(crate) struct OpenStore {
 pub(crate) struct Polling {
     /// Granted ops of the execution when it began: tells it from other polls of its process.
     pub(crate) began: u64,
+    /// The poll is under way.
+    pub(crate) is_poll: bool,
     /// Ops have points before them: this is a poll, and no op is under way.
     pub(crate) has_points: bool,
     /// The lazy ops that it has asked for and waits for.
@@ -89,6 +92,7 @@ pub(crate) struct Context {
     pub(crate) polling: Polling,
     pub(crate) survey: Option<Survey>,
     pub(crate) threads: Threads,
+    pub(crate) inputs: InputState,
     /// Unique among all executions of this process: handles of another one are refused.
     pub(crate) execution: u64,
     pub(crate) labels: Labels,
@@ -123,7 +127,7 @@ impl Context {
     /// A poll begins.
     #[inline]
     pub(super) fn begin_poll(&mut self) {
-        self.polling = Polling { began: self.world.steps(), has_points: true, ..Polling::default() };
+        self.polling = Polling { began: self.world.steps(), is_poll: true, has_points: true, ..Polling::default() };
     }
 
     /// A poll ends or pauses: the deadlines that it keeps to itself become part of its history.

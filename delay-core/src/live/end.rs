@@ -32,6 +32,10 @@ impl Live<'_> {
             self.outside_mut().violation = Some(Violation::Premises(premises));
             return Status::Violated;
         }
+        if context.inputs.is_discarded {
+            self.outside_mut().violation = None;
+            return Status::Finished;
+        }
         if context.violation.is_some() {
             return Status::Violated;
         }
@@ -143,6 +147,7 @@ impl Live<'_> {
     /// The execution is at its end: nothing may be owed.
     fn finished_cold(&mut self) -> Status {
         let context = self.outside_mut();
+        context.inputs.noticed.has_kept = true;
         let Some((monitor, since)) = context.world.hot() else { return Status::Finished };
         let monitor = context.monitor_name(monitor);
         context.violate(Violation::Hot { monitor, since });

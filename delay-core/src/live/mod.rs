@@ -14,6 +14,7 @@ mod aliases;
 pub(crate) mod blocked;
 pub mod context;
 mod end;
+pub(crate) mod inputs;
 mod interrupted;
 mod labels;
 mod lasso;
@@ -45,6 +46,7 @@ use crate::{
     },
 };
 use context::{Context, TaskFuture};
+pub use inputs::{Gap, InputTotals, Inputs};
 pub use lasso::Lasso;
 use lasso::Watch;
 pub use learning::GaveUp;
@@ -156,6 +158,7 @@ impl<'b> Live<'b> {
             polling: context::Polling::default(),
             survey: None,
             threads: blocked::Threads::default(),
+            inputs: inputs::InputState::default(),
             execution: 0,
             labels: labels::Labels::default(),
             monitors: Vec::new(),
@@ -256,7 +259,8 @@ impl<'b> Live<'b> {
     /// Sums over all executions.
     pub fn totals(&mut self) -> Totals {
         self.absorb();
-        Totals { lacks: *self.world().lacking_splits(), ..self.totals.clone() }
+        let inputs = self.outside().inputs.totals(self.options.inputs);
+        Totals { lacks: *self.world().lacking_splits(), inputs, ..self.totals.clone() }
     }
 
     /// From the next execution on, events are recorded in words and the program's panics and prints are let through.
@@ -311,6 +315,7 @@ impl<'b> Live<'b> {
             context.recorder = recording.then(Vec::new);
             (context.violation, context.unheard, context.unseen, context.foreign_wakes) = (None, 0, 0, 0);
             context.threads.reset();
+            context.inputs.reset();
             context.world.reset();
             if mechanism::is_off("fast-path") {
                 context.world.close_fast_path();
@@ -366,7 +371,7 @@ impl<'b> Live<'b> {
         if !self.paused.is_empty() {
             self.end_unwinding();
         }
-        if self.outside().observations.changed {
+        if self.outside().observations.changed && !self.outside().inputs.is_deciding() {
             self.check_invariants();
         }
         self.status = if self.goes_on() { Status::Running } else { self.decide() };
@@ -401,6 +406,7 @@ impl<'b> Live<'b> {
             still_running: None,
             unseen: std::mem::take(&mut context.unseen),
             panics: 0,
+            inputs: None,
             copies: Alike::of(context.world.names.copies()),
             beyond_learning: self.gave_up.map_or(0, |why| why.beyond(&context.world)),
         });
@@ -421,7 +427,8 @@ impl<'b> Live<'b> {
     fn polling<R>(&mut self, process: Process, f: impl FnOnce(&mut Self) -> R) -> (R, bool) {
         self.outside_mut().begin_poll();
         let result = self.installed(process, f);
-        self.outside_mut().polling.has_points = false;
+        let polling = &mut self.outside_mut().polling;
+        (polling.is_poll, polling.has_points) = (false, false);
         result
     }
 

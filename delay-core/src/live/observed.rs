@@ -116,6 +116,11 @@ impl Live<'_> {
         let actor = context.world.actor();
         let mut observations = std::mem::take(&mut context.observations);
         observations.changed = false;
+        // It is no poll, so its comparisons cannot be choices.
+        #[cfg(feature = "inputs")]
+        let broken = self
+            .call(actor, || crate::api::symbolic::controlled::suppose(super::poll::SITE, |_| observations.broken()));
+        #[cfg(not(feature = "inputs"))]
         let broken = self.call(actor, || observations.broken());
         let context = self.outside_mut();
         context.observations = observations;

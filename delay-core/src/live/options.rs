@@ -1,5 +1,6 @@
 //! How an execution is run.
 
+use super::Inputs;
 use crate::{
     limits,
     world::{
@@ -39,6 +40,8 @@ pub struct Options {
     pub end: End,
     /// Whether processes may be left waiting.
     pub waiting: Waiting,
+    /// What a branch on symbolic inputs costs.
+    pub inputs: Inputs,
     /// Most steps of one execution.
     pub max_steps: u32,
     /// Seed of `delay::rng`.
@@ -78,6 +81,7 @@ impl Default for Options {
             granularity: Granularity::Send,
             end: End::Quiescent,
             waiting: Waiting::Allow,
+            inputs: Inputs::Delays,
             max_steps: limits::STEPS_DEFAULT,
             seed: 0,
             faults: Faults::NONE,

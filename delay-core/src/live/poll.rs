@@ -359,7 +359,8 @@ impl<'b> Live<'b> {
 
     /// Polls what was spawned in this step to its first op, in order, and what that spawned in turn.
     pub(super) fn poll_spawned(&mut self, spawner: Process) {
-        loop {
+        // The spawner's poll is not over, and may hold a lock or a thread-local.
+        while !self.outside().inputs.is_deciding() {
             let mut spawned = std::mem::take(&mut self.outside_mut().spawned);
             for (process, task) in spawned.drain(..) {
                 self.add_task(process, task);

@@ -1,5 +1,6 @@
 //! What is counted and noticed over all executions, for the coverage statement.
 
+use super::InputTotals;
 use crate::{
     name::Copies,
     world::{live_only::LiveOnlyReason, split::Splits},
@@ -46,6 +47,8 @@ pub struct Totals {
     pub copies: Option<Alike>,
     /// Why steps were executed that were to be learnt, a bit each of [`LiveOnlyReason`].
     pub beyond_learning: u32,
+    /// What was noticed of symbolic inputs, if there were any.
+    pub inputs: Option<Box<InputTotals>>,
 }
 
 /// Work that was spent on a test body.
@@ -86,6 +89,11 @@ impl Totals {
         LiveOnlyReason::ALL.into_iter().filter(has).map(LiveOnlyReason::name)
     }
 
+    /// Whether tasks were seen to share memory that the World does not know.
+    pub fn shares_memory(&self) -> bool {
+        self.beyond_learning & LiveOnlyReason::Differences.bit() != 0
+    }
+
     /// Takes in what others counted.
     pub fn add(&mut self, other: &Self) {
         let Self {
@@ -108,7 +116,11 @@ impl Totals {
             panics,
             copies,
             beyond_learning,
+            inputs,
         } = other;
+        if let Some(inputs) = inputs {
+            self.inputs.get_or_insert_default().add(inputs);
+        }
         self.executions += executions;
         self.steps += steps;
         self.merged_ops |= merged_ops;

@@ -160,6 +160,25 @@ pub struct Noticed {
     pub copies: Option<Alike>,
     /// Why steps were executed that were to be learnt, a bit each.
     pub beyond_learning: u32,
+    /// Of symbolic inputs, if there were any.
+    #[serde(default)]
+    pub inputs: Option<Inputs>,
+}
+
+/// What was noticed of symbolic inputs, by places in the code.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Inputs {
+    /// Their branches cost no delays.
+    pub are_free: bool,
+    /// Whether each comparison was seen false, and true.
+    pub branches: BTreeMap<String, [bool; 2]>,
+    /// Where values were left out, for each of the four reasons.
+    pub gaps: [Vec<String>; 4],
+    /// The assumptions that ended an execution.
+    pub discarded: Vec<String>,
+    /// Some execution came to its own end.
+    pub has_kept: bool,
 }
 
 /// Copies of a task.

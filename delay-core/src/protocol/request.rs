@@ -14,7 +14,7 @@ use std::{
 };
 
 /// The words for a mode.
-pub const MODES: [&str; 14] = [
+pub const MODES: [&str; 15] = [
     "ses",
     "ss",
     "ses+ss",
@@ -29,6 +29,7 @@ pub const MODES: [&str; 14] = [
     "surw",
     "sparse",
     "portfolio",
+    "concolic",
 ];
 
 /// The words for a reduction.

@@ -18,7 +18,7 @@ use crate::{
     },
     trace::{
         Line, Trace, Verdict,
-        action::{Action, LOOP},
+        action::{self, Action, LOOP},
     },
 };
 use std::{cmp::Reverse, collections::BTreeMap};
@@ -111,9 +111,9 @@ fn close_loop<E: Explorer>(
     closed.unwrap_or_else(|| with(Lasso { start: steps.saturating_sub(old.length.saturating_mul(2)), ..old }))
 }
 
-/// The marks of a loop and a panic belong to the outcome.
+/// The marks of a loop, a panic and the values of inputs belong to the outcome.
 pub(super) fn is_followed(line: &Line) -> bool {
-    line.process != LOOP && Action::of(&line.text) != Action::Panics
+    line.process != LOOP && Action::of(&line.text) != Action::Panics && action::input(&line.text).is_none()
 }
 
 fn outcome(violation: &str) -> Line {

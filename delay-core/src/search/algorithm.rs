@@ -69,6 +69,8 @@ pub enum Algorithm {
     Sparse,
     /// Exhaustive search, taking turns with other explorers and with samplers.
     Portfolio,
+    /// Depth-first search over schedules and symbolic inputs.
+    Concolic,
 }
 
 impl Algorithm {
@@ -88,6 +90,7 @@ impl Algorithm {
         Self::Surw,
         Self::Sparse,
         Self::Portfolio,
+        Self::Concolic,
     ];
 
     /// Returns its name in attributes and flags.
@@ -104,6 +107,7 @@ impl Algorithm {
             Self::Surw => "surw",
             Self::Sparse => "sparse",
             Self::Portfolio => "portfolio",
+            Self::Concolic => "concolic",
         }
     }
 
@@ -123,7 +127,7 @@ impl Algorithm {
     /// The mode that it is, or is a variant of.
     pub(crate) const fn mode(self) -> Mode {
         match self {
-            Self::Ses | Self::Pb | Self::Portfolio => Mode::Ses,
+            Self::Ses | Self::Pb | Self::Portfolio | Self::Concolic => Mode::Ses,
             Self::Ss => Mode::Ss,
             Self::SesSs => Mode::SesSs,
             Self::Random

@@ -4,7 +4,7 @@ use super::{
     paths::{Node, Paths},
     run::Deviation,
 };
-use crate::hash::Fingerprint;
+use crate::{hash::Fingerprint, live::Live};
 use std::{ops::Range, sync::Arc};
 
 /// A state with choices left, on the way down.
@@ -17,6 +17,8 @@ pub(super) struct Frame {
     pub(super) choices: u32,
     /// Delays to the last executed transition, or to the first one: n in Figure 5.
     pub(super) delays: u32,
+    /// Its choices cost no delays.
+    pub(super) is_free: bool,
 }
 
 /// A state that waits, as small as can be: there may be as many as there are states. All else follows from its path.
@@ -39,8 +41,9 @@ impl Entry {
     }
 
     /// The delays to the last executed transition, or to the state if there was none, by those on the way to it.
-    pub(super) fn delays(&self, spent: &[Deviation]) -> u32 {
-        Deviation::sum(spent) + self.executed.saturating_sub(1)
+    pub(super) fn delays(&self, spent: &[Deviation], live: &Live<'_>) -> u32 {
+        let free = live.free_steps().iter().map(|step| live.path()[*step as usize].alternative).sum::<u32>();
+        Deviation::sum(spent) - free + if live.is_free_choice() { 0 } else { self.executed.saturating_sub(1) }
     }
 
     /// Whether this may be the state that waits.

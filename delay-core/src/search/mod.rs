@@ -14,6 +14,7 @@ mod audit;
 mod baselines;
 pub mod budget;
 pub mod cache;
+pub(crate) mod concolic;
 pub mod cursor;
 pub mod deepen;
 mod divide;

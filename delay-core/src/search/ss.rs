@@ -18,7 +18,13 @@ use super::{
     run::{Deviation, Ran, run},
     saved::{Keep, Sampled, Saved},
 };
-use crate::{coverage::Coverage, explorer::Explorer, hash::Fingerprint, live::Status, random::SplitMix64};
+use crate::{
+    coverage::Coverage,
+    explorer::Explorer,
+    hash::Fingerprint,
+    live::{Inputs, Status},
+    random::SplitMix64,
+};
 
 /// Samples per stratum in the paper: 100 + 3^delays.
 pub(super) fn samples_of(settings: &Settings, delays: u32) -> u64 {
@@ -64,7 +70,7 @@ pub(super) fn strata<E: Explorer>(
             break Stop::Samples;
         }
         sampled.coverage.bound = delays;
-        let deterministic = delays == 0 && starts.len() == 1;
+        let deterministic = delays == 0 && starts.len() == 1 && program.options.inputs == Inputs::Delays;
         let samples = if deterministic { 1 } else { samples_of(settings, delays) };
         let sampler =
             |worker: &mut Worker<'_, '_>, number: u64| sample(worker, explorer, settings, &starts, delays, number);
@@ -122,7 +128,8 @@ pub(super) fn sample<E: Explorer>(
     let mut random = generator(settings.seed, delays, number);
     let start = &starts[random.below(starts.len())];
     let mut deviations = start.deviations.clone();
-    let mut spent = 0;
+    // Where the next delay may stand, and the first step whose free choice is not drawn yet.
+    let (mut spent, mut open, mut undrawn) = (0, Vec::new(), deviations.last().map_or(0, |last| last.step + 1));
     loop {
         let ran = run(&mut worker.live, explorer, &deviations, Some(&mut worker.positions), &mut worker.meter);
         let status = match ran {
@@ -135,18 +142,26 @@ pub(super) fn sample<E: Explorer>(
         if status == Status::Violated {
             return Sample::Found(deviations);
         }
-        let positions = &mut worker.positions;
-        positions.open.retain(|step| *step >= start.from);
+        let (positions, free) = (&mut worker.positions, worker.live.free_steps());
+        positions.open.retain(|step| *step >= start.from && free.binary_search(step).is_err());
+        if let Some(&step) = free.iter().find(|step| **step >= undrawn && random.below(2) == 1) {
+            open.extend(positions.open.iter().filter(|open| **open < step));
+            deviations.push(Deviation { step, delays: 1 });
+            undrawn = step + 1;
+            continue;
+        }
+        positions.open.append(&mut open);
         if spent == delays || positions.open.is_empty() {
             worker.coverage.stratum(delays, 1, u64::from(spent == delays));
             return worker.taken(number);
         }
         let step = positions.open[random.below(positions.open.len())];
+        deviations.retain(|deviation| deviation.step <= step);
         match deviations.last_mut().filter(|last| last.step == step) {
             Some(last) => last.delays += 1,
             None => deviations.push(Deviation { step, delays: 1 }),
         }
-        spent += 1;
+        (spent, undrawn) = (spent + 1, step + 1);
     }
 }
 

@@ -159,8 +159,8 @@ impl<'s, 'b, E: Explorer> Worker<'s, 'b, E> {
             return Err(self.trail.diverged_here("the state it came to before", "another state"));
         }
         let choices = self.trail.walk.choice_count();
-        let delays = entry.delays(self.trail.spent());
-        self.stack.push(Frame { state, executed: entry.executed, choices, delays });
+        let (delays, is_free) = (entry.delays(self.trail.spent(), self.live()), self.live().is_free_choice());
+        self.stack.push(Frame { state, executed: entry.executed, choices, delays, is_free });
         Ok(())
     }
 
@@ -171,7 +171,7 @@ impl<'s, 'b, E: Explorer> Worker<'s, 'b, E> {
                 self.pop();
                 continue;
             }
-            let resumes = frame.executed > 0;
+            let resumes = frame.executed > 0 && !frame.is_free;
             if resumes && frame.delays == self.bound {
                 self.postpone();
                 continue;
@@ -220,7 +220,7 @@ impl<'s, 'b, E: Explorer> Worker<'s, 'b, E> {
     #[inline]
     fn execute<V: Visited>(&mut self, spent: u32, delays: u32, round: &Round, visited: &mut V) -> Result<(), Halt> {
         // At the bound this state is left for good after this choice.
-        let choice = self.trail.turn(spent, !V::ORDERED && delays == self.bound)?;
+        let choice = self.trail.turn(spent, !V::ORDERED && delays == self.bound && !self.live().is_free_choice())?;
         let moved = self.lassos.as_ref().and_then(|_| self.trail.walk.world().moved_by(choice));
         let executions = self.live().executions();
         let status = self.trail.step(choice, spent)?;
@@ -383,7 +383,7 @@ impl<'s, 'b, E: Explorer> Worker<'s, 'b, E> {
     fn arrived(&mut self, state: Fingerprint, delays: u32) -> Frame {
         let choices = self.trail.walk.choice_count();
         self.coverage.met_choice |= choices > 1 || self.coverage.has_movers;
-        Frame { state, executed: 0, choices, delays }
+        Frame { state, executed: 0, choices, delays, is_free: self.live().is_free_choice() }
     }
 
     fn violated(&mut self) -> Halt {

@@ -30,6 +30,7 @@ const PHRASES: &[&str] = &[
     "does not change",
     "gets a permit",
     "goes on",
+    "has input",
     "has slept",
     "is notified",
     "is woken",
@@ -169,6 +170,19 @@ pub(crate) fn written_by(text: &str) -> Option<impl Fn(&str) -> bool> {
         None => DEPENDENCIES.iter().find(|(read, _)| text.starts_with(read))?.1.iter().map(|&it| it.into()).collect(),
     };
     Some(move |other: &str| writes.iter().any(|write| other.starts_with(write)))
+}
+
+const HAS_INPUT: &str = "has input ";
+
+/// The event of a symbolic input.
+#[cfg(feature = "inputs")]
+pub(crate) fn has_input(name: &str, value: &str) -> String {
+    format!("{HAS_INPUT}{name} = {value}")
+}
+
+/// The name and the value in such an event.
+pub(crate) fn input(text: &str) -> Option<(&str, &str)> {
+    text.strip_prefix(HAS_INPUT)?.split_once(" = ")
 }
 
 /// The first word.

@@ -77,6 +77,13 @@ pub struct Trace {
     pub events: Vec<Line>,
 }
 
+impl Trace {
+    /// The names and values of its symbolic inputs.
+    pub fn inputs(&self) -> impl Iterator<Item = (&str, &str)> {
+        self.events.iter().filter_map(|line| action::input(&line.text))
+    }
+}
+
 /// What people and tools call a test.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct TestName {

@@ -157,7 +157,7 @@ impl World {
         self.follow_message(from, to, content, id);
         let queued = Queued { message, arrival: message.0, sender, rule, id };
         if fate == Fate::AheadOf(0) && !self.is_hostile() {
-            self.arriving(to, from, message, |mailbox| mailbox.add(queued));
+            self.arriving(to, from, &queued, |mailbox| mailbox.add(queued));
             return Observation::Sent(message);
         }
         self.enqueue_on_network(fate, to, queued)
@@ -172,12 +172,12 @@ impl World {
     /// A message arrives at a mailbox.
     pub(super) fn arrive(&mut self, to: Object, queued: Queued, ahead_of: u32) {
         let from = self.names.holder(queued.sender);
-        self.arriving(to, from, queued.message, |mailbox| mailbox.insert_ahead_of(queued, ahead_of));
+        self.arriving(to, from, &queued, |mailbox| mailbox.insert_ahead_of(queued, ahead_of));
     }
 
     #[inline]
-    fn arriving(&mut self, to: Object, from: Process, message: Message, put: impl FnOnce(&mut Mailbox)) {
-        self.touch_arrival(to, message);
+    fn arriving(&mut self, to: Object, from: Process, queued: &Queued, put: impl FnOnce(&mut Mailbox)) {
+        self.touch_arrival(to, queued);
         let mailbox = &mut self.mailboxes[to.index()];
         put(mailbox);
         let reader = mailbox.reader;

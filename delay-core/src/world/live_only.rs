@@ -39,11 +39,13 @@ pub enum LiveOnlyReason {
     Order,
     /// Blocking, and gates: which object a process uses next depends on who has used it first.
     Threads,
+    /// Which outcomes a condition has depends on what other processes have decided.
+    Inputs,
 }
 
 impl LiveOnlyReason {
     /// All, in the order in which they are told.
-    pub const ALL: [Self; 15] = [
+    pub const ALL: [Self; 16] = [
         Self::Time,
         Self::Nodes,
         Self::Storage,
@@ -57,6 +59,7 @@ impl LiveOnlyReason {
         Self::Drops,
         Self::Order,
         Self::Threads,
+        Self::Inputs,
         Self::Wakes,
         Self::Differences,
     ];
@@ -82,6 +85,7 @@ impl LiveOnlyReason {
             Self::Drops => "dropping what another task waits for",
             Self::Order => "timeouts, and biased select!s, of what is ready at once",
             Self::Threads => "threads, and what they share (`delay::stdlib`)",
+            Self::Inputs => "symbolic inputs",
             Self::Wakes => "wakes by code delay does not control",
             Self::Differences => "tasks that share what delay does not see",
         }

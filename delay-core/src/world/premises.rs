@@ -74,11 +74,20 @@ impl World {
         }
     }
 
-    /// An endpoint is dropped: a send sees whether it comes before that, so it commutes with others no more. And what is held
-    /// back, or comes again, may find the name bound anew on its node: what nobody received.
+    /// An endpoint is dropped. A message that is still in it could have been refused instead, so its send commutes with others no more.
+    /// And what is held back, or comes again, may find the name bound anew on its node: what nobody received.
     pub(super) fn note_dropped_endpoint(&mut self, object: Object) {
-        let may_return = self.mailboxes[object.index()].host.is_some() && self.may_hold_back();
-        if self.is_macro() || may_return {
+        let mailbox = &self.mailboxes[object.index()];
+        let may_race = !mailbox.queue.is_empty() || mailbox.host.is_some() || self.is_hostile();
+        if self.is_macro() && may_race || mailbox.host.is_some() && self.may_hold_back() {
+            (self.notes.needs.fates, self.notes.must_stop) = (Fates::AtSend, true);
+        }
+    }
+
+    /// A send finds its endpoint dropped: the other order of the same race.
+    pub(super) fn note_refused_send(&mut self, to: Object) {
+        let mailbox = &self.mailboxes[to.index()];
+        if self.is_macro() && mailbox.is_networked && mailbox.host.is_none() {
             (self.notes.needs.fates, self.notes.must_stop) = (Fates::AtSend, true);
         }
     }

@@ -287,6 +287,7 @@ impl World {
         if mailbox.closed {
             self.touch_object(to, Kind::SeeClosed);
             self.uses(to, Aspect::Receivers, Use::Settled);
+            self.note_refused_send(to);
             return (Observation::Closed, None);
         }
         if mailbox.capacity != u32::MAX {

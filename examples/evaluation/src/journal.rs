@@ -46,6 +46,9 @@ pub(crate) struct Run {
     /// Of the failing execution.
     pub(crate) delays: u64,
     pub(crate) length: u64,
+    /// Outcomes of comparisons on symbolic inputs: those taken, and all.
+    #[serde(default)]
+    pub(crate) branches: (usize, usize),
 }
 
 impl Run {
@@ -62,7 +65,17 @@ impl Run {
         let (delays, length) =
             report.failure.as_ref().map_or((0, 0), |failure| (failure.trace.delays, failure.trace.steps));
         let (last_states, seconds) = (report.coverage.states, time.as_secs_f64());
-        Ok(Self { end, schedules: *executions, states: *states, last_states, steps: *steps, seconds, delays, length })
+        Ok(Self {
+            end,
+            schedules: *executions,
+            states: *states,
+            last_states,
+            steps: *steps,
+            seconds,
+            delays,
+            length,
+            branches: (0, 0),
+        })
     }
 }
 

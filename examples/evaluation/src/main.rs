@@ -7,6 +7,7 @@ mod bugs;
 mod cell;
 mod columns;
 mod curves;
+mod inputs;
 mod journal;
 mod ladders;
 mod lines;
@@ -60,6 +61,8 @@ enum Part {
     Bugs,
     /// The exhaustive runs.
     Exhaustion,
+    /// The protocols with symbolic inputs.
+    Inputs,
     /// Nothing: write the pages from the runs that there are.
     Pages,
 }
@@ -84,7 +87,7 @@ fn evaluate(options: &Options) -> Result<(), Box<dyn Error>> {
     let mut ladders: Vec<_> = ladders::protocols().into_iter().chain(ladders::compositions()).collect();
     rows.retain(|row| row.name().contains(&options.filter));
     ladders.retain(|ladder| ladder.room.contains(&options.filter));
-    if rows.is_empty() && ladders.is_empty() {
+    if rows.is_empty() && ladders.is_empty() && inputs::rows(&options.filter).count() == 0 {
         return Err(format!("no bug or protocol has `{}` in its name", options.filter).into());
     }
     // Runs with other budgets or cores cannot stand in one table.
@@ -100,6 +103,9 @@ fn evaluate(options: &Options) -> Result<(), Box<dyn Error>> {
     }
     if is_wanted(Part::Exhaustion) {
         measure::ladders(&ladders, &mut journal, options)?;
+    }
+    if is_wanted(Part::Inputs) {
+        inputs::measure(&mut journal, options)?;
     }
     let usual = if options.filter.is_empty() { pages::DOCS.into() } else { options.runs.clone() };
     let out = options.out.clone().unwrap_or(usual);

@@ -3,7 +3,7 @@
 use crate::{
     cell::Cost,
     columns::Column,
-    curves, ladders,
+    curves, inputs, ladders,
     tables::{self, Results},
 };
 use std::{error::Error, fs, path::Path};
@@ -25,6 +25,7 @@ pub(crate) fn write(results: &Results<'_>, out: &Path) -> Result<(), Box<dyn Err
         ("correct", results.correct()),
         ("protocols", results.exhausted(&protocols)),
         ("compositions", results.exhausted(&compositions)),
+        ("inputs", inputs::results(results.journal, results.options)),
         ("lines", tables::sizes(&protocols.into_iter().chain(compositions).collect::<Vec<_>>())?),
     ];
     let costs = [("tries", Cost::Tries), ("steps", Cost::Steps), ("time", Cost::Seconds)];

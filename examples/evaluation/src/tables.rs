@@ -202,7 +202,10 @@ pub(crate) fn sizes(ladders: &[Ladder]) -> io::Result<String> {
     Ok(table(["protocol", "implementation", "specification", "abstraction", "driver"], lines))
 }
 
-fn table(head: impl IntoIterator<Item: Into<String>>, lines: impl IntoIterator<Item = Vec<String>>) -> String {
+pub(crate) fn table(
+    head: impl IntoIterator<Item: Into<String>>,
+    lines: impl IntoIterator<Item = Vec<String>>,
+) -> String {
     let head: Vec<String> = head.into_iter().map(Into::into).collect();
     let rule = vec!["---".to_owned(); head.len()];
     [head, rule].into_iter().chain(lines).map(|cells| ["| ", &cells.join(" | "), " |\n"].concat()).collect()

@@ -7,6 +7,7 @@
 //! must never happen, [`bugs`] the mutations that a search must find.
 
 pub mod bugs;
+#[cfg(feature = "controlled")]
 pub mod driver;
 pub mod master;
 pub mod protocol;

@@ -79,7 +79,7 @@ impl Session<'_> {
         let schedule = schedule_of(&trace)?;
         self.budget.max_steps = trace.max_steps;
         // That it was saved shows that other schedules end far sooner.
-        self.usual = (trace.steps >= trace.max_steps.into()).then(Default::default);
+        self.usual = (trace.steps >= u64::from(trace.max_steps)).then(Default::default);
         let execution = self.narrate(&schedule)?;
         if let Outcome::Unknown(why) = &execution.outcome {
             return Err(io::Error::other(format!("the schedule has no verdict: {why}")));

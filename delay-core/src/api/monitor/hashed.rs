@@ -47,6 +47,6 @@ impl Hasher for Values {
     }
 
     fn finish(&self) -> u64 {
-        0
+        crate::hash::PrintHasher::MARK
     }
 }

@@ -16,9 +16,14 @@ pub(super) fn is_possible() -> bool {
     within(|context| context.polling.has_points)
 }
 
-/// Has the execution made again if this poll has no stack.
-pub(super) fn need_stack() {
+/// The program uses threads, or what they share.
+pub(super) fn meet_threads() {
     within(|context| context.world.meet_threads());
+    need_stack();
+}
+
+/// Has the execution made again if this poll has no stack.
+pub(in crate::api) fn need_stack() {
     if !stack::is_running() && !thread::panicking() {
         within(|context| {
             context.threads.lacked_stack = true;
@@ -31,7 +36,7 @@ pub(super) fn need_stack() {
 
 /// Blocks until one of the ops is granted, and returns it. None if the caller has to look for itself.
 pub(super) fn on(ops: &[Op], site: Site) -> Option<Op> {
-    need_stack();
+    meet_threads();
     if thread::panicking() {
         retry();
         return ops.iter().copied().find(|op| !matches!(op, Op::Shared { .. }));

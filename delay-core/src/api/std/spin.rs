@@ -118,7 +118,7 @@ pub(super) fn round(site: Site) {
     if !block::is_possible() {
         return;
     }
-    block::need_stack();
+    block::meet_threads();
     if thread::panicking() {
         block::on(&[Op::Yield], site);
         return;

@@ -70,7 +70,12 @@ impl<'a> Sampler<'a> {
             Algorithm::Pctcp => execute(worker, explorer, &mut Pctcp::new(profile, random), random),
             Algorithm::Urw => execute(worker, explorer, &mut Urw::new(profile, None), random),
             Algorithm::Surw => execute(worker, explorer, &mut Surw::new(profile, random), random),
-            Algorithm::Ses | Algorithm::Ss | Algorithm::SesSs | Algorithm::Pb | Algorithm::Portfolio => {
+            Algorithm::Ses
+            | Algorithm::Ss
+            | Algorithm::SesSs
+            | Algorithm::Pb
+            | Algorithm::Portfolio
+            | Algorithm::Concolic => {
                 crate::bug!("{algorithm:?} has a search of its own")
             }
         };

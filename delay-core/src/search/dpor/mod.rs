@@ -1,7 +1,7 @@
 //! SES with partial-order reduction: of executions that differ only in the order of steps that commute, one.
 //!
 //! Two executions are of one class if one becomes the other by exchanging neighbours that come to the same in either order
-//! (`world/access.rs` says which). Every step is looked at for earlier ones that it races with; where the other order is not visited
+//! (`world/access/mod.rs` says which). Every step is looked at for earlier ones that it races with; where the other order is not visited
 //! from the state before the earlier one, a step that leads there is wanted at that state. What was begun at a state sleeps below its later
 //! siblings until a step comes in its way: so no class is executed twice.
 //!
@@ -18,7 +18,7 @@
 //! Source: Abdulla, Aronis, Jonsson, Sagonas, "Source sets: a foundation for optimal dynamic partial order reduction" (JACM 2017), source-DPOR
 //! with sleep sets. Differs: the delay bound above; several alternatives of one process (`trace/mod.rs`).
 
-mod trace;
+pub(super) mod trace;
 mod tree;
 mod wants;
 
@@ -65,7 +65,6 @@ pub(super) fn search<E: Explorer>(
 }
 
 /// Why nothing is promised where it has found nothing.
-const CHOICES: &str = "choose(..) and flip()";
 const CROWDS: &str = "sends that may wait for room for ever";
 
 /// Why the search cannot go on.
@@ -206,19 +205,28 @@ impl<'s, 'b, E: Explorer> Dpor<'s, 'b, E> {
         let (choice, spent) = (cursor.choice(), cursor.spent());
         let delays = self.tree.at(top).delays + spent;
         self.look_for_more(top, choice, spent);
+        let is_input = self.live.decides_input();
         let status = self.make(choice, key, spent, true)?;
         self.coverage.transitions += 1;
         let opens = status == Status::Running && self.live.world().choosing().is_some();
-        if opens {
-            self.doubtful.get_or_insert(CHOICES);
-        }
         let what = if opens { What::Opening } else { What::Step };
         self.tree.begin(top, choice.process, key, what, self.live.world().accesses());
-        self.want_disabled(top, choice.process);
+        let unit = self.tree.unit_after(top, choice, key, is_input, self.live.world().decisions());
+        self.want_disabled(unit.from, choice.process);
         let mut explorer = cursor.into_explorer();
         // Pitfall B.22: whatever else there is to say of the state.
         if status == Status::Violated && self.live.shows_violations() {
             return Err(self.violated());
+        }
+        if !opens && self.tree.sleeps_as(&unit) {
+            // Its races are not seen here, so for these outcomes another process has to come first.
+            self.tree.want_all(unit.from);
+            self.coverage.asleep += 1;
+            self.spare = Some(explorer);
+            return Ok(true);
+        }
+        if self.live.is_discarded() {
+            self.tree.want_all(unit.from);
         }
         if !opens {
             // A choice, and what led to it, are one.
@@ -231,30 +239,19 @@ impl<'s, 'b, E: Explorer> Dpor<'s, 'b, E> {
             let below = self.tree.add(choice, key, spent, delays, &mut explorer);
             if opens {
                 self.defer_races(top, below);
-                self.tree.open(top, below, choice, key, self.live.world().accesses());
+                self.tree.open(top, below, unit, self.live.world().accesses());
             } else {
-                let from = self.close(top, choice);
-                self.tree.hand_down(from, below);
+                self.tree.close(top, unit, self.live.world().accesses());
+                self.tree.hand_down(unit.from, below);
             }
             self.note_state(below);
             self.stack.push(below);
         } else {
-            self.close(top, choice);
+            self.tree.close(top, unit, self.live.world().accesses());
             self.end(status);
         }
         self.spare = Some(explorer);
         self.tick().map_or(Ok(true), |stop| Err(Halt(stop)))
-    }
-
-    /// A step that leads to no choice was made from the top state: says where it began, with the choices that were made.
-    #[inline]
-    fn close(&mut self, top: Node, choice: Choice) -> Node {
-        let state = self.tree.at_mut(top);
-        state.is_fruitful = true;
-        match state.unit {
-            None => top,
-            Some(unit) => self.tree.close(top, unit, choice, self.live.world().accesses()),
-        }
     }
 
     /// The next step to make from the top state, which the live execution stands at: where nothing is wanted, the first that does not sleep.
@@ -265,27 +262,20 @@ impl<'s, 'b, E: Explorer> Dpor<'s, 'b, E> {
         self.coverage.met_choice |= self.live.world().choice_count() > 1;
         loop {
             let (choice, state) = (cursor.choice(), self.tree.at(top));
-            if !state.is_fruitful || state.wanted.contains(&choice.process) {
+            if !state.is_fruitful() || state.wants_all || state.wanted.contains(&choice.process) {
                 let key = self.live.alternative(choice);
-                let sleeps = state.unit.is_some_and(|unit| self.tree.sleeps_with(&unit, choice));
-                if !sleeps && !self.tree.is_settled(top, choice.process, key) {
+                if !self.tree.is_settled(top, choice.process, key) {
                     let delays = state.delays + cursor.spent();
-                    if delays <= self.bound {
-                        return Ok(Some((cursor, key)));
-                    }
-                    if let Some(unit) = state.unit {
-                        self.tree.at_mut(unit.from).is_fruitful = true;
-                    }
-                    return Ok(self.give_up(top, delays, cursor));
+                    return Ok(if delays <= self.bound {
+                        Some((cursor, key))
+                    } else {
+                        self.give_up(top, delays, cursor)
+                    });
                 }
             }
             if !cursor.delay(self.live.world()).map_err(|unsound| self.unsound(unsound))? {
                 // All that can happen is visited elsewhere.
-                let from = self.tree.at(top).unit.map_or(top, |unit| unit.from);
-                let from = self.tree.at_mut(from);
-                self.coverage.asleep += u64::from(!from.is_fruitful);
-                // Something else may not sleep where it began.
-                from.is_open |= !from.is_fruitful;
+                self.coverage.asleep += u64::from(!state.is_fruitful());
                 return Ok(self.give_up(top, NEVER, cursor));
             }
         }
@@ -313,9 +303,9 @@ impl<'s, 'b, E: Explorer> Dpor<'s, 'b, E> {
         }
         let alternatives = |process: &Process| world.alternatives(*process);
         let wanted: u32 = state.wanted.iter().map(alternatives).sum();
-        let is_more = wanted > state.steps() + 1;
+        let is_more = state.wants_all || wanted > state.steps() + 1;
         (state.is_open, state.least) = (is_more, NEVER);
-        if is_more && state.enabled.is_some() {
+        if is_more && !state.wants_all && state.enabled.is_some() {
             let wants = |tree: &Tree<E>, other| {
                 other != process && tree.at(top).wanted.contains(&other) && !tree.is_settled_for(top, other)
             };

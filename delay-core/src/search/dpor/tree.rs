@@ -76,7 +76,7 @@ pub(super) enum What {
     Unit,
 }
 
-/// A step that leads to a choice that is not made yet.
+/// A step, with the outcomes of the choices that it has led to so far.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Unit {
     /// The state it begins at.
@@ -84,14 +84,6 @@ pub(super) struct Unit {
     process: Process,
     /// What tells it, and the outcomes so far, from others.
     key: u64,
-}
-
-impl Unit {
-    /// What tells it from others with this outcome more.
-    pub(super) fn key_with(&self, choice: Choice) -> u64 {
-        let print = Fingerprint::default().with(self.key).with(u64::from(choice.process.number()));
-        print.with(u64::from(choice.alternative)).short()
-    }
 }
 
 /// A step that was begun at a state above, and that nothing since has come in the way of: what it leads to is visited from there.
@@ -130,8 +122,8 @@ pub(super) struct State<E> {
     so_far: Vec<Access>,
     /// Its races: their other order has to lead to what the choice touches, too, which is seen when it is made.
     pub(super) races: Vec<Race>,
-    /// Something was begun here that does not sleep, whatever comes of its choices.
-    pub(super) is_fruitful: bool,
+    /// The steps of all processes are to be made from here.
+    pub(super) wants_all: bool,
     /// How many processes can make a step, if each can make one only: then the explorer alone knows what a step costs.
     pub(super) enabled: Option<u32>,
     /// Something may be left to do here that nobody has looked for.
@@ -174,7 +166,7 @@ impl<E: Clone> Tree<E> {
         let state = &mut self.states[node.0 as usize];
         (state.choice, state.key, state.spent, state.delays) = (choice, key, spent, delays);
         (state.is_open, state.least, state.least_below) = (true, NEVER, NEVER);
-        (state.unit, state.is_fruitful) = (None, false);
+        (state.unit, state.wants_all) = (None, false);
         state.so_far.clear();
         state.races.clear();
         std::mem::swap(&mut state.explorer, explorer);
@@ -238,40 +230,54 @@ impl<E: Clone> Tree<E> {
             || self.asleep(node).any(|begun| begun.process == process && begun.what == What::Step)
     }
 
-    /// A step from `above` leads to a choice, at `below`.
-    #[cold]
-    pub(super) fn open(&mut self, above: Node, below: Node, choice: Choice, key: u64, touched: &[Access]) {
-        let mut so_far = std::mem::take(&mut self.at_mut(below).so_far);
-        let unit = match self.at(above).unit {
-            None => Unit { from: above, process: choice.process, key },
+    /// The unit that a choice at a state belongs to, once it is made. An outcome for inputs counts by what was `decided`: where others have
+    /// decided more, the same may come about without a choice.
+    #[inline]
+    pub(super) fn unit_after(&self, node: Node, choice: Choice, key: u64, is_input: bool, decided: u64) -> Unit {
+        let unit = match self.at(node).unit {
+            None => Unit { from: node, process: choice.process, key },
+            Some(unit) if is_input => unit,
             Some(unit) => {
-                so_far.extend_from_slice(&self.at(above).so_far);
-                Unit { key: unit.key_with(choice), ..unit }
+                let print = Fingerprint::default().with(unit.key).with(u64::from(choice.process.number()));
+                Unit { key: print.with(u64::from(choice.alternative)).short(), ..unit }
             }
         };
-        so_far.extend_from_slice(touched);
+        Unit { key: unit.key.wrapping_add(decided), ..unit }
+    }
+
+    /// A step from `above` leads to a choice, at `below`.
+    #[cold]
+    pub(super) fn open(&mut self, above: Node, below: Node, unit: Unit, touched: &[Access]) {
+        let mut so_far = std::mem::take(&mut self.at_mut(below).so_far);
+        so_far.extend(self.at(above).so_far.iter().chain(touched));
         let state = self.at_mut(below);
         (state.so_far, state.unit) = (so_far, Some(unit));
     }
 
-    /// The last choice of a unit is made at `above`: says where the unit began.
-    #[cold]
-    pub(super) fn close(&mut self, above: Node, unit: Unit, choice: Choice, touched: &[Access]) -> Node {
+    /// A step from `above` leads to no choice. If it is the last of several, their unit is begun.
+    #[inline]
+    pub(super) fn close(&mut self, above: Node, unit: Unit, touched: &[Access]) {
+        if unit.from == above {
+            return;
+        }
         let mut so_far = std::mem::take(&mut self.at_mut(above).so_far);
         let length = so_far.len();
         so_far.extend_from_slice(touched);
-        self.begin(unit.from, unit.process, unit.key_with(choice), What::Unit, &so_far);
+        self.begin(unit.from, unit.process, unit.key, What::Unit, &so_far);
         so_far.truncate(length);
         self.at_mut(above).so_far = so_far;
-        self.at_mut(unit.from).is_fruitful = true;
-        unit.from
     }
 
-    /// Whether a unit sleeps once this choice is made.
-    #[cold]
-    pub(super) fn sleeps_with(&self, unit: &Unit, choice: Choice) -> bool {
-        let key = unit.key_with(choice);
-        self.asleep(unit.from).any(|begun| (begun.process, begun.key, begun.what) == (unit.process, key, What::Unit))
+    /// Whether a unit that is complete sleeps.
+    #[inline]
+    pub(super) fn sleeps_as(&self, unit: &Unit) -> bool {
+        self.asleep(unit.from)
+            .any(|begun| (begun.process, begun.key, begun.what) == (unit.process, unit.key, What::Unit))
+    }
+
+    pub(super) fn want_all(&mut self, node: Node) {
+        let state = self.at_mut(node);
+        (state.wants_all, state.is_open) = (true, true);
     }
 
     /// Lets those steps sleep on below what was begun last at `above` that do not meet it.
@@ -320,12 +326,18 @@ impl<E> State<E> {
             unit: None,
             so_far: Vec::new(),
             races: Vec::new(),
-            is_fruitful: false,
+            wants_all: false,
             enabled: None,
             is_open: true,
             least: NEVER,
             least_below: NEVER,
         }
+    }
+
+    /// Whether a step was begun here.
+    #[inline]
+    pub(super) fn is_fruitful(&self) -> bool {
+        !self.begun.is_empty()
     }
 
     /// How many steps were begun here.

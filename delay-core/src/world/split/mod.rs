@@ -6,6 +6,8 @@
 //!
 //! Invariant: splits never change during a search, so the steps of a path do not depend on other paths.
 
+#[cfg(feature = "inputs")]
+pub(crate) mod ask;
 mod block;
 mod eager;
 mod mover;

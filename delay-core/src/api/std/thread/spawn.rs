@@ -68,7 +68,7 @@ impl Builder {
 fn begin_spawn() -> point::Atomic {
     if is_controlled() && block::is_possible() {
         // Now, while no destructor has a thread to wait for.
-        block::need_stack();
+        block::meet_threads();
     }
     point::spawning()
 }

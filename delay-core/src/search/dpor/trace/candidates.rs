@@ -115,6 +115,23 @@ impl Trace {
         }
     }
 
+    /// The accesses of a lane, the last first.
+    fn lane(&self, head: u32) -> impl Iterator<Item = &Noted> {
+        let at = |head: u32| head.checked_sub(1).map(|index| &self.noted[index as usize]);
+        std::iter::successors(at(head), move |noted| at(noted.before))
+    }
+
+    /// Whether no take so far could have had this message, because its sender's previous one was not gone yet.
+    fn stays_behind(&self, post: &Access) -> bool {
+        let heads = self.lanes[post.place.index()].heads;
+        let is_own = |noted: &&Noted| noted.access.ordered_by == post.ordered_by;
+        post.ordered_by.is_some()
+            && self.lane(heads[SENDS]).find(is_own).is_some_and(|previous| {
+                let mut earlier_takes = self.lane(heads[TAKES]).skip(1).take_while(|take| take.event >= previous.event);
+                earlier_takes.all(|take| take.access.message != previous.access.message)
+            })
+    }
+
     /// Choices made before that would have had another alternative.
     #[inline]
     pub(super) fn find_missed(&self, number: u32, access: &Access, races: &mut Vec<Race>) {
@@ -127,7 +144,7 @@ impl Trace {
             return;
         }
         let awaits = if kinds & Kind::Await.bit() == 0 { 0 } else { heads[OTHERS] };
-        let picks = if kind == Kind::Post { heads[TAKES] } else { 0 };
+        let picks = if kind == Kind::Post && !self.stays_behind(access) { heads[TAKES] } else { 0 };
         for (lane, mut at) in [(TAKES, picks), (OTHERS, awaits)] {
             while let Some(index) = at.checked_sub(1) {
                 let noted = &self.noted[index as usize];

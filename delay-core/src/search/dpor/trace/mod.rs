@@ -26,12 +26,12 @@ use candidates::{OTHERS, lane, needs_taking};
 
 /// One op.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Event {
-    pub(super) process: Process,
+pub(in crate::search) struct Event {
+    pub(in crate::search) process: Process,
     /// Which step of the execution it is of; none for the set-up.
-    pub(super) step: Option<u32>,
+    pub(in crate::search) step: Option<u32>,
     /// What tells it from the other alternatives its process had.
-    pub(super) key: u64,
+    pub(in crate::search) key: u64,
     stands: Stands,
     /// Where its accesses begin.
     from: u32,
@@ -41,7 +41,7 @@ pub(super) struct Event {
 
 /// What an event has to do with the one before it.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum Stands {
+pub(in crate::search) enum Stands {
     /// Nothing.
     Alone,
     /// It was taken inside the same step.
@@ -76,10 +76,10 @@ struct Lanes {
 
 /// Two events that could come the other way round.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) struct Race {
+pub(in crate::search) struct Race {
     /// The first event of the step that comes first.
-    pub(super) first: u32,
-    pub(super) second: u32,
+    pub(in crate::search) first: u32,
+    pub(in crate::search) second: u32,
 }
 
 /// How many processes have their clocks side by side.
@@ -90,7 +90,7 @@ type Clocks = [u32; SIDE];
 
 /// See the module.
 #[derive(Debug, Default)]
-pub(super) struct Trace {
+pub(in crate::search) struct Trace {
     events: Vec<Event>,
     noted: Vec<Noted>,
     /// A row for each event.
@@ -113,14 +113,14 @@ pub(super) struct Trace {
 
 impl Trace {
     /// An execution that has done nothing but its set-up.
-    pub(super) fn begin(&mut self, set_up: &[Access]) {
+    pub(in crate::search) fn begin(&mut self, set_up: &[Access]) {
         self.back_to(0);
         self.push((Process::BODY, 0), None, Stands::Alone, set_up, None);
     }
 
     /// One of the events.
     #[inline]
-    pub(super) fn event(&self, number: u32) -> &Event {
+    pub(in crate::search) fn event(&self, number: u32) -> &Event {
         &self.events[number as usize]
     }
 
@@ -137,7 +137,7 @@ impl Trace {
 
     /// Adds a step. Its races with what was before are added to `races`, if they are asked for.
     #[inline]
-    pub(super) fn push(
+    pub(in crate::search) fn push(
         &mut self,
         (process, key): (Process, u64),
         step: Option<u32>,
@@ -260,7 +260,7 @@ impl Trace {
 
     /// The event that led to a choice; any other is its own.
     #[inline]
-    pub(super) fn led_by(&self, mut event: u32) -> u32 {
+    pub(in crate::search) fn led_by(&self, mut event: u32) -> u32 {
         while self.events[event as usize].stands == Stands::Chosen {
             event -= 1;
         }
@@ -351,7 +351,7 @@ impl Trace {
 
     /// Takes back a step and all that came after it.
     #[inline]
-    pub(super) fn back_to_step(&mut self, step: u32) {
+    pub(in crate::search) fn back_to_step(&mut self, step: u32) {
         self.back_to(self.events.partition_point(|event| event.step < Some(step)));
     }
 
@@ -429,7 +429,7 @@ impl Trace {
 
     /// Of the events of [`Trace::reversal`], those that nothing of it has to come before: any of them may be the first to happen. Goes on while `f` says so.
     #[inline]
-    pub(super) fn initials(&mut self, race: Race, mut f: impl FnMut(&Event) -> bool) {
+    pub(in crate::search) fn initials(&mut self, race: Race, mut f: impl FnMut(&Event) -> bool) {
         let mut firsts = std::mem::take(&mut self.firsts);
         firsts.fill(0);
         for event in self.reversal(race) {

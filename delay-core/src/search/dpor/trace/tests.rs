@@ -6,7 +6,7 @@ use crate::ids::{Message, Object};
 const MAILBOX: Place = Place::object(Object::new(3));
 
 fn access(place: Place, kind: Kind, message: u32) -> Access {
-    Access { place, kind, message: Some(Message(message)), capacity: 0 }
+    Access { message: Some(Message(message)), ..Access::new(place, kind) }
 }
 
 fn spawns() -> [Access; 3] {

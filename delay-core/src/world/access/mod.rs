@@ -31,10 +31,17 @@ impl Place {
     pub const CLOCK: Self = Self(7);
     /// The values that invariants look at.
     pub const OBSERVED: Self = Self(11);
+    /// The values that symbolic inputs may have.
+    pub const INPUTS: Self = Self(15);
 
     /// A mailbox, or what tasks share.
     pub const fn object(object: Object) -> Self {
         Self((object.index() as u32) << 2)
+    }
+
+    /// The order of an endpoint's messages, which several tasks may send.
+    const fn outbox(endpoint: Object) -> Self {
+        Self((endpoint.index() as u32 + 4) << 2 | 3)
     }
 
     /// A process, as others see it.
@@ -227,9 +234,16 @@ pub struct Access {
     pub message: Option<Message>,
     /// How many messages fit, for a message that needed room; else 0.
     pub capacity: u32,
+    /// Its sender, if it cannot be taken before that one's earlier messages.
+    pub ordered_by: Option<Process>,
 }
 
 impl Access {
+    /// One that is about no message.
+    pub const fn new(place: Place, kind: Kind) -> Self {
+        Self { place, kind, message: None, capacity: 0, ordered_by: None }
+    }
+
     /// Whether it matters in which order this and an access of another process are made, both of which can be.
     #[inline]
     pub fn is_dependent_on(&self, other: &Self) -> bool {
@@ -248,6 +262,8 @@ impl Access {
 pub(super) struct Accesses {
     pub(super) is_wanted: bool,
     list: Vec<Access>,
+    /// The sum of the conditions on inputs that it decided, by choice or not.
+    pub(super) decided: u64,
     /// The first thing an execution did whose effects on others are not modelled.
     pub(super) cannot: Option<&'static str>,
 }
@@ -257,6 +273,7 @@ impl Accesses {
     #[inline]
     pub(super) fn begin(&mut self) {
         self.list.clear();
+        self.decided = 0;
     }
 
     #[inline(never)]
@@ -283,6 +300,12 @@ impl World {
         &self.accesses.list
     }
 
+    /// Stands for what the last step decided about inputs; 0 if nothing.
+    #[inline]
+    pub fn decisions(&self) -> u64 {
+        self.accesses.decided
+    }
+
     /// Something the program did, or may do, of which it is not known with what it commutes.
     #[inline]
     pub fn irreducible(&self) -> Option<&'static str> {
@@ -292,7 +315,7 @@ impl World {
     #[inline]
     pub(super) fn touch(&mut self, place: Place, kind: Kind) {
         if self.accesses.is_wanted {
-            self.accesses.note(Access { place, kind, message: None, capacity: 0 });
+            self.accesses.note(Access::new(place, kind));
         }
     }
 
@@ -313,13 +336,13 @@ impl World {
 
     /// A message arrives at a mailbox.
     #[inline]
-    pub(super) fn touch_arrival(&mut self, object: Object, message: Message) {
+    pub(super) fn touch_arrival(&mut self, object: Object, queued: &Queued) {
         if self.accesses.is_wanted {
-            self.note_arrival(object, message);
+            self.note_arrival(object, queued);
         }
     }
 
-    fn note_arrival(&mut self, object: Object, message: Message) {
+    fn note_arrival(&mut self, object: Object, &Queued { message, sender, .. }: &Queued) {
         let mailbox = &self.mailboxes[object.index()];
         let kind = match mailbox.delivery {
             _ if self.decides_at_send(object) => Kind::Write,
@@ -327,8 +350,11 @@ impl World {
             Delivery::PerSender | Delivery::Unordered => Kind::Post,
         };
         let capacity = if mailbox.capacity == u32::MAX { 0 } else { mailbox.capacity };
-        let place = Place::object(object);
-        self.accesses.note(Access { place, kind, message: Some(message), capacity });
+        let ordered_by = (mailbox.delivery == Delivery::PerSender).then_some(sender);
+        self.accesses.note(Access { place: Place::object(object), kind, message: Some(message), capacity, ordered_by });
+        if let Some(endpoint) = ordered_by.and_then(Process::endpoint) {
+            self.touch(Place::outbox(endpoint), Kind::Write);
+        }
     }
 
     /// Somebody who would not wait sees whether a mailbox is closed, and whether there is room.
@@ -362,8 +388,7 @@ impl World {
             (true, Delivery::Fifo) => Kind::Receive,
             (true, Delivery::PerSender | Delivery::Unordered) => Kind::Pick,
         };
-        let place = Place::object(object);
-        self.accesses.note(Access { place, kind, message: Some(message), capacity: 0 });
+        self.accesses.note(Access { message: Some(message), ..Access::new(Place::object(object), kind) });
     }
 
     /// Somebody takes what comes first, by arrival, out of a mailbox.
@@ -462,7 +487,7 @@ impl World {
         self.present.iter().filter(|process| self.processes[process.index()].is_live()).flat_map(|process| {
             self.processes[process.index()].waiting().filter_map(|pending| {
                 let (Op::Send { to, .. } | Op::Reserve(to)) = pending.op else { return None };
-                let access = Access { place: Place::object(to), kind: Kind::Send, message: None, capacity: 0 };
+                let access = Access::new(Place::object(to), Kind::Send);
                 (self.ready(*process, pending) == 0).then_some((*process, access))
             })
         })
@@ -470,28 +495,4 @@ impl World {
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn every_kind_has_a_bit() {
-        assert!(Kind::ALL.iter().enumerate().all(|(number, kind)| kind.bit() == 1 << number));
-    }
-
-    #[test]
-    fn dependence_has_no_direction() {
-        for one in Kind::ALL {
-            for other in Kind::ALL {
-                assert_eq!(one.is_dependent_on(other), other.is_dependent_on(one), "{one:?} {other:?}");
-            }
-        }
-    }
-
-    #[test]
-    fn what_is_not_modelled_depends_on_all_about_its_place() {
-        let waits = [Kind::Await, Kind::Join, Kind::Spawn, Kind::Inside];
-        for other in Kind::ALL.into_iter().filter(|kind| !waits.contains(kind)) {
-            assert!(Kind::Write.is_dependent_on(other), "{other:?}");
-        }
-    }
-}
+mod tests;

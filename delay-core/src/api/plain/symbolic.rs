@@ -1,0 +1,32 @@
+//! There are no inputs, so every `Sym` is known.
+
+use delay_symbolic::{Sort, Term};
+use std::panic::Location;
+
+type Site = &'static Location<'static>;
+
+#[track_caller]
+pub(super) fn declare(name: &str, _: Sort, _: &'static [&'static str], _: Site) -> Term {
+    panic!("the input {name:?} is asked for outside a `#[delay_test]`")
+}
+
+pub(super) fn decide(_: Term, _: Site) -> bool {
+    crate::bug!("there are no inputs")
+}
+
+pub(super) fn value(_: Term, _: usize, _: Site) -> u128 {
+    crate::bug!("there are no inputs")
+}
+
+pub(super) fn below(_: Term, _: usize, _: Site) -> usize {
+    crate::bug!("there are no inputs")
+}
+
+pub(super) fn shown(_: Term) -> Option<u128> {
+    None
+}
+
+#[inline]
+pub(super) fn branch(_: Site, _: bool, _: bool) {}
+
+pub(super) fn assume(_: &dyn Fn() -> bool, _: Site) {}

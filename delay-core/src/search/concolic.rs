@@ -1,0 +1,201 @@
+//! Depth-first search over schedules and inputs, without a cache.
+//!
+//! The simple algorithm tries every choice of every state. The efficient one tries the alternatives of one process, and turns to the next
+//! only if that process's step has raced with a later one: else nothing is gained by delaying it.
+//!
+//! Source: Sen, Agha, "Automated systematic testing of open distributed programs", FASE 2006, Figures 8 to 12. Differs: a receive's clock is
+//! taken after it has merged the message's, since the paper's misses races (`tests/inputs/paper.rs`); races are those of `dpor/trace`, so
+//! locks, monitors and FIFO mailboxes count too; inputs are choices, so no prediction can fail.
+
+use super::{
+    Deviation, Finding, Outcome, Program, Settings, Stop,
+    budget::{Budget, Meter, Progress},
+    cursor::Cursor,
+    dpor::trace::{Race, Stands, Trace},
+};
+use crate::{
+    coverage::Coverage,
+    explorer::{self, Event, Explorer},
+    live::{Live, Status},
+    world::{Choice, access::Kind},
+};
+
+/// Runs the efficient algorithm if `settings.plan.movers` allows a reduction and the program has one, else the simple one.
+pub(crate) fn search<E: Explorer>(
+    program: Program<'_>,
+    explorer: &E,
+    settings: &Settings,
+    budget: &Budget<'_>,
+) -> Outcome {
+    let mut search = Search {
+        live: program.live(),
+        meter: budget.meter(),
+        states_max: budget.states_max(),
+        coverage: Coverage { has_movers: settings.plan.movers, ..Coverage::new(settings) },
+        stack: Vec::new(),
+        path: Vec::new(),
+        trace: Trace::default(),
+        races: Vec::new(),
+    };
+    search.live.note_accesses();
+    match search.run(explorer.clone()) {
+        Err(Stop::Irreducible(_)) => self::search(program, explorer, &settings.with_movers(false), budget),
+        Err(stop) | Ok(stop) => {
+            search.coverage.absorb(&search.live.totals());
+            Outcome { coverage: search.coverage, stop }
+        }
+    }
+}
+
+/// A state on the path, at the choice that was made there.
+struct Frame<E> {
+    cursor: Cursor<E>,
+    choices: u32,
+    /// Of the process that moves.
+    alternatives: u32,
+    /// It is an explicit choice, which belongs to the step before.
+    is_choosing: bool,
+    needs_delay: bool,
+    /// What the processes have seen here.
+    seen: u64,
+}
+
+struct Search<'b, 'm, E> {
+    live: Live<'b>,
+    meter: Meter<'m>,
+    states_max: u64,
+    /// Its `has_movers` says that this is the efficient algorithm.
+    coverage: Coverage,
+    stack: Vec<Frame<E>>,
+    path: Vec<Choice>,
+    trace: Trace,
+    races: Vec<Race>,
+}
+
+impl<E: Explorer> Search<'_, '_, E> {
+    fn run(&mut self, mut explorer: E) -> Result<Stop, Stop> {
+        self.live.restart();
+        self.trace.begin(self.live.world().accesses());
+        loop {
+            let world = self.live.world();
+            if let Some(what) = world.irreducible().filter(|_| self.coverage.has_movers) {
+                return Err(Stop::Irreducible(what.to_owned()));
+            }
+            self.coverage.states += 1;
+            if self.live.status() == Status::Running {
+                explorer::tell(&mut explorer, world.events());
+                let cursor =
+                    Cursor::at(world, explorer).map_err(|unsound| Stop::Unsound(self.live.label(unsound.0)))?;
+                let (choices, is_choosing) = (world.choice_count(), world.choosing().is_some());
+                self.coverage.met_choice |= choices > 1;
+                self.stack.push(Frame {
+                    cursor,
+                    choices,
+                    alternatives: 0,
+                    is_choosing,
+                    needs_delay: false,
+                    seen: world.seen(),
+                });
+            } else {
+                self.end()?;
+                if !self.turn_back()? {
+                    return Ok(Stop::Exhausted);
+                }
+            }
+            explorer = self.step()?;
+        }
+    }
+
+    /// Makes the choice of the top state. Returns its explorer.
+    fn step(&mut self) -> Result<E, Stop> {
+        if self.coverage.states >= self.states_max {
+            return Err(Stop::States);
+        }
+        let Some(top) = self.stack.last_mut() else { crate::bug!("there is a state") };
+        let (choice, explorer) = (top.cursor.choice(), top.cursor.explorer().clone());
+        top.alternatives =
+            if top.is_choosing { top.choices } else { self.live.world().alternatives_of(choice.process) };
+        let stands = if top.is_choosing { Stands::Chosen } else { Stands::Alone };
+        if self.live.step(choice) == Status::Diverged {
+            return Err(Stop::Nondeterministic(self.live.divergence_here("a choice", "no such choice")));
+        }
+        if self.coverage.has_movers && self.live.world().irreducible().is_none() {
+            self.find_races(choice, stands);
+        }
+        self.path.push(choice);
+        self.coverage.transitions += 1;
+        let Coverage { states, transitions, executions, .. } = self.coverage;
+        if self.live.status() != Status::Violated && self.live.wants_splits(0) {
+            return Err(Stop::Found(Finding::lack_of_splits(&self.live)));
+        }
+        let spent = self.meter.tick(|| Progress { executions, steps: transitions, states, ..Progress::default() });
+        spent.map_or(Ok(explorer), |spent| Err(spent.into()))
+    }
+
+    fn find_races(&mut self, choice: Choice, stands: Stands) {
+        let world = self.live.world();
+        self.trace.push(
+            (choice.process, 0),
+            Some(self.path.len() as u32),
+            stands,
+            world.accesses(),
+            Some(&mut self.races),
+        );
+        for step in self.races.drain(..).filter_map(|race| self.trace.event(race.first).step) {
+            self.stack[step as usize].needs_delay = true;
+        }
+        let blocks =
+            world.events().iter().any(|event| matches!(event, Event::Blocked(other) if *other != choice.process));
+        if blocks || world.accesses().iter().any(|access| access.kind == Kind::Abort) {
+            self.delay_last_step();
+        }
+    }
+
+    /// The last step has kept others from theirs.
+    fn delay_last_step(&mut self) {
+        if let Some(frame) = self.stack.iter_mut().rfind(|frame| !frame.is_choosing) {
+            frame.needs_delay = true;
+        }
+    }
+
+    /// An execution is over.
+    fn end(&mut self) -> Result<(), Stop> {
+        let (status, world) = (self.live.status(), self.live.world());
+        self.coverage.longest = self.coverage.longest.max(world.steps());
+        *if status == Status::Truncated { &mut self.coverage.truncated } else { &mut self.coverage.executions } += 1;
+        if status == Status::Violated {
+            let spent = (0..).zip(&self.stack).map(|(step, frame)| Deviation { step, delays: frame.cursor.spent() });
+            return Err(Stop::Found(Finding::of(&self.live, spent.filter(|deviation| deviation.delays > 0).collect())));
+        }
+        // A send that never finds room is in no race, though any earlier step may have taken its room.
+        if world.crowded_out().next().is_some() {
+            self.stack.iter_mut().for_each(|frame| frame.needs_delay = true);
+        } else if !world.is_quiescent() {
+            self.delay_last_step();
+        }
+        Ok(())
+    }
+
+    /// Goes back to the last state with a choice left, and turns to that. Returns false if there is none.
+    fn turn_back(&mut self) -> Result<bool, Stop> {
+        let is_simple = !self.coverage.has_movers;
+        let stays = |frame: &Frame<E>| frame.cursor.choice().alternative + 1 < frame.alternatives;
+        let has_more = |frame: &Frame<E>| {
+            frame.cursor.spent() + 1 < frame.choices && (stays(frame) || frame.needs_delay || is_simple)
+        };
+        let Some(depth) = self.stack.iter().rposition(has_more) else { return Ok(false) };
+        self.stack.truncate(depth + 1);
+        self.path.truncate(depth);
+        self.trace.back_to_step(depth as u32);
+        self.meter.retraced(depth);
+        let (status, top) =
+            (self.live.come_back_to(&self.path).map_err(Stop::Nondeterministic)?, &mut self.stack[depth]);
+        if status != Status::Running || self.live.world().seen() != top.seen {
+            return Err(Stop::Nondeterministic(
+                self.live.divergence_here("the state it came to before", "another state"),
+            ));
+        }
+        top.needs_delay &= stays(top);
+        top.cursor.delay(self.live.world()).map_err(|unsound| Stop::Unsound(self.live.label(unsound.0)))
+    }
+}

@@ -1,0 +1,54 @@
+//! The built-in solver: each term becomes a circuit, and a SAT solver looks for its inputs.
+
+use super::{Answer, Solver, circuit::Circuit};
+use crate::{Term, term::Kind};
+use batsat::Lit;
+use fxhash::FxHashMap;
+
+/// Every solution gives all gates a value, also those of earlier questions. Past this many, it is quicker to start again.
+const GATES_MAX: u32 = 8_000;
+
+#[derive(Default)]
+pub(crate) struct Sat {
+    circuit: Circuit,
+    /// The wires of each term, lowest bit first.
+    wires: FxHashMap<Term, Vec<Lit>>,
+}
+
+impl Sat {
+    fn wires(&mut self, term: Term) -> &[Lit] {
+        let circuit = &mut self.circuit;
+        term.fold(&mut self.wires, |term, wires| {
+            let bits = term.sort().bits as usize;
+            match *term.kind() {
+                Kind::Constant(value) => (0..bits).map(|bit| circuit.constant(value >> bit & 1 == 1)).collect(),
+                Kind::Input(..) => (0..bits).map(|_| circuit.wire()).collect(),
+                Kind::Not(a) => wires[&a].iter().map(|wire| !*wire).collect(),
+                Kind::Cast(a) => circuit.resized(&wires[&a], bits, a.sort().is_signed),
+                Kind::Binary(op, a, b) => circuit.binary(op, a.sort().is_signed, &wires[&a], &wires[&b]),
+                Kind::Select(test, a, b) => circuit.select_all(wires[&test][0], &wires[&a], &wires[&b]),
+            }
+        });
+        &self.wires[&term]
+    }
+}
+
+impl Solver for Sat {
+    fn solve(&mut self, conditions: &[Term], inputs: &[Term]) -> Answer {
+        let assumed: Vec<Lit> = conditions.iter().map(|condition| self.wires(*condition)[0]).collect();
+        let value = |sat: &Self, input| {
+            sat.wires[input].iter().rev().fold(0, |value, wire| value << 1 | u128::from(sat.circuit.value(*wire)))
+        };
+        match self.circuit.satisfy(&assumed) {
+            Some(true) => Answer::Values(inputs.iter().map(|input| value(self, input)).collect()),
+            Some(false) => Answer::Never,
+            None => Answer::Unknown,
+        }
+    }
+
+    fn tidy(&mut self) {
+        if self.circuit.gates() > GATES_MAX {
+            *self = Self::default();
+        }
+    }
+}

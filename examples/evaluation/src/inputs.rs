@@ -1,0 +1,87 @@
+//! The protocols with symbolic inputs under each exhaustive search, as in Table 1 of Sen and Agha, FASE 2006.
+
+use crate::{
+    Options,
+    bugs::Body,
+    cell::{Cost, short},
+    journal::{End, Journal, Key, Run},
+    tables::table,
+};
+use delay::{Algorithm, Checker, Granularity, Mode, Reduction, Waiting, net::Delivery};
+use delay_examples::symbolic::{commit, election, shortest_paths, sorting};
+use std::error::Error;
+
+/// A run gets this share of the limit for exhaustive runs.
+const SHARE: u32 = 10;
+
+/// The paper's steps and deadlocks, on one thread.
+const PAPER: Checker = Checker::new().granularity(Granularity::Macro).waiting(Waiting::Deny).jobs(1);
+const CONCOLIC: Checker = PAPER.algorithm(Algorithm::Concolic);
+const SEARCHES: [(&str, Checker); 4] = [
+    ("simple", CONCOLIC.reduction(Reduction::None)),
+    ("efficient", CONCOLIC),
+    ("dpor", CONCOLIC.reduction(Reduction::Dpor)),
+    ("ses", PAPER.mode(Mode::Ses)),
+];
+
+/// A name, the numbers of processes, and the program.
+type Study = (&'static str, &'static [usize], fn(usize) -> Body);
+
+const STUDIES: [Study; 6] = [
+    ("symbolic/election, FIFO", &[3, 4, 5, 6], |n| Box::pin(async move { election::ring(n, Delivery::PerSender) })),
+    ("symbolic/election, any order", &[3], |n| Box::pin(async move { election::ring(n, Delivery::Unordered) })),
+    ("symbolic/sorting", &[4, 5, 6, 7], |n| Box::pin(sorting::pipeline(n))),
+    ("symbolic/shortest_paths", &[3, 4, 5], |n| Box::pin(shortest_paths::graph(n))),
+    ("symbolic/commit", &[3, 4], |n| Box::pin(commit::transaction(n - 1, commit::Bug::None))),
+    ("symbolic/commit, with its bug", &[3], |n| {
+        Box::pin(commit::transaction(n - 1, commit::Bug::GivesUpAtTheDeadline))
+    }),
+];
+
+/// Each study whose name contains the filter, at each size.
+pub(crate) fn rows(filter: &str) -> impl Iterator<Item = (&'static str, usize, fn(usize) -> Body)> {
+    let studies = STUDIES.into_iter().filter(move |(name, ..)| name.contains(filter));
+    studies.flat_map(|(name, sizes, body)| sizes.iter().map(move |size| (name, *size, body)))
+}
+
+fn key(name: &str, size: usize, search: &str) -> Key {
+    Key::new(name, &format!("{size} processes, {search}"), 0)
+}
+
+pub(crate) fn measure(journal: &mut Journal, options: &Options) -> Result<(), Box<dyn Error>> {
+    for (name, size, body) in rows(&options.filter) {
+        for (search, checker) in SEARCHES {
+            let key = key(name, size, search);
+            if journal.get(&key).is_none() {
+                eprintln!("exhausting {name}: {}", key.search);
+                let measured = checker.budget(options.limit / SHARE).measure(|| body(size));
+                let coverage = &measured.report.coverage;
+                let branches = coverage.totals.inputs.as_ref().map_or((0, 0), |inputs| inputs.taken());
+                journal.add(key, Run { schedules: coverage.executions, branches, ..Run::of(&measured)? })?;
+            }
+        }
+    }
+    Ok(())
+}
+
+pub(crate) fn results(journal: &Journal, options: &Options) -> String {
+    let line = |(name, size, _): (&str, usize, _)| {
+        let runs = SEARCHES.map(|(search, _)| journal.get(&key(name, size, search)));
+        let cell = |run: Run| {
+            let more = if matches!(run.end, End::Time | End::Memory) { "> " } else { "" };
+            format!("{more}{}, {}", short(Cost::Tries, run.schedules as f64), short(Cost::Seconds, run.seconds))
+        };
+        let mut branches: Vec<_> =
+            runs.iter().flatten().map(|run| format!("{}/{}", run.branches.0, run.branches.1)).collect();
+        if branches.iter().all(|taken| *taken == branches[0]) {
+            branches.truncate(1);
+        }
+        let found = runs.iter().flatten().filter(|run| run.end == End::Found).count();
+        let bug = if found == 0 { "none".to_owned() } else { format!("by {found} of {}", runs.len()) };
+        let cells = runs.map(|run| run.map_or_else(String::new, cell));
+        [name.to_owned(), size.to_string()].into_iter().chain(cells).chain([branches.join(", "), bug]).collect()
+    };
+    let head =
+        ["program", "processes"].into_iter().chain(SEARCHES.map(|(name, _)| name)).chain(["branches", "bug found"]);
+    table(head, rows(&options.filter).map(line))
+}
