@@ -172,7 +172,7 @@ fn several_threads_find_the_same() {
 #[test]
 fn outside_a_test_a_sym_is_its_number() {
     assert_eq!((Sym::new(6_u8) * 7).get(), 42);
-    assume(false);
+    assume(|| false);
     let said = std::panic::catch_unwind(|| number("x")).expect_err("there are no inputs");
     assert!(said.downcast_ref::<String>().is_some_and(|said| said.contains("outside a `#[delay_test]`")));
 }

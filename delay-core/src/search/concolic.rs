@@ -31,6 +31,7 @@ pub(crate) fn search<E: Explorer>(
         live: program.live(),
         meter: budget.meter(),
         states_max: budget.states_max(),
+        is_efficient: settings.plan.movers,
         coverage: Coverage { has_movers: settings.plan.movers, ..Coverage::new(settings) },
         stack: Vec::new(),
         path: Vec::new(),
@@ -38,9 +39,9 @@ pub(crate) fn search<E: Explorer>(
         races: Vec::new(),
     };
     search.live.note_accesses();
-    match search.run(explorer.clone()) {
-        Err(Stop::Irreducible(_)) => self::search(program, explorer, &settings.with_movers(false), budget),
-        Err(stop) | Ok(stop) => {
+    match search.run(explorer.clone()).err().unwrap_or(Stop::Exhausted) {
+        Stop::Irreducible(_) => self::search(program, explorer, &settings.with_movers(false), budget),
+        stop => {
             search.coverage.absorb(&search.live.totals());
             Outcome { coverage: search.coverage, stop }
         }
@@ -64,7 +65,7 @@ struct Search<'b, 'm, E> {
     live: Live<'b>,
     meter: Meter<'m>,
     states_max: u64,
-    /// Its `has_movers` says that this is the efficient algorithm.
+    is_efficient: bool,
     coverage: Coverage,
     stack: Vec<Frame<E>>,
     path: Vec<Choice>,
@@ -73,12 +74,12 @@ struct Search<'b, 'm, E> {
 }
 
 impl<E: Explorer> Search<'_, '_, E> {
-    fn run(&mut self, mut explorer: E) -> Result<Stop, Stop> {
+    fn run(&mut self, mut explorer: E) -> Result<(), Stop> {
         self.live.restart();
         self.trace.begin(self.live.world().accesses());
         loop {
             let world = self.live.world();
-            if let Some(what) = world.irreducible().filter(|_| self.coverage.has_movers) {
+            if let Some(what) = world.irreducible().filter(|_| self.is_efficient) {
                 return Err(Stop::Irreducible(what.to_owned()));
             }
             self.coverage.states += 1;
@@ -99,7 +100,7 @@ impl<E: Explorer> Search<'_, '_, E> {
             } else {
                 self.end()?;
                 if !self.turn_back()? {
-                    return Ok(Stop::Exhausted);
+                    return Ok(());
                 }
             }
             explorer = self.step()?;
@@ -119,7 +120,7 @@ impl<E: Explorer> Search<'_, '_, E> {
         if self.live.step(choice) == Status::Diverged {
             return Err(Stop::Nondeterministic(self.live.divergence_here("a choice", "no such choice")));
         }
-        if self.coverage.has_movers && self.live.world().irreducible().is_none() {
+        if self.is_efficient && self.live.world().irreducible().is_none() {
             self.find_races(choice, stands);
         }
         self.path.push(choice);
@@ -178,7 +179,7 @@ impl<E: Explorer> Search<'_, '_, E> {
 
     /// Goes back to the last state with a choice left, and turns to that. Returns false if there is none.
     fn turn_back(&mut self) -> Result<bool, Stop> {
-        let is_simple = !self.coverage.has_movers;
+        let is_simple = !self.is_efficient;
         let stays = |frame: &Frame<E>| frame.cursor.choice().alternative + 1 < frame.alternatives;
         let has_more = |frame: &Frame<E>| {
             frame.cursor.spent() + 1 < frame.choices && (stays(frame) || frame.needs_delay || is_simple)

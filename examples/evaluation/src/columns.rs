@@ -23,7 +23,7 @@ pub(crate) const BUILT_IN: [&str; 5] = ["rr", "rtc", "prr", "ordered", "rtc-recv
 pub(crate) const DEPTH_MAX: u32 = 3;
 
 /// The states after which the small SES counts as out of memory.
-pub(crate) const SMALL_STATES: u64 = 10_000;
+const SMALL_STATES: u64 = 10_000;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Column {

@@ -47,8 +47,9 @@ pub(crate) fn draw(results: &Results<'_>, cost: Cost, file: &Path) -> Result<(),
         .draw()?;
     for (column, colour) in DRAWN {
         let cells: Vec<_> = results.rows.iter().map(|row| results.cell(row, column)).collect();
-        let left =
-            |spent| 100.0 * cells.iter().map(|cell| 1.0 - cell.share(cost, spent)).sum::<f64>() / cells.len() as f64;
+        let left = |spent| {
+            100.0 * cells.iter().map(|cell| 1.0 - cell.share(cost, spent)).sum::<f64>() / cells.len().max(1) as f64
+        };
         let spent = (0..=POINTS).map(|point| least * (most / least).powf(f64::from(point) / f64::from(POINTS)));
         let style = colour.stroke_width(2);
         chart

@@ -11,8 +11,8 @@ use delay::{Algorithm, Checker, Granularity, Mode, Reduction, Waiting, net::Deli
 use delay_examples::symbolic::{commit, election, shortest_paths, sorting};
 use std::error::Error;
 
-/// A run gets this share of the limit for exhaustive runs.
-const SHARE: u32 = 10;
+/// A run gets so many times the budget of a search for a bug.
+const BUDGETS: u32 = 3;
 
 /// The paper's steps and deadlocks, on one thread.
 const PAPER: Checker = Checker::new().granularity(Granularity::Macro).waiting(Waiting::Deny).jobs(1);
@@ -54,7 +54,7 @@ pub(crate) fn measure(journal: &mut Journal, options: &Options) -> Result<(), Bo
             let key = key(name, size, search);
             if journal.get(&key).is_none() {
                 eprintln!("exhausting {name}: {}", key.search);
-                let measured = checker.budget(options.limit / SHARE).measure(|| body(size));
+                let measured = checker.budget(BUDGETS * options.budget).measure(|| body(size));
                 let coverage = &measured.report.coverage;
                 let branches = coverage.totals.inputs.as_ref().map_or((0, 0), |inputs| inputs.taken());
                 journal.add(key, Run { schedules: coverage.executions, branches, ..Run::of(&measured)? })?;
@@ -62,6 +62,11 @@ pub(crate) fn measure(journal: &mut Journal, options: &Options) -> Result<(), Bo
         }
     }
     Ok(())
+}
+
+pub(crate) fn is_whole(journal: &Journal, options: &Options) -> bool {
+    let is_run = |(name, size, _)| SEARCHES.iter().all(|(search, _)| journal.get(&key(name, size, search)).is_some());
+    rows(&options.filter).all(is_run)
 }
 
 pub(crate) fn results(journal: &Journal, options: &Options) -> String {

@@ -2,6 +2,7 @@
 
 use crate::{
     bugs::{Body, ORDERED, PLAIN},
+    cell::{Cost, short},
     journal::{End, Journal, Key, Run},
 };
 use delay::{Checker, Faults, choose, net::Delivery};
@@ -18,7 +19,7 @@ use delay_examples::{
 use std::time::Duration;
 
 /// A size is not tried if the growth so far says that it takes this many times the limit.
-pub(crate) const HOPELESS: f64 = 2.0;
+const HOPELESS: f64 = 2.0;
 
 #[derive(Debug)]
 pub(crate) struct Ladder {
@@ -60,10 +61,11 @@ impl Ladder {
                 }
                 (Some(run), _) => {
                     let lack = if run.end == End::Time { "time" } else { "memory" };
-                    climbed.beyond = format!("{size}: out of {lack} after {}M states", run.last_states / 1_000_000);
+                    climbed.beyond =
+                        format!("{size}: out of {lack} after {} states", short(Cost::Steps, run.last_states as f64));
                 }
                 (None, seconds) if seconds > HOPELESS * limit.as_secs_f64() => {
-                    climbed.beyond = format!("{size}: not tried, about {:.0} h", seconds / 3_600.0);
+                    climbed.beyond = format!("{size}: not tried, about {:.0} min", seconds / 60.0);
                 }
                 (None, _) => (climbed.next, climbed.beyond) = (Some(size), format!("{size}: not tried")),
             }

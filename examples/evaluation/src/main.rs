@@ -50,7 +50,7 @@ struct Options {
     /// Where the runs are kept. Delete it to measure anew.
     #[arg(long, default_value = TARGET, hide_default_value = true)]
     runs: PathBuf,
-    /// Where the pages go [default: docs; with a filter, beside the runs].
+    /// Where the pages go [default: docs; with a filter or while runs are missing, beside the runs].
     #[arg(long)]
     out: Option<PathBuf>,
 }
@@ -107,9 +107,16 @@ fn evaluate(options: &Options) -> Result<(), Box<dyn Error>> {
     if is_wanted(Part::Inputs) {
         inputs::measure(&mut journal, options)?;
     }
-    let usual = if options.filter.is_empty() { pages::DOCS.into() } else { options.runs.clone() };
+    let results = tables::Results { rows: &rows, journal: &journal, options };
+    let is_whole = results.is_whole()
+        && ladders.iter().all(|ladder| ladder.climbed(&journal, options.limit).next.is_none())
+        && inputs::is_whole(&journal, options);
+    if !is_whole {
+        eprintln!("warning: some runs are not made yet, and show as misses");
+    }
+    let usual = if is_whole && options.filter.is_empty() { pages::DOCS.into() } else { options.runs.clone() };
     let out = options.out.clone().unwrap_or(usual);
-    pages::write(&tables::Results { rows: &rows, journal: &journal, options }, &out)?;
+    pages::write(&results, &out)?;
     eprintln!("wrote {}", out.join("evaluation.md").canonicalize()?.display());
     Ok(())
 }

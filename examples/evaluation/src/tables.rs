@@ -28,6 +28,13 @@ impl Results<'_> {
         Cell::of(self.journal, row, column, self.options.seeds)
     }
 
+    /// Whether every search has run on every bug, with all seeds.
+    pub(crate) fn is_whole(&self) -> bool {
+        let is_whole =
+            |row, column: Column| self.cell(row, column).runs.len() as u64 == column.seeds(self.options.seeds);
+        self.rows.iter().all(|row| Column::all().into_iter().all(|column| is_whole(row, column)))
+    }
+
     fn is_found(&self, row: &Row, column: Column) -> bool {
         self.cell(row, column).median(Cost::Seconds) <= self.options.budget.as_secs_f64()
     }
@@ -36,13 +43,12 @@ impl Results<'_> {
         columns.into_iter().map(|column| self.cell(row, column).median(Cost::Steps)).fold(f64::INFINITY, f64::min)
     }
 
-    /// The medians of these searches; of steps the least is bold.
-    pub(crate) fn medians(&self, columns: &[Column], cost: Cost) -> String {
+    /// The medians of these searches' steps; the least is bold.
+    pub(crate) fn medians(&self, columns: &[Column]) -> String {
         self.by_bug(columns, |row, cell| {
-            let median = cell.median(cost);
-            let is_best =
-                cost == Cost::Steps && median.is_finite() && median <= self.fewest_steps(row, Column::ranked());
-            if is_best { format!("**{}**", short(cost, median)) } else { short(cost, median) }
+            let median = cell.median(Cost::Steps);
+            let is_best = median.is_finite() && median <= self.fewest_steps(row, Column::ranked());
+            if is_best { format!("**{}**", short(Cost::Steps, median)) } else { short(Cost::Steps, median) }
         })
     }
 
@@ -66,8 +72,9 @@ impl Results<'_> {
         let fewest: Vec<f64> = self.rows.iter().map(|row| self.fewest_steps(row, columns.clone())).collect();
         let line = |&column: &Column| {
             let cells: Vec<_> = self.rows.iter().map(|row| self.cell(row, column)).collect();
-            let within =
-                |seconds| 100.0 * cells.iter().map(|cell| cell.share(Cost::Seconds, seconds)).sum::<f64>() / count;
+            let within = |seconds| {
+                100.0 * cells.iter().map(|cell| cell.share(Cost::Seconds, seconds)).sum::<f64>() / count.max(1.0)
+            };
             let found = || self.rows.iter().filter(|row| self.is_found(row, column));
             let wins = cells
                 .iter()

@@ -43,3 +43,12 @@ fn a_misspelt_name_is_an_error() {
     let output = evaluate(runs.path(), "rafft");
     assert!(!output.status.success() && String::from_utf8_lossy(&output.stderr).contains("has `rafft` in its name"));
 }
+
+#[test]
+fn a_protocol_without_bugs_has_pages_and_missing_runs_are_said() {
+    let runs = tempfile::tempdir().unwrap();
+    let output = evaluate(runs.path(), "sorting --only pages");
+    let said = String::from_utf8_lossy(&output.stderr);
+    assert!(output.status.success() && said.contains("some runs are not made yet"), "{said}");
+    assert!(fs::read_to_string(runs.path().join("evaluation.md")).unwrap().contains("| symbolic/sorting | 4 |"));
+}

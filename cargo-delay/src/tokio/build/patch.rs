@@ -1,4 +1,4 @@
-//! Copies tokio's sources from the user's machine and adds a statement at the start of a few functions. Nothing else of tokio changes.
+//! Copies tokio's sources from the user's machine and adds a module of hooks, which a few of its functions call first.
 
 use std::{
     fs::{self, File},

@@ -1,6 +1,7 @@
 //! Stands between cargo and rustc: instruments the code under test, and compiles tokio from a copy with hooks.
 //!
-//! Cargo resolves and sees the same packages as always, so features, vendoring and `--locked` need no care.
+//! Cargo resolves and sees the same packages as always, so features, vendoring and `--locked` need no care. Only a tokio that is too old
+//! for the hooks is updated first, in `lockfile.rs`.
 //! It watches the copy, so it does not see edits to a tokio that is a path dependency.
 
 use super::{LIBRARY, patch};

@@ -183,20 +183,18 @@ impl Session<'_> {
                 "warning: explored on current_thread only; update tokio or enable its feature `rt-multi-thread`",
             ),
             (first.has(Fact::SkipsSetUp), "no delays or faults before `explore_from_here`"),
-            (first.has(Fact::IsTooLong), "inconclusive: only the first million operations of an execution had delays"),
-            (
-                !sampler.has_tried_all(),
-                "inconclusive: the search ended before each call that races had a delay (see --budget)",
-            ),
         ];
-        lines.extend(remarks.into_iter().filter(|(applies, _)| *applies).map(|(_, remark)| remark.to_owned()));
-        lines.extend(unknown.iter().map(|why| format!("inconclusive: under some schedules {why}")));
+        let doubts = [
+            (first.has(Fact::IsTooLong), "only the first million operations of an execution had delays"),
+            (!sampler.has_tried_all(), "the search ended before each call that races had a delay (see --budget)"),
+        ];
+        let applying = |(applies, text): (bool, &str)| applies.then(|| text.to_owned());
+        let unknown = unknown.iter().map(|why| format!("under some schedules {why}"));
+        let doubts: Vec<_> = doubts.into_iter().filter_map(applying).chain(unknown).collect();
+        lines.extend(remarks.into_iter().filter_map(applying));
+        lines.extend(doubts.iter().map(|doubt| format!("inconclusive: {doubt}")));
         let statement = lines.join("\n  ");
-        if sampler.has_tried_all() && unknown.is_empty() && !first.has(Fact::IsTooLong) {
-            (Verdict::Passed, statement)
-        } else {
-            self.inconclusive(&statement)
-        }
+        if doubts.is_empty() { (Verdict::Passed, statement) } else { self.inconclusive(&statement) }
     }
 
     fn inconclusive(&self, statement: &str) -> Ended {

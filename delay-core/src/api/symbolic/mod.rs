@@ -17,30 +17,11 @@ pub use input::{Input, UpTo, input};
 pub use integer::Integer;
 pub use sym::Sym;
 
-/// What [`assume`] takes: a closure, or a `bool`.
-pub trait Condition {
-    #[doc(hidden)]
-    fn holds(&self) -> bool;
-}
-
-impl Condition for bool {
-    fn holds(&self) -> bool {
-        *self
-    }
-}
-
-impl<F: Fn() -> bool> Condition for F {
-    fn holds(&self) -> bool {
-        self()
-    }
-}
-
 /// Goes on only with the inputs for which a condition holds. If there are none, the execution ends and counts as passed.
 ///
-/// Prefer a closure, as in `assume(|| a < b)`: its comparisons cost no delays. It is called once for each way through it, so it must only
+/// The condition is a closure, as in `assume(|| a < b)`, so that its comparisons cost no delays. It is called once for each way through it, so it must only
 /// compute. Outside a test nothing happens.
 #[track_caller]
-#[expect(clippy::needless_pass_by_value, reason = "callers write the closure in place")]
-pub fn assume(condition: impl Condition) {
-    controlled::assume(&|| condition.holds(), std::panic::Location::caller());
+pub fn assume(condition: impl Fn() -> bool) {
+    controlled::assume(&condition, std::panic::Location::caller());
 }

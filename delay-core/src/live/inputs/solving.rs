@@ -79,7 +79,7 @@ fn stated(condition: Term, outcome: bool) -> Term {
 impl Context {
     pub(crate) fn declare(&mut self, name: &str, sort: Sort, labels: &'static [&'static str], site: Site) -> Term {
         self.inputs.is_used = true;
-        let mut name = name.replace(['\n', '='], "_") + &self.path_of(self.world.actor(), '@');
+        let mut name = name.replace(['\n', '='], "_") + &self.path_of(self.world.actor());
         let count = self.inputs.solving.names.entry(name.clone()).or_default();
         *count += 1;
         if *count > 1 {
@@ -95,12 +95,12 @@ impl Context {
     }
 
     /// `@2.1` for the first task of the body's second. It is the same in every schedule.
-    fn path_of(&self, process: Process, first: char) -> String {
+    fn path_of(&self, process: Process) -> String {
         if process == Process::BODY || process.is_environment() {
             return String::new();
         }
         let (parent, index) = self.world.names.of_process(process);
-        format!("{}{}{}", self.path_of(parent, first), if parent == Process::BODY { first } else { '.' }, index + 1)
+        format!("{}{}{}", self.path_of(parent), if parent == Process::BODY { '@' } else { '.' }, index + 1)
     }
 
     pub(crate) fn allows(&mut self, condition: Term) -> bool {
@@ -155,9 +155,9 @@ impl Context {
         if self.world.counts_for_nothing() {
             return Outcome::Decided(present);
         }
-        let is_open = self.is_feasible(stated(condition, !present), site);
+        let has_both_outcomes = self.is_feasible(stated(condition, !present), site);
         if let Some(Supposed { way, script, .. }) = self.inputs.solving.supposed.last_mut() {
-            if !is_open {
+            if !has_both_outcomes {
                 return Outcome::Decided(present);
             }
             script.resize(script.len().max(way.len() + 1), false);
@@ -165,7 +165,7 @@ impl Context {
             self.constrain(stated(condition, outcome));
             return Outcome::Decided(outcome);
         }
-        if is_open {
+        if has_both_outcomes {
             let may_pause = self.polling.is_poll && stack::is_running() && !thread::panicking();
             if let Some(asked) = may_pause.then(|| self.world.ask(print(condition), site)).flatten() {
                 self.inputs.asker = Some(self.world.actor());
@@ -204,7 +204,10 @@ impl Context {
         for condition in conditions {
             if !self.is_feasible(*condition, site) {
                 self.inputs.is_discarded |= self.violation.is_none();
-                self.inputs.noticed.discarded.insert(place(site));
+                // Where the solver gave up, the assumption is not to blame.
+                if !self.inputs.noticed.gaps.contains(&(Gap::Solver, place(site))) {
+                    self.inputs.noticed.discarded.insert(place(site));
+                }
                 // It ends the step, and is never reported.
                 self.violate(Violation::Refused { message: "an assumption fails".to_owned() });
                 return false;

@@ -26,6 +26,7 @@
 pub mod bugs;
 pub mod driver;
 pub mod master;
+mod neighbours;
 pub mod protocol;
 
 use super::{
@@ -86,6 +87,23 @@ pub struct Entry<Op> {
     pub view: u64,
     /// What is to be done.
     pub request: Request<Op>,
+}
+
+/// What a replica stores.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
+#[serde(bound = "Op: Data")]
+pub enum Record<Op> {
+    /// It is in this view now.
+    View(View),
+    /// After so many entries come these, and no others.
+    Entries {
+        /// After how many.
+        after: usize,
+        /// Which.
+        entries: Vec<Entry<Op>>,
+        /// How many were known to be committed.
+        committed: usize,
+    },
 }
 
 /// What is sent between replicas and their master. Those between replicas are of a view, by its number.

@@ -1,14 +1,16 @@
 //! What a replica of a chain does.
 
-use super::{Bug, Entry, Message, View};
+use super::{
+    Bug, Entry, Message, Record, View,
+    neighbours::{Owes, Successor},
+};
 use crate::services::{
     Answer, BATCH_BYTES_MAX, Message as Any, MessageOf, Request,
     agreement::Applied,
-    machine::{Data, Machine, Seen, Sessions, digest},
+    machine::{Machine, Seen, Sessions, digest},
     replica::{BATCH_OPS_MAX, Group, Id, Out, Protocol, Status, batch, has_ticket},
 };
 use delay::{announce, net::Address};
-use serde::{Deserialize, Serialize};
 
 /// Of so many entries nothing is heard from the successor before more are sent to it.
 const UNHEARD_MAX: usize = 4 * BATCH_OPS_MAX;
@@ -18,23 +20,6 @@ const UNHEARD_BYTES_MAX: usize = 4 * BATCH_BYTES_MAX;
 
 /// After so many ticks without progress it is asked how far the successor is.
 const STALLED_TICKS: u32 = 2;
-
-/// What a replica stores.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
-#[serde(bound = "Op: Data")]
-pub enum Record<Op> {
-    /// It is in this view now.
-    View(View),
-    /// After so many entries come these, and no others.
-    Entries {
-        /// After how many.
-        after: usize,
-        /// Which.
-        entries: Vec<Entry<Op>>,
-        /// How many were known to be committed.
-        committed: usize,
-    },
-}
 
 /// One replica.
 #[derive(PartialEq, Eq, Hash, Debug)]
@@ -62,32 +47,6 @@ pub struct Replica<M: Machine> {
     is_full: bool,
     successor: Successor,
     owes: Owes,
-}
-
-/// What is to be said once all is stored.
-#[derive(PartialEq, Eq, Hash, Debug, Default)]
-struct Owes {
-    /// To the predecessor: how far this one is.
-    has: bool,
-    /// To the predecessor: that this one is here.
-    hello: bool,
-    /// To the master: which view this one is in.
-    pong: bool,
-}
-
-/// What is known of the successor in this view.
-#[derive(PartialEq, Eq, Hash, Debug, Default)]
-struct Successor {
-    /// So many entries were sent to it, or it has them.
-    sent: usize,
-    /// So many it has said it has.
-    has: usize,
-    /// For how many ticks nothing has come of what was sent.
-    stalled: u32,
-    /// It is to be asked how far it is.
-    probe: bool,
-    /// It has said something.
-    is_heard: bool,
 }
 
 type OutOf<M> = Out<M, Record<<M as Machine>::Op>>;
