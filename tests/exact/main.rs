@@ -8,6 +8,7 @@ mod program;
 mod random;
 mod real_time;
 mod reference;
+mod replays;
 mod run;
 mod std_cases;
 mod std_ends;

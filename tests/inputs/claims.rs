@@ -15,7 +15,10 @@ fn assert_open(report: &Report, why: &str) {
 fn a_plain_integer_of_many_values_loses_completeness() {
     for (_, checker) in EXHAUSTIVE {
         let report = checker.check(|| async { assert_ne!(input::<u64>("x"), 1_000) });
-        assert_open(&report, &format!("`assume` a small range): tests/inputs/claims.rs:{}", line!() - 1));
+        assert_open(
+            &report,
+            &format!("`assume` a small range of the `Sym` first): tests/inputs/claims.rs:{}", line!() - 3),
+        );
     }
     assert_eq!(inputs(&SES.check(|| async { assert_ne!(input::<u64>("x"), u64::MAX) })), format!("x = {}", u64::MAX));
 }
@@ -113,4 +116,30 @@ async fn the_attribute_takes_the_mode() {
 async fn the_attribute_takes_free_inputs() {
     let x: Sym<u8> = input("x");
     assert!(x < 10 || x / 2 > 0);
+}
+
+#[test]
+fn a_comparison_may_follow_a_spawn_at_once() {
+    assert_proven(|| async {
+        let (x, task) = (input::<Sym<u32>>("x"), task::spawn(async {}));
+        assert!(x < 5 || x > 3);
+        task.await.expect("it does not panic");
+    });
+    crate::assert_fails("vote = true, vote#2 = false", "the second is first", || async {
+        let (sender, mut votes) = delay::sync::mpsc::unbounded_channel();
+        for voter in 0..2 {
+            let (vote, sender) = (input::<bool>("vote"), sender.clone());
+            task::spawn(async move { sender.send((voter, vote)) });
+        }
+        assert!([votes.recv().await, votes.recv().await] != [Some((1, false)), Some((0, true))], "the second is first");
+    });
+}
+
+#[test]
+fn an_assumption_about_a_plain_integer_is_not_blamed_alone() {
+    let report = SES.check(|| async {
+        let n: u32 = input("n");
+        assume(|| n > 100 && n < 104);
+    });
+    assert!(said(&report).contains("`assume` only narrows a `Sym`"), "{}", said(&report));
 }

@@ -7,3 +7,4 @@ mod bounds;
 mod model;
 mod programs;
 mod refusals;
+mod rooms;

@@ -22,7 +22,11 @@ pub(crate) fn list(arguments: &ListArgs, output: &OutputArgs) -> Result<Code, Er
     let ListArgs { filter, message_format, cargo } = arguments;
     let filter = Filter::new(filter)?;
     let workspace = Workspace::load(cargo)?;
-    let (tests, _skipped) = filter.select(find_tests(&workspace, cargo, output)?);
+    let (tests, skipped) = filter.select(find_tests(&workspace, cargo, output)?);
+    if tests.is_empty() && skipped == 0 && !cargo.tokio {
+        writeln!(anstream::stderr(), "there are no delay tests (--tokio lists ordinary tokio tests)")
+            .map_err(Error::Output)?;
+    }
     let text = match message_format {
         MessageFormat::Human => human(&tests),
         MessageFormat::Json => format!("{}\n", json(&tests)),

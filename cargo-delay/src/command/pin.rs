@@ -56,7 +56,14 @@ pub(crate) fn pin(arguments: &PinArgs, output: &OutputArgs) -> Result<Code, Erro
             interrupt: Interrupt::listen()?,
         })
     };
-    let Some(trace) = &arguments.trace else { return build(&arguments.cargo)?.review_all() };
+    let Some(trace) = &arguments.trace else {
+        let is_tokio = |path: &PathBuf| {
+            path.extension() == Some("snap".as_ref()) && TraceHeader::load(path).is_ok_and(|header| header.is_tokio)
+        };
+        let mut cargo = arguments.cargo.clone();
+        cargo.tokio |= workspace.pinned_traces().iter().any(is_tokio);
+        return build(&cargo)?.review_all();
+    };
     let trace = found(trace, workspace);
     let header = TraceHeader::load_in(workspace, &trace)?;
     if !workspace.has_package(&header.package) {

@@ -126,6 +126,7 @@ fn a_package_without_delay_keeps_its_files_and_can_pin() {
     assert!(project.delay_alone(&["show", trace, "--format", "mermaid"]).stdout.contains("fetch_add"));
     project.delay(&["pin", trace]).ends_with(0).says(&["it still fails"]).does_not_say("Compiling");
     project.delay(&test).ends_with(100).says(&["found by a pin"]);
+    project.delay(&["pin", "--check"]).ends_with(0).says(&["1 pin checked"]);
     project.write("src/bugs.rs", &project.read("src/bugs.rs").replace("SEATS.fetch_add", "SEATS.store"));
     project.delay(&["replay", trace]).ends_with(100).says(&["seen now: it passes"]);
 }

@@ -18,7 +18,10 @@ impl Coverage {
     /// The assumptions that ended executions, if none came to its own end.
     pub fn vain_assumptions(&self) -> Option<String> {
         let inputs = self.totals.inputs.as_ref().filter(|inputs| !inputs.has_kept && self.truncated == 0)?;
-        places(inputs.discarded.iter())
+        let is_plain = inputs.gaps.iter().any(|(gap, _)| *gap == Gap::Plain);
+        let hint =
+            if is_plain { "\n  hint: a plain integer takes a few values; `assume` only narrows a `Sym`" } else { "" };
+        places(inputs.discarded.iter()).map(|places| places + hint)
     }
 
     pub(super) fn depth_first(&self, stop: &Stop) -> String {
@@ -54,10 +57,12 @@ impl Coverage {
                 continue;
             };
             let why = match gap {
-                Gap::Plain => "a plain integer was made of an input (keep it a `Sym`, or `assume` a small range)",
+                Gap::Plain => {
+                    "a plain integer was made of an input (keep it a `Sym`, or `assume` a small range of the `Sym` first)"
+                }
                 Gap::Solver => "the solver gave up",
                 Gap::Uninterruptible => {
-                    "a comparison could not be a choice (in a destructor, or beside a contended std lock)"
+                    "a comparison could not be a choice (in a destructor, or beside a pending `choose` or a contended std lock)"
                 }
                 Gap::Ways => "an assumption or an invariant has too many branches",
             };

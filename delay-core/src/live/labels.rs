@@ -150,8 +150,11 @@ impl Labels {
     /// Name and place of a process: where it was spawned, if it was.
     pub(crate) fn process_at(&self, world: &World, process: Process) -> String {
         let name = self.process(world, process);
-        let site = self.processes.get(process.index()).and_then(|(_, site)| *site);
-        site.map_or(name.clone(), |site| format!("{name} (spawned at {})", place(site)))
+        self.site_of(process).map_or(name.clone(), |site| format!("{name} (spawned at {})", place(site)))
+    }
+
+    pub(crate) fn site_of(&self, process: Process) -> Option<Site> {
+        self.processes.get(process.index()).and_then(|(_, site)| *site)
     }
 
     /// What people call an object.

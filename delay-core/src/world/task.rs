@@ -42,14 +42,19 @@ impl World {
         let state = &mut self.processes[child.index()];
         (state.node, state.origin) = (node, Origin::of(site));
         self.commit();
-        if self.splits(Class::Start.at(self.origin()))
-            || self.splits(Class::Begin.at(Origin::of(site)))
-            || self.names.is_apart(Point::Start(local))
-        {
-            self.processes[child.index()].insert(Op::Start, site);
-            self.refresh(child);
+        if self.splits(Class::Start.at(self.origin())) || self.splits(Class::Begin.at(Origin::of(site))) {
+            self.start_apart(child, site);
+        } else if self.names.is_apart(Point::Start(local)) {
+            self.record_start();
+            self.start_apart(child, site);
         }
         child
+    }
+
+    /// Makes the start of a process that was spawned in this step a step of its own.
+    pub(crate) fn start_apart(&mut self, child: Process, site: Site) {
+        self.processes[child.index()].insert(Op::Start, site);
+        self.refresh(child);
     }
 
     /// A freshly spawned process is about to be polled within its spawner's step.

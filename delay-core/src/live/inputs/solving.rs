@@ -165,6 +165,7 @@ impl Context {
             self.constrain(stated(condition, outcome));
             return Outcome::Decided(outcome);
         }
+        self.start_spawned_apart(site);
         if has_both_outcomes {
             let may_pause = self.polling.is_poll && stack::is_running() && !thread::panicking();
             if let Some(asked) = may_pause.then(|| self.world.ask(print(condition), site)).flatten() {
@@ -175,6 +176,16 @@ impl Context {
         }
         self.world.decided(print(stated(condition, present)));
         Outcome::Decided(present)
+    }
+
+    /// A comparison may end the step in the middle of the poll, where what was spawned cannot have its first poll yet.
+    fn start_spawned_apart(&mut self, site: Site) {
+        for (child, _) in &self.spawned {
+            let state = self.world.process(*child);
+            if state.is_live() && state.waiting().next().is_none() {
+                self.world.start_apart(*child, self.labels.site_of(*child).unwrap_or(site));
+            }
+        }
     }
 
     /// The poll goes on.

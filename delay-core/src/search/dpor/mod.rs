@@ -275,8 +275,14 @@ impl<'s, 'b, E: Explorer> Dpor<'s, 'b, E> {
             }
             if !cursor.delay(self.live.world()).map_err(|unsound| self.unsound(unsound))? {
                 // All that can happen is visited elsewhere.
-                self.coverage.asleep += u64::from(!state.is_fruitful());
-                return Ok(self.give_up(top, NEVER, cursor));
+                let is_asleep = !state.is_fruitful();
+                self.give_up(top, NEVER, cursor);
+                if is_asleep {
+                    self.coverage.asleep += 1;
+                    // There a send that waits here may come too late to wait, and so be in no race for the room.
+                    self.let_in();
+                }
+                return Ok(None);
             }
         }
     }
@@ -422,15 +428,15 @@ impl<'s, 'b, E: Explorer> Dpor<'s, 'b, E> {
             self.coverage.executions += 1;
         }
         self.coverage.longest = self.coverage.longest.max(self.live.world().steps());
+        if self.live.world().crowded_out().next().is_some() {
+            self.doubtful.get_or_insert(CROWDS);
+        }
         self.let_in();
     }
 
-    /// What waits in vain for room might have come first.
+    /// What waits for room might have come first.
     fn let_in(&mut self) {
         let crowded_out: Vec<(Process, Access)> = self.live.world().crowded_out().collect();
-        if !crowded_out.is_empty() {
-            self.doubtful.get_or_insert(CROWDS);
-        }
         let step = self.path.len() as u32;
         for (process, access) in crowded_out {
             self.races.clear();

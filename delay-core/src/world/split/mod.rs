@@ -53,10 +53,23 @@ pub(super) struct Splitting {
 struct Record {
     occasions: [u32; Class::ALL.len()],
     applied: Applied,
+    /// Some of `applied` are more than [`World::record_start`] has put there.
+    has_splits: bool,
     /// Without these, the execution may be one that tokio cannot show.
     doubts: Splits,
     /// Timers that were polled after other timers of their process.
     polled_later: Vec<(Process, Slot)>,
+}
+
+impl Record {
+    /// A split of this class applies at its latest occasion.
+    fn apply(&mut self, class: Class) {
+        let now = self.occasions[class as usize];
+        match self.applied.iter_mut().rfind(|(other, _)| *other == class) {
+            Some((_, range)) if *range.end() + 1 == now => *range = *range.start()..=now,
+            _ => self.applied.push((class, now..=now)),
+        }
+    }
 }
 
 impl World {
@@ -101,7 +114,8 @@ impl World {
 
     /// The splits of this recorded execution.
     pub fn applied_splits(&self) -> Applied {
-        let mut applied = self.splitting.record.as_ref().map(|record| record.applied.clone()).unwrap_or_default();
+        let record = self.splitting.record.as_ref().filter(|record| record.has_splits);
+        let mut applied = record.map(|record| record.applied.clone()).unwrap_or_default();
         applied.sort_by_key(|(class, _)| *class);
         applied
     }
@@ -129,20 +143,26 @@ impl World {
         let Splitting { has, followed, record, .. } = &mut self.splitting;
         let class = key.class();
         let applies = has.contains(key) && !has.rules_out(key);
-        let Some(Record { occasions, applied, .. }) = record else { return applies };
-        occasions[class as usize] += 1;
-        let now = occasions[class as usize];
+        let Some(record) = record else { return applies };
+        record.occasions[class as usize] += 1;
+        let now = record.occasions[class as usize];
         let applies = followed.as_ref().map_or(applies, |followed| {
             let at = followed.partition_point(|(other, range)| (*other, *range.end()) < (class, now));
             followed.get(at).is_some_and(|(other, range)| *other == class && range.contains(&now))
         });
         if applies {
-            match applied.iter_mut().rfind(|(other, _)| *other == class) {
-                Some((_, range)) if *range.end() + 1 == now => *range = *range.start()..=now,
-                _ => applied.push((class, now..=now)),
-            }
+            record.has_splits = true;
+            record.apply(class);
         }
         applies
+    }
+
+    /// The start of the task just spawned is a step although it is not split. A replay could not find that out again: a first poll that
+    /// comes too early takes the occasions of other tasks.
+    pub(super) fn record_start(&mut self) {
+        if let Some(record) = self.splitting.record.as_mut().filter(|_| self.splitting.is_any) {
+            record.apply(Class::Begin);
+        }
     }
 
     /// Executions may be missed without this split.

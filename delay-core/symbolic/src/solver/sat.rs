@@ -1,7 +1,7 @@
 //! The built-in solver: each term becomes a circuit, and a SAT solver looks for its inputs.
 
 use super::{Answer, Solver, circuit::Circuit};
-use crate::{Term, term::Kind};
+use crate::{Op, Sort, Term, term::Kind};
 use batsat::Lit;
 use fxhash::FxHashMap;
 
@@ -13,12 +13,40 @@ pub(crate) struct Sat {
     circuit: Circuit,
     /// The wires of each term, lowest bit first.
     wires: FxHashMap<Term, Vec<Lit>>,
+    sums: Sums,
+}
+
+/// Sums of the same terms in another order share their wires. Schedules add in every order, and that two chains of adders agree is very
+/// hard for a SAT solver.
+#[derive(Default)]
+struct Sums {
+    /// The same sum of its terms' prints.
+    prints: FxHashMap<Term, u128>,
+    first: FxHashMap<(u128, Sort), Term>,
+}
+
+impl Sums {
+    /// An earlier sum that is equal to this term. Its operands were asked before.
+    fn earlier(&mut self, term: Term) -> Option<Term> {
+        // Doubling loses a bit of the print each time, so wider numbers could collide.
+        let Kind::Binary(op @ (Op::Add | Op::Sub), a, b) = *Some(term).filter(|term| term.sort().bits <= 64)?.kind()
+        else {
+            return None;
+        };
+        let [a, b] = [a, b].map(|operand| self.prints.get(&operand).copied().unwrap_or(operand.print()));
+        let print = if op == Op::Add { a.wrapping_add(b) } else { a.wrapping_sub(b) };
+        self.prints.insert(term, print);
+        Some(*self.first.entry((print, term.sort())).or_insert(term)).filter(|first| *first != term)
+    }
 }
 
 impl Sat {
     fn wires(&mut self, term: Term) -> &[Lit] {
-        let circuit = &mut self.circuit;
-        term.fold(&mut self.wires, |term, wires| {
+        let Self { circuit, wires, sums } = self;
+        term.fold(wires, |term, wires| {
+            if let Some(earlier) = sums.earlier(term) {
+                return wires[&earlier].clone();
+            }
             let bits = term.sort().bits as usize;
             match *term.kind() {
                 Kind::Constant(value) => (0..bits).map(|bit| circuit.constant(value >> bit & 1 == 1)).collect(),
