@@ -68,6 +68,8 @@ struct State {
     number: usize,
     /// Who has to choose, in the order in which they came to it.
     choosing: Vec<usize>,
+    /// The send that each has chosen to make. Others can come before it.
+    chosen: Vec<Option<Op>>,
 }
 
 /// A step: whose, and which of the ways it can go.
@@ -84,6 +86,7 @@ impl Program {
             boxes: vec![VecDeque::new(); n],
             number: 0,
             choosing: Vec::new(),
+            chosen: vec![None; n],
         };
         for process in 0..n {
             self.reach(&mut state, process);
@@ -91,8 +94,8 @@ impl Program {
         state
     }
 
-    fn op(&self, state: &State, process: usize) -> Option<&Op> {
-        state.at[process].and_then(|at| self.processes[process].get(at))
+    fn op<'a>(&'a self, state: &'a State, process: usize) -> Option<&'a Op> {
+        state.chosen[process].as_ref().or_else(|| self.processes[process].get(state.at[process]?))
     }
 
     /// A choice is made before anything else happens.
@@ -144,8 +147,12 @@ impl Program {
         let (mut next, process) = (state.clone(), *process);
         let op = self.op(state, process).cloned();
         let (mut length, mut child) = (1, None);
+        next.chosen[process] = None;
         match (op, seen) {
-            (Some(Op::Send(to)), _) | (Some(Op::ChooseSend(to)), Some(Seen::Chose(1))) => {
+            (Some(Op::ChooseSend(to)), Some(Seen::Chose(1))) => {
+                (next.chosen[process], length) = (Some(Op::Send(to)), 0)
+            }
+            (Some(Op::Send(to)), _) => {
                 next.inboxes[to].push_back((process, next.sent[process]));
                 next.sent[process] += 1;
             }

@@ -31,13 +31,18 @@ struct Shared {
 
 /// What an execution has come to so far, and all that the others came to.
 #[derive(Clone, Default)]
-struct Log(Arc<Mutex<(Outcome, BTreeSet<Outcome>)>>);
+struct Log(Arc<Mutex<(Outcome, BTreeSet<Outcome>)>>, Arc<Mutex<Vec<Box<dyn Send>>>>);
 
 impl Log {
     fn begin(&self, count: usize) {
         let mut log = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let outcome = std::mem::replace(&mut log.0, vec![(0, Vec::new()); count]);
         log.1.insert(outcome);
+    }
+
+    /// Keeps handles until the search is over, so that nothing closes.
+    fn keep(self, handles: impl Send + 'static) {
+        self.1.lock().unwrap_or_else(PoisonError::into_inner).push(Box::new(handles));
     }
 
     fn note(&self, process: usize, at: usize, seen: Option<Seen>) {
@@ -123,7 +128,7 @@ async fn run(program: Arc<Program>, me: usize, world: Shared, mut ends: Ends) {
         at = (at + length).min(ops.len());
         world.log.note(me, at, seen);
     }
-    std::mem::forget((world, ends));
+    world.log.clone().keep((world, ends));
 }
 
 impl Ends {
@@ -179,7 +184,7 @@ fn body(program: &Arc<Program>, log: Log) {
     for (process, ends) in ends {
         task::spawn(run(Arc::clone(program), process, world.clone(), ends));
     }
-    std::mem::forget(world);
+    world.log.clone().keep(world);
 }
 
 pub(crate) fn check(checker: Checker, program: &Program) -> (Report, BTreeSet<Outcome>) {
@@ -187,6 +192,7 @@ pub(crate) fn check(checker: Checker, program: &Program) -> (Report, BTreeSet<Ou
     let program = Arc::new(program.clone());
     let report = checker.check(|| async { body(&program, log.clone()) });
     log.begin(0);
+    log.1.lock().unwrap_or_else(PoisonError::into_inner).clear();
     let outcomes = std::mem::take(&mut log.0.lock().unwrap_or_else(PoisonError::into_inner).1);
     (report, outcomes)
 }

@@ -59,8 +59,9 @@ fn compare(tasks: &[Vec<Op>]) -> bool {
 }
 
 #[test]
-fn a_send_that_only_waits_in_executions_that_are_given_up_may_come_first() {
+fn a_send_that_waits_and_then_fails_may_come_first() {
     compare(&[vec![Op::Yield, Op::Send], vec![Op::Send]]);
+    compare(&[vec![Op::Yield, Op::Send], vec![Op::Yield, Op::Send], vec![Op::Yield]]);
 }
 
 fn compare_random(count: usize) {

@@ -9,13 +9,13 @@ use crate::{
 };
 use delay::{Algorithm, Checker, Granularity, Mode, Reduction, Waiting, net::Delivery};
 use delay_examples::symbolic::{commit, election, shortest_paths, sorting};
-use std::error::Error;
+use std::{error::Error, thread};
 
 /// A run gets so many times the budget of a search for a bug.
 const BUDGETS: u32 = 3;
 
-/// The paper's steps and deadlocks, on one thread.
-const PAPER: Checker = Checker::new().granularity(Granularity::Macro).waiting(Waiting::Deny).jobs(1);
+/// The paper's steps and deadlocks, on one thread and without random executions beside the search.
+const PAPER: Checker = Checker::new().granularity(Granularity::Macro).waiting(Waiting::Deny).jobs(1).probes(false);
 const CONCOLIC: Checker = PAPER.algorithm(Algorithm::Concolic);
 const SEARCHES: [(&str, Checker); 4] = [
     ("simple", CONCOLIC.reduction(Reduction::None)),
@@ -54,7 +54,9 @@ pub(crate) fn measure(journal: &mut Journal, options: &Options) -> Result<(), Bo
             let key = key(name, size, search);
             if journal.get(&key).is_none() {
                 eprintln!("exhausting {name}: {}", key.search);
-                let measured = checker.budget(BUDGETS * options.budget).measure(|| body(size));
+                // The solver's answers are kept by thread, and no run may have those of another.
+                let run = || checker.budget(BUDGETS * options.budget).measure(|| body(size));
+                let measured = thread::scope(|scope| scope.spawn(run).join()).expect("a search does not panic");
                 let coverage = &measured.report.coverage;
                 let branches = coverage.totals.inputs.as_ref().map_or((0, 0), |inputs| inputs.taken());
                 journal.add(key, Run { schedules: coverage.executions, branches, ..Run::of(&measured)? })?;

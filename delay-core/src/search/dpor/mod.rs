@@ -86,6 +86,8 @@ struct Dpor<'s, 'b, E> {
     coverage: Coverage,
     /// Something was met for which it may leave classes out.
     doubtful: Option<&'static str>,
+    /// A bounded channel was used.
+    has_rooms: bool,
     /// An explorer of no meaning, to be used again.
     spare: Option<E>,
     /// Another, to find out with what a step costs.
@@ -109,6 +111,7 @@ impl<'s, 'b, E: Explorer> Dpor<'s, 'b, E> {
             bound: 0,
             coverage: Coverage::new(settings),
             doubtful: None,
+            has_rooms: false,
             spare: Some(explorer.clone()),
             scout: explorer.clone(),
             races: Vec::new(),
@@ -246,6 +249,10 @@ impl<'s, 'b, E: Explorer> Dpor<'s, 'b, E> {
             }
             self.note_state(below);
             self.stack.push(below);
+            // A send that waits now may fail later, and is then in no race for the room.
+            if self.has_rooms && !opens {
+                self.let_in();
+            }
         } else {
             self.tree.close(top, unit, self.live.world().accesses());
             self.end(status);
@@ -275,14 +282,8 @@ impl<'s, 'b, E: Explorer> Dpor<'s, 'b, E> {
             }
             if !cursor.delay(self.live.world()).map_err(|unsound| self.unsound(unsound))? {
                 // All that can happen is visited elsewhere.
-                let is_asleep = !state.is_fruitful();
-                self.give_up(top, NEVER, cursor);
-                if is_asleep {
-                    self.coverage.asleep += 1;
-                    // There a send that waits here may come too late to wait, and so be in no race for the room.
-                    self.let_in();
-                }
-                return Ok(None);
+                self.coverage.asleep += u64::from(!state.is_fruitful());
+                return Ok(self.give_up(top, NEVER, cursor));
             }
         }
     }
@@ -332,6 +333,7 @@ impl<'s, 'b, E: Explorer> Dpor<'s, 'b, E> {
         self.check_reducible()?;
         self.races.clear();
         let (races, touched) = (is_new.then_some(&mut self.races), self.live.world().accesses());
+        self.has_rooms |= touched.iter().any(|access| access.capacity > 0);
         self.trace.push((choice.process, key), Some(self.path.len() as u32), stands, touched, races);
         self.path.push(choice);
         self.spent.push(spent);
