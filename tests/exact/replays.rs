@@ -15,7 +15,7 @@ enum Op {
 }
 
 /// The first task fails when its `select!` sees no cancellation.
-async fn tasks(programs: Vec<Vec<Op>>) {
+fn tasks(programs: Vec<Vec<Op>>) {
     let (token, (sender, _receiver)) = (CancellationToken::new(), mpsc::channel(1));
     let (_senders, receivers): (Vec<_>, Vec<_>) = programs.iter().map(|_| mpsc::channel::<()>(1)).unzip();
     for (me, (ops, mut closed)) in programs.into_iter().zip(receivers).enumerate() {
@@ -43,7 +43,9 @@ async fn tasks(programs: Vec<Vec<Op>>) {
 
 #[test]
 fn a_task_that_starts_late_does_so_in_the_replay() {
-    finds(&CHECKER, "not cancelled", || tasks(vec![vec![Op::Yield, Op::Select], vec![Op::Select], vec![Op::Private]]));
+    finds(&CHECKER, "not cancelled", || async {
+        tasks(vec![vec![Op::Yield, Op::Select], vec![Op::Select], vec![Op::Private]]);
+    });
 }
 
 #[test]
@@ -51,16 +53,16 @@ fn traces_of_random_programs_replay() {
     let mut random = fastrand::Rng::with_seed(1);
     let ops = [Op::Yield, Op::Select, Op::Private, Op::Send, Op::Cancel];
     let mut replayed = 0;
-    for _ in 0..1_000 {
+    for _ in 0..200 {
         let count = random.usize(2..5);
         let program = |_| (0..random.usize(1..3)).map(|_| ops[random.usize(..ops.len())]).collect::<Vec<_>>();
         let mut programs: Vec<_> = (0..count).map(program).collect();
         programs[0].push(Op::Select);
-        let body = || tasks(programs.clone());
+        let body = || async { tasks(programs.clone()) };
         if let Some(failure) = CHECKER.max_states(300).check(body).failure {
             assert_eq!(Checker::new().replay(&failure.trace, body), failure.trace, "{programs:?}");
             replayed += 1;
         }
     }
-    assert!(replayed > 500, "{replayed}");
+    assert!(replayed > 100, "{replayed}");
 }

@@ -150,7 +150,7 @@ impl Program {
         next.chosen[process] = None;
         match (op, seen) {
             (Some(Op::ChooseSend(to)), Some(Seen::Chose(1))) => {
-                (next.chosen[process], length) = (Some(Op::Send(to)), 0)
+                (next.chosen[process], length) = (Some(Op::Send(to)), 0);
             }
             (Some(Op::Send(to)), _) => {
                 next.inboxes[to].push_back((process, next.sent[process]));

@@ -36,12 +36,12 @@ fn search(checker: Checker, tasks: &[Vec<Op>]) -> (Report, Seen) {
                         (Op::Close, Some(receiver)) => receiver.close(),
                         _ => task::yield_now().await,
                     }
-                    all.lock().unwrap().insert((me, seen.clone()));
+                    all.lock().expect("nobody panics").insert((me, seen.clone()));
                 }
             });
         }
     });
-    let seen = all.lock().unwrap().clone();
+    let seen = all.lock().expect("nobody panics").clone();
     (report, seen)
 }
 

@@ -143,7 +143,7 @@ impl Resolved {
     /// A variable or flag with a value that cannot be, with what is allowed.
     pub(super) fn new(config: Config, overrides: &Overrides) -> Result<Self, ConfigError> {
         let mut resolved = Self { explorer: config.explorer.to_owned(), config, place: None };
-        let variables = variables()?;
+        let variables = from_env()?;
         resolved.apply(&variables)?;
         resolved.apply(overrides)?;
         let level = overrides.inconclusive.as_deref().or(variables.inconclusive.as_deref());
@@ -327,8 +327,7 @@ pub(super) fn variable(name: &str) -> Option<String> {
     env::var(name).ok().filter(|value| !value.is_empty())
 }
 
-/// What the `DELAY_*` variables say.
-pub fn variables() -> Result<Overrides, ConfigError> {
+fn from_env() -> Result<Overrides, ConfigError> {
     let time = |name: &str| {
         let milliseconds = |time: Duration| u64::try_from(time.as_millis()).unwrap_or(u64::MAX);
         let read = |text: String| {

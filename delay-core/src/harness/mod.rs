@@ -51,7 +51,7 @@ use crate::{
 pub use checker::Checker;
 use checkpoint::Checkpoint;
 use config::Resolved;
-pub use config::{ConfigError, Expect, Flavor, parse_duration, variables};
+pub use config::{ConfigError, Expect, Flavor, parse_duration};
 pub use inconclusive::Inconclusive;
 pub use measure::Measured;
 pub use observe::observe;

@@ -1,8 +1,9 @@
 //! How long and how deep a tokio test is searched: by flag, then `DELAY_*` variable, then default.
 
-use delay_core::{harness, protocol::Overrides};
+use crate::cli::parse_budget;
+use delay_core::protocol::{INCONCLUSIVE, Overrides};
 use delay_sim::wire::{Explorer, Limits};
-use std::{io, time::Duration};
+use std::{env, fmt::Display, io, num::NonZeroU64, time::Duration};
 
 const TIME: Duration = Duration::from_secs(10);
 const DELAYS: u32 = 3;
@@ -21,19 +22,32 @@ pub(super) struct Budget {
     pub(super) denies_inconclusive: bool,
 }
 
+fn setting<T, E: Display>(flag: Option<T>, name: &str, parse: fn(&str) -> Result<T, E>) -> io::Result<Option<T>> {
+    let Some(text) = env::var(name).ok().filter(|text| flag.is_none() && !text.is_empty()) else { return Ok(flag) };
+    parse(&text).map(Some).map_err(|error| io::Error::other(format!("the variable {name}: {error}")))
+}
+
+fn parse_inconclusive(text: &str) -> Result<String, String> {
+    let known = INCONCLUSIVE.contains(&text).then(|| text.to_owned());
+    known.ok_or_else(|| format!("`{text}` is none of {}", INCONCLUSIVE.join(", ")))
+}
+
 impl Budget {
     pub(super) fn new(flags: &Overrides) -> io::Result<Self> {
-        let variables = harness::variables().map_err(io::Error::other)?;
-        let explorer = variables.explorer.filter(|_| flags.explorer.is_none()).map(|name| name.parse()).transpose();
-        let explorer = explorer.map_err(|error| io::Error::other(format!("the variable DELAY_EXPLORER: {error}")))?;
+        let max_steps = setting(flags.max_steps, "DELAY_MAX_STEPS", str::parse)?.unwrap_or(STEPS);
         Ok(Self {
-            time: flags.budget_ms.or(variables.budget_ms).map(Duration::from_millis),
-            samples: flags.samples.or(variables.samples),
-            max_delays: flags.max_delays.or(variables.max_delays).unwrap_or(DELAYS),
-            max_steps: flags.max_steps.or(variables.max_steps).unwrap_or(STEPS).min(1 << 31) as u32,
-            seed: flags.seed.or(variables.seed).unwrap_or(0),
-            explorer: flags.explorer.as_ref().and_then(|name| name.parse().ok()).or(explorer),
-            denies_inconclusive: flags.inconclusive.clone().or(variables.inconclusive).is_some_and(|it| it == "deny"),
+            time: setting(flags.budget_ms, "DELAY_BUDGET", parse_budget)?.map(Duration::from_millis),
+            samples: setting(flags.samples, "DELAY_SAMPLES", |text| text.parse().map(NonZeroU64::get))?,
+            max_delays: setting(flags.max_delays, "DELAY_MAX_DELAYS", str::parse)?.unwrap_or(DELAYS),
+            max_steps: max_steps.min(1 << 31) as u32,
+            seed: setting(flags.seed, "DELAY_SEED", str::parse)?.unwrap_or(0),
+            explorer: setting(
+                flags.explorer.as_ref().and_then(|name| name.parse().ok()),
+                "DELAY_EXPLORER",
+                str::parse,
+            )?,
+            denies_inconclusive: setting(flags.inconclusive.clone(), "DELAY_INCONCLUSIVE", parse_inconclusive)?
+                .is_some_and(|it| it == "deny"),
         })
     }
 

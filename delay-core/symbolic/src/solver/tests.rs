@@ -83,10 +83,10 @@ fn z3_computes_alike() {
 #[test]
 fn sums_are_equal_in_any_order_and_only_then() {
     let sort = Sort { bits: 64, is_signed: false };
-    let inputs = ["a", "b", "c", "d", "e"].map(|name| Term::input(name.to_owned(), sort, &[]));
-    let [a, b, c, d, e] = inputs;
-    let sum = a.binary(Add, b).binary(Sub, c).binary(Add, d).binary(Add, e);
-    let differs = |other| Sat::default().solve(&[!sum.binary(Op::Eq, other), a.binary(Lt, b)], &inputs);
-    assert_eq!(differs(e.binary(Sub, c.binary(Sub, a)).binary(Add, d.binary(Add, b))), Answer::Never);
-    assert!(matches!(differs(e.binary(Sub, a.binary(Sub, c)).binary(Add, d.binary(Add, b))), Answer::Values(_)));
+    let inputs = ["a", "b", "c", "d"].map(|name| Term::input(name.to_owned(), sort, &[]));
+    let [a, b, c, d] = inputs;
+    let sum = a.binary(Add, b).binary(Sub, c).binary(Add, d).binary(Add, a);
+    let differs = |other| Sat::default().solve(&[!sum.binary(Eq, other), a.binary(Lt, b)], &inputs);
+    assert_eq!(differs(a.binary(Sub, c.binary(Sub, a)).binary(Add, d.binary(Add, b))), Answer::Never);
+    assert!(matches!(differs(a.binary(Sub, a.binary(Sub, c)).binary(Add, d.binary(Add, b))), Answer::Values(_)));
 }
