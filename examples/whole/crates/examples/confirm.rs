@@ -1,4 +1,4 @@
-//! Shows the findings on plain tokio, without delay: `cargo run --example confirm`. The races need two free cores.
+//! Tries to show the findings on plain tokio, without delay: `cargo run --example confirm`. The races need two free cores.
 use deadpool::{managed, unmanaged};
 use futures_util::FutureExt;
 use ractor::{Actor, ActorProcessingErr, ActorRef, ActorRuntime, RpcReplyPort};
