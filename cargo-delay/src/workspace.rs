@@ -133,6 +133,11 @@ impl Workspace {
         files(self.metadata.packages.iter().map(pin_directory), &[".snap", ".snap.new"])
     }
 
+    /// Those that are accepted.
+    pub(crate) fn accepted_pins(&self) -> Vec<PathBuf> {
+        files(self.metadata.packages.iter().map(pin_directory), &[".snap"])
+    }
+
     /// The last failure of each test, newest first.
     pub(crate) fn fresh_traces(&self) -> Vec<PathBuf> {
         let directories = self.metadata.packages.iter().map(|package| self.trace_directory(&package.name));

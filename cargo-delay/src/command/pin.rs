@@ -57,11 +57,9 @@ pub(crate) fn pin(arguments: &PinArgs, output: &OutputArgs) -> Result<Code, Erro
         })
     };
     let Some(trace) = &arguments.trace else {
-        let is_tokio = |path: &PathBuf| {
-            path.extension() == Some("snap".as_ref()) && TraceHeader::load(path).is_ok_and(|header| header.is_tokio)
-        };
+        let is_tokio = |path: &PathBuf| TraceHeader::load(path).is_ok_and(|header| header.is_tokio);
         let mut cargo = arguments.cargo.clone();
-        cargo.tokio |= workspace.pinned_traces().iter().any(is_tokio);
+        cargo.tokio |= workspace.accepted_pins().iter().any(is_tokio);
         return build(&cargo)?.review_all();
     };
     let trace = found(trace, workspace);
@@ -122,7 +120,7 @@ impl Pinner<'_> {
 
     fn review_all(&self) -> Result<Code, Error> {
         let (mut current, mut others, mut code) = (0, 0, Code::Ok);
-        for path in self.workspace.pinned_traces().iter().filter(|path| path.extension() == Some("snap".as_ref())) {
+        for path in &self.workspace.accepted_pins() {
             match self.review(path) {
                 Ok(Some(true)) => current += 1,
                 Ok(Some(false)) => others += 1,

@@ -9,8 +9,7 @@ use std::{fs, path::Path};
 
 /// A sentence for each unused pin. `tests` are all that were built.
 pub(super) fn all(workspace: &Workspace, cargo: &CargoArgs, tests: &[Test]) -> Vec<String> {
-    let pins = workspace.pinned_traces().into_iter().filter(|path| path.extension() == Some("snap".as_ref()));
-    pins.filter_map(|path| advice(workspace, cargo, tests, &path)).collect()
+    workspace.accepted_pins().iter().filter_map(|path| advice(workspace, cargo, tests, path)).collect()
 }
 
 /// What to do about the pin in `path`, if it is unused.

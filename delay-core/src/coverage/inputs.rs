@@ -1,6 +1,6 @@
 //! What a statement says about symbolic inputs, and about the depth-first search.
 
-use super::{Coverage, count};
+use super::Coverage;
 use crate::{
     live::{Gap, InputTotals},
     search::Stop,
@@ -12,20 +12,20 @@ const PLACES_MAX: usize = 12;
 impl Coverage {
     /// Whether some values of the inputs were left out.
     pub(super) fn has_input_gaps(&self) -> bool {
-        self.totals.inputs.as_ref().is_some_and(|inputs| !inputs.gaps.is_empty())
+        self.totals.inputs.as_ref().is_some_and(|inputs| inputs.gaps.iter().any(|places| !places.is_empty()))
     }
 
     /// The assumptions that ended executions, if none came to its own end.
     pub fn vain_assumptions(&self) -> Option<String> {
         let inputs = self.totals.inputs.as_ref().filter(|inputs| !inputs.has_kept && self.truncated == 0)?;
-        let is_plain = inputs.gaps.iter().any(|(gap, _)| *gap == Gap::Plain);
+        let is_plain = !inputs.gaps[Gap::Plain as usize].is_empty();
         let hint =
             if is_plain { "\n  hint: a plain integer takes a few values; `assume` only narrows a `Sym`" } else { "" };
         places(inputs.discarded.iter()).map(|places| places + hint)
     }
 
     pub(super) fn depth_first(&self, stop: &Stop) -> String {
-        let counts = format!("{} and {}", count(self.executions, "execution"), count(self.transitions, "transition"));
+        let counts = self.executions_and_transitions();
         match stop {
             Stop::Exhausted if self.leaves_nothing_out() && self.has_movers => {
                 format!("every execution visited up to the order of independent steps: {counts}")
@@ -53,7 +53,7 @@ impl Coverage {
             }
         }
         for gap in Gap::ALL {
-            let Some(places) = places(gaps.iter().filter(|(other, _)| *other == gap).map(|(_, place)| place)) else {
+            let Some(places) = places(gaps[gap as usize].iter()) else {
                 continue;
             };
             let why = match gap {

@@ -237,7 +237,7 @@ impl Coverage {
     }
 
     fn exhaustive(&self, stop: &Stop) -> String {
-        let Self { states, transitions, executions, frontier, .. } = self;
+        let Self { states, transitions, frontier, .. } = self;
         let most = self.at_most();
         let counts = match self.cache {
             Cache::State | Cache::StateExplorer => {
@@ -248,7 +248,7 @@ impl Coverage {
                     self.reductions()
                 )
             }
-            Cache::Off => format!("{} and {}", count(*executions, "execution"), count(*transitions, "transition")),
+            Cache::Off => self.executions_and_transitions(),
         };
         let claimed = self.leaves_nothing_out() && !self.is_partial();
         let by = self.by_whom();
@@ -288,11 +288,13 @@ impl Coverage {
         if self.has_movers { copies + ", independent steps in one order" } else { copies }
     }
 
+    fn executions_and_transitions(&self) -> String {
+        format!("{} and {}", count(self.executions, "execution"), count(self.transitions, "transition"))
+    }
+
     /// Of executions that differ only in the order of independent steps, one stands for all: they are a class.
     fn reduced(&self, stop: &Stop) -> String {
-        let Self { executions, transitions, frontier, .. } = self;
-        let counts = format!("{} and {}", count(*executions, "execution"), count(*transitions, "transition"));
-        let (delays, left) = (self.delays(), count(*frontier, "state"));
+        let (counts, delays, left) = (self.executions_and_transitions(), self.delays(), count(self.frontier, "state"));
         match stop {
             Stop::Exhausted if self.leaves_nothing_out() => {
                 format!("every execution visited up to the order of independent steps: {counts}, within {delays}")

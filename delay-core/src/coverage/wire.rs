@@ -4,7 +4,7 @@
 
 use super::{Coverage, Part, Shared, Stratum};
 use crate::{
-    live::{Alike, Gap, InputTotals, Totals},
+    live::{Alike, InputTotals, Totals},
     protocol::{self, covered as wire},
     search::{Algorithm, Cache, CycleSearchStats, Fingerprints, Reduction, Shard, Stop, budget::Limits},
 };
@@ -242,14 +242,7 @@ fn noticed(totals: &Totals) -> wire::Noticed {
         beyond_learning,
         inputs: inputs.map(|inputs| {
             let InputTotals { are_free, branches, gaps, discarded, has_kept } = *inputs;
-            let places = |gap| gaps.iter().filter(|(other, _)| *other == gap).map(|(_, place)| place.clone()).collect();
-            wire::Inputs {
-                are_free,
-                branches,
-                gaps: Gap::ALL.map(places),
-                discarded: discarded.into_iter().collect(),
-                has_kept,
-            }
+            wire::Inputs { are_free, branches, gaps, discarded, has_kept }
         }),
     }
 }
@@ -295,17 +288,7 @@ fn totals(noticed: wire::Noticed) -> Totals {
         copies: copies.map(|wire::Alike { count, apart }| Alike { count, apart }),
         beyond_learning,
         inputs: inputs.map(|wire::Inputs { are_free, branches, gaps, discarded, has_kept }| {
-            let gaps = Gap::ALL
-                .into_iter()
-                .zip(gaps)
-                .flat_map(|(gap, places)| places.into_iter().map(move |place| (gap, place)));
-            Box::new(InputTotals {
-                are_free,
-                branches,
-                gaps: gaps.collect(),
-                discarded: discarded.into_iter().collect(),
-                has_kept,
-            })
+            Box::new(InputTotals { are_free, branches, gaps, discarded, has_kept })
         }),
         ..Totals::default()
     }
@@ -350,7 +333,7 @@ mod tests {
                 beyond_learning: 5,
                 inputs: Some(Box::new(InputTotals {
                     branches: [("c".to_owned(), [true, false])].into(),
-                    gaps: [(Gap::Solver, "d".to_owned())].into(),
+                    gaps: [[].into(), ["d".to_owned()].into(), [].into(), [].into()],
                     ..InputTotals::default()
                 })),
                 ..Totals::default()

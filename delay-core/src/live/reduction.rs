@@ -20,6 +20,15 @@ impl Live<'_> {
         came_to
     }
 
+    /// The execution has come to a state again: to the same, if the program does what it did.
+    #[inline]
+    pub(crate) fn check_seen(&self, status: Status, seen: u64) -> Result<(), Divergence> {
+        if status == Status::Running && self.world().seen() == seen {
+            return Ok(());
+        }
+        Err(self.divergence_here("the state it came to before", "another state"))
+    }
+
     /// What tells an alternative of a process from its others for as long as the process does not move.
     #[inline]
     pub fn alternative(&mut self, choice: Choice) -> u64 {

@@ -5,7 +5,7 @@
 
 use super::Shard;
 use serde::{Deserialize, Serialize};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// The numbers of one search.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
@@ -174,9 +174,9 @@ pub struct Inputs {
     /// Whether each comparison was seen false, and true.
     pub branches: BTreeMap<String, [bool; 2]>,
     /// Where values were left out, for each of the four reasons.
-    pub gaps: [Vec<String>; 4],
+    pub gaps: [BTreeSet<String>; 4],
     /// The assumptions that ended an execution.
-    pub discarded: Vec<String>,
+    pub discarded: BTreeSet<String>,
     /// Some execution came to its own end.
     pub has_kept: bool,
 }

@@ -165,8 +165,8 @@ impl<E: Explorer> Search<'_, '_, E> {
         self.coverage.longest = self.coverage.longest.max(world.steps());
         *if status == Status::Truncated { &mut self.coverage.truncated } else { &mut self.coverage.executions } += 1;
         if status == Status::Violated {
-            let spent = (0..).zip(&self.stack).map(|(step, frame)| Deviation { step, delays: frame.cursor.spent() });
-            return Err(Stop::Found(Finding::of(&self.live, spent.filter(|deviation| deviation.delays > 0).collect())));
+            let deviations = Deviation::along(self.stack.iter().map(|frame| frame.cursor.spent()));
+            return Err(Stop::Found(Finding::of(&self.live, deviations)));
         }
         // A send that never finds room is in no race, though any earlier step may have taken its room.
         if world.crowded_out().next().is_some() {
@@ -189,13 +189,9 @@ impl<E: Explorer> Search<'_, '_, E> {
         self.path.truncate(depth);
         self.trace.back_to_step(depth as u32);
         self.meter.retraced(depth);
-        let (status, top) =
-            (self.live.come_back_to(&self.path).map_err(Stop::Nondeterministic)?, &mut self.stack[depth]);
-        if status != Status::Running || self.live.world().seen() != top.seen {
-            return Err(Stop::Nondeterministic(
-                self.live.divergence_here("the state it came to before", "another state"),
-            ));
-        }
+        let top = &mut self.stack[depth];
+        let status = self.live.come_back_to(&self.path).map_err(Stop::Nondeterministic)?;
+        self.live.check_seen(status, top.seen).map_err(Stop::Nondeterministic)?;
         top.needs_delay &= stays(top);
         top.cursor.delay(self.live.world()).map_err(|unsound| Stop::Unsound(self.live.label(unsound.0)))
     }

@@ -68,8 +68,7 @@ impl Paths {
     pub(super) fn deviations(&self, node: Node) -> (Vec<Deviation>, u32) {
         let up = std::iter::successors(self.last(node), |(parent, _)| self.last(*parent));
         let up: Vec<u32> = up.map(|(_, delays)| delays).collect();
-        let spent = (0..).zip(up.iter().rev()).filter(|(_, delays)| **delays > 0);
-        (spent.map(|(step, delays)| Deviation { step, delays: *delays }).collect(), up.len() as u32)
+        (Deviation::along(up.iter().rev().copied()), up.len() as u32)
     }
 }
 

@@ -22,6 +22,11 @@ pub struct Deviation {
 }
 
 impl Deviation {
+    /// Those of an execution, from the delays spent at each of its steps.
+    pub(super) fn along(spent: impl IntoIterator<Item = u32>) -> Vec<Self> {
+        (0..).zip(spent).filter(|(_, delays)| *delays > 0).map(|(step, delays)| Self { step, delays }).collect()
+    }
+
     /// Delays spent in all.
     pub fn sum(deviations: &[Self]) -> u32 {
         deviations.iter().map(|deviation| deviation.delays).sum()

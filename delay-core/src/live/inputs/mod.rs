@@ -25,7 +25,7 @@ pub enum Inputs {
 }
 
 /// Why some values of the inputs were not tried.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Gap {
     /// A plain integer was made of one that has too many values.
     Plain,
@@ -49,8 +49,8 @@ pub struct InputTotals {
     pub are_free: bool,
     /// Whether each comparison was seen false, and true.
     pub branches: BTreeMap<String, [bool; 2]>,
-    /// Where values were left out.
-    pub gaps: BTreeSet<(Gap, String)>,
+    /// Where values were left out, for each [`Gap`].
+    pub gaps: [BTreeSet<String>; Gap::ALL.len()],
     /// The assumptions that ended an execution.
     pub discarded: BTreeSet<String>,
     /// Some execution came to its own end.
@@ -65,7 +65,9 @@ impl InputTotals {
             let known = self.branches.entry(place.clone()).or_default();
             *known = [known[0] | seen[0], known[1] | seen[1]];
         }
-        self.gaps.extend(gaps.iter().cloned());
+        for (known, places) in self.gaps.iter_mut().zip(gaps) {
+            known.extend(places.iter().cloned());
+        }
         self.discarded.extend(discarded.iter().cloned());
     }
 

@@ -111,7 +111,7 @@ impl Context {
     fn is_feasible(&mut self, condition: Term, site: Site) -> bool {
         let feasible = self.inputs.solving.path.allows(condition);
         if feasible == Feasible::Unknown {
-            self.inputs.noticed.gaps.insert((Gap::Solver, place(site)));
+            self.inputs.noticed.gaps[Gap::Solver as usize].insert(place(site));
         }
         feasible == Feasible::Yes
     }
@@ -144,7 +144,7 @@ impl Context {
     /// Leaves out the inputs for which a feasible condition does not hold.
     pub(crate) fn fix(&mut self, condition: Term, gap: Gap, site: Site) {
         if !self.world.counts_for_nothing() && self.is_feasible(!condition, site) {
-            self.inputs.noticed.gaps.insert((gap, place(site)));
+            self.inputs.noticed.gaps[gap as usize].insert(place(site));
             self.constrain(condition);
         }
     }
@@ -216,7 +216,7 @@ impl Context {
             if !self.is_feasible(*condition, site) {
                 self.inputs.is_discarded |= self.violation.is_none();
                 // Where the solver gave up, the assumption is not to blame.
-                if !self.inputs.noticed.gaps.contains(&(Gap::Solver, place(site))) {
+                if !self.inputs.noticed.gaps[Gap::Solver as usize].contains(&place(site)) {
                     self.inputs.noticed.discarded.insert(place(site));
                 }
                 // It ends the step, and is never reported.
@@ -247,7 +247,7 @@ impl Context {
         let Some(last) = script.last_mut() else { return false };
         *last = true;
         if *ways == WAYS_MAX {
-            self.inputs.noticed.gaps.insert((Gap::Ways, place(site)));
+            self.inputs.noticed.gaps[Gap::Ways as usize].insert(place(site));
         }
         *ways < WAYS_MAX
     }

@@ -361,14 +361,11 @@ impl<'s, 'b, E: Explorer> Dpor<'s, 'b, E> {
         (state.enabled, state.seen) = (world.plainly_enabled(), world.seen());
     }
 
-    /// The live execution has come to a state again: to the same, if the program does what it did.
     #[inline]
     fn check_state(&self, status: Status, node: Node) -> Result<(), Halt> {
-        if status == Status::Running && self.live.world().seen() == self.tree.at(node).seen {
-            return Ok(());
-        }
-        let divergence = self.live.divergence_here("the state it came to before", "another state");
-        Err(Halt(Stop::Nondeterministic(divergence)))
+        self.live
+            .check_seen(status, self.tree.at(node).seen)
+            .map_err(|divergence| Halt(Stop::Nondeterministic(divergence)))
     }
 
     /// Wants a step where one has kept a process from making it: in the other order it may be made.
@@ -454,9 +451,7 @@ impl<'s, 'b, E: Explorer> Dpor<'s, 'b, E> {
     }
 
     fn violated(&self) -> Halt {
-        let spent = self.spent.iter().enumerate().filter(|(_, delays)| **delays > 0);
-        let deviations = spent.map(|(step, delays)| Deviation { step: step as u32, delays: *delays }).collect();
-        Halt(Stop::Found(Finding::of(self.live, deviations)))
+        Halt(Stop::Found(Finding::of(self.live, Deviation::along(self.spent.iter().copied()))))
     }
 
     #[cold]
