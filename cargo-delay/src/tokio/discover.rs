@@ -19,12 +19,13 @@ pub(crate) fn find_tests(
     arguments: &CargoArgs,
     output: &OutputArgs,
 ) -> Result<Vec<Test>, Error> {
-    let binaries = build::build(workspace, packages, arguments, output)?;
-    let tests: Result<Vec<_>, _> = binaries.into_iter().map(|binary| tests_of(&Arc::new(binary), workspace)).collect();
+    let (binaries, replaced_tokio) = build::build(workspace, packages, arguments, output)?;
+    let tests: Result<Vec<_>, _> =
+        binaries.into_iter().map(|binary| tests_of(&Arc::new(binary), workspace, replaced_tokio.as_deref())).collect();
     Ok(tests?.concat())
 }
 
-fn tests_of(binary: &Arc<TestBinary>, workspace: &Workspace) -> Result<Vec<Test>, Error> {
+fn tests_of(binary: &Arc<TestBinary>, workspace: &Workspace, replaced_tokio: Option<&str>) -> Result<Vec<Test>, Error> {
     let unreadable = |error| Error::Binary { path: binary.path.clone(), error };
     let functions = fs::read(&binary.path).and_then(|bytes| code_map::functions(&bytes)).map_err(unreadable)?;
     // With `harness = false`, `--list` would run the program.
@@ -57,6 +58,7 @@ fn tests_of(binary: &Arc<TestBinary>, workspace: &Workspace) -> Result<Vec<Test>
             file: file.clone(),
             line,
             settings: TokioArgs::default().settings().to_string(),
+            replaced_tokio: replaced_tokio.map(str::to_owned),
         };
         let record = TestRecord { package, krate, path, file, line, config: String::new(), kind: Kind::Test };
         Test { binary: Arc::clone(binary), ignored: ignored.contains(&record.path), record, tokio: Some(job) }

@@ -129,4 +129,9 @@ fn a_package_without_delay_keeps_its_files_and_can_pin() {
     project.delay(&["pin", "--check"]).ends_with(0).says(&["1 pin checked"]);
     project.write("src/bugs.rs", &project.read("src/bugs.rs").replace("SEATS.fetch_add", "SEATS.store"));
     project.delay(&["replay", trace]).ends_with(100).says(&["seen now: it passes"]);
+
+    project.write("src/bugs.rs", "#[tokio::test]\nasync fn atomic() {}");
+    project.delay(&test).ends_with(0).says(&["is stale", "pin --prune"]);
+    project.delay(&["pin", "--prune"]).ends_with(0);
+    assert!(project.pins().is_empty());
 }

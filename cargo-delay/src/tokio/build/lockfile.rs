@@ -15,6 +15,8 @@ pub(super) struct Lockfile {
     /// Copies from before and after our change, on disk for the run after one that was killed. Empty stands for no file.
     before: PathBuf,
     after: PathBuf,
+    /// The version of tokio that was too old, and is updated.
+    pub(super) replaced_tokio: Option<String>,
 }
 
 impl Lockfile {
@@ -24,7 +26,7 @@ impl Lockfile {
         let key =
             root.as_os_str().as_encoded_bytes().iter().fold(0, |key, byte| delay_sim::wire::mix(key, (*byte).into()));
         let [before, after] = ["before", "after"].map(|when| directory.join(format!("lockfiles/{key:016x}.{when}")));
-        let lockfile = Self { path: root.join("Cargo.lock"), before, after };
+        let mut lockfile = Self { path: root.join("Cargo.lock"), before, after, replaced_tokio: None };
         // Ctrl-C now ends only cargo, and this process returns through `drop`.
         Interrupt::listen()?;
         lockfile
@@ -38,6 +40,7 @@ impl Lockfile {
                 "note: tokio {version} is older than 1.{OLDEST_MINOR}: this run updates it, and then restores Cargo.lock"
             );
             lockfile.run(&["update", "--recursive", &format!("tokio@{version}")], &arguments.unlocked_words())?;
+            lockfile.replaced_tokio = Some(version);
         }
         match lockfile.old_tokio() {
             Some(version) => Err(Error::Usage(format!(
@@ -104,7 +107,7 @@ mod tests {
                 fs::write(directory.path().join(name), text).unwrap();
                 directory.path().join(name)
             });
-            drop(Lockfile { path: path.clone(), before, after });
+            drop(Lockfile { path: path.clone(), before, after, replaced_tokio: None });
             assert_eq!(fs::read_to_string(path).ok().as_deref(), left);
         }
     }

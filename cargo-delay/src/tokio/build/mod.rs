@@ -36,12 +36,13 @@ profile.release.panic = "abort"
 [workspace]
 "#;
 
+/// Also returns the locked version of tokio, if the binaries have a newer one.
 pub(super) fn build(
     workspace: &Workspace,
     packages: &[OsString],
     arguments: &CargoArgs,
     output: &OutputArgs,
-) -> Result<Vec<TestBinary>, Error> {
+) -> Result<(Vec<TestBinary>, Option<String>), Error> {
     let target = workspace.config.target.as_str();
     if !TARGETS.contains(&target) {
         let targets = TARGETS.join(" and ");
@@ -52,7 +53,7 @@ pub(super) fn build(
     // No package can have this name, and each has a directory beside it.
     let directory = path::absolute(targets.join("delay/.tokio")).map_err(unusable)?;
     let _lock = prepare(targets, &directory).map_err(unusable)?;
-    let _lockfile = Lockfile::prepare(workspace.root().as_std_path(), &directory, arguments)?;
+    let lockfile = Lockfile::prepare(workspace.root().as_std_path(), &directory, arguments)?;
     build_simulator(&directory, target, arguments)?;
     // With `--target` the wrapper can tell build scripts and macros from the code under test.
     let mut command = build::command(packages, &arguments.building_for(target, &directory.join("build")), output);
@@ -62,7 +63,7 @@ pub(super) fn build(
     let mut binaries = build::binaries(workspace, command, |_| true)?;
     // The unit tests of a macro are built for the host, without the simulator.
     binaries.retain(|binary| binary.path.starts_with(directory.join("build").join(target)));
-    Ok(binaries)
+    Ok((binaries, lockfile.replaced_tokio.clone()))
 }
 
 /// Writes the simulator's sources. Returns the lock that keeps other runs out.

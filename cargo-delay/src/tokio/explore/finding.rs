@@ -91,6 +91,9 @@ impl Session<'_> {
         if execution.failure() == Some(Failure::UnjoinedPanic) {
             hints.push("nobody awaits the task that panics (--without task-panics accepts that)".to_owned());
         }
+        if let Some(version) = &self.job.replaced_tokio {
+            hints.push(format!("this ran on a newer tokio than the locked {version}"));
+        }
         Ok(hints)
     }
 

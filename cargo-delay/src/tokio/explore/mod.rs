@@ -35,6 +35,8 @@ pub(crate) struct Job {
     pub(super) file: String,
     pub(super) line: u32,
     pub(super) settings: String,
+    /// The locked version, if the binary has a newer one.
+    pub(super) replaced_tokio: Option<String>,
 }
 
 impl Job {

@@ -150,8 +150,16 @@ impl Session<'_> {
             None => format!("outside the simulator it does not end within {patience:?}"),
         };
         let hangs_too = passed.is_none() && !self.is_interrupted() && first.failure() == Some(Failure::Deadlock);
+        let fails_too = passed == Some(false) || hangs_too;
+        if let Some(version) = self.job.replaced_tokio.as_ref().filter(|_| fails_too && first.has(Fact::HasRuntime)) {
+            // The binary is all that we have, so nothing shows that it fails with the tokio that its authors use.
+            let title = self.title(default)?;
+            return Ok(self.inconclusive(&format!(
+                "not explored: with the updated tokio {plainly} ({title})\n  `cargo test` shows whether it passes with the locked {version}"
+            )));
+        }
         let why = match (&first.outcome, first.facts.get(&Fact::Unreachable)) {
-            _ if is_finding && (passed == Some(false) || hangs_too) => {
+            _ if is_finding && fails_too => {
                 return self.report(default, first, &format!("no schedule passes, and {plainly}"));
             }
             (Outcome::Unknown(why), _) => why.clone(),
