@@ -218,6 +218,26 @@ impl CargoArgs {
         words.0
     }
 
+    /// The options that another command needs to build the same tests, for a shell; each after a space.
+    pub(crate) fn to_repeat(&self) -> String {
+        let Self { tokio: _, packages, targets, features, compilation, manifest, other } = self;
+        let mut words = Words::default();
+        targets.add(&mut words);
+        features.add(&mut words);
+        // Alone these are not needed: a trace names its package.
+        if !words.0.is_empty() {
+            words.0.extend(packages.words());
+        }
+        CompilationArgs { build_jobs: None, timings: false, ..compilation.clone() }.add(&mut words);
+        words.values("--manifest-path", &manifest.manifest_path);
+        other.add(&mut words);
+        let quoted = |word: &OsString| match word.to_string_lossy() {
+            word if word.chars().all(|c| c.is_alphanumeric() || "-_.,/=@:".contains(c)) => format!(" {word}"),
+            word => format!(" '{}'", word.replace('\'', r"'\''")),
+        };
+        words.0.iter().map(quoted).collect()
+    }
+
     /// The words for `cargo metadata`, but for the manifest's path.
     pub(crate) fn metadata_words(&self) -> Vec<String> {
         let mut words = Words::default();
@@ -333,6 +353,15 @@ mod tests {
         assert_eq!(packages.words(), ["--workspace", "--exclude", "c"]);
         assert!(parse("--workspace --lib").build_words() == ["--lib"]);
         assert!(!parse("").packages.is_explicit());
+    }
+
+    #[test]
+    fn only_what_changes_the_tests_is_repeated() {
+        assert_eq!(parse("--workspace --offline --timings").to_repeat(), "");
+        assert_eq!(
+            parse("-p a -F b -r --config k='v'").to_repeat(),
+            r" --features b --package a --release --config 'k='\''v'\'''"
+        );
     }
 
     #[test]

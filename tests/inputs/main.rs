@@ -8,6 +8,7 @@ mod model;
 mod needles;
 mod paper;
 mod programs;
+mod specifications;
 mod values;
 
 use delay::{Algorithm, Checker, Inputs, Mode, Reduction, Report};

@@ -59,6 +59,8 @@ macro_rules! named {
 pub enum Code {
     /// Only passes calls on.
     Glue,
+    /// Drops a value. It is the caller where there is no other, as when a task is aborted.
+    Drop,
     /// Clones or drops an `Arc`.
     Refcount,
     /// A table of waiting threads, keyed by address. Its operations are no steps: their number depends on the heap.
@@ -75,8 +77,8 @@ pub enum Code {
 
 impl Code {
     /// All variants, in order.
-    pub const ALL: [Self; 7] =
-        [Self::Glue, Self::Refcount, Self::Parking, Self::Primitive, Self::Runtime, Self::Crate, Self::Own];
+    pub const ALL: [Self; 8] =
+        [Self::Glue, Self::Drop, Self::Refcount, Self::Parking, Self::Primitive, Self::Runtime, Self::Crate, Self::Own];
 }
 
 named! {
@@ -126,6 +128,8 @@ named! {
         Write = "write",
         /// A poll begins, or a thread goes on after it was blocked.
         Resume = "resume",
+        /// A task is about to count as finished.
+        End = "end",
         /// The search may pick another outcome.
         Choice = "choice",
         /// It has done so.

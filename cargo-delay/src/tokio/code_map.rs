@@ -53,6 +53,13 @@ pub(super) fn map(functions: &[Function], own: &[String]) -> Vec<u8> {
 }
 
 fn classify(name: &str, own: &[String]) -> Code {
+    if let Some(dropped) = name.strip_prefix("core::ptr::drop_in_place") {
+        let dropped = dropped.trim_start_matches([':', '<']);
+        // The runtime's own values are left out. A `Stage` is a task's future or its output.
+        let is_programs =
+            dropped.starts_with("tokio::runtime::task::core::Stage<") || classify(dropped, own) >= Code::Crate;
+        return if is_programs { Code::Drop } else { Code::Glue };
+    }
     let path = name.trim_start_matches(['<', '&']).trim_start_matches("mut ").trim_start_matches("dyn ");
     if path.starts_with("alloc::sync::") && (path.ends_with("::clone") || path.ends_with("::drop")) {
         return Code::Refcount;
@@ -111,7 +118,8 @@ mod tests {
             ("<alloc::sync::Arc<T,A> as core::ops::drop::Drop>::drop", Code::Refcount, "Arc::drop"),
             ("<alloc::sync::Arc<T> as shop::Store>::put::{{closure}}", Code::Own, "Arc::put"),
             ("<F as core::future::into_future::IntoFuture>::into_future", Code::Glue, "F::into_future"),
-            ("core::ptr::drop_in_place<shop::Cart>", Code::Glue, "ptr::drop_in_place"),
+            ("core::ptr::drop_in_place<shop::Cart>", Code::Drop, "ptr::drop_in_place"),
+            ("core::ptr::drop_in_place<tokio::runtime::driver::Driver>", Code::Glue, "ptr::drop_in_place"),
             ("tokio_util::sync::CancellationToken::cancel", Code::Crate, "CancellationToken::cancel"),
         ];
         for (name, code, short) in cases {

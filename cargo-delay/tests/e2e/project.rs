@@ -46,7 +46,7 @@ impl Project {
         let directory = Path::new(env!("CARGO_TARGET_TMPDIR")).join("e2e-packages").join(name);
         fs::create_dir_all(&directory).unwrap();
         let project = Self { directory: directory.canonicalize().unwrap() };
-        if !project.pins().is_empty() {
+        if project.path("delay-snapshots").exists() {
             fs::remove_dir_all(project.path("delay-snapshots")).unwrap();
         }
 

@@ -52,6 +52,7 @@ fn each_kind_of_bug_is_found() {
         "current_thread, did not fail",
         "panic in task 1: too early",
         "a message outlives its receiver",
+        "the permit is not back",
         "the task has moved",
         "0 passed",
     ]);
@@ -85,6 +86,12 @@ fn bugs_beside_the_runtime_are_found() {
         "the file has shrunk",
         "4 tests run: 0 passed",
     ]);
+}
+
+#[test]
+fn a_task_is_delayed_before_its_end_and_the_hints_repeat_the_build() {
+    let hints = ["before_its_end.trace --lib\nkeep it with", "before_its_end.trace --lib\n"];
+    explore("40", "before_its_end --lib").ends_with(100).says(&["task 1 is about to end and is delayed"]).says(&hints);
 }
 
 #[test]

@@ -91,3 +91,11 @@ fn reach_says_which_executions_it_counted() {
     let cut = PROJECT.delay(&["test", "many_coins", "open_sequential", "--reach", "--max-steps=3", "--max-delays=0"]);
     cut.says(&["the only execution within 0 delays, 1 of them cut short"]);
 }
+
+#[test]
+fn a_destructor_that_aborts_the_process_is_named() {
+    let library = "struct Guard;\nimpl Drop for Guard { fn drop(&mut self) { panic!(\"not finished\") } }\n\
+                   #[delay::delay_test]\nasync fn guarded() { let _guard = Guard; panic!() }\n";
+    let ran = Project::new("guard", library).delay(&["test"]).ends_with(100);
+    ran.says(&["a destructor panics at src/lib.rs:2 while its task unwinds: not finished"]);
+}

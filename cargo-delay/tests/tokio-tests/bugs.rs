@@ -91,3 +91,18 @@ async fn work_moves_to_another_thread() {
     });
     assert!(task.await.unwrap(), "the task has moved");
 }
+
+/// Only tokio's code and drop glue run when the task is aborted.
+#[tokio::test]
+async fn within_an_abort() {
+    let slots = Arc::new(tokio::sync::Semaphore::new(1));
+    let (sender, receiver) = tokio::sync::oneshot::channel::<()>();
+    let owned = (sender, slots.clone().try_acquire_owned().unwrap());
+    let task = tokio::spawn(async move {
+        let _owned = owned;
+        std::future::pending::<()>().await;
+    });
+    task.abort();
+    receiver.await.ok();
+    assert!(slots.available_permits() == 1, "the permit is not back");
+}

@@ -141,3 +141,11 @@ async fn truncated_beside_a_read() {
 async fn fails_as_written() {
     tokio::task::block_in_place(|| ());
 }
+
+#[tokio::test]
+async fn before_its_end() {
+    let (sender, receiver) = tokio::sync::oneshot::channel();
+    let task = tokio::spawn(async move { sender.send(()).unwrap() });
+    receiver.await.unwrap();
+    assert!(task.is_finished());
+}

@@ -2,7 +2,10 @@
 
 pub use crate::live::observed::Observed;
 use crate::{
-    api::point::{self, Class},
+    api::{
+        point::{self, Class},
+        showing::{Purpose, text_for},
+    },
     hash::{Domain, Fingerprint},
     live::{context, observed::Value},
 };
@@ -60,7 +63,7 @@ pub fn observe<T: Hash + fmt::Debug + 'static>(name: impl Into<Cow<'static, str>
     let name = name.into();
     if recorded {
         // Shown outside the borrow: `Debug` is the user's code.
-        let text = format!("observes {name} = {value:?}");
+        let text = text_for(Purpose::Trace, || format!("observes {name} = {value:?}"));
         context::with(|context| context.record_text(context.world.actor(), site, text));
     }
     if !looked_at {

@@ -34,6 +34,9 @@ pub mod random;
 pub mod record;
 #[cfg(feature = "controlled")]
 pub mod select;
+pub(crate) mod shape;
+#[cfg(feature = "controlled")]
+pub(crate) mod showing;
 #[cfg_attr(not(feature = "controlled"), path = "plain/std.rs")]
 pub mod std;
 pub mod storage;

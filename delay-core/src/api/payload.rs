@@ -1,6 +1,7 @@
 //! What the engine may know of a channel's values.
 
 use crate::{
+    api::showing::{Purpose, text_for},
     hash::{Domain, Fingerprint},
     world::shared::Change,
 };
@@ -88,7 +89,11 @@ impl<T> Payload<T> {
     where
         T: fmt::Debug,
     {
-        Self { show: Some(show::<T>), print: Some(|value| print(&show(value))), copy: None }
+        Self {
+            show: Some(show::<T>),
+            print: Some(|value| print(&text_for(Purpose::State, || format!("{value:?}")))),
+            copy: None,
+        }
     }
 
     pub(crate) const fn copies(&self) -> bool {
@@ -155,7 +160,7 @@ impl<T> View<T> for Payload<T> {
 }
 
 fn show<T: fmt::Debug>(value: &T) -> String {
-    format!("{value:?}")
+    text_for(Purpose::Trace, || format!("{value:?}"))
 }
 
 fn print<T: Hash>(value: &T) -> Fingerprint {

@@ -7,7 +7,10 @@
 //! Invariant: the set is closed under prefixes, and complete: it is taken from an exploration that left nothing out.
 
 use super::{Checker, Outcome, registry::Registry};
-use crate::api::monitor::{self, Monitor};
+use crate::api::{
+    monitor::{self, Monitor},
+    shape::Shape,
+};
 use std::{
     any::type_name,
     collections::{BTreeMap, BTreeSet},
@@ -89,7 +92,8 @@ impl<E: Ord + Hash + Clone + fmt::Debug + Send + Sync + 'static> Traces<E> {
     /// Explores a test body of the abstraction.
     ///
     /// # Panics
-    /// If the exploration finds a violation, or is not complete: stopped by its budget, cut at `max_steps`, or sampled.
+    /// If the exploration finds a violation, or is not complete: stopped by its budget, cut at `max_steps`, or sampled. If an
+    /// event holds a `Sym` that depends on an input.
     #[track_caller]
     pub fn of<R, F, Fut>(checker: &Checker<R>, abstraction: F) -> Self
     where
@@ -136,6 +140,12 @@ impl<E: Ord + Hash + Clone + fmt::Debug + Send + Sync + 'static> Monitor for Rec
     type Event = E;
 
     fn on(&mut self, event: &E) -> Result<(), String> {
+        // An expression means nothing without the path condition of its execution.
+        if Shape::of(event).has_expression {
+            return Err(format!(
+                "an abstraction cannot announce {event:?}, which depends on an input: announce `Sym::new(value.get())`"
+            ));
+        }
         self.trace.push(event.clone());
         let mut prefixes = self.prefixes.lock().unwrap_or_else(PoisonError::into_inner);
         if !prefixes.contains(&self.trace) {

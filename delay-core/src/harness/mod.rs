@@ -29,7 +29,6 @@ mod schedule;
 mod session;
 mod settings_text;
 mod stepper;
-mod streams;
 mod test;
 mod unused_pins;
 mod warn;

@@ -7,10 +7,10 @@
 //! Invariants: what stands here is about the outside only, no execution depends on it; streams are as they were when
 //! their guard is gone, a panic included; what the harness itself has to say is never silenced ([`aloud`]).
 
-use super::{backtrace, streams};
+use super::backtrace;
 use crate::{
     ids::Process,
-    live::{Live, Status, panics, traced},
+    live::{Live, Status, panics, streams, traced},
     world::Choice,
 };
 use std::{

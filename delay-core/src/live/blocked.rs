@@ -42,7 +42,7 @@ impl Threads {
 /// Ends the test program where neither returning nor unwinding is possible.
 pub(crate) fn abort(why: &str) -> ! {
     // Not `eprintln!`: what the test harness captures would be lost.
-    _ = writeln!(std::io::stderr(), "delay cannot go on: {why}");
+    _ = super::streams::aloud(|| writeln!(std::io::stderr(), "delay cannot go on: {why}"));
     std::process::abort()
 }
 

@@ -29,6 +29,7 @@ pub(crate) mod panics;
 mod poll;
 mod reduction;
 mod reexecute;
+pub(crate) mod streams;
 mod survey;
 mod task;
 mod totals;

@@ -1,6 +1,6 @@
 //! Panics of the program under test: kept for the report, not printed, while an execution runs quietly.
 
-use super::context;
+use super::{blocked::abort, context};
 pub(crate) use crate::api::monitor::listener::text_of;
 use std::{panic, sync::Once};
 
@@ -11,6 +11,7 @@ pub(crate) fn install_hook() {
         let previous = panic::take_hook();
         panic::set_hook(Box::new(move |info| {
             let kept = context::keep_panic(|| {
+                tell_of_abort(info);
                 let place = info.location().map(|at| format!("{}:{}", at.file(), at.line()));
                 (text_of(info.payload()), place.unwrap_or_default())
             });
@@ -19,6 +20,17 @@ pub(crate) fn install_hook() {
             }
         }));
     });
+}
+
+/// Rust aborts if a destructor panics during unwinding. That panic was kept, and no report will show it.
+fn tell_of_abort(info: &panic::PanicHookInfo<'_>) {
+    if info.payload_as_str() == Some("panic in a destructor during cleanup") {
+        let (message, place) = context::take_panic().unwrap_or_default();
+        abort(&format!(
+            "a destructor panics at {place} while its task unwinds: {message}\n  A task unwinds after a panic or a failed `assume`. \
+             Let the destructor check `std::thread::panicking()` first."
+        ));
+    }
 }
 
 /// What a check of the user's says. One that panics says what the panic says.

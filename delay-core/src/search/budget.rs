@@ -193,8 +193,9 @@ impl Meter<'_> {
         let now = self.budget.elapsed();
         let passed = now.saturating_sub(self.looked);
         self.looked = now;
-        self.interval =
-            if passed > LOOK { (self.interval / 2).max(1) } else { (self.interval * 2).min(crate::limits::TICK_STEPS) };
+        // Steps that ask a solver can be slower than those before by any factor.
+        let fitting = u128::from(self.interval) * LOOK.as_nanos() / passed.as_nanos().max(1);
+        self.interval = fitting.clamp(1, (self.interval * 2).min(crate::limits::TICK_STEPS).into()) as u32;
         self.left = self.interval;
         if now.saturating_sub(self.told) >= TELL {
             self.told = now;

@@ -94,6 +94,7 @@ impl Entry {
         let (place, weight) = match self.kind {
             Kind::Choice => (mix(caller.into(), self.address as u64), OWN),
             Kind::Resume => (caller.into(), RESUME),
+            Kind::End => (mix(caller.into(), u64::MAX), RESUME),
             // Shared or not: the task that it races with may not have got that far in this execution.
             _ if own != 0 && self.is_new_line => (own.into(), OWN),
             _ if is_shared && nth == 0 => (caller.into(), CRATE),

@@ -190,7 +190,8 @@ impl Model {
             }
         };
         self.log.postpone(self.steps);
-        self.note(Kind::Deviation, site.unwrap_or_default(), address, text.to_owned());
+        let text = if kind == Kind::End { format!("is about to end and {text}") } else { text.to_owned() };
+        self.note(Kind::Deviation, site.unwrap_or_default(), address, text);
         true
     }
 

@@ -54,7 +54,7 @@ pub(super) fn site() -> Site {
 
 /// The same, and [`Code::Refcount`] or [`Code::Parking`] if the call is on behalf of one of these.
 pub(super) fn walk() -> (Site, Option<Code>) {
-    let (mut site, mut purpose, mut depth) = (Site::default(), None, 0);
+    let (mut site, mut purpose, mut depth, mut dropping) = (Site::default(), None, 0, None);
     let Some((start, map)) = MAP.get() else { return (site, None) };
     let (mut frame, (top, base)) = (frame_pointer(), STACK.get());
     while (top..base).contains(&frame) && frame.is_multiple_of(8) && site.own == 0 {
@@ -70,6 +70,7 @@ pub(super) fn walk() -> (Site, Option<Code>) {
                 Code::Refcount if depth <= 3 => (purpose, site.callee) = (Some(Code::Refcount), offset as u32),
                 Code::Parking if site.caller == 0 => return (site, Some(Code::Parking)),
                 Code::Primitive if site.caller == 0 => site.callee = offset as u32,
+                Code::Drop => dropping = dropping.or(Some(Site { caller, ..site })),
                 Code::Crate => site.caller = caller,
                 Code::Own => (site.caller, site.own) = (caller, offset as u32),
                 Code::Glue | Code::Refcount | Code::Parking | Code::Primitive => {}
@@ -77,5 +78,5 @@ pub(super) fn walk() -> (Site, Option<Code>) {
         }
         frame = if older > frame { older } else { base };
     }
-    (site, purpose)
+    (dropping.filter(|_| site.caller == 0).unwrap_or(site), purpose)
 }

@@ -67,7 +67,11 @@ impl Sim {
                 }
             }
             "yield" | "block on" | "return" | "is explored" => {}
-            "end" => model.task_ends(number),
+            "end" => {
+                let site = model.me().site;
+                self.point(Kind::End, Some(site), 0);
+                self.model.task_ends(number);
+            }
             "panic" => model.task_panics(number),
             "join" => model.task_is_joined(number),
             // tokio pauses only a `current_thread` runtime. For a test that was converted, the virtual clock stands in.

@@ -266,7 +266,7 @@ fn lines(events: &[Event]) -> Vec<(Weight, &Event)> {
     let mut lines: Vec<(Weight, &Event)> = Vec::new();
     for event in events {
         let weight = match event.kind {
-            Kind::Resume | Kind::Choice | Kind::Waits => continue,
+            Kind::Resume | Kind::End | Kind::Choice | Kind::Waits => continue,
             Kind::Deviation | Kind::Panic => Weight::Decides,
             _ if contested.contains(&event.address) => Weight::Races,
             Kind::Read if event.address == 0 => continue,

@@ -1,7 +1,7 @@
 //! The specifications that come along: a register and a map.
 
 use super::Sequential;
-use crate::hash::{Domain, Fingerprint};
+use crate::api::shape::Shape;
 use serde::{Deserialize, Serialize};
 use std::{collections::BTreeMap, fmt, hash::Hash};
 
@@ -102,9 +102,9 @@ where
         Returned::Done
     }
 
-    /// Two keys with one print would be checked together, which is right too.
+    /// Keys that differ only in their `Sym`s may be equal, and are checked together.
     fn part(op: &KeyValueOp<K, V>) -> u64 {
         let (KeyValueOp::Get(key) | KeyValueOp::Put(key, _) | KeyValueOp::Remove(key)) = op;
-        Fingerprint::of_value(Domain::Content, key).short()
+        Shape::of(key).short()
     }
 }

@@ -5,7 +5,10 @@ use super::{
     listener::{Listener, Registered, Tell, short_type_name},
 };
 use crate::{
-    api::point::{self, Class},
+    api::{
+        point::{self, Class},
+        showing::{Purpose, text_for},
+    },
     limits,
     live::{context, panics},
     verdict::Violation,
@@ -60,7 +63,7 @@ pub(super) fn announce<E: fmt::Debug + 'static>(event: &E, site: Site) {
     let mut heard = false;
     if context::with(|context| context.recorder.is_some()) == Some(true) {
         // Shown outside the borrow: `Debug` is the user's code.
-        let text = format!("announces {event:?}");
+        let text = text_for(Purpose::Trace, || format!("announces {event:?}"));
         context::with(|context| context.record_text(context.world.actor(), site, text));
     }
     for index in 0..count {
@@ -89,7 +92,7 @@ pub(super) fn announce<E: fmt::Debug + 'static>(event: &E, site: Site) {
 
 /// A monitor's state in words, if the execution is narrated. It runs the user's code, so the context must not be borrowed.
 fn shown(listener: &dyn Listener) -> Option<String> {
-    context::with(|context| context.labels.is_narrated())?.then(|| listener.shown())
+    context::with(|context| context.labels.is_narrated())?.then(|| text_for(Purpose::Trace, || listener.shown()))
 }
 
 fn tell(index: usize, ear: Tell, mut listener: Box<dyn Listener>, event: &dyn Any) {

@@ -30,3 +30,7 @@ pub(super) fn shown(_: Term) -> Option<u128> {
 pub(super) fn branch(_: Site, _: bool, _: bool) {}
 
 pub(super) fn assume(_: &dyn Fn() -> bool, _: Site) {}
+
+pub(super) fn is_for_state() -> bool {
+    false
+}

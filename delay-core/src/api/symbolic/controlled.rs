@@ -4,6 +4,7 @@
 use crate::{
     api::{
         point::{self, Class},
+        showing::Purpose,
         std::block::need_stack,
     },
     live::{
@@ -32,7 +33,7 @@ pub(super) fn declare(name: &str, sort: Sort, labels: &'static [&'static str], s
 
 /// Whether a condition holds on this path, from here on.
 pub(super) fn decide(condition: Term, site: Site) -> bool {
-    if let Some(value) = condition.as_constant() {
+    if let Some(value) = condition.as_constant().or_else(|| for_trace(condition)) {
         return value == 1;
     }
     match within(|context| context.ask(condition, site)) {
@@ -46,6 +47,9 @@ pub(super) fn decide(condition: Term, site: Site) -> bool {
 
 /// One of the values of a term. The search tries at most so many.
 pub(super) fn value(term: Term, most: usize, site: Site) -> u128 {
+    if let Some(value) = for_trace(term) {
+        return value;
+    }
     let mut extremes = [term.sort().max(), term.sort().min()].into_iter();
     let mut tried = 0;
     loop {
@@ -78,9 +82,23 @@ pub(super) fn shown(term: Term) -> Option<u128> {
     context::with(|context| context.inputs.solving.shown(term))?
 }
 
+/// Its value in the text for a trace, if one is being made.
+fn for_trace(term: Term) -> Option<u128> {
+    let is_shown = context::with(|context| context.inputs.showing == Some(Purpose::Trace))?;
+    is_shown.then(|| shown(term).unwrap_or_else(|| within(|context| context.inputs.solving.path.value(term))))
+}
+
+pub(super) fn is_for_state() -> bool {
+    context::with(|context| context.inputs.showing == Some(Purpose::State)) == Some(true)
+}
+
 #[inline]
 pub(super) fn branch(site: Site, outcome: bool, is_open: bool) {
-    context::with(|context| context.inputs.branch(site, outcome, is_open));
+    context::with(|context| {
+        if context.inputs.showing.is_none() {
+            context.inputs.branch(site, outcome, is_open);
+        }
+    });
 }
 
 pub(super) fn assume(condition: &dyn Fn() -> bool, site: Site) {

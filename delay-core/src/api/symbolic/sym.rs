@@ -1,7 +1,7 @@
 //! The symbolic integer: comparing it, showing it, and making a plain one of it.
 
 use super::{Integer, controlled, integer::each_integer};
-use crate::hash::PrintHasher;
+use crate::{api::shape::Shape, hash::PrintHasher};
 use delay_symbolic::{Op, Term};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use std::{
@@ -14,7 +14,8 @@ use std::{
 /// An integer that may depend on [inputs](super::input). It has the operators of `T`, with either on each side.
 ///
 /// Arithmetic panics on overflow in every profile. [`Sym::get`], `Display`, serde and hashing for a `HashMap` need a plain value, and
-/// so may lose inputs; `Debug` and hashing for delay's own states do not.
+/// so may lose inputs; hashing for delay's own states does not. `Debug` writes the expression, so the program must not decide
+/// anything by that text.
 #[derive(Clone, Copy)]
 pub struct Sym<T>(Value<T>);
 
@@ -180,6 +181,7 @@ impl<T: Integer> Hash for Sym<T> {
     #[track_caller]
     fn hash<H: Hasher>(&self, state: &mut H) {
         match self.0 {
+            _ if Shape::skips(state, self.known().is_none()) => {}
             _ if !PrintHasher::is(state) => self.get().hash(state),
             Value::Known(value) => (false, value).hash(state),
             Value::Open(term) => (true, term).hash(state),
@@ -192,6 +194,7 @@ impl<T: Integer> fmt::Debug for Sym<T> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self.0 {
             Value::Known(value) => fmt::Debug::fmt(&value, f),
+            Value::Open(term) if controlled::is_for_state() => write!(f, "<{:x}>", term.print()),
             Value::Open(term) => match controlled::shown(term) {
                 Some(bits) => fmt::Debug::fmt(&T::from_bits(bits), f),
                 None => term.fmt(f),

@@ -89,6 +89,8 @@ struct Branch {
 pub(crate) struct InputState {
     #[cfg(feature = "inputs")]
     pub(crate) solving: solving::Solving,
+    #[cfg(feature = "inputs")]
+    pub(crate) showing: Option<crate::api::showing::Purpose>,
     /// Who waits for the outcome of a condition. Nothing else happens meanwhile.
     asker: Option<Process>,
     /// The steps of this execution that decided one.

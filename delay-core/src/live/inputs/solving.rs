@@ -79,7 +79,8 @@ fn stated(condition: Term, outcome: bool) -> Term {
 impl Context {
     pub(crate) fn declare(&mut self, name: &str, sort: Sort, labels: &'static [&'static str], site: Site) -> Term {
         self.inputs.is_used = true;
-        let mut name = name.replace(['\n', '='], "_") + &self.path_of(self.world.actor());
+        // These have a meaning in traces, or in the names made here.
+        let mut name = name.replace(['\n', '=', '@', '#'], "_") + &self.path_of(self.world.actor());
         let count = self.inputs.solving.names.entry(name.clone()).or_default();
         *count += 1;
         if *count > 1 {
