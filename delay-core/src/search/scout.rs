@@ -66,7 +66,7 @@ pub fn survey<E: Explorer>(mut program: Program<'_>, explorer: &E, settings: &Se
         let is_spent = matches!(sample(&mut worker, explorer, settings, number), Sample::Spent(_));
         found.extend(&worker.live.survey());
 
-        if is_spent || is_slow(&worker.live) || worker.coverage.transitions > SURVEYED_STEPS_MAX {
+        if is_spent || budget.is_spent() || is_slow(&worker.live) || worker.coverage.transitions > SURVEYED_STEPS_MAX {
             break;
         }
     }
@@ -151,7 +151,8 @@ pub fn probe<E: Explorer>(
         match sampled {
             Sample::Found(deviations) => return Some(Finding::of(&worker.live, deviations)),
             Sample::Taken if is_timed => coverage.probed += 1,
-            Sample::Taken if worker.coverage.transitions + number < steps => {}
+            // An execution without steps never asks the meter.
+            Sample::Taken if worker.coverage.transitions + number < steps && !budget.is_spent() => {}
             _ => break,
         }
     }
