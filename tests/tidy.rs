@@ -112,7 +112,7 @@ fn collect(dir: &Path, paths: &mut Vec<PathBuf>) {
         let path = entry.path();
         let name = entry.file_name();
         if path.is_dir() {
-            if name != "target" && name != "ui" {
+            if name != "target" && !path.ends_with("tests/ui") {
                 collect(&path, paths);
             }
         } else if path.extension().is_some_and(|extension| extension == "rs") {

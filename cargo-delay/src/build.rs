@@ -72,7 +72,7 @@ pub(crate) fn build(
     output: &OutputArgs,
 ) -> Result<Vec<TestBinary>, Error> {
     let is_wanted = |package: &Package| can_hold_tests(package) || arguments.packages.is_explicit();
-    binaries(workspace, command(packages, arguments, output), is_wanted)
+    binaries(workspace, command(packages, arguments, output), arguments, is_wanted)
 }
 
 /// A command that starts `program` in the directory and environment of `plain`.
@@ -106,6 +106,7 @@ pub(crate) fn command(packages: &[OsString], arguments: &CargoArgs, output: &Out
 pub(crate) fn binaries(
     workspace: &Workspace,
     command: Command,
+    arguments: &CargoArgs,
     is_wanted: impl Fn(&Package) -> bool,
 ) -> Result<Vec<TestBinary>, Error> {
     let products = run_cargo(command)?;
@@ -117,6 +118,9 @@ pub(crate) fn binaries(
         {
             binaries.extend(test_binary(artifact, package, workspace, &products));
         }
+    }
+    for binary in &mut binaries {
+        binary.variables.push((delay_core::protocol::BUILD_ENV.to_owned(), arguments.to_repeat().into()));
     }
     binaries.sort_by(|a, b| a.id.cmp(&b.id));
     Ok(binaries)

@@ -218,24 +218,21 @@ impl CargoArgs {
         words.0
     }
 
-    /// The options that another command needs to build the same tests, for a shell; each after a space.
+    /// The options that another command needs to build the same tests, for a shell.
     pub(crate) fn to_repeat(&self) -> String {
         let Self { tokio: _, packages, targets, features, compilation, manifest, other } = self;
-        let mut words = Words::default();
+        // A trace names its package, but the others may turn features on.
+        let mut words = Words(packages.words());
         targets.add(&mut words);
         features.add(&mut words);
-        // Alone these are not needed: a trace names its package.
-        if !words.0.is_empty() {
-            words.0.extend(packages.words());
-        }
         CompilationArgs { build_jobs: None, timings: false, ..compilation.clone() }.add(&mut words);
         words.values("--manifest-path", &manifest.manifest_path);
         other.add(&mut words);
         let quoted = |word: &OsString| match word.to_string_lossy() {
-            word if word.chars().all(|c| c.is_alphanumeric() || "-_.,/=@:".contains(c)) => format!(" {word}"),
-            word => format!(" '{}'", word.replace('\'', r"'\''")),
+            word if word.chars().all(|c| c.is_alphanumeric() || "-_.,/=@:".contains(c)) => word.into_owned(),
+            word => format!("'{}'", word.replace('\'', r"'\''")),
         };
-        words.0.iter().map(quoted).collect()
+        words.0.iter().map(quoted).collect::<Vec<_>>().join(" ")
     }
 
     /// The words for `cargo metadata`, but for the manifest's path.
@@ -357,10 +354,10 @@ mod tests {
 
     #[test]
     fn only_what_changes_the_tests_is_repeated() {
-        assert_eq!(parse("--workspace --offline --timings").to_repeat(), "");
+        assert_eq!(parse("--workspace --offline --timings").to_repeat(), "--workspace");
         assert_eq!(
             parse("-p a -F b -r --config k='v'").to_repeat(),
-            r" --features b --package a --release --config 'k='\''v'\'''"
+            r"--package a --features b --release --config 'k='\''v'\'''"
         );
     }
 

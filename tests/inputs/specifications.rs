@@ -12,7 +12,7 @@ use delay::{
 };
 use std::{collections::BTreeMap, fmt, panic::catch_unwind};
 
-async fn put_then_get(put: Sym<u32>, got: Sym<u32>, forgets: bool) {
+fn put_then_get(put: Sym<u32>, got: Sym<u32>, forgets: bool) {
     type Map = KeyValue<(&'static str, Sym<u32>), u32>;
     let ([put, got], mut map) = ([put, got].map(|key| ("row", key)), BTreeMap::new());
     monitor::register(Linearizable::new(Map::default()));
@@ -25,10 +25,10 @@ async fn put_then_get(put: Sym<u32>, got: Sym<u32>, forgets: bool) {
 
 #[test]
 fn keys_of_other_expressions_may_be_one_key() {
-    assert_proven(|| async { put_then_get(input("a"), input("b"), false).await });
-    assert_proven(|| async { put_then_get(input("a"), 7.into(), false).await });
-    assert_fails("a = 0, b = 0", "not linearizable", || async { put_then_get(input("a"), input("b"), true).await });
-    assert_fails("a = 7", "not linearizable", || async { put_then_get(input("a"), 7.into(), true).await });
+    assert_proven(|| async { put_then_get(input("a"), input("b"), false) });
+    assert_proven(|| async { put_then_get(input("a"), 7.into(), false) });
+    assert_fails("a = 0, b = 0", "not linearizable", || async { put_then_get(input("a"), input("b"), true) });
+    assert_fails("a = 7", "not linearizable", || async { put_then_get(input("a"), 7.into(), true) });
 }
 
 #[test]

@@ -61,8 +61,7 @@ pub(crate) fn test(arguments: &TestArgs, output: &OutputArgs) -> Result<Code, Er
         on_failure: if goes_on { OnFailure::GoOn } else { OnFailure::Stop },
         interrupt: &interrupt,
     };
-    let mut terminal = Terminal::stderr(verbosity(output));
-    terminal.build_options = cargo.to_repeat();
+    let terminal = Terminal::stderr(verbosity(output));
     let meter = Meter::new(runner.show_progress, tests.len());
     let budget = search.budget.or_else(|| parse_budget(workspace.config.variable(BUDGET_ENV)?.to_str()?).ok());
     let mut report = Report::new(&tests, skipped, terminal, meter).with_budget(budget);

@@ -47,8 +47,6 @@ pub(crate) struct Terminal<W> {
     tests: usize,
     footnotes: Footnotes,
     columns: usize,
-    /// The options of the build, which a command that is suggested has to repeat.
-    pub(crate) build_options: String,
 }
 
 impl Terminal<anstream::Stderr> {
@@ -62,15 +60,7 @@ impl<W: Write> Terminal<W> {
     /// A terminal that writes to `out`.
     pub(crate) fn new(out: W, verbosity: Verbosity) -> Self {
         let here = env::current_dir().unwrap_or_default();
-        Self {
-            out,
-            verbosity,
-            here,
-            tests: 0,
-            footnotes: Footnotes::default(),
-            columns: usize::MAX,
-            build_options: String::new(),
-        }
+        Self { out, verbosity, here, tests: 0, footnotes: Footnotes::default(), columns: usize::MAX }
     }
 
     /// What will run.
@@ -201,13 +191,9 @@ impl<W: Write> Terminal<W> {
         if !report.contains(title.as_str()) {
             writeln!(self.out, "{title}")?;
         }
-        let options = self.build_options.clone();
-        let commands = [replay.clone(), replay.replacen(" replay ", " pin ", 1)];
-        let complete = |text: String, command: &String| text.replace(command, &format!("{command}{options}"));
-        let shown = commands.iter().filter(|command| !command.is_empty()).fold(report.clone(), complete);
-        self.block(&schedule::coloured(&shown))?;
+        self.block(&schedule::coloured(report))?;
         if !replay.is_empty() && !report.contains(replay.as_str()) {
-            writeln!(self.out, "replay with: {replay}{options}")?;
+            writeln!(self.out, "replay with: {replay}")?;
         }
         writeln!(self.out)
     }

@@ -55,7 +55,7 @@ pub(super) fn map(functions: &[Function], own: &[String]) -> Vec<u8> {
 fn classify(name: &str, own: &[String]) -> Code {
     if let Some(dropped) = name.strip_prefix("core::ptr::drop_in_place") {
         let dropped = dropped.trim_start_matches([':', '<']);
-        // The runtime's own values are left out. A `Stage` is a task's future or its output.
+        // Of tokio's own types only a `Stage` counts: it is a task's future or its output.
         let is_programs =
             dropped.starts_with("tokio::runtime::task::core::Stage<") || classify(dropped, own) >= Code::Crate;
         return if is_programs { Code::Drop } else { Code::Glue };

@@ -13,7 +13,7 @@ use super::{
 };
 use crate::{
     live::panics,
-    protocol::{ErrorKind, Event, Pin as PinEvent, PinVerdict, Verdict as VerdictEvent},
+    protocol::{ErrorKind, Event, Pin as PinEvent, PinVerdict, Verdict as VerdictEvent, stale_pin},
     replay::Replayed,
     trace::{Trace, Verdict, action::Action, pin, text},
     verdict::Violation,
@@ -65,7 +65,7 @@ impl Run<'_, '_> {
             match self.follow(resolved, &pinned.trace) {
                 Ok(now) => self.judge(resolved, &mut pins, &pinned, &now),
                 Err((ErrorKind::Diverged, why)) => {
-                    self.warn(format!("the pin {path} is stale: {why}\n  `cargo delay pin --prune` removes it"));
+                    self.warn(stale_pin(&path, &why));
                     self.tell_pin(&pinned.name, PinVerdict::Diverged, &pinned.path);
                     self.hand_to_insta(&pinned.name, &pinned.trace);
                 }

@@ -18,7 +18,7 @@ use crate::{
     live::Body,
     protocol::{
         Command, Emitter, ErrorKind, Event, Finding, Finished, Overrides, Progress as ProgressEvent, REQUEST_ENV,
-        Request, Started, TestRecord, Verdict as VerdictEvent,
+        Request, Started, TestRecord, Verdict as VerdictEvent, suggested,
     },
     replay::{Replayed, story::Story},
     search::{
@@ -377,10 +377,10 @@ impl Run<'_, '_> {
 
     /// Tells cargo-delay of a failure, saved in the file `path`; returns the report.
     pub(super) fn tell(&self, failure: &Failure, how: &str, path: Option<&Path>, pins: &Pins) -> String {
-        let replay = path.map(|path| format!("cargo delay replay {}", self.shown(path)));
+        let replay = path.map(|path| suggested(&format!("replay {}", self.shown(path))));
         let mut report = failure::report_within(schedule::columns(), failure, how, replay.as_deref());
         if let Some(path) = path.filter(|_| pins.lack(&failure.violation)) {
-            report.extend(["keep it with:   cargo delay pin ", &self.shown(path), "\n"]);
+            report.extend(["keep it with:   ", &suggested(&format!("pin {}", self.shown(path))), "\n"]);
         }
         self.emitter.send(Event::Finding(Finding {
             title: failure::title(failure),

@@ -34,3 +34,16 @@ pub const EVENTS_ENV: &str = "CARGO_DELAY_EVENTS";
 
 /// Set if the test has taken the place of `cargo delay replay`. After stepping it then exits with the command's exit codes.
 pub const ATTACHED_ENV: &str = "CARGO_DELAY_ATTACHED";
+
+/// Holds the options with which the test was built, as words for a shell.
+pub const BUILD_ENV: &str = "CARGO_DELAY_BUILD";
+
+/// A command to suggest to a person. Without the options of this build it would run another program, or none.
+pub fn suggested(words: &str) -> String {
+    format!("cargo delay {words} {}", std::env::var(BUILD_ENV).unwrap_or_default()).trim_end().to_owned()
+}
+
+/// The warning about a pin that the program no longer follows.
+pub fn stale_pin(path: &str, why: &str) -> String {
+    format!("the pin {path} is stale: {why}\n  `{}` removes it", suggested("pin --prune"))
+}

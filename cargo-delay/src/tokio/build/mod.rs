@@ -60,7 +60,7 @@ pub(super) fn build(
     command.env("RUSTC_WRAPPER", env::current_exe().map_err(unusable)?).env(DIRECTORY_ENV, &directory);
     // A `build.build-dir` would mix these artifacts with ordinary ones.
     command.env("CARGO_BUILD_BUILD_DIR", directory.join("build"));
-    let mut binaries = build::binaries(workspace, command, |_| true)?;
+    let mut binaries = build::binaries(workspace, command, arguments, |_| true)?;
     // The unit tests of a macro are built for the host, without the simulator.
     binaries.retain(|binary| binary.path.starts_with(directory.join("build").join(target)));
     Ok((binaries, lockfile.replaced_tokio.clone()))

@@ -8,7 +8,7 @@ use super::{
 };
 use delay_core::{
     coverage::count,
-    protocol::{ErrorKind, Event, Finding, Verdict},
+    protocol::{ErrorKind, Event, Finding, Verdict, suggested},
 };
 use delay_sim::wire::{Explorer, Fact, Schedule, Settings};
 use std::io;
@@ -30,10 +30,10 @@ impl Session<'_> {
         let story = Story::of(self.job, &execution)?;
         let path = self.save(&schedule, &story)?;
         let shown = path.strip_prefix(&self.job.root).unwrap_or(&path).display();
-        let replay = format!("cargo delay replay {shown}");
+        let [replay, pin] = ["replay", "pin"].map(|verb| suggested(&format!("{verb} {shown}")));
         let mut parts = vec![story.report(&schedule, REPORT_LINES)];
         parts.extend(self.hints(&schedule, &execution)?.iter().map(|hint| format!("note: {hint}")));
-        parts.push(format!("replay it with: {replay}\nkeep it with:   cargo delay pin {shown}\n"));
+        parts.push(format!("replay it with: {replay}\nkeep it with:   {pin}\n"));
         let (title, trace_path) = (story.title(), Some(path.display().to_string()));
         self.emitter.send(Event::Finding(Finding { title, report: parts.join("\n\n"), trace_path, replay }));
         execution.print(self.job)?;

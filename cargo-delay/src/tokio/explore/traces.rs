@@ -13,7 +13,7 @@ use delay_core::{
         pin, text,
     },
 };
-use delay_sim::wire::{Deviation, Kind, Schedule};
+use delay_sim::wire::{Deviation, Schedule};
 use std::{
     env, io,
     path::{Path, PathBuf},
@@ -129,14 +129,13 @@ impl Session<'_> {
         for pin::Pin { name, path, trace } in pins.pins {
             let schedule = schedule_of(&trace)?;
             let execution = self.narrate(&schedule)?;
-            let applied = execution.events.iter().filter(|event| event.kind == Kind::Deviation).count();
+            let applied = Story::of(self.job, &execution)?.deviations(&schedule).len();
             // Not `Fixed`: after an edit the delays may fall on other steps.
             let verdict = match execution.outcome {
                 Outcome::Failed(_) => PinVerdict::Fails,
                 Outcome::Passed if applied < schedule.deviations.len() => {
-                    let shown = path.strip_prefix(&self.job.root).unwrap_or(&path).display();
-                    let text = format!("the pin {shown} is stale: {DIVERGED}\n  `cargo delay pin --prune` removes it");
-                    self.emitter.send(Event::Warning { text });
+                    let shown = path.strip_prefix(&self.job.root).unwrap_or(&path).to_string_lossy();
+                    self.emitter.send(Event::Warning { text: protocol::stale_pin(&shown, DIVERGED) });
                     PinVerdict::Diverged
                 }
                 Outcome::Passed => PinVerdict::Passes,
