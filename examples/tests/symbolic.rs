@@ -68,6 +68,12 @@ async fn four_nodes_find_their_shortest_paths() {
     graph(4).await;
 }
 
+#[test]
+#[ignore = "it takes a minute"]
+fn five_nodes_find_their_shortest_paths() {
+    println!("{} executions", executions(&DPOR.budget(std::time::Duration::from_mins(10)).check(|| graph(5))));
+}
+
 #[delay_test(mode = "ses")]
 async fn all_agree_whatever_the_votes_and_times() {
     transaction(2, Bug::None).await;
