@@ -1,8 +1,11 @@
 //! Has the test binary run one schedule, and reads what came of it.
 
 use super::{JOB_ENV, Job};
-use delay_core::protocol::{EVENTS_ENV, REQUEST_ENV};
-use delay_sim::wire::{Candidate, Event, Fact, Limits, MAP_ENV, OUTPUT_ENV, Reply, Schedule, Totals};
+use delay_core::{
+    protocol::{EVENTS_ENV, REQUEST_ENV},
+    trace,
+};
+use delay_sim::wire::{Candidate, Event, Fact, Kind, Limits, MAP_ENV, OUTPUT_ENV, Reply, Schedule, Totals};
 use std::{
     collections::BTreeMap,
     fs::{self, File},
@@ -52,6 +55,20 @@ pub(super) struct Execution {
 impl Execution {
     pub(super) fn has(&self, fact: Fact) -> bool {
         self.facts.contains_key(&fact)
+    }
+
+    /// Those of `schedule` that took place, if it was narrated.
+    pub(super) fn deviations(&self, schedule: &Schedule) -> Vec<trace::Deviation> {
+        let applied = |event: &Event| {
+            let asked = schedule.deviations.iter().find(|it| it.process == event.process && it.nth == event.nth)?;
+            Some(trace::Deviation {
+                step: event.step - 1,
+                delays: asked.alternative,
+                process: event.process.clone(),
+                nth: event.nth,
+            })
+        };
+        self.events.iter().filter(|event| event.kind == Kind::Deviation).filter_map(applied).collect()
     }
 
     pub(super) fn ends_like(&self, other: &Self) -> bool {

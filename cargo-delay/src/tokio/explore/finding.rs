@@ -29,7 +29,7 @@ impl Session<'_> {
         }
         let story = Story::of(self.job, &execution)?;
         let path = self.save(&schedule, &story)?;
-        let shown = path.strip_prefix(&self.job.root).unwrap_or(&path).display();
+        let shown = self.job.shown(&path);
         let [replay, pin] = ["replay", "pin"].map(|verb| suggested(&format!("{verb} {shown}")));
         let mut parts = vec![story.report(&schedule, REPORT_LINES)];
         parts.extend(self.hints(&schedule, &execution)?.iter().map(|hint| format!("note: {hint}")));

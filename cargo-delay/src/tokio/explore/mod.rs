@@ -16,7 +16,12 @@ use delay_core::{
 use delay_sim::wire::{Limits, Schedule, Totals};
 use execution::{Execution, Server};
 use serde::{Deserialize, Serialize};
-use std::{env, io, path::PathBuf, process::ExitCode, time::Instant};
+use std::{
+    env, io,
+    path::{Path, PathBuf},
+    process::ExitCode,
+    time::Instant,
+};
 
 /// Holds a [`Job`] as JSON.
 pub(super) const JOB_ENV: &str = "CARGO_DELAY_TOKIO_TEST";
@@ -45,6 +50,10 @@ impl Job {
         let mut command = crate::build::in_place_of(plain, env::current_exe()?.as_ref());
         command.env(JOB_ENV, serde_json::to_string(self)?);
         Ok(command)
+    }
+
+    fn shown(&self, path: &Path) -> String {
+        path.strip_prefix(&self.root).unwrap_or(path).display().to_string()
     }
 
     fn test_name(&self) -> TestName {

@@ -5,10 +5,7 @@ use super::{
     execution::{Execution, Failure, Outcome},
 };
 use crate::tokio::code_map;
-use delay_core::{
-    coverage::count,
-    trace::{self, notes::Note},
-};
+use delay_core::{coverage::count, trace::notes::Note};
 use delay_sim::wire::{Event, Fact, Kind, MAIN, SOCKETS, Schedule, Site};
 use std::{
     cmp::Reverse,
@@ -160,19 +157,6 @@ impl<'a> Story<'a> {
         let goes_on =
             |line: &&str| !line.is_empty() && !line.starts_with("note: run with") && !line.ends_with("FAILED");
         (place, lines.take_while(goes_on).take(20).collect::<Vec<_>>().join("\n"))
-    }
-
-    pub(super) fn deviations(&self, schedule: &Schedule) -> Vec<trace::Deviation> {
-        let applied = |event: &Event| {
-            let asked = schedule.deviations.iter().find(|it| it.process == event.process && it.nth == event.nth)?;
-            Some(trace::Deviation {
-                step: event.step - 1,
-                delays: asked.alternative,
-                process: event.process.clone(),
-                nth: event.nth,
-            })
-        };
-        self.execution.events.iter().filter(|event| event.kind == Kind::Deviation).filter_map(applied).collect()
     }
 
     /// The indices of the `most` lines that say the most. Among equals these are the nearest to a deviation or the end.

@@ -35,7 +35,7 @@ fn schedule_of(trace: &Trace) -> io::Result<Schedule> {
 impl Session<'_> {
     #[expect(clippy::default_trait_access, reason = "settings of the engine, whose types the command does not know")]
     fn trace(&self, schedule: &Schedule, story: &Story<'_>) -> Trace {
-        let deviations = story.deviations(schedule);
+        let deviations = story.execution.deviations(schedule);
         let line = |Note { step, process, text, .. }| Line { step, process, text };
         Trace {
             test: self.job.test_name(),
@@ -129,13 +129,11 @@ impl Session<'_> {
         for pin::Pin { name, path, trace } in pins.pins {
             let schedule = schedule_of(&trace)?;
             let execution = self.narrate(&schedule)?;
-            let applied = Story::of(self.job, &execution)?.deviations(&schedule).len();
             // Not `Fixed`: after an edit the delays may fall on other steps.
             let verdict = match execution.outcome {
                 Outcome::Failed(_) => PinVerdict::Fails,
-                Outcome::Passed if applied < schedule.deviations.len() => {
-                    let shown = path.strip_prefix(&self.job.root).unwrap_or(&path).to_string_lossy();
-                    self.emitter.send(Event::Warning { text: protocol::stale_pin(&shown, DIVERGED) });
+                Outcome::Passed if execution.deviations(&schedule).len() < schedule.deviations.len() => {
+                    self.emitter.send(Event::Warning { text: protocol::stale_pin(&self.job.shown(&path), DIVERGED) });
                     PinVerdict::Diverged
                 }
                 Outcome::Passed => PinVerdict::Passes,
