@@ -1,24 +1,13 @@
 //! How long searches take that cannot finish within a budget of two seconds: `cargo bench --bench budgets`.
 
-use delay::{Checker, Mode, flip, sync::mpsc, task, time};
+use delay::{Checker, Mode, flip};
+use programs::senders;
 use std::time::{Duration, Instant};
 
-const BUDGET: Duration = Duration::from_secs(2);
+#[path = "programs/budgets.rs"]
+mod programs;
 
-async fn senders(tasks: u32, messages: u32, room: usize) {
-    let (sender, mut receiver) = mpsc::channel(room);
-    for _ in 0..tasks {
-        let sender = sender.clone();
-        task::spawn(async move {
-            for message in 0..messages {
-                sender.send(message).await.expect("it is open");
-            }
-        });
-    }
-    drop(sender);
-    time::sleep(BUDGET).await;
-    while receiver.recv().await.is_some() {}
-}
+const BUDGET: Duration = Duration::from_secs(2);
 
 async fn run(program: &str) {
     match program {

@@ -3,54 +3,12 @@
 //! The programs are those of the performance notes: two-phase commit, with and without votes that are chosen, and a fan-in.
 
 use criterion::{BenchmarkId, Criterion, Throughput, criterion_group, criterion_main};
-use delay::{Checker, Reduction, Report, flip, sync::mpsc, task};
+use delay::{Checker, Reduction, Report};
+use programs::{fan_in, two_phase};
 use std::time::Duration;
 
-/// A coordinator asks `n` participants, and tells them what came of it.
-async fn two_phase(n: usize, votes: bool) {
-    let (answers, mut inbox) = mpsc::unbounded_channel();
-    let participants: Vec<_> = (0..n)
-        .map(|me| {
-            let (sender, mut receiver) = mpsc::unbounded_channel();
-            let answers = answers.clone();
-            task::spawn(async move {
-                receiver.recv().await;
-                let vote = if votes { flip().await } else { true };
-                let _ = answers.send((me, vote));
-                receiver.recv().await;
-            });
-            sender
-        })
-        .collect();
-    for participant in &participants {
-        task::yield_now().await;
-        let _ = participant.send(true);
-    }
-    let mut commits = true;
-    for _ in 0..n {
-        commits &= inbox.recv().await.is_some_and(|(_, vote)| vote);
-    }
-    for participant in &participants {
-        task::yield_now().await;
-        let _ = participant.send(commits);
-    }
-}
-
-/// `n` senders of `k` messages each.
-async fn fan_in(n: usize, k: usize) {
-    let (sender, mut receiver) = mpsc::channel(1_000);
-    for producer in 0..n {
-        let sender = sender.clone();
-        task::spawn(async move {
-            for message in 0..k {
-                let _ = sender.send((producer, message)).await;
-            }
-        });
-    }
-    for _ in 0..n * k {
-        receiver.recv().await;
-    }
-}
+#[path = "programs/reduction.rs"]
+mod programs;
 
 fn exhaust<F: Future<Output = ()>>(body: impl Fn() -> F + Send + Sync) -> Report {
     let report = Checker::new().reduction(Reduction::Dpor).budget(Duration::from_mins(10)).check(body);

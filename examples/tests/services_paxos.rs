@@ -1,86 +1,18 @@
 //! Multi-Paxos: replicas agree and clients see one machine whoever leads, and the seeded bugs.
 
-use delay::{
-    Faults, Payload, announce, delay_test,
-    monitor::register,
-    net::{Delivery, Endpoint, Network},
-    node::Node,
-    time::{Duration, timeout},
-};
+use delay::{delay_test, time::Duration};
 use delay_examples::services::{
-    Message as Any, MessageOf, Request, Ticket,
-    agreement::{Agreement, Applied},
     client::{Client, Patience},
-    machine::{
-        HashTable,
-        table::{Op, Ret},
-    },
+    machine::{HashTable, table::Ret},
     multi_paxos::{
-        Ballot, Bug, Message, Replica,
-        driver::{Links, REPLICAS, put, start, two_lead, two_slots},
+        Bug,
+        driver::{Links, a_promise_is_kept, put, start, two_lead, two_slots, what_was_missed_is_asked_for},
     },
-    replica::{self, Group, Settings},
 };
-
-type Net = Network<MessageOf<HashTable>>;
-
-const PATIENCE: Duration = Duration::from_secs(1);
 
 #[delay_test(explorer = "rtc", mode = "ses", granularity = "macro", time = "ordered", max_delays = 4)]
 async fn two_replicas_lead_one_after_the_other() {
     two_lead(Links::Cut, [1, 1, 0], Bug::None);
-}
-
-/// The third replica alone; the other two are the test. It has promised a ballot, and then hears of an older one.
-async fn a_promise_is_kept(bug: Bug) {
-    let (net, mut others) = alone(Faults::NONE.crash(1).restart(1), bug);
-    let (older, newer) = (Ballot { round: 1, leader: 0 }, Ballot { round: 1, leader: 1 });
-    say(&net, &others[1], Message::Prepare(newer)).await;
-    // If it crashes with that, it says nothing.
-    let promise = timeout(PATIENCE, others[1].recv()).await;
-    if !promise.is_ok_and(|envelope| matches!(envelope.message, Any::Paxos(Message::Promise { .. }))) {
-        return;
-    }
-    say(&net, &others[0], Message::Accept { ballot: older, slot: 0, batch: vec![request("ada", "a")] }).await;
-    if let Ok(answer) = timeout(PATIENCE, others[0].recv()).await {
-        assert_eq!(answer.message, Any::Paxos(Message::Refused(newer)));
-    }
-}
-
-/// It has accepted what was never chosen, and hears that its slot is.
-async fn what_was_missed_is_asked_for(bug: Bug) {
-    let (net, mut others) = alone(Faults::NONE, bug);
-    let (older, newer) = (Ballot { round: 1, leader: 0 }, Ballot { round: 1, leader: 1 });
-    say(&net, &others[0], Message::Accept { ballot: older, slot: 0, batch: vec![request("ada", "a")] }).await;
-    others[0].recv().await;
-    let chosen = request("bob", "b");
-    announce(Applied { replica: 1, place: 0, tickets: vec![chosen.ticket.clone()] });
-    say(&net, &others[1], Message::Chosen(newer, 1)).await;
-    assert_eq!(others[1].recv().await.message, Any::Paxos(Message::Ask(0)));
-    say(&net, &others[1], Message::Learn(0, vec![chosen])).await;
-    say(&net, &others[1], Message::Ask(0)).await;
-    assert!(matches!(others[1].recv().await.message, Any::Paxos(Message::Learn(0, _))));
-}
-
-fn alone(faults: Faults, bug: Bug) -> (Net, [Endpoint<MessageOf<HashTable>>; 2]) {
-    register(Agreement::default());
-    let net = Net::with_payload(Delivery::PerSender, Payload::visible());
-    let group = Group { replicas: REPLICAS.map(|name| net.address(name)).to_vec(), dispatchers: vec![] };
-    let there = net.clone();
-    Node::builder("r2").faults(faults).start(move || {
-        let replica = Replica::<HashTable>::new(2, group.clone(), 2, 0, bug);
-        replica::run(there.endpoint("r2"), replica, Settings::small(0))
-    });
-    let others = ["r0", "r1"].map(|name| net.endpoint(name));
-    (net, others)
-}
-
-async fn say(net: &Net, from: &Endpoint<MessageOf<HashTable>>, message: Message<Op>) {
-    let _ = from.send(net.address("r2"), Any::Paxos(message)).await;
-}
-
-fn request(client: &str, value: &str) -> Request<Op> {
-    Request { ticket: Ticket { client: client.into(), session: 1, number: 1 }, via: 0, op: put(value) }
 }
 
 #[delay_test(explorer = "rtc", mode = "ses", time = "ordered")]

@@ -20,6 +20,7 @@ use measure::{Contestant, Work, interleaved};
 use paxos::Paxos;
 use peers::{
     bare, loom,
+    our_channels::{Bounded, Unbounded},
     ours::{self, Order},
     shuttle, spin, stateright, traceforge,
 };
@@ -52,11 +53,11 @@ fn sampling() {
     let programs = [Program::PingPong(1_000), Program::Ring(8, 100), Program::TwoPhaseCommit(3), Program::FanIn(4, 25)];
     for program in programs {
         let contestants = vec![
-            Contestant::sampler("ours, ss, unbounded", Some(ours::points::<ours::Unbounded>(program)), move |n| {
-                ours::sample::<ours::Unbounded>(program, n)
+            Contestant::sampler("ours, ss, unbounded", Some(ours::points::<Unbounded>(program)), move |n| {
+                ours::sample::<Unbounded>(program, n)
             }),
-            Contestant::sampler("ours, ss, awaited sends", Some(ours::points::<ours::Bounded>(program)), move |n| {
-                ours::sample::<ours::Bounded>(program, n)
+            Contestant::sampler("ours, ss, awaited sends", Some(ours::points::<Bounded>(program)), move |n| {
+                ours::sample::<Bounded>(program, n)
             }),
             Contestant::sampler("shuttle, tokio's channels", Some(shuttle::points::<shuttle::Tokio>(program)), {
                 move |n| shuttle::sample::<shuttle::Tokio>(program, n)
@@ -85,8 +86,8 @@ fn executions() {
     ];
     for (program, classes) in programs {
         let reduce = match program {
-            Program::FanIn(..) => ours::reduce::<ours::Bounded>,
-            _ => ours::reduce::<ours::Unbounded>,
+            Program::FanIn(..) => ours::reduce::<Bounded>,
+            _ => ours::reduce::<Unbounded>,
         };
         let mut contestants = vec![
             Contestant::repeater("ours, dpor", classes, move || reduce(program)),

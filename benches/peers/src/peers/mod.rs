@@ -3,6 +3,7 @@
 pub mod bare;
 mod blocking;
 pub mod loom;
+pub mod our_channels;
 pub mod ours;
 pub mod shuttle;
 pub mod spin;

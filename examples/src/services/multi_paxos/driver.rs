@@ -1,23 +1,26 @@
-//! Clients of a hash table on three replicas that compete for the lead.
+//! Clients of a hash table on three replicas that compete for the lead, and one replica whose peers are the test.
 
-use super::{Bug, Replica};
+use super::{Ballot, Bug, Message, Replica};
 use crate::services::{
-    MessageOf,
-    agreement::Agreement,
+    Message as Any, MessageOf, Request, Ticket,
+    agreement::{Agreement, Applied},
     client::{Client, Patience},
     machine::{HashTable, Single, table::Op},
     replica::{self, Group, Settings},
 };
 use delay::{
-    Payload,
+    Faults, Payload, announce,
     linearizability::{Linearizable, invoke, ret},
     monitor::register,
-    net::{Delivery, Network},
+    net::{Delivery, Endpoint, Network},
     node::Node,
     task,
+    time::{Duration, timeout},
 };
 
 type Net = Network<MessageOf<HashTable>>;
+
+const PATIENCE: Duration = Duration::from_secs(1);
 
 /// The names of the replicas.
 pub const REPLICAS: [&str; 3] = ["r0", "r1", "r2"];
@@ -82,4 +85,56 @@ pub fn two_slots(links: Links, ticks: [u32; 3], bug: Bug) {
     let net = start(links, ticks, bug);
     ask(&net, "ada", "r0", vec![put("a")]);
     ask(&net, "bob", "r0", vec![put("b")]);
+}
+
+/// The third replica alone; the other two are the test. It has promised a ballot, and then hears of an older one.
+pub async fn a_promise_is_kept(bug: Bug) {
+    let (net, mut others) = alone(Faults::NONE.crash(1).restart(1), bug);
+    let (older, newer) = (Ballot { round: 1, leader: 0 }, Ballot { round: 1, leader: 1 });
+    say(&net, &others[1], Message::Prepare(newer)).await;
+    // If it crashes with that, it says nothing.
+    let promise = timeout(PATIENCE, others[1].recv()).await;
+    if !promise.is_ok_and(|envelope| matches!(envelope.message, Any::Paxos(Message::Promise { .. }))) {
+        return;
+    }
+    say(&net, &others[0], Message::Accept { ballot: older, slot: 0, batch: vec![request("ada", "a")] }).await;
+    if let Ok(answer) = timeout(PATIENCE, others[0].recv()).await {
+        assert_eq!(answer.message, Any::Paxos(Message::Refused(newer)));
+    }
+}
+
+/// It has accepted what was never chosen, and hears that its slot is.
+pub async fn what_was_missed_is_asked_for(bug: Bug) {
+    let (net, mut others) = alone(Faults::NONE, bug);
+    let (older, newer) = (Ballot { round: 1, leader: 0 }, Ballot { round: 1, leader: 1 });
+    say(&net, &others[0], Message::Accept { ballot: older, slot: 0, batch: vec![request("ada", "a")] }).await;
+    others[0].recv().await;
+    let chosen = request("bob", "b");
+    announce(Applied { replica: 1, place: 0, tickets: vec![chosen.ticket.clone()] });
+    say(&net, &others[1], Message::Chosen(newer, 1)).await;
+    assert_eq!(others[1].recv().await.message, Any::Paxos(Message::Ask(0)));
+    say(&net, &others[1], Message::Learn(0, vec![chosen])).await;
+    say(&net, &others[1], Message::Ask(0)).await;
+    assert!(matches!(others[1].recv().await.message, Any::Paxos(Message::Learn(0, _))));
+}
+
+fn alone(faults: Faults, bug: Bug) -> (Net, [Endpoint<MessageOf<HashTable>>; 2]) {
+    register(Agreement::default());
+    let net = Net::with_payload(Delivery::PerSender, Payload::visible());
+    let group = Group { replicas: REPLICAS.map(|name| net.address(name)).to_vec(), dispatchers: vec![] };
+    let there = net.clone();
+    Node::builder("r2").faults(faults).start(move || {
+        let replica = Replica::<HashTable>::new(2, group.clone(), 2, 0, bug);
+        replica::run(there.endpoint("r2"), replica, Settings::small(0))
+    });
+    let others = ["r0", "r1"].map(|name| net.endpoint(name));
+    (net, others)
+}
+
+async fn say(net: &Net, from: &Endpoint<MessageOf<HashTable>>, message: Message<Op>) {
+    let _ = from.send(net.address("r2"), Any::Paxos(message)).await;
+}
+
+fn request(client: &str, value: &str) -> Request<Op> {
+    Request { ticket: Ticket { client: client.into(), session: 1, number: 1 }, via: 0, op: put(value) }
 }
