@@ -4,15 +4,15 @@
 //! Contestants take turns ([`measure`]), so that what else the machine does hits all of them; only ratios count.
 
 // What the protocols are is said once, where their counts of states are tested.
-#[path = "../../../tests/published_counts/actors.rs"]
+#[path = "../../../tests/search/published_counts/actors.rs"]
 mod actors;
 mod measure;
-#[path = "../../../tests/published_counts/paxos.rs"]
+#[path = "../../../tests/search/published_counts/paxos.rs"]
 mod paxos;
 mod peer;
 mod peers;
 mod programs;
-#[path = "../../../tests/published_counts/register.rs"]
+#[path = "../../../tests/search/published_counts/register.rs"]
 mod register;
 mod table;
 

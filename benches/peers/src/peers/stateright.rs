@@ -1,6 +1,6 @@
 //! stateright: depth-first search, one thread, of a protocol of actors.
 //!
-//! The protocol is the one that `tests/published_counts` has, and so is the history that is part of the state.
+//! The protocol is the one that `tests/search/published_counts` has, and so is the history that is part of the state.
 
 use crate::{
     actors::Protocol,

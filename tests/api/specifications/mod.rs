@@ -1,0 +1,9 @@
+//! Specifications beyond assertions, each with a program that keeps it and one that does not.
+
+mod conformance;
+mod inbox;
+mod invariants;
+mod linearizability;
+mod long_histories;
+
+use crate::verdicts::{exhaustive, found, passes};
