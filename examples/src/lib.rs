@@ -3,7 +3,7 @@
 //! A protocol is a room: `protocol.rs` is plain async Rust over `delay::{net, sync, task, time}`, `spec.rs` the monitors fed
 //! by what the protocol announces, for safety and where `is_hot` stands for liveness, `bugs.rs` the mutations it can be
 //! built with, `abstraction.rs` what stands in for it in the tests of its clients. `driver.rs` starts the protocol,
-//! chooses what its environment does, and waits for its result; the `#[delay_test]`s in `tests/<protocol>.rs` call it.
+//! chooses what its environment does, and waits for its result; the `#[delay_test]`s in `tests/protocols/<protocol>.rs` call it.
 //! A correct variant ends with its coverage, a seeded bug with the schedule that shows it.
 //! `cargo delay test -p delay-examples` prints the numbers of states and delays.
 //!
@@ -40,7 +40,7 @@
 //! `docs/evaluation.md` says which search finds which.
 //!
 //! `src/bin/two_phase_on_tokio.rs` runs two-phase commit on tokio, `src/bin/two_phase_deployed.rs` between processes over TCP,
-//! `src/bin/services.rs` is a node of replicated services, `src/bin/judge` kills these under a load and measures them, and `tests/custom_explorer.rs` brings an explorer of
+//! `src/bin/services.rs` is a node of replicated services, `src/bin/judge` kills these under a load and measures them, and `tests/protocols/custom_explorer.rs` brings an explorer of
 //! its own.
 
 pub mod chain_replication;

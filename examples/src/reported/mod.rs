@@ -1,7 +1,7 @@
 //! Bugs of real systems, each reduced from its public report to a small program.
 //!
 //! A module holds a protocol and, below it, a `scenario` that runs either [`Version`] of it. The programs are models of
-//! the mistakes and share no code with the systems. Every execution of them ends. `tests/reported.rs` has the faults
+//! the mistakes and share no code with the systems. Every execution of them ends. `tests/protocols/reported.rs` has the faults
 //! and the kind of time that each needs.
 //!
 //! | module | report | what goes wrong |
