@@ -39,7 +39,7 @@ fn specification() {
     monitor::register(Answers::default());
 }
 
-/// One test: what is announced is the whole process's.
+/// One test: what is announced is the whole process's. No other test of this binary announces a `Said`.
 #[test]
 fn production_is_watched_and_recorded() {
     let directory = tempfile::tempdir().expect("there is room");
