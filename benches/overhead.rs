@@ -3,7 +3,7 @@
 //! Both sides take turns of less than a millisecond within each sample, so that whatever else the machine does hits both alike; what is measured is
 //! how many times as long ours takes. With `--instructions` the instructions are counted instead, by valgrind, which no other load disturbs.
 //!
-//! `cargo bench --bench overhead` has the controlled side compiled in, `cargo bench -p delay-plain --bench overhead` compiled out.
+//! `cargo bench --bench overhead` has the controlled side compiled in, `cargo bench -p delay-benches --no-default-features --bench overhead` compiled out.
 
 use criterion::{
     Criterion, SamplingMode, Throughput,

@@ -8,36 +8,32 @@
 #![warn(missing_docs)]
 
 // Not `std`: beside `use delay::*` that name would make each `use std::..` ambiguous.
-pub use delay_core::{
-    api::{
-        checkpoint::{checkpoint, checkpoint_with},
-        choose::{choose, fair_choose, fair_flip, flip},
-        collections, inbox,
-        invariant::{self, invariant, observe},
-        join, linearizability,
-        monitor::{self, announce},
-        net, node,
-        payload::Payload,
-        pin,
-        random::{DelayRng, rng},
-        record, select, std as stdlib, storage, sync,
-        task::{self, spawn},
-        task_local, time, tokio_stream, tokio_util, try_join,
-    },
-    world::fault::{Faults, Time},
+pub use delay_api::{
+    checkpoint::{checkpoint, checkpoint_with},
+    choose::{choose, fair_choose, fair_flip, flip},
+    collections, inbox,
+    invariant::{self, invariant, observe},
+    join, linearizability,
+    monitor::{self, announce},
+    net, node,
+    payload::Payload,
+    pin,
+    random::{DelayRng, rng},
+    record, select, std as stdlib, storage, sync,
+    task::{self, spawn},
+    task_local, time, tokio_stream, tokio_util, try_join,
+};
+pub use delay_formats::settings::fault::{Faults, Time};
+#[cfg(feature = "controlled")]
+pub use delay_formats::{
+    settings::{Algorithm, Cache, End, Execution, Fingerprints, Granularity, Inputs, Mode, Reduction, Waiting},
+    verdict::Stop,
 };
 #[cfg(feature = "controlled")]
-pub use delay_core::{
-    harness::{Expect, Flavor, Inconclusive, Measured, Outcome, Report, conformance},
-    live::{End, Inputs, Waiting},
-    search::{Algorithm, Cache, Execution, Fingerprints, Mode, Reduction, Stop},
-    world::Granularity,
-};
+pub use delay_harness::harness::Checker;
+#[cfg(feature = "controlled")]
+pub use delay_harness::harness::{Expect, Flavor, Inconclusive, Measured, Outcome, Report, conformance};
 pub use delay_macros::{delay_test, observer, test};
-
-/// Configures a check of a test body and runs it; the attribute expands to it.
-#[cfg(feature = "controlled")]
-pub type Checker = delay_core::harness::Checker<delay_explorers::BuiltIn>;
 
 /// Writing an explorer of your own.
 #[cfg(feature = "controlled")]
@@ -55,7 +51,7 @@ pub use symbolic::{Sym, assume, input};
 /// Inputs that stand for all their values: see [the guide](guide::symbolic_inputs).
 #[cfg(feature = "inputs")]
 pub mod symbolic {
-    pub use delay_core::api::symbolic::*;
+    pub use delay_api::symbolic::*;
     pub use delay_macros::Input;
 }
 

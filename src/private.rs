@@ -1,18 +1,13 @@
 //! What the macros' expansion calls. Not for people: may change with any release.
 
-use delay_core::{
-    api::record::Observer,
-    explorer::Explorer,
-    harness::{
-        self, Erased, Outcome, Test,
-        registry::{Job, Registry},
-    },
-};
-pub use delay_core::{harness::Pin, protocol::Record};
-use delay_explorers::BuiltIn;
+use delay_api::record::Observer;
+use delay_core::explorer::Explorer;
 pub use delay_explorers::known_explorer;
+pub use delay_formats::protocol::Record;
+pub use delay_harness::harness::Pin;
+use delay_harness::harness::{self, Erased, Outcome, Test};
 pub use insta;
-use std::{any::type_name, future::Future, hint::black_box};
+use std::{future::Future, hint::black_box};
 
 /// Runs a test with an explorer chosen by name.
 pub fn run<const N: usize, F, Fut>(
@@ -30,7 +25,7 @@ pub fn run<const N: usize, F, Fut>(
     // Keeps the link-section record of a test that is linked in.
     black_box(meta);
     let test = Test { record, manifest_dir, own_explorer: None };
-    harness::run::<BuiltIn>(&test, &checker, &pin, &BuiltIn::run, &Erased(&body));
+    harness::run(&test, &checker, &pin, &Erased(&body));
 }
 
 /// Runs a test with an explorer of the user's own.
@@ -49,16 +44,8 @@ pub fn run_with<const N: usize, E, F, Fut>(
     Fut::Output: Outcome,
 {
     black_box(meta);
-    let own = type_name::<E>();
-    let runner = |name: &str, seed, job: Job<'_, '_, '_>| {
-        if name != own {
-            return BuiltIn::run(name, seed, job);
-        }
-        job.run(make(seed));
-        Some(())
-    };
-    let test = Test { record, manifest_dir, own_explorer: Some(own) };
-    harness::run::<BuiltIn>(&test, &checker, &pin, &runner, &Erased(&body));
+    let test = Test { record, manifest_dir, own_explorer: Some(&make) };
+    harness::run(&test, &checker, &pin, &Erased(&body));
 }
 
 /// Checks recordings, if cargo-delay asks for it.

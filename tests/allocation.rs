@@ -7,12 +7,12 @@ use delay_core::{
     explorer::{Event, Explorer},
     ids::Process,
     live::{BodyFuture, Options, Status},
-    search::{
-        Program, Ran,
-        budget::{Budget, Limits},
-        run,
-    },
 };
+use delay_explorers::{
+    any::AnyExplorer,
+    search::{Program, Ran, budget::Budget, run},
+};
+use delay_formats::settings::Limits;
 use std::sync::atomic::AtomicBool;
 
 /// The process that became enabled last, without any allocation of its own in steady state.
@@ -65,7 +65,7 @@ fn allocations<const MESSAGES: u32>() -> u64 {
     let interrupted = AtomicBool::new(false);
     let budget = Budget::start(Limits::default(), &interrupted, &|_, _| {});
     let mut once = || {
-        let ran = run(&mut live, &Newest::default(), &[], None, &mut budget.meter());
+        let ran = run(&mut live, &AnyExplorer::custom(Newest::default()), &[], None, &mut budget.meter());
         assert_eq!(ran, Ran::Through(Status::Finished));
     };
     once();

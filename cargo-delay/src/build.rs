@@ -7,6 +7,7 @@ use crate::{
     cargo_config::CargoConfig,
     cli::OutputArgs,
     error::Error,
+    optimise,
     report::style::columns,
     workspace::{Workspace, can_hold_tests, cargo},
 };
@@ -14,6 +15,7 @@ use cargo_metadata::{
     Artifact, Message, Package, TargetKind,
     camino::{Utf8Path, Utf8PathBuf},
 };
+use delay_formats::profile;
 use std::{
     collections::BTreeMap,
     env,
@@ -72,7 +74,20 @@ pub(crate) fn build(
     output: &OutputArgs,
 ) -> Result<Vec<TestBinary>, Error> {
     let is_wanted = |package: &Package| can_hold_tests(package) || arguments.packages.is_explicit();
-    binaries(workspace, command(packages, arguments, output), arguments, is_wanted)
+    let (mut optimised, words) = optimise::plan(workspace, arguments);
+    let mut command = command(packages, arguments, output);
+    command.args(words);
+    let products = run_cargo(command)?;
+    let was_fresh = |package: &str| products.libraries.get(&package.replace('-', "_")).copied();
+    optimised.retain(|package| was_fresh(package).is_some());
+    if !output.quiet && optimised.iter().any(|package| was_fresh(package) == Some(false)) {
+        eprintln!("note: delay's engine was optimised, in a second build beside that of `cargo test`");
+        eprintln!(
+            "      to share one build, put this into the workspace's Cargo.toml:\n{}",
+            profile::lines(&optimised)
+        );
+    }
+    Ok(binaries(workspace, &products, arguments, is_wanted))
 }
 
 /// A command that starts `program` in the directory and environment of `plain`.
@@ -102,33 +117,34 @@ pub(crate) fn command(packages: &[OsString], arguments: &CargoArgs, output: &Out
     command
 }
 
-/// Runs such a command, and returns the test binaries of the packages that are wanted.
+/// The test binaries of the packages that are wanted.
 pub(crate) fn binaries(
     workspace: &Workspace,
-    command: Command,
+    products: &Products,
     arguments: &CargoArgs,
     is_wanted: impl Fn(&Package) -> bool,
-) -> Result<Vec<TestBinary>, Error> {
-    let products = run_cargo(command)?;
+) -> Vec<TestBinary> {
     let mut binaries = Vec::new();
     for artifact in &products.tests {
         // Only members are tested, and the metadata has all members.
         if let Some(package) = workspace.package(&artifact.package_id)
             && is_wanted(package)
         {
-            binaries.extend(test_binary(artifact, package, workspace, &products));
+            binaries.extend(test_binary(artifact, package, workspace, products));
         }
     }
     for binary in &mut binaries {
-        binary.variables.push((delay_core::protocol::BUILD_ENV.to_owned(), arguments.to_repeat().into()));
+        binary.variables.push((delay_formats::protocol::BUILD_ENV.to_owned(), arguments.to_repeat().into()));
     }
     binaries.sort_by(|a, b| a.id.cmp(&b.id));
-    Ok(binaries)
+    binaries
 }
 
 /// What cargo says it made.
 #[derive(Debug, Default)]
-struct Products {
+pub(crate) struct Products {
+    /// Each library by its name, and whether it was up to date.
+    libraries: BTreeMap<String, bool>,
     tests: Vec<Artifact>,
     /// Package and path of each program, for `CARGO_BIN_EXE_*`.
     programs: Vec<Artifact>,
@@ -138,7 +154,8 @@ struct Products {
     library_directories: Vec<Utf8PathBuf>,
 }
 
-fn run_cargo(mut command: Command) -> Result<Products, Error> {
+/// Runs a [`command`].
+pub(crate) fn run_cargo(mut command: Command) -> Result<Products, Error> {
     let failed = |error| Error::Process { program: "cargo test --no-run".to_owned(), error };
     let mut child = command.stdin(Stdio::null()).stdout(Stdio::piped()).spawn().map_err(failed)?;
     let stdout = child.stdout.take().expect("stdout is piped");
@@ -159,6 +176,9 @@ impl Products {
                 } else if artifact.target.kind.contains(&TargetKind::Bin) {
                     self.programs.push(artifact);
                 }
+            }
+            Message::CompilerArtifact(artifact) => {
+                self.libraries.insert(artifact.target.name, artifact.fresh);
             }
             Message::BuildScriptExecuted(script) => {
                 let paths = script.linked_paths.iter().map(|path| strip_kind(path).to_owned());

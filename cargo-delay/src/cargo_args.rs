@@ -176,6 +176,16 @@ impl CargoArgs {
         self.compilation.target.as_deref()
     }
 
+    /// The profile that tests are built with.
+    pub(crate) fn profile(&self) -> &str {
+        self.compilation.profile.as_deref().unwrap_or(if self.compilation.release { "release" } else { "test" })
+    }
+
+    /// The values of `--config`.
+    pub(crate) fn config(&self) -> &[String] {
+        &self.other.config
+    }
+
     /// The value of `--target-dir`.
     pub(crate) fn target_directory(&self) -> Option<&Path> {
         self.compilation.target_dir.as_deref().map(Path::new)

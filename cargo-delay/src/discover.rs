@@ -4,7 +4,7 @@
 //! stale or foreign one) never becomes a test; a record of another version is an error, not a missing test.
 
 use crate::{build::TestBinary, error::Error};
-use delay_core::protocol::{
+use delay_formats::protocol::{
     RecordError, TestRecord, parse_section,
     record::{SECTION_ELF, SECTION_MACH_O, SECTION_PE},
 };
@@ -59,15 +59,16 @@ pub(crate) fn records(binary: &TestBinary) -> Result<Vec<TestRecord>, Error> {
     Ok(by_place.into_values().collect())
 }
 
+/// The link section in which delay tests leave their records.
+pub(crate) fn section(executable: &[u8]) -> Option<&[u8]> {
+    let file = object::File::parse(executable).ok()?;
+    let is_ours = |name: &str| [SECTION_ELF, SECTION_MACH_O, SECTION_PE].contains(&name);
+    file.sections().find(|section| section.name().is_ok_and(is_ours))?.data().ok()
+}
+
 /// The records of an executable: from its section or, if the linker renamed or merged that, from wherever the magic is.
 fn read_records(executable: &[u8]) -> Result<Vec<TestRecord>, RecordError> {
-    let section = object::File::parse(executable).ok().and_then(|file| {
-        let mut named = file.sections().filter(|section| {
-            section.name().is_ok_and(|name| [SECTION_ELF, SECTION_MACH_O, SECTION_PE].contains(&name))
-        });
-        named.next().and_then(|section| section.data().ok())
-    });
-    match section {
+    match section(executable) {
         Some(section) => parse_section(section).into_iter().collect(),
         // The magic may stand in code that reads records; only a section is known to hold nothing else.
         None => Ok(parse_section(executable).into_iter().filter_map(Result::ok).collect()),
@@ -119,7 +120,7 @@ pub(crate) mod tests {
             file: format!("tests/{}.rs", id.rsplit("::").next().unwrap_or_default()),
             line: 7,
             config: "explorer=rtc;mode=ses".to_owned(),
-            kind: delay_core::protocol::Kind::Test,
+            kind: delay_formats::protocol::Kind::Test,
         };
         Test { binary: Arc::new(binary), record, ignored, tokio: None }
     }
@@ -132,7 +133,7 @@ pub(crate) mod tests {
         #[used]
         #[expect(unsafe_code, reason = "a link section of plain data, as the attribute writes it")]
         #[unsafe(link_section = "delay_tests")]
-        static RECORD: delay_core::protocol::Record<{ TEXT.len() }> = delay_core::protocol::Record::new(TEXT);
+        static RECORD: delay_formats::protocol::Record<{ TEXT.len() }> = delay_formats::protocol::Record::new(TEXT);
         std::hint::black_box(&RECORD);
 
         let executable = fs::read(std::env::current_exe().unwrap()).unwrap();

@@ -4,7 +4,7 @@
 
 use crate::{exit_code::Code, saved_report::ReportError};
 use cargo_metadata::camino::Utf8PathBuf;
-use delay_core::{
+use delay_formats::{
     protocol::{RecordError, RequestError},
     trace::pin::PinError,
 };

@@ -17,6 +17,7 @@ mod exit_code;
 mod export;
 mod filter;
 mod interrupt;
+mod optimise;
 mod outcome;
 mod output;
 mod printable;

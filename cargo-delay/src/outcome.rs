@@ -3,7 +3,7 @@
 //! Invariants: events are folded in their order and a gap is noticed; what is kept is bounded, whatever a test sends; a test
 //! counts as passed only if it said so itself and its process agrees.
 
-use delay_core::protocol::{
+use delay_formats::protocol::{
     Envelope, ErrorKind, Event, Finding, Finished, Pin, Progress, Reach, Replayed, VERSION, Verdict,
 };
 use serde::{Deserialize, Serialize};
@@ -235,7 +235,7 @@ fn died(story: &Story, end: &End) -> String {
 #[cfg(test)]
 pub(crate) mod tests {
     use super::*;
-    use delay_core::protocol::Started;
+    use delay_formats::protocol::Started;
 
     /// A run that told `events` after `started`, as lines of an event file.
     pub(crate) fn run(events: Vec<Event>, end: End) -> TestRun {

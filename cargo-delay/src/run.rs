@@ -11,7 +11,7 @@ use crate::{
     output::Output,
     watchdog::Watchdog,
 };
-use delay_core::protocol::{Command as Request, EVENTS_ENV, Overrides, Progress, REQUEST_ENV};
+use delay_formats::protocol::{Command as Request, EVENTS_ENV, Overrides, Progress, REQUEST_ENV};
 use std::{
     fs::{self, File},
     io::{self, Read as _},
@@ -164,7 +164,7 @@ fn work(
         let index = next.fetch_add(1, Ordering::Relaxed);
         let Some(test) = plan.tests.get(index) else { return };
         tell(Ok(RunEvent::Started(index)));
-        let request = delay_core::protocol::Request::new(plan.request.clone(), plan.overrides.clone());
+        let request = delay_formats::protocol::Request::new(plan.request.clone(), plan.overrides.clone());
         let files = Files::new(scratch, index);
         let on_progress = |progress| tell(Ok(RunEvent::Progress(index, progress)));
         match request

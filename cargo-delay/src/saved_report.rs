@@ -7,7 +7,7 @@ use crate::{
     discover::Test,
     outcome::{Status, TestRun},
 };
-use delay_core::protocol::{Finding, Finished, Shard, TestRecord};
+use delay_formats::protocol::{Finding, Finished, Shard, TestRecord};
 use serde::{Deserialize, Serialize};
 use std::{fmt, fs, path::Path};
 
@@ -143,7 +143,7 @@ mod tests {
         },
         saving::Saving,
     };
-    use delay_core::protocol::Verdict;
+    use delay_formats::protocol::Verdict;
 
     #[test]
     fn a_saved_report_loads_as_it_was_and_replaces_the_old_one() {

@@ -3,7 +3,7 @@
 //! Invariants: the file holds all of its text or what it held before; no temporary file exists in between, for a kill to leave.
 
 use crate::error::Error;
-use delay_core::trace::temporary::beside;
+use delay_formats::trace::temporary::beside;
 use std::{
     io::{self, Write as _},
     path::{Path, PathBuf},

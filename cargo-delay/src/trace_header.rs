@@ -3,7 +3,7 @@
 //! Invariant: the whole file goes through the reader that the test uses, so a damaged trace is refused before anything is built.
 
 use crate::workspace::Workspace;
-use delay_core::trace::{
+use delay_formats::trace::{
     TestName, Trace,
     pin::{self, PinError},
     source,

@@ -17,7 +17,7 @@ pub(crate) struct Watchdog(Child);
 
 impl Watchdog {
     /// Watches the process that `test` will start. Without a shell there is no watchdog, and the test runs all the same.
-    #[cfg(unix)]
+    #[cfg(all(unix, not(delay_portable)))]
     pub(crate) fn over(test: &mut Command, scratch: &Path, grace: Duration) -> Option<Self> {
         use std::{os::unix::process::CommandExt as _, process::Stdio};
         let mut shell = Command::new("/bin/sh");
@@ -34,7 +34,7 @@ impl Watchdog {
     }
 
     /// There is none on this system.
-    #[cfg(not(unix))]
+    #[cfg(any(not(unix), delay_portable))]
     pub(crate) fn over(_test: &mut Command, _scratch: &Path, _grace: Duration) -> Option<Self> {
         None
     }
@@ -48,7 +48,7 @@ impl Drop for Watchdog {
 }
 
 #[cfg(test)]
-#[cfg(unix)]
+#[cfg(all(unix, not(delay_portable)))]
 mod tests {
     use super::*;
 

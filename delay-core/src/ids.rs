@@ -29,7 +29,7 @@ impl Process {
     }
 
     /// An endpoint in the place of the task that sends from it: what it sends keeps its order whichever task that is.
-    pub(crate) const fn of_endpoint(object: Object) -> Self {
+    pub const fn of_endpoint(object: Object) -> Self {
         Self(FIRST_ENDPOINT + object.0)
     }
 

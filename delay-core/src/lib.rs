@@ -1,4 +1,5 @@
-//! The engine of `delay`. For authors of explorers; may change: depend on the facade crate `delay-test` instead.
+//! The state of a program under test, and its live execution. Authors of explorers may use [`explorer`], [`ids`], [`random`] and
+//! [`soundness`]; the rest is internal, and tests depend on `delay-test`.
 //!
 //! | the paper | here | tokio |
 //! |---|---|---|
@@ -6,46 +7,24 @@
 //! | program state S | [`world::World`] | |
 //! | Choices(s) | [`world::Choice`], `world/choice.rs` | |
 //! | delaying explorer (D, Next, Step, Delay, d0) | [`explorer::Explorer`] | scheduler |
-//! | SES (Figure 5), SS (Figure 7) | [`search`] | |
 //!
-//! Reading order: `world/mod.rs` (what a state is), `live/mod.rs` (how real futures move it), `explorer.rs` (who
-//! decides), `search/mod.rs` (what is visited), `harness/mod.rs` (one test from start to end).
-//!
-//! Without the feature `controlled` there is no engine: [`api`] is what runs on tokio.
+//! Reading order: `world/mod.rs` (what a state is), `live/mod.rs` (how real futures move it), `explorer.rs` (who decides).
 
-#[macro_use]
-mod bug;
-pub mod api;
-#[cfg(feature = "controlled")]
-pub mod coverage;
-#[cfg(feature = "controlled")]
+#![expect(
+    missing_debug_implementations,
+    reason = "`live` is public for the other crates only, and holds futures and the user's values"
+)]
+
 pub mod explorer;
-#[cfg(feature = "controlled")]
-pub mod harness;
-pub mod hash;
-#[cfg(feature = "controlled")]
 pub mod ids;
-#[cfg(feature = "controlled")]
 pub mod learned;
-pub mod limits;
-#[cfg(feature = "controlled")]
 pub mod live;
-#[cfg(feature = "controlled")]
 pub mod name;
-pub mod numbers;
-#[cfg(feature = "controlled")]
-pub mod protocol;
-#[cfg(feature = "controlled")]
 pub mod random;
-#[cfg(feature = "controlled")]
-pub mod replay;
-#[cfg(feature = "controlled")]
-pub mod search;
-#[cfg(feature = "controlled")]
 pub mod soundness;
-#[cfg(feature = "controlled")]
-pub mod trace;
-#[cfg(feature = "controlled")]
-pub mod verdict;
-#[cfg_attr(not(feature = "controlled"), path = "world/plain.rs")]
 pub mod world;
+
+use delay_formats::bug;
+
+/// Whether this crate was compiled with optimisation. Without it, searches are several times slower.
+pub const IS_OPTIMISED: bool = cfg!(optimised);

@@ -6,9 +6,9 @@
 
 use crate::{
     explorer::{self, Event, Explorer},
-    hash::{Domain, Fingerprint},
     ids::Process,
 };
+use delay_formats::hash::{Domain, Fingerprint};
 use std::fmt;
 
 /// How an explorer is not sound.

@@ -1,4 +1,4 @@
-//! The built-in delaying explorers and their registry.
+//! The built-in delaying explorers, and the [searches](search) that deviate from an explorer.
 //!
 //! | name | runs first | good for |
 //! |---|---|---|
@@ -10,12 +10,13 @@
 //!
 //! To write your own, implement [`delay_core::explorer::Explorer`] and check it with [`delay_core::soundness::check`].
 
-#![warn(missing_docs)]
-
+pub mod any;
 pub mod ordered;
 pub mod probabilistic;
 pub mod registry;
 pub mod round_robin;
 pub mod run_to_completion;
+pub mod search;
 
-pub use registry::{BuiltIn, known_explorer};
+use delay_formats::bug;
+pub use registry::known_explorer;

@@ -1,29 +1,26 @@
-//! The built-in explorers by name. They are instantiated here, so that a user's test binary compiles no search.
+//! The built-in explorers by name.
 
-use crate::{ordered::Ordered, probabilistic::ProbabilisticRoundRobin, round_robin::RoundRobin, run_to_completion};
-use delay_core::harness::registry::{Job, Registry};
-
-/// The built-in explorers.
-#[derive(Debug, Clone, Copy)]
-pub struct BuiltIn;
+use crate::{
+    any::AnyExplorer,
+    ordered::Ordered,
+    probabilistic::ProbabilisticRoundRobin,
+    round_robin::RoundRobin,
+    run_to_completion::{RunToCompletion, RunToReceiver},
+};
 
 /// Their names.
 pub const NAMES: [&str; 5] = ["rtc", "rr", "prr", "ordered", "rtc-recv"];
 
-impl Registry for BuiltIn {
-    const NAMES: &'static [&'static str] = &NAMES;
-
-    fn run(name: &str, seed: u64, job: Job<'_, '_, '_>) -> Option<()> {
-        match name {
-            "rtc" => job.run(run_to_completion::RunToCompletion::default()),
-            "rr" => job.run(RoundRobin::default()),
-            "prr" => job.run(ProbabilisticRoundRobin::new(seed)),
-            "ordered" => job.run(Ordered::default()),
-            "rtc-recv" => job.run(run_to_completion::RunToReceiver::default()),
-            _ => return None,
-        }
-        Some(())
-    }
+/// The explorer of that name, in its initial state.
+pub fn by_name(name: &str, seed: u64) -> Option<AnyExplorer> {
+    Some(match name {
+        "rtc" => AnyExplorer::Rtc(RunToCompletion::default()),
+        "rr" => AnyExplorer::Rr(RoundRobin::default()),
+        "prr" => AnyExplorer::Prr(ProbabilisticRoundRobin::new(seed)),
+        "ordered" => AnyExplorer::Ordered(Ordered::default()),
+        "rtc-recv" => AnyExplorer::RtcRecv(RunToReceiver::default()),
+        _ => return None,
+    })
 }
 
 const fn same(a: &str, b: &str) -> bool {

@@ -138,7 +138,7 @@ pub(crate) fn flag(key: &Ident, value: &Expr) -> Result<bool> {
     }
 }
 
-/// The kinds of faults, as in `delay_core::world::fault::Kind`.
+/// The kinds of faults, as in `delay_formats::settings::fault::Kind`.
 const FAULTS: &[&str] = &["drop", "duplicate", "reorder", "delay", "partition", "crash", "restart"];
 
 /// The budgets as written, and each with its kind.

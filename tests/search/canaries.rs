@@ -6,7 +6,7 @@ use delay::{
     sync::mpsc,
     task, time,
 };
-use delay_core::search::Stop;
+use delay_formats::verdict::Stop;
 use std::{
     cell::Cell,
     collections::HashSet,

@@ -2,7 +2,7 @@
 
 use crate::resume::fan_in;
 use delay::{Cache, Checker, Execution, Mode, Report, Stop, task};
-use delay_core::coverage::{Coverage, Part, Stratum};
+use delay_formats::coverage::{Coverage, Part, Stratum};
 use std::{
     collections::BTreeSet,
     sync::{Mutex, PoisonError},

@@ -1,7 +1,7 @@
 //! The options that override the settings of a search.
 
 use clap::Args;
-use delay_core::protocol::{INCONCLUSIVE, JOBS_MAX, MODES, Overrides, REDUCTIONS, Shard};
+use delay_formats::protocol::{INCONCLUSIVE, JOBS_MAX, MODES, Overrides, REDUCTIONS, Shard};
 use std::path::PathBuf;
 
 /// The built-in explorers. Their crate holds the compiled searches, so a test compares the lists instead.
@@ -112,7 +112,7 @@ pub(crate) fn parse_budget(text: &str) -> Result<u64, String> {
 
 /// The bytes of `512MiB` and the like.
 fn parse_size(text: &str) -> Result<u64, String> {
-    delay_core::coverage::parse_bytes(text)
+    delay_formats::coverage::parse_bytes(text)
         .ok_or_else(|| "expected a number and a unit, KiB, MiB or GiB, such as 512MiB".to_owned())
 }
 

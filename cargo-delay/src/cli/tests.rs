@@ -2,7 +2,7 @@
 
 use super::*;
 use clap::CommandFactory;
-use delay_core::protocol::{Overrides, Shard};
+use delay_formats::protocol::{Overrides, Shard};
 
 fn parse(words: &[&str]) -> Result<Subcommand, clap::Error> {
     let all = ["cargo-delay", "delay"].iter().chain(words);

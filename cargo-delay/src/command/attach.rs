@@ -1,7 +1,7 @@
 //! `cargo delay replay` with `--step`, `--stop-at` or `--debugger`: the test gets the terminal.
 
 use crate::{discover::Test, error::Error, exit_code::Code};
-use delay_core::protocol::ATTACHED_ENV;
+use delay_formats::protocol::ATTACHED_ENV;
 use std::{path::Path, process::Command};
 
 // No doc comment: clap would take it for the command's.
@@ -33,9 +33,9 @@ pub(super) fn attach(test: &Test, trace: &Path, arguments: &AttachArgs) -> Resul
     command.arg("--test-threads=1").env(ATTACHED_ENV, "1");
     command.env("DELAY_REPLAY", trace).env("DELAY_STOP_AT", stop_at.as_deref().unwrap_or(if *step { "1" } else { "" }));
     // With no process in between, Ctrl-C reaches only the debugger and nothing can be left behind.
-    #[cfg(unix)]
+    #[cfg(all(unix, not(delay_portable)))]
     let ended = Err(std::os::unix::process::CommandExt::exec(&mut command));
-    #[cfg(not(unix))]
+    #[cfg(any(not(unix), delay_portable))]
     let ended = command.status().map(|status| match status.code() {
         Some(0) => Code::Ok,
         Some(120) => Code::Diverged,

@@ -14,7 +14,7 @@ use crate::{
     run,
     workspace::Workspace,
 };
-use delay_core::protocol::{Command, ErrorKind, Extent, Kind, Verdict};
+use delay_formats::protocol::{Command, ErrorKind, Extent, Kind, Verdict};
 use std::{fs::File, io::Write as _, path, path::PathBuf};
 
 /// What stands behind the name of the function in the name of its test.

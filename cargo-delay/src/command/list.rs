@@ -10,7 +10,7 @@ use crate::{
     report::style::{BINARY, NAME},
     workspace::Workspace,
 };
-use delay_core::protocol::TestRecord;
+use delay_formats::protocol::TestRecord;
 use serde_json::{Value, json};
 use std::io::Write as _;
 

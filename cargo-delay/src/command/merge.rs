@@ -16,7 +16,7 @@ use crate::{
     run::RunEvent,
     saved_report::{ReportError, SavedReport, SavedTest},
 };
-use delay_core::{
+use delay_formats::{
     coverage::Doubt,
     protocol::{Covered, ErrorKind, Finished, Kind, Shard, TestRecord, Verdict},
 };
@@ -216,7 +216,7 @@ fn all(shards: &[(Shard, &SavedTest)]) -> Result<(Verdict, String), String> {
         expects_failure |= covered.settings.get(EXPECT).is_some_and(|expect| expect == "fail");
         denies |= covered.settings.get("inconclusive").is_some_and(|level| level == "deny")
             && test.end != Some(Status::Stopped);
-        let (coverage, stop) = delay_core::coverage::Coverage::from_wire(covered.clone())
+        let (coverage, stop) = delay_formats::coverage::Coverage::from_wire(covered.clone())
             .map_err(|error| by(*shard, &error.to_string()))?;
         parts.push((coverage, stop.ok_or_else(|| by(*shard, "it does not say why it stopped"))?));
     }
@@ -224,7 +224,7 @@ fn all(shards: &[(Shard, &SavedTest)]) -> Result<(Verdict, String), String> {
         // None of them has seen it.
         return Err(unmet.into_iter().next().unwrap_or_default());
     }
-    let (coverage, stop) = delay_core::coverage::Coverage::together(&parts).ok_or("there is no shard")?;
+    let (coverage, stop) = delay_formats::coverage::Coverage::together(&parts).ok_or("there is no shard")?;
     let text = coverage.sentences(&stop);
     if expects_failure {
         let message = format!("expected to find a failure, found none: {text}");
@@ -250,7 +250,7 @@ mod tests {
         discover::tests::test,
         outcome::tests::{exit_101, finding, run},
     };
-    use delay_core::protocol::{
+    use delay_formats::protocol::{
         Event,
         covered::{Stop, Stratum},
     };

@@ -20,7 +20,7 @@ use crate::{
     report::Verbosity,
     workspace::Workspace,
 };
-use delay_core::protocol::Kind;
+use delay_formats::protocol::Kind;
 
 /// Builds what `arguments` select of `workspace` and returns the tests to explore.
 fn find_tests(workspace: &Workspace, arguments: &CargoArgs, output: &OutputArgs) -> Result<Vec<Test>, Error> {

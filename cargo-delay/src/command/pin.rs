@@ -20,7 +20,7 @@ use crate::{
     workspace::Workspace,
 };
 use anstyle::Style;
-use delay_core::{
+use delay_formats::{
     coverage::count,
     protocol::{self, Command, ErrorKind},
     trace::{TestName, Trace, Verdict, pin},

@@ -19,7 +19,7 @@ use crate::{
     trace_header::TraceHeader,
     workspace::Workspace,
 };
-use delay_core::protocol::{Command, ErrorKind, Finished, ReplayOutcome, TestRecord, Verdict};
+use delay_formats::protocol::{Command, ErrorKind, Finished, ReplayOutcome, TestRecord, Verdict};
 use std::path::{self, Path, PathBuf};
 
 /// Replays the trace named on the command line.
@@ -150,7 +150,7 @@ mod tests {
             tests::{exit_101, finished, run},
         },
     };
-    use delay_core::protocol::{Event, Replayed};
+    use delay_formats::protocol::{Event, Replayed};
 
     fn header(krate: &str, test: &str, source: Option<&str>) -> TraceHeader {
         TraceHeader {

@@ -12,7 +12,7 @@ use crate::{
     workspace::Workspace,
 };
 use anstream::adapter::strip_str;
-use delay_core::trace::{notes::Notes, pin};
+use delay_formats::trace::{notes::Notes, pin};
 use std::{
     io::{ErrorKind, Write as _},
     path::{Path, PathBuf},

@@ -16,7 +16,7 @@ use crate::{
     tokio::TokioArgs,
     workspace::Workspace,
 };
-use delay_core::protocol::{Command, Overrides, Shard};
+use delay_formats::protocol::{Command, Overrides, Shard};
 use std::{io::Write as _, thread};
 
 /// The variables by which a person sets the threads of a search, its part and its time, without this command.
@@ -123,8 +123,7 @@ fn without_tests(action: NoTests, skipped: usize, is_tokio: bool) -> Result<Code
     Ok(Code::Ok)
 }
 
-/// The overrides, with the cores shared between `tests_at_a_time` unless somebody has said how many to use. More threads
-/// change no result, only the time.
+/// The overrides, with the cores shared between `tests_at_a_time` unless somebody has said how many to use.
 fn overrides(search: &SearchArgs, config: &CargoConfig, tests_at_a_time: usize) -> Overrides {
     let mut overrides = search.overrides();
     if overrides.jobs.is_none() && config.variable(JOBS_ENV).is_none() {

@@ -4,7 +4,7 @@
 
 use super::replay::shown;
 use crate::{cargo_args::CargoArgs, discover::Test, trace_header::TraceHeader, workspace::Workspace};
-use delay_core::trace::source;
+use delay_formats::trace::source;
 use std::{fs, path::Path};
 
 /// A sentence for each unused pin. `tests` are all that were built.

@@ -4,7 +4,7 @@
 //! the stepping, and the picture is whole without it.
 
 use super::{Diagram, Kind, Row, messages::Message};
-use delay_core::trace::action::Action;
+use delay_formats::trace::action::Action;
 use maud::{DOCTYPE, Markup, PreEscaped, html};
 
 /// In pixels: a row, the column of step numbers, and what the lanes share unless they are very few or very many.

@@ -9,7 +9,7 @@ mod messages;
 pub(crate) mod text;
 
 use crate::printable::printable;
-use delay_core::{
+use delay_formats::{
     coverage::count,
     trace::{
         Trace, Verdict,

@@ -2,7 +2,7 @@
 
 use super::*;
 use anstream::adapter::strip_str;
-use delay_core::trace::{Line, text::parse};
+use delay_formats::trace::{Line, text::parse};
 
 const CRASH: &str = include_str!("../../tests/traces/crash.trace");
 const NETWORK: &str = include_str!("../../tests/traces/network.trace");

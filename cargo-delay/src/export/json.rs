@@ -4,7 +4,7 @@
 
 use super::{coverage, message, word};
 use crate::{discover::Test, outcome::TestRun, report::Summary};
-use delay_core::protocol::Finding;
+use delay_formats::protocol::Finding;
 use serde_json::{Value, json};
 
 /// Rises when a field goes or changes its meaning, and not for a new field or type of line.

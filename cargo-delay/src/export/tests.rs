@@ -8,7 +8,7 @@ use crate::{
         tests::{exit_101, finding, finished, run},
     },
 };
-use delay_core::protocol::{Event, Verdict};
+use delay_formats::protocol::{Event, Verdict};
 
 /// The last test is not run.
 fn tests() -> [Test; 7] {
@@ -59,6 +59,6 @@ fn annotations_look_like_this() {
 
 fn open() -> TestRun {
     let mut run = run(vec![finished(Verdict::Unfinished)], End::Success);
-    run.story.finished.as_mut().unwrap().coverage = delay_core::coverage::Doubt::Unfinished.qualify("40 states");
+    run.story.finished.as_mut().unwrap().coverage = delay_formats::coverage::Doubt::Unfinished.qualify("40 states");
     run
 }

@@ -17,7 +17,7 @@ use crate::{
     report::{progress::Meter, terminal::Terminal},
     run::RunEvent,
 };
-use delay_core::protocol::Progress;
+use delay_formats::protocol::Progress;
 use std::{
     collections::BTreeMap,
     io::{self, Write},
@@ -123,7 +123,7 @@ impl<'a, W: Write> Report<'a, W> {
             }
         }
         summary.pending +=
-            run.story.pins.iter().filter(|pin| pin.verdict == delay_core::protocol::PinVerdict::Pending).count();
+            run.story.pins.iter().filter(|pin| pin.verdict == delay_formats::protocol::PinVerdict::Pending).count();
     }
 
     fn show_progress(&mut self) -> io::Result<()> {

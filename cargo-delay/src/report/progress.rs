@@ -7,7 +7,7 @@ use crate::{
     discover::Test,
     report::Summary,
 };
-use delay_core::{
+use delay_formats::{
     coverage::{count, grouped},
     limits::BUDGET_DEFAULT_SECONDS,
     protocol::Progress,

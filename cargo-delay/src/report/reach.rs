@@ -2,7 +2,7 @@
 
 use super::style::{COUNT, GOOD, WARNING};
 use crate::printable::printable;
-use delay_core::{
+use delay_formats::{
     coverage::grouped,
     protocol::{Reach, ReachedLine},
 };

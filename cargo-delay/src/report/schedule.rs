@@ -1,7 +1,7 @@
 //! Colours the schedule in a test's report: delays, faults, and the event that fails.
 
 use crate::report::style::{ERROR, FAULT, WARNING};
-use delay_core::trace::action::{FAULTS, LOOP};
+use delay_formats::trace::action::{FAULTS, LOOP};
 
 /// `report` with colours and otherwise as it is. Only the report of a failure has a line `schedule:`.
 pub(crate) fn coloured(report: &str) -> String {

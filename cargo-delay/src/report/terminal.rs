@@ -15,7 +15,7 @@ use crate::{
 };
 use anstyle::Style;
 use console::{Term, measure_text_width, truncate_str};
-use delay_core::{
+use delay_formats::{
     protocol::{Finding, Pin, PinVerdict, ReplayOutcome, Replayed, TestRecord},
     trace::wrap::wrap,
 };
@@ -351,7 +351,7 @@ mod tests {
         report::{Report, progress::Meter},
         run::RunEvent,
     };
-    use delay_core::protocol::{ErrorKind, Event, Progress, Verdict};
+    use delay_formats::protocol::{ErrorKind, Event, Progress, Verdict};
 
     fn text_of(show: impl FnOnce(&mut Terminal<&mut Vec<u8>>) -> io::Result<()>, verbosity: Verbosity) -> String {
         let mut written = Vec::new();

@@ -9,7 +9,7 @@ use crate::{
     error::Error,
     workspace::Workspace,
 };
-use delay_core::protocol::{Kind, TestRecord};
+use delay_formats::protocol::{Kind, TestRecord};
 use std::{ffi::OsString, fs, io, sync::Arc};
 
 /// Builds the `packages` for the simulator and returns their tests.
@@ -27,7 +27,8 @@ pub(crate) fn find_tests(
 
 fn tests_of(binary: &Arc<TestBinary>, workspace: &Workspace, replaced_tokio: Option<&str>) -> Result<Vec<Test>, Error> {
     let unreadable = |error| Error::Binary { path: binary.path.clone(), error };
-    let functions = fs::read(&binary.path).and_then(|bytes| code_map::functions(&bytes)).map_err(unreadable)?;
+    let bytes = fs::read(&binary.path).map_err(unreadable)?;
+    let functions = code_map::functions(&bytes).map_err(unreadable)?;
     // With `harness = false`, `--list` would run the program.
     if !functions.iter().any(|function| function.name.starts_with("test::test_main")) {
         return Ok(Vec::new());
@@ -36,8 +37,7 @@ fn tests_of(binary: &Arc<TestBinary>, workspace: &Workspace, replaced_tokio: Opt
     build::write(&map, &code_map::map(&functions, &workspace.crates())).map_err(unreadable)?;
     let lines =
         addr2line::Loader::new(&binary.path).map_err(|error| unreadable(io::Error::other(error.to_string())))?;
-    let has_delay_tests = functions.iter().any(|function| function.name.starts_with("delay_core::harness"));
-    let delay_tests = if has_delay_tests { discover::records(binary)? } else { Vec::new() };
+    let delay_tests = if discover::section(&bytes).is_some() { discover::records(binary)? } else { Vec::new() };
     let ignored = discover::list(binary, &["--ignored"])?;
     let (krate, _hash) = binary.path.file_name().and_then(|name| name.rsplit_once('-')).unwrap_or_default();
     let test = |path: String| {

@@ -9,9 +9,13 @@ mod check;
 mod checkpoints;
 mod export;
 mod list;
+mod optimised;
 mod pins;
 mod plain;
+#[cfg(delay_portable)]
+mod portable;
 mod project;
+#[cfg(all(unix, not(delay_portable)))]
 mod quiet;
 mod readme;
 mod replay;
@@ -20,6 +24,6 @@ mod screen;
 mod shards;
 mod show;
 mod stop;
-#[cfg(all(target_os = "linux", target_env = "gnu"))]
+#[cfg(all(target_os = "linux", target_env = "gnu", not(delay_portable)))]
 mod tokio;
 mod verdicts;

@@ -54,7 +54,7 @@ impl Project {
         let manifest = format!(
             "[package]\nname = \"{name}\"\nversion = \"0.1.0\"\nedition = \"2024\"\n\n[workspace]\n\n\
              [dependencies]\n{dependencies}\n\
-             [profile.dev]\ndebug = 0\nincremental = false\n"
+             [profile.dev]\nopt-level = 0\ndebug = 0\nincremental = false\n"
         );
         project.write("Cargo.toml", &manifest);
         project.write("src/lib.rs", library);
@@ -146,6 +146,9 @@ impl Project {
             }
         }
         command.env("CARGO_TARGET_DIR", &*TARGET).env("CARGO_TERM_COLOR", "never");
+        if cfg!(delay_portable) {
+            command.env("RUSTFLAGS", "--cfg delay_portable");
+        }
         command
     }
 

@@ -122,7 +122,8 @@ fn flags_win_over_the_attribute() {
 #[test]
 fn how_many_threads_sample_changes_no_result() {
     let run = |jobs| {
-        let outcome = Project::votes().delay_in_ci(&["test", "--lib", "--exact", "sampled", "--jobs", jobs]);
+        let outcome =
+            Project::votes().delay_in_ci(&["test", "--lib", "--exact", "sampled", "--budget=1h", "--jobs", jobs]);
         outcome.ends_with(0).report()
     };
     let one = run("1");

@@ -1,6 +1,6 @@
 //! Ctrl-C, and a kill.
 
-#![cfg(unix)]
+#![cfg(all(unix, not(delay_portable)))]
 
 use crate::project::{Outcome, Project};
 use std::{

@@ -20,7 +20,7 @@ fn cargo_test_shows_inconclusive_tests_despite_its_capture() {
 
 /// `script` provides the terminal, and the streams are taken away as nextest takes them.
 #[test]
-#[cfg(target_os = "linux")]
+#[cfg(all(target_os = "linux", not(delay_portable)))]
 fn under_nextest_the_warning_goes_to_the_terminal() {
     let mut command = PROJECT.in_place("script");
     let line = "\"$CARGO\" test --offline --lib open_sequential >/dev/null 2>&1";

@@ -17,13 +17,13 @@ pub mod steps;
 mod view;
 
 use crate::{
-    hash::{Fingerprint, IdMap},
     ids::Process,
     world::{
         World,
         journal::{Act, Answer},
     },
 };
+use delay_formats::hash::{Fingerprint, IdMap};
 use reaction::are_alike;
 
 /// Why a process is polled, or dropped.

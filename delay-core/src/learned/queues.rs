@@ -4,14 +4,16 @@
 //! numbered, and a queue is a list of them whose print goes along with what is added and taken, where its delivery allows that.
 
 use crate::{
-    hash::{Domain, Fingerprint, IdMap, Sequence},
     ids::{Object, Process},
     world::{
         World,
         mailbox::Queued,
         parts::{identity_of_message, print_in_bag},
-        words::Delivery,
     },
+};
+use delay_formats::{
+    hash::{Domain, Fingerprint, IdMap, Sequence},
+    settings::Delivery,
 };
 use std::collections::VecDeque;
 

@@ -3,10 +3,8 @@
 //! A combinator asks in any order, and looks more or less often. What is asked for, what is given up and everything else that was
 //! done, in its order, is the same.
 
-use crate::{
-    hash::{Domain, Fingerprint},
-    world::journal::Act,
-};
+use crate::world::journal::Act;
+use delay_formats::hash::{Domain, Fingerprint};
 use std::fmt::Debug;
 
 /// Whether two stretches of acts are of one reaction.

@@ -2,13 +2,13 @@
 
 use super::queues::{Before, Messages, Move, Queue};
 use crate::{
-    hash::Fingerprint,
     ids::{Object, Process},
     world::{
         World,
         parts::{Alternatives, Line, Part, PartState, Waits, leave},
     },
 };
+use delay_formats::hash::Fingerprint;
 
 /// What a state is made of.
 #[derive(Debug, Default)]

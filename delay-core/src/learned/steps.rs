@@ -21,13 +21,13 @@ use super::{
 };
 use crate::{
     explorer::Event,
-    hash::{Fingerprint, IdMap},
     ids::{Object, Process},
     world::{
         Choice, World,
         parts::{Alternatives, Line, Moved, Part, PartState, Rest, Seen, Unit, Waits},
     },
 };
+use delay_formats::hash::{Fingerprint, IdMap};
 
 /// What a known unit of a step does.
 #[derive(Clone, Copy, Debug)]

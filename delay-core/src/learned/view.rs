@@ -2,14 +2,13 @@
 
 use super::{queues::Queue, state::State, steps::TransitionCache};
 use crate::{
-    hash::Fingerprint,
     ids::{Object, Process},
     world::{
         World,
         parts::{Part, Rest},
-        words::Delivery,
     },
 };
+use delay_formats::{hash::Fingerprint, settings::Delivery};
 
 impl TransitionCache {
     /// The prints of the parts of a state.

@@ -4,11 +4,11 @@
 
 use crate::{
     ids::{Object, Process},
-    trace::{
-        event::{Subject, is_users},
-        notes::MonitorState,
-    },
-    world::op::Site,
+    live::event::Subject,
+};
+use delay_formats::{
+    site::{Site, is_our_crate, is_users},
+    trace::notes::MonitorState,
 };
 use std::{cell::Cell, collections::BTreeMap, path::Path};
 
@@ -59,7 +59,8 @@ fn at(kind: &str, site: Site) -> Option<String> {
 
 /// The function that returns a future of this type. Type names have no stable form, so anything unexpected gives `None`.
 fn function(future: &str) -> Option<String> {
-    let path = future.strip_suffix("::{{closure}}").filter(|path| !path.starts_with("delay_core::"))?;
+    let path =
+        future.strip_suffix("::{{closure}}").filter(|path| !path.split("::").next().is_some_and(is_our_crate))?;
     let mut depth = 0;
     let mut path = path.replace("->", "");
     path.retain(|c| {

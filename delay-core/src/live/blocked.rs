@@ -10,27 +10,24 @@ use super::{
     context::{self, Further},
     native::stack::Resume,
 };
-use crate::{
-    api::std::{spin::Spins, thread::Thread},
-    ids::Process,
-    verdict::Violation,
-    world::Choice,
-};
-use std::{collections::BTreeMap, io::Write, mem};
+use crate::{ids::Process, live::spin::Spins, world::Choice};
+use delay_formats::verdict::Violation;
+use std::{any::Any, collections::BTreeMap, io::Write, mem};
 
 /// Steps that an execution which is given up goes on for, before the next of its blocked polls is unwound.
 const RUN_OUT_STEPS: usize = 1 << 10;
 
-/// What an execution keeps for `api/std`.
+/// What an execution keeps for `delay::stdlib`.
 #[derive(Default)]
-pub(crate) struct Threads {
+pub struct Threads {
     /// A poll without a stack was about to block: the execution has to be made again.
-    pub(crate) lacked_stack: bool,
+    pub lacked_stack: bool,
     /// The polls that are known to unwind.
-    pub(crate) unwinding: Vec<Process>,
-    pub(crate) retried: Vec<Process>,
-    pub(crate) handles: BTreeMap<Process, Thread>,
-    pub(crate) spins: Spins,
+    pub unwinding: Vec<Process>,
+    pub retried: Vec<Process>,
+    /// The `Thread` of each process that has asked for its own, or was spawned as one.
+    pub handles: BTreeMap<Process, Box<dyn Any>>,
+    pub spins: Spins,
 }
 
 impl Threads {
@@ -40,7 +37,7 @@ impl Threads {
 }
 
 /// Ends the test program where neither returning nor unwinding is possible.
-pub(crate) fn abort(why: &str) -> ! {
+pub fn abort(why: &str) -> ! {
     // Not `eprintln!`: what the test harness captures would be lost.
     _ = super::streams::aloud(|| writeln!(std::io::stderr(), "delay cannot go on: {why}"));
     std::process::abort()
@@ -123,7 +120,7 @@ impl Live<'_> {
                 Some(process) if !is_stuck || !retried.is_empty() => {
                     let world = &mut self.outside_mut().world;
                     world.drain(process);
-                    world.unblock(crate::hash::Fingerprint::default());
+                    world.unblock(delay_formats::hash::Fingerprint::default());
                     self.resume_out_of_turn(process, Some(Resume::Unwind));
                 }
                 _ if self.paused.is_empty() => {}

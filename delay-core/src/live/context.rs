@@ -1,6 +1,6 @@
 //! The current execution: the only thread-local that an execution depends on.
 //!
-//! While a process is polled, its execution's `Context` stands here, and the controlled ops of `api/` find it. A
+//! While a process is polled, its execution's `Context` stands here, and the controlled ops of `delay-api` find it. A
 //! borrow never lasts while user code runs: user values are hashed, shown and dropped outside `with`.
 
 use super::{
@@ -8,17 +8,17 @@ use super::{
     inputs::InputState,
     interrupted::Unwound,
     labels::Labels,
+    monitors::Registered,
     native::stack::{self, Pause, Resume},
     observed::Observations,
     survey::Survey,
 };
 use crate::{
-    api::monitor::listener::Monitors,
     ids::{Process, Slot},
-    trace::event::Event,
-    verdict::Violation,
-    world::{After, World, op::Site, order::Slots, words::Keeps},
+    live::event::Event,
+    world::{After, World, order::Slots},
 };
+use delay_formats::{settings::Keeps, site::Site, verdict::Violation};
 use qcell::QCellOwner;
 use std::{
     any::Any,
@@ -31,45 +31,45 @@ use std::{
 };
 
 /// A spawned process's future. The engine polls it on one thread, so it need not be `Send`.
-pub(crate) type TaskFuture<'b> = Pin<Box<dyn Future<Output = ()> + 'b>>;
+pub type TaskFuture<'b> = Pin<Box<dyn Future<Output = ()> + 'b>>;
 
 /// Starts the first process of a node.
-pub(crate) type Init = Arc<dyn Fn() -> TaskFuture<'static>>;
+pub type Init = Arc<dyn Fn() -> TaskFuture<'static>>;
 
 /// The values of a store, whose type only its handles know.
-pub(crate) struct OpenStore {
-    pub(crate) node: Option<Process>,
-    pub(crate) name: String,
-    pub(crate) keeps: Keeps,
-    pub(crate) values: Arc<dyn Any + Send + Sync>,
+pub struct OpenStore {
+    pub node: Option<Process>,
+    pub name: String,
+    pub keeps: Keeps,
+    pub values: Arc<dyn Any + Send + Sync>,
 }
 
 /// What has happened in the present poll.
 #[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct Polling {
+pub struct Polling {
     /// Granted ops of the execution when it began: tells it from other polls of its process.
-    pub(crate) began: u64,
+    pub began: u64,
     /// The poll is under way.
-    pub(crate) is_poll: bool,
+    pub is_poll: bool,
     /// Ops have points before them: this is a poll, and no op is under way.
-    pub(crate) has_points: bool,
+    pub has_points: bool,
     /// The lazy ops that it has asked for and waits for.
-    pub(crate) asked: Slots,
-    pub(crate) left: Left,
+    pub asked: Slots,
+    pub left: Left,
     /// It is in the first poll of a biased `select!`. A timer that runs out later can lose: the task may be slow between two branches.
-    pub(crate) is_biased: bool,
+    pub is_biased: bool,
     /// Ops that it has performed without waiting, and grants that it has seen.
-    pub(crate) ops: u32,
-    pub(crate) grants: u32,
+    pub ops: u32,
+    pub grants: u32,
     /// Looks and rounds of `select!` since it was last interrupted.
     pub(crate) spins: u32,
     /// The sum of the deadlines that it has fixed and that the World does not have.
-    pub(crate) deadlines: u64,
+    pub deadlines: u64,
 }
 
 /// What a poll has left pending so far.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
-pub(crate) enum Left {
+pub enum Left {
     #[default]
     Nothing,
     /// A future that had its chance to be ready.
@@ -79,27 +79,27 @@ pub(crate) enum Left {
 }
 
 /// What ops see of the execution they run in.
-pub(crate) struct Context {
-    pub(crate) world: World,
-    /// Opens what handles hold of values: `api/owned.rs`.
-    pub(crate) owner: QCellOwner,
+pub struct Context {
+    pub world: World,
+    /// Opens what handles hold of values: `delay-api/src/owned.rs`.
+    pub owner: QCellOwner,
     /// The first processes of nodes, and how to start each again.
-    pub(crate) nodes: Vec<(Process, Init)>,
+    pub nodes: Vec<(Process, Init)>,
     /// Links that let something happen to messages: in words, and whether one matched.
-    pub(crate) links: Vec<(String, bool)>,
+    pub links: Vec<(String, bool)>,
     /// What is stored, by node and name.
-    pub(crate) stores: Vec<OpenStore>,
-    pub(crate) polling: Polling,
+    pub stores: Vec<OpenStore>,
+    pub polling: Polling,
     pub(crate) survey: Option<Survey>,
-    pub(crate) threads: Threads,
-    pub(crate) inputs: InputState,
+    pub threads: Threads,
+    pub inputs: InputState,
     /// Unique among all executions of this process: handles of another one are refused.
-    pub(crate) execution: u64,
-    pub(crate) labels: Labels,
-    pub(crate) monitors: Monitors,
-    pub(crate) observations: Observations,
+    pub execution: u64,
+    pub labels: Labels,
+    pub(crate) monitors: Vec<Registered>,
+    pub observations: Observations,
     /// Spawned in this step and not polled yet, in order.
-    pub(crate) spawned: Vec<(Process, TaskFuture<'static>)>,
+    pub spawned: Vec<(Process, TaskFuture<'static>)>,
     /// The waker each process is polled with.
     pub(crate) wakers: Vec<Waker>,
     /// Wakers of leaf futures that are polled by a combinator with a waker of its own.
@@ -109,15 +109,15 @@ pub(crate) struct Context {
     /// The first violation of this execution.
     pub(crate) violation: Option<Violation>,
     /// Events in words; only a confirming replay records them.
-    pub(crate) recorder: Option<Vec<Event>>,
+    pub recorder: Option<Vec<Event>>,
     /// Seed of `delay::rng`.
-    pub(crate) seed: u64,
+    pub seed: u64,
     /// Events announced while no monitor listened to their type.
     pub(crate) unheard: u64,
     /// The type of the first of them.
     pub(crate) unheard_first: Option<String>,
     /// Values observed while there was no invariant.
-    pub(crate) unseen: u64,
+    pub unseen: u64,
     /// Wakes by code the engine does not control, and the process that was woken first.
     pub(crate) foreign_wakes: u64,
     pub(crate) woken_first: Option<String>,
@@ -140,7 +140,7 @@ impl Context {
 
     /// The actor does something, perhaps because a future was pending.
     #[inline]
-    pub(crate) fn acts(&mut self) {
+    pub fn acts(&mut self) {
         match self.polling.left {
             Left::Nothing => {}
             Left::Waiting => self.world.doubt_lazy(self.world.actor()),
@@ -150,7 +150,7 @@ impl Context {
 
     /// Notes what an op did, if this execution is being recorded.
     #[inline]
-    pub(crate) fn record(&mut self, site: Site, text: impl FnOnce(&Self) -> String) {
+    pub fn record(&mut self, site: Site, text: impl FnOnce(&Self) -> String) {
         if self.recorder.is_some() {
             let text = text(self);
             self.record_text(self.world.actor(), site, text);
@@ -158,7 +158,7 @@ impl Context {
     }
 
     #[cold]
-    pub(crate) fn record_text(&mut self, process: Process, site: Site, text: String) {
+    pub fn record_text(&mut self, process: Process, site: Site, text: String) {
         let (site, text) = self.narrated(process, site, text);
         let process = self.labels.process(&self.world, process);
         let (step, now) = (self.world.choices(), self.world.now());
@@ -168,7 +168,7 @@ impl Context {
     }
 
     /// The first violation stands; later ones are consequences.
-    pub(crate) fn violate(&mut self, violation: Violation) {
+    pub fn violate(&mut self, violation: Violation) {
         self.violation.get_or_insert(violation);
     }
 }
@@ -208,20 +208,37 @@ fn here<R>(f: impl FnOnce(&Current) -> R) -> R {
 
 /// Runs `f` on the current execution, if there is one on this thread.
 #[inline]
-pub(crate) fn with<R>(f: impl FnOnce(&mut Context) -> R) -> Option<R> {
+pub fn with<R>(f: impl FnOnce(&mut Context) -> R) -> Option<R> {
+    // Generic code is compiled with its caller. In a debug build that is hundreds of copies, and none is optimised.
+    #[cfg(debug_assertions)]
+    {
+        let (mut f, mut result) = (Some(f), None);
+        with_dyn(&mut |context| {
+            if let Some(f) = f.take() {
+                result = Some(f(context));
+            }
+        });
+        result
+    }
+    #[cfg(not(debug_assertions))]
     here(|current| current.context.borrow_mut().as_deref_mut().map(f))
 }
 
+#[cfg(debug_assertions)]
+fn with_dyn(f: &mut dyn FnMut(&mut Context)) {
+    here(|current| current.context.borrow_mut().as_deref_mut().map(f));
+}
+
 /// The test body has returned.
-pub(crate) fn returned(result: Result<(), String>) {
+pub fn returned(result: Result<(), String>) {
     if let Err(message) = result {
         with(|context| context.violate(Violation::Error { message }));
     }
 }
 
 /// Whether a controlled execution runs on this thread.
-#[inline]
-pub(crate) fn is_controlled() -> bool {
+#[cfg_attr(not(debug_assertions), inline)]
+pub fn is_controlled() -> bool {
     here(|current| current.context.borrow().is_some())
 }
 
@@ -296,7 +313,7 @@ pub(super) fn is_free() -> bool {
 
 /// Leaves the present poll where it is, until its process goes on.
 #[inline(never)]
-pub(crate) fn pause(why: Pause) {
+pub fn pause(why: Pause) {
     let (polling, self_woken) = (with(|context| context.polling), here(|current| current.self_woken.get()));
     with(Context::hold_deadlines);
     if stack::pause(why) == Resume::Unwind {
@@ -307,7 +324,7 @@ pub(crate) fn pause(why: Pause) {
 }
 
 /// Ends the present poll here.
-pub(crate) fn unwind() -> ! {
+pub fn unwind() -> ! {
     with(|context| {
         context.polling.has_points = false;
         context.threads.unwinding.push(context.world.actor());

@@ -1,8 +1,9 @@
 //! Where an execution stands after a step: running, at its end, cut, or in violation.
 
-use super::{Context, End, Live, Status, Waiting};
-use crate::{
-    ids::Process,
+use super::{Context, Live, Status};
+use crate::ids::Process;
+use delay_formats::{
+    settings::{End, Waiting},
     verdict::{Violation, Wait, place},
 };
 use std::cell::LazyCell;
@@ -173,7 +174,7 @@ impl Live<'_> {
     }
 
     /// Who waits for what.
-    pub(crate) fn waits(&self) -> Vec<Wait> {
+    pub fn waits(&self) -> Vec<Wait> {
         let Context { world, labels, .. } = self.outside();
         let live = world.processes().iter().filter(|process| world.process(**process).is_live());
         live.map(|process| {
@@ -191,6 +192,6 @@ impl Live<'_> {
 impl Context {
     /// Empty for a monitor that a learnt step has registered, until the path is executed.
     fn monitor_name(&self, monitor: usize) -> String {
-        self.monitors.get(monitor).map(|monitor| monitor.name.clone()).unwrap_or_default()
+        self.monitors.get(monitor).map(|monitor| (monitor.name)()).unwrap_or_default()
     }
 }

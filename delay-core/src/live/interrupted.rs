@@ -9,7 +9,8 @@ use super::{
     native::stack::{Pause, Resume, Stacked},
     poll::{Polled, guarded, poll_on},
 };
-use crate::{ids::Process, learned::Call, verdict::Violation};
+use crate::{ids::Process, learned::Call};
+use delay_formats::verdict::Violation;
 use std::{any::Any, mem};
 
 type Outcome = Result<Polled, Box<dyn Any + Send>>;

@@ -3,22 +3,17 @@
 use super::aliases::Aliases;
 use crate::{
     ids::{Message, Object, Process},
-    trace::event::Subject,
-    verdict::place,
-    world::{
-        World,
-        op::{Op, Site},
-        shared::Ask,
-        store::Store,
-    },
+    live::event::Subject,
+    world::{World, op::Op, shared::Ask, store::Store},
 };
+use delay_formats::{site::Site, verdict::place};
 use std::borrow::Cow;
 
 type Label = Option<Cow<'static, str>>;
 
 /// Names for people. An unnamed process is called after its parent: `main.2` is the second that `main` spawned.
 #[derive(Debug, Default)]
-pub(crate) struct Labels {
+pub struct Labels {
     /// The name people gave, and where the process was spawned.
     processes: Vec<(Label, Option<Site>)>,
     objects: Vec<(&'static str, Label)>,
@@ -26,7 +21,7 @@ pub(crate) struct Labels {
     /// Messages on networks, while events are recorded.
     messages: Vec<(Message, String)>,
     /// Where the object that is being created was asked for.
-    pub(crate) creation: Option<Site>,
+    pub creation: Option<Site>,
     /// Present while executions are narrated.
     pub(super) aliases: Option<Box<Aliases>>,
 }
@@ -37,7 +32,7 @@ impl Labels {
     }
 
     #[inline]
-    pub(crate) fn is_narrated(&self) -> bool {
+    pub fn is_narrated(&self) -> bool {
         self.aliases.is_some()
     }
 
@@ -58,16 +53,16 @@ impl Labels {
     }
 
     /// The next event is about this message.
-    pub(crate) fn mention_message(&self, message: Message) {
+    pub fn mention_message(&self, message: Message) {
         self.mention(|subject| Subject { message: Some(message), ..subject });
     }
 
-    pub(crate) fn name_process(&mut self, process: Process, name: Label, site: Site) {
+    pub fn name_process(&mut self, process: Process, name: Label, site: Site) {
         self.name_task(process, name, "", site);
     }
 
     /// `future` is the type name of what the task runs.
-    pub(crate) fn name_task(&mut self, process: Process, name: Label, future: &str, site: Site) {
+    pub fn name_task(&mut self, process: Process, name: Label, future: &str, site: Site) {
         if let Some(aliases) = &mut self.aliases {
             aliases.add_process(process, name.as_deref(), future, site);
         }
@@ -77,7 +72,7 @@ impl Labels {
         self.processes[process.index()] = (name, Some(site));
     }
 
-    pub(crate) fn name_object(&mut self, object: Object, kind: &'static str, name: Label) {
+    pub fn name_object(&mut self, object: Object, kind: &'static str, name: Label) {
         if let (Some(aliases), Some(site), None) = (&mut self.aliases, self.creation.take(), &name) {
             aliases.add_object(object, kind, site);
         }
@@ -87,7 +82,7 @@ impl Labels {
         self.objects[object.index()] = (kind, name);
     }
 
-    pub(crate) fn name_message(&mut self, message: Message, text: String) {
+    pub fn name_message(&mut self, message: Message, text: String) {
         self.mention_message(message);
         self.messages.push((message, text));
     }
@@ -108,13 +103,13 @@ impl Labels {
     }
 
     /// What people call a process.
-    pub(crate) fn process(&self, world: &World, process: Process) -> String {
+    pub fn process(&self, world: &World, process: Process) -> String {
         let alias = self.aliases.as_ref().and_then(|aliases| aliases.processes.get(&process));
         alias.cloned().unwrap_or_else(|| self.saved_process(world, process))
     }
 
     /// The text of a spawn. It links a report's name to the one in traces and diagrams.
-    pub(crate) fn spawn(&self, world: &World, process: Process) -> String {
+    pub fn spawn(&self, world: &World, process: Process) -> String {
         let (shown, saved) = (self.process(world, process), self.saved_process(world, process));
         if shown == saved { format!("spawns {shown}") } else { format!("spawns {shown} ({saved})") }
     }
@@ -158,7 +153,7 @@ impl Labels {
     }
 
     /// What people call an object.
-    pub(crate) fn object(&self, world: &World, object: Object) -> String {
+    pub fn object(&self, world: &World, object: Object) -> String {
         self.mention(|subject| Subject { object: Some(object), ..subject });
         let alias = self.aliases.as_ref().and_then(|aliases| aliases.objects.get(&object));
         let (kind, name) =
@@ -170,13 +165,13 @@ impl Labels {
         format!("{kind} {}#{}", self.process(world, creator), k + 1)
     }
 
-    pub(crate) fn name_store(&mut self, store: Store, name: String) {
+    pub fn name_store(&mut self, store: Store, name: String) {
         self.stores.retain(|(other, _)| *other != store);
         self.stores.push((store, name));
     }
 
     /// What people call a store.
-    pub(crate) fn store(&self, store: Store) -> &str {
+    pub fn store(&self, store: Store) -> &str {
         self.mention(|subject| Subject { store: Some(store), ..subject });
         self.stores.iter().find(|(other, _)| *other == store).map_or("a store", |(_, name)| name)
     }

@@ -5,30 +5,13 @@
 
 use super::{Live, Status};
 use crate::{
-    hash::Fingerprint,
-    trace::event::{Event, Subject},
-    verdict::Violation,
+    live::event::{Event, Subject},
     world::{Choice, Demand, Lacking, World},
 };
-
-/// Where the loop of a lasso lies in an execution that goes around it twice and ends there.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct Lasso {
-    /// Choices before the loop.
-    pub start: u32,
-    /// Choices of the loop, at least 1.
-    pub length: u32,
-}
-
-impl Lasso {
-    /// The one that a violation tells of.
-    pub fn of(violation: &Violation) -> Option<Self> {
-        if let Violation::Lasso { monitor: _, start, length } = violation {
-            return Some(Self { start: *start, length: *length });
-        }
-        None
-    }
-}
+use delay_formats::{
+    hash::Fingerprint,
+    verdict::{Lasso, Violation},
+};
 
 /// What was seen of a loop so far.
 #[derive(Debug)]
@@ -123,7 +106,7 @@ impl Live<'_> {
             (true, true) => {}
         }
         let context = self.outside_mut();
-        let monitor = context.monitors[watch.hot.trailing_zeros() as usize].name.clone();
+        let monitor = (context.monitors[watch.hot.trailing_zeros() as usize].name)();
         let Lasso { start, length } = watch.lasso;
         context.violate(Violation::Lasso { monitor, start, length });
         Status::Violated

@@ -9,9 +9,9 @@ use super::{Divergence, Live, Status, poll::SITE};
 use crate::{
     ids::Process,
     learned::{Automata, Call, Ending},
-    limits,
-    world::{Choice, Next, World, live_only::LiveOnlyReason, parts::Unit},
+    world::{Choice, Next, World, parts::Unit},
 };
+use delay_formats::{coverage::LiveOnlyReason, limits};
 
 /// What was learnt, and where the futures stand.
 #[derive(Debug)]

@@ -2,7 +2,7 @@
 
 /// Whether `BENCH_WITHOUT` names it. No user's build reads that variable.
 #[cfg(feature = "test-hooks")]
-pub(crate) fn is_off(mechanism: &str) -> bool {
+pub fn is_off(mechanism: &str) -> bool {
     const ALL: [&str; 4] = ["reactions", "known-steps", "movers", "fast-path"];
     static OFF: std::sync::LazyLock<Option<String>> = std::sync::LazyLock::new(|| {
         let off = std::env::var("BENCH_WITHOUT").ok().filter(|off| !off.is_empty());
@@ -12,6 +12,6 @@ pub(crate) fn is_off(mechanism: &str) -> bool {
 }
 
 #[cfg(not(feature = "test-hooks"))]
-pub(crate) fn is_off(_: &str) -> bool {
+pub fn is_off(_: &str) -> bool {
     false
 }

@@ -1,6 +1,6 @@
 //! Live execution: runs the real futures, on one thread, by the World's decisions.
 //!
-//! [`Live`] owns the futures; the World and the handles of `api/` meet in [`context`]. A position is reached by
+//! [`Live`] owns the futures; the World and the handles of `delay-api` meet in [`context`]. A position is reached by
 //! re-executing its path from the start.
 //!
 //! Invariants:
@@ -11,81 +11,63 @@
 //! - User code only ever runs with the context installed and not borrowed, and every call into it may panic.
 
 mod aliases;
-pub(crate) mod blocked;
+pub mod blocked;
+mod body;
 pub mod context;
 mod end;
-pub(crate) mod inputs;
+pub mod event;
+pub mod handle;
+pub mod inputs;
 mod interrupted;
 mod labels;
 mod lasso;
+pub mod leaf;
 mod learning;
-pub(crate) mod mechanism;
-pub(crate) mod narrate;
-pub(crate) mod native;
+pub mod mechanism;
+pub mod monitors;
+pub mod narrate;
+pub mod native;
 mod nodes;
-pub(crate) mod observed;
+pub mod observed;
 mod options;
-pub(crate) mod panics;
+pub mod panics;
+pub mod point;
 mod poll;
+pub mod prints;
 mod reduction;
 mod reexecute;
-pub(crate) mod streams;
+pub mod showing;
+pub mod spin;
+pub mod streams;
 mod survey;
 mod task;
-mod totals;
-pub(crate) mod traced;
+pub mod traced;
 
 use crate::{
-    api::monitor,
-    hash::Fingerprint,
     ids::Process,
-    trace::event::Event,
-    verdict::{Divergence, Violation},
-    world::{
-        Choice, World,
-        split::{Applied, Splits},
-    },
+    live::event::Event,
+    name::Copies,
+    world::{Choice, World},
 };
+pub use body::{Body, BodyFuture, Effort, Make};
 use context::{Context, TaskFuture};
-pub use inputs::{Gap, InputTotals, Inputs};
-pub use lasso::Lasso;
+use delay_formats::{
+    coverage::{Alike, Totals},
+    hash::Fingerprint,
+    settings::splits::{Applied, Splits},
+    verdict::{Divergence, Violation},
+};
 use lasso::Watch;
 pub use learning::GaveUp;
 use learning::Learning;
-pub use options::{End, Options, Waiting};
+pub use options::Options;
 use qcell::QCellOwner;
 pub use reexecute::Footprint;
-use std::{
-    future::Future,
-    pin::Pin,
-    sync::{
-        Arc,
-        atomic::{AtomicU64, Ordering},
-    },
+use std::sync::{
+    Arc,
+    atomic::{AtomicU64, Ordering},
 };
 use task::{Handle, Inbox};
-pub use totals::{Alike, Effort, Totals};
-
-/// The test body of one execution.
-pub type BodyFuture<'b> = Pin<Box<dyn Future<Output = Result<(), String>> + 'b>>;
-/// Makes a fresh test body for each execution.
-pub type Body<'b> = dyn Make<'b> + 'b;
-
-/// See [`Body`]. Closures that return a [`BodyFuture`] implement it.
-pub trait Make<'b>: Send + Sync {
-    /// A fresh test body, which says by itself what it has returned.
-    fn make(&self) -> TaskFuture<'b>;
-
-    /// Called with the work of each `Live` and each exhaustive search when it ends.
-    fn count(&self, _effort: Effort) {}
-}
-
-impl<'b, F: Fn() -> BodyFuture<'b> + Send + Sync> Make<'b> for F {
-    fn make(&self) -> TaskFuture<'b> {
-        let body = self();
-        Box::pin(async move { context::returned(body.await) })
-    }
-}
 
 /// Where an execution stands.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -140,7 +122,7 @@ impl<'b> Live<'b> {
     /// A program that has not started. Call [`Live::restart`] first.
     pub fn new(body: &'b Body<'b>, options: Options) -> Self {
         panics::install_hook();
-        monitor::listens(monitor::CONTROLLED);
+        monitors::listen();
         let mut world = World::new(options.granularity);
         #[cfg(feature = "test-hooks")]
         {
@@ -408,7 +390,7 @@ impl<'b> Live<'b> {
             unseen: std::mem::take(&mut context.unseen),
             panics: 0,
             inputs: None,
-            copies: Alike::of(context.world.names.copies()),
+            copies: alike(context.world.names.copies()),
             beyond_learning: self.gave_up.map_or(0, |why| why.beyond(&context.world)),
         });
     }
@@ -484,5 +466,13 @@ impl Drop for Live<'_> {
         }
         self.body.count(Effort { executions: self.totals.executions, steps: self.totals.steps, states: 0 });
         self.tear_down();
+    }
+}
+
+fn alike(copies: Copies) -> Option<Alike> {
+    match copies {
+        Copies::None => None,
+        Copies::Exchanged(class) => Some(Alike { count: class.count, apart: None }),
+        Copies::Apart(class, why) => Some(Alike { count: class.count, apart: Some(why.to_owned()) }),
     }
 }

@@ -6,12 +6,15 @@ use super::{
 };
 use crate::{
     ids::{Object, Process},
+    live::event::{Event, Subject},
+    world::op::Op,
+};
+use delay_formats::{
+    site::{Site, is_users},
     trace::{
         action::{self, Action},
-        event::{Event, Subject, is_users},
         notes::MonitorState,
     },
-    world::op::{Op, Site},
 };
 use std::panic::Location;
 
@@ -19,20 +22,20 @@ use std::panic::Location;
 const LOOK_BACK_MAX: usize = 200;
 
 /// Lives while a future is polled, so that a report can point to the user's `await`. The search keeps going by where a handle was created.
-pub(crate) struct Await(Option<Process>);
+pub struct Await(Option<Process>);
 
 impl Await {
     /// For a future that polls another.
     #[inline]
     #[track_caller]
-    pub(crate) fn around() -> Self {
+    pub fn around() -> Self {
         Self::begin(None, Location::caller())
     }
 
     /// For a handle that was created at `made`.
     #[inline]
     #[track_caller]
-    pub(crate) fn of(made: Site) -> Self {
+    pub fn of(made: Site) -> Self {
         Self::begin(Some(made), Location::caller())
     }
 
@@ -101,14 +104,14 @@ impl Context {
     /// Records the state of a monitor, for diagrams.
     pub(crate) fn note_monitor(&mut self, monitor: usize, state: &str) {
         if let Some(aliases) = &mut self.labels.aliases {
-            let text = format!("{}{state}", self.monitors[monitor].name);
+            let text = format!("{}{state}", (self.monitors[monitor].name)());
             aliases.monitors.push(MonitorState { step: self.world.choices(), monitor, text });
         }
     }
 
     /// Records an event that only reports show, unless the library itself caused it.
     #[inline]
-    pub(crate) fn note(&mut self, site: Site, text: impl FnOnce(&Self) -> String) {
+    pub fn note(&mut self, site: Site, text: impl FnOnce(&Self) -> String) {
         if self.labels.is_narrated() && is_users(site) {
             self.record(site, text);
         }
@@ -127,11 +130,11 @@ impl Live<'_> {
         self.outside().labels.is_narrated()
     }
 
-    pub(crate) fn awaited_at(&self, task: Process, site: Site) -> Site {
+    pub fn awaited_at(&self, task: Process, site: Site) -> Site {
         self.outside().labels.awaited_at(task, site)
     }
 
-    pub(crate) fn monitor_states(&self) -> Vec<MonitorState> {
+    pub fn monitor_states(&self) -> Vec<MonitorState> {
         self.outside().labels.aliases.as_ref().map(|aliases| aliases.monitors.clone()).unwrap_or_default()
     }
 

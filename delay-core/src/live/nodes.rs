@@ -74,7 +74,7 @@ impl Live<'_> {
 impl Context {
     /// Writes down what the environment has done in this step so far.
     #[cold]
-    pub(crate) fn record_environment(&mut self) {
+    pub fn record_environment(&mut self) {
         for what in self.world.take_happened() {
             let text = self.words_for(what);
             self.record_text(Process::FAULTS, SITE, text);
@@ -82,7 +82,7 @@ impl Context {
     }
 
     fn words_for(&self, what: EnvironmentEvent) -> String {
-        use crate::world::fault::Kind;
+        use delay_formats::settings::fault::Kind;
         let Self { labels, world, .. } = self;
         match what {
             EnvironmentEvent::Message(kind, object, message) => {

@@ -4,7 +4,7 @@
 //! outside every borrow of the context.
 
 use super::{Live, panics};
-use crate::verdict::Violation;
+use delay_formats::verdict::Violation;
 use std::{
     any::{Any, type_name},
     borrow::Cow,
@@ -17,15 +17,15 @@ pub(crate) type Name = Cow<'static, str>;
 type Invariant = Box<dyn Fn(&Observed) -> Result<(), String>>;
 
 /// An observed value.
-pub(crate) struct Value {
-    pub(crate) shown: Box<dyn Any>,
-    pub(crate) type_name: &'static str,
+pub struct Value {
+    pub shown: Box<dyn Any>,
+    pub type_name: &'static str,
 }
 
 /// The last value observed under each name.
 ///
 /// ```
-/// use delay_core::api::invariant::Observed;
+/// # use delay_core::live::observed::Observed;
 /// fn one_leader(seen: &Observed) -> Result<(), String> {
 ///     let leaders = seen.all::<bool>().filter(|(_, leads)| **leads).count();
 ///     if leaders <= 1 { Ok(()) } else { Err(format!("{leaders} leaders")) }
@@ -77,7 +77,7 @@ impl Observed {
 
 /// The observed values of one execution and the invariants over them, in order of registration.
 #[derive(Default)]
-pub(crate) struct Observations {
+pub struct Observations {
     observed: Observed,
     invariants: Vec<(Name, Invariant)>,
     /// Something was observed since the invariants were last checked.
@@ -85,16 +85,16 @@ pub(crate) struct Observations {
 }
 
 impl Observations {
-    pub(crate) fn is_empty(&self) -> bool {
+    pub fn is_empty(&self) -> bool {
         self.invariants.is_empty()
     }
 
-    pub(crate) fn add(&mut self, name: Name, holds: Invariant) {
+    pub fn add(&mut self, name: Name, holds: Invariant) {
         self.invariants.push((name, holds));
     }
 
     /// Puts a value in place and gives back the one before.
-    pub(crate) fn set(&mut self, name: Name, value: Value) -> Option<Value> {
+    pub fn set(&mut self, name: Name, value: Value) -> Option<Value> {
         self.changed = true;
         self.observed.values.insert(name, value)
     }
@@ -118,8 +118,7 @@ impl Live<'_> {
         observations.changed = false;
         // It is no poll, so its comparisons cannot be choices.
         #[cfg(feature = "inputs")]
-        let broken = self
-            .call(actor, || crate::api::symbolic::controlled::suppose(super::poll::SITE, |_| observations.broken()));
+        let broken = self.call(actor, || crate::live::inputs::suppose(super::poll::SITE, |_| observations.broken()));
         #[cfg(not(feature = "inputs"))]
         let broken = self.call(actor, || observations.broken());
         let context = self.outside_mut();

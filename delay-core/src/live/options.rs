@@ -1,35 +1,13 @@
 //! How an execution is run.
 
-use super::Inputs;
-use crate::{
+use delay_formats::{
     limits,
-    world::{
-        Clocks, Granularity,
+    settings::{
+        Clocks, End, Granularity, Inputs, Premises, Waiting,
         fault::{Faults, Time},
-        premises::Premises,
-        split::Splits,
+        splits::Splits,
     },
 };
-
-/// What ends an execution whose body has returned while other processes can still run.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Hash, Default)]
-pub enum End {
-    /// It goes on until nothing can happen any more.
-    #[default]
-    Quiescent,
-    /// It ends with the body; the rest is dropped.
-    Body,
-}
-
-/// Whether processes other than the body may be left waiting at the end.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Hash, Default)]
-pub enum Waiting {
-    /// Servers may wait for ever.
-    #[default]
-    Allow,
-    /// Any waiting process is a violation.
-    Deny,
-}
 
 /// How an execution is run.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -1,7 +1,7 @@
 //! Panics of the program under test: kept for the report, not printed, while an execution runs quietly.
 
 use super::{blocked::abort, context};
-pub(crate) use crate::api::monitor::listener::text_of;
+use delay_formats::panics::text_of;
 use std::{panic, sync::Once};
 
 /// Installs, once a process, a hook that keeps the panics of explored executions and passes every other one on.
@@ -42,7 +42,7 @@ pub(crate) fn said(check: impl FnOnce() -> Result<(), String>) -> Result<(), Str
 }
 
 /// What to use instead, if the panic is that of a runtime that is not there.
-pub(crate) fn hint_for(message: &str) -> Option<&'static str> {
+pub fn hint_for(message: &str) -> Option<&'static str> {
     let runtime = message.contains("there is no reactor running") || message.contains("Tokio 1.x");
     runtime.then_some(
         "a raw tokio call cannot be controlled: use delay::task::spawn, delay::time and delay::net instead of tokio::spawn, tokio::time and tokio::net",

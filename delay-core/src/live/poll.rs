@@ -10,10 +10,9 @@ use super::{
 use crate::{
     ids::{Process, Slot},
     learned::Call,
-    limits,
-    verdict::Violation,
-    world::{After, Choice, FAST_SLOT, Next, live_only::LiveOnlyReason, op::Site},
+    world::{After, Choice, FAST_SLOT, Next},
 };
+use delay_formats::{coverage::LiveOnlyReason, limits, panics::text_of, site::Site, verdict::Violation};
 use std::{
     any::Any,
     panic::{AssertUnwindSafe, Location, catch_unwind},
@@ -303,7 +302,7 @@ impl<'b> Live<'b> {
             return self.drop_task(process);
         }
         self.totals.panics += 1;
-        let (message, place) = context::take_panic().unwrap_or_else(|| (panics::text_of(payload), String::new()));
+        let (message, place) = context::take_panic().unwrap_or_else(|| (text_of(payload), String::new()));
         let message = match panics::hint_for(&message) {
             Some(hint) => format!("{message}\n  hint: {hint}"),
             None => message,

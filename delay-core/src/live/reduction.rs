@@ -1,7 +1,8 @@
 //! What a search asks for that leaves out executions because their steps commute.
 
 use super::{Live, Status};
-use crate::{verdict::Divergence, world::Choice};
+use crate::world::Choice;
+use delay_formats::verdict::Divergence;
 
 impl Live<'_> {
     /// From the next execution on, what each step touches is noted.
@@ -22,7 +23,7 @@ impl Live<'_> {
 
     /// The execution has come to a state again: to the same, if the program does what it did.
     #[inline]
-    pub(crate) fn check_seen(&self, status: Status, seen: u64) -> Result<(), Divergence> {
+    pub fn check_seen(&self, status: Status, seen: u64) -> Result<(), Divergence> {
         if status == Status::Running && self.world().seen() == seen {
             return Ok(());
         }

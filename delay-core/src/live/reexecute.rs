@@ -2,31 +2,27 @@
 
 use super::{Live, Status};
 use crate::{
-    hash::{Domain, Fingerprint},
     ids::{Object, Process},
     name::{Histories, Order},
+    world::{Choice, op::Op, parts::Rest, process::Status as ProcessStatus, split::Races},
+};
+use delay_formats::{
+    hash::{Domain, Fingerprint},
+    settings::{Delivery, splits::Key},
     verdict::Divergence,
-    world::{
-        Choice,
-        op::Op,
-        parts::Rest,
-        process::Status as ProcessStatus,
-        split::{Key, Races},
-        words::Delivery,
-    },
 };
 
 /// What a process looked like after one of its steps: compared when a path is re-executed.
 #[derive(Clone, Copy, Debug)]
 pub struct Footprint {
     /// Which process it is, and all it has seen.
-    pub(crate) history: u64,
+    pub history: u64,
     /// What it waits for, or how it ended: a function of its history, if it is deterministic and shares nothing.
-    pub(crate) shape: u64,
+    pub shape: u64,
     /// One of the ops it waits for, for words.
     waits_for: Option<Op>,
     /// Its shape was decided by somebody else: it was aborted, or waits for something the engine does not control.
-    pub(crate) is_foreign: bool,
+    pub is_foreign: bool,
 }
 
 impl PartialEq for Footprint {

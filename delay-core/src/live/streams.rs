@@ -3,12 +3,12 @@
 //! Invariants: one redirection at a time; std's own buffer is flushed at each turn, so that every byte goes where it
 //! was meant to go; a stream that cannot be turned stays as it is, which costs tidiness and nothing else.
 
-#[cfg(not(unix))]
-pub(crate) use elsewhere::{Capture, Redirected, aloud};
-#[cfg(unix)]
-pub(crate) use unix::{Capture, Redirected, aloud};
+#[cfg(any(not(unix), delay_portable))]
+pub use elsewhere::{Capture, Redirected, aloud};
+#[cfg(all(unix, not(delay_portable)))]
+pub use unix::{Capture, Redirected, aloud};
 
-#[cfg(unix)]
+#[cfg(all(unix, not(delay_portable)))]
 mod unix {
     use std::{
         fs::{self, File},
@@ -61,7 +61,7 @@ mod unix {
     }
 
     /// Runs `f` so that what it prints is not lost: with the streams where they led at first, unless they are captured.
-    pub(crate) fn aloud<R>(f: impl FnOnce() -> R) -> R {
+    pub fn aloud<R>(f: impl FnOnce() -> R) -> R {
         // Whoever holds the lock has turned them back already, or is this very thread: a panic within `f`.
         let Ok(turned) = TURNED.try_lock() else { return f() };
         let Some(turned) = turned.as_ref().filter(|turned| turned.kept == Kept::No) else { return f() };
@@ -73,11 +73,11 @@ mod unix {
 
     /// Both streams lead elsewhere until this is dropped.
     #[derive(Debug)]
-    pub(crate) struct Redirected(());
+    pub struct Redirected(());
 
     impl Redirected {
         /// To the null device. None if they are redirected already, or cannot be.
-        pub(crate) fn to_null() -> Option<Self> {
+        pub fn to_null() -> Option<Self> {
             Self::to(fs::OpenOptions::new().write(true).open("/dev/null").ok()?, Kept::No)
         }
 
@@ -111,7 +111,7 @@ mod unix {
 
     /// Both streams go to a file that has no name, until this is dropped.
     #[derive(Debug)]
-    pub(crate) struct Capture {
+    pub struct Capture {
         file: File,
         taken: u64,
         kept: u64,
@@ -121,14 +121,14 @@ mod unix {
 
     impl Capture {
         /// Captures from now on; [`Capture::take`] gives `limit` bytes at most in all. None if it cannot be.
-        pub(crate) fn begin(limit: u64) -> Option<Self> {
+        pub fn begin(limit: u64) -> Option<Self> {
             let file = tempfile::tempfile().ok()?;
             let redirected = Redirected::to(file.try_clone().ok()?, Kept::Yes)?;
             Some(Self { file, taken: 0, kept: 0, limit, _redirected: redirected })
         }
 
         /// What was printed since the last call.
-        pub(crate) fn take(&mut self) -> String {
+        pub fn take(&mut self) -> String {
             let _ = io::stdout().flush();
             let end = self.file.metadata().map_or(self.taken, |metadata| metadata.len());
             let wanted = (end - self.taken).min(self.limit - self.kept);
@@ -140,42 +140,42 @@ mod unix {
         }
 
         /// How many bytes were not given.
-        pub(crate) fn left_out(&self) -> u64 {
+        pub fn left_out(&self) -> u64 {
             self.taken - self.kept
         }
     }
 }
 
-#[cfg(not(unix))]
+#[cfg(any(not(unix), delay_portable))]
 mod elsewhere {
     /// Cannot be made here.
     #[derive(Debug)]
-    pub(crate) enum Redirected {}
+    pub enum Redirected {}
 
     /// Cannot be made here.
     #[derive(Debug)]
-    pub(crate) enum Capture {}
+    pub enum Capture {}
 
-    pub(crate) fn aloud<R>(f: impl FnOnce() -> R) -> R {
+    pub fn aloud<R>(f: impl FnOnce() -> R) -> R {
         f()
     }
 
     impl Redirected {
-        pub(crate) fn to_null() -> Option<Self> {
+        pub fn to_null() -> Option<Self> {
             None
         }
     }
 
     impl Capture {
-        pub(crate) fn begin(_limit: u64) -> Option<Self> {
+        pub fn begin(_limit: u64) -> Option<Self> {
             None
         }
 
-        pub(crate) fn take(&mut self) -> String {
+        pub fn take(&mut self) -> String {
             match *self {}
         }
 
-        pub(crate) fn left_out(&self) -> u64 {
+        pub fn left_out(&self) -> u64 {
             match *self {}
         }
     }

@@ -4,12 +4,10 @@
 //! `RefCell`) would show its value to others if it were interrupted there.
 
 use super::{Context, Live, native::platform::thread_locals};
-use crate::{
-    ids::Process,
-    world::{
-        op::{Op, Site},
-        split::{Class, Origin, Splits},
-    },
+use crate::{ids::Process, world::op::Op};
+use delay_formats::{
+    settings::splits::{Class, Origin, Splits},
+    site::Site,
 };
 use std::collections::BTreeMap;
 
@@ -27,7 +25,7 @@ pub(crate) struct Survey {
 impl Context {
     /// A poll begins.
     #[cold]
-    pub(crate) fn survey_start(&mut self) {
+    pub fn survey_start(&mut self) {
         if let Some(survey) = &mut self.survey {
             survey.before = thread_locals();
             survey.changed = vec![false; survey.before.len()];
@@ -55,7 +53,7 @@ impl Context {
 
     /// The poll has returned.
     #[cold]
-    pub(crate) fn survey_end(&mut self) {
+    pub fn survey_end(&mut self) {
         let Some(Survey { before, changed, .. }) = &self.survey else { return };
         if changed.iter().zip(before).zip(thread_locals()).any(|((changed, before), now)| *changed && *before == now) {
             self.pin(self.world.origin());
@@ -63,7 +61,7 @@ impl Context {
     }
 
     /// Tasks that are spawned there depend on their thread.
-    pub(crate) fn pin(&mut self, origin: Origin) {
+    pub fn pin(&mut self, origin: Origin) {
         if let Some(survey) = &mut self.survey {
             survey.found.insert(Class::Pinned.at(origin));
             // Else what it spawns would be polled while a `select!` of it waits for its choice.
@@ -72,7 +70,7 @@ impl Context {
     }
 
     /// The actor registers a monitor or an invariant, which must not miss what tasks spawned before it do.
-    pub(crate) fn specifies(&mut self) {
+    pub fn specifies(&mut self) {
         if let Some(survey) =
             self.survey.as_mut().filter(|_| self.world.choices() == 0 && self.world.processes().len() > 1)
         {

@@ -4,7 +4,8 @@
 //! does not control: whoever calls it makes the process ready and the test "partly uncontrolled".
 
 use super::context::{self, Wake};
-use crate::{ids::Process, limits};
+use crate::ids::Process;
+use delay_formats::limits;
 use std::{
     cell::Cell,
     rc::Rc,

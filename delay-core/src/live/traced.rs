@@ -11,17 +11,17 @@ thread_local! {
 }
 
 /// Who listens to the tracing of this thread, or would if it were not silenced.
-pub(crate) fn listener() -> Dispatch {
+pub fn listener() -> Dispatch {
     LISTENER.with(|kept| kept.borrow().clone()).unwrap_or_else(|| dispatcher::get_default(Clone::clone))
 }
 
 /// Runs `f` on a thread of the engine's own: nobody listens, and `listener` is kept aside.
-pub(crate) fn silenced<R>(listener: Dispatch, f: impl FnOnce() -> R) -> R {
+pub fn silenced<R>(listener: Dispatch, f: impl FnOnce() -> R) -> R {
     LISTENER.with(|kept| *kept.borrow_mut() = Some(listener));
     dispatcher::with_default(&Dispatch::none(), f)
 }
 
 /// Runs `f` with whoever listens.
-pub(crate) fn aloud<R>(f: impl FnOnce() -> R) -> R {
+pub fn aloud<R>(f: impl FnOnce() -> R) -> R {
     dispatcher::with_default(&listener(), f)
 }

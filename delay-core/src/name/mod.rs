@@ -6,9 +6,9 @@
 //! the same way stands here too: which starts, receives, sends and turns are
 //! steps of their own, and what was learnt to tell states apart by.
 
-use crate::{
+use crate::ids::{FIRST_ENDPOINT, Object, Process};
+use delay_formats::{
     hash::{Domain, Fingerprint, IdSet},
-    ids::{FIRST_ENDPOINT, Object, Process},
     limits,
 };
 use std::cmp::Ordering;

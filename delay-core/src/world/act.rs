@@ -5,7 +5,6 @@
 use super::{
     World,
     access::Kind,
-    fault::Rule,
     journal::{Act, told},
     mailbox::{Mailbox, Queued},
     network::Fate,
@@ -13,13 +12,15 @@ use super::{
     op::{Immediate, Observation, Op, Pending},
     split::race::{Aspect, Use},
     step::{RECEIVE, RESERVE, SEND, kind_now},
-    words::Delivery,
 };
 use crate::{
     explorer::Event,
-    hash::{Domain, Fingerprint},
     ids::{Message, Object, Process},
     name::Point,
+};
+use delay_formats::{
+    hash::{Domain, Fingerprint},
+    settings::{Delivery, fault::Rule},
 };
 
 impl World {
@@ -204,8 +205,11 @@ impl World {
     }
 
     /// Sends without waiting.
-    #[inline(always)]
-    #[expect(clippy::inline_always, reason = "the fast path, and else a call")]
+    #[cfg_attr(
+        not(debug_assertions),
+        inline(always),
+        expect(clippy::inline_always, reason = "the fast path, and else a call")
+    )]
     pub fn send_now(&mut self, to: Object, content: Option<Fingerprint>) -> Immediate {
         match self.send_in_fast_path(to, content.as_ref()) {
             Some(message) => Immediate::Done(message),

@@ -10,13 +10,11 @@
 //! - The set-up goes on to the body's first receive, so that what it sends is under way in the initial state.
 //!
 //! A message can be received again, so a copy of its value stays behind: see `Payload::cloned`. Mailboxes are
-//! [`super::words::Delivery::Unordered`].
+//! [`delay_formats::settings::Delivery::Unordered`].
 
 use super::{World, mailbox::Queued, op::Op, step::Next};
-use crate::{
-    hash::Fingerprint,
-    ids::{Object, Process, Slot},
-};
+use crate::ids::{Object, Process, Slot};
+use delay_formats::hash::Fingerprint;
 
 /// What a network does to the messages under way.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Hash)]

@@ -1,22 +1,15 @@
 //! Time: the timers that may fire, in what order, and the messages that were held back. The moves of [`Process::CLOCK`].
 
 use super::{
-    World, access::Place, environment::EnvironmentEvent, fault::Time, journal::Act, live_only::LiveOnlyReason,
-    mailbox::Queued, node::Node, op::Op, split::race::Use, step::Next, timers::Timer, words::Delivery,
+    World, access::Place, environment::EnvironmentEvent, journal::Act, mailbox::Queued, node::Node, op::Op,
+    split::race::Use, step::Next, timers::Timer,
 };
-use crate::{
+use crate::ids::{Message, Object, Process, Slot};
+use delay_formats::{
+    coverage::LiveOnlyReason,
     hash::{Domain, Fingerprint},
-    ids::{Message, Object, Process, Slot},
+    settings::{Clocks, Delivery, fault::Time},
 };
-
-/// How fast clocks run, and how far. With either, the time of day is part of the state.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-pub struct Clocks {
-    /// By how many parts per million the clock of a node may run fast.
-    pub drift: u32,
-    /// Nanoseconds since the start after which no timer fires.
-    pub horizon: Option<u64>,
-}
 
 const MILLION: u128 = 1_000_000;
 
@@ -195,7 +188,7 @@ impl World {
 
     /// Whether time may pass while something else can happen.
     #[inline]
-    pub(crate) fn lets_time_pass(&self) -> bool {
+    pub fn lets_time_pass(&self) -> bool {
         self.environment.time == Time::Any
     }
 

@@ -1,10 +1,8 @@
 //! Connections that a task watches. Each has a mailbox without messages, which is closed when a crash or a partition breaks it.
 
 use super::{World, journal::Act};
-use crate::{
-    hash::{Domain, Fingerprint},
-    ids::{Object, Process},
-};
+use crate::ids::{Object, Process};
+use delay_formats::hash::{Domain, Fingerprint};
 
 /// One that has not broken yet.
 #[derive(Clone, Copy, Debug)]
@@ -16,7 +14,7 @@ pub(super) struct Connection {
 
 impl World {
     /// From now on the actor watches its connection to an endpoint.
-    pub(crate) fn watch_connection(&mut self, signal: Object, to: Object) {
+    pub fn watch_connection(&mut self, signal: Object, to: Object) {
         self.journal.note(|| Act::WatchConnection(signal, to));
         self.shared_op();
         self.need_own_step();
@@ -43,7 +41,7 @@ impl World {
         peer.host.is_some() && !peer.is_bound || !self.reaches(connection.from, peer.host)
     }
 
-    pub(crate) fn forget_connection(&mut self, signal: Object) {
+    pub fn forget_connection(&mut self, signal: Object) {
         self.journal.note(|| Act::ForgetConnection(signal));
         self.close_signal(signal);
     }

@@ -1,9 +1,10 @@
 //! Fingerprints of what is queued in a mailbox.
 
-use super::{mailbox::Queued, words::Delivery};
-use crate::{
+use super::mailbox::Queued;
+use crate::ids::Process;
+use delay_formats::{
     hash::{Domain, Fingerprint, Sequence},
-    ids::Process,
+    settings::Delivery,
 };
 
 /// What the future depends on of the contents, in the order the delivery leaves visible. Of each message its sender and what it is.

@@ -36,10 +36,10 @@ use super::{
     op::{Op, Pending},
 };
 use crate::{
-    hash::{Domain, Fingerprint, IdMap},
     ids::{Object, Process},
     name::{Class, Names},
 };
+use delay_formats::hash::{Domain, Fingerprint, IdMap};
 
 /// Most prints that are followed.
 const FOLLOWED_MAX: usize = 1 << 20;

@@ -6,24 +6,18 @@
 //! - Time passes without a timer, up to a deadline that the program only compares.
 
 use super::{
-    World,
-    access::Place,
-    environment::EnvironmentEvent,
-    journal::Act,
-    op::Op,
-    order::Slots,
-    split::{Class, race::Use},
-    step::Next,
-    timers::Timer,
+    World, access::Place, environment::EnvironmentEvent, journal::Act, op::Op, order::Slots, split::race::Use,
+    step::Next, timers::Timer,
 };
 use crate::ids::{Process, Slot};
+use delay_formats::settings::splits::Class;
 
 /// How far the clock goes past a deadline, so that `>` holds as well as `>=`: the resolution of tokio's timers.
 const PAST: u64 = 1_000_000;
 
 impl World {
     /// Whether it matters which of two deadlines is the earlier.
-    pub(crate) fn orders_timers(&mut self) -> bool {
+    pub fn orders_timers(&mut self) -> bool {
         !self.lets_time_pass() || self.splits(Class::Timers.key())
     }
 
@@ -54,7 +48,7 @@ impl World {
     }
 
     /// Whether a timer that is polled before other futures must be ready, since a later one has fired.
-    pub(crate) fn is_overdue(&mut self, shown: u64) -> bool {
+    pub fn is_overdue(&mut self, shown: u64) -> bool {
         if !self.lets_time_pass() || shown >= self.actors_now() {
             return false;
         }
@@ -65,28 +59,28 @@ impl World {
     }
 
     /// The actor compares a time that it has computed.
-    pub(crate) fn compare_deadline(&mut self, shown: u64) {
+    pub fn compare_deadline(&mut self, shown: u64) {
         if self.environment.is_real_time && shown >= self.actors_now() {
             self.need(Class::Deadline.key());
         }
     }
 
     /// The actor polls a timer whose deadline it fixed earlier. If timers keep their order, it matters how slow the actor was since.
-    pub(crate) fn resume_deadline(&mut self) {
+    pub fn resume_deadline(&mut self) {
         if self.splits(Class::Timers.key()) && self.lets_time_pass() {
             self.need(Class::Deadline.key());
         }
     }
 
     /// The actor fixes a deadline that it may not wait for until later.
-    pub(crate) fn keep_deadline(&mut self, shown: u64) {
+    pub fn keep_deadline(&mut self, shown: u64) {
         if self.splits(Class::Timers.key()) {
             self.add_deadline(shown);
         }
     }
 
     /// The actor has computed a time.
-    pub(crate) fn add_deadline(&mut self, shown: u64) {
+    pub fn add_deadline(&mut self, shown: u64) {
         if !self.splits(Class::Deadline.key()) || !self.reads_clock() {
             return;
         }

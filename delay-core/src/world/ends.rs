@@ -65,7 +65,7 @@ impl World {
     }
 
     /// There is one more sender.
-    #[inline]
+    #[cfg_attr(not(debug_assertions), inline)]
     pub fn add_sender(&mut self, object: Object) {
         self.journal.note(|| Act::AddSender(object));
         self.touch_object(object, Kind::Gain);
@@ -74,7 +74,7 @@ impl World {
     }
 
     /// A sender is gone.
-    #[inline]
+    #[cfg_attr(not(debug_assertions), inline)]
     pub fn drop_sender(&mut self, object: Object) {
         self.journal.note(|| Act::DropSender(object));
         self.touch_object(object, Kind::Loss);

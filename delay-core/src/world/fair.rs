@@ -11,10 +11,8 @@ use super::{
     Choice, World,
     environment::{Environment, Move},
 };
-use crate::{
-    hash::Fingerprint,
-    ids::{Object, Process},
-};
+use crate::ids::{Object, Process};
+use delay_formats::hash::Fingerprint;
 
 /// Something that must not stay open for ever without being met.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]

@@ -6,20 +6,23 @@
 //! Invariant: whoever has a mailbox as its fast path (`ProcessState::fast_path`) waits for nothing but to receive from it, by its first slot.
 
 use super::{
-    Choice, Granularity, World,
-    fault::Rule,
+    Choice, World,
     history::History,
     mailbox::Queued,
     note_stale,
-    op::{Grant, Immediate, Manner, Observation, Op, Pending, Site},
+    op::{Grant, Immediate, Manner, Observation, Op, Pending},
     split::race::{Aspect, Use},
     step::{RECEIVE, SEND, kind, kind_now},
 };
 use crate::{
     explorer::Event,
-    hash::Fingerprint,
     ids::{Message, Object, Process, Slot},
     name::Point,
+};
+use delay_formats::{
+    hash::Fingerprint,
+    settings::{Granularity, fault::Rule},
+    site::Site,
 };
 
 /// By which slot a process waits in the fast path.

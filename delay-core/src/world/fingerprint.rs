@@ -5,10 +5,11 @@
 
 #[cfg(feature = "test-hooks")]
 use super::masked;
-use super::{World, contents::print_of_queue, op::Outcomes, words::Delivery};
-use crate::{
+use super::{World, contents::print_of_queue, op::Outcomes};
+use crate::ids::{Object, Process, Slot};
+use delay_formats::{
     hash::{Domain, Fingerprint},
-    ids::{Object, Process, Slot},
+    settings::Delivery,
 };
 
 impl World {

@@ -4,7 +4,7 @@
 //! what it has seen, and steps are known by what they look at (`parts.rs`).
 
 use super::tracked::Assign;
-use crate::hash::{Domain, Fingerprint};
+use delay_formats::hash::{Domain, Fingerprint};
 
 /// The history of one process.
 #[derive(Clone, Copy, Debug, Default)]

@@ -6,18 +6,21 @@
 
 use super::{
     World,
-    fault::{Faults, Mail, Rule},
     look::MailboxQuery,
     mailbox::Reception,
-    op::{Immediate, Op, Site},
+    op::{Immediate, Op},
     order::Slots,
     shared::again::SharedAct,
-    split::Class,
-    words::{Delivery, Keeps},
 };
-use crate::{
+use crate::ids::{Object, Process, Slot};
+use delay_formats::{
     hash::{Domain, Fingerprint},
-    ids::{Object, Process, Slot},
+    settings::{
+        Delivery, Keeps,
+        fault::{Faults, Mail, Rule},
+        splits::Class,
+    },
+    site::Site,
 };
 
 /// Something a process did, or was told.
@@ -201,7 +204,7 @@ impl Journal {
     }
 
     /// How many acts were written down.
-    pub(crate) fn acts(&self) -> usize {
+    pub fn acts(&self) -> usize {
         self.acts.len()
     }
 

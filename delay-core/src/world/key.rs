@@ -7,12 +7,14 @@ use super::{
     op::{Op, Outcomes, Pending},
     parts::Rest,
     process::Status,
-    words::Delivery,
 };
 use crate::{
-    hash::{Domain, Fingerprint},
     ids::{Object, Process, Slot},
     name::{Class, Names},
+};
+use delay_formats::{
+    hash::{Domain, Fingerprint},
+    settings::Delivery,
 };
 use std::collections::BTreeSet;
 

@@ -4,11 +4,11 @@ use super::{
     World,
     access::Kind,
     journal::Act,
-    live_only::LiveOnlyReason,
     mailbox::Mailbox,
     split::race::{Aspect, Use},
 };
-use crate::{hash::Fingerprint, ids::Object};
+use crate::ids::Object;
+use delay_formats::{coverage::LiveOnlyReason, hash::Fingerprint};
 
 /// What a process looks at, of what can be said of a mailbox in a number.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

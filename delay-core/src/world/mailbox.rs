@@ -4,17 +4,18 @@
 //! receive, in order of arrival.
 
 use super::{
-    fault::Rule,
     queue::Queue,
     read_set::ReadSet,
     tracked::Assign,
     waiters::{Line, Waiters},
-    words::Delivery,
 };
 use crate::{
-    hash::{Domain, Fingerprint},
     ids::{Message, Object, Process},
     name::Names,
+};
+use delay_formats::{
+    hash::{Domain, Fingerprint},
+    settings::{Delivery, fault::Rule},
 };
 
 /// What one who drops a receiver has seen of it.

@@ -4,10 +4,8 @@
 //! run at the same time do not disturb each other.
 
 use super::{World, history::History};
-use crate::{
-    hash::{Domain, Fingerprint},
-    ids::{Object, Process},
-};
+use crate::ids::{Object, Process};
+use delay_formats::hash::{Domain, Fingerprint};
 
 /// What can be left out.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Hash)]

@@ -26,7 +26,6 @@ mod ends;
 pub mod environment;
 mod fair;
 mod fast_path;
-pub mod fault;
 mod fingerprint;
 pub mod history;
 pub mod journal;
@@ -63,18 +62,19 @@ mod undo;
 mod versioned;
 mod wait;
 pub mod waiters;
-pub mod words;
 
 use crate::{
     explorer::Event,
-    hash::Fingerprint,
     ids::{Message, Object, Process, Slot},
     name::{Names, Point},
 };
 use access::Accesses;
 pub use choice::Choice;
-pub use clock::Clocks;
 use copies::SymmetryViews;
+use delay_formats::{
+    hash::Fingerprint,
+    settings::{Granularity, Premises},
+};
 use environment::{Environment, EnvironmentEvent};
 pub use fair::{Demand, Lacking};
 pub use fast_path::{After, FAST_SLOT};
@@ -84,7 +84,6 @@ use mailbox::Mailbox;
 use observed::ObservedValues;
 use op::Outcomes;
 use parts::Part;
-use premises::Premises;
 use process::{ProcessState, Status};
 use read_set::ReadSet;
 use shared::Shared;
@@ -94,23 +93,11 @@ use tracked::Tracked;
 use undo::Before;
 use versioned::Versioned;
 
-/// Where scheduling points stand.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Hash, Default)]
-pub enum Granularity {
-    /// Before each awaited op but a receive that finds a message in an unbounded FIFO mailbox (P's).
-    #[default]
-    Send,
-    /// Before each awaited op.
-    Op,
-    /// At receives, joins, timers, choices and what tasks share only (jCUTE's macro-step). Refuses FIFO mailboxes.
-    Macro,
-}
-
 /// The program state.
 #[derive(Debug)]
 #[expect(clippy::struct_excessive_bools, reason = "facts that have nothing to do with each other")]
 pub struct World {
-    pub(crate) names: Names,
+    pub names: Names,
     granularity: Granularity,
     processes: Tracked<ProcessState>,
     /// By the same ids.
@@ -176,7 +163,7 @@ pub struct World {
     /// Scratch for ordering a process's ready ops.
     scratch: Vec<Slot>,
     /// What the actor does while it is polled, for those who write it down.
-    pub(crate) journal: Journal,
+    pub journal: Journal,
     /// What the step touches that others touch too, for those who ask.
     accesses: Accesses,
     /// What the state was before each step that can be taken back.
@@ -303,7 +290,7 @@ impl World {
         self.stale_processes.clear();
         self.stale_mailboxes.clear();
         self.stale_shared.clear();
-        self.begin(Process::BODY, Fingerprint::of(crate::hash::Domain::Process));
+        self.begin(Process::BODY, Fingerprint::of(delay_formats::hash::Domain::Process));
     }
 
     fn begin(&mut self, process: Process, local: Fingerprint) {

@@ -9,7 +9,7 @@ use super::{
     parts::{Part, PartState, Seen},
     split::race::{Aspect, Use},
 };
-use crate::hash::{Domain, Fingerprint};
+use delay_formats::hash::{Domain, Fingerprint};
 
 impl World {
     /// Registers a monitor in this state; the number it goes by.

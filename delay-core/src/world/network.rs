@@ -3,22 +3,24 @@
 //!
 //! Such a fault is a later alternative of the receive that waits for the message: first come the messages it may take, then
 //! what may happen to each. One who looks without waiting has no receive to choose. In a program in which somebody does, what becomes
-//! of a message is chosen when it is sent, its place among the others too ([`Fates`](super::premises::Fates)). Nobody can tell the difference, since
+//! of a message is chosen when it is sent, its place among the others too ([`Fates`](delay_formats::settings::Fates)). Nobody can tell the difference, since
 //! nobody sees the message before that; there are more states.
 
 use super::{
     World,
     access::{self, Place},
     environment::EnvironmentEvent,
-    fault::{Kind, Mail, Rule},
     journal::Act,
     mailbox::{Mailbox, Queued},
     split::race::{Aspect, Use},
-    words::Delivery,
 };
-use crate::{
+use crate::ids::{Message, Object, Process};
+use delay_formats::{
     hash::Fingerprint,
-    ids::{Message, Object, Process},
+    settings::{
+        Delivery,
+        fault::{Kind, Mail, Rule},
+    },
 };
 
 /// What becomes of a message, decided when it is sent. What arrives lands ahead of so many others.

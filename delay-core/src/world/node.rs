@@ -6,17 +6,20 @@
 use super::{
     World,
     environment::{Decision, EnvironmentEvent},
-    fault::{Faults, Kind, Mail, Rule},
     journal::Act,
-    op::{Observation, Op, Site},
+    op::{Observation, Op},
     process::Status,
     step::Next,
 };
 use crate::{
     explorer::Event,
-    hash::Fingerprint,
     ids::{Process, Slot},
     name::Point,
+};
+use delay_formats::{
+    hash::Fingerprint,
+    settings::fault::{Faults, Kind, Mail, Rule},
+    site::Site,
 };
 
 /// A fault domain: the processes that crash together.

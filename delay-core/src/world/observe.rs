@@ -6,10 +6,8 @@ use super::{
     step::{RECEIVE, RESERVE, SEND, kind},
     store::Access,
 };
-use crate::{
-    hash::{Domain, Fingerprint},
-    ids::{Process, Slot},
-};
+use crate::ids::{Process, Slot};
+use delay_formats::hash::{Domain, Fingerprint};
 
 impl World {
     /// Which of several ops it was, decides what is left: two may look alike otherwise.

@@ -6,11 +6,13 @@ use super::{
     World,
     access::Place,
     journal::Act,
-    live_only::LiveOnlyReason,
     parts::{Part, PartState, Seen},
     split::race::Use,
 };
-use crate::hash::{Domain, Fingerprint, IdMap, IdSet};
+use delay_formats::{
+    coverage::LiveOnlyReason,
+    hash::{Domain, Fingerprint, IdMap, IdSet},
+};
 
 /// The values under all names.
 #[derive(Debug, Default)]

@@ -1,22 +1,17 @@
 //! What a process can wait for, and what it is told when it is granted.
 
 use super::{
-    fault::Rule,
     mailbox::Queued,
     order::Slots,
     shared::Ask,
-    split::Class,
     store::{Access, Store},
 };
-use crate::{
+use crate::ids::{Message, Object, Process};
+use delay_formats::{
     hash::Fingerprint,
-    ids::{Message, Object, Process},
+    settings::{fault::Rule, splits::Class},
+    site::Site,
 };
-use std::panic::Location;
-
-/// Where in the user's code an op was asked for. Data for people; and it tells equal ops of one process apart, which the
-/// order of asking may not: `tokio::select!` polls its branches in random order.
-pub type Site = &'static Location<'static>;
 
 /// An awaited op: a scheduling point.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Hash)]

@@ -25,7 +25,7 @@ impl Slot {
 
 impl World {
     /// The actor has asked for the first of these ops, then for the others.
-    pub(crate) fn asked_in_order(&mut self, first: Slots, then: Slots) {
+    pub fn asked_in_order(&mut self, first: Slots, then: Slots) {
         if first == 0 || then == 0 {
             return;
         }

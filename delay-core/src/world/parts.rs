@@ -14,7 +14,6 @@ use super::{
     op::{Grant, Op, Pending},
     process::{ProcessState, Status},
     read_set::Noted,
-    words::Delivery,
 };
 pub use super::{
     contents::{identity_of_message, print_in_bag},
@@ -24,8 +23,11 @@ pub use super::{
 };
 use crate::{
     explorer::Event,
-    hash::{Domain, Fingerprint, Sequence},
     ids::{Object, Process},
+};
+use delay_formats::{
+    hash::{Domain, Fingerprint, Sequence},
+    settings::Delivery,
 };
 
 /// A process without its history, its history, a mailbox without what is queued in it and who waits for it, another object that is shared, a

@@ -4,45 +4,9 @@
 //! with others, which a trace carries. They are never changed during a search: which steps and alternatives a path has must
 //! not depend on what other executions have shown.
 
-use super::{World, words::Delivery};
+use super::World;
 use crate::ids::Object;
-
-/// See the module.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Hash, Default)]
-pub struct Premises {
-    /// When it is decided what becomes of a message.
-    pub fates: Fates,
-    /// The program looks at the clock: what time it is, is part of the state.
-    pub reads_clock: bool,
-}
-
-impl Premises {
-    /// What is right for programs of which either is right.
-    #[must_use]
-    fn join(self, other: Self) -> Self {
-        Self { fates: self.fates.max(other.fates), reads_clock: self.reads_clock | other.reads_clock }
-    }
-}
-
-/// When it is decided what becomes of a message.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Hash, Default)]
-pub enum Fates {
-    /// When it is received: as late as possible, so that what nobody waits for is not decided.
-    #[default]
-    AtReceive,
-    /// When it is sent: needed where somebody looks without waiting, or can tell whether it was sent.
-    AtSend,
-}
-
-impl Fates {
-    /// Its name in a trace.
-    pub fn name(self) -> &'static str {
-        match self {
-            Self::AtReceive => "at_receive",
-            Self::AtSend => "at_send",
-        }
-    }
-}
+use delay_formats::settings::{Delivery, Fates, Premises};
 
 impl World {
     /// The premises this execution needs, if the search has others.
@@ -61,7 +25,7 @@ impl World {
 
     /// Whether what time it is, is part of the state.
     #[inline]
-    pub(crate) fn reads_clock(&self) -> bool {
+    pub fn reads_clock(&self) -> bool {
         self.environment.premises.reads_clock
     }
 

@@ -1,13 +1,14 @@
 //! The state of one process but for its history: what it waits for, and how far it has come.
 
 use super::{
-    op::{Grant, Manner, Op, Pending, Site},
-    split::Origin,
+    op::{Grant, Manner, Op, Pending},
     tracked::Assign,
 };
-use crate::{
+use crate::ids::{Object, Process, Slot};
+use delay_formats::{
     hash::{Domain, Fingerprint},
-    ids::{Object, Process, Slot},
+    settings::splits::Origin,
+    site::Site,
 };
 use std::{mem::take, ptr};
 

@@ -7,10 +7,8 @@ use super::{
     mailbox::Queued,
     read_set::{Moved, ReadSet, Seen},
 };
-use crate::{
-    hash::Sequence,
-    ids::{Object, Process},
-};
+use crate::ids::{Object, Process};
+use delay_formats::hash::Sequence;
 use std::{
     cell::Cell,
     ops::{Index, RangeFrom},
@@ -419,8 +417,9 @@ impl Index<usize> for Queue {
 
 #[cfg(test)]
 mod tests {
-    use super::{super::fault::Rule, *};
-    use crate::{hash::Fingerprint, ids::Message};
+    use super::*;
+    use crate::ids::Message;
+    use delay_formats::{hash::Fingerprint, settings::fault::Rule};
 
     #[test]
     fn what_was_taken_makes_room_and_the_order_stays() {

@@ -7,12 +7,12 @@ use super::{
     op::{Grant, Op},
     process::ProcessState,
     waiters::Waiters,
-    words::Delivery,
 };
 use crate::{
     explorer::Event,
     ids::{Object, Process},
 };
+use delay_formats::settings::Delivery;
 
 impl World {
     /// Recomputes what a process can do and tells the explorer if it can run now, or no longer.

@@ -1,9 +1,10 @@
 //! The state that belongs to no part (`parts.rs`), for the transition cache.
 
-use super::{World, environment::with_environment, fault::Time, fingerprint::with_timers, op::Outcomes, timers::Timer};
-use crate::{
+use super::{World, environment::with_environment, fingerprint::with_timers, op::Outcomes, timers::Timer};
+use crate::ids::{Process, Slot};
+use delay_formats::{
     hash::{Domain, Fingerprint},
-    ids::{Process, Slot},
+    settings::fault::Time,
 };
 
 /// What belongs to no part, as far as steps are learnt that touch it: what is to be chosen first, the pending timers, and what may still go

@@ -4,10 +4,9 @@
 //! [`World::inline`] as long as the granularity lets the step go on, then [`World::settle`].
 
 use super::{
-    Choice, Granularity, World,
+    Choice, World,
     access::Kind,
     fast_path::RECEIVED,
-    fault::Rule,
     history::History,
     mailbox::{Mailbox, Queued},
     network::Fate,
@@ -16,12 +15,14 @@ use super::{
     process::Status,
     split::race::{Aspect, Use},
     waiters::leave,
-    words::Delivery,
 };
 use crate::{
-    hash::Fingerprint,
     ids::{Object, Process, Slot},
     name::Point,
+};
+use delay_formats::{
+    hash::Fingerprint,
+    settings::{Delivery, Granularity, fault::Rule},
 };
 
 /// What a granted choice asks for.

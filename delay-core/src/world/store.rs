@@ -11,11 +11,11 @@ use super::{
     journal::Act,
     op::Observation,
     split::race::{Aspect, Use},
-    words::Keeps,
 };
-use crate::{
+use crate::ids::{Message, Process};
+use delay_formats::{
     hash::{Domain, Fingerprint},
-    ids::{Message, Process},
+    settings::Keeps,
 };
 
 /// Which store: by its node and its name, whatever the order in which stores are opened.

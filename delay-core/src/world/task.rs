@@ -3,21 +3,24 @@
 use super::{
     World,
     access::{Kind, Place},
-    fault::Rule,
     journal::Act,
     network::Fate,
-    op::{Grant, Observation, Op, Site},
+    op::{Grant, Observation, Op},
     process::Status,
-    split::{
-        Class, Origin,
-        race::{Aspect, Use},
-    },
+    split::race::{Aspect, Use},
 };
 use crate::{
     explorer::Event,
-    hash::{Domain, Fingerprint},
     ids::{Message, Object, Process, Slot},
     name::Point,
+};
+use delay_formats::{
+    hash::{Domain, Fingerprint},
+    settings::{
+        fault::Rule,
+        splits::{Class, Origin},
+    },
+    site::Site,
 };
 
 impl World {
@@ -132,7 +135,7 @@ impl World {
     }
 
     /// The process whose end this message reports.
-    pub(crate) fn reported_by(&self, message: Message) -> Process {
+    pub fn reported_by(&self, message: Message) -> Process {
         self.reports[self.reports.partition_point(|(other, _)| other.0 < message.0)].1
     }
 

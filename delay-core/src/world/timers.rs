@@ -5,10 +5,8 @@ use super::{
     op::{Op, Pending},
     order::Slots,
 };
-use crate::{
-    hash::{Domain, Fingerprint},
-    ids::{Process, Slot},
-};
+use crate::ids::{Process, Slot};
+use delay_formats::hash::{Domain, Fingerprint};
 use std::collections::VecDeque;
 
 /// A timer that a process waits for.

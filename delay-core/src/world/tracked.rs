@@ -1,7 +1,8 @@
 //! Tables whose items come back: what a step changes is kept as it was before, and put back by [`World::step_back`].
 //!
-//! Every access passes through `Index` and `IndexMut`, so that no change can be forgotten, nor what a step looked at
-//! (`parts.rs`; of queues and of those who wait, `queue.rs` and `waiters.rs` note it).
+//! Accesses pass through `Index` and `IndexMut`, so that no change can be forgotten, nor what a step looked at
+//! (`parts.rs`; of queues and of those who wait, `queue.rs` and `waiters.rs` note it). `unnoted`, `plain_get` and `plain_mut` bypass
+//! both, and each says when it may be used.
 //!
 //! [`World::step_back`]: super::World::step_back
 

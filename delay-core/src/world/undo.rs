@@ -7,11 +7,8 @@ use super::{
     Notes, World, environment::Environment, op::Outcomes, store::StoreState, timers::Timer, tracked::Assign,
     versioned::Versioned,
 };
-use crate::{
-    hash::Fingerprint,
-    ids::{Process, Slot},
-    limits,
-};
+use crate::ids::{Process, Slot};
+use delay_formats::{hash::Fingerprint, limits};
 
 /// What the state was before each of some steps, each after the one before.
 #[derive(Debug, Default)]
@@ -178,7 +175,7 @@ impl World {
     }
 
     /// Whether all of the state is in the parts that known steps look at (`parts.rs`), and these are few.
-    pub(crate) fn is_made_of_parts(&self) -> bool {
+    pub fn is_made_of_parts(&self) -> bool {
         self.environment.has_budgets_only()
             && self.stores.is_empty()
             && !self.has_order

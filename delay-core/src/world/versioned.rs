@@ -1,7 +1,7 @@
 //! A value that most steps leave alone: it is copied for undo, and hashed, only after it has changed.
 
 use super::tracked::Assign;
-use crate::hash::Fingerprint;
+use delay_formats::hash::Fingerprint;
 use std::{
     cell::Cell,
     ops::{Deref, DerefMut},

@@ -7,15 +7,15 @@ use super::{
     World,
     access::Kind,
     journal::Act,
-    live_only::LiveOnlyReason,
     network::Fate,
-    op::{Grant, Manner, Observation, Op, Outcomes, Pending, Site},
+    op::{Grant, Manner, Observation, Op, Outcomes, Pending},
     shared::Ask,
     split::race::{Aspect, Use},
     store::Access,
     waiters::leave,
 };
 use crate::ids::{Object, Process, Slot};
+use delay_formats::{coverage::LiveOnlyReason, site::Site};
 
 impl World {
     /// The actor starts waiting for an op.
@@ -141,8 +141,11 @@ impl World {
     }
 
     /// What the op in a slot was granted, if it was; then the slot is free again.
-    #[inline(always)]
-    #[expect(clippy::inline_always, reason = "most leaves are looked at twice, and the answer is a word or two")]
+    #[cfg_attr(
+        not(debug_assertions),
+        inline(always),
+        expect(clippy::inline_always, reason = "most leaves are looked at twice, and the answer is a word or two")
+    )]
     pub fn look_at(&mut self, process: Process, slot: Slot) -> Option<Observation> {
         self.journal.note(|| Act::LookAtWait(slot));
         let state = &mut self.processes[process.index()];
@@ -190,7 +193,7 @@ impl World {
     /// A process was polled and did not look at what it was granted: the op's future is kept somewhere, and something
     /// else is being polled. As in tokio, such a future has been woken and holds its place: a message stays in its
     /// mailbox, a send has its room.
-    #[inline]
+    #[cfg_attr(not(debug_assertions), inline)]
     pub fn set_aside(&mut self, process: Process) {
         if self.processes[process.index()].is_interrupted {
             return;

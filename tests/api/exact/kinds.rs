@@ -247,7 +247,7 @@ fn a_select_of_another_crate_is_learnt_in_either_order() {
 
 #[test]
 fn a_send_that_waits_for_ever_could_have_come_first() {
-    finds(&CHECKER.search_from(&delay_core::world::split::Splits::NONE), "Full", || async {
+    finds(&CHECKER.search_from(&delay_formats::settings::splits::Splits::NONE), "Full", || async {
         let (sender, _receiver) = mpsc::channel(1);
         let other = sender.clone();
         task::spawn(async move { other.send(()).await });
@@ -257,7 +257,7 @@ fn a_send_that_waits_for_ever_could_have_come_first() {
 
 #[test]
 fn a_new_permit_goes_to_a_waiter_that_gives_up() {
-    finds(&CHECKER.search_from(&delay_core::world::split::Splits::NONE), "neither", || async {
+    finds(&CHECKER.search_from(&delay_formats::settings::splits::Splits::NONE), "neither", || async {
         let permits = Arc::new(sync::Semaphore::new(0));
         let theirs = permits.clone();
         let waiter = task::spawn(async move {

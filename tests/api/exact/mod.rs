@@ -31,7 +31,7 @@ fn passes<F: Future<Output = ()>>(checker: &Checker, body: impl Fn() -> F + Send
 /// It is found, and its saved trace replays.
 #[track_caller]
 fn finds<F: Future<Output = ()>>(checker: &Checker, what: &str, body: impl Fn() -> F + Send + Sync) {
-    use delay_core::trace::text;
+    use delay_formats::trace::text;
     let report = checker.check(&body);
     let Some(failure) = &report.failure else { panic!("{:?}: {}", report.stop, report.sentences()) };
     assert!(failure.violation.to_string().contains(what), "{}", failure.violation);

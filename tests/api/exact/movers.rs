@@ -10,7 +10,7 @@ use delay::{
     task::yield_now,
     time::{Duration, Instant},
 };
-use delay_core::world::split::Splits;
+use delay_formats::settings::splits::Splits;
 
 /// The search alone finds it, with movers and without.
 fn both_find<F: Future<Output = ()>>(checker: &Checker, body: impl Fn() -> F + Sync) {

@@ -6,7 +6,7 @@ use super::{
     run::Run,
 };
 use delay::{Checker, Execution, Flavor, Reduction, Report, Time, time};
-use delay_core::world::split::Splits;
+use delay_formats::settings::splits::Splits;
 use std::{collections::BTreeSet, env, ops::Range, sync::Mutex, time::Duration};
 
 /// The search alone: a probe could hide what it misses.

@@ -14,7 +14,7 @@ use delay::{
         thread,
     },
 };
-use delay_core::world::split::Splits;
+use delay_formats::settings::splits::Splits;
 use std::{collections::BTreeSet, fmt::Debug, time::Duration};
 
 pub(crate) const UNPROBED: Checker = CHECKER.search_from(&Splits::NONE);

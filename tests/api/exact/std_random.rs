@@ -9,7 +9,8 @@ use delay::stdlib::{
     },
     thread,
 };
-use delay_core::{random::SplitMix64, world::split::Splits};
+use delay_core::random::SplitMix64;
+use delay_formats::settings::splits::Splits;
 use std::{
     collections::{BTreeSet, HashSet},
     time::Duration,

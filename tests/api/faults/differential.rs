@@ -10,7 +10,7 @@ use delay::{
     sync::Mutex,
     task, time,
 };
-use delay_core::world::split::Splits;
+use delay_formats::settings::splits::Splits;
 use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
 #[derive(Clone, Copy, Debug)]

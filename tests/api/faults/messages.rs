@@ -8,7 +8,7 @@ use delay::{
     storage::Cell,
     task, time,
 };
-use delay_core::trace::text;
+use delay_formats::trace::text;
 use std::{future::pending, sync::Arc, time::Duration};
 
 fn network(delivery: Delivery) -> Network<u32> {

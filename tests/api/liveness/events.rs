@@ -89,7 +89,7 @@ fn an_event_is_heard_once_however_often_it_was_asked_for() {
 #[test]
 fn the_monitors_of_one_execution_are_bounded() {
     async fn many() {
-        for _ in 0..=delay_core::limits::MONITORS_MAX {
+        for _ in 0..=delay_formats::limits::MONITORS_MAX {
             monitor::register(InOrder::default());
         }
     }

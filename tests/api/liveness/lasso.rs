@@ -2,7 +2,7 @@
 
 use super::{Answers, Said, exhaustive, finds, passes};
 use delay::{Cache, Checker, Granularity, Payload, Report, Stop, checkpoint, flip, monitor, sync::mpsc, task};
-use delay_core::trace::{Trace, Verdict, text};
+use delay_formats::trace::{Trace, Verdict, text};
 
 /// Hands the token on, again and again.
 async fn pass(mut from: mpsc::Receiver<()>, to: mpsc::Sender<()>) {
@@ -127,7 +127,7 @@ fn a_trace_that_misplaces_its_loop_shows_none() {
     let trace = finds_loop(exhaustive(), || token(false));
     let lasso = trace.lasso.expect("it is one");
     for (start, length) in [(lasso.start, lasso.length + 1), (0, lasso.length), (lasso.start, lasso.length - 1)] {
-        let lasso = Some(delay_core::live::Lasso { start, length });
+        let lasso = Some(delay_formats::verdict::Lasso { start, length });
         let now = exhaustive().replay(&Trace { lasso, ..trace.clone() }, || token(false));
         assert_ne!(now.verdict, Verdict::Fail, "{lasso:?}: {}", text::print(&now));
     }

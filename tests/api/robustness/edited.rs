@@ -6,22 +6,21 @@ use delay::{
     prelude::*,
     sync::mpsc,
 };
-use delay_core::{
+use delay_core::live::{Live, Options};
+use delay_explorers::{
+    any::AnyExplorer,
+    round_robin::RoundRobin,
+    search::{budget::Budget, run},
+};
+use delay_formats::{settings::Limits, trace::Verdict, verdict::Deviation};
+use delay_harness::{
     harness::Erased,
-    live::{Live, Options},
     replay::{
         repair::Repaired,
         replay_or_repair,
         story::{Ending, Story},
     },
-    search::{
-        Deviation,
-        budget::{Budget, Limits},
-        run,
-    },
-    trace::Verdict,
 };
-use delay_explorers::round_robin::RoundRobin;
 use std::sync::atomic::AtomicBool;
 
 /// Finds a failure of `body(false)` and follows its trace in the edited program, `body(true)`.
@@ -31,7 +30,7 @@ fn repaired<F: Future<Output = ()>>(checker: Checker, body: impl Fn(bool) -> F +
     let (erased, interrupted) = (Erased(&edited), AtomicBool::new(false));
     let mut live = Live::new(&erased, Options { faults: trace.faults, ..Options::default() });
     let budget = Budget::start(Limits::default(), &interrupted, &|_, _| {});
-    let now = replay_or_repair(&mut live, &RoundRobin::default(), &trace, &mut budget.meter());
+    let now = replay_or_repair(&mut live, &AnyExplorer::Rr(RoundRobin::default()), &trace, &mut budget.meter());
     let repaired = *now.repaired.expect("the decisions no longer fit");
     assert_eq!(checker.replay(&repaired.replayed.trace, edited), repaired.replayed.trace);
     repaired
@@ -167,7 +166,8 @@ fn a_deviation_is_judged_by_leaving_it_out() {
         assert!(second == 1, "another failure");
         assert!(third == 0);
     };
-    let (erased, interrupted, explorer) = (Erased(&body), AtomicBool::new(false), RoundRobin::default());
+    let (erased, interrupted, explorer) =
+        (Erased(&body), AtomicBool::new(false), AnyExplorer::Rr(RoundRobin::default()));
     let budget = Budget::start(Limits::default(), &interrupted, &|_, _| {});
     let deviations = [0, 1, 2].map(|step| Deviation { step, delays: 1 });
     let mut live = Live::new(&erased, Options::default());

@@ -7,10 +7,8 @@ use delay::{
     sync::{Mutex, Notify, mpsc, watch},
     time::{Duration, Instant},
 };
-use delay_core::{
-    harness::failure,
-    trace::{Verdict, text},
-};
+use delay_formats::trace::{Verdict, text};
+use delay_harness::harness::failure;
 use std::sync::Arc;
 
 /// The report, without padding and with `HERE` for each place in this file.

@@ -1,7 +1,7 @@
 //! A send that was granted and never looked at: what it did is undone, and what is queued after that is as if it had not been.
 
 use delay::{Checker, Execution, Payload, select, sync::mpsc, task};
-use delay_core::world::split::{Class, Splits};
+use delay_formats::settings::splits::{Class, Splits};
 use std::{future, mem, task::Poll};
 
 /// Is ready the second time.

@@ -9,7 +9,8 @@ use delay::{
     sync::mpsc::{self, UnboundedReceiver, UnboundedSender},
     task,
 };
-use delay_core::{verdict::Violation, world::masked::Part};
+use delay_core::world::masked::Part;
+use delay_formats::verdict::Violation;
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 enum Message {
@@ -251,7 +252,7 @@ fn an_inbox_hashes_as_its_deferred_messages() {
         for messages in [vec![Request(1), Vote(true)], vec![Vote(true)], vec![Request(1), Vote(true)]] {
             let mut inbox = filled(messages);
             receive!(inbox, "voting", { Vote(_) => {} defer Request(_), });
-            prints.push(delay_core::hash::Fingerprint::of_value(delay_core::hash::Domain::Content, &inbox));
+            prints.push(delay_formats::hash::Fingerprint::of_value(delay_formats::hash::Domain::Content, &inbox));
         }
         assert_ne!(prints[0], prints[1]);
         assert_eq!(prints[0], prints[2]);

@@ -2,7 +2,8 @@
 
 use super::{exhaustive, found, passes};
 use delay::{invariant, observe, task};
-use delay_core::{verdict::Violation, world::masked::Part};
+use delay_core::world::masked::Part;
+use delay_formats::verdict::Violation;
 
 fn one_leader() {
     invariant("one leader", |seen| {

@@ -4,16 +4,17 @@
 use delay_core::{
     ids::Process,
     live::{Body, BodyFuture, Live, Options, Status},
+    world::Choice,
+};
+use delay_formats::{
+    settings::{Fates, Granularity, Premises},
     verdict::Violation,
-    world::{
-        Choice, Granularity,
-        premises::{Fates, Premises},
-    },
 };
 use std::{
     collections::{BTreeMap, BTreeSet},
     fmt::Debug,
     future::Future,
+    pin::Pin,
     sync::{Arc, Mutex},
 };
 
@@ -26,6 +27,8 @@ const PREMISES: Premises = Premises { fates: Fates::AtSend, reads_clock: true };
 /// Runs on a fresh tokio runtime with one thread.
 pub(crate) fn on_tokio<T>(future: impl Future<Output = T>) -> T {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime");
+    // In a box, so that the runtime is not compiled again for each test.
+    let future: Pin<Box<dyn Future<Output = T> + '_>> = Box::pin(future);
     tokio::task::LocalSet::new().block_on(&runtime, future)
 }
 

@@ -4,7 +4,7 @@
 #![expect(clippy::unwrap_used, reason = "scenarios read better with it, and a panic shows its line")]
 
 use super::driver::{every_schedule, explore, on_tokio};
-use delay_core::{verdict::Violation, world::Granularity};
+use delay_formats::{settings::Granularity, verdict::Violation};
 
 /// The names a scenario uses, as tokio's.
 mod on_theirs {

@@ -14,7 +14,7 @@ fn shown<F: Future<Output = ()>>(what: &str, body: impl Fn() -> F + Send + Sync)
         Err("at its end")
     });
     let failure = report.failure.expect("it fails");
-    let text = delay_core::harness::failure::report(&failure, "found", None);
+    let text = delay_harness::harness::failure::report(&failure, "found", None);
     let lines = text.lines().filter(|line| line.contains(what)).map(|line| line.split_whitespace().last());
     lines.map(|place| place.unwrap_or_default().to_owned()).collect()
 }

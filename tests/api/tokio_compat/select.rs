@@ -7,7 +7,7 @@ use delay::{
     task,
     time::{self, Duration},
 };
-use delay_core::world::Granularity;
+use delay_formats::settings::Granularity;
 use futures::{FutureExt, StreamExt, future::join_all, stream::FuturesUnordered};
 use std::{collections::BTreeSet, pin::pin};
 

@@ -12,7 +12,10 @@ use super::{
     wire::{Counts, Ledger, Wiring},
 };
 use delay::{Cache, Checker, Execution, Report, net::Delivery};
-use delay_core::{coverage::Coverage, search::Delta, world::split::Splits};
+use delay_formats::{
+    coverage::Coverage,
+    settings::{Delta, splits::Splits},
+};
 use std::{collections::BTreeSet, time::Duration};
 
 /// The explorers whose definition the notes have, by their names there.

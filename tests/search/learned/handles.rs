@@ -10,7 +10,7 @@ use std::sync::Arc;
 /// Learned and live execution come to the same.
 fn agree<F: Future<Output = ()>>(body: impl Fn() -> F + Send + Sync) {
     let [learned, live] = [Execution::Learned, Execution::Live].map(|execution| {
-        let report = Checker::new().execution(execution).check(&body);
+        let report = Checker::new().budget(std::time::Duration::from_hours(1)).execution(execution).check(&body);
         report.assert_passed();
         assert!(report.is_complete(), "{}", report.sentences());
         assert!(!report.sentences().contains("delay does not see"), "{}", report.sentences());

@@ -7,7 +7,7 @@ use super::{
     shared_programs,
 };
 use delay::{Checker, Granularity, Reduction, Report, checkpoint, flip, sync::mpsc, task};
-use delay_core::world::split::Splits;
+use delay_formats::settings::splits::Splits;
 use std::{env, fmt::Debug, time::Duration};
 
 const PATIENT: Checker = Checker::new().jobs(1).budget(Duration::from_hours(1));

@@ -5,7 +5,7 @@ use super::{
     shared_programs,
 };
 use delay::{Checker, Execution, Report, Stop};
-use delay_core::world::split::Splits;
+use delay_formats::settings::splits::Splits;
 use std::{fmt::Debug, time::Duration};
 
 /// What a search comes to: states, transitions, executions, states for each bound, and the longest execution.

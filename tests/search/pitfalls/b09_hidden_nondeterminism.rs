@@ -2,7 +2,7 @@
 
 use super::exhaustive;
 use delay::task;
-use delay_core::search::Stop;
+use delay_formats::verdict::Stop;
 use std::sync::atomic::{AtomicU32, Ordering};
 
 /// Yields once more in every second execution.

@@ -6,11 +6,10 @@ use super::{
     stopped::{in_parts, talk},
 };
 use delay::{Cache, Stop};
-use delay_core::{
-    harness::Erased,
-    live::Options,
-    search::{Settings, Shard, saved::Saved},
-};
+use delay_core::live::Options;
+use delay_explorers::search::saved::Saved;
+use delay_formats::settings::{Settings, Shard};
+use delay_harness::harness::Erased;
 use std::{collections::BTreeSet, time::Duration};
 
 fn visited(searched: &Searched) -> BTreeSet<u64> {

@@ -8,19 +8,24 @@ mod stopped;
 use crate::learned::programs;
 use delay::{Execution, Stop};
 use delay_core::{
-    coverage::Coverage,
-    explorer::Explorer,
-    live::{Body, Options, Totals},
+    live::{Body, Options},
     name::Order,
+};
+use delay_explorers::{
+    any::AnyExplorer,
+    probabilistic::ProbabilisticRoundRobin,
+    run_to_completion::RunToCompletion,
     search::{
-        self, Outcome, Program, Settings,
-        budget::{Budget, Limits},
+        self, Outcome, Program,
+        budget::Budget,
         saved::{Keep, Position, Saved},
     },
-    verdict::Violation,
-    world::premises::Premises,
 };
-use delay_explorers::{probabilistic::ProbabilisticRoundRobin, run_to_completion::RunToCompletion};
+use delay_formats::{
+    coverage::{Coverage, Totals},
+    settings::{Limits, Premises, Settings},
+    verdict::Violation,
+};
 use std::{cell::RefCell, sync::atomic::AtomicBool, time::Duration};
 
 /// A search of a body.
@@ -43,15 +48,15 @@ impl<'b> Subject<'b> {
     /// Searches, after so many states at most, from what was saved. What is saved comes with what was taken for granted.
     fn search(&self, states: Option<u64>, every: Duration, from: Option<(Premises, Saved)>) -> Searched {
         if self.settings.seed.is_multiple_of(2) {
-            self.search_by(&RunToCompletion::default(), states, every, from)
+            self.search_by(&AnyExplorer::Rtc(RunToCompletion::default()), states, every, from)
         } else {
-            self.search_by(&ProbabilisticRoundRobin::new(self.settings.seed), states, every, from)
+            self.search_by(&AnyExplorer::Prr(ProbabilisticRoundRobin::new(self.settings.seed)), states, every, from)
         }
     }
 
-    fn search_by<E: Explorer>(
+    fn search_by(
         &self,
-        explorer: &E,
+        explorer: &AnyExplorer,
         states: Option<u64>,
         every: Duration,
         from: Option<(Premises, Saved)>,

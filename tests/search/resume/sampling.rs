@@ -2,10 +2,9 @@
 
 use super::{Searched, Subject, order};
 use delay::{Mode, Stop};
-use delay_core::{
-    harness::Erased,
-    search::{Settings, Shard, saved::Saved},
-};
+use delay_explorers::search::saved::Saved;
+use delay_formats::settings::{Settings, Shard};
+use delay_harness::harness::Erased;
 use std::{
     sync::atomic::{AtomicBool, AtomicU64, Ordering},
     time::Duration,

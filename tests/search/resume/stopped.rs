@@ -10,15 +10,10 @@ use delay::{
     sync::mpsc,
     task,
 };
-use delay_core::{
-    harness::Erased,
-    live::Options,
-    search::{
-        Delta, Settings,
-        budget::Limits,
-        saved::{Position, Saved},
-    },
-};
+use delay_core::live::Options;
+use delay_explorers::search::saved::{Position, Saved};
+use delay_formats::settings::{Delta, Limits, Settings};
+use delay_harness::harness::Erased;
 use std::{
     sync::atomic::{AtomicBool, Ordering},
     time::Duration,

@@ -9,7 +9,7 @@ use super::{
     wire::{Ledger, Wiring},
 };
 use delay::{Algorithm, Cache, Checker, Report, Stop, task};
-use delay_core::world::split::Splits;
+use delay_formats::settings::splits::Splits;
 use std::{
     collections::{BTreeMap, BTreeSet},
     sync::{

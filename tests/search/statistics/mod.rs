@@ -14,7 +14,7 @@ use delay::{
     Checker, Granularity, Mode, Report,
     explorer::{Event, Explorer, Process},
 };
-use delay_core::world::split::Splits;
+use delay_formats::settings::splits::Splits;
 use programs::program;
 use reference::{Graph, Mailbox, Semantics};
 use std::{

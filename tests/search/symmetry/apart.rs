@@ -9,15 +9,17 @@ use delay::{
     sync::{Mutex, mpsc, oneshot},
     task, time,
 };
-use delay_core::{
-    live::{BodyFuture, Options},
+use delay_core::live::{BodyFuture, Options};
+use delay_explorers::{
+    any::AnyExplorer,
+    run_to_completion::RunToCompletion,
     search::{
-        self, Program, Settings,
-        budget::{Budget, Limits},
+        self, Program,
+        budget::Budget,
         saved::{Keep, Saved},
     },
 };
-use delay_explorers::run_to_completion::RunToCompletion;
+use delay_formats::settings::{Limits, Settings};
 use rand::RngExt;
 use std::{
     cell::RefCell,
@@ -270,7 +272,7 @@ fn a_search_that_is_saved() {
     let search = |states, keep: &Keep<'_>| {
         let limits = Limits { states, ..Limits::default() };
         let budget = Budget::start(limits, &interrupted, &|_, _| {});
-        search::search(program, &RunToCompletion::default(), &Settings::default(), &budget, keep)
+        search::search(program, &AnyExplorer::Rtc(RunToCompletion::default()), &Settings::default(), &budget, keep)
     };
     let saved = RefCell::new(None);
     let save = |now: &Saved| *saved.borrow_mut() = Some(now.clone());

@@ -10,7 +10,7 @@ use delay::{
     sync::{mpsc, oneshot},
     task,
 };
-use delay_core::world::split::{Class, Splits};
+use delay_formats::settings::splits::{Class, Splits};
 
 /// A violation: a client that has seen this.
 type Wrong = Option<&'static [u32]>;

@@ -8,7 +8,7 @@ use delay::{
     sync::{mpsc, oneshot},
     task,
 };
-use delay_core::world::split::Splits;
+use delay_formats::settings::splits::Splits;
 use std::{
     collections::BTreeSet,
     sync::{Arc, Mutex},

@@ -60,7 +60,7 @@ pub(super) fn build(
     command.env("RUSTC_WRAPPER", env::current_exe().map_err(unusable)?).env(DIRECTORY_ENV, &directory);
     // A `build.build-dir` would mix these artifacts with ordinary ones.
     command.env("CARGO_BUILD_BUILD_DIR", directory.join("build"));
-    let mut binaries = build::binaries(workspace, command, arguments, |_| true)?;
+    let mut binaries = build::binaries(workspace, &build::run_cargo(command)?, arguments, |_| true);
     // The unit tests of a macro are built for the host, without the simulator.
     binaries.retain(|binary| binary.path.starts_with(directory.join("build").join(target)));
     Ok((binaries, lockfile.replaced_tokio.clone()))
@@ -118,7 +118,7 @@ pub(super) fn write(path: &Path, bytes: &[u8]) -> io::Result<()> {
     if fs::read(path).is_ok_and(|old| old == bytes) {
         return Ok(());
     }
-    let mut file = delay_core::trace::temporary::beside(path)?;
+    let mut file = delay_formats::trace::temporary::beside(path)?;
     io::Write::write_all(&mut file, bytes)?;
     file.persist(path)?;
     Ok(())

@@ -1,7 +1,7 @@
 //! How long and how deep a tokio test is searched: by flag, then `DELAY_*` variable, then default.
 
 use crate::cli::parse_budget;
-use delay_core::protocol::{INCONCLUSIVE, Overrides};
+use delay_formats::protocol::{INCONCLUSIVE, Overrides};
 use delay_sim::wire::{Explorer, Limits};
 use std::{env, fmt::Display, io, num::NonZeroU64, time::Duration};
 

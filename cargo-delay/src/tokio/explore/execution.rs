@@ -1,7 +1,7 @@
 //! Has the test binary run one schedule, and reads what came of it.
 
 use super::{JOB_ENV, Job};
-use delay_core::{
+use delay_formats::{
     protocol::{EVENTS_ENV, REQUEST_ENV},
     trace,
 };

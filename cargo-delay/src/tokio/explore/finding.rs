@@ -6,7 +6,7 @@ use super::{
     search::as_written,
     story::{Names, Story},
 };
-use delay_core::{
+use delay_formats::{
     coverage::count,
     protocol::{ErrorKind, Event, Finding, Verdict, suggested},
 };

@@ -9,7 +9,7 @@ mod story;
 mod traces;
 
 use budget::Budget;
-use delay_core::{
+use delay_formats::{
     protocol::{self, Command, Emitter, ErrorKind, Event, Finished, Progress, REQUEST_ENV, Request, Started, Verdict},
     trace::TestName,
 };

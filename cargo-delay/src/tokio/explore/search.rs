@@ -5,7 +5,7 @@ use super::{
     execution::{self, Execution, Failure, Outcome},
     sampler::Sampler,
 };
-use delay_core::{
+use delay_formats::{
     coverage::{count, grouped},
     protocol::{ErrorKind, Event, Verdict},
 };

@@ -5,7 +5,7 @@ use super::{
     execution::{Execution, Failure, Outcome},
 };
 use crate::tokio::code_map;
-use delay_core::{coverage::count, trace::notes::Note};
+use delay_formats::{coverage::count, trace::notes::Note};
 use delay_sim::wire::{Event, Fact, Kind, MAIN, SOCKETS, Schedule, Site};
 use std::{
     cmp::Reverse,

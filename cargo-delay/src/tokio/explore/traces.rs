@@ -5,7 +5,7 @@ use super::{
     execution::{Execution, Outcome},
     story::Story,
 };
-use delay_core::{
+use delay_formats::{
     protocol::{self, ErrorKind, Event, PinVerdict, ReplayOutcome, Replayed, Verdict},
     trace::{
         self, Line, Trace,

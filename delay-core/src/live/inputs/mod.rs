@@ -4,78 +4,17 @@
 mod solving;
 
 use super::Live;
-use crate::{
+use crate::ids::Process;
+use delay_formats::{
+    coverage::InputTotals,
     hash::IdMap,
-    ids::Process,
-    trace::{Trace, event::is_users},
-    world::op::Site,
+    settings::Inputs,
+    site::{Site, is_users},
+    trace::Trace,
 };
 #[cfg(feature = "inputs")]
-pub(crate) use solving::Outcome;
-use std::collections::{BTreeMap, BTreeSet};
-
-/// What a branch on inputs costs.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Hash, Default)]
-pub enum Inputs {
-    /// Each outcome but that for the values nearest to zero costs a delay.
-    #[default]
-    Delays,
-    /// Nothing: an exhaustive search tries all inputs within each bound, and a sample draws the outcomes.
-    Free,
-}
-
-/// Why some values of the inputs were not tried.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Gap {
-    /// A plain integer was made of one that has too many values.
-    Plain,
-    /// The solver gave up.
-    Solver,
-    /// A comparison stands where its task cannot be interrupted.
-    Uninterruptible,
-    /// An assumption or an invariant has too many ways through it.
-    Ways,
-}
-
-impl Gap {
-    /// All, in the order of their numbers in saved reports.
-    pub const ALL: [Self; 4] = [Self::Plain, Self::Solver, Self::Uninterruptible, Self::Ways];
-}
-
-/// What a search noticed of inputs, by places in the code.
-#[derive(Clone, PartialEq, Eq, Debug, Default)]
-pub struct InputTotals {
-    /// Their branches cost no delays.
-    pub are_free: bool,
-    /// Whether each comparison was seen false, and true.
-    pub branches: BTreeMap<String, [bool; 2]>,
-    /// Where values were left out, for each [`Gap`].
-    pub gaps: [BTreeSet<String>; Gap::ALL.len()],
-    /// The assumptions that ended an execution.
-    pub discarded: BTreeSet<String>,
-    /// Some execution came to its own end.
-    pub has_kept: bool,
-}
-
-impl InputTotals {
-    /// Takes in what others noticed.
-    pub fn add(&mut self, Self { are_free, branches, gaps, discarded, has_kept }: &Self) {
-        (self.are_free, self.has_kept) = (self.are_free | are_free, self.has_kept | has_kept);
-        for (place, seen) in branches {
-            let known = self.branches.entry(place.clone()).or_default();
-            *known = [known[0] | seen[0], known[1] | seen[1]];
-        }
-        for (known, places) in self.gaps.iter_mut().zip(gaps) {
-            known.extend(places.iter().cloned());
-        }
-        self.discarded.extend(discarded.iter().cloned());
-    }
-
-    /// How many outcomes of comparisons were seen, and how many there are.
-    pub fn taken(&self) -> (usize, usize) {
-        (self.branches.values().flatten().filter(|seen| **seen).count(), 2 * self.branches.len())
-    }
-}
+pub use solving::{Outcome, suppose, within};
+use std::collections::BTreeMap;
 
 /// A comparison in the program.
 struct Branch {
@@ -86,11 +25,11 @@ struct Branch {
 }
 
 #[derive(Default)]
-pub(crate) struct InputState {
+pub struct InputState {
     #[cfg(feature = "inputs")]
-    pub(crate) solving: solving::Solving,
+    pub solving: solving::Solving,
     #[cfg(feature = "inputs")]
-    pub(crate) showing: Option<crate::api::showing::Purpose>,
+    pub showing: Option<crate::live::showing::Purpose>,
     /// Who waits for the outcome of a condition. Nothing else happens meanwhile.
     asker: Option<Process>,
     /// The steps of this execution that decided one.
@@ -124,7 +63,7 @@ impl InputState {
 
     /// The program has compared two `Sym`s.
     #[cfg(feature = "inputs")]
-    pub(crate) fn branch(&mut self, site: Site, outcome: bool, is_open: bool) {
+    pub fn branch(&mut self, site: Site, outcome: bool, is_open: bool) {
         let branch =
             self.branches.entry(std::ptr::from_ref(site).addr()).or_insert(Branch { site, seen: [false; 2], is_open });
         branch.seen[usize::from(outcome)] = true;

@@ -2,14 +2,20 @@
 //!
 //! Invariant: a history has each condition with its outcome, and does not say whether that was chosen or forced by the path.
 
-use super::Gap;
 use crate::{
-    hash::{Domain, Fingerprint},
     ids::Process,
-    live::{context::Context, native::stack},
+    live::{
+        context::{self, Context},
+        native::stack,
+    },
+    world::split::ask::Asked,
+};
+use delay_formats::{
+    coverage::Gap,
+    hash::{Domain, Fingerprint},
+    site::Site,
     trace::action,
     verdict::{Violation, place},
-    world::{op::Site, split::ask::Asked},
 };
 use delay_symbolic::{Feasible, Path, Sort, Term};
 use std::{collections::BTreeMap, fmt::Write as _, thread};
@@ -18,8 +24,8 @@ use std::{collections::BTreeMap, fmt::Write as _, thread};
 const WAYS_MAX: usize = 1 << 12;
 
 #[derive(Default)]
-pub(crate) struct Solving {
-    pub(crate) path: Path,
+pub struct Solving {
+    pub path: Path,
     /// What the World has of the path.
     print: Fingerprint,
     /// How many inputs of each name there are.
@@ -42,7 +48,7 @@ struct Supposed {
     ways: usize,
 }
 
-pub(crate) enum Outcome {
+pub enum Outcome {
     Decided(bool),
     /// The search has to choose.
     Asked(Asked),
@@ -59,7 +65,7 @@ impl Solving {
         supposed.clear();
     }
 
-    pub(crate) fn shown(&self, term: Term) -> Option<u128> {
+    pub fn shown(&self, term: Term) -> Option<u128> {
         self.told.first().and_then(|_| self.path.value_for(self.told.iter().copied(), term))
     }
 
@@ -77,7 +83,7 @@ fn stated(condition: Term, outcome: bool) -> Term {
 }
 
 impl Context {
-    pub(crate) fn declare(&mut self, name: &str, sort: Sort, labels: &'static [&'static str], site: Site) -> Term {
+    pub fn declare(&mut self, name: &str, sort: Sort, labels: &'static [&'static str], site: Site) -> Term {
         self.inputs.is_used = true;
         // These have a meaning in traces, or in the names made here.
         let mut name = name.replace(['\n', '=', '@', '#'], "_") + &self.path_of(self.world.actor());
@@ -104,7 +110,7 @@ impl Context {
         format!("{}{}{}", self.path_of(parent), if parent == Process::BODY { '@' } else { '.' }, index + 1)
     }
 
-    pub(crate) fn allows(&mut self, condition: Term) -> bool {
+    pub fn allows(&mut self, condition: Term) -> bool {
         self.inputs.solving.path.allows(condition) == Feasible::Yes
     }
 
@@ -118,7 +124,7 @@ impl Context {
     }
 
     /// Adds a feasible condition to the path.
-    pub(crate) fn constrain(&mut self, condition: Term) {
+    pub fn constrain(&mut self, condition: Term) {
         let Solving { path, supposed, .. } = &mut self.inputs.solving;
         path.add(condition);
         match supposed.last_mut() {
@@ -143,14 +149,14 @@ impl Context {
     }
 
     /// Leaves out the inputs for which a feasible condition does not hold.
-    pub(crate) fn fix(&mut self, condition: Term, gap: Gap, site: Site) {
+    pub fn fix(&mut self, condition: Term, gap: Gap, site: Site) {
         if !self.world.counts_for_nothing() && self.is_feasible(!condition, site) {
             self.inputs.noticed.gaps[gap as usize].insert(place(site));
             self.constrain(condition);
         }
     }
 
-    pub(crate) fn ask(&mut self, condition: Term, site: Site) -> Outcome {
+    pub fn ask(&mut self, condition: Term, site: Site) -> Outcome {
         self.world.consults_inputs();
         let present = self.inputs.solving.path.value(condition) == 1;
         if self.world.counts_for_nothing() {
@@ -190,7 +196,7 @@ impl Context {
     }
 
     /// The poll goes on.
-    pub(crate) fn answer(&mut self, asked: Asked, condition: Term, site: Site) -> bool {
+    pub fn answer(&mut self, asked: Asked, condition: Term, site: Site) -> bool {
         self.inputs.asker = None;
         let alternative = self.world.answer(asked);
         let outcome = (self.inputs.solving.path.value(condition) == 1) != (alternative == Some(1));
@@ -207,7 +213,7 @@ impl Context {
     }
 
     /// Returns false if the execution ends here.
-    pub(crate) fn assume(&mut self, conditions: &[Term], site: Site) -> bool {
+    pub fn assume(&mut self, conditions: &[Term], site: Site) -> bool {
         self.inputs.is_used = true;
         self.world.restricts_inputs();
         if self.world.counts_for_nothing() {
@@ -259,4 +265,32 @@ impl Context {
             self.publish();
         }
     }
+}
+
+/// Calls `f`, which only computes, once for each way through it, until it returns something. The path is then left on that way.
+/// `f` can ask for the conditions of its way.
+pub fn suppose<R>(site: Site, mut f: impl FnMut(&dyn Fn() -> Vec<Term>) -> Option<R>) -> Option<R> {
+    /// Also if `f` panics, which is a failure for the inputs of its way.
+    struct End;
+
+    impl Drop for End {
+        fn drop(&mut self) {
+            within(Context::end_supposing);
+        }
+    }
+
+    within(Context::begin_supposing);
+    let _end = End;
+    loop {
+        let result = f(&|| within(|context| context.inputs.solving.way()));
+        if result.is_some() || !within(|context| context.next_way(site)) {
+            return result;
+        }
+    }
+}
+
+#[track_caller]
+pub fn within<R>(f: impl FnOnce(&mut Context) -> R) -> R {
+    context::with(f)
+        .expect("a value that depends on an input is used outside the test's execution; `get()` makes a plain one")
 }

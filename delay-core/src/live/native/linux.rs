@@ -17,7 +17,7 @@ pub(in crate::live) fn watch_waits() {
 }
 
 /// Stops this thread in the debugger, and returns whether one is attached.
-pub(crate) fn break_into_debugger() -> bool {
+pub fn break_into_debugger() -> bool {
     let status = std::fs::read_to_string("/proc/self/status").unwrap_or_default();
     let tracer = status.lines().find_map(|line| line.strip_prefix("TracerPid:")).unwrap_or_default().trim();
     let name = std::fs::read_to_string(format!("/proc/{tracer}/comm")).unwrap_or_default();
@@ -121,7 +121,7 @@ pub(in crate::live) fn thread_locals() -> Vec<usize> {
 }
 
 /// Whether a value is part of a static of the executable.
-pub(crate) fn is_static<T>(value: &T) -> bool {
+pub fn is_static<T>(value: &T) -> bool {
     // SAFETY: the linker defines both, and only their addresses are taken.
     unsafe extern "C" {
         static __executable_start: u8;

@@ -2,8 +2,9 @@
 //!
 //! Invariant: `RUNNING` points to the yielder of the call that runs on this thread, and is null while none does.
 
-use crate::{limits, live::context};
+use crate::live::context;
 use corosensei::{Coroutine, CoroutineResult, Yielder, stack::DefaultStack};
+use delay_formats::limits;
 use std::{
     cell::{Cell, RefCell},
     marker::PhantomData,
@@ -12,7 +13,7 @@ use std::{
 
 /// Why a call pauses.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum Pause {
+pub enum Pause {
     /// The World has interrupted its process.
     Interrupted,
     /// It would block the thread.
@@ -87,17 +88,17 @@ pub(in crate::live) fn pause(why: Pause) -> Resume {
 }
 
 /// Whether the running code can pause.
-pub(crate) fn is_running() -> bool {
+pub fn is_running() -> bool {
     !RUNNING.get().is_null()
 }
 
 /// Whether the running code may wait for a lock that a paused call holds.
-pub(crate) fn may_stall() -> bool {
+pub fn may_stall() -> bool {
     IS_BESIDE.get() && context::is_free()
 }
 
 /// Lets the paused calls go on first.
-pub(crate) fn stall() {
+pub fn stall() {
     HAS_STALLED.set(true);
     context::pause(Pause::Stalled);
 }

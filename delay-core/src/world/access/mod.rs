@@ -13,12 +13,9 @@ use super::{
     Choice, World,
     mailbox::Queued,
     op::{Grant, Op},
-    words::Delivery,
 };
-use crate::{
-    hash::Fingerprint,
-    ids::{Message, Object, Process, Slot},
-};
+use crate::ids::{Message, Object, Process, Slot};
+use delay_formats::{hash::Fingerprint, settings::Delivery};
 
 /// What something is done to.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -1,7 +1,7 @@
 //! The part of the fingerprint that is the environment's.
 
 use super::{Decision, Environment, Faults, Kind, Node, World};
-use crate::hash::{Domain, Fingerprint};
+use delay_formats::hash::{Domain, Fingerprint};
 
 impl World {
     /// What the environment's state adds to a fingerprint.

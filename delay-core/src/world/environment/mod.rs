@@ -8,22 +8,19 @@
 //! Invariant: what is left of each budget is part of the state.
 
 use super::{
-    Choice, Clocks, World,
-    connection::Connection,
-    fault::{Faults, Kind, Rule, Time},
-    journal::Act,
-    mailbox::Queued,
-    node::Node,
-    premises::Premises,
-    step::Next,
-    store::Store,
-    tracked::Assign,
-    versioned::Versioned,
+    Choice, World, connection::Connection, journal::Act, mailbox::Queued, node::Node, step::Next, store::Store,
+    tracked::Assign, versioned::Versioned,
 };
 use crate::{
-    hash::Fingerprint,
     ids::{Message, Object, Process},
     name::{Histories, Point},
+};
+use delay_formats::{
+    hash::Fingerprint,
+    settings::{
+        Clocks, Premises,
+        fault::{Faults, Kind, Rule, Time},
+    },
 };
 use std::collections::VecDeque;
 

@@ -2,10 +2,10 @@
 
 use super::{Change, Kind, Shared, Ticket, notify::End, watch::Seen};
 use crate::{
-    hash::Fingerprint,
     ids::{Object, Process},
     world::{World, journal::Answer},
 };
+use delay_formats::hash::Fingerprint;
 
 /// Something a process did with a shared object while it was polled.
 #[derive(Clone, Copy, PartialEq, Debug)]

@@ -1,12 +1,11 @@
 //! A gate: what the World knows of something that threads share. Like a futex, it is a word that processes can block on;
-//! `api/std` gives the bits their meaning. There is no queue: whoever is granted first goes first.
+//! `delay::stdlib` gives the bits their meaning. There is no queue: whoever is granted first goes first.
 //!
 //! `const fn new` cannot reach the World, so a gate is made at its first use and named after its first user. That name is no function of
 //! another user's history, so nothing here can be learnt.
 
 use super::{Change, Kind};
 use crate::{
-    hash::{Domain, Fingerprint},
     ids::{Object, Process},
     name::Names,
     world::{
@@ -14,6 +13,7 @@ use crate::{
         split::race::{Aspect, Use},
     },
 };
+use delay_formats::hash::{Domain, Fingerprint};
 
 /// The state of a gate.
 #[derive(Clone, Debug, Default, Hash)]
@@ -21,11 +21,11 @@ pub struct Gate {
     /// What its first user had seen: says which of the program's objects it is, even after a checkpoint.
     birth: Fingerprint,
     /// What the value behind it is a function of.
-    pub(crate) version: Fingerprint,
-    pub(crate) word: u32,
-    pub(crate) holders: Vec<Process>,
+    pub version: Fingerprint,
+    pub word: u32,
+    pub holders: Vec<Process>,
     /// Who waits to be called, by name. A change of the version or the word calls all.
-    pub(crate) seated: Vec<Process>,
+    pub seated: Vec<Process>,
 }
 
 /// What a process blocks for.
@@ -41,7 +41,7 @@ pub enum Until {
 
 /// How an op uses a gate: see `split/race.rs`.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum Usage {
+pub enum Usage {
     Read,
     /// A write that may turn out to change nothing.
     Try,
@@ -51,7 +51,7 @@ pub(crate) enum Usage {
 }
 
 impl Gate {
-    pub(crate) fn lets_through(&self, until: Until) -> bool {
+    pub fn lets_through(&self, until: Until) -> bool {
         match until {
             Until::Clear(bits) => self.word & bits == 0,
             Until::Set(bits) => self.word & bits != 0,
@@ -60,7 +60,7 @@ impl Gate {
     }
 
     /// All that an op's result can depend on.
-    pub(crate) fn contents(&self) -> Fingerprint {
+    pub fn contents(&self) -> Fingerprint {
         self.version.with(u64::from(self.word))
     }
 
@@ -72,17 +72,17 @@ impl Gate {
 }
 
 impl World {
-    pub(crate) fn create_gate(&mut self) -> Object {
+    pub fn create_gate(&mut self) -> Object {
         self.meet_threads();
         self.create_shared(Kind::Gate(Gate { birth: self.actors_mark(), ..Gate::default() }))
     }
 
     /// What a value that the actor makes now is a function of.
-    pub(crate) fn actors_mark(&self) -> Fingerprint {
+    pub fn actors_mark(&self) -> Fingerprint {
         self.version(Fingerprint::default(), Change::Opaque)
     }
 
-    pub(crate) fn gate(&self, object: Object) -> &Gate {
+    pub fn gate(&self, object: Object) -> &Gate {
         match &self.shared(object).kind {
             Kind::Gate(gate) => gate,
             kind => crate::bug!("{object:?} is {kind:?}"),
@@ -90,7 +90,7 @@ impl World {
     }
 
     /// The actor begins an op on a gate. Its first user is not alone with it, as the creators of other objects are.
-    pub(crate) fn use_gate(&mut self, object: Object, usage: Usage) {
+    pub fn use_gate(&mut self, object: Object, usage: Usage) {
         let how = match usage {
             Usage::Read => Use::Read,
             Usage::Try | Usage::Write => Use::Write,
@@ -103,11 +103,11 @@ impl World {
     }
 
     /// The actor learns something in such an op.
-    pub(crate) fn see_at_gate(&mut self, seen: Fingerprint) {
+    pub fn see_at_gate(&mut self, seen: Fingerprint) {
         self.observe_print(self.actor, Fingerprint::of(Domain::Observation).and(seen));
     }
 
-    pub(crate) fn change_gate(&mut self, object: Object, change: impl FnOnce(&mut Gate)) {
+    pub fn change_gate(&mut self, object: Object, change: impl FnOnce(&mut Gate)) {
         let Kind::Gate(gate) = &mut self.shared[object.index()].kind else { crate::bug!("{object:?} is no gate") };
         let before = (gate.version, gate.word);
         change(gate);

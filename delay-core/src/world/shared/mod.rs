@@ -23,7 +23,6 @@ pub mod watch;
 use super::{
     World, access,
     journal::Act,
-    live_only::LiveOnlyReason,
     note_stale,
     op::{Grant, Observation, Op, Pending},
     process::Status,
@@ -31,12 +30,15 @@ use super::{
     waiters::leave,
 };
 use crate::{
-    hash::{Domain, Fingerprint},
     ids::{Object, Process, Slot},
     name::Names,
 };
 use again::{SharedAct, SharedLook};
 use broadcast::Broadcast;
+use delay_formats::{
+    coverage::LiveOnlyReason,
+    hash::{Domain, Fingerprint},
+};
 use gate::{Gate, Until};
 use notify::Notify;
 pub use roster::Ticket;

@@ -5,11 +5,11 @@
 
 use super::{Kind, Ticket, again::SharedAct, roster::Roster};
 use crate::{
-    hash::{Domain, Fingerprint},
     ids::Object,
     name::Names,
     world::{World, op::Observation},
 };
+use delay_formats::hash::{Domain, Fingerprint};
 use std::collections::VecDeque;
 
 /// The state of a notifier.

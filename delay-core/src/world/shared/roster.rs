@@ -3,12 +3,8 @@
 //! A ticket is its creator and how many the creator made before. What names a handle is its creator and its rank among the creator's handles that
 //! are left: which those are is a function of the histories of those who hold them.
 
-use crate::{
-    hash::{Domain, Fingerprint},
-    ids::Process,
-    name::Names,
-    world::World,
-};
+use crate::{ids::Process, name::Names, world::World};
+use delay_formats::hash::{Domain, Fingerprint};
 
 /// One of the handles of an object. Invariant: ascending in the order in which its creator made them.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Hash)]

@@ -5,7 +5,6 @@
 
 use super::{Ask, Change, Kind, again::SharedAct};
 use crate::{
-    hash::{Domain, Fingerprint},
     ids::{Object, Process, Slot},
     name::Names,
     world::{
@@ -14,6 +13,7 @@ use crate::{
         split::race::{Aspect, Use},
     },
 };
+use delay_formats::hash::{Domain, Fingerprint};
 use std::collections::VecDeque;
 
 /// The state of a semaphore.

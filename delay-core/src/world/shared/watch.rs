@@ -2,11 +2,11 @@
 
 use super::{Change, Kind, Ticket, again::SharedAct, roster::Roster};
 use crate::{
-    hash::{Domain, Fingerprint},
     ids::Object,
     name::Names,
     world::{World, op::Observation},
 };
+use delay_formats::hash::{Domain, Fingerprint};
 
 /// The state of a watched value.
 #[derive(Clone, Debug)]

@@ -5,15 +5,14 @@
 
 use super::point::Phase;
 use crate::{
-    hash::Fingerprint,
     ids::Slot,
     world::{
         World,
         access::{Kind, Place},
-        live_only::LiveOnlyReason,
-        op::{Observation, Outcomes, Site},
+        op::{Observation, Outcomes},
     },
 };
+use delay_formats::{coverage::LiveOnlyReason, hash::Fingerprint, site::Site};
 
 /// In a history: an input was made, a condition is asked, it is decided.
 const INPUT: u64 = 24 << 8;
@@ -21,7 +20,7 @@ const ASKED: u64 = 25 << 8;
 const DECIDED: u64 = 26 << 8;
 
 /// A choice that is under way, and what it must leave as it was.
-pub(crate) struct Asked {
+pub struct Asked {
     slot: Slot,
     local: Fingerprint,
     phase: Phase,
@@ -29,7 +28,7 @@ pub(crate) struct Asked {
 
 impl World {
     /// The program has inputs: from here on polls have stacks, and are executed.
-    pub(crate) fn meet_inputs(&mut self) {
+    pub fn meet_inputs(&mut self) {
         self.splitting.is_any = true;
         self.beyond_journal(LiveOnlyReason::Inputs);
         self.unfollowed();

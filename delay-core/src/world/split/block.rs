@@ -3,14 +3,13 @@
 //! Invariant: once it goes on, its history does not say that it had to wait. The caller observes what it finds then.
 
 use crate::{
-    hash::Fingerprint,
     ids::{Process, Slot},
     world::{
         World,
-        live_only::LiveOnlyReason,
-        op::{Manner, Op, Pending, Site},
+        op::{Manner, Op, Pending},
     },
 };
+use delay_formats::{coverage::LiveOnlyReason, hash::Fingerprint, site::Site};
 
 /// In a history: the process is blocked.
 const BLOCKED: u64 = 23 << 8;
@@ -23,7 +22,7 @@ impl Pending {
 
 impl World {
     /// The program may block: from here on polls have stacks. That changes no step.
-    pub(crate) fn meet_threads(&mut self) {
+    pub fn meet_threads(&mut self) {
         (self.splitting.is_any, self.splitting.has_threads) = (true, true);
         self.beyond_journal(LiveOnlyReason::Threads);
         self.cannot_reduce("threads, and what they share (delay::stdlib)");
@@ -35,7 +34,7 @@ impl World {
     }
 
     /// Whether tasks switch only where a poll returns.
-    pub(crate) fn is_current_thread(&self) -> bool {
+    pub fn is_current_thread(&self) -> bool {
         self.splitting.has.is_current_thread()
     }
 
@@ -44,7 +43,7 @@ impl World {
     }
 
     /// Interrupts the actor until one of these ops is granted. The result is for [`World::unblock`].
-    pub(crate) fn block(&mut self, ops: &[Op], site: Site) -> Fingerprint {
+    pub fn block(&mut self, ops: &[Op], site: Site) -> Fingerprint {
         let actor = self.actor;
         // Others move before it looks at what its futures were granted.
         self.commit();
@@ -66,7 +65,7 @@ impl World {
     }
 
     /// The actor goes on. Returns the op that was granted; none if it was an explicit choice of one of its futures.
-    pub(crate) fn unblock(&mut self, before: Fingerprint) -> Option<Op> {
+    pub fn unblock(&mut self, before: Fingerprint) -> Option<Op> {
         let (actor, mut granted) = (self.actor, None);
         self.processes[actor.index()].is_interrupted = false;
         for index in 0..self.process(actor).pending.len() {

@@ -3,13 +3,9 @@
 //! By default a future is lazy: it is pending first, and its op is granted in a later step. A task that waits for nothing else cannot
 //! tell the difference, and no stack has to be kept for it.
 
-use super::{
-    Class, Origin,
-    race::{Aspect, Use},
-};
+use super::race::{Aspect, Use};
 use crate::{
     ids::{Process, Slot},
-    limits,
     world::{
         Next, World,
         access::{Kind, Place},
@@ -18,6 +14,10 @@ use crate::{
         shared::Ask,
     },
 };
+use delay_formats::{
+    limits,
+    settings::splits::{Class, Origin},
+};
 
 /// In a history: a poll found its op not ready; a future was woken.
 const MISSED: u64 = 21 << 8;
@@ -25,7 +25,7 @@ const WOKEN: u64 = 22 << 8;
 
 impl World {
     /// Whether tokio completes this op in its first poll if it can. What takes time, or crosses a network, may always be pending.
-    #[inline]
+    #[cfg_attr(not(debug_assertions), inline)]
     pub(crate) fn is_local(&self, op: &Op) -> bool {
         match op {
             Op::Send { to: object, .. } | Op::Reserve(object) | Op::Receive(object) | Op::Closed(object) => {
@@ -143,7 +143,7 @@ impl World {
     }
 
     /// The actor has acted on a lazy future's being pending: what it does if that is ready would never be seen.
-    pub(crate) fn need_eager(&mut self) {
+    pub fn need_eager(&mut self) {
         self.for_deferred(self.actor, Self::need);
         self.doubt_lazy(self.actor);
     }
@@ -161,8 +161,8 @@ impl World {
     }
 
     /// A process goes on beside its lazy futures, in an order that tokio may not have.
-    #[inline]
-    pub(crate) fn doubt_lazy(&mut self, process: Process) {
+    #[cfg_attr(not(debug_assertions), inline)]
+    pub fn doubt_lazy(&mut self, process: Process) {
         if self.splitting.record.is_none() {
             return;
         }
@@ -185,7 +185,7 @@ impl World {
     }
 
     /// Notes the splits that make the lazy futures of a process eager, and let the timers before them keep up.
-    fn for_deferred(&mut self, process: Process, note: fn(&mut Self, super::Key)) {
+    fn for_deferred(&mut self, process: Process, note: fn(&mut Self, delay_formats::settings::splits::Key)) {
         let mut is_before_one = false;
         for slot in (0..self.process(process).pending.len()).rev() {
             let pending = self.process(process).pending[slot];

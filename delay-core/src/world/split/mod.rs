@@ -13,16 +13,11 @@ mod eager;
 mod mover;
 mod point;
 pub(super) mod race;
-mod set;
 
 use super::{World, order::Slots};
 use crate::ids::{Process, Slot};
+use delay_formats::settings::splits::{Applied, Class, Key, Origin, Splits};
 pub use race::Races;
-pub use set::{Class, Key, Origin, Splits};
-use std::ops::RangeInclusive;
-
-/// The splits of one execution, free of line numbers: of each class, at which of its occasions (from 1) it applied. Ascending.
-pub type Applied = Vec<(Class, RangeInclusive<u32>)>;
 
 /// What a search has of splits, and what it has found lacking.
 #[derive(Debug, Default)]
@@ -33,7 +28,7 @@ pub(super) struct Splitting {
     lacks: Splits,
     /// Whether anything can be split at all.
     is_any: bool,
-    /// This execution uses `api/std`.
+    /// This execution uses `delay::stdlib`.
     has_threads: bool,
     /// Some split that was needed is ruled out.
     is_refused: bool,
@@ -122,7 +117,7 @@ impl World {
 
     /// Where the actor was spawned.
     #[inline]
-    pub(crate) fn origin(&self) -> Origin {
+    pub fn origin(&self) -> Origin {
         self.processes[self.actor.index()].origin
     }
 
@@ -135,14 +130,14 @@ impl World {
 
     /// Whether a split applies to what the actor does now.
     #[inline]
-    pub(crate) fn splits(&mut self, key: Key) -> bool {
+    pub fn splits(&mut self, key: Key) -> bool {
         self.may_split(key.class()) && self.decide_split(key)
     }
 
     fn decide_split(&mut self, key: Key) -> bool {
         let Splitting { has, followed, record, .. } = &mut self.splitting;
         let class = key.class();
-        let applies = has.contains(key) && !has.rules_out(key);
+        let applies = has.contains(key) && !rules_out(has, key);
         let Some(record) = record else { return applies };
         record.occasions[class as usize] += 1;
         let now = record.occasions[class as usize];
@@ -166,7 +161,7 @@ impl World {
     }
 
     /// Executions may be missed without this split.
-    pub(crate) fn need(&mut self, key: Key) {
+    pub fn need(&mut self, key: Key) {
         // The other checker runs a handler as one step.
         #[cfg(feature = "test-hooks")]
         if self.is_carried() {
@@ -176,7 +171,7 @@ impl World {
         if self.journal.is_over {
             return;
         }
-        if has.rules_out(key) {
+        if rules_out(has, key) {
             // On one thread nothing comes between the ops of a poll.
             *is_refused |= !(key.class().interrupts() && has.is_current_thread());
         } else if !has.contains(key) {
@@ -185,10 +180,10 @@ impl World {
     }
 
     /// Without this split the actor does what it cannot do on tokio, in place of what it can. Returns whether a search could add it.
-    pub(crate) fn demand(&mut self, key: Key) -> bool {
+    pub fn demand(&mut self, key: Key) -> bool {
         self.need(key);
         self.doubt(key);
-        !self.splitting.has.rules_out(key) && !self.splitting.has.contains(key)
+        !rules_out(&self.splitting.has, key) && !self.splitting.has.contains(key)
     }
 
     /// The actor has polled these timers after others. They may not be able to win.
@@ -208,13 +203,22 @@ impl World {
     }
 
     /// This execution may be impossible for want of this split. That matters only if it fails.
-    pub(crate) fn doubt(&mut self, key: Key) {
+    pub fn doubt(&mut self, key: Key) {
         let Splitting { has, record, .. } = &mut self.splitting;
         if let Some(record) = record
-            && !has.rules_out(key)
+            && !rules_out(has, key)
             && !has.contains(key)
         {
             record.doubts.insert(key);
         }
+    }
+}
+
+/// Whether there cannot be this split.
+fn rules_out(splits: &Splits, key: Key) -> bool {
+    let (class, place) = (key.class(), key.origin());
+    match class {
+        Class::Poll | Class::Select | Class::Expire => splits.contains(Class::Shuffled.at(place)),
+        _ => class.interrupts() && (cfg!(not(can_interrupt)) || splits.contains(Class::Pinned.at(place))),
     }
 }

@@ -3,18 +3,19 @@
 //! A step is assumed to be a mover by its op and its place in the code. Its uses go into the table of `race.rs` under that place; if one
 //! of them races, the place is *racy* and the search begins anew. `docs/design/reduction.md` has the argument.
 
-use super::{
-    Class, Key, Origin,
-    race::{Aspect, Use},
-};
+use super::race::{Aspect, Use};
 use crate::{
     ids::{Object, Process},
     world::{
         World,
         access::Place,
-        op::{Grant, Manner, Op, Site},
+        op::{Grant, Manner, Op},
         process::ProcessState,
     },
+};
+use delay_formats::{
+    settings::splits::{Class, Key, Origin},
+    site::Site,
 };
 
 /// What a search assumes of movers.

@@ -5,15 +5,18 @@
 //!
 //! Invariant: a process cannot tell whether it was interrupted, and neither can its history.
 
-use super::{Class, Key};
 use crate::{
-    hash::Fingerprint,
     ids::{Process, Slot},
     world::{
         World,
         journal::Act,
-        op::{Op, Outcomes, Site},
+        op::{Op, Outcomes},
     },
+};
+use delay_formats::{
+    hash::Fingerprint,
+    settings::splits::{Class, Key},
+    site::Site,
 };
 use std::panic::Location;
 
@@ -63,7 +66,7 @@ impl World {
 
     /// Whether the actor is the only process there ever was.
     #[inline]
-    pub(crate) fn is_alone(&self) -> bool {
+    pub fn is_alone(&self) -> bool {
         self.actor == Process::BODY && self.histories[Process::BODY.index()].spawned == 0
     }
 

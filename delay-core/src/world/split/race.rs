@@ -3,15 +3,17 @@
 //! The table lives as long as the search and ignores the order of uses. Each distinct step is made on the World at least once,
 //! so the table is whole even where steps are looked up and states are merged.
 
-use super::{Class, Key, Origin};
 use crate::{
-    hash::IdMap,
     ids::{Object, Process},
     world::{
         World,
         access::Place,
         op::{Manner, Op, Pending},
     },
+};
+use delay_formats::{
+    hash::IdMap,
+    settings::splits::{Class, Key, Origin},
 };
 
 /// The part of an object that an op uses. Uses of different parts commute.
@@ -230,7 +232,7 @@ impl<P: Copy + PartialEq> Entry<P> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::world::Granularity;
+    use delay_formats::settings::Granularity;
 
     #[test]
     fn a_race_between_the_uses_of_two_workers_is_noticed() {

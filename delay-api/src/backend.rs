@@ -1,0 +1,103 @@
+//! The one place that chooses: controlled inside a controlled execution, tokio outside.
+//!
+//! The choice is made when a handle is created and stays with it. A controlled handle remembers its execution; using
+//! it in another one is the program's mistake and panics with what happened.
+//!
+//! Without the feature `controlled` `plain/backend.rs` stands here: then all is tokio's.
+
+pub(crate) use delay_core::live::{
+    context::is_controlled,
+    handle::{misplaced, within, within_if},
+    monitors::LISTENERS,
+};
+use delay_core::{
+    ids::Object,
+    live::{
+        context::{self, Context},
+        prints,
+    },
+};
+use delay_formats::verdict::Violation;
+use std::hash::Hasher;
+
+/// Which side a fresh handle belongs to.
+#[derive(Debug, Clone)]
+pub(crate) enum Side<C, T> {
+    /// Made inside a controlled execution.
+    Controlled(C),
+    /// Made outside.
+    Tokio(T),
+}
+
+/// Makes a handle for where we are.
+#[inline]
+#[track_caller]
+pub(crate) fn choose<C, T>(controlled: impl FnOnce(&mut Context) -> C, tokio: impl FnOnce() -> T) -> Side<C, T> {
+    let site = std::panic::Location::caller();
+    let made = context::with(|context| {
+        context.labels.creation = Some(site);
+        controlled(context)
+    });
+    match made {
+        Some(handle) => Side::Controlled(handle),
+        None => Side::Tokio(tokio()),
+    }
+}
+
+/// Refuses an op that would block the one thread an execution runs on.
+///
+/// # Panics
+/// Inside a controlled execution.
+#[inline]
+#[track_caller]
+pub(crate) fn refuse_blocking(what: &str, instead: &str) {
+    assert!(
+        !is_controlled(),
+        "{what} would block the thread on which delay runs every task: use {instead} in code under test"
+    );
+}
+
+/// Shows in reports what the caller found in an object or did to it. The object's name follows the text.
+#[inline]
+#[track_caller]
+pub(crate) fn note(object: Object, text: impl FnOnce() -> String) {
+    let site = std::panic::Location::caller();
+    if context::with(|context| context.labels.is_narrated()) == Some(true) {
+        // Outside the borrow: showing a value is the user's code.
+        let text = text();
+        context::with(|context| {
+            context.note(site, |context| format!("{text} {}", context.labels.object(&context.world, object)));
+        });
+    }
+}
+
+/// A random number of the running task; none outside a controlled execution.
+pub(crate) fn draw() -> Option<u64> {
+    context::with(|context| context.world.draw(context.seed))
+}
+
+/// A task's future depends only on what `state` writes. Whether nothing else of it is pending.
+#[inline]
+#[track_caller]
+pub(crate) fn checkpoint(state: impl FnOnce(&mut dyn Hasher)) -> bool {
+    if !is_controlled() {
+        return true;
+    }
+    let mut state = Some(state);
+    let print = prints::of_checkpoint(std::panic::Location::caller(), &mut |hasher| {
+        if let Some(state) = state.take() {
+            state(hasher);
+        }
+    });
+    context::with(|context| context.world.checkpoint(print)) != Some(false)
+}
+
+/// A task met a message that its state has no handler for: a violation, if under test. What to say of it.
+pub(crate) fn unhandled(state: &str, message: &str) -> String {
+    let process = context::with(|context| context.labels.process(&context.world, context.world.actor()));
+    let process = process.unwrap_or_else(|| "a task".to_owned());
+    let violation = Violation::Unhandled { process, state: state.to_owned(), message: message.to_owned() };
+    let text = violation.to_string();
+    context::with(|context| context.violate(violation));
+    text
+}

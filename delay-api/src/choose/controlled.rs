@@ -1,0 +1,35 @@
+//! A choice under test: each outcome is an alternative of its process.
+
+use crate::backend;
+use delay_core::{
+    live::{context, leaf::Leaf},
+    world::op::{Observation, Op, Outcomes},
+};
+use delay_formats::site::Site;
+use std::task::{self, Poll};
+
+#[derive(Debug)]
+pub(super) struct Asking {
+    outcomes: Outcomes,
+    leaf: Leaf,
+}
+
+impl Asking {
+    pub(super) fn new(count: u32, is_fair: bool, site: Site) -> Self {
+        let execution = context::with(|context| context.execution).unwrap_or_else(|| backend::misplaced());
+        Self { outcomes: Outcomes::new(count, is_fair), leaf: Leaf::new(execution, site) }
+    }
+
+    pub(super) fn poll(&mut self, cx: &task::Context<'_>, words: impl Fn(u32) -> String) -> Poll<u32> {
+        let (outcomes, site) = (self.outcomes, self.leaf.site());
+        self.leaf.poll_with(
+            cx,
+            || Op::Choose(outcomes),
+            |context, seen| {
+                let Observation::Outcome(outcome) = seen else { crate::bug!("a choice saw {seen:?}") };
+                context.record(site, |_| words(outcome));
+                outcome
+            },
+        )
+    }
+}

@@ -1,0 +1,178 @@
+//! Futures of which the first that is ready ends the wait: `select!`, `timeout`, `join_next`.
+//!
+//! While each branch only waits, lazy futures are exact: any that is ready wins, unless one that is polled before it was ready too
+//! (`world/order.rs`). A branch that does more has the futures made eager, and the search choose where a `select!` begins.
+
+use delay_core::{
+    live::{
+        context::{self, Context, Left, Polling},
+        point,
+    },
+    world::{op::Outcomes, order::Slots},
+};
+use delay_formats::{
+    settings::splits::{Class, Key, Origin},
+    site::Site,
+};
+use std::{
+    future::{Future, IntoFuture},
+    panic::Location,
+    pin::Pin,
+    sync::{Mutex, MutexGuard, PoisonError},
+    task::{self, Poll},
+};
+
+/// In which order tokio polls the branches.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Order {
+    /// As written.
+    Biased,
+    /// The same, and all but the first only wait.
+    Timeout,
+    /// It makes no difference which wins.
+    Alike,
+    /// In one that this split explores.
+    Open(Key),
+}
+
+/// One poll of all branches.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Round {
+    order: Order,
+    /// What was pending before it, and since.
+    outside: Left,
+    left: Left,
+    asked: Slots,
+    /// Some branch has performed an op without being granted one.
+    has_acted: bool,
+    /// Some branch has got on, and waits again.
+    has_advanced: bool,
+    /// No earlier round has left anything pending.
+    is_first: bool,
+}
+
+impl Round {
+    pub(crate) fn new(order: Order) -> Self {
+        let outside = context::with(|context| context.polling.left).unwrap_or_default();
+        Self { order, outside, left: outside, asked: 0, has_acted: false, has_advanced: false, is_first: true }
+    }
+
+    /// Polls the next branch.
+    pub(crate) fn poll<T>(&mut self, poll: impl FnOnce() -> Poll<T>) -> Poll<T> {
+        let before = context::with(|context| {
+            let before = context.polling;
+            (context.polling.asked, context.polling.left) = (0, self.outside);
+            context.polling.is_biased |= self.order == Order::Biased && self.is_first;
+            before
+        });
+        let output = poll();
+        if let Some(before) = before {
+            context::with(|context| self.polled(context, before, output.is_ready()));
+        }
+        output
+    }
+
+    fn polled(&mut self, context: &mut Context, before: Polling, is_ready: bool) {
+        let Context { world, polling, .. } = context;
+        let was_granted = polling.grants != before.grants;
+        self.has_acted |= !was_granted && (is_ready || polling.ops != before.ops);
+        self.has_advanced |= was_granted && !is_ready;
+        if matches!(self.order, Order::Biased | Order::Open(_)) && polling.has_points {
+            if self.has_acted {
+                world.need_eager();
+                if let Order::Open(key) = self.order {
+                    world.need(key);
+                }
+            } else if self.has_advanced || self.order == Order::Biased && self.asked != 0 {
+                world.doubt_lazy(world.actor());
+            }
+        }
+        if !is_ready {
+            if matches!(self.order, Order::Biased | Order::Timeout) {
+                world.asked_in_order(self.asked, polling.asked);
+            }
+            self.asked |= polling.asked;
+            self.left = self.left.max(polling.left);
+            polling.left = self.left;
+        }
+        polling.asked |= before.asked;
+        polling.is_biased = before.is_biased;
+    }
+}
+
+/// What the branches of a `select!` share. Behind a lock, so that the future is `Send`.
+#[doc(hidden)]
+#[derive(Debug)]
+pub struct Select {
+    site: Site,
+    branches: u32,
+    round: Mutex<Round>,
+}
+
+impl Select {
+    /// Of so many branches.
+    #[track_caller]
+    pub fn new(is_biased: bool, branches: u32) -> Self {
+        let site = Location::caller();
+        let order =
+            if is_biased || branches < 2 { Order::Biased } else { Order::Open(Class::Select.at(Origin::of(site))) };
+        Self { site, branches, round: Mutex::new(Round::new(order)) }
+    }
+
+    fn round(&self) -> MutexGuard<'_, Round> {
+        self.round.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// A poll begins: with which branch.
+    pub fn start(&self) -> u32 {
+        let Round { order, asked, .. } = *self.round();
+        *self.round() = Round { is_first: asked == 0, ..Round::new(order) };
+        let Order::Open(key) = order else { return 0 };
+        if context::with(|context| context.world.splits(key)) != Some(true) {
+            point::spin(key);
+            return 0;
+        }
+        // tokio draws it, so no branch is put off for ever.
+        let branch = point::choose(Outcomes::new(self.branches, true), self.site).unwrap_or(0);
+        context::with(|context| {
+            context.record(self.site, |_| format!("polls branch {} of its select! first", branch + 1));
+        });
+        branch
+    }
+}
+
+/// A branch as it is written. A struct expression, so that temporaries live as long as they do in tokio's macro.
+#[doc(hidden)]
+#[derive(Debug)]
+pub struct Branch<'a, F> {
+    pub select: &'a Select,
+    pub future: F,
+}
+
+impl<'a, F: IntoFuture> IntoFuture for Branch<'a, F> {
+    type Output = F::Output;
+    type IntoFuture = Racing<'a, F::IntoFuture>;
+
+    fn into_future(self) -> Self::IntoFuture {
+        Racing { select: self.select, future: self.future.into_future() }
+    }
+}
+
+pin_project_lite::pin_project! {
+    /// The future of a branch.
+    #[derive(Debug)]
+    pub struct Racing<'a, F> {
+        select: &'a Select,
+        #[pin]
+        future: F,
+    }
+}
+
+impl<F: Future> Future for Racing<'_, F> {
+    type Output = F::Output;
+
+    fn poll(self: Pin<&mut Self>, cx: &mut task::Context<'_>) -> Poll<F::Output> {
+        let this = self.project();
+        this.select.round().poll(|| this.future.poll(cx))
+    }
+}

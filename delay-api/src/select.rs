@@ -1,0 +1,68 @@
+//! `select!`: tokio's, but the search says with which branch it begins (`race.rs`). tokio draws that, so that no execution could be repeated.
+
+// Exported macros live at the root of their crate.
+pub use crate::delay_select as select;
+#[doc(hidden)]
+pub use ::tokio;
+
+/// Whether branches are polled in order.
+#[doc(hidden)]
+pub fn polls_in_order() -> bool {
+    super::backend::is_controlled()
+}
+
+/// Waits for several futures at once and goes on with the first that is ready; as tokio's. In a controlled execution the
+/// schedule decides which of several ready branches wins. With `biased;` a branch that is ready when it is polled
+/// comes before those after it.
+///
+/// ```
+/// # use delay_api::{select, sync::mpsc};
+/// async fn either(one: &mut mpsc::Receiver<u32>, other: &mut mpsc::Receiver<u32>) -> Option<u32> {
+///     select! {
+///         number = one.recv() => number,
+///         number = other.recv() => number,
+///     }
+/// }
+/// ```
+#[doc(hidden)]
+#[macro_export]
+macro_rules! delay_select {
+    // tokio's own rule that takes the first branch as an expression, evaluated in each poll. It has no public way to do that.
+    (@wrap $select:ident $biased:tt ($count:expr) {$($done:tt)*} $(else => $($otherwise:tt)*)?) => {
+        match $crate::race::Select::new($biased, $count) {
+            $select => $crate::select::tokio::select!(@{ start=$select.start(); () } $($done)* $(else => $($otherwise)*)?),
+        }
+    };
+    // Branches are read as tokio reads them.
+    (@wrap $select:ident $biased:tt ($count:expr) {$($done:tt)*} $pattern:pat = $future:expr $(, if $condition:expr)? => $then:block, $($rest:tt)*) => {
+        $crate::select::select!(@wrap $select $biased ($count + 1) {
+            $($done)* $pattern = $crate::race::Branch { select: &$select, future: $future } $(, if $condition)? => $then,
+        } $($rest)*)
+    };
+    (@wrap $select:ident $biased:tt ($count:expr) {$($done:tt)*} $pattern:pat = $future:expr $(, if $condition:expr)? => $then:block $($rest:tt)*) => {
+        $crate::select::select!(@wrap $select $biased ($count + 1) {
+            $($done)* $pattern = $crate::race::Branch { select: &$select, future: $future } $(, if $condition)? => $then,
+        } $($rest)*)
+    };
+    (@wrap $select:ident $biased:tt ($count:expr) {$($done:tt)*} $pattern:pat = $future:expr $(, if $condition:expr)? => $then:expr $(, $($rest:tt)*)?) => {
+        $crate::select::select!(@wrap $select $biased ($count + 1) {
+            $($done)* $pattern = $crate::race::Branch { select: &$select, future: $future } $(, if $condition)? => { $then }
+        } $($($rest)*)?)
+    };
+    ($(biased;)? else => $($otherwise:tt)*) => { $crate::select::tokio::select! { else => $($otherwise)* } };
+    (biased; $pattern:pat = $($branches:tt)*) => {
+        if $crate::select::polls_in_order() {
+            $crate::select::select!(@wrap select true (0) {} $pattern = $($branches)*)
+        } else {
+            $crate::select::tokio::select! { biased; $pattern = $($branches)* }
+        }
+    };
+    ($pattern:pat = $($branches:tt)*) => {
+        if $crate::select::polls_in_order() {
+            $crate::select::select!(@wrap select false (0) {} $pattern = $($branches)*)
+        } else {
+            $crate::select::tokio::select! { $pattern = $($branches)* }
+        }
+    };
+    () => { $crate::select::tokio::select! {} };
+}

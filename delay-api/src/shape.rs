@@ -1,0 +1,50 @@
+//! A hash that leaves `Sym`s out. Values that may be equal have the same, whatever their expressions.
+
+use delay_formats::hash::{Domain, Fingerprint, PrintHasher};
+use std::hash::{Hash, Hasher};
+
+/// What the hasher finishes with, and what a `Sym` writes in place of an expression.
+const MARK: u64 = !PrintHasher::MARK;
+
+#[derive(Debug)]
+pub struct Shape {
+    hasher: PrintHasher,
+    /// Whether a part of the value depends on an input.
+    pub has_expression: bool,
+}
+
+impl Shape {
+    pub fn of(value: &impl Hash) -> Self {
+        let mut shape = Self { hasher: PrintHasher(Fingerprint::of(Domain::Content)), has_expression: false };
+        value.hash(&mut shape);
+        shape
+    }
+
+    pub(crate) fn short(&self) -> u64 {
+        self.hasher.0.short()
+    }
+
+    /// Whether a hasher of unknown type is a `Shape`, which has then heard of a `Sym`.
+    #[cfg(feature = "inputs")]
+    pub(crate) fn skips(hasher: &mut impl Hasher, is_expression: bool) -> bool {
+        let is_shape = hasher.finish() == MARK;
+        if is_shape && is_expression {
+            hasher.write_u64(MARK);
+        }
+        is_shape
+    }
+}
+
+impl Hasher for Shape {
+    fn finish(&self) -> u64 {
+        MARK
+    }
+
+    fn write(&mut self, bytes: &[u8]) {
+        self.hasher.write(bytes);
+    }
+
+    fn write_u64(&mut self, word: u64) {
+        if word == MARK { self.has_expression = true } else { self.hasher.write_u64(word) }
+    }
+}

@@ -1,0 +1,237 @@
+//! The part that all of these types share: their object in the World, and one op on it.
+
+use super::{block, spin};
+pub(super) use delay_core::world::shared::gate::{Until, Usage};
+use delay_core::{
+    ids::{Object, Process},
+    live::{
+        context::{self, Context},
+        native::{platform, stack},
+        point,
+    },
+    world::{
+        op::{Op, Outcomes},
+        shared::{Ask, gate},
+    },
+};
+use delay_formats::{hash::Fingerprint, settings::splits::Class, site::Site};
+use std::{
+    fmt::Display,
+    panic::Location,
+    sync::{Mutex, MutexGuard, OnceLock, PoisonError},
+    thread,
+    time::Duration,
+};
+
+/// Whether a process runs. Destructors that come after the World has moved on are none.
+pub(super) fn is_controlled() -> bool {
+    context::with(|context| context.execution != 0 && !context.world.actor().is_environment()) == Some(true)
+}
+
+pub(super) fn within<R>(f: impl FnOnce(&mut Context) -> R) -> R {
+    context::with(f).unwrap_or_else(|| crate::backend::misplaced())
+}
+
+/// Locks what is never held across an op.
+pub(super) fn locked<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+/// An object of the execution that uses it first.
+#[derive(Debug, Default)]
+pub(super) struct Gate(OnceLock<(u64, Object)>);
+
+impl Gate {
+    pub(super) const fn new() -> Self {
+        Self(OnceLock::new())
+    }
+
+    /// Its object, which traces call by this word. None if it belongs to another execution.
+    pub(super) fn object(&self, word: &'static str, site: Site) -> Option<Object> {
+        within(|context| {
+            let (execution, object) = *self.0.get_or_init(|| {
+                let object = context.world.create_gate();
+                context.labels.creation = Some(site);
+                context.labels.name_object(object, word, None);
+                (context.execution, object)
+            });
+            (execution == context.execution).then_some(object)
+        })
+    }
+
+    /// Begins an op. None outside a controlled execution.
+    #[track_caller]
+    pub(super) fn visit(&self, word: &'static str, usage: Usage) -> Option<Visit> {
+        self.visit_at(word, usage, Location::caller())
+    }
+
+    pub(super) fn visit_at(&self, word: &'static str, usage: Usage, site: Site) -> Option<Visit> {
+        if !is_controlled() {
+            return None;
+        }
+        let may_block = block::is_possible();
+        let is_repeated = may_block && spin::before_op(self.0.get().map(|(_, object)| *object), site);
+        let class = match usage {
+            Usage::Read | Usage::Try | Usage::Take => Class::Look,
+            Usage::Write => Class::Send,
+            Usage::Give => Class::Release,
+        };
+        let op = (!is_repeated).then(|| point::op(class));
+        let Some(object) = (!platform::is_static(self)).then(|| self.object(word, site)).flatten() else {
+            block::refuse(&format!(
+                "this {word} outlives an execution, so the next would not begin as this one did: create it in the test body, or use std's type for a static"
+            ));
+            return if thread::panicking() { None } else { context::unwind() };
+        };
+        let found = within(|Context { world, .. }| {
+            world.use_gate(object, usage);
+            let found = matches!(usage, Usage::Read | Usage::Try).then(|| world.gate(object).contents());
+            found.inspect(|found| world.see_at_gate(*found))
+        });
+        Some(Visit { object, site, may_block, found, op })
+    }
+}
+
+/// An op that is under way. No other process moves meanwhile, except while it waits.
+pub(super) struct Visit {
+    object: Object,
+    site: Site,
+    may_block: bool,
+    /// What an op that may change nothing has found. It has observed that.
+    found: Option<Fingerprint>,
+    /// None in a round of a spin loop that is not explored.
+    op: Option<point::Atomic>,
+}
+
+impl Visit {
+    pub(super) fn look<R>(&self, look: impl FnOnce(&gate::Gate) -> R) -> R {
+        within(|context| look(context.world.gate(self.object)))
+    }
+
+    pub(super) fn is(&self, until: Until) -> bool {
+        self.look(|gate| gate.lets_through(until))
+    }
+
+    pub(super) fn change(&self, change: impl FnOnce(&mut gate::Gate, Process)) {
+        within(|Context { world, .. }| {
+            let actor = world.actor();
+            world.change_gate(self.object, |gate| change(gate, actor));
+        });
+    }
+
+    /// The op uses its gate in this way too.
+    pub(super) fn also(&self, usage: Usage) {
+        within(|context| context.world.use_gate(self.object, usage));
+    }
+
+    /// The actor gets at the value.
+    pub(super) fn read(&self) {
+        see(self.look(|gate| gate.version));
+    }
+
+    /// The value is a function of what the actor has seen.
+    pub(super) fn wrote(&self) {
+        let mark = within(|context| context.world.actors_mark());
+        self.change(|gate, _| gate.version = gate.version.and(mark));
+    }
+
+    pub(super) fn record(&self, what: impl Display) {
+        if self.op.is_some() {
+            within(|context| {
+                context.record(self.site, |context| {
+                    format!("{what} {}", context.labels.object(&context.world, self.object))
+                });
+            });
+        }
+    }
+
+    /// Blocks unless it is so already. False if the time ran out.
+    pub(super) fn wait(&self, until: Until, timeout: Option<Duration>) -> bool {
+        self.try_wait(until, timeout).unwrap_or_else(|| context::unwind())
+    }
+
+    /// The same. None if it cannot block here, which ends the execution.
+    pub(super) fn try_wait(&self, until: Until, timeout: Option<Duration>) -> Option<bool> {
+        let may_block = if thread::panicking() { stack::is_running() } else { self.may_block };
+        if !may_block && !self.is(until) && stack::may_stall() {
+            stack::stall();
+        }
+        let mut is_late = false;
+        while !is_late && !self.is(until) {
+            if !may_block {
+                block::refuse(
+                    "a task blocks where delay cannot set it aside: in a destructor after an abort or a crash, or within another operation",
+                );
+                return None;
+            }
+            self.record("waits for");
+            let op = Op::Shared { object: self.object, ask: Ask::Until(until) };
+            let ops: Vec<Op> = [op].into_iter().chain(timeout.map(block::timer)).collect();
+            is_late = matches!(block::on(&ops, self.site), Some(Op::Sleep(_)));
+        }
+        if is_late {
+            // The timer has begun a new step, in which this is the first use.
+            self.also(Usage::Write);
+        }
+        let is_so = self.is(until);
+        see_number(u64::from(is_so));
+        Some(is_so)
+    }
+
+    /// Has the search choose one of so many.
+    pub(super) fn choose(&self, count: usize) -> usize {
+        if count < 2 {
+            return 0;
+        }
+        let outcomes = Outcomes::new(count as u32, true);
+        within(Context::survey_end);
+        let chosen = with_points(self.may_block, || point::choose(outcomes, self.site));
+        within(Context::survey_start);
+        chosen.unwrap_or(0) as usize
+    }
+}
+
+impl Drop for Visit {
+    fn drop(&mut self) {
+        if self.may_block {
+            let unchanged = self.found.filter(|found| *found == self.look(gate::Gate::contents));
+            spin::after_op(self.object, self.site, unchanged);
+        }
+    }
+}
+
+/// Runs code in which the actor can be interrupted, or cannot.
+pub(super) fn with_points<R>(has_points: bool, f: impl FnOnce() -> R) -> R {
+    let before = context::with(|context| std::mem::replace(&mut context.polling.has_points, has_points));
+    let _restore = OnDrop(|| _ = context::with(|context| context.polling.has_points = before == Some(true)));
+    f()
+}
+
+pub(super) fn see(seen: Fingerprint) {
+    within(|context| context.world.see_at_gate(seen));
+}
+
+pub(super) fn see_number(number: u64) {
+    see(Fingerprint::default().with(number));
+}
+
+/// Calls a closure when it is dropped.
+pub(super) struct OnDrop<F: FnMut()>(pub(super) F);
+
+impl<F: FnMut()> Drop for OnDrop<F> {
+    fn drop(&mut self) {
+        self.0();
+    }
+}
+
+/// Gives something back, even if a crash unwinds from the point before that op: other destructors may wait for it.
+pub(super) fn surely(gate: &Gate, site: Site, give: impl FnOnce(Option<&Visit>)) {
+    let mut give = Some(give);
+    let mut attempt = OnDrop(|| {
+        let visit = give.as_ref().and_then(|_| gate.visit_at("lock", Usage::Give, site));
+        if let Some(give) = give.take() {
+            give(visit.as_ref());
+        }
+    });
+    attempt.0();
+}

@@ -1,0 +1,143 @@
+//! Spin loops. Each read makes a history longer, so a loop that waits by reading would have no end of states.
+//!
+//! A round ends at `spin_loop` or `yield_now`. After a round that has changed nothing and seen nothing new, the loop runs on alone. If it
+//! is still going after [`SPINS_MAX`] rounds, it blocks until something that it reads changes. If it ends before, orders were
+//! left out: the search begins anew with [`Class::Spin`] at that place.
+
+use super::{
+    block,
+    gate::{Until, within},
+};
+use delay_core::{
+    ids::Object,
+    live::context::Context,
+    world::{op::Op, shared::Ask},
+};
+use delay_formats::{
+    hash::Fingerprint,
+    limits::SPINS_MAX,
+    settings::splits::{Class, Origin},
+    site::Site,
+};
+use std::{mem, thread};
+
+/// Most different reads of a loop that is recognised.
+const READS_MAX: usize = 64;
+/// Most reads and pauses in one of its rounds.
+const REPEATS_MAX: usize = 1 << 12;
+
+/// Lets others move now and then, so that a loop of any kind has steps that can be counted.
+fn take_turns(site: Site) {
+    let is_due = within(|context| {
+        let is_due = context.polling.ops >= SPINS_MAX && !context.world.is_current_thread();
+        if is_due {
+            context.polling.ops = 1;
+        }
+        is_due
+    });
+    if is_due && !thread::panicking() {
+        block::on(&[Op::Yield], site);
+    }
+}
+
+/// Whether the op is a read of a loop that runs on alone.
+pub(super) fn before_op(object: Option<Object>, site: Site) -> bool {
+    take_turns(site);
+    within(|context| {
+        context.forget_older_reads();
+        if context.threads.spins.alone.is_some() {
+            let spin = context.spin();
+            spin.repeats += 1;
+            if spin.repeats > REPEATS_MAX || !spin.reads.iter().any(|read| (Some(read.0), read.1) == (object, site)) {
+                context.stop_spinning();
+            }
+        }
+        context.threads.spins.alone.is_some()
+    })
+}
+
+pub(super) fn after_op(object: Object, site: Site, unchanged: Option<Fingerprint>) {
+    within(|context| {
+        let at = (context.polling.began, context.polling.ops);
+        let spin = context.spin();
+        let Some(found) = unchanged.filter(|_| spin.reads.len() < READS_MAX) else { return context.forget_reads() };
+        (spin.at, spin.has_read) = (at, true);
+        if !spin.reads.contains(&(object, site, found)) {
+            spin.reads.push((object, site, found));
+            spin.has_news = true;
+        }
+    });
+}
+
+/// A round of a loop is over.
+pub(super) fn round(site: Site) {
+    if !block::is_possible() {
+        return;
+    }
+    block::meet_threads();
+    if thread::panicking() {
+        block::on(&[Op::Yield], site);
+        return;
+    }
+    let ops = within(|context| end_round(context, site));
+    if ops.is_empty() {
+        take_turns(site);
+    } else {
+        block::on(&ops, site);
+        within(|context| {
+            seat(context, false);
+            context.forget_reads();
+        });
+    }
+}
+
+/// Returns what to block on, if anything.
+fn end_round(context: &mut Context, site: Site) -> Vec<Op> {
+    context.forget_older_reads();
+    let Context { world, threads, polling, .. } = context;
+    let spin = threads.spins.of.entry(world.actor()).or_default();
+    if spin.reads.is_empty() {
+        polling.ops += 1;
+        return Vec::new();
+    }
+    if !mem::take(&mut spin.has_read) {
+        // A pause within a round, unless it goes on and on: then the loop reads what the World does not see.
+        spin.repeats += 1;
+        if spin.repeats > REPEATS_MAX {
+            context.forget_reads();
+        }
+        return Vec::new();
+    }
+    let is_current = spin.reads.iter().all(|(object, _, found)| world.gate(*object).contents() == *found);
+    world.see_at_gate(Fingerprint::default().with(u64::from(is_current)));
+    spin.repeats = 0;
+    spin.rounds = if mem::take(&mut spin.has_news) { 0 } else { spin.rounds + 1 };
+    let key = Class::Spin.at(Origin::of(site));
+    if !is_current {
+        context.forget_reads();
+    } else if spin.rounds == SPINS_MAX {
+        threads.spins.alone = None;
+        context.record(site, |_| "spins".to_owned());
+        return seat(context, true);
+    } else if spin.rounds == 1 && !world.splits(key) {
+        threads.spins.alone = Some(key);
+    }
+    Vec::new()
+}
+
+/// The actor waits for a change of what it has read, or does so no more.
+fn seat(context: &mut Context, waits: bool) -> Vec<Op> {
+    let (actor, mut ops) = (context.world.actor(), Vec::new());
+    context.world.see_at_gate(Fingerprint::default());
+    for (object, ..) in context.spin().reads.clone() {
+        let op = Op::Shared { object, ask: Ask::Until(Until::Called(actor)) };
+        if !ops.contains(&op) {
+            ops.push(op);
+            context.world.change_gate(object, |gate| {
+                gate.seated.retain(|other| *other != actor);
+                gate.seated.extend(waits.then_some(actor));
+            });
+        }
+    }
+    ops
+}

@@ -1,0 +1,26 @@
+//! A value on its way into a mailbox.
+
+use delay_core::ids::Process;
+use delay_formats::{hash::Fingerprint, settings::fault::Rule};
+
+/// A value on its way into a mailbox.
+pub(crate) struct Parcel<T> {
+    /// Invariant: none once it was sent.
+    pub(crate) value: Option<T>,
+    /// Its fingerprint, from the first poll on, unless it is opaque.
+    pub(super) content: Option<Fingerprint>,
+    /// Which budget its faults are taken from.
+    pub(super) rule: Rule,
+    /// In whose place it is sent, if not in the task's.
+    pub(super) by: Option<Process>,
+}
+
+impl<T> Parcel<T> {
+    pub(crate) fn new(value: T) -> Self {
+        Self::under(Rule::TEST, None, value)
+    }
+
+    pub(crate) fn under(rule: Rule, by: Option<Process>, value: T) -> Self {
+        Self { value: Some(value), content: None, rule, by }
+    }
+}

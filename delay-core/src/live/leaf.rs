@@ -1,0 +1,260 @@
+//! The part every awaited op's future shares: register with the World, wait for the grant, give back when dropped.
+
+use super::handle;
+use crate::{
+    ids::{Process, Slot},
+    live::{
+        context::{Context, Left},
+        point,
+    },
+    world::op::{Observation, Op, Outcomes},
+};
+use delay_formats::{
+    settings::splits::{Class, Origin},
+    site::Site,
+};
+use std::task::{self, Poll, Waker};
+
+/// An awaited op, from its first poll on.
+#[derive(Debug)]
+pub struct Leaf {
+    execution: u64,
+    site: Site,
+    state: State,
+    /// A poll takes what is ready: see `world/split/eager.rs`.
+    is_eager: bool,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+enum State {
+    New,
+    Waiting(Process, Slot),
+    Done,
+}
+
+impl Leaf {
+    pub fn new(execution: u64, site: Site) -> Self {
+        Self { execution, site, state: State::New, is_eager: false }
+    }
+
+    #[inline]
+    pub fn site(&self) -> Site {
+        self.site
+    }
+
+    #[inline]
+    pub fn is_new(&self) -> bool {
+        self.state == State::New
+    }
+
+    pub fn is_done(&self) -> bool {
+        self.state == State::Done
+    }
+
+    /// Asks for `op` at the first poll; ready once it was granted, with what `then` makes of the observation.
+    #[inline]
+    pub fn poll_with<R>(
+        &mut self,
+        cx: &task::Context<'_>,
+        op: impl Fn() -> Op,
+        then: impl FnOnce(&mut Context, Observation) -> R,
+    ) -> Poll<R> {
+        if self.is_new() && handle::within(self.execution, |context| self.begin_plainly(context, cx, &op)) {
+            return Poll::Pending;
+        }
+        let is_lazy = |context: &mut Context| !self.is_eager && self.is_of_actor(context);
+        let is_attempted = if handle::within(self.execution, is_lazy) {
+            false
+        } else {
+            match self.prepare(cx, op()) {
+                Some(is_attempted) => is_attempted,
+                None => return Poll::Pending,
+            }
+        };
+        handle::within(self.execution, |context| {
+            let Some(seen) = self.look(context) else {
+                self.pend(context, cx, Left::Waiting);
+                return Poll::Pending;
+            };
+            context.polling.grants += u32::from(!is_attempted);
+            Poll::Ready(then(context, seen))
+        })
+    }
+
+    #[inline]
+    fn is_of_actor(&self, context: &Context) -> bool {
+        matches!(self.state, State::Waiting(process, _) if process == context.world.actor())
+    }
+
+    /// The first poll, if nothing can be eager and nothing is surveyed.
+    #[inline(always)]
+    #[expect(clippy::inline_always, reason = "which op it is, is known where it is called")]
+    fn begin_plainly(&mut self, context: &mut Context, cx: &task::Context<'_>, op: impl Fn() -> Op) -> bool {
+        let is_plain = !context.world.may_split(Class::Poll)
+            && !context.world.may_split(Class::Expire)
+            && context.survey.is_none();
+        if is_plain {
+            self.wait_lazily(context, cx, op());
+        }
+        is_plain
+    }
+
+    #[inline(always)]
+    #[expect(clippy::inline_always, reason = "which op it is, is known where it is called")]
+    fn wait_lazily(&mut self, context: &mut Context, cx: &task::Context<'_>, op: Op) {
+        let left = if context.world.is_local(&op) { Left::Untried } else { Left::Waiting };
+        self.state = State::Waiting(context.world.actor(), context.world.wait(op, self.site));
+        self.pend(context, cx, left);
+    }
+
+    /// Any other first poll, and each of an eager future. Says whether the op was attempted; none if it waits lazily now.
+    #[inline(never)]
+    fn prepare(&mut self, cx: &task::Context<'_>, op: Op) -> Option<bool> {
+        let is_attempted = handle::within(self.execution, |context| {
+            match self.state {
+                State::Waiting(_, slot) if self.is_of_actor(context) => {
+                    return Some(context.world.awaits_attempt(slot));
+                }
+                // It was moved to another task, which waits from here on.
+                State::Waiting(process, slot) => {
+                    if let Some(slot) = context.world.take_over(process, slot) {
+                        self.state = State::Waiting(context.world.actor(), slot);
+                        return Some(self.is_eager);
+                    }
+                }
+                State::New => {}
+                State::Done => panic!("a future of delay was polled after it had completed"),
+            }
+            if context.survey.is_some() {
+                context.survey_poll(op, self.site);
+            }
+            let class = if matches!(op, Op::Sleep(_)) {
+                Some(Class::Expire)
+            } else {
+                context.world.is_local(&op).then_some(Class::Poll)
+            };
+            (self.state, self.is_eager) =
+                (State::New, class.is_some_and(|class| context.world.splits(class.at(Origin::of(self.site)))));
+            if !self.is_eager {
+                self.wait_lazily(context, cx, op);
+            }
+            self.is_eager.then_some(true)
+        })?;
+        if is_attempted {
+            self.attempt(self.is_new().then_some(op));
+        }
+        Some(is_attempted)
+    }
+
+    fn attempt(&mut self, unasked: Option<Op>) {
+        if let Some(timer @ Op::Sleep(_)) = unasked {
+            let has_run_out = point::choose(Outcomes::new(2, false), self.site) == Some(1);
+            return handle::within(self.execution, |Context { world, .. }| {
+                let slot = world.wait(timer, self.site);
+                (self.state, self.is_eager) = (State::Waiting(world.actor(), slot), false);
+                if has_run_out {
+                    world.expire(slot);
+                }
+            });
+        }
+        let _op = point::op(Class::Attempt);
+        handle::within(self.execution, |Context { world, .. }| {
+            if let Some(op) = unasked {
+                self.state = State::Waiting(world.actor(), world.wait(op, self.site));
+            }
+            if let State::Waiting(_, slot) = self.state {
+                world.attempt(slot);
+            }
+        });
+    }
+
+    /// What it was granted, if anything: then it is done.
+    #[inline(always)]
+    #[expect(clippy::inline_always, reason = "once for every op")]
+    fn look(&mut self, context: &mut Context) -> Option<Observation> {
+        let State::Waiting(process, slot) = self.state else { return None };
+        let seen = context.world.look_at(process, slot)?;
+        self.state = State::Done;
+        if self.is_eager {
+            // It may be ready without having been woken, and another future may get its slot.
+            context.spent_wakers.extend(take_waker(&mut context.leaf_wakers, process, slot));
+        }
+        if context.polling.left != Left::Nothing {
+            context.world.doubt_lazy(process);
+        }
+        Some(seen)
+    }
+
+    /// Its poll returns pending.
+    #[inline(always)]
+    #[expect(clippy::inline_always, reason = "once for every op")]
+    fn pend(&self, context: &mut Context, cx: &task::Context<'_>, left: Left) {
+        let State::Waiting(process, slot) = self.state else { return };
+        if context.polling.left != Left::Nothing {
+            context.world.doubt_lazy(process);
+        }
+        context.polling.left = context.polling.left.max(left);
+        // Polled twice, or with a waker that wakes nothing: its task looks, and does not wait.
+        let is_again =
+            left == Left::Waiting && context.polling.asked & slot.bit() != 0 && context.polling.left == Left::Untried;
+        if is_again || cx.waker().data().is_null() {
+            context.world.need_eager();
+        }
+        context.polling.asked |= slot.bit();
+        remember_waker(context, process, slot, cx);
+    }
+
+    /// Whether its op is performed in the middle of a poll.
+    #[inline]
+    pub fn is_eager(&self) -> bool {
+        self.is_eager
+    }
+}
+
+fn take_waker(wakers: &mut Vec<(Process, Slot, Waker)>, process: Process, slot: Slot) -> Option<Waker> {
+    let at = wakers.iter().position(|(p, s, _)| (*p, *s) == (process, slot))?;
+    Some(wakers.swap_remove(at).2)
+}
+
+/// A leaf polled by a combinator has another waker than its process: it must be called before the next poll.
+#[inline(always)]
+#[expect(clippy::inline_always, reason = "a comparison, and nearly always nothing more")]
+fn remember_waker(context: &mut Context, process: Process, slot: Slot, cx: &task::Context<'_>) {
+    if context.wakers[process.index()].will_wake(cx.waker()) {
+        return;
+    }
+    keep_waker(context, process, slot, cx.waker().clone());
+}
+
+fn keep_waker(context: &mut Context, process: Process, slot: Slot, waker: Waker) {
+    match context.leaf_wakers.iter_mut().find(|(p, s, _)| (*p, *s) == (process, slot)) {
+        Some(known) => known.2 = waker,
+        None => context.leaf_wakers.push((process, slot, waker)),
+    }
+}
+
+impl Drop for Leaf {
+    #[inline]
+    fn drop(&mut self) {
+        if let State::Waiting(process, slot) = self.state {
+            give_up(self.execution, process, slot);
+        }
+    }
+}
+
+/// An op is waited for no more.
+fn give_up(execution: u64, process: Process, slot: Slot) {
+    let is_queued = handle::within_if(execution, |context| {
+        if context.polling.has_points {
+            context.acts();
+        }
+        context.world.is_queued(process, slot)
+    });
+    let _op = (is_queued == Some(true)).then(|| point::op(Class::Release));
+    let waker = handle::within_if(execution, |context| {
+        context.world.cancel(process, slot);
+        take_waker(&mut context.leaf_wakers, process, slot)
+    });
+    // Dropped outside the borrow: a waker's destructor is somebody else's code.
+    drop(waker);
+}

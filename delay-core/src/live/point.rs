@@ -1,0 +1,147 @@
+//! The one door of the ops that do not wait: other tasks may come in before each, and never within one.
+
+use crate::{
+    live::{
+        context::{self, Context},
+        native::stack::{self, Pause},
+    },
+    world::op::{Observation, Outcomes},
+};
+use delay_formats::{
+    limits,
+    settings::splits::{Class, Key},
+    site::Site,
+    verdict::Violation,
+};
+use std::thread;
+
+/// An op that is under way. The ops that it is made of have no points of their own.
+#[must_use = "the op lasts as long as this"]
+pub struct Atomic(Option<Class>);
+
+/// Begins an op. Outside a poll of a controlled task it does nothing.
+#[cfg_attr(not(debug_assertions), inline)]
+pub fn op(class: Class) -> Atomic {
+    let Some(is_interrupted) = context::with(|context| enter(context, class)).flatten() else { return Atomic(None) };
+    if is_interrupted {
+        context::pause(Pause::Interrupted);
+    }
+    match class {
+        Class::Look | Class::Clock => spin(
+            context::with(|context| class.at(context.world.origin())).unwrap_or_else(|| crate::bug!("it is polled")),
+        ),
+        // A poll that a crash cuts short is run out with its sends and announcements muted. These cannot be.
+        Class::Signal | Class::Observe if context::with(|context| context.world.is_crashing()) == Some(true) => {
+            context::unwind()
+        }
+        _ => {}
+    }
+    Atomic(Some(class))
+}
+
+/// Begins a spawn, which needs no point: nothing can tell that it came early.
+pub fn spawning() -> Atomic {
+    let has_points = context::with(|context| {
+        let has_points = std::mem::take(&mut context.polling.has_points);
+        if has_points {
+            context.acts();
+            context.polling.ops += 1;
+        }
+        has_points
+    });
+    Atomic((has_points == Some(true)).then_some(Class::Start))
+}
+
+/// The task goes round once more. If it never stops, the execution is given up for a search with this split.
+pub fn spin(key: Key) {
+    let spins = context::with(|context| {
+        context.polling.spins = context.polling.spins.saturating_add(1);
+        (context.polling.spins, context.world.is_draining())
+    });
+    match spins {
+        // What it waits for may be up to a poll that is drained later.
+        Some((limits::POLL_BUDGET, true)) if stack::may_stall() => context::pause(Pause::Stalled),
+        Some((limits::LOOKS_MAX, is_draining))
+            if is_draining
+                || context::with(|Context { world, .. }| !world.is_alone() && world.demand(key)) == Some(true) =>
+        {
+            context::unwind()
+        }
+        Some((limits::CLOCK_READS_MAX.., _)) if key.class() == Class::Clock => {
+            let message = format!(
+                "a task spins on `Instant::now()`: no time passes within this poll, which may read the clock {} times; use `sleep_until`",
+                limits::CLOCK_READS_MAX
+            );
+            context::with(|context| context.violate(Violation::Refused { message }));
+            context::unwind()
+        }
+        _ => {}
+    }
+}
+
+/// Whether the task is interrupted first; none where the op has no point.
+#[inline]
+fn enter(context: &mut Context, class: Class) -> Option<bool> {
+    // A thread has one count of panics: another task would see this one's.
+    if !context.polling.has_points || thread::panicking() {
+        return None;
+    }
+    context.polling.has_points = false;
+    if class != Class::Clone {
+        context.polling.ops = context.polling.ops.saturating_add(1);
+        context.acts();
+    }
+    if context.survey.is_some() {
+        context.survey_point();
+    }
+    let is_interrupted = context.world.point(class);
+    if is_interrupted {
+        context.polling.spins = 0;
+    }
+    Some(is_interrupted)
+}
+
+impl Drop for Atomic {
+    #[cfg_attr(not(debug_assertions), inline)]
+    fn drop(&mut self) {
+        let Some(class) = self.0 else { return };
+        let is_split = context::with(|context| {
+            context.polling.has_points = true;
+            context.world.may_split_after()
+        });
+        // The caller of an attempt has yet to move its value.
+        if is_split == Some(true) && !matches!(class, Class::Attempt | Class::Clone | Class::Observe | Class::End) {
+            after();
+        }
+    }
+}
+
+/// Other tasks may see what this one did before it goes on with plain code.
+#[inline(never)]
+pub fn after() {
+    let is_interrupted = context::with(|context| {
+        context.world.may_split_after()
+            && context.polling.has_points
+            && !thread::panicking()
+            && context.world.point(Class::After)
+    });
+    if is_interrupted == Some(true) {
+        context::pause(Pause::Interrupted);
+    }
+}
+
+/// Has the search choose an outcome in the middle of a poll. None where the task cannot be interrupted.
+pub fn choose(outcomes: Outcomes, site: Site) -> Option<u32> {
+    let slot = context::with(|Context { world, polling, .. }| {
+        (polling.has_points && !thread::panicking()).then(|| world.choose_in_poll(outcomes, site))?
+    })??;
+    context::pause(Pause::Interrupted);
+    context::with(|Context { world, .. }| {
+        let Some(Observation::Outcome(outcome)) = world.look_at(world.actor(), slot) else {
+            // It is drained.
+            world.cancel(world.actor(), slot);
+            return None;
+        };
+        Some(outcome)
+    })?
+}

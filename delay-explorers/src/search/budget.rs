@@ -1,0 +1,192 @@
+//! When to stop: time, states, memory, Ctrl-C. The only clock of the engine is here.
+//!
+//! The loop calls [`Meter::tick`] once a step; the clock itself is looked at rarely, more often where steps are slow.
+
+use delay_formats::settings::Limits;
+use std::{
+    sync::atomic::{AtomicBool, Ordering},
+    time::{Duration, Instant},
+};
+
+/// How far a search has come, for a person who waits.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub struct Progress {
+    /// Executions so far, re-executions included.
+    pub executions: u64,
+    /// Steps so far.
+    pub steps: u64,
+    /// States so far.
+    pub states: u64,
+    /// Frontier so far.
+    pub frontier: u64,
+    /// Present delay bound.
+    pub delays: u32,
+}
+
+/// A started budget, shared by all workers of a search.
+pub struct Budget<'a> {
+    started: Instant,
+    limits: Limits,
+    interrupted: &'a AtomicBool,
+    report: &'a (dyn Fn(Duration, &Progress) + Sync),
+}
+
+impl std::fmt::Debug for Budget<'_> {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Budget").field("limits", &self.limits).finish_non_exhaustive()
+    }
+}
+
+/// Why a budget says stop.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Spent {
+    /// The time is up.
+    Time,
+    /// Ctrl-C, or another worker found something.
+    Interrupted,
+}
+
+impl From<Spent> for delay_formats::verdict::Stop {
+    fn from(spent: Spent) -> Self {
+        match spent {
+            Spent::Time => Self::Time,
+            Spent::Interrupted => Self::Interrupted,
+        }
+    }
+}
+
+impl<'a> Budget<'a> {
+    /// Starts now. `report` is called now and then with the time passed.
+    #[expect(clippy::disallowed_methods, reason = "the one place that looks at the real clock")]
+    pub fn start(
+        limits: Limits,
+        interrupted: &'a AtomicBool,
+        report: &'a (dyn Fn(Duration, &Progress) + Sync),
+    ) -> Self {
+        Self { started: Instant::now(), limits, interrupted, report }
+    }
+
+    /// The same clock under other limits.
+    #[must_use]
+    pub fn with_limits(&self, limits: Limits) -> Self {
+        Self { limits, ..*self }
+    }
+
+    /// One of so many equal parts of the time, from now on, or as much of it as [`Budget::overtime`] has.
+    #[must_use]
+    pub fn part(&self, parts: u32) -> Self {
+        let end = self.overtime().limits.time.unwrap_or(Duration::MAX);
+        self.with_time(|time| self.elapsed().saturating_add(time / parts).min(end))
+    }
+
+    /// The first so many percent of the time.
+    #[must_use]
+    pub fn until(&self, percent: u32) -> Self {
+        self.with_time(|time| time / 100 * percent)
+    }
+
+    /// The time and a little more, for what follows a search.
+    #[must_use]
+    pub fn overtime(&self) -> Self {
+        self.with_time(|time| time.max(self.elapsed()).saturating_add(time / 32))
+    }
+
+    /// The same with at most so many states.
+    #[must_use]
+    pub fn up_to(&self, states: u64) -> Self {
+        self.with_limits(Limits { states: Some(states.min(self.states_max())), ..self.limits })
+    }
+
+    fn with_time(&self, time: impl FnOnce(Duration) -> Duration) -> Self {
+        self.with_limits(Limits { time: self.limits.time.map(time), ..self.limits })
+    }
+
+    /// Whether the time is up.
+    pub fn is_spent(&self) -> bool {
+        self.limits.time.is_some_and(|time| self.elapsed() >= time)
+    }
+
+    /// Most states.
+    pub fn states_max(&self) -> u64 {
+        self.limits.states.unwrap_or(u64::MAX)
+    }
+
+    /// Most bytes of the cache.
+    pub fn cache_max(&self) -> u64 {
+        self.limits.cache_max()
+    }
+
+    /// The bounds.
+    pub fn limits(&self) -> Limits {
+        self.limits
+    }
+
+    /// Time since the start.
+    pub fn elapsed(&self) -> Duration {
+        self.started.elapsed()
+    }
+
+    /// A meter for one worker.
+    pub fn meter(&self) -> Meter<'_> {
+        Meter { budget: self, left: 1, interval: 1, looked: Duration::ZERO, told: Duration::ZERO }
+    }
+}
+
+/// One worker's view of the budget.
+pub struct Meter<'a> {
+    budget: &'a Budget<'a>,
+    left: u32,
+    interval: u32,
+    looked: Duration,
+    told: Duration,
+}
+
+impl std::fmt::Debug for Meter<'_> {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Meter").finish_non_exhaustive()
+    }
+}
+
+/// How long the loop may go without looking at the clock, and how often progress is told.
+const LOOK: Duration = Duration::from_millis(2);
+const TELL: Duration = Duration::from_millis(100);
+
+impl Meter<'_> {
+    /// One more step. Says why to stop, if it is time to.
+    #[inline]
+    pub fn tick(&mut self, progress: impl FnOnce() -> Progress) -> Option<Spent> {
+        self.left -= 1;
+        if self.left > 0 { None } else { self.look(&progress()) }
+    }
+
+    /// The program was executed, which may take far longer than the steps before.
+    #[inline]
+    pub fn look_next(&mut self) {
+        self.left = 1;
+    }
+
+    /// So many steps were made again, to come back to a state.
+    #[inline]
+    pub fn retraced(&mut self, steps: usize) {
+        self.left = self.left.saturating_sub(steps as u32).max(1);
+    }
+
+    #[cold]
+    fn look(&mut self, progress: &Progress) -> Option<Spent> {
+        let now = self.budget.elapsed();
+        let passed = now.saturating_sub(self.looked);
+        self.looked = now;
+        // Steps that ask a solver can be slower than those before by any factor.
+        let fitting = u128::from(self.interval) * LOOK.as_nanos() / passed.as_nanos().max(1);
+        self.interval = fitting.clamp(1, (self.interval * 2).min(delay_formats::limits::TICK_STEPS).into()) as u32;
+        self.left = self.interval;
+        if now.saturating_sub(self.told) >= TELL {
+            self.told = now;
+            (self.budget.report)(now, progress);
+        }
+        if self.budget.interrupted.load(Ordering::Relaxed) {
+            return Some(Spent::Interrupted);
+        }
+        self.budget.limits.time.is_some_and(|limit| now >= limit).then_some(Spent::Time)
+    }
+}

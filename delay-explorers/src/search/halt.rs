@@ -1,0 +1,21 @@
+//! Why a worker of SES does not go on.
+
+use super::{budget::Spent, cursor::Unsound};
+use delay_formats::verdict::Divergence;
+
+/// Why the search cannot go on.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(super) enum Halt {
+    Spent(Spent),
+    States,
+    Memory,
+    /// It can, after it was saved.
+    Save,
+    Found,
+    Diverged(Divergence),
+    Unsound(Unsound),
+    /// States must be told apart further: all of it again.
+    Restart,
+    /// Another worker was halted.
+    Other,
+}

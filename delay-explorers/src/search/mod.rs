@@ -1,0 +1,111 @@
+//! The searches: which executions are visited, in what order, and when to stop.
+//!
+//! A search sees the World and what moves it, never futures,
+//! traces or terminals. What it covered leaves as [`Coverage`]; what it found as a [`Finding`].
+//!
+//! Reading order: `cursor.rs` (Choices(s) in the explorer's order), `ses.rs` (strata), `worker.rs` (Figure 5), `trail.rs`, `walk.rs`, `ss.rs` (Figure 7),
+//! `lasso/mod.rs` (what goes on for ever).
+
+#![expect(clippy::large_types_passed_by_value, reason = "a `Program` is copied once for each worker")]
+
+mod audit;
+mod baselines;
+pub mod budget;
+pub mod cache;
+pub mod concolic;
+pub mod cursor;
+pub mod deepen;
+mod divide;
+mod dpor;
+mod frontier;
+mod halt;
+mod hybrid;
+mod lasso;
+mod parallel;
+mod paths;
+pub mod portfolio;
+mod random;
+mod resume;
+mod round;
+mod run;
+pub mod saved;
+pub mod scout;
+mod ses;
+mod ss;
+mod trail;
+pub mod visited;
+mod walk;
+mod worker;
+
+use crate::any::AnyExplorer;
+use budget::Budget;
+use delay_core::live::{Body, Live, Options};
+use delay_formats::{
+    coverage::Coverage,
+    settings::{Algorithm, Mode, Reduction, Settings},
+    verdict::{Deviation, Finding, Stop, Violation},
+};
+pub use run::{Ran, run};
+use saved::Keep;
+
+/// What came out of a search.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Outcome {
+    /// What was covered.
+    pub coverage: Coverage,
+    /// Why it stopped.
+    pub stop: Stop,
+}
+
+/// The program and how to run it, from which each worker makes its own [`Live`].
+#[derive(Clone, Copy)]
+pub struct Program<'b> {
+    /// Makes a fresh test body.
+    pub body: &'b Body<'b>,
+    /// How it is run.
+    pub options: Options,
+}
+
+impl std::fmt::Debug for Program<'_> {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Program").field("options", &self.options).finish_non_exhaustive()
+    }
+}
+
+impl<'b> Program<'b> {
+    /// A fresh live execution of the program.
+    pub fn live(&self) -> Live<'b> {
+        Live::new(self.body, self.options)
+    }
+}
+
+/// Runs the search the settings ask for, or goes on with it.
+pub fn search(
+    program: Program<'_>,
+    explorer: &AnyExplorer,
+    settings: &Settings,
+    budget: &Budget<'_>,
+    keep: &Keep<'_>,
+) -> Outcome {
+    match settings.mode {
+        Mode::Ses if settings.variant == Some(Algorithm::Pb) => {
+            baselines::pb::search(program, explorer, settings, budget)
+        }
+        Mode::Ses if settings.reduction == Reduction::Dpor => dpor::search(program, explorer, settings, budget),
+        Mode::Ses => ses::search(program, explorer, settings, budget, keep),
+        Mode::Ss => ss::search(program, explorer, settings, budget, keep),
+        Mode::SesSs => hybrid::search(program, explorer, settings, budget, keep),
+        Mode::Random => random::search(program, explorer, settings, budget, keep),
+    }
+}
+
+/// The violation an execution ended in.
+pub fn finding(live: &Live<'_>, deviations: Vec<Deviation>) -> Finding {
+    let Some(violation) = live.violation().cloned() else { crate::bug!("violated without a violation") };
+    Finding { deviations, violation, faults: live.world().faults(), steps: live.path().len() as u64 }
+}
+
+/// No finding: the search ends so that it can begin anew with the splits that it lacks.
+pub(crate) fn lack_of_splits(live: &Live<'_>) -> Finding {
+    Finding { deviations: Vec::new(), violation: Violation::Premises(live.options().premises), faults: 0, steps: 0 }
+}

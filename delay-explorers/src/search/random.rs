@@ -1,0 +1,107 @@
+//! The random baseline: a uniform choice at each step, of all of Choices(s). The samplers of `baselines/` share its search.
+
+use super::{
+    Outcome, Program,
+    baselines::Sampler,
+    budget::Budget,
+    cursor::Cursor,
+    parallel::{self, Numbers, Sample, Worker},
+    run::progress,
+    saved::{Keep, Sampled, Saved},
+    ss,
+};
+use crate::any::AnyExplorer;
+use delay_core::live::Status;
+use delay_formats::{
+    coverage::Coverage,
+    settings::Settings,
+    verdict::{Deviation, Stop},
+};
+
+/// The shape of a random walk.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Walk {
+    /// It is cut after so many choices.
+    pub(super) depth: u32,
+    /// One in so many choices is uniform. The others are the explorer's.
+    pub(super) one_in: usize,
+}
+
+impl Walk {
+    pub(super) const UNIFORM: Self = Self { depth: u32::MAX, one_in: 1 };
+}
+
+/// Takes as many samples as asked for, or until the budget ends.
+pub(super) fn search(
+    program: Program<'_>,
+    explorer: &AnyExplorer,
+    settings: &Settings,
+    budget: &Budget<'_>,
+    keep: &Keep<'_>,
+) -> Outcome {
+    let mut worker = Worker::new(program, settings, budget);
+    let sampler = match Sampler::new(settings.algorithm(), explorer, settings, &mut worker) {
+        Ok(sampler) => sampler,
+        Err(trial) => return worker.outcome(trial),
+    };
+    drop(worker);
+    let sampler = |worker: &mut Worker<'_, '_>, number: u64| sampler.sample(worker, number);
+    let take = |numbers: Numbers| parallel::sample(program, settings, budget, numbers, &sampler);
+    let begin = || Sampled::from_starts(Coverage::new(settings), []);
+    let mut sampled = keep.sampled(settings).unwrap_or_else(begin);
+    let samples = settings.samples.unwrap_or(u64::MAX);
+    let stop = sampled.take(samples, settings, budget, keep, take).unwrap_or_else(|| {
+        keep.save(budget, || Saved::Sampling(sampled.clone()));
+        Stop::Samples
+    });
+    Outcome { coverage: sampled.coverage, stop }
+}
+
+pub(super) fn sample(worker: &mut Worker<'_, '_>, explorer: &AnyExplorer, settings: &Settings, number: u64) -> Sample {
+    walk(Walk::UNIFORM, worker, explorer, settings, number)
+}
+
+pub(super) fn walk(
+    Walk { depth, one_in }: Walk,
+    worker: &mut Worker<'_, '_>,
+    explorer: &AnyExplorer,
+    settings: &Settings,
+    number: u64,
+) -> Sample {
+    let mut random = ss::generator(settings.seed, u32::MAX, number);
+    let mut deviations = Vec::new();
+    let mut choices = 0;
+    let mut step = 0;
+    worker.live.restart();
+    let mut cursor = Cursor::before(explorer.clone());
+    cursor.tell(worker.live.world().events());
+    while worker.live.status() == Status::Running && step < depth {
+        let count = worker.live.world().choice_count();
+        let delays = if count > 1 && (one_in == 1 || random.below(one_in) == 0) {
+            random.below(count as usize) as u32
+        } else {
+            0
+        };
+        choices += u32::from(count > 1);
+        if let Err(unsound) = cursor.come_to(worker.live.world()) {
+            return Sample::Unsound(unsound);
+        }
+        for _ in 0..delays {
+            if let Err(unsound) = cursor.delay(worker.live.world()) {
+                return Sample::Unsound(unsound);
+            }
+        }
+        if delays > 0 {
+            deviations.push(Deviation { step, delays });
+        }
+        worker.live.step(cursor.choice());
+        cursor.tell(worker.live.world().events());
+        step += 1;
+        let live = &mut worker.live;
+        if let Some(spent) = worker.meter.tick(|| progress(live)) {
+            return Sample::Spent(spent);
+        }
+    }
+    worker.note(worker.live.status(), choices);
+    if worker.live.status() == Status::Violated { Sample::Found(deviations) } else { worker.taken(number) }
+}

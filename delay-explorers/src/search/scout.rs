@@ -1,0 +1,208 @@
+//! A few executions at random beside a search: before it splits steps or grows large, and after it has ended. All but a timed probe are bounded by
+//! counts, so they are the same on every machine.
+
+use super::{
+    Program,
+    baselines::Sampler,
+    budget::Budget,
+    cursor::Cursor,
+    finding,
+    parallel::{Sample, Worker},
+    random::sample,
+    run::again,
+    ss::{self, generator},
+};
+use crate::any::AnyExplorer;
+use delay_core::{
+    live::{Live, Status},
+    random::SplitMix64,
+    world::Choice,
+};
+use delay_formats::{
+    coverage::Coverage,
+    settings::{
+        Algorithm, Settings,
+        splits::{Class, Splits},
+    },
+    verdict::{Deviation, Finding, Violation},
+};
+
+/// Most executions and steps of a survey. A `select!` that each execution reaches hides its random order with probability 2^-32.
+const SURVEYED_MAX: u64 = 32;
+const SURVEYED_STEPS_MAX: u64 = 1 << 13;
+
+/// Steps of a probe for each transition of the search, and at most.
+const PROBED_FOR_EACH: u64 = 128;
+const PROBED_MAX: u64 = 1 << 14;
+
+/// Most steps of one execution, so that one that never ends leaves some to others.
+const STEPS_MAX: u32 = 1 << 10;
+const TIMED_STEPS_MAX: u32 = 1 << 12;
+
+/// A stratified sample takes an execution for each of its delays.
+const DELAYS_MAX: u32 = 16;
+
+/// Stratified samples have a few more delays than the search got to. The others do well in `docs/evaluation.md`, each on other bugs.
+const TIMED: [Algorithm; 5] = [Algorithm::Random, Algorithm::Ss, Algorithm::Sparse, Algorithm::Pct, Algorithm::Pos];
+
+fn scout<'b, 'm>(program: Program<'b>, settings: &Settings, budget: &'m Budget<'_>) -> Worker<'b, 'm> {
+    scout_up_to(STEPS_MAX, program, settings, budget)
+}
+
+fn scout_up_to<'b, 'm>(
+    steps: u32,
+    mut program: Program<'b>,
+    settings: &Settings,
+    budget: &'m Budget<'_>,
+) -> Worker<'b, 'm> {
+    program.options.max_steps = program.options.max_steps.min(steps);
+    // It counts steps, of which these executions have others.
+    program.options.temperature = None;
+    Worker::new(program, settings, budget)
+}
+
+/// Looks at the program without splits. Returns those that it needs, and those that rule others out.
+pub fn survey(mut program: Program<'_>, explorer: &AnyExplorer, settings: &Settings, budget: &Budget<'_>) -> Splits {
+    (program.options.splits, program.options.premises_are_given) = (Splits::NONE, true);
+    let mut worker = scout(program, settings, budget);
+    let mut found = Splits::NONE;
+    for number in 0..SURVEYED_MAX {
+        let is_spent = matches!(sample(&mut worker, explorer, settings, number), Sample::Spent(_));
+        found.extend(&worker.live.survey());
+
+        if is_spent || budget.is_spent() || is_slow(&worker.live) || worker.coverage.transitions > SURVEYED_STEPS_MAX {
+            break;
+        }
+    }
+    found.extend(worker.live.world().lacking_splits());
+    found
+}
+
+/// Whether the program does the same when it is given the same choices.
+pub fn repeats(program: Program<'_>, explorer: &AnyExplorer, settings: &Settings, budget: &Budget<'_>) -> bool {
+    let mut worker = scout(program, settings, budget);
+    (0..SURVEYED_MAX).all(|number| {
+        !matches!(sample(&mut worker, explorer, settings, number), Sample::Uncontrolled(_))
+            && again(&mut worker.live).is_ok()
+    })
+}
+
+/// A survey near a failing path, which may lead where no random execution did. Returns only what rules splits out.
+pub fn survey_near(mut program: Program<'_>, explorer: &AnyExplorer, path: &[Choice], budget: &Budget<'_>) -> Splits {
+    (program.options.splits, program.options.premises_are_given) = (Splits::NONE, true);
+    let (mut live, mut found) = (program.live(), Splits::NONE);
+    for number in 0..(SURVEYED_STEPS_MAX / (path.len() as u64 + 1)).clamp(1, SURVEYED_MAX) {
+        walk_near(&mut live, explorer, path, &mut generator(0, 0, number));
+        found.extend(&live.survey());
+        if is_slow(&live) || budget.is_spent() {
+            break;
+        }
+    }
+    found
+}
+
+/// Whether an execution has ended in a way that takes long.
+fn is_slow(live: &Live<'_>) -> bool {
+    matches!(live.violation(), Some(Violation::Uncontrolled { .. } | Violation::Spinning { .. }))
+}
+
+/// How long a probe goes on.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Probe {
+    /// For a number of steps that grows with the search, each a uniform choice.
+    Short,
+    /// Until the time is up. The samplers of `TIMED` take turns.
+    Timed,
+}
+
+/// Looks for what a search cannot see: orders that differ only in memory which tasks share unseen. Or for what it had no time for.
+pub fn probe(
+    program: Program<'_>,
+    explorer: &AnyExplorer,
+    settings: &Settings,
+    budget: &Budget<'_>,
+    probe: Probe,
+    coverage: &mut Coverage,
+) -> Option<Finding> {
+    let is_timed = probe == Probe::Timed;
+    let mut worker = scout_up_to(if is_timed { TIMED_STEPS_MAX } else { STEPS_MAX }, program, settings, budget);
+    worker.live.restart();
+    // Nodes share memory only with their test, whose notes are meant to be one with the op beside them.
+    if worker.live.world().has_nodes() && program.options.splits.has_class(Class::After) {
+        return None;
+    }
+    let steps = (coverage.transitions + 4).saturating_mul(PROBED_FOR_EACH).min(PROBED_MAX);
+    let algorithms = if is_timed { &TIMED[..] } else { &[Algorithm::Random] };
+    let samplers = algorithms.iter().map(|algorithm| Sampler::new(*algorithm, explorer, settings, &mut worker));
+    let samplers = match samplers.collect::<Result<Vec<_>, _>>() {
+        Ok(samplers) => samplers,
+        Err(Sample::Found(deviations)) => return Some(finding(&worker.live, deviations)),
+        Err(_) => return None,
+    };
+    for number in 0.. {
+        let (turn, round) = (number as usize % samplers.len(), number / samplers.len() as u64);
+        let sampled = if algorithms[turn] == Algorithm::Ss {
+            let delays = coverage.bound.min(DELAYS_MAX) + (round % 4) as u32;
+            ss::sample(&mut worker, explorer, settings, &[ss::Start::default()], delays, round)
+        } else {
+            samplers[turn].sample(&mut worker, round)
+        };
+        match sampled {
+            Sample::Found(deviations) => return Some(finding(&worker.live, deviations)),
+            Sample::Taken if is_timed => coverage.probed += 1,
+            // An execution without steps never asks the meter.
+            Sample::Taken if worker.coverage.transitions + number < steps && !budget.is_spent() => {}
+            _ => break,
+        }
+    }
+    None
+}
+
+/// Looks for a violation near a path that was found with fewer splits. A search from the start might take long to come there again.
+pub fn retrace(
+    program: Program<'_>,
+    explorer: &AnyExplorer,
+    path: &[Choice],
+    like: &Violation,
+    budget: &Budget<'_>,
+) -> Option<Finding> {
+    let mut live = program.live();
+    (0..=PROBED_MAX / (path.len() as u64 + 16)).take_while(|_| !budget.is_spent()).find_map(|number| {
+        let deviations = walk_near(&mut live, explorer, path, &mut generator(0, 0, number))?;
+        live.violation()?.is_like(like).then(|| finding(&live, deviations))
+    })
+}
+
+/// One execution that makes the choices of the path where it can, and strays a few times.
+fn walk_near(
+    live: &mut Live<'_>,
+    explorer: &AnyExplorer,
+    path: &[Choice],
+    random: &mut SplitMix64,
+) -> Option<Vec<Deviation>> {
+    let (mut cursor, mut deviations, mut ahead) = (Cursor::before(explorer.clone()), Vec::new(), path.iter().copied());
+    let persists = random.below(5);
+    live.restart();
+    for step in 0..8 * path.len() as u32 + 64 {
+        if live.status() != Status::Running {
+            return Some(deviations);
+        }
+        let world = live.world();
+        cursor.tell(world.events());
+        cursor.come_to(world).ok()?;
+        let actor = world.actor();
+        let is_interrupted = world.is_live(actor) && world.process(actor).is_interrupted();
+        let wanted = match world.choosing() {
+            _ if random.below(path.len() + 2) == 0 => None,
+            Some(_) if is_interrupted => None,
+            Some((process, _)) => ahead.find(|choice| choice.process == process),
+            None if is_interrupted && random.below(4) < persists => Some(Choice { process: actor, alternative: 0 }),
+            None => ahead.find(|choice| choice.alternative < world.alternatives_of(choice.process)),
+        };
+        let most = if wanted.is_some() { u32::MAX } else { random.below(world.choice_count() as usize) as u32 };
+        while Some(cursor.choice()) != wanted && cursor.spent() < most && cursor.delay(world).ok()? {}
+        deviations.extend((cursor.spent() > 0).then_some(Deviation { step, delays: cursor.spent() }));
+        live.step(cursor.choice());
+    }
+    None
+}

@@ -1,0 +1,81 @@
+//! Why a search that found nothing is inconclusive.
+
+use super::Coverage;
+use crate::verdict::Stop;
+
+/// A reason not to take a green test for a pass.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Doubt {
+    /// The search was stopped by a budget or interrupted.
+    Unfinished,
+    /// Every execution was cut short.
+    AllCut,
+    /// Something other than the scheduler woke a task.
+    Uncontrolled,
+    /// The search ran out of states, but saw races that it could not explore.
+    Races,
+    /// Some values of the inputs were left out.
+    Inputs,
+    /// The program has a single execution.
+    NoChoice,
+    /// Some task never got a message through.
+    OnlyFailures,
+}
+
+impl Doubt {
+    /// The start of the headline.
+    pub fn label(self) -> &'static str {
+        match self {
+            Self::Unfinished => "inconclusive (the search did not finish)",
+            Self::AllCut => "inconclusive (no execution ended)",
+            Self::Uncontrolled => "inconclusive (partly uncontrolled)",
+            Self::Races => "inconclusive (some races were not explored)",
+            Self::Inputs => "inconclusive (some inputs were not tried)",
+            Self::NoChoice => "inconclusive (there was nothing to schedule)",
+            Self::OnlyFailures => "inconclusive (a task's sends and receives all failed)",
+        }
+    }
+
+    /// Puts the reason in front of a coverage statement.
+    pub fn qualify(self, statement: &str) -> String {
+        format!("{}: {statement}", self.label())
+    }
+}
+
+impl Coverage {
+    /// Returns the first doubt that follows from the numbers of a search that found nothing.
+    pub fn doubt(&self, stop: &Stop) -> Option<Doubt> {
+        let doubts = [
+            (!stop.is_end(), Doubt::Unfinished),
+            (self.is_all_cut() || self.vain_assumptions().is_some() && !self.is_partial(), Doubt::AllCut),
+            (self.totals.foreign_wakes > 0, Doubt::Uncontrolled),
+            (self.totals.merged_ops && *stop == Stop::Exhausted, Doubt::Races),
+            (self.has_input_gaps(), Doubt::Inputs),
+            // A shard's share may be empty.
+            (!self.met_choice && !self.is_partial() && self.totals.inputs.is_none(), Doubt::NoChoice),
+        ];
+        doubts.into_iter().find_map(|(holds, doubt)| holds.then_some(doubt))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::settings::Settings;
+
+    #[test]
+    fn each_gap_in_a_search_is_a_doubt() {
+        let doubt = |stop, change: fn(&mut Coverage)| {
+            let mut coverage = Coverage { met_choice: true, ..Coverage::new(&Settings::default()) };
+            change(&mut coverage);
+            coverage.doubt(&stop)
+        };
+        assert_eq!(doubt(Stop::Exhausted, |_| ()), None);
+        assert_eq!(doubt(Stop::Delays, |it| (it.truncated, it.executions) = (1, 1)), None);
+        assert_eq!(doubt(Stop::Time, |_| ()), Some(Doubt::Unfinished));
+        assert_eq!(doubt(Stop::Exhausted, |it| it.truncated = 1), Some(Doubt::AllCut));
+        assert_eq!(doubt(Stop::Samples, |it| it.totals.foreign_wakes = 1), Some(Doubt::Uncontrolled));
+        assert_eq!(doubt(Stop::Exhausted, |it| it.totals.merged_ops = true), Some(Doubt::Races));
+        assert_eq!(doubt(Stop::Exhausted, |it| it.met_choice = false), Some(Doubt::NoChoice));
+    }
+}

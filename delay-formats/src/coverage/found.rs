@@ -1,0 +1,28 @@
+//! What a statement says about a search that found a violation.
+
+use super::{Coverage, count};
+use crate::settings::{Algorithm, Cache, Mode, Reduction};
+
+impl Coverage {
+    /// What it took to find a violation.
+    pub(super) fn until_found(&self) -> String {
+        let visited = match (self.mode, self.cache) {
+            (Mode::Random, _) => return format!("found after {}", count(self.executions, "execution")),
+            (Mode::Ss, _) => return format!("found in a sample with {}", count(u64::from(self.bound), "delay")),
+            _ if self.reduction == Reduction::Dpor => count(self.executions, "execution"),
+            (_, Cache::Off) => count(self.executions, "execution"),
+            (_, Cache::State | Cache::StateExplorer) => count(self.states, "state"),
+        };
+        if self.probed > 0 {
+            return format!("found in a sample after {visited}");
+        }
+        if self.algorithm == Algorithm::Pb {
+            return format!("found within {} after {visited}", self.preemptions());
+        }
+        if self.has_movers || matches!(self.algorithm, Algorithm::Portfolio | Algorithm::Concolic) {
+            return format!("found after {visited}");
+        }
+        let sampled = if self.strata.is_empty() { "" } else { ", then sampling from the frontier" };
+        format!("found within {} after {visited}{sampled}", count(u64::from(self.bound), "delay"))
+    }
+}

@@ -1,0 +1,56 @@
+//! What a statement says about long executions, loops, and a search that was slow or ran out of time.
+
+use super::{Coverage, count};
+use crate::{
+    coverage::CycleSearchStats,
+    settings::{Algorithm, Cache},
+    verdict::Stop,
+};
+
+impl Coverage {
+    pub(super) fn left_open(&self, add: &mut impl FnMut(String)) {
+        if self.probed > 0 {
+            add(format!("{} also sampled", count(self.probed, "execution")));
+        }
+        if self.truncated == 0 {
+            return;
+        }
+        let limit = match self.cut_after {
+            Some(steps) => format!("after {}", count(u64::from(steps), "step")),
+            None if self.algorithm == Algorithm::Irs => "at the depth bound, max_steps or the horizon".to_owned(),
+            None => "at max_steps or the horizon".to_owned(),
+        };
+        add(format!("{} cut {limit}: nothing is claimed of what follows", count(self.truncated, "execution")));
+        if let Some(task) = &self.totals.still_running {
+            add(format!("still running then: {task}"));
+            add("if it never ends, call `checkpoint` in its loop, or set `end = \"body\"` or a `horizon`".to_owned());
+        }
+    }
+
+    /// Why a search that was to learn what tasks do has executed them: that takes longer, and changes nothing else.
+    pub(super) fn executed_live(&self) -> Option<String> {
+        let names: Vec<&str> = self.totals.reasons_to_execute().collect();
+        let (last, others) = names.split_last()?;
+        if self.cache == Cache::Off && self.totals.shares_memory() {
+            return Some("no states were merged: tasks share memory that delay does not see".to_owned());
+        }
+        let all = if others.is_empty() { (*last).to_owned() } else { format!("{} and {last}", others.join(", ")) };
+        Some(format!("executed live: learned execution does not cover {all}"))
+    }
+
+    /// What is said of loops in which a monitor stays hot.
+    pub(super) fn loops(&self, stop: &Stop, looked: &CycleSearchStats) -> String {
+        let CycleSearchStats { states, transitions, unconfirmed } = *looked;
+        let graph = format!("{} and {}", count(states, "state"), count(transitions, "transition"));
+        match unconfirmed {
+            0 if self.is_complete(stop) && self.shared.is_none() => {
+                format!("no fair loop stays hot: looked for in all {graph}")
+            }
+            0 => format!("no fair loop that stays hot is among the {graph} seen; nothing is claimed of others"),
+            loops => format!(
+                "{} seemed to stay hot among {graph} and did not when gone around (colliding fingerprints?): nothing is claimed of loops",
+                count(loops, "fair loop")
+            ),
+        }
+    }
+}

@@ -1,0 +1,22 @@
+//! What the parts of `delay` agree on: settings, results, and their forms on disk and between processes.
+//!
+//! It holds no engine, so the command and deployed programs can depend on it. Internal: depend on `delay-test` instead.
+//!
+//! Debug builds do not optimise this crate. What the engine calls at every step is `#[inline]`, and so compiled with the engine.
+
+#[cfg(feature = "results")]
+pub mod coverage;
+pub mod hash;
+pub mod limits;
+pub mod numbers;
+#[macro_use]
+pub mod panics;
+pub mod profile;
+#[cfg(feature = "results")]
+pub mod protocol;
+pub mod settings;
+pub mod site;
+#[cfg(feature = "results")]
+pub mod trace;
+#[cfg(feature = "results")]
+pub mod verdict;

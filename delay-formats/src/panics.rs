@@ -1,0 +1,23 @@
+//! The panic for our own mistakes, and the text of any panic.
+
+use std::any::Any;
+
+/// Stops with a message that asks for a report: an invariant of the engine itself does not hold.
+#[macro_export]
+#[doc(hidden)]
+macro_rules! bug {
+    ($($arg:tt)*) => {
+        panic!("[delay internal bug] {} (please report this with the program that shows it)", format_args!($($arg)*))
+    };
+}
+
+/// The text of a panic's payload.
+pub fn text_of(payload: &(dyn Any + Send)) -> String {
+    if let Some(text) = payload.downcast_ref::<&str>() {
+        (*text).to_owned()
+    } else if let Some(text) = payload.downcast_ref::<String>() {
+        text.clone()
+    } else {
+        "a panic without text".to_owned()
+    }
+}

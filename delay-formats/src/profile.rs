@@ -1,0 +1,26 @@
+//! How a debug build optimises the engine. Cargo ignores the profiles of a dependency, so the user or `cargo delay` has to ask for it.
+
+/// The packages that hold all code that runs at every step.
+pub const ENGINE: [&str; 2] = ["delay-core", "delay-explorers"];
+/// Those that solve conditions on symbolic inputs.
+pub const SOLVER: [&str; 2] = ["delay-symbolic", "batsat"];
+
+/// The keys of their profile, with values in TOML: the cheapest to build that searches about as fast as any (`docs/performance.md`).
+pub const KEYS: [(&str, &str); 3] = [("opt-level", "2"), ("debug", "false"), ("incremental", "false")];
+
+/// What to put into a workspace's `Cargo.toml` for these packages.
+pub fn lines(packages: &[&str]) -> String {
+    let keys = KEYS.map(|(key, value)| format!("{key} = {value}")).join(", ");
+    let lines = packages.iter().map(|package| format!("{package} = {{ {keys} }}"));
+    std::iter::once("[profile.dev.package]".to_owned()).chain(lines).collect::<Vec<_>>().join("\n")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_readme_has_these_lines() {
+        assert!(include_str!("../../README.md").replace("\r\n", "\n").contains(&lines(&ENGINE)));
+    }
+}

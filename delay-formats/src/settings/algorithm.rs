@@ -1,0 +1,167 @@
+//! All values of the setting `mode`.
+
+use super::{ConfigError, either};
+use std::str::FromStr;
+
+/// How the executions are visited. [`Algorithm`] has more choices.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Hash, Default)]
+pub enum Mode {
+    /// Stratified exhaustive search, Figure 5.
+    #[default]
+    Ses,
+    /// Stratified sampling, Figure 7 corrected.
+    Ss,
+    /// Exhaustive until its budget, then sampling from the frontier.
+    SesSs,
+    /// A uniform choice at each step, as a baseline.
+    Random,
+}
+
+impl Mode {
+    /// All modes.
+    pub const ALL: [Self; 4] = [Self::Ses, Self::Ss, Self::SesSs, Self::Random];
+
+    /// Its name in attributes, flags and traces.
+    pub const fn name(self) -> &'static str {
+        match self {
+            Self::Ses => "ses",
+            Self::Ss => "ss",
+            Self::SesSs => "ses+ss",
+            Self::Random => "random",
+        }
+    }
+}
+
+/// A search algorithm: any value of the setting `mode`.
+///
+/// [`Mode`] has only the first four. It is exhaustive, so adding to it would break code that matches on it.
+///
+/// ```
+/// use delay_formats::settings::Algorithm;
+///
+/// assert_eq!("pct-5000".parse(), Ok(Algorithm::Pct5000));
+/// ```
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Hash)]
+#[non_exhaustive]
+pub enum Algorithm {
+    /// Stratified exhaustive search.
+    Ses,
+    /// Stratified sampling.
+    Ss,
+    /// Exhaustive search, then sampling from its frontier.
+    SesSs,
+    /// A uniform choice at each step.
+    Random,
+    /// A uniform choice at each step, up to a depth that rises.
+    Irs,
+    /// Probabilistic concurrency testing, with depth 5 and an estimated number of steps.
+    Pct,
+    /// Probabilistic concurrency testing, with depth 5 and 5,000 steps.
+    Pct5000,
+    /// Iterative preemption bounding with state caching.
+    Pb,
+    /// Partial order sampling.
+    Pos,
+    /// Probabilistic concurrency testing with chain partitioning.
+    Pctcp,
+    /// Uniform random walk.
+    Urw,
+    /// Selectively uniform random walk.
+    Surw,
+    /// The explorer's order, with a uniform choice at a few steps.
+    Sparse,
+    /// Exhaustive search, taking turns with other explorers and with samplers.
+    Portfolio,
+    /// Depth-first search over schedules and symbolic inputs.
+    Concolic,
+}
+
+impl Algorithm {
+    /// All algorithms.
+    pub const ALL: &[Self] = &[
+        Self::Ses,
+        Self::Ss,
+        Self::SesSs,
+        Self::Random,
+        Self::Irs,
+        Self::Pct,
+        Self::Pct5000,
+        Self::Pb,
+        Self::Pos,
+        Self::Pctcp,
+        Self::Urw,
+        Self::Surw,
+        Self::Sparse,
+        Self::Portfolio,
+        Self::Concolic,
+    ];
+
+    /// Returns its name in attributes and flags.
+    pub const fn name(self) -> &'static str {
+        match self {
+            Self::Ses | Self::Ss | Self::SesSs | Self::Random => self.mode().name(),
+            Self::Irs => "irs",
+            Self::Pct => "pct",
+            Self::Pct5000 => "pct-5000",
+            Self::Pb => "pb",
+            Self::Pos => "pos",
+            Self::Pctcp => "pctcp",
+            Self::Urw => "urw",
+            Self::Surw => "surw",
+            Self::Sparse => "sparse",
+            Self::Portfolio => "portfolio",
+            Self::Concolic => "concolic",
+        }
+    }
+
+    pub fn named(name: &str) -> Option<Self> {
+        Self::ALL.iter().copied().find(|algorithm| algorithm.name() == name)
+    }
+
+    pub const fn of(mode: Mode) -> Self {
+        match mode {
+            Mode::Ses => Self::Ses,
+            Mode::Ss => Self::Ss,
+            Mode::SesSs => Self::SesSs,
+            Mode::Random => Self::Random,
+        }
+    }
+
+    /// The mode that it is, or is a variant of.
+    pub const fn mode(self) -> Mode {
+        match self {
+            Self::Ses | Self::Pb | Self::Portfolio | Self::Concolic => Mode::Ses,
+            Self::Ss => Mode::Ss,
+            Self::SesSs => Mode::SesSs,
+            Self::Random
+            | Self::Irs
+            | Self::Pct
+            | Self::Pct5000
+            | Self::Pos
+            | Self::Pctcp
+            | Self::Urw
+            | Self::Surw
+            | Self::Sparse => Mode::Random,
+        }
+    }
+
+    /// Itself, unless it is one of the four modes.
+    pub fn variant(self) -> Option<Self> {
+        (self != Self::of(self.mode())).then_some(self)
+    }
+}
+
+impl From<Mode> for Algorithm {
+    fn from(mode: Mode) -> Self {
+        Self::of(mode)
+    }
+}
+
+impl FromStr for Algorithm {
+    type Err = ConfigError;
+
+    fn from_str(text: &str) -> Result<Self, ConfigError> {
+        let names: Vec<&str> = Self::ALL.iter().map(|algorithm| algorithm.name()).collect();
+        Self::named(text).ok_or_else(|| ConfigError::new("mode", text, &either(&names)))
+    }
+}

@@ -1,0 +1,90 @@
+//! The words for how one execution is run. A trace holds them.
+
+/// Which awaited ops have a scheduling point before them. With each, an op that does not wait gets one where it races with another task.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Hash, Default)]
+pub enum Granularity {
+    /// Before each awaited op but a receive that finds a message in an unbounded FIFO mailbox (P's).
+    #[default]
+    Send,
+    /// Before each awaited op.
+    Op,
+    /// At receives, joins, timers, choices and what tasks share only (jCUTE's macro-step). Refuses FIFO mailboxes.
+    Macro,
+}
+
+/// What ends an execution whose body has returned while other processes can still run.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Hash, Default)]
+pub enum End {
+    /// It goes on until nothing can happen any more.
+    #[default]
+    Quiescent,
+    /// It ends with the body; the rest is dropped.
+    Body,
+}
+
+/// Whether processes other than the body may be left waiting at the end.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Hash, Default)]
+pub enum Waiting {
+    /// Servers may wait for ever.
+    #[default]
+    Allow,
+    /// Any waiting process is a violation.
+    Deny,
+}
+
+/// What a branch on inputs costs.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Hash, Default)]
+pub enum Inputs {
+    /// Each outcome but that for the values nearest to zero costs a delay.
+    #[default]
+    Delays,
+    /// Nothing: an exhaustive search tries all inputs within each bound, and a sample draws the outcomes.
+    Free,
+}
+
+/// How fast clocks run, and how far. With either, the time of day is part of the state.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub struct Clocks {
+    /// By how many parts per million the clock of a node may run fast.
+    pub drift: u32,
+    /// Nanoseconds since the start after which no timer fires.
+    pub horizon: Option<u64>,
+}
+
+/// What a search takes for granted of the program. It begins anew with others when an execution shows them wrong.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Hash, Default)]
+pub struct Premises {
+    /// When it is decided what becomes of a message.
+    pub fates: Fates,
+    /// The program looks at the clock: what time it is, is part of the state.
+    pub reads_clock: bool,
+}
+
+impl Premises {
+    /// What is right for programs of which either is right.
+    #[inline]
+    #[must_use]
+    pub fn join(self, other: Self) -> Self {
+        Self { fates: self.fates.max(other.fates), reads_clock: self.reads_clock | other.reads_clock }
+    }
+}
+
+/// When it is decided what becomes of a message.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Hash, Default)]
+pub enum Fates {
+    /// When it is received: as late as possible, so that what nobody waits for is not decided.
+    #[default]
+    AtReceive,
+    /// When it is sent: needed where somebody looks without waiting, or can tell whether it was sent.
+    AtSend,
+}
+
+impl Fates {
+    /// Its name in a trace.
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::AtReceive => "at_receive",
+            Self::AtSend => "at_send",
+        }
+    }
+}

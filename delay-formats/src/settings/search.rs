@@ -1,0 +1,246 @@
+//! The words for how executions are searched.
+
+use super::{Algorithm, Mode, Shard};
+use std::time::Duration;
+
+/// What counts as visited.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Hash, Default)]
+pub enum Cache {
+    /// The program state: the paper's.
+    #[default]
+    State,
+    /// Program state and explorer state, with the fewest delays.
+    StateExplorer,
+    /// Nothing: every execution is visited.
+    Off,
+}
+
+impl Cache {
+    /// All that can count as visited.
+    pub const ALL: [Self; 3] = [Self::State, Self::StateExplorer, Self::Off];
+
+    /// Its name in attributes and flags.
+    #[inline]
+    pub const fn name(self) -> &'static str {
+        match self {
+            Self::State => "state",
+            Self::StateExplorer => "state+explorer",
+            Self::Off => "off",
+        }
+    }
+}
+
+/// How much of a fingerprint is kept of what was visited.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Hash, Default)]
+pub enum Fingerprints {
+    /// 64 bits: 9 to 18 bytes a state, 1 GiB for a hundred million. Among a million states two share one with a probability of 3 in a hundred million.
+    #[default]
+    Bits64,
+    /// 128 bits, and twice the memory.
+    Bits128,
+}
+
+impl Fingerprints {
+    /// All widths.
+    pub const ALL: [Self; 2] = [Self::Bits64, Self::Bits128];
+
+    /// How many bits.
+    #[inline]
+    pub const fn bits(self) -> u32 {
+        match self {
+            Self::Bits64 => 64,
+            Self::Bits128 => 128,
+        }
+    }
+}
+
+/// Which executions an exhaustive search leaves out because others stand for them.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Hash, Default)]
+pub enum Reduction {
+    /// None for the order of their steps. A test that names no reduction differs: its search, if large, makes independent steps in one order.
+    #[default]
+    None,
+    /// Of those that differ only in the order of steps that commute, all but one: partial-order reduction.
+    Dpor,
+}
+
+impl Reduction {
+    /// All reductions.
+    pub const ALL: [Self; 2] = [Self::None, Self::Dpor];
+
+    /// Its name in attributes and flags.
+    #[inline]
+    pub const fn name(self) -> &'static str {
+        match self {
+            Self::None => "none",
+            Self::Dpor => "dpor",
+        }
+    }
+}
+
+/// How an exhaustive search knows what a process does next.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Hash, Default)]
+pub enum Execution {
+    /// By what it was seen doing before; live where that is not known, or the program does not lend itself to it.
+    #[default]
+    Learned,
+    /// By executing it, each time.
+    Live,
+}
+
+/// By how much the delay bound rises from one stratum to the next.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub enum Delta {
+    /// By one, and from 8 delays on by a quarter of the bound. A state with many choices waits in the frontier for each stratum in which it
+    /// makes some of them, and is gone to again each time: so most of a search without a bound would be ways.
+    #[default]
+    Rising,
+    /// By so many.
+    By(u32),
+}
+
+impl Delta {
+    /// How much more the bound after this one is.
+    #[inline]
+    pub const fn after(self, bound: u32) -> u32 {
+        match self {
+            Self::Rising if bound < 8 => 1,
+            Self::Rising => bound / 4,
+            Self::By(delays) => delays,
+        }
+    }
+
+    /// The bound after this one, if there is one within so many delays. The last is as many as may be spent.
+    ///
+    /// ```
+    /// use delay_formats::settings::Delta;
+    ///
+    /// let bounds = |delta: Delta, max| {
+    ///     std::iter::successors(Some(0), move |bound| delta.next(*bound, Some(max)))
+    ///         .collect::<Vec<_>>()
+    /// };
+    /// assert_eq!(bounds(Delta::Rising, 20), [0, 1, 2, 3, 4, 5, 6, 7, 8, 10, 12, 15, 18, 20]);
+    /// assert_eq!(bounds(Delta::By(2), 5), [0, 2, 4, 5]);
+    /// ```
+    #[inline]
+    pub fn next(self, bound: u32, max_delays: Option<u32>) -> Option<u32> {
+        let max = max_delays.unwrap_or(u32::MAX);
+        (bound < max).then(|| bound.saturating_add(self.after(bound)).min(max))
+    }
+}
+
+/// What a large exhaustive search does unless a test says otherwise (`harness/plan.rs`).
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct Plan {
+    /// A search with more states than this is large.
+    pub small_states: u64,
+    /// It shares its budget with sampling. Asking for a mode turns that off.
+    pub samples: bool,
+    /// It makes independent steps at once, in one order. Asking for a reduction turns that off.
+    pub movers: bool,
+    /// Random executions run beside the search, whatever its size and mode.
+    pub probes: bool,
+}
+
+impl Plan {
+    /// That of a test without settings.
+    pub const DEFAULT: Self = Self { small_states: 4_096, samples: true, movers: true, probes: true };
+}
+
+/// The bounds of a search.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub struct Limits {
+    /// Longest time.
+    pub time: Option<Duration>,
+    /// Most states in the cache, or visited where there is none.
+    pub states: Option<u64>,
+    /// Most bytes of the cache.
+    pub cache: Option<u64>,
+}
+
+impl Limits {
+    /// Most bytes of the cache.
+    #[inline]
+    pub fn cache_max(&self) -> u64 {
+        self.cache.unwrap_or(crate::limits::CACHE_BYTES_DEFAULT)
+    }
+}
+
+/// What a search is asked to do.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct Settings {
+    /// Which search.
+    pub mode: Mode,
+    /// The algorithm that takes the place of the mode's own.
+    pub variant: Option<Algorithm>,
+    /// Most delays of an execution; none for no bound.
+    pub max_delays: Option<u32>,
+    /// By how much the delay bound rises from one stratum to the next.
+    pub delta: Delta,
+    /// What counts as visited.
+    pub cache: Cache,
+    /// How much of a fingerprint is kept of it.
+    pub fingerprints: Fingerprints,
+    /// Which executions are left out; with a reduction there is no cache.
+    pub reduction: Reduction,
+    /// How it is known what a process does next.
+    pub execution: Execution,
+    /// Samples per stratum; none for the paper's 100 + 3^delays.
+    pub samples: Option<u64>,
+    /// Seed of the samplers.
+    pub seed: u64,
+    /// Threads that search.
+    pub jobs: u32,
+    /// What several threads find is what one would.
+    pub deterministic: bool,
+    /// Which part of it.
+    pub shard: Shard,
+    /// An exhaustive search leaves their parts to the other shards.
+    pub divides: bool,
+    /// SES stops, as if out of states, at a path with this many choices.
+    pub depth_max: u32,
+    /// What SES does if it is large.
+    pub plan: Plan,
+    /// When to stop.
+    pub limits: Limits,
+}
+
+impl Settings {
+    /// The algorithm to run.
+    #[inline]
+    pub fn algorithm(&self) -> Algorithm {
+        self.variant.unwrap_or(self.mode.into())
+    }
+
+    /// The same, with or without movers.
+    #[inline]
+    #[must_use]
+    pub fn with_movers(self, movers: bool) -> Self {
+        Self { plan: Plan { movers, ..self.plan }, ..self }
+    }
+}
+
+impl Default for Settings {
+    #[inline]
+    fn default() -> Self {
+        Self {
+            mode: Mode::Ses,
+            variant: None,
+            max_delays: None,
+            delta: Delta::default(),
+            cache: Cache::State,
+            fingerprints: Fingerprints::default(),
+            reduction: Reduction::None,
+            execution: Execution::default(),
+            samples: None,
+            seed: 0,
+            jobs: 1,
+            deterministic: false,
+            shard: Shard::WHOLE,
+            divides: true,
+            depth_max: u32::MAX,
+            plan: Plan { movers: false, ..Plan::DEFAULT },
+            limits: Limits::default(),
+        }
+    }
+}

@@ -1,0 +1,117 @@
+//! The text a person reads when a test fails.
+
+use super::{
+    schedule::{Table, hanging},
+    session::Failure,
+};
+use crate::replay::story::{Ending, Neighbour, Story};
+use delay_core::live::event::Event;
+use delay_formats::{
+    coverage::count,
+    verdict::{Violation, Wait, place},
+};
+use std::fmt::Write as _;
+
+/// The violation with the names of the schedule below it.
+fn violation(failure: &Failure) -> &Violation {
+    failure.story.violation.as_ref().unwrap_or(&failure.violation)
+}
+
+/// One line: what was violated.
+pub fn title(failure: &Failure) -> String {
+    violation(failure).to_string().lines().next().unwrap_or_default().to_owned()
+}
+
+/// The whole report. `how` says how it was found, `replay` how to see it again.
+pub fn report(failure: &Failure, how: &str, replay: Option<&str>) -> String {
+    report_within(usize::MAX, failure, how, replay)
+}
+
+/// The report for a screen that is `columns` wide. The user's message and commands stay whole.
+pub(super) fn report_within(columns: usize, failure: &Failure, how: &str, replay: Option<&str>) -> String {
+    let mut text = String::new();
+    match violation(failure) {
+        Violation::Deadlock { waits } | Violation::Waiting { waits } => {
+            let _ = writeln!(text, "{}", title(failure));
+            text.extend(self::waits(waits).lines().map(|line| hanging("  ", line.trim_start(), columns)));
+        }
+        violation => {
+            let _ = writeln!(text, "{violation}");
+        }
+    }
+    if let Violation::Panic { place: Some(place), .. } = &failure.violation {
+        let _ = writeln!(text, "  at {place}");
+    }
+    let trace = &failure.trace;
+    let inputs: Vec<String> = trace.inputs().map(|(name, value)| format!("{name} = {value}")).collect();
+    if !inputs.is_empty() {
+        text.extend(["\n", &hanging("inputs: ", &inputs.join(", "), columns)]);
+    }
+    let size = format!(
+        "{} and {} of explorer \"{}\" (seed {}); {how}",
+        count(trace.steps, "step"),
+        count(trace.delays, "delay"),
+        trace.explorer,
+        trace.seed
+    );
+    text.extend(["\n", &hanging("schedule: ", &size, columns)]);
+    text.push_str(&Table::of(&failure.story, columns).folded());
+    why(&mut text, &failure.story, columns);
+    if let Some(replay) = replay {
+        let _ = writeln!(text, "\nreplay it with: {replay}");
+    }
+    text
+}
+
+/// Who waits for what and where, a line each.
+pub(super) fn waits(waits: &[Wait]) -> String {
+    let mut text = String::new();
+    for wait in waits {
+        let places = wait.ops.iter().zip(&wait.sites).map(|(op, site)| format!("{op}, at {site}"));
+        let what = if wait.ops.is_empty() { "ever".to_owned() } else { places.collect::<Vec<_>>().join(" or for ") };
+        let _ = writeln!(text, "  {} waits for {what}", wait.process);
+    }
+    text
+}
+
+/// An event in one line.
+pub(super) fn sentence(event: &Event) -> String {
+    let site = event.user_site().map(|site| format!(", at {}", place(site)));
+    format!("{} {}{}", event.process, event.text.lines().next().unwrap_or_default(), site.unwrap_or_default())
+}
+
+fn why(text: &mut String, story: &Story, columns: usize) {
+    if !story.chain.is_empty() {
+        text.push_str("(> marks the chain of causes that ends in the failure)\n");
+    }
+    let Some(Neighbour { step, difference, ending }) = &story.nearest else {
+        if story.failing > 0 {
+            let _ = writeln!(
+                text,
+                "\nwhy: no single decision was found to blame; {} failed too",
+                count(story.failing.into(), "nearby execution")
+            );
+        }
+        return;
+    };
+    let outcome = match ending {
+        Ending::Cut(steps) => format!("runs {} without failing", count(*steps as u64, "step")),
+        _ => "passes".to_owned(),
+    };
+    let _ = writeln!(text, "\nwhy: the test {outcome} if step {step} goes differently");
+    for (label, event) in ["  here:     ", "  instead:  "].into_iter().zip(difference.iter().flatten()) {
+        let later = if event.step == *step { String::new() } else { format!("in step {}, ", event.step) };
+        text.push_str(&hanging(label, &(later + &sentence(event)), columns));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_parked_task_waits_for_ever() {
+        let parked = Wait { process: "worker".to_owned(), ops: Vec::new(), sites: Vec::new() };
+        assert_eq!(waits(&[parked]), "  worker waits for ever\n");
+    }
+}

@@ -1,0 +1,53 @@
+//! Refuses settings that cannot work together.
+
+use super::config::{Config, Resolved};
+use delay_formats::settings::{Algorithm, Cache, ConfigError, End, Inputs, Reduction};
+
+impl Resolved {
+    /// Whether the settings fit together.
+    ///
+    /// # Errors
+    /// Two that do not.
+    pub(super) fn fits(&self) -> Result<(), ConfigError> {
+        let Config { mode, temperature, reduction, cache, faults, end, shard, .. } = self.config;
+        if temperature.is_some() && mode != Algorithm::Random {
+            let allowed = "\"random\", because `temperature` is set: no other mode is fair, and to be hot for long says nothing in an unfair execution";
+            return Err(ConfigError::new("mode", mode.name(), allowed));
+        }
+        if reduction == Reduction::Dpor {
+            let fits = |fits: bool, what, found, allowed| {
+                if fits { Ok(()) } else { Err(ConfigError::new(what, found, allowed)) }
+            };
+            let is_exhaustive = matches!(mode, Algorithm::Ses | Algorithm::Concolic);
+            fits(is_exhaustive, "mode", mode.name(), "\"ses\" or \"concolic\", because `reduction` is \"dpor\"")?;
+            let none = |fits: bool, what: &str, why| {
+                if fits { Ok(()) } else { Err(ConfigError::meaningless(what, "with reduction \"dpor\"", why)) }
+            };
+            none(cache == Cache::State, "cache", "it visits executions and remembers no states")?;
+            let whole =
+                "\"quiescent\", because `reduction` is \"dpor\": the end of the body is no end of the others' steps";
+            fits(end == End::Quiescent, "end", "body", whole)?;
+            none(!faults.is_any(), "faults", "what may go wrong commutes with nothing")?;
+            none(self.config.inputs == Inputs::Delays, "inputs", "each outcome of a choice costs a delay there")?;
+            none(shard.is_whole(), "shard", "it is searched as a whole")?;
+        }
+        if !shard.is_whole() && mode == Algorithm::SesSs {
+            let allowed = "\"ses\", \"ss\" or \"random\", because the search is divided into shards: how far the exhaustive part of ses+ss gets is up to each of them";
+            return Err(ConfigError::new("mode", mode.name(), allowed));
+        }
+        let beside = format!("in mode \"{}\"", mode.name());
+        let refuse = |what, why| Err(ConfigError::meaningless(what, &beside, why));
+        if mode.variant().is_some() && self.config.max_delays.is_some() {
+            return refuse("max_delays", "only \"ses\", \"ss\" and \"ses+ss\" keep to a delay bound");
+        }
+        match mode {
+            Algorithm::Pb | Algorithm::Portfolio | Algorithm::Concolic if !shard.is_whole() => {
+                refuse("shard", "it cannot be divided")
+            }
+            Algorithm::Pb | Algorithm::Portfolio | Algorithm::Concolic if self.place.is_some() => {
+                refuse("checkpoint", "it cannot be saved")
+            }
+            _ => Ok(()),
+        }
+    }
+}

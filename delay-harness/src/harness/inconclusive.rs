@@ -1,0 +1,85 @@
+//! How a test ends when its search has found nothing.
+
+use super::{
+    Expect, Report,
+    config::Config,
+    test::{Ended, Run, finished},
+    warn,
+};
+use delay_formats::{
+    coverage::Doubt,
+    profile,
+    protocol::{ErrorKind, INCONCLUSIVE, Verdict},
+    settings::{ConfigError, either},
+    verdict::Stop,
+};
+use std::str::FromStr;
+
+/// What a test does if its search finds nothing but proves little, for example because it ran out of time.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub enum Inconclusive {
+    /// It passes.
+    Allow,
+    /// It passes, and prints a warning that the test runner does not capture.
+    #[default]
+    Warn,
+    /// It fails.
+    Deny,
+}
+
+impl FromStr for Inconclusive {
+    type Err = ConfigError;
+
+    fn from_str(text: &str) -> Result<Self, ConfigError> {
+        match text {
+            "allow" => Ok(Self::Allow),
+            "warn" => Ok(Self::Warn),
+            "deny" => Ok(Self::Deny),
+            _ => Err(ConfigError::new("inconclusive", text, &either(&INCONCLUSIVE))),
+        }
+    }
+}
+
+impl Run<'_, '_> {
+    /// `only_failures` describes a task that never got a message through.
+    pub(super) fn found_nothing(&self, report: &Report, config: &Config, only_failures: Option<&str>) -> Ended {
+        let (name, mut coverage) = (&self.name.path, report.sentences());
+        let is_interrupted = report.stop == Stop::Interrupted;
+        if report.stop == Stop::Time && !delay_core::IS_OPTIMISED && !self.emitter.is_heard() {
+            let advice =
+                "delay's engine is not optimised; `cargo delay test` searches further in the same time, and so does";
+            warn::hint(&format!(
+                "{advice} `cargo test` with these lines in the workspace's Cargo.toml:\n{}",
+                profile::lines(&profile::ENGINE)
+            ));
+        }
+        // One shard of several need not find the failure.
+        if config.expect == Expect::Fail && !is_interrupted && config.shard.is_whole() {
+            let message = format!("expected to find a failure, found none: {coverage}");
+            return self.error(ErrorKind::NotFound, message, Some(report));
+        }
+        let doubt = report.coverage.doubt(&report.stop).or(only_failures.map(|_| Doubt::OnlyFailures));
+        if let Some(doubt) = doubt {
+            let detail = only_failures.map(|text| format!("\n  {text}")).unwrap_or_default();
+            coverage = doubt.qualify(&coverage) + &detail;
+            match config.inconclusive.unwrap_or_default() {
+                Inconclusive::Deny if !is_interrupted && config.expect == Expect::Pass => {
+                    let message = format!("{coverage}\n  this is an error because `inconclusive` is \"deny\"");
+                    return self.error(ErrorKind::Inconclusive, message, Some(report));
+                }
+                Inconclusive::Warn if !self.emitter.is_heard() => {
+                    warn::once(&format!("warning: {name} is {}{detail}", doubt.label()));
+                    warn::hint("set `inconclusive = \"allow\"` or `\"deny\"` to accept or fail such a test");
+                }
+                Inconclusive::Allow | Inconclusive::Warn | Inconclusive::Deny => {}
+            }
+        }
+        if !self.emitter.is_heard() {
+            println!("{name}: {coverage}");
+        }
+        let is_open = doubt.is_some() || config.expect == Expect::Fail;
+        let mut finished = finished(if is_open { Verdict::Unfinished } else { Verdict::Passed }, Some(report));
+        finished.coverage = coverage;
+        Ended { finished, panics_with: None }
+    }
+}

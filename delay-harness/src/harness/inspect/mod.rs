@@ -1,0 +1,58 @@
+//! Checks on a test itself: what it reaches, whether its messages get through, whether it is deterministic.
+//!
+//! They record executions of their own, outside the search. The search skips states that it has seen and replays steps without
+//! running user code, so it cannot count executions.
+
+mod reach;
+mod repeat;
+mod sampler;
+
+use super::{Expect, Report, Session, quiet};
+use delay_explorers::any::AnyExplorer;
+use delay_formats::{protocol::Reach, settings::Limits, verdict::Stop};
+use sampler::Sampler;
+
+/// Whether to count what a test reaches.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Counting {
+    No,
+    Yes,
+}
+
+/// A search, and what the checks around it have shown.
+#[derive(Debug)]
+pub(super) struct Inspected {
+    pub(super) report: Report,
+    pub(super) reach: Option<Reach>,
+    /// Describes a task that never got a message through.
+    pub(super) only_failures: Option<String>,
+    /// Where two runs of one schedule differ, if the search has stopped for that.
+    pub(super) difference: Option<String>,
+    /// The default schedule passed before the search and fails after it.
+    pub(super) keeps_state: bool,
+}
+
+impl Session<'_, '_> {
+    pub(super) fn inspect(&mut self, explorer: &AnyExplorer, counting: Counting) -> Inspected {
+        let initial = self.program;
+        let passed_at_first = self.passes_by_default(&initial, explorer) == Some(true);
+        let report = self.explore(explorer);
+        let keeps_state =
+            passed_at_first && report.is_failure() && self.passes_by_default(&initial, explorer) == Some(false);
+
+        let _silence = self.prints.silence();
+        let time = self.budget.limits().time.map(|time| time.saturating_add(self.budget.elapsed()));
+        let budget = self.budget.with_limits(Limits { time, ..Limits::default() });
+        let sampler = || Sampler::new(&self.program, explorer, &self.settings, budget.meter());
+        let looks_passed = self.expect == Expect::Pass && report.coverage.doubt(&report.stop).is_none();
+        let is_nondeterministic = matches!(report.stop, Stop::Nondeterministic(_));
+        let counts = counting == Counting::Yes && !keeps_state && super::problem(&report.stop).is_none();
+        quiet::muted(|| Inspected {
+            only_failures: looks_passed.then(sampler).and_then(reach::only_failures),
+            difference: is_nondeterministic.then(sampler).and_then(repeat::difference),
+            reach: counts.then(sampler).map(reach::count_lines),
+            keeps_state,
+            report,
+        })
+    }
+}

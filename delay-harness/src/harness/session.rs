@@ -1,0 +1,339 @@
+//! What a test does with an explorer at hand: explore, confirm, minimise; or replay a trace.
+
+use super::{
+    Checkpoint, Expect, Report,
+    checkpoint::Assumptions,
+    inspect::{Counting, Inspected},
+    plan::Size,
+    quiet::{self, Prints},
+    stepper,
+};
+use crate::replay::{self, Replayed, minimise, repair, story::Story};
+use delay_core::{
+    live::{Live, Status, traced},
+    world::Choice,
+};
+use delay_explorers::{
+    any::AnyExplorer,
+    search::{
+        self, Outcome, Program, Ran,
+        budget::Budget,
+        run,
+        saved::{Keep, Saved},
+    },
+};
+use delay_formats::{
+    limits,
+    settings::{Limits, Settings, fault::Kind, splits::Splits},
+    trace::{TestName, Trace, Verdict},
+    verdict::{Divergence, Finding, Lasso, Stop, Violation},
+};
+
+/// What is asked for.
+#[derive(Debug, Clone)]
+pub(super) enum Work {
+    Explore,
+    /// Explore, and leave a failure as it was found.
+    Find,
+    /// Explore, and check the test itself.
+    Inspect(Counting),
+    Replay(Box<Trace>, Shown),
+}
+
+/// Whether a person is to see what a replayed execution prints.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) enum Shown {
+    Yes,
+    No,
+    /// As it happens, in the only execution: a debugger's breakpoints are hit once.
+    Once,
+    /// Step by step from this step or event on.
+    Until(String),
+}
+
+/// A failing execution, confirmed and minimised.
+#[derive(Clone, Debug)]
+pub struct Failure {
+    /// What is saved.
+    pub trace: Trace,
+    /// The events with their places in the code.
+    pub events: Vec<delay_core::live::event::Event>,
+    /// What was violated.
+    pub violation: Violation,
+    /// What the report shows.
+    pub story: Story,
+}
+
+impl Failure {
+    /// The failure of a replay, if it has one.
+    pub(super) fn of(replayed: &Replayed) -> Option<Self> {
+        let Replayed { trace, events, violation, story, repaired: _ } = replayed.clone();
+        Some(Self { trace, events, violation: violation?, story })
+    }
+}
+
+/// A finding, run once more.
+pub(super) struct Recorded {
+    pub(super) failure: Failure,
+    pub(super) path: Vec<Choice>,
+    /// For want of these splits it may be an execution that tokio cannot show.
+    pub(super) doubts: Splits,
+}
+
+/// What came of it.
+#[derive(Debug)]
+pub(super) enum Done {
+    Explored(Report),
+    Inspected(Inspected),
+    Replayed(Replayed),
+}
+
+/// Everything that the work needs but the explorer.
+pub(super) struct Session<'s, 'b> {
+    pub(super) program: Program<'b>,
+    pub(super) settings: Settings,
+    pub(super) test: TestName,
+    pub(super) explorer: String,
+    /// The other explorers of the portfolio.
+    pub(super) others: Vec<AnyExplorer>,
+    pub(super) budget: &'s Budget<'s>,
+    /// Called with each form of a failure, before it is minimised and after.
+    pub(super) on_failure: &'s (dyn Fn(&Failure) + Sync),
+    pub(super) work: Work,
+    pub(super) expect: Expect,
+    pub(super) prints: Prints,
+    /// Where the search is saved, and what it goes on from.
+    pub(super) checkpoint: Option<&'s Checkpoint>,
+}
+
+impl std::fmt::Debug for Session<'_, '_> {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Session").field("test", &self.test).finish_non_exhaustive()
+    }
+}
+
+impl<'b> Session<'_, 'b> {
+    pub(super) fn run(&mut self, explorer: &AnyExplorer) -> Done {
+        match self.work.clone() {
+            Work::Explore | Work::Find => Done::Explored(self.explore(explorer)),
+            Work::Inspect(counting) => Done::Inspected(self.inspect(explorer, counting)),
+            Work::Replay(trace, shown) => Done::Replayed(self.replay(explorer, &trace, &shown)),
+        }
+    }
+
+    /// Confirming and showing an execution costs no budget.
+    fn unlimited(&self) -> Budget<'_> {
+        self.budget.with_limits(Limits::default())
+    }
+
+    fn replay(&self, explorer: &AnyExplorer, trace: &Trace, shown: &Shown) -> Replayed {
+        let unlimited = self.unlimited();
+        let meter = &mut unlimited.meter();
+        if *shown == Shown::Once {
+            let once = traced::aloud(|| replay::replay(&mut self.narrator(trace), explorer, trace, meter));
+            if once.trace.verdict == Verdict::Fail {
+                return once;
+            }
+        }
+        let silence = self.prints.silence();
+        let mut replayed = quiet::muted(|| replay::replay_or_repair(&mut self.program.live(), explorer, trace, meter));
+        // Any failure will do for a pin, but a person has asked for these events.
+        if *shown != Shown::No && replayed.trace.verdict == Verdict::Fail && replayed.trace.events != trace.events {
+            let repaired = quiet::muted(|| repair::repair(&mut self.program.live(), explorer, trace, meter));
+            replayed.repaired = repaired.filter(|repaired| repaired.replayed.violation.is_some()).map(Box::new);
+        }
+        let Replayed { trace, story, .. } = match &mut replayed.repaired {
+            Some(repaired) => &mut repaired.replayed,
+            None => &mut replayed,
+        };
+        let is_reported = *shown != Shown::No || story.violation.is_some() && self.expect == Expect::Pass;
+        let path = if is_reported { self.narrate(explorer, trace, story) } else { Vec::new() };
+        drop(silence);
+        match shown {
+            Shown::No | Shown::Once => {}
+            Shown::Yes => self.prints.show(&mut self.narrator(trace), &path, "the execution once more"),
+            Shown::Until(stop) => {
+                traced::aloud(|| stepper::step_through(&mut self.narrator(trace), &path, story, stop));
+            }
+        }
+        replayed
+    }
+
+    pub(super) fn explore(&mut self, explorer: &AnyExplorer) -> Report {
+        let silence = self.prints.silence();
+        let size = self.warm_up(explorer);
+        let (mut outcome, first) = self.refine(explorer, size);
+        let (Stop::Found(finding), Some(first)) = (outcome.stop.clone(), first) else {
+            let impossible = self.impossible(&outcome);
+            if self.settings.shard.is_whole() {
+                outcome.stop = impossible.map_or(outcome.stop, Stop::Impossible);
+            } else {
+                // What this shard did not meet the others may have met.
+                outcome.coverage.unmet = impossible;
+            }
+            return Report { coverage: outcome.coverage, stop: outcome.stop, failure: None };
+        };
+        if matches!(self.work, Work::Find) {
+            return Report { coverage: outcome.coverage, stop: outcome.stop, failure: Some(first) };
+        }
+        // From here on it is about this execution, which a replay must find under the same.
+        (self.program.options.premises_are_given, self.program.options.patience) = (true, u64::MAX);
+        (self.on_failure)(&first);
+        let mut failure = self.minimise(explorer, &finding, first);
+        let path = self.narrate(explorer, &failure.trace, &mut failure.story);
+        drop(silence);
+        self.prints.show(&mut self.narrator(&failure.trace), &path, "the failing execution once more");
+        Report { coverage: outcome.coverage, stop: outcome.stop, failure: Some(failure) }
+    }
+
+    pub(super) fn search(&self, explorer: &AnyExplorer, from: Option<Saved>) -> Outcome {
+        let assumptions = Assumptions { premises: self.program.options.premises, splits: self.program.options.splits };
+        let save = |saved: &Saved| {
+            if let Some(checkpoint) = self.checkpoint {
+                checkpoint.save(&assumptions, saved);
+            }
+        };
+        let keep = match self.checkpoint {
+            Some(checkpoint) => Keep::by(&save, checkpoint.every, from),
+            None => Keep::nowhere(),
+        };
+        search::search(self.program, explorer, &self.settings.with_movers(false), self.budget, &keep)
+    }
+
+    /// What was asked for though there is nothing it could happen to: the test does not test what it seems to.
+    fn impossible(&self, outcome: &Outcome) -> Option<String> {
+        if matches!(outcome.stop, Stop::Nondeterministic(_) | Stop::Unsound(_) | Stop::Interrupted) {
+            return None;
+        }
+        if let Some(places) = outcome.coverage.vain_assumptions().filter(|_| outcome.stop == Stop::Exhausted) {
+            return Some(format!("`assume` ends every execution, so nothing is tested: {places}"));
+        }
+        let (faults, totals) = (self.program.options.faults, &outcome.coverage.totals);
+        // Where not everything was seen, a message may still come that something can happen to.
+        let had = if outcome.stop == Stop::Exhausted { totals.met_faults } else { totals.possible_faults };
+        let is_idle = |kind: &Kind| faults.left(*kind) > 0 && had & 1 << *kind as u8 == 0;
+        if let Some(kind) = Kind::ALL.into_iter().find(is_idle) {
+            return Some(format!("faults({} = ..) can never happen: {}", kind.name(), missing(kind)));
+        }
+        let (link, _) = totals.links.iter().find(|(_, matched)| !matched)?;
+        Some(format!("the faults of a {link} can never happen: no message matched it; are its names right?"))
+    }
+
+    /// One execution that counts for nothing: lazy initialisation differs in the first execution only.
+    fn warm_up(&self, explorer: &AnyExplorer) -> Size {
+        let mut program = self.program;
+        program.options.max_steps = program.options.max_steps.min(limits::WARM_UP_STEPS_MAX);
+        let mut live = program.live();
+        run(&mut live, explorer, &[], None, &mut self.budget.meter());
+        Size {
+            has_long_executions: live.path().len() >= limits::LONG_STEPS as usize,
+            has_many_states: false,
+            is_live: false,
+            is_probed: false,
+        }
+    }
+
+    /// A narrated program that watches the trace's loop.
+    fn narrator(&self, trace: &Trace) -> Live<'b> {
+        let mut live = self.program.live();
+        live.narrate();
+        live.tell_inputs(trace);
+        live.watch(trace.lasso);
+        // A search knows its splits by their places, which also holds for other executions than this one.
+        if matches!(self.work, Work::Replay(..)) {
+            live.follow_splits(&trace.splits);
+        }
+        live
+    }
+
+    /// Replaces the story of a trace by a narrated and explained one. Returns the execution's choices.
+    fn narrate(&self, explorer: &AnyExplorer, trace: &Trace, story: &mut Story) -> Vec<Choice> {
+        let (mut live, unlimited, deviations) = (self.narrator(trace), self.unlimited(), replay::deviations(trace));
+        quiet::muted(|| run(&mut live, explorer, &deviations, None, &mut unlimited.meter()));
+        let path = live.path().to_vec();
+        // Otherwise the program is not deterministic, and the report keeps what was recorded.
+        if live.violation().map(Violation::kind) == story.violation.as_ref().map(Violation::kind) {
+            *story = Story::of(&live, &deviations);
+            quiet::muted(|| story.explain(&mut live, explorer, &mut unlimited.meter()));
+        }
+        path
+    }
+
+    fn minimise(&self, explorer: &AnyExplorer, finding: &Finding, first: Failure) -> Failure {
+        // In a program that never ends, each candidate that passes would run up to `max_steps`.
+        let mut program = self.program;
+        let enough = u32::try_from(2 * first.events.len().max(finding.steps as usize)).unwrap_or(u32::MAX);
+        program.options.max_steps = program.options.max_steps.min(enough.saturating_add(256));
+        let smallest = minimise::minimise(
+            program,
+            explorer,
+            finding.clone(),
+            &self.budget.with_limits(Limits { time: self.budget.overtime().limits().time, ..Limits::default() }),
+        );
+        if smallest == *finding {
+            return first;
+        }
+        match self.record(explorer, &smallest) {
+            Ok(Recorded { failure, doubts, .. }) if doubts.is_empty() => {
+                (self.on_failure)(&failure);
+                failure
+            }
+            _ => first,
+        }
+    }
+
+    /// Runs a finding once more, with its events in words. A finding that does not show again is nondeterminism.
+    pub(super) fn record(&self, explorer: &AnyExplorer, finding: &Finding) -> Result<Recorded, Divergence> {
+        let mut live = self.program.live();
+        let unlimited = self.unlimited();
+        live.set_recording(true);
+        live.watch(Lasso::of(&finding.violation));
+        let ran = quiet::muted(|| run(&mut live, explorer, &finding.deviations, None, &mut unlimited.meter()));
+        let violation = live.violation().filter(|_| ran == Ran::Through(Status::Violated)).cloned();
+        let Some(violation) = violation.filter(|violation| violation.is_like(&finding.violation)) else {
+            let seen = live.violation().map_or("no violation".to_owned(), ToString::to_string);
+            return Err(live.divergence_here(&finding.violation.to_string(), &seen));
+        };
+        let options = self.program.options;
+        let schedule = replay::name(&live, &finding.deviations);
+        let trace = Trace {
+            test: self.test.clone(),
+            explorer: self.explorer.clone(),
+            seed: self.settings.seed,
+            granularity: options.granularity,
+            end: options.end,
+            waiting: options.waiting,
+            max_steps: options.max_steps,
+            faults: options.faults,
+            premises: options.premises,
+            splits: live.world().applied_splits(),
+            // All that real time adds to `any` is among the splits.
+            time: options.time.unwrap_or_default(),
+            skew: options.skew,
+            clocks: options.clocks,
+            verdict: Verdict::Fail,
+            violation: violation.lines(),
+            delays: u64::from(finding.delays()),
+            steps: live.path().len() as u64,
+            lasso: Lasso::of(&violation),
+            schedule,
+            events: live.events().iter().map(Into::into).collect(),
+        };
+        let failure =
+            Failure { trace, events: live.events().to_vec(), violation, story: Story::of(&live, &finding.deviations) };
+        Ok(Recorded { failure, path: live.path().to_vec(), doubts: live.world().doubts() })
+    }
+}
+
+/// What a kind of fault needs and the test does not have.
+fn missing(kind: Kind) -> &'static str {
+    match kind {
+        Kind::Drop | Kind::Delay => {
+            "no message comes to an endpoint of a `delay::net::Network`, or each to a link with faults of its own"
+        }
+        Kind::Duplicate => "no message that can be copied is sent; give the network a payload with `.cloned()`",
+        Kind::Reorder => "no two messages are kept in order (Delivery::Fifo or PerSender) at an endpoint",
+        Kind::Partition => "the test starts fewer than two nodes (`delay::node::Node`)",
+        Kind::Crash | Kind::Restart => "the test starts no node (`delay::node::Node`), or each has a budget of its own",
+    }
+}

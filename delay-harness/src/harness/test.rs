@@ -1,0 +1,403 @@
+//! What `#[delay_test]` expands to: replay the pins, explore, save, report, and end as libtest wants.
+
+use super::{
+    Checker, Checkpoint, Done, Failure, Inconclusive, NONDETERMINISM, OwnExplorer, Report, Resolved, Setup, Work,
+    checkpoint::Subject,
+    config::{self, Config, Expect},
+    failure,
+    inspect::{Counting, Inspected},
+    pins::Pins,
+    problem,
+    quiet::{self, Prints},
+    schedule,
+    session::Shown,
+    unknown_explorer, warn, work,
+};
+use crate::replay::{Replayed, story::Story};
+use delay_core::live::Body;
+use delay_explorers::{
+    registry,
+    search::budget::{Budget, Progress},
+};
+use delay_formats::{
+    protocol::{
+        Command, Emitter, ErrorKind, Event, Finding, Finished, Overrides, Progress as ProgressEvent, REQUEST_ENV,
+        Request, Started, TestRecord, Verdict as VerdictEvent, suggested,
+    },
+    settings::{Algorithm, Limits},
+    trace::{TestName, Trace, pin, text},
+    verdict::{Stop, Violation},
+};
+use std::{
+    env,
+    panic::resume_unwind,
+    path::{Path, PathBuf},
+    sync::atomic::{AtomicBool, Ordering},
+    time::Duration,
+};
+
+/// What the macro's closure hands to insta, in the user's crate.
+#[derive(Clone, Copy, Debug)]
+pub struct Pin<'a> {
+    /// Where the snapshot lies.
+    pub directory: &'a Path,
+    /// Its name.
+    pub name: &'a str,
+    /// For people.
+    pub description: &'a str,
+    /// Its contents.
+    pub body: &'a str,
+}
+
+/// Which test this is, as the macro knows it.
+#[derive(Clone, Copy, Debug)]
+pub struct Test<'a> {
+    /// The text of its link-section record.
+    pub record: &'a str,
+    /// The package's directory at compile time.
+    pub manifest_dir: &'a str,
+    /// The test's own explorer, if it brings one.
+    pub own_explorer: Option<&'a dyn OwnExplorer>,
+}
+
+/// Runs a test.
+///
+/// # Panics
+/// If it fails; the payload holds the violation's text.
+pub fn run<'b>(test: &Test<'_>, checker: &Checker, pin: &(dyn Fn(&Pin<'_>) + Sync), body: &'b Body<'b>) {
+    let record = TestRecord::from_text(test.record).unwrap_or_else(|error| crate::bug!("{error}"));
+    let emitter = Emitter::from_env();
+    let interrupted = AtomicBool::new(false);
+    let clock = Budget::start(Limits::default(), &interrupted, &|_, _| {});
+    let path = record.path.clone();
+    let prints = Prints::of_test(&path);
+    emitter.send(Event::Started(Started {
+        version: delay_formats::protocol::VERSION,
+        test: path.clone(),
+        file: record.file.clone(),
+        line: record.line,
+    }));
+    let run = Run {
+        name: TestName { package: record.package, krate: record.krate, path },
+        place: format!("{}:{}", record.file, record.line),
+        manifest_dir: env::var_os("CARGO_MANIFEST_DIR").map_or_else(|| test.manifest_dir.into(), PathBuf::from),
+        emitter: &emitter,
+        interrupted: &interrupted,
+        pin,
+        own_explorer: test.own_explorer,
+        body,
+        prints,
+    };
+    let mut config = checker.config;
+    if test.own_explorer.is_some() {
+        // Stands until a flag or a variable names another.
+        config.explorer = "";
+    }
+    let ended = run.all(config);
+    let elapsed_ms = milliseconds(clock.elapsed());
+    emitter.send(Event::Finished(Finished { elapsed_ms, ..ended.finished }));
+    if let Some(message) = ended.panics_with {
+        // Not `panic!`: everything a person needs was printed; the payload is for libtest and `should_panic`.
+        resume_unwind(Box::new(message));
+    }
+}
+
+pub(super) struct Run<'r, 'b> {
+    pub(super) name: TestName,
+    /// `file:line` of the test.
+    place: String,
+    pub(super) manifest_dir: PathBuf,
+    pub(super) emitter: &'r Emitter,
+    interrupted: &'r AtomicBool,
+    pub(super) pin: &'r (dyn Fn(&Pin<'_>) + Sync),
+    own_explorer: Option<&'r dyn OwnExplorer>,
+    body: &'b Body<'b>,
+    pub(super) prints: Prints,
+}
+
+/// How the test ends.
+pub(super) struct Ended {
+    pub(super) finished: Finished,
+    pub(super) panics_with: Option<String>,
+}
+
+fn milliseconds(time: Duration) -> u64 {
+    u64::try_from(time.as_millis()).unwrap_or(u64::MAX)
+}
+
+pub(super) fn finished(verdict: VerdictEvent, report: Option<&Report>) -> Finished {
+    let coverage = report.map(|report| &report.coverage);
+    Finished {
+        verdict,
+        coverage: report.map(Report::sentences).unwrap_or_default(),
+        executions: coverage.map_or(0, |coverage| coverage.totals.executions),
+        steps: coverage.map_or(0, |coverage| coverage.totals.steps),
+        states: coverage.map_or(0, |coverage| coverage.states),
+        // Known only at the very end: `run` fills it in.
+        elapsed_ms: 0,
+        covered: None,
+    }
+}
+
+impl Run<'_, '_> {
+    /// Tells a person, unless cargo-delay does: what it needs for that is in the events.
+    pub(super) fn say(&self, text: &str) {
+        if !self.emitter.is_heard() {
+            quiet::aloud(|| eprintln!("{text}"));
+        }
+    }
+
+    pub(super) fn error(&self, kind: ErrorKind, message: String, report: Option<&Report>) -> Ended {
+        self.say(&message);
+        Ended {
+            finished: finished(VerdictEvent::Error { kind, message: message.clone() }, report),
+            panics_with: Some(message),
+        }
+    }
+
+    fn all(&self, config: Config) -> Ended {
+        if cfg!(panic = "abort") {
+            let message = "this test binary is built with panic = \"abort\": delay must catch the panics of the tasks it explores; remove it from the test profile".to_owned();
+            return self.error(ErrorKind::Invalid, message, None);
+        }
+        for name in config::unknown_variables() {
+            self.warn(format!("the variable {name} means nothing to delay"));
+        }
+        let request = match env::var_os(REQUEST_ENV).map(|path| Request::load(Path::new(&path))).transpose() {
+            Ok(request) => request,
+            Err(error) => return self.error(ErrorKind::Invalid, error.to_string(), None),
+        };
+        let overrides = request.as_ref().map(|request| request.overrides.clone()).unwrap_or_default();
+        let resolved = match self.resolve(config, &overrides) {
+            Ok(resolved) => resolved,
+            Err(ended) => return ended,
+        };
+        let counting = match request.map(|request| request.command) {
+            Some(Command::Replay { trace }) => return self.replay_file(&resolved, Path::new(&trace)),
+            Some(Command::Follow { trace, to }) => return self.follow_file(&resolved, trace.as_ref(), to.as_ref()),
+            Some(Command::Reach) => Counting::Yes,
+            Some(Command::Test | Command::Check { .. }) | None => Counting::No,
+        };
+        if !self.emitter.is_heard()
+            && let Some(ended) = self.replay_by_variable(&resolved)
+        {
+            return ended;
+        }
+        if resolved.config.mode == Algorithm::Random && resolved.config.max_delays.is_some() {
+            let name = &self.name.path;
+            self.warn(format!("{name}: mode \"random\" ignores `max_delays`; mode \"ss\" samples within a bound"));
+        }
+        let checkpoint = match self.checkpoint(&resolved) {
+            Ok(checkpoint) => checkpoint,
+            Err(ended) => return ended,
+        };
+        self.warn_of_unused_pins();
+        let pins = self.replay_pins(&resolved);
+        let ended = self.explore(&resolved, &pins, checkpoint.as_ref(), counting);
+        match pins.problem {
+            Some((verdict, message)) if ended.panics_with.is_none() => {
+                Ended { finished: Finished { verdict, ..ended.finished }, panics_with: Some(message) }
+            }
+            _ => ended,
+        }
+    }
+
+    fn resolve(&self, config: Config, overrides: &Overrides) -> Result<Resolved, Ended> {
+        let invalid = |message: String| self.error(ErrorKind::Invalid, message, None);
+        let mut resolved = Resolved::new(config, overrides).map_err(|error| invalid(error.to_string()))?;
+        if let (Some(own), "") = (self.own_explorer, resolved.explorer.as_str()) {
+            own.name().clone_into(&mut resolved.explorer);
+        } else if !registry::NAMES.contains(&resolved.explorer.as_str()) {
+            return Err(invalid(unknown_explorer(&resolved.explorer).to_string()));
+        }
+        Ok(resolved)
+    }
+
+    pub(super) fn warn(&self, text: String) {
+        if !self.emitter.is_heard() {
+            warn::once(&format!("warning: {text}"));
+        }
+        self.emitter.send(Event::Warning { text });
+    }
+
+    /// Where the search is saved, if it is.
+    fn checkpoint(&self, resolved: &Resolved) -> Result<Option<Checkpoint>, Ended> {
+        let Some(place) = &resolved.place else { return Ok(None) };
+        let shard = resolved.config.shard.into();
+        let subject = Subject { test: self.name.clone(), settings: resolved.words(), shard };
+        let opened = Checkpoint::open(place, &subject);
+        let checkpoint = opened.map_err(|error| self.error(ErrorKind::Invalid, error.to_string(), None))?;
+        if let Some(text) = checkpoint.greeting(place) {
+            self.say(&format!("note: {text}"));
+            self.emitter.send(Event::Note { text });
+        }
+        Ok(Some(checkpoint))
+    }
+
+    /// Replays a trace. Fails if its explorer is unknown.
+    pub(super) fn replay(&self, resolved: &Resolved, trace: &Trace, shown: Shown) -> Result<Replayed, String> {
+        match self.work(resolved, &trace.explorer, Work::Replay(Box::new(trace.clone()), shown), &|_| {}, None) {
+            Some(Done::Replayed(now)) => Ok(now),
+            _ => Err(unknown_explorer(&trace.explorer).to_string()),
+        }
+    }
+
+    fn work(
+        &self,
+        resolved: &Resolved,
+        explorer: &str,
+        todo: Work,
+        on_failure: &(dyn Fn(&Failure) + Sync),
+        checkpoint: Option<&Checkpoint>,
+    ) -> Option<Done> {
+        let setup = Setup {
+            body: self.body,
+            test: self.name.clone(),
+            resolved,
+            interrupted: self.interrupted,
+            prints: self.prints,
+            progress: &|elapsed, progress| self.progress(elapsed, progress),
+            on_failure,
+            checkpoint,
+        };
+        work(&setup, self.own_explorer, explorer, todo)
+    }
+
+    fn progress(&self, elapsed: Duration, progress: &Progress) {
+        if !self.emitter.is_heard() {
+            return;
+        }
+        // cargo-delay takes the request away to ask for an early end.
+        if env::var_os(REQUEST_ENV).is_some_and(|path| !Path::new(&path).exists()) {
+            self.interrupted.store(true, Ordering::Relaxed);
+        }
+        let Progress { executions, steps, states, frontier, delays } = *progress;
+        let elapsed_ms = milliseconds(elapsed);
+        self.emitter.send(Event::Progress(ProgressEvent { executions, steps, states, frontier, delays, elapsed_ms }));
+    }
+
+    fn explore(&self, resolved: &Resolved, pins: &Pins, checkpoint: Option<&Checkpoint>, counting: Counting) -> Ended {
+        let file = self.trace_file();
+        let saved = AtomicBool::new(false);
+        let path = || saved.load(Ordering::Relaxed).then_some(file.as_path());
+        let on_failure = |failure: &Failure| {
+            saved.store(self.save(failure, &file), Ordering::Relaxed);
+            self.tell(failure, &format!("mode {}", resolved.config.mode.name()), path(), pins);
+        };
+        let is_resumed = checkpoint.is_some_and(Checkpoint::is_resumed);
+        let done = self.work(resolved, &resolved.explorer, Work::Inspect(counting), &on_failure, checkpoint);
+        let Some(Done::Inspected(mut inspected)) = done else {
+            return self.error(ErrorKind::Invalid, unknown_explorer(&resolved.explorer).to_string(), None);
+        };
+        if let Some(reach) = inspected.reach.take() {
+            self.emitter.send(Event::Reach(reach));
+        }
+        let report = &inspected.report;
+        if let Some(text) = checkpoint.and_then(|checkpoint| checkpoint.warning(&report.coverage)) {
+            self.warn(text);
+        }
+        if is_resumed && matches!(report.stop, Stop::Nondeterministic(_)) {
+            self.warn("the search went on from a checkpoint: if the program, or what it reads, was changed since, remove the checkpoint to begin anew".to_owned());
+        }
+        let mut ended = self.judged(&inspected, resolved, pins, path());
+        let mut settings = resolved.words();
+        if resolved.config.inconclusive == Some(Inconclusive::Deny) {
+            // Some doubts only show when shards are merged.
+            settings.insert("inconclusive".to_owned(), "deny".to_owned());
+        }
+        ended.finished.covered = Some(Box::new(report.coverage.to_wire(&report.stop, settings)));
+        ended
+    }
+
+    /// How the test ends after its search; a failure was saved in the file `path`.
+    fn judged(&self, inspected: &Inspected, resolved: &Resolved, pins: &Pins, path: Option<&Path>) -> Ended {
+        let Inspected { report, only_failures, difference, keeps_state, reach: _ } = inspected;
+        if let Stop::Nondeterministic(divergence) = &report.stop {
+            return self.nondeterministic(&divergence.to_string(), difference.clone(), Some(report));
+        }
+        if let Some(problem) = problem(&report.stop) {
+            return self.error(ErrorKind::Invalid, problem, Some(report));
+        }
+        let expect = resolved.config.expect;
+        let Some(failure) = &report.failure else {
+            return self.found_nothing(report, &resolved.config, only_failures.as_deref());
+        };
+        if expect == Expect::Pass && (*keeps_state || self.is_flaky(resolved, failure)) {
+            // The trace does not reproduce the failure. If it cannot be removed, nothing refers to it.
+            let _ = path.map(std::fs::remove_file);
+            let place = if let Violation::Panic { place, .. } = &failure.violation { place.as_ref() } else { None };
+            let what = format!("one schedule both passes and fails: {}", failure.violation);
+            return self.nondeterministic(&what, place.map(|place| format!("at {place}")), None);
+        }
+        let how = format!("{} by {}", report.sentences(), report.coverage.algorithm.name());
+        self.save_notes(&failure.trace, &failure.story);
+        let text = self.tell(failure, &how, path, pins);
+        // A pin that fails in this way has shown its schedule already.
+        if expect == Expect::Fail || !pins.lead_to(&failure.violation) {
+            self.say(&format!("{}: {text}", self.name.path));
+        }
+        if pins.lack(&failure.violation) && (expect == Expect::Pass || pins.accepted == 0) {
+            self.hand_to_insta(&pin::name(&failure.trace), &failure.trace);
+        }
+        match expect {
+            Expect::Fail => {
+                Ended { finished: finished(VerdictEvent::ExpectedFailure, Some(report)), panics_with: None }
+            }
+            Expect::Pass => Ended {
+                finished: finished(VerdictEvent::Failed, Some(report)),
+                panics_with: Some(format!("{}: {}", self.name.path, failure.violation)),
+            },
+        }
+    }
+
+    fn nondeterministic(&self, what: &str, place: Option<String>, report: Option<&Report>) -> Ended {
+        let place = place.unwrap_or_else(|| format!("in the test at {}", self.place));
+        let message = format!("uncontrolled nondeterminism: {what}\n  {place}\n  {NONDETERMINISM}");
+        self.error(ErrorKind::Nondeterministic, message, report)
+    }
+
+    /// Saves a failure at once: whatever happens while it is minimised, it is not lost. Returns whether it could.
+    fn save(&self, failure: &Failure, path: &Path) -> bool {
+        let saved = pin::save(path, &text::print(&failure.trace));
+        saved.map_err(|error| self.warn(error.to_string())).is_ok()
+    }
+
+    /// Saves what `cargo delay show` adds to a trace. It works without, so an error does not matter.
+    pub(super) fn save_notes(&self, trace: &Trace, story: &Story) {
+        let _ = story.notes().save(&self.trace_file().with_file_name(""), trace);
+    }
+
+    /// Tells cargo-delay of a failure, saved in the file `path`; returns the report.
+    pub(super) fn tell(&self, failure: &Failure, how: &str, path: Option<&Path>, pins: &Pins) -> String {
+        let replay = path.map(|path| suggested(&format!("replay {}", self.shown(path))));
+        let mut report = failure::report_within(schedule::columns(), failure, how, replay.as_deref());
+        if let Some(path) = path.filter(|_| pins.lack(&failure.violation)) {
+            report.extend(["keep it with:   ", &suggested(&format!("pin {}", self.shown(path))), "\n"]);
+        }
+        self.emitter.send(Event::Finding(Finding {
+            title: failure::title(failure),
+            report: report.clone(),
+            trace_path: path.map(|path| path.display().to_string()),
+            replay: replay.unwrap_or_default(),
+        }));
+        report
+    }
+
+    /// The path from the workspace's root, if it lies below that.
+    pub(super) fn shown(&self, path: &Path) -> String {
+        let root = self.manifest_dir.ancestors().find(|directory| directory.join("Cargo.lock").exists());
+        let short = root.and_then(|root| path.strip_prefix(root).ok()).unwrap_or(path);
+        short.display().to_string()
+    }
+
+    /// `target/delay/<package>/<crate>__<test>.trace`.
+    pub(super) fn trace_file(&self) -> PathBuf {
+        let exe = env::current_exe().unwrap_or_default();
+        // Cargo tags the directory only if it has created it.
+        let target =
+            exe.ancestors().find(|dir| ["CACHEDIR.TAG", ".rustc_info.json"].iter().any(|file| dir.join(file).exists()));
+        let target = target.map_or_else(|| self.manifest_dir.join("target"), Path::to_path_buf);
+        let file = format!("{}.trace", pin::file_stem(&self.name));
+        target.join("delay").join(&self.name.package).join(file)
+    }
+}

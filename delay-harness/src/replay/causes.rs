@@ -1,0 +1,91 @@
+//! The chain of causes: from a failure back to the last thing its task learnt from another, and so on from there.
+
+use delay_core::live::event::Event;
+use delay_formats::{
+    trace::action::{self, Action},
+    verdict::Violation,
+};
+use std::collections::BTreeSet;
+
+/// Most hops from task to task that are followed.
+const HOPS_MAX: usize = 8;
+/// Most events that one hop looks back over: each may need a scan of all before it.
+const DISTANCE_MAX: usize = 1_000;
+
+/// The indices of the events that lead to a violation. Empty if no other task had a part in it.
+pub(super) fn chain(events: &[Event], violation: &Violation) -> BTreeSet<usize> {
+    let last_of = |process: &str| events.iter().rposition(|event| event.process == process);
+    let ends: Vec<usize> = match violation {
+        // The task goes on to the end of its step.
+        Violation::Monitor { process, .. } => {
+            let is_announcement = |event: &Event| event.process == *process && event.action() == Action::Announces;
+            events.iter().rposition(is_announcement).into_iter().collect()
+        }
+        Violation::Panic { process, .. }
+        | Violation::Invariant { process, .. }
+        | Violation::Unhandled { process, .. } => last_of(process).into_iter().collect(),
+        Violation::Error { .. } => last_of("main").into_iter().collect(),
+        Violation::Deadlock { waits } | Violation::Waiting { waits } => {
+            waits.iter().filter_map(|wait| last_of(&wait.process)).collect()
+        }
+        // What did not happen has no chain.
+        _ => Vec::new(),
+    };
+    let mut chain = BTreeSet::new();
+    for mut at in ends {
+        for _ in 0..HOPS_MAX {
+            let Some((effect, cause)) = hop(events, at) else { break };
+            chain.extend([at, effect, cause]);
+            at = cause;
+        }
+    }
+    chain
+}
+
+/// The latest event of the same task, up to `from`, that another one caused, and that cause.
+fn hop(events: &[Event], from: usize) -> Option<(usize, usize)> {
+    let task = &events[from].process;
+    // Two faults have nothing to do with each other.
+    let first = if task == action::FAULTS { from } else { from.saturating_sub(DISTANCE_MAX) };
+    (first..=from).rev().take_while(|at| events[*at].step > 0).find_map(|at| {
+        if events[at].process == *task {
+            return cause(&events[..at], &events[at])
+                .filter(|cause| events[*cause].process != *task)
+                .map(|cause| (at, cause));
+        }
+        let action = events[at].action();
+        (action.starts(task) || action == Action::Aborts(task)).then_some((from, at))
+    })
+}
+
+/// The event in `before` that `event` learns from.
+pub(super) fn cause(before: &[Event], event: &Event) -> Option<usize> {
+    let mut related = before.iter().enumerate().filter(|(_, other)| other.subject == event.subject);
+    let found = match event.action() {
+        Action::Joins(child) => return before.iter().rposition(|other| other.process == child),
+        Action::Sends(_) => None,
+        _ if event.subject.message.is_some() => {
+            related.rfind(|(_, other)| !matches!(other.action(), Action::Receives(_)))
+        }
+        Action::Receives(_) => {
+            // Broadcasts and std's channels have no message ids, but keep their order.
+            let earlier =
+                related.clone().filter(|(_, other)| other.process == event.process && other.text == event.text);
+            let is_send = action::written_by(&event.text)?;
+            related.filter(|(_, other)| is_send(&other.text)).nth(earlier.count())
+        }
+        _ => {
+            let is_write = action::written_by(&event.text)?;
+            related.rfind(|(_, other)| is_write(&other.text))
+        }
+    };
+    found.map(|(at, _)| at)
+}
+
+/// The step that sent the message which the event `at` receives or affects.
+pub(super) fn sent_at(events: &[Event], at: usize) -> Option<u64> {
+    let message = events[at].subject.message?;
+    let is_send = |event: &Event| event.subject.message == Some(message) && matches!(event.action(), Action::Sends(_));
+    let sent = (0..=at).rev().take(DISTANCE_MAX).find(|other| is_send(&events[*other]))?;
+    (sent < at).then(|| events[sent].step)
+}

@@ -1,0 +1,144 @@
+//! Which crate and which room may use which.
+
+use crate::{
+    none,
+    source::{block, positions, read, root, sources},
+};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    process::Command,
+};
+
+/// The table between the markers of ARCHITECTURE.md: what each room may use in its crate.
+fn arrows() -> BTreeMap<(String, String), BTreeSet<String>> {
+    let map = read("ARCHITECTURE.md");
+    let (_, table) = map.split_once("<!-- arrows -->").expect("ARCHITECTURE.md has the marker");
+    let (table, _) = table.split_once("<!-- /arrows -->").expect("ARCHITECTURE.md has the end marker");
+    let rows = table.lines().filter(|line| line.starts_with("| `"));
+    rows.map(|row| {
+        let mut cells = row.trim_matches('|').split('|');
+        let words = |cell: Option<&str>| -> BTreeSet<String> {
+            cell.unwrap_or_default().split('`').skip(1).step_by(2).map(str::to_owned).collect()
+        };
+        let [package, room] =
+            [(); 2].map(|()| words(cells.next()).pop_first().expect("a row names its crate and room"));
+        ((package, room), words(cells.nth(1)))
+    })
+    .collect()
+}
+
+/// The rooms that a file names after `root`, such as `crate::`, alone or in the braces of an import.
+fn named_rooms(code: &str, root: &str) -> BTreeSet<String> {
+    let mut rooms = BTreeSet::new();
+    for at in positions(code, root) {
+        let rest = &code[at + root.len()..];
+        if rest.starts_with('{') {
+            let mut depth = 0;
+            let mut item = String::new();
+            for c in block(rest).chars() {
+                depth += i32::from(c == '{') - i32::from(c == '}');
+                if (c == ',' && depth == 1) || depth == 0 {
+                    rooms.insert(first_word(std::mem::take(&mut item).trim()));
+                } else if depth == 1 && c != '{' {
+                    item.push(c);
+                }
+            }
+        } else {
+            rooms.insert(first_word(rest));
+        }
+    }
+    rooms.remove("");
+    rooms
+}
+
+fn first_word(text: &str) -> String {
+    text.chars().take_while(|c| c.is_alphanumeric() || *c == '_').collect()
+}
+
+#[test]
+fn rooms_are_read_from_imports() {
+    let code = "use crate::{\n    a::{b, c},\n    d,\n};\nfn f() { crate::e::g(); crate::bug!() }";
+    assert_eq!(Vec::from_iter(named_rooms(code, "crate::")), ["a", "bug", "d", "e"]);
+}
+
+#[test]
+fn the_arrows_of_the_map_are_those_of_the_code() {
+    let allowed = arrows();
+    let mut used: BTreeMap<(String, String), BTreeMap<String, String>> = BTreeMap::new();
+    for source in sources() {
+        let Some((package, inside)) = source.path.split_once("/src/") else { continue };
+        if inside == "lib.rs" || allowed.keys().all(|(mapped, _)| mapped != package) {
+            continue;
+        }
+        let room = inside.split(['/', '.']).next().unwrap_or_default();
+        let arrows = used.entry((package.to_owned(), room.to_owned())).or_default();
+        for other in
+            named_rooms(source.without_tests(), "crate::").into_iter().filter(|other| other != room && other != "bug")
+        {
+            arrows.entry(other).or_insert_with(|| source.path.clone());
+        }
+    }
+    let mut problems = Vec::new();
+    for (key @ (package, room), arrows) in &used {
+        let Some(may_use) = allowed.get(key) else {
+            problems.push(format!("the room `{room}` of {package} is not on the map"));
+            continue;
+        };
+        let new = arrows.iter().filter(|(other, _)| !may_use.contains(*other));
+        problems.extend(new.map(|(other, path)| format!("`{room}` must not use `{other}`, but {path} does")));
+        let unused = may_use.iter().filter(|other| !arrows.contains_key(*other));
+        problems.extend(
+            unused.map(|other| format!("`{room}` does not use `{other}` any more: take the arrow off the map")),
+        );
+    }
+    let gone = allowed.keys().filter(|key| !used.contains_key(*key));
+    problems.extend(gone.map(|(package, room)| format!("{package} has no room `{room}`")));
+    none(&problems, "a new arrow is rare, and stands in the table of ARCHITECTURE.md first");
+}
+
+/// Those of our packages that `cargo tree` lists with these options.
+fn ours_in_tree(options: &[&str]) -> BTreeSet<String> {
+    let mut cargo = Command::new(env!("CARGO"));
+    cargo.current_dir(root()).args(["tree", "--frozen", "--edges=normal,build", "--prefix=none"]).args(options);
+    let tree = cargo.output().expect("cargo runs");
+    assert!(tree.status.success(), "{}", String::from_utf8_lossy(&tree.stderr));
+    let tree = String::from_utf8_lossy(&tree.stdout);
+    tree.lines()
+        .filter_map(|line| line.split(' ').next())
+        .filter(|name| name.starts_with("delay-"))
+        .map(str::to_owned)
+        .collect()
+}
+
+#[test]
+fn the_command_and_deployed_programs_have_no_engine() {
+    assert_eq!(Vec::from_iter(ours_in_tree(&["--package=cargo-delay"])), ["delay-formats", "delay-sim"]);
+    let deployed = ours_in_tree(&["--package=delay-test", "--no-default-features", "--features=tls,test-util"]);
+    assert_eq!(Vec::from_iter(deployed), ["delay-api", "delay-formats", "delay-macros", "delay-test"]);
+}
+
+#[test]
+fn reports_know_every_package_that_runs_in_a_test() {
+    let mut linked = ours_in_tree(&["--package=delay-test", "--features=inputs"]);
+    linked.retain(|name| name != "delay-test" && name != "delay-macros");
+    assert_eq!(Vec::from_iter(linked), delay_formats::site::PACKAGES);
+}
+
+#[test]
+fn searches_know_neither_traces_nor_the_command() {
+    let mut problems = Vec::new();
+    for source in sources().iter().filter(|source| source.path.starts_with("delay-explorers/src/")) {
+        let rooms = named_rooms(source.without_tests(), "delay_formats::").into_iter();
+        problems.extend(
+            rooms
+                .filter(|room| room == "trace" || room == "protocol")
+                .map(|room| format!("{} uses {room}", source.path)),
+        );
+    }
+    for source in sources().iter().filter(|source| source.path.starts_with("delay-core/src/")) {
+        let rooms = named_rooms(source.without_tests(), "delay_formats::").into_iter();
+        let is_hidden = |room: &String| room == "protocol" || room == "trace" && !source.path.contains("/live/");
+        problems.extend(rooms.filter(is_hidden).map(|room| format!("{} uses {room}", source.path)));
+    }
+    none(&problems, "only `live` writes events, and only the harness speaks the protocol");
+}

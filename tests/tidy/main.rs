@@ -1,0 +1,227 @@
+//! The house rules that no compiler checks, as tests; the rules themselves stand in ARCHITECTURE.md and CONTRIBUTING.md.
+//!
+//! Invariants: only the text of the tree and `cargo tree` are read, in one order on every machine; comments, literals and test modules of
+//! a file do not count where a rule is about its code.
+
+mod arrows;
+mod source;
+
+use source::{Source, block, positions, read, root, sources};
+use std::{collections::BTreeSet, fs, path::Path};
+
+/// Most lines of a file, and of a function (without blank lines and comments).
+const FILE_LINES: usize = 500;
+const FUNCTION_LINES: usize = 70;
+
+/// What runs at every step: no allocation of text, no locks, no dynamic calls, no maps in random order.
+const INNER_RING: [&str; 17] = [
+    "delay-formats/src/settings/fault.rs",
+    "delay-formats/src/settings/splits.rs",
+    "delay-core/src/explorer.rs",
+    "delay-formats/src/hash.rs",
+    "delay-core/src/ids.rs",
+    "delay-core/src/learned/queues.rs",
+    "delay-core/src/learned/state.rs",
+    "delay-core/src/learned/steps.rs",
+    "delay-core/src/learned/index_table.rs",
+    "delay-explorers/src/search/cursor.rs",
+    "delay-explorers/src/search/paths.rs",
+    "delay-explorers/src/search/run.rs",
+    "delay-explorers/src/search/ss.rs",
+    "delay-explorers/src/search/trail.rs",
+    "delay-explorers/src/search/walk.rs",
+    "delay-explorers/src/search/worker.rs",
+    "delay-core/src/world/",
+];
+/// What notes the steps of the World while somebody wants to know is shared by its tables.
+const SHARED_IN_THE_INNER_RING: &str = "delay-core/src/world/read_set.rs";
+const NOT_IN_THE_INNER_RING: [&str; 9] =
+    ["String", "format!", "Box<dyn", "Rc<", "Arc<", "HashMap", "Mutex", "println!", "Instant"];
+
+/// The packages that are published, but for the facade at the root.
+const PUBLISHED: [&str; 10] = [
+    "cargo-delay",
+    "cargo-delay/tokio",
+    "delay-api",
+    "delay-core",
+    "delay-explorers",
+    "delay-formats",
+    "delay-harness",
+    "delay-macros",
+    "delay-sim",
+    "delay-symbolic",
+];
+
+#[track_caller]
+fn none(problems: &[String], rule: &str) {
+    assert!(problems.is_empty(), "{rule}\n  {}", problems.join("\n  "));
+}
+
+#[test]
+fn every_file_says_first_what_it_is_for() {
+    let silent = sources().into_iter().filter(|source| !source.text.starts_with("//! "));
+    let silent: Vec<String> = silent.map(|source| source.path).collect();
+    none(&silent, "the first line of a file is `//!` and says what the file is for");
+}
+
+#[test]
+fn files_and_functions_stay_short() {
+    let mut problems = Vec::new();
+    let mut judge = |what: &str, lines: usize, most: usize| {
+        problems.extend((lines > most).then(|| format!("{what} has {lines} lines, at most {most}")));
+    };
+    for source in sources() {
+        judge(&source.path, source.text.lines().count(), FILE_LINES);
+        for (name, lines) in functions(&source.code) {
+            judge(&format!("{}: {name}", source.path), lines, FUNCTION_LINES);
+        }
+    }
+    none(&problems, "a file has at most 500 lines, a function at most 70");
+}
+
+/// Each function with a body, and how many lines of code it has between its braces.
+fn functions(code: &str) -> Vec<(String, usize)> {
+    let mut functions = Vec::new();
+    for at in positions(code, "fn").filter(|at| code[at + 2..].starts_with(' ')) {
+        let rest = &code[at + 3..];
+        let name: String = rest.chars().take_while(|c| c.is_alphanumeric() || *c == '_' || *c == '#').collect();
+        // A declaration ends before it has a body; a semicolon within brackets is that of an array type.
+        let mut depth = 0;
+        let open = rest.char_indices().find(|(_, c)| {
+            depth += i32::from(matches!(c, '(' | '[')) - i32::from(matches!(c, ')' | ']'));
+            depth == 0 && matches!(c, '{' | ';')
+        });
+        if name.is_empty() || !matches!(open, Some((_, '{'))) {
+            continue;
+        }
+        let body = block(&rest[open.map_or(0, |(at, _)| at)..]);
+        functions.push((name, body.lines().filter(|line| !line.trim().is_empty()).count().saturating_sub(2)));
+    }
+    functions
+}
+
+#[test]
+fn what_the_maps_name_exists() {
+    let mut problems = Vec::new();
+    let maps = ["ARCHITECTURE.md", "CONTRIBUTING.md", "README.md", "docs/reference.md"].map(str::to_owned);
+    for map in maps.into_iter().chain(pages("docs/design")) {
+        let text = read(&map);
+        let names = text.split('`').skip(1).step_by(2).filter(|name| is_path(name));
+        let lost = names.filter(|name| {
+            let places = PUBLISHED.map(|package| format!("{package}/src"));
+            !root().join(name).exists() && !places.iter().any(|place| root().join(place).join(name).exists())
+        });
+        problems.extend(lost.map(|name| format!("{map} names `{name}`")));
+    }
+    none(&problems, "a name on a map is that of a file or directory, from the root or within a crate's `src`");
+}
+
+/// The files of a directory of the docs, in order.
+fn pages(dir: &str) -> BTreeSet<String> {
+    let entries = fs::read_dir(root().join(dir)).expect("the docs are there");
+    entries.flatten().map(|entry| format!("{dir}/{}", entry.file_name().display())).collect()
+}
+
+#[test]
+fn the_guides_examples_run() {
+    for page in pages("docs/guide") {
+        assert!(read("src/lib.rs").contains(&page), "include {page} in src/lib.rs");
+        for block in read(&page).split("```rust").skip(1).filter_map(|rest| rest.split("```").next()) {
+            // Without the harness rustdoc drops test functions; a `Checker` may run their body instead.
+            let is_dropped = block.contains("\n#[delay_test") && !block.contains("Checker");
+            let runs = block.starts_with(",test_harness") || !(block.starts_with(',') || is_dropped);
+            assert!(runs, "{page}: this example does not run:\n{block}");
+        }
+    }
+}
+
+#[test]
+fn every_key_of_the_attribute_is_in_both_tables() {
+    let check = read("delay-macros/src/check.rs");
+    for (key, _) in check.lines().filter_map(|line| line.strip_prefix("    (\"")?.split_once("\", ")) {
+        for page in ["delay-macros/src/lib.rs", "docs/reference.md"] {
+            assert!(read(page).contains(&format!("| `{key}")), "{page} lacks `{key}`");
+        }
+    }
+}
+
+fn is_path(name: &str) -> bool {
+    let plain = name.chars().all(|c| c.is_ascii_alphanumeric() || "._-/".contains(c));
+    let extension = Path::new(name).extension().and_then(|extension| extension.to_str());
+    let file = extension.is_some_and(|extension| ["rs", "md", "txt", "toml", "json"].contains(&extension));
+    plain && !name.starts_with("target/") && (file || (name.ends_with('/') && name.len() > 1))
+}
+
+#[test]
+fn the_inner_ring_stays_bare() {
+    let mut problems = Vec::new();
+    let inner = |source: &&Source| {
+        INNER_RING.iter().any(|path| source.path.starts_with(path)) && source.path != SHARED_IN_THE_INNER_RING
+    };
+    for source in sources().iter().filter(inner) {
+        for word in NOT_IN_THE_INNER_RING {
+            problems.extend(source.lines_with(source.without_tests(), word));
+        }
+    }
+    none(&problems, "what runs at every step has no strings, locks, dynamic calls, random maps or clocks");
+}
+
+#[test]
+fn pitfalls_and_their_tests_are_paired() {
+    let mut marks = BTreeSet::new();
+    for source in sources().iter().filter(|source| source.path.starts_with("delay-")) {
+        for (at, mark) in source.text.match_indices("// Pitfall B.") {
+            let digits: String = source.text[at + mark.len()..].chars().take_while(char::is_ascii_digit).collect();
+            marks.insert(digits.parse::<u32>().unwrap_or_else(|_| panic!("{}: a mark without a number", source.path)));
+        }
+    }
+    let number = |source: &Source| {
+        let name = source.path.strip_prefix("tests/search/pitfalls/b")?;
+        name.split('_').next()?.parse::<u32>().ok()
+    };
+    let tests: BTreeSet<u32> = sources().iter().filter_map(number).collect();
+    let alone = marks.difference(&tests).map(|n| format!("// Pitfall B.{n} has no tests/search/pitfalls/b{n:02}_*.rs"));
+    let lost =
+        tests.difference(&marks).map(|n| format!("tests/search/pitfalls/b{n:02}_*.rs guards no `// Pitfall B.{n}`"));
+    none(
+        &alone.chain(lost).collect::<Vec<_>>(),
+        "a pitfall's mark stands at the line that guards it, and has its test",
+    );
+}
+
+#[test]
+fn nothing_is_left_over() {
+    let mut problems = Vec::new();
+    for source in sources().iter().filter(|source| source.path != "tests/tidy/main.rs") {
+        for word in ["todo!", "unimplemented!", "dbg!"] {
+            problems.extend(source.lines_with(&source.code, word));
+        }
+        for word in ["TODO", "FIXME", "XXX"] {
+            problems.extend(source.lines_with(&source.text, word));
+        }
+        let name = source.path.rsplit('/').next().unwrap_or_default();
+        if ["util.rs", "utils.rs", "common.rs", "helpers.rs", "types.rs", "imp.rs"].contains(&name) {
+            problems.push(format!("{}: a name that says nothing", source.path));
+        }
+    }
+    none(&problems, "nothing is left over, and a file's name says what is in it");
+}
+
+#[test]
+fn every_published_crate_has_the_licences() {
+    // Copies, because a checkout on Windows turns a symbolic link into a file that holds its target's name.
+    for package in PUBLISHED {
+        for licence in ["LICENSE-APACHE", "LICENSE-MIT"] {
+            assert!(read(&format!("{package}/{licence}")) == read(licence), "copy {licence} to {package}/");
+        }
+    }
+}
+
+#[test]
+fn the_readme_is_short_and_its_links_lead_somewhere() {
+    let readme = read("README.md");
+    assert!(readme.lines().count() < 150, "details belong in docs/");
+    let links = readme.split("](").skip(1).filter_map(|rest| rest.split([')', '#']).next());
+    let dead = links.filter(|link| !link.starts_with("https:") && !root().join(link).exists());
+    none(&dead.map(str::to_owned).collect::<Vec<_>>(), "a link of the README names a file");
+}
