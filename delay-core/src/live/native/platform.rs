@@ -6,10 +6,10 @@ pub(in crate::live) fn thread_locals() -> Vec<usize> {
     Vec::new()
 }
 
-pub(crate) fn is_static<T>(_: &T) -> bool {
+pub fn is_static<T>(_: &T) -> bool {
     false
 }
 
-pub(crate) fn break_into_debugger() -> bool {
+pub fn break_into_debugger() -> bool {
     false
 }

@@ -104,11 +104,13 @@ pub fn stall() {
 }
 
 /// Whether the tasks of this thread are known to contend for locks.
+#[cfg(can_interrupt)]
 pub(super) fn has_stalled() -> bool {
     HAS_STALLED.get()
 }
 
 /// Whether the running call has yielded its thread before, since it was resumed.
+#[cfg(can_interrupt)]
 pub(super) fn yields_again() -> bool {
     HAS_YIELDED.replace(true)
 }
