@@ -36,11 +36,7 @@ pub(super) fn attach(test: &Test, trace: &Path, arguments: &AttachArgs) -> Resul
     #[cfg(all(unix, not(delay_portable)))]
     let ended = Err(std::os::unix::process::CommandExt::exec(&mut command));
     #[cfg(any(not(unix), delay_portable))]
-    let ended = command.status().map(|status| match status.code() {
-        Some(0) => Code::Ok,
-        Some(120) => Code::Diverged,
-        _ => Code::TestFailed,
-    });
+    let ended = command.status().map(|status| std::process::exit(status.code().unwrap_or(Code::TestFailed as i32)));
     ended.map_err(|error| Error::Process { program: command.get_program().display().to_string(), error })
 }
 

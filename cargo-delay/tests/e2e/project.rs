@@ -200,7 +200,8 @@ impl Outcome {
 
     /// What the command itself says, after what cargo says about the build, with times blotted out.
     pub(crate) fn report(&self) -> String {
-        let lines = self.stderr.lines();
+        let text = if cfg!(delay_portable) { &without_repeated_panic(&self.stderr) } else { &self.stderr };
+        let lines = text.lines();
         let own: Vec<String> =
             lines.skip_while(|line| !line.starts_with("    Finished ")).skip(1).map(without_time).collect();
         own.join("\n")
@@ -214,4 +215,15 @@ pub(crate) fn without_time(line: &str) -> String {
         Some((label, (time, rest))) if time.trim().parse::<f64>().is_ok() => format!("{label} [TIME] {rest}"),
         _ => line.to_owned(),
     }
+}
+
+/// Where prints are not kept back, a failure is followed by the output of its execution, even if that is only the panic.
+fn without_repeated_panic(text: &str) -> String {
+    let mut lines: Vec<&str> = text.split_inclusive('\n').collect();
+    let begins = |pair: &[&str]| pair[0].contains("--- OUTPUT") && pair[1].contains("execution once more:");
+    while let Some(start) = lines.windows(2).position(begins) {
+        let length = lines[start..].iter().take_while(|line| !line.contains("------------")).count();
+        lines.drain(start..start + length);
+    }
+    lines.concat()
 }
