@@ -5,7 +5,7 @@ pub const ENGINE: [&str; 2] = ["delay-core", "delay-explorers"];
 /// Those that solve conditions on symbolic inputs.
 pub const SOLVER: [&str; 2] = ["delay-symbolic", "batsat"];
 
-/// The keys of their profile, with values in TOML: the cheapest to build that searches about as fast as any (`docs/performance.md`).
+/// The keys of their profile, with values in TOML. Level 1 is no cheaper to build, and searches much more slowly.
 pub const KEYS: [(&str, &str); 3] = [("opt-level", "2"), ("debug", "false"), ("incremental", "false")];
 
 /// What to put into a workspace's `Cargo.toml` for these packages.
