@@ -1,6 +1,6 @@
 //! The pipeline without rustc: snapshots of whole expansions, and which arguments and functions are refused.
 //!
-//! The wording of the errors and the places they point at are fixed in `delay-macros/ui`.
+//! The wording of the errors and the places they point at are fixed in `delay-macros/tests/ui`.
 
 use crate::attribute;
 use proc_macro2::{Delimiter, Group, Literal, TokenStream, TokenTree};

@@ -18,6 +18,7 @@ mod project;
 #[cfg(all(unix, not(delay_portable)))]
 mod quiet;
 mod readme;
+mod refused;
 mod replay;
 mod run;
 mod screen;
