@@ -67,6 +67,18 @@ fn a_torn_recording_is_checked_and_said() {
 }
 
 #[test]
+fn blank_lines_at_the_end_of_a_recording_change_nothing() {
+    for (nth, rest) in ["END", "", "{\"seq\":3,\"ty"].into_iter().enumerate() {
+        let (file, text) = (format!("blank-{nth}.jsonl"), recording("alpha", &[(10, AGREED), (20, COMMITTED)], rest));
+        let [without, with] = ["", "\n\r\n \n"].map(|blank| {
+            OBSERVED.write(&file, &[&text, blank].concat());
+            OBSERVED.delay(&["check", &file]).ends_with(0).report()
+        });
+        assert_eq!(without, with);
+    }
+}
+
+#[test]
 fn what_cannot_be_checked_is_no_success() {
     let project = &*OBSERVED;
     project.write("good.jsonl", &recording("alpha", &[(10, AGREED), (20, COMMITTED)], "END"));

@@ -253,8 +253,13 @@ impl Source {
 
     /// Whether the file ends here, or a new recording begins in it: then the line before may be torn.
     fn is_at_an_end(&mut self) -> Result<bool, Unreadable> {
-        let ahead = self.read()?;
+        let (mut ahead, mut blank) = (self.read()?, 0);
+        while !ahead.is_empty() && ahead.trim_ascii().is_empty() {
+            (ahead, blank) = (self.read()?, blank + 1);
+        }
         let is_end = ahead.is_empty() || ahead.starts_with(BEGINNING.as_bytes());
+        // Otherwise the line before is refused, under its own number.
+        self.number += if is_end { blank } else { 0 };
         self.ahead = Some(ahead);
         Ok(is_end)
     }
@@ -267,7 +272,7 @@ impl Source {
     /// What happened next in this file.
     fn next(&mut self, seen: &mut Seen) -> Result<Option<Entry>, Unreadable> {
         while let Some(text) = self.line()? {
-            if matches!(self.run, Run::None) && text.trim_ascii().is_empty() {
+            if text.trim_ascii().is_empty() {
                 continue;
             }
             let Some(numbered) = self.understood(&text, seen)? else { continue };

@@ -1,10 +1,11 @@
 //! The lines of a trace's file, one after the other, each with its number in the file.
 //!
 //! Blank lines, trailing spaces, the line ends of Windows and a byte order mark are let through: editors and git put
-//! them there, and no trace depends on them.
+//! them there, and no trace depends on them. So is what a log puts before each line, such as a time.
 
 use super::{
     error::{TraceError, TraceErrorKind, excerpt},
+    text::CLOSING,
     value::read_u64,
 };
 use std::{iter::Peekable, vec};
@@ -16,12 +17,31 @@ pub(super) struct Lines<'t> {
     last: u32,
 }
 
+/// The lines of a trace within those of a log, if something stands before each.
+fn out_of_log<'t>(lines: &[(u32, &'t str)]) -> Option<Vec<(u32, &'t str)>> {
+    // The first line may have lost its indentation to the selection, so the second tells what comes before each.
+    let (at, first, before) = lines.windows(2).enumerate().find_map(|(at, pair)| {
+        Some((at, &pair[0].1[pair[0].1.rfind("delay trace ")?..], &pair[1].1[..pair[1].1.rfind("test: ")?]))
+    })?;
+    let (words, gap) = (before.split_whitespace().count(), before.len() - before.trim_end().len());
+    let own = |&(number, line): &(u32, &'t str)| {
+        let rest = (0..words).fold(line, |rest, _| rest.trim_start().trim_start_matches(|c: char| !c.is_whitespace()));
+        let spaces = rest.len() - rest.trim_start().len();
+        (number, rest.get(spaces.min(gap)..).unwrap_or(rest))
+    };
+    let mut found = vec![(lines[at].0, first)];
+    found.extend(lines[at + 1..].iter().map(own).filter(|(_, line)| !line.is_empty()));
+    found.truncate(found.iter().position(|(_, line)| *line == CLOSING).map_or(usize::MAX, |last| last + 1));
+    (!before.is_empty()).then_some(found)
+}
+
 impl<'t> Lines<'t> {
     /// All lines of a file.
     pub(super) fn new(text: &'t str) -> Self {
         let text = text.strip_prefix('\u{feff}').unwrap_or(text);
         let numbered = (1..).zip(text.lines().map(str::trim_end)).filter(|(_, line)| !line.is_empty());
-        let lines: Vec<(u32, &str)> = numbered.collect();
+        let mut lines: Vec<(u32, &str)> = numbered.collect();
+        lines = out_of_log(&lines).unwrap_or(lines);
         Self { rest: lines.into_iter().peekable(), last: 1 }
     }
 

@@ -37,7 +37,7 @@ pub const VERSION: u32 = 2;
 /// The value of `clock`.
 const READ: &str = "read";
 
-const CLOSING: &str = "end of trace";
+pub(super) const CLOSING: &str = "end of trace";
 
 /// Longer names do not push the texts of all other events to the right.
 const NAME_COLUMN_MAX: usize = 24;
@@ -356,6 +356,19 @@ end of trace
         ] {
             let error = error(&text.replace("loop: 5 after step 4", to));
             assert!(error.starts_with(expected), "{to}: {error}");
+        }
+    }
+
+    #[test]
+    fn a_trace_is_read_out_of_a_log() {
+        let text = print(&samples::lost_vote());
+        let befores: [fn(usize) -> String; 3] =
+            [|_| "    ".to_owned(), |_| "job\t2026-01-02T03:04:05.6Z ".to_owned(), |line| format!("[{line}s] | ")];
+        for before in befores {
+            let lines: Vec<String> = text.lines().enumerate().map(|(at, line)| before(at) + line).collect();
+            for log in [format!("earlier\n{}\nlater", lines.join("\r\n")), lines.join("\n").trim().to_owned()] {
+                assert_eq!(parse(&log).unwrap(), samples::lost_vote(), "{log}");
+            }
         }
     }
 
