@@ -103,7 +103,7 @@ pub mod guide {
     pub mod long_searches {}
     #[doc = include_str!("../docs/guide/14-threads.md")]
     pub mod threads {}
-    #[doc = include_str!("../docs/guide/15-tokio-tests.md")]
+    #[doc = include_str!("../docs/guide/15-unchanged-tests.md")]
     pub mod tokio_tests {}
     #[doc = include_str!("../docs/guide/16-consensus-libraries.md")]
     pub mod consensus_libraries {}

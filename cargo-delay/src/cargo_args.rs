@@ -8,7 +8,10 @@ use std::{ffi::OsString, path::Path};
 /// cargo's options.
 #[derive(Debug, Clone, Default, Args)]
 pub(crate) struct CargoArgs {
-    /// Take the ordinary tokio tests instead of the delay tests. No file has to change.
+    /// Take the ordinary tests instead of the delay tests [default where there are no delay tests].
+    #[arg(long, help_heading = None::<&str>)]
+    pub(crate) unchanged: bool,
+    /// The same as --unchanged --deny flavor,short-io,task-panics.
     #[arg(long, help_heading = None::<&str>)]
     pub(crate) tokio: bool,
     #[command(flatten)]
@@ -199,10 +202,21 @@ impl CargoArgs {
         arguments
     }
 
-    /// The words for a cargo command that has to write a lockfile.
-    pub(crate) fn unlocked_words(&self) -> Vec<OsString> {
+    /// Whether the command line asks for the ordinary tests.
+    pub(crate) fn is_unchanged(&self) -> bool {
+        self.unchanged || self.tokio
+    }
+
+    /// `--offline`, if the network is not to be used.
+    pub(crate) fn offline_words(&self) -> Vec<OsString> {
         let mut words = Words::default();
         words.flag("--offline", self.manifest.offline || self.manifest.frozen);
+        words.0
+    }
+
+    /// The words for a cargo command that has to write a lockfile.
+    pub(crate) fn unlocked_words(&self) -> Vec<OsString> {
+        let mut words = Words(self.offline_words());
         self.other.add(&mut words);
         words.0
     }
@@ -216,7 +230,7 @@ impl CargoArgs {
 
     /// The words for `cargo test`, but for the packages.
     pub(crate) fn build_words(&self) -> Vec<OsString> {
-        let Self { tokio: _, packages: _, targets, features, compilation, manifest, other } = self;
+        let Self { unchanged: _, tokio: _, packages: _, targets, features, compilation, manifest, other } = self;
         let mut words = Words::default();
         targets.add(&mut words);
         features.add(&mut words);
@@ -230,7 +244,7 @@ impl CargoArgs {
 
     /// The options that another command needs to build the same tests, for a shell.
     pub(crate) fn to_repeat(&self) -> String {
-        let Self { tokio: _, packages, targets, features, compilation, manifest, other } = self;
+        let Self { unchanged: _, tokio: _, packages, targets, features, compilation, manifest, other } = self;
         // A trace names its package, but the others may turn features on.
         let mut words = Words(packages.words());
         targets.add(&mut words);
@@ -238,11 +252,12 @@ impl CargoArgs {
         CompilationArgs { build_jobs: None, timings: false, ..compilation.clone() }.add(&mut words);
         words.values("--manifest-path", &manifest.manifest_path);
         other.add(&mut words);
-        let quoted = |word: &OsString| match word.to_string_lossy() {
-            word if word.chars().all(|c| c.is_alphanumeric() || "-_.,/=@:".contains(c)) => word.into_owned(),
-            word => format!("'{}'", word.replace('\'', r"'\''")),
-        };
-        words.0.iter().map(quoted).collect::<Vec<_>>().join(" ")
+        words
+            .0
+            .iter()
+            .map(|word| delay_formats::protocol::quoted(&word.to_string_lossy()))
+            .collect::<Vec<_>>()
+            .join(" ")
     }
 
     /// The words for `cargo metadata`, but for the manifest's path.

@@ -2,13 +2,20 @@
 
 use crate::error::Error;
 use cargo_config2::{Config, PathAndArgs};
-use std::{env, ffi::OsString, path::Path, process::Command};
+use std::{
+    env,
+    ffi::OsString,
+    path::{Path, PathBuf},
+    process::Command,
+};
 
 /// The settings of `.cargo/config.toml` and of `CARGO_*` variables that apply to a test process.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct CargoConfig {
     variables: Vec<(String, OsString)>,
     runner: Option<PathAndArgs>,
+    /// `build.rustc-wrapper`, or its variable.
+    pub(crate) rustc_wrapper: Option<PathBuf>,
     /// The triple that tests are built for.
     pub(crate) target: String,
 }
@@ -22,13 +29,27 @@ impl CargoConfig {
             _ => return Err(Error::Usage("`build.target` names several targets: choose one with --target".to_owned())),
         };
         let applied = config.env.into_iter().filter(|(name, entry)| entry.force || env::var_os(name).is_none());
-        Ok(Self { variables: applied.map(|(name, entry)| (name, entry.value)).collect(), runner, target })
+        Ok(Self {
+            variables: applied.map(|(name, entry)| (name, entry.value)).collect(),
+            runner,
+            rustc_wrapper: config.build.rustc_wrapper,
+            target,
+        })
     }
 
     /// The value that a test finds in the variable `name`.
     pub(crate) fn variable(&self, name: &str) -> Option<OsString> {
         let configured = self.variables.iter().find(|(key, _)| key == name);
         configured.map(|(_, value)| value.clone()).or_else(|| env::var_os(name))
+    }
+
+    /// The runner and its arguments; empty without one.
+    pub(crate) fn runner(&self) -> Vec<String> {
+        let words = self
+            .runner
+            .iter()
+            .flat_map(|runner| [runner.path.as_os_str()].into_iter().chain(runner.args.iter().map(AsRef::as_ref)));
+        words.map(|word| word.to_string_lossy().into_owned()).collect()
     }
 
     /// A command that starts `executable`.

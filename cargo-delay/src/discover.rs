@@ -1,6 +1,6 @@
 //! Finds the delay tests of built binaries by their records, and asks libtest which of them it knows.
 //!
-//! Invariants: no test runs; a binary without records is not even started; a record whose test libtest does not list (a
+//! Invariants: no test runs; a binary with a harness of its own is never started; a record whose test libtest does not list (a
 //! stale or foreign one) never becomes a test; a record of another version is an error, not a missing test.
 
 use crate::{build::TestBinary, error::Error};
@@ -8,7 +8,7 @@ use delay_formats::protocol::{
     RecordError, TestRecord, parse_section,
     record::{SECTION_ELF, SECTION_MACH_O, SECTION_PE},
 };
-use object::{Object as _, ObjectSection as _};
+use object::{Object as _, ObjectSection as _, ObjectSymbol as _};
 use std::{
     collections::{BTreeMap, BTreeSet},
     fs,
@@ -26,7 +26,7 @@ pub(crate) struct Test {
     /// Whether libtest ignores it unless asked.
     pub(crate) ignored: bool,
     /// Set for an ordinary test that the simulator explores.
-    pub(crate) tokio: Option<crate::tokio::Job>,
+    pub(crate) unchanged: Option<crate::unchanged::Job>,
 }
 
 impl Test {
@@ -36,23 +36,44 @@ impl Test {
     }
 }
 
-/// The delay tests of `binaries`, in the order of the binaries and, in each, of the source.
-pub(crate) fn discover(binaries: Vec<TestBinary>) -> Result<Vec<Test>, Error> {
-    let mut tests = Vec::new();
-    for binary in binaries {
-        let records = records(&binary)?;
-        if !records.is_empty() {
-            tests.extend(known_to_libtest(binary, records)?);
-        }
-    }
-    Ok(tests)
+/// What a build has brought.
+#[derive(Debug, Default)]
+pub(crate) struct Found {
+    /// In the order of the binaries and, in each, of the source.
+    pub(crate) tests: Vec<Test>,
+    /// The packages that have ordinary tests too, which are not among these.
+    pub(crate) left_out: BTreeSet<String>,
 }
 
-/// The records in the binary, each test once.
-pub(crate) fn records(binary: &TestBinary) -> Result<Vec<TestRecord>, Error> {
-    let path = || binary.path.clone();
-    let bytes = fs::read(&binary.path).map_err(|error| Error::Binary { path: path(), error })?;
-    let records = read_records(&bytes).map_err(|error| Error::Record { path: path(), error })?;
+/// The delay tests of `binaries`.
+pub(crate) fn discover(binaries: Vec<TestBinary>) -> Result<Found, Error> {
+    let mut found = Found::default();
+    for binary in binaries {
+        let bytes = fs::read(&binary.path).map_err(|error| Error::Binary { path: binary.path.clone(), error })?;
+        let records = records(&binary, &bytes)?;
+        if records.is_empty() && (found.left_out.contains(&binary.package) || !has_libtest(&bytes)) {
+            continue;
+        }
+        let all = list(&binary, &[])?;
+        if all.iter().any(|name| records.iter().all(|record| record.path != *name)) {
+            found.left_out.insert(binary.package.clone());
+        }
+        if !records.is_empty() {
+            found.tests.extend(known_to_libtest(binary, &all, records)?);
+        }
+    }
+    Ok(found)
+}
+
+/// With `harness = false`, `--list` would run the program.
+pub(crate) fn has_libtest(executable: &[u8]) -> bool {
+    let is_its = |name: &str| name.contains("4test") && name.contains("test_main");
+    object::File::parse(executable).is_ok_and(|file| file.symbols().any(|symbol| symbol.name().is_ok_and(is_its)))
+}
+
+/// The records in the `bytes` of the binary, each test once.
+pub(crate) fn records(binary: &TestBinary, bytes: &[u8]) -> Result<Vec<TestRecord>, Error> {
+    let records = read_records(bytes).map_err(|error| Error::Record { path: binary.path.clone(), error })?;
     // A generic test function may be instantiated several times, its record with it.
     let by_place: BTreeMap<_, _> =
         records.into_iter().map(|record| ((record.file.clone(), record.line, record.path.clone()), record)).collect();
@@ -60,7 +81,7 @@ pub(crate) fn records(binary: &TestBinary) -> Result<Vec<TestRecord>, Error> {
 }
 
 /// The link section in which delay tests leave their records.
-pub(crate) fn section(executable: &[u8]) -> Option<&[u8]> {
+fn section(executable: &[u8]) -> Option<&[u8]> {
     let file = object::File::parse(executable).ok()?;
     let is_ours = |name: &str| [SECTION_ELF, SECTION_MACH_O, SECTION_PE].contains(&name);
     file.sections().find(|section| section.name().is_ok_and(is_ours))?.data().ok()
@@ -76,8 +97,7 @@ fn read_records(executable: &[u8]) -> Result<Vec<TestRecord>, RecordError> {
 }
 
 /// Those of `records` that the binary lists.
-fn known_to_libtest(binary: TestBinary, records: Vec<TestRecord>) -> Result<Vec<Test>, Error> {
-    let all = list(&binary, &[])?;
+fn known_to_libtest(binary: TestBinary, all: &BTreeSet<String>, records: Vec<TestRecord>) -> Result<Vec<Test>, Error> {
     let ignored = list(&binary, &["--ignored"])?;
     let binary = Arc::new(binary);
     let known = records.into_iter().filter(|record| record.package == binary.package && all.contains(&record.path));
@@ -85,7 +105,7 @@ fn known_to_libtest(binary: TestBinary, records: Vec<TestRecord>) -> Result<Vec<
         ignored: ignored.contains(&record.path),
         binary: Arc::clone(&binary),
         record,
-        tokio: None,
+        unchanged: None,
     });
     Ok(tests.collect())
 }
@@ -122,7 +142,7 @@ pub(crate) mod tests {
             config: "explorer=rtc;mode=ses".to_owned(),
             kind: delay_formats::protocol::Kind::Test,
         };
-        Test { binary: Arc::new(binary), record, ignored, tokio: None }
+        Test { binary: Arc::new(binary), record, ignored, unchanged: None }
     }
 
     /// A record of this very binary: what the attribute leaves, in the section it is left in.

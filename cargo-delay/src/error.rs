@@ -29,6 +29,8 @@ pub(crate) enum Error {
     Record { path: Utf8PathBuf, error: RecordError },
     /// A test binary does not list its tests.
     List { path: Utf8PathBuf, why: String },
+    /// A binary that was built for the simulator cannot be explored.
+    Hooks { binary: String, why: String },
     /// Nothing to run.
     NoTests(String),
     /// A request cannot be written.
@@ -56,6 +58,7 @@ impl Error {
             Self::BuildFailed => Code::BuildFailed,
             Self::Binary { path: _, error: _ }
             | Self::Record { path: _, error: _ }
+            | Self::Hooks { binary: _, why: _ }
             | Self::List { path: _, why: _ } => Code::ListFailed,
             Self::NoTests(_) => Code::NoTests,
             Self::Process { program: _, error: _ }
@@ -96,6 +99,7 @@ impl fmt::Display for Error {
             Self::Binary { path, error } => write!(f, "cannot read the test binary {path}: {error}"),
             Self::Record { path, error } => write!(f, "in the test binary {path}: {error}"),
             Self::List { path, why } => write!(f, "cannot list the tests of {path}: {why}"),
+            Self::Hooks { binary, why } => write!(f, "the tests of {binary} cannot be explored: {why}"),
             Self::Request(error) => error.fmt(f),
             Self::File { path, error } => write!(f, "cannot use {}: {error}", path.display()),
             Self::Trace(error) => error.fmt(f),

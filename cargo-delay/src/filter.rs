@@ -10,7 +10,7 @@ use crate::{
 };
 
 /// A test is meant if it matches one of the words (or there are none), none of the skipped ones, and is as ignored as asked.
-#[derive(Debug, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Filter {
     words: Vec<String>,
     skipped: Vec<String>,
@@ -64,6 +64,12 @@ impl Filter {
         Ok(())
     }
 
+    /// What to suggest if none of `tests` is meant.
+    pub(crate) fn suggestions(&self, tests: &[Test]) -> String {
+        let is_unknown = |word: &&String| !tests.iter().any(|test| names(test).contains(word));
+        self.words.iter().filter(is_unknown).map(|word| near_test(word, tests)).collect()
+    }
+
     /// The tests that are meant, and how many are not.
     pub(crate) fn select(mut self, mut tests: Vec<Test>) -> (Vec<Test>, usize) {
         // The shell splits a name that was pasted as it is printed, `BINARY NAME`; as two words it would match the whole binary.
@@ -96,6 +102,25 @@ impl Filter {
         };
         wanted && (words.is_empty() || words.iter().any(matches)) && !skipped.iter().any(matches)
     }
+}
+
+/// The one of `known` whose name is most like `wanted`, if it is like it at all.
+pub(crate) fn nearest<T>(wanted: &str, known: impl Iterator<Item = (String, T)>) -> Option<T> {
+    // A filter is any part of a name, so a slip is looked for in each part of that length.
+    let distance = |name: &str| {
+        let (name, length): (Vec<char>, _) = (name.chars().collect(), wanted.chars().count());
+        let parts = (length.saturating_sub(1).max(1)..=length + 1)
+            .flat_map(|length| name.windows(length.min(name.len()).max(1)));
+        (parts.map(|part| strsim::osa_distance(wanted, &String::from_iter(part))).min(), name.len().abs_diff(length))
+    };
+    let ((slips, _), near) = known.map(|(name, it)| (distance(&name), it)).min_by_key(|(distance, _)| *distance)?;
+    (slips? <= (wanted.len() / 4).min(4)).then_some(near)
+}
+
+/// A line that suggests the test which `wanted` may mean, or nothing.
+pub(crate) fn near_test(wanted: &str, tests: &[Test]) -> String {
+    let near = nearest(wanted, tests.iter().map(|test| (test.label(), test)));
+    near.map_or_else(String::new, |test| format!("\n  did you mean `{}`?", test.record.path))
 }
 
 /// The whole names of a test, as libtest, this command, error messages and the files of traces write them.

@@ -1,6 +1,6 @@
 //! `cargo delay`: builds test binaries, finds the delay tests and observers in them, runs each in a process of its own and reports.
 //!
-//! Invariants: nothing here but `tokio` explores, replays or judges a property; the test does, and this side starts it and shows what it
+//! Invariants: nothing here but `unchanged` explores, replays or judges a property; the test does, and this side starts it and shows what it
 //! says (`docs/protocol.md`). Text for people goes to standard error, what was asked for (a list, help) to standard output.
 //! One run: `cli` -> `workspace` -> `build` -> `discover` -> `filter` -> `run` -> `report` -> `exit_code`; where a run is divided,
 //! `saved_report` -> `merge`.
@@ -20,13 +20,14 @@ mod interrupt;
 mod optimise;
 mod outcome;
 mod output;
+mod partition;
 mod printable;
 mod report;
 mod run;
 mod saved_report;
 mod saving;
-mod tokio;
 mod trace_header;
+mod unchanged;
 mod watchdog;
 mod workspace;
 
@@ -39,7 +40,7 @@ use std::{ffi::OsString, io::Write as _, process::ExitCode};
 
 /// Does what the command line `arguments` asks and returns the exit code, documented in `cargo delay help exit-codes`.
 pub fn run(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
-    if let Some(code) = tokio::play_role() {
+    if let Some(code) = unchanged::play_role() {
         return code;
     }
     let Cargo::Delay(arguments) = match Cargo::try_parse_from(arguments) {

@@ -12,6 +12,9 @@ use std::time::Duration;
 /// How many findings, pins, warnings and notes are kept of one test.
 const KEPT_MAX: usize = 100;
 
+/// How the statement of such a test begins.
+pub(crate) const NO_CHOICE: &str = "its first schedule offers no choice";
+
 /// What a test has told so far.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Story {
@@ -30,6 +33,8 @@ pub(crate) struct Story {
     pub(crate) notes: Vec<String>,
     /// What the test reached, with `--reach`.
     pub(crate) reach: Option<Reach>,
+    /// It wants another turn.
+    pub(crate) is_postponed: bool,
     /// The end.
     pub(crate) finished: Option<Finished>,
     /// Why what was told cannot be trusted.
@@ -75,6 +80,7 @@ impl Story {
             Event::Warning { text } => push_bounded(&mut self.warnings, text),
             Event::Note { text } => push_bounded(&mut self.notes, text),
             Event::Reach(reach) => self.reach = Some(reach),
+            Event::Postponed => self.is_postponed = true,
             Event::Finished(finished) => {
                 if matches!(finished.verdict, Verdict::Error { kind: ErrorKind::Nondeterministic, message: _ }) {
                     // Their schedules are not what made the test fail.
@@ -145,6 +151,8 @@ pub(crate) enum Status {
     Passed,
     /// Nothing was found, but the search is inconclusive.
     Unfinished,
+    /// It breaks only with these things, which it does not promise to bear.
+    Risk(String),
     /// Something was found, and that was expected.
     ExpectedFailure,
     /// Something was found.
@@ -159,13 +167,19 @@ impl Status {
     /// Whether the run may end with success.
     pub(crate) fn is_success(&self) -> bool {
         match self {
-            Self::Passed | Self::Unfinished | Self::ExpectedFailure => true,
+            Self::Passed | Self::Unfinished | Self::Risk(_) | Self::ExpectedFailure => true,
             Self::Failed | Self::Error(_) | Self::Stopped => false,
         }
     }
 }
 
 impl TestRun {
+    /// Whether an unchanged test has passed in its first schedule, which offered no choice.
+    pub(crate) fn had_no_choice(&self) -> bool {
+        let is_once = |finished: &Finished| finished.covered.is_none() && finished.coverage.starts_with(NO_CHOICE);
+        self.status() == Status::Passed && self.story.finished.as_ref().is_some_and(is_once)
+    }
+
     /// What became of the test: its own verdict, unless its process contradicts.
     pub(crate) fn status(&self) -> Status {
         let Self { story, end, leave, elapsed: _, output: _ } = self;
@@ -190,10 +204,11 @@ fn agreed(verdict: &Verdict, end: &End, leave: Leave) -> Status {
         }
         (Verdict::Passed, End::Success) => Status::Passed,
         (Verdict::Unfinished, End::Success) => Status::Unfinished,
+        (Verdict::Risk(kinds), End::Success) => Status::Risk(kinds.clone()),
         // `#[should_panic]` turns a failure into libtest's success, and the lack of one into its failure.
         (Verdict::ExpectedFailure | Verdict::Failed, End::Success) => Status::ExpectedFailure,
         (Verdict::Failed, End::Failure(_)) => Status::Failed,
-        (Verdict::Passed | Verdict::Unfinished, End::Failure(how)) => {
+        (Verdict::Passed | Verdict::Unfinished | Verdict::Risk(_), End::Failure(how)) => {
             Status::Error(format!("the search found nothing, but the test process failed ({how})"))
         }
         (Verdict::ExpectedFailure, End::Failure(how)) => {

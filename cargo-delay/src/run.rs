@@ -57,6 +57,13 @@ pub(crate) struct Plan<'a> {
     pub(crate) interrupt: &'a Interrupt,
 }
 
+impl Plan<'_> {
+    /// The same plan for other tests.
+    pub(crate) fn with<'a>(&'a self, tests: &'a [Test]) -> Plan<'a> {
+        Plan { tests, request: self.request.clone(), overrides: self.overrides.clone(), ..*self }
+    }
+}
+
 /// What a failing test does to the rest.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum OnFailure {
@@ -73,6 +80,8 @@ pub(crate) enum RunEvent {
     Started(usize),
     /// A test got on.
     Progress(usize, Progress),
+    /// A test has had a first look, and goes on later.
+    Postponed(usize),
     /// A test ended.
     Ended(usize, Box<TestRun>),
     /// Nothing, for a while.
@@ -173,7 +182,7 @@ fn work(
             .and_then(|()| execute(test, &files, control, &on_progress))
         {
             Ok(run) => {
-                if plan.on_failure == OnFailure::Stop && !run.status().is_success() {
+                if plan.on_failure == OnFailure::Stop && !run.status().is_success() && !run.story.is_postponed {
                     control.halted.store(true, Ordering::Relaxed);
                 }
                 tell(Ok(RunEvent::Ended(index, Box::new(run))));
@@ -246,7 +255,7 @@ fn start(test: &Test, files: &Files) -> io::Result<(Child, Output, Option<Watchd
     if test.ignored {
         command.arg("--ignored");
     }
-    if let Some(job) = &test.tokio {
+    if let Some(job) = &test.unchanged {
         command = job.command(&command)?;
     }
     command.env(REQUEST_ENV, &files.request).env(EVENTS_ENV, &files.events);
@@ -260,7 +269,7 @@ fn start(test: &Test, files: &Files) -> io::Result<(Child, Output, Option<Watchd
 }
 
 /// Keeps the terminal's signals from the child: a stop is asked for through the request file, and with a report.
-fn detach(command: &mut std::process::Command) {
+pub(crate) fn detach(command: &mut std::process::Command) {
     #[cfg(unix)]
     std::os::unix::process::CommandExt::process_group(command, 0);
     #[cfg(windows)]
@@ -415,7 +424,7 @@ mod tests {
             match happening {
                 RunEvent::Ended(_, run) => statuses.push(run.status()),
                 RunEvent::Started(_) => interrupt.signal(),
-                RunEvent::Progress(_, _) | RunEvent::Quiet => {}
+                RunEvent::Progress(_, _) | RunEvent::Postponed(_) | RunEvent::Quiet => {}
             }
             Ok(())
         })

@@ -6,13 +6,17 @@
 use crate::{
     discover::Test,
     outcome::{Status, TestRun},
+    partition::Partition,
 };
 use delay_formats::protocol::{Finding, Finished, Shard, TestRecord};
 use serde::{Deserialize, Serialize};
 use std::{fmt, fs, path::Path};
 
 /// The version of the file. A change of any field, here, of [`Status`] or in what the protocol says of a test, is a new one.
-const VERSION: u32 = 4;
+const VERSION: u32 = 5;
+
+/// It has neither partitions nor risks, and is otherwise the same.
+const OLDEST_VERSION: u32 = 4;
 
 /// How a run went.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -24,6 +28,9 @@ pub(crate) struct SavedReport {
     pub(crate) release: String,
     /// Which part of the run it is; none if nobody divided the run.
     pub(crate) shard: Option<Shard>,
+    /// Which of the tests it has, and the digest of them all; none if it has all.
+    #[serde(default)]
+    pub(crate) partition: Option<(Partition, String)>,
     /// All that were meant to run, in their order.
     pub(crate) tests: Vec<SavedTest>,
 }
@@ -52,7 +59,7 @@ pub(crate) struct SavedTest {
 impl SavedReport {
     /// Of a run in which nothing has run yet.
     pub(crate) fn of(shard: Option<Shard>, tests: &[Test]) -> Self {
-        let one = |Test { binary, record, ignored: _, tokio: _ }: &Test| {
+        let one = |Test { binary, record, ignored: _, unchanged: _ }: &Test| {
             let TestRecord { package, path, .. } = record;
             SavedTest {
                 binary: binary.id.clone(),
@@ -69,6 +76,7 @@ impl SavedReport {
             report_version: VERSION,
             release: env!("CARGO_PKG_VERSION").to_owned(),
             shard,
+            partition: None,
             tests: tests.iter().map(one).collect(),
         }
     }
@@ -90,9 +98,11 @@ impl SavedReport {
         let text = text.trim_start_matches('\u{feff}');
         let no_report = |error: serde_json::Error| at(format!("it is none of `cargo delay test --report`: {error}"));
         let Versioned { report_version } = serde_json::from_str(text).map_err(no_report)?;
-        if report_version != VERSION {
+        if !(OLDEST_VERSION..=VERSION).contains(&report_version) {
             let advice = "use the cargo-delay that wrote it";
-            return Err(at(format!("it is of version {report_version}, this cargo-delay reads {VERSION}: {advice}")));
+            return Err(at(format!(
+                "it is of version {report_version}, this cargo-delay reads {OLDEST_VERSION} to {VERSION}: {advice}"
+            )));
         }
         serde_json::from_str(text).map_err(no_report)
     }
@@ -144,6 +154,7 @@ mod tests {
         saving::Saving,
     };
     use delay_formats::protocol::Verdict;
+    use serde_json::Value;
 
     #[test]
     fn a_saved_report_loads_as_it_was_and_replaces_the_old_one() {
@@ -162,6 +173,23 @@ mod tests {
     }
 
     #[test]
+    fn a_report_of_version_4_is_read_whole() {
+        let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/reports/version-4.json");
+        let then = serde_json::from_slice(&fs::read(&path).unwrap()).unwrap();
+        let report = SavedReport::load(&path).unwrap();
+        assert!(report.partition.is_none() && holds(&serde_json::to_value(report).unwrap(), &then));
+    }
+
+    /// Whether `now` has every field of `then`, with its value.
+    fn holds(now: &Value, then: &Value) -> bool {
+        match then {
+            Value::Object(fields) => fields.iter().all(|(name, value)| holds(&now[name], value)),
+            Value::Array(items) => items.iter().enumerate().all(|(at, item)| holds(&now[at], item)),
+            _ => now == then,
+        }
+    }
+
+    #[test]
     fn what_is_no_report_is_refused_with_its_name() {
         let directory = tempfile::tempdir().unwrap();
         let path = directory.path().join("report.json");
@@ -173,8 +201,8 @@ mod tests {
         assert!(refused("").contains("report.json: it is none of `cargo delay test --report`"));
         assert!(refused(&report[..report.len() - 9]).contains("it is none of"), "cut short");
         assert!(
-            refused(&report.replace("report_version\":4", "report_version\":1"))
-                .contains("it is of version 1, this cargo-delay reads 4")
+            refused(&report.replace("report_version\":5", "report_version\":1"))
+                .contains("it is of version 1, this cargo-delay reads 4 to 5")
         );
         assert!(refused(&report.replace("1/1", "3/2")).contains("\"3/2\" is no shard"));
         fs::remove_file(&path).unwrap();

@@ -22,15 +22,21 @@ pub(crate) struct TraceHeader {
     pub(crate) test: String,
     /// The source file in a snapshot's header; tells tests of the same name apart.
     pub(crate) source: Option<String>,
-    /// Whether it was found with `--tokio`.
-    pub(crate) is_tokio: bool,
+    /// Whether it is of an unchanged test.
+    pub(crate) is_unchanged: bool,
 }
 
 impl TraceHeader {
     /// Reads the trace in the file `path`.
     pub(crate) fn load(path: &Path) -> Result<Self, PinError> {
         let Trace { test: TestName { package, krate, path: test }, explorer, .. } = pin::load(path)?;
-        Ok(Self { package, krate, test, source: source::of(path), is_tokio: explorer.starts_with(Settings::PREFIX) })
+        Ok(Self {
+            package,
+            krate,
+            test,
+            source: source::of(path),
+            is_unchanged: explorer.starts_with(Settings::PREFIX),
+        })
     }
 
     /// As [`Self::load`], but a pin belongs to the package that holds it, which may have been renamed.

@@ -70,22 +70,16 @@ impl Workspace {
     /// The words that select packages for `cargo test`; `None` if none of those meant can hold a delay test.
     pub(crate) fn package_words(&self, arguments: &CargoArgs) -> Option<Vec<OsString>> {
         let packages = &arguments.packages;
-        if packages.is_explicit() {
-            return Some(packages.words());
-        }
-        if packages.workspace || packages.all {
+        if packages.is_explicit() || packages.workspace || packages.all {
             // Fewer packages would resolve other features, and rebuild what `cargo test --workspace` has built.
             return self.metadata.packages.iter().any(can_hold_tests).then(|| packages.words());
         }
         words_for(self.default_packages(arguments).into_iter().filter(|package| can_hold_tests(package)))
     }
 
-    /// The same for tokio tests: all that are meant with `--tokio`, else those of them that depend on `delay-tokio`.
-    pub(crate) fn tokio_words(&self, arguments: &CargoArgs) -> Option<Vec<OsString>> {
+    /// The members that the command line means. A name that is a pattern or a URL counts for none.
+    pub(crate) fn meant(&self, arguments: &CargoArgs) -> Vec<&Package> {
         let PackageArgs { packages, workspace, exclude, all } = &arguments.packages;
-        if arguments.tokio {
-            return Some(arguments.packages.words());
-        }
         let is_in = |specs: &[String], package: &Package| {
             specs.iter().any(|spec| spec.split('@').next() == Some(&package.name))
         };
@@ -95,11 +89,38 @@ impl Workspace {
             self.default_packages(arguments)
         };
         meant.retain(|package| (packages.is_empty() || is_in(packages, package)) && !is_in(exclude, package));
-        words_for(
-            meant
-                .into_iter()
-                .filter(|package| package.dependencies.iter().any(|dependency| dependency.name == "delay-tokio")),
-        )
+        meant
+    }
+
+    /// The words that select those of them which depend on `delay-tokio`, if there are any.
+    pub(crate) fn delay_tokio_words(&self, arguments: &CargoArgs) -> Option<Vec<OsString>> {
+        words_for(self.meant(arguments).into_iter().filter(|package| self.has_delay_tokio(&package.name)))
+    }
+
+    /// Whether the member `name` asks for its ordinary tests to be explored always.
+    pub(crate) fn has_delay_tokio(&self, name: &str) -> bool {
+        self.dependencies(name).any(|dependency| dependency == "delay-tokio")
+    }
+
+    fn dependencies(&self, name: &str) -> impl Iterator<Item = &str> {
+        let package = self.metadata.packages.iter().find(|package| package.name == name);
+        package.into_iter().flat_map(|package| &package.dependencies).map(|dependency| dependency.name.as_str())
+    }
+
+    /// Whether the member `user` is `used`, or needs it through other members.
+    pub(crate) fn depends(&self, user: &str, used: &str) -> bool {
+        let (mut reached, mut next) = (vec![user], 0);
+        while let Some(member) = reached.get(next) {
+            let new: Vec<&str> = self.dependencies(member).filter(|name| !reached.contains(name)).collect();
+            reached.extend(new);
+            next += 1;
+        }
+        reached.contains(&used)
+    }
+
+    /// The names of the members.
+    pub(crate) fn members(&self) -> Vec<&str> {
+        self.metadata.packages.iter().map(|package| package.name.as_str()).collect()
     }
 
     /// The names of the members' crates.

@@ -10,6 +10,9 @@ pub const MAP_ENV: &str = "CARGO_DELAY_SIM_MAP";
 /// Names the file for what an execution prints.
 pub const OUTPUT_ENV: &str = "CARGO_DELAY_SIM_OUTPUT";
 
+/// Holds one request, to run in this very process and on its terminal, as under a debugger.
+pub const REQUEST_ENV: &str = "CARGO_DELAY_SIM_REQUEST";
+
 /// The alignment of functions.
 pub const CODE_BYTES: usize = if cfg!(target_arch = "x86_64") { 16 } else { 4 };
 
@@ -22,6 +25,18 @@ pub const SOCKETS: usize = 2;
 
 /// The weight of a place inside one call of a lock or channel. A search can pass without having tried these.
 pub const WITHIN_CALL: u32 = 1;
+
+/// The alternatives of a [`Deviation`] at an operation. Traces hold these numbers.
+pub mod delay {
+    /// Until the others wait.
+    pub const LONG: u32 = 1;
+    pub const ONE_TURN: u32 = 2;
+    pub const PAST_TIMER: u32 = 3;
+    /// As [`LONG`], but after the operation: what comes next is in code that has no steps.
+    pub const AFTER: u32 = 4;
+    /// As [`LONG`], and for each other task that comes to the same call.
+    pub const ALL: u32 = 5;
+}
 
 /// Defines an enum whose variants have names in text.
 macro_rules! named {
@@ -116,6 +131,8 @@ named! {
         NoShortIo = "no-short-io",
         /// A panic of a task that nobody joins is no failure.
         NoTaskPanics = "no-task-panics",
+        /// When the body has returned, its tasks run until they wait.
+        Lingers = "lingers",
     }
 }
 
@@ -136,8 +153,10 @@ named! {
         Deviation = "deviation",
         /// Only for the reader.
         Note = "note",
-        /// The address is that of its message in the output.
+        /// The address is that of its message in the output. The text names the task, if that is no process.
         Panic = "panic",
+        /// The address is where the output has got to.
+        Print = "print",
         /// The last operation of a task that has not ended.
         Waits = "waits",
     }
@@ -146,7 +165,17 @@ named! {
 named! {
     /// What an execution has shown about itself.
     Fact {
+        /// libtest has started the test's thread through the simulator. Without this, nothing was simulated.
+        HasBody = "has-body",
         HasRuntime = "has-runtime",
+        /// Beside the body, tasks have run.
+        HasTasks = "has-tasks",
+        /// A `select!` has begun at a random branch.
+        Selects = "selects",
+        /// The test leaves its flavor to the default.
+        MayConvert = "may-convert",
+        /// It pauses tokio's clock, which only `current_thread` can do.
+        PausesTime = "pauses-time",
         HasNodes = "has-nodes",
         /// tokio is built without the multi-threaded runtime.
         CannotConvert = "cannot-convert",
@@ -163,9 +192,13 @@ named! {
         Deadlock = "deadlock",
         /// It has reached its most steps.
         Cut = "cut",
-        /// With the site of the first one.
+        /// With the callers of the first few, as [`Addresses`].
         Panic = "panic",
-        /// With the name of the task.
+        /// With the name of the task or thread.
+        Overflow = "overflow",
+        /// It has had its real time.
+        TimedOut = "timed-out",
+        /// With the caller of the panic.
         UnjoinedPanic = "unjoined-panic",
         /// It ended at something that cannot be simulated, in words.
         Unsupported = "unsupported",
@@ -189,6 +222,14 @@ impl Settings {
     pub fn has(&self, switch: Switch) -> bool {
         self.switches.contains(&switch)
     }
+
+    /// The same settings with `switch` on.
+    #[must_use]
+    pub fn with(&self, switch: Switch) -> Self {
+        let mut settings = self.clone();
+        settings.switches.extend((!self.has(switch)).then_some(switch));
+        settings
+    }
 }
 
 /// Reads `drop=1` and the like.
@@ -209,7 +250,7 @@ impl FromStr for Settings {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, String> {
-        let mut words = text.strip_prefix(Self::PREFIX).ok_or("it is not of a tokio test")?.split(' ');
+        let mut words = text.strip_prefix(Self::PREFIX).ok_or("it is not of an unchanged test")?.split(' ');
         let explorer = words.next().unwrap_or_default().parse()?;
         let (faults, switches): (Vec<_>, Vec<_>) = words.partition(|word| word.contains('='));
         Ok(Self {
@@ -268,6 +309,24 @@ record! {
     }
 }
 
+/// Return addresses, from the start of the executable.
+#[derive(Clone, Default, PartialEq, Eq, Hash, Debug)]
+pub struct Addresses(pub Vec<u32>);
+
+impl fmt::Display for Addresses {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.0.iter().try_for_each(|address| write!(f, "{address},"))
+    }
+}
+
+impl FromStr for Addresses {
+    type Err = std::num::ParseIntError;
+
+    fn from_str(text: &str) -> Result<Self, Self::Err> {
+        text.split_terminator(',').map(str::parse).collect::<Result<_, _>>().map(Self)
+    }
+}
+
 record! {
     /// A deviation that may be worth adding to a schedule.
     Candidate '\t' {
@@ -291,6 +350,8 @@ record! {
         site: Site,
         /// What it touched, if that is shared; else 0.
         address: usize,
+        /// Of a deviation or a wait: the calls that led there, innermost first.
+        stack: Addresses,
         text: String,
     }
 }
@@ -313,7 +374,9 @@ record! {
     Limits ',' {
         steps: u32,
         /// Of real time.
-        seconds: u32,
+        milliseconds: u32,
+        /// The step before which a debugger is to stop, or 0.
+        stop: u32,
         /// Events instead of candidates.
         is_narrated: bool,
     }

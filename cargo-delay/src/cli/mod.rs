@@ -48,10 +48,10 @@ pub(crate) enum Subcommand {
     ///
     /// The tests are built and found by the records in their binaries; none is run.
     List(ListArgs),
-    /// Build and explore delay tests.
+    /// Build and explore delay tests, or ordinary tests as they are.
     #[command(visible_alias = "t", visible_alias = "run")]
     Test(Box<TestArgs>),
-    /// Put the reports of the shards of one run together.
+    /// Put the reports of the shards or partitions of one run together.
     ///
     /// Each shard of a run (`cargo delay test --shard 1/3 --report one.json`, and so on) tells of its part. This command reads all their reports and says what
     /// they come to: the summary and the exit code are those of `cargo delay test`. The exit code is 96 if a report cannot be read, is missing, is there twice, or
@@ -192,7 +192,7 @@ pub(crate) struct TestArgs {
     #[command(flatten)]
     pub(crate) search: SearchArgs,
     #[command(flatten)]
-    pub(crate) tokio: crate::tokio::TokioArgs,
+    pub(crate) unchanged: crate::unchanged::UnchangedArgs,
     #[command(flatten)]
     pub(crate) runner: RunnerArgs,
     #[command(flatten)]
@@ -204,7 +204,7 @@ pub(crate) struct TestArgs {
 /// `cargo delay merge`.
 #[derive(Debug, Args)]
 pub(crate) struct MergeArgs {
-    /// The reports of all shards of one run, in any order.
+    /// The reports of all shards or partitions of one run, in any order.
     #[arg(value_name = "REPORT", required = true)]
     pub(crate) reports: Vec<PathBuf>,
     #[command(flatten)]
@@ -323,10 +323,10 @@ pub(crate) enum RunIgnored {
 #[derive(Debug, Clone, Args)]
 #[command(next_help_heading = "Runner options")]
 pub(crate) struct RunnerArgs {
-    /// How many tests to run at a time, each in a process of its own [default: 1; for tokio tests, one for each core].
+    /// How many tests to run at a time, each in a process of its own [default: 1; for unchanged tests, one for each core].
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
     pub(crate) test_threads: Option<u32>,
-    /// Stop at the first failing test [default, except for tokio tests].
+    /// Stop at the first failing test [default, except for unchanged tests].
     #[arg(long, overrides_with = "no_fail_fast")]
     pub(crate) fail_fast: bool,
     /// Run all tests, whatever fails.
@@ -335,6 +335,9 @@ pub(crate) struct RunnerArgs {
     /// What to do if there is no test to run.
     #[arg(long, value_enum, default_value_t, value_name = "ACTION")]
     pub(crate) no_tests: NoTests,
+    /// Run one part of the tests, as cargo nextest does: slice:2/3, hash:2/3 or count:2/3.
+    #[arg(long, value_name = "KIND:M/N", conflicts_with = "shard")]
+    pub(crate) partition: Option<crate::partition::Partition>,
     /// Write what was covered and found to this file, for `cargo delay merge`.
     #[arg(long, value_name = "PATH")]
     pub(crate) report: Option<PathBuf>,

@@ -30,7 +30,7 @@ pub(crate) struct SearchArgs {
     /// The time each test may search, such as 500ms, 10s, 5m, 1h.
     #[arg(long, value_name = "TIME", value_parser = parse_budget)]
     pub(crate) budget: Option<u64>,
-    /// How many executions to sample for each number of delays (random, pct and the like: in all).
+    /// How many executions to sample for each number of delays (random, pct and the like: in all; unchanged tests: for each flavor).
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]
     pub(crate) samples: Option<u64>,
     /// The most states to visit.

@@ -5,7 +5,7 @@ use delay_formats::protocol::ATTACHED_ENV;
 use std::{path::Path, process::Command};
 
 // No doc comment: clap would take it for the command's.
-#[derive(Debug, Default, PartialEq, Eq, clap::Args)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, clap::Args, serde::Serialize, serde::Deserialize)]
 pub(crate) struct AttachArgs {
     /// Stop before the first step and read commands from standard input.
     #[arg(long)]
@@ -18,38 +18,50 @@ pub(crate) struct AttachArgs {
     debugger: Option<String>,
 }
 
-/// Becomes the test that replays `trace`, or its debugger.
-pub(super) fn attach(test: &Test, trace: &Path, arguments: &AttachArgs) -> Result<Code, Error> {
-    if test.tokio.is_some() {
-        return Err(Error::Usage("--step, --stop-at and --debugger do not work with tokio tests".to_owned()));
+impl AttachArgs {
+    /// The step or text to stop at first.
+    pub(crate) fn stop(&self) -> Option<&str> {
+        self.stop_at.as_deref().or(self.step.then_some("1"))
     }
-    let AttachArgs { step, stop_at, debugger } = arguments;
-    let mut command = match debugger {
-        Some(debugger) => under(debugger, test)?,
-        None => test.binary.command(),
-    };
+
+    /// The debugger, and the words between it and the program that it is to run.
+    pub(crate) fn debugger(&self) -> Result<Option<Vec<String>>, Error> {
+        let Some(debugger) = &self.debugger else { return Ok(None) };
+        let mut words: Vec<&str> = debugger.split_whitespace().collect();
+        let program =
+            words.first().ok_or_else(|| Error::Usage("--debugger needs a command, such as rust-gdb".to_owned()))?;
+        let separator = [("gdb", "--args"), ("lldb", "--")].into_iter().find(|(name, _)| program.ends_with(name));
+        words.extend(separator.map(|(_, separator)| separator).filter(|separator| !words.contains(separator)));
+        Ok(Some(words.into_iter().map(str::to_owned).collect()))
+    }
+}
+
+/// The command that replays `trace` on the terminal.
+fn command(test: &Test, trace: &Path, arguments: &AttachArgs) -> Result<Command, Error> {
+    let (mut command, debugger) = (test.binary.command(), arguments.debugger()?);
+    if let Some(mut job) = test.unchanged.clone() {
+        job.attach = Some((trace.to_owned(), arguments.clone()));
+        return job.command(&command).map_err(|error| Error::Process { program: "cargo-delay".to_owned(), error });
+    }
+    // The debugger takes the place of cargo's runner.
+    if let Some([program, words @ ..]) = debugger.as_deref() {
+        command = crate::build::in_place_of(&command, program.as_ref());
+        command.args(words).arg(&test.binary.path);
+    }
     command.args(["--exact", &test.record.path, "--nocapture", "--include-ignored", "--quiet"]);
     // With more threads libtest warns of a slow test in the middle of the prompt.
     command.arg("--test-threads=1").env(ATTACHED_ENV, "1");
-    command.env("DELAY_REPLAY", trace).env("DELAY_STOP_AT", stop_at.as_deref().unwrap_or(if *step { "1" } else { "" }));
+    command.env("DELAY_REPLAY", trace).env("DELAY_STOP_AT", arguments.stop().unwrap_or_default());
+    Ok(command)
+}
+
+/// Becomes the test that replays `trace`, or its debugger.
+pub(super) fn attach(test: &Test, trace: &Path, arguments: &AttachArgs) -> Result<Code, Error> {
+    let mut command = command(test, trace, arguments)?;
     // With no process in between, Ctrl-C reaches only the debugger and nothing can be left behind.
     #[cfg(all(unix, not(delay_portable)))]
     let ended = Err(std::os::unix::process::CommandExt::exec(&mut command));
     #[cfg(any(not(unix), delay_portable))]
     let ended = command.status().map(|status| std::process::exit(status.code().unwrap_or(Code::TestFailed as i32)));
     ended.map_err(|error| Error::Process { program: command.get_program().display().to_string(), error })
-}
-
-/// The debugger takes the place of cargo's runner.
-fn under(debugger: &str, test: &Test) -> Result<Command, Error> {
-    let mut words = debugger.split_whitespace();
-    let program =
-        words.next().ok_or_else(|| Error::Usage("--debugger needs a command, such as rust-gdb".to_owned()))?;
-    let mut command = crate::build::in_place_of(&test.binary.command(), program.as_ref());
-    let separator = [("gdb", "--args"), ("lldb", "--")].into_iter().find(|(name, _)| program.ends_with(name));
-    let separator =
-        separator.map(|(_, separator)| separator).filter(|separator| words.clone().all(|word| word != *separator));
-    command.args(words).args(separator).arg(&test.binary.path);
-
-    Ok(command)
 }

@@ -29,7 +29,7 @@ pub(crate) fn check(arguments: &CheckArgs, output: &OutputArgs) -> Result<Code, 
     // Before anything is built.
     let recordings: Vec<String> = recordings.iter().map(readable).collect::<Result<_, _>>()?;
     let workspace = Workspace::load(cargo)?;
-    let observers = chosen(find(Kind::Observer, &workspace, cargo, output)?, observer.as_deref())?;
+    let observers = chosen(find(Kind::Observer, &workspace, cargo, output)?.tests, observer.as_deref())?;
     let extent = if *part { Extent::Part } else { Extent::Whole };
     let runs = run::each(&observers, Command::Check { recordings, extent }, &Interrupt::listen()?)?;
     let somebody_heard = runs.iter().any(|run| !is_unheard(run));
@@ -89,7 +89,8 @@ fn chosen(observers: Vec<Test>, wanted: Option<&str>) -> Result<Vec<Test>, Error
 fn error(run: &TestRun) -> Option<ErrorKind> {
     match run.story.finished.as_ref().map(|finished| &finished.verdict) {
         Some(Verdict::Error { kind, message: _ }) => Some(*kind),
-        Some(Verdict::Passed | Verdict::Unfinished | Verdict::Failed | Verdict::ExpectedFailure) | None => None,
+        Some(Verdict::Passed | Verdict::Unfinished | Verdict::Risk(_) | Verdict::Failed | Verdict::ExpectedFailure)
+        | None => None,
     }
 }
 

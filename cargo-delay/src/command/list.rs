@@ -22,9 +22,9 @@ pub(crate) fn list(arguments: &ListArgs, output: &OutputArgs) -> Result<Code, Er
     let ListArgs { filter, message_format, cargo } = arguments;
     let filter = Filter::new(filter)?;
     let workspace = Workspace::load(cargo)?;
-    let (tests, skipped) = filter.select(find_tests(&workspace, cargo, output)?);
-    if tests.is_empty() && skipped == 0 && !cargo.tokio {
-        writeln!(anstream::stderr(), "there are no delay tests (--tokio lists ordinary tokio tests)")
+    let (tests, skipped) = filter.select(find_tests(&workspace, cargo, output)?.tests);
+    if tests.is_empty() && skipped == 0 && !cargo.is_unchanged() {
+        writeln!(anstream::stderr(), "there are no delay tests (--unchanged lists the ordinary tests)")
             .map_err(Error::Output)?;
     }
     let text = match message_format {
@@ -43,7 +43,7 @@ fn human(tests: &[Test]) -> String {
 /// The tests of one binary.
 fn paragraph(tests: &[Test]) -> String {
     let width = tests.iter().map(|test| test.record.path.len()).max().unwrap_or_default();
-    let line = |Test { binary: _, record, ignored, tokio: _ }: &Test| {
+    let line = |Test { binary: _, record, ignored, unchanged: _ }: &Test| {
         let TestRecord { package: _, krate: _, path, file, line, config, kind: _ } = record;
         let ignored = if *ignored { " (ignored)" } else { "" };
         let text = format!("    {NAME}{path:width$}{NAME:#}  {file}:{line}  {}", config.replace(';', " "));
@@ -55,7 +55,7 @@ fn paragraph(tests: &[Test]) -> String {
 
 /// One object, so that a reader can trust the end of it.
 fn json(tests: &[Test]) -> Value {
-    let one = |Test { binary, record, ignored, tokio: _ }: &Test| {
+    let one = |Test { binary, record, ignored, unchanged: _ }: &Test| {
         json!({
             "package": record.package,
             "binary-id": binary.id,

@@ -3,7 +3,7 @@
 //! Invariants: the reports are of one run, and of all its shards, each once; nothing is claimed that not all shards together bear
 //! out; what one of them found stands, whatever the others say.
 
-use super::verbosity;
+use super::{partitions, verbosity};
 use crate::{
     build::TestBinary,
     cli::{MergeArgs, OutputArgs},
@@ -26,7 +26,7 @@ use std::{collections::BTreeMap, path::PathBuf, sync::Arc, time::Duration};
 const EXPECT: &str = "expect";
 
 /// A report and where it came from.
-type Read = (PathBuf, SavedReport);
+pub(super) type Read = (PathBuf, SavedReport);
 
 /// Puts the reports named on the command line together.
 pub(crate) fn merge(arguments: &MergeArgs, output: &OutputArgs) -> Result<Code, Error> {
@@ -34,18 +34,25 @@ pub(crate) fn merge(arguments: &MergeArgs, output: &OutputArgs) -> Result<Code, 
     let mut export = Export::new(export, &PathBuf::new())?;
     let read = |path: &PathBuf| Ok((path.clone(), SavedReport::load(path)?));
     let mut reports: Vec<Read> = reports.iter().map(read).collect::<Result<_, ReportError>>()?;
-    reports.sort_by_key(|(_, report)| report.part());
-    fit(&reports).map_err(ReportError)?;
-    let (_, first) = &reports[0];
-    let tests: Vec<Test> = first.tests.iter().map(named).collect();
+    let (tests, runs): (Vec<Test>, Vec<TestRun>) = if reports.iter().any(|(_, report)| report.partition.is_some()) {
+        partitions::join(&reports)
+            .map_err(ReportError)?
+            .into_iter()
+            .map(|test| (named(test), partitions::as_it_ran(test)))
+            .unzip()
+    } else {
+        reports.sort_by_key(|(_, report)| report.part());
+        fit(&reports).map_err(ReportError)?;
+        let shards =
+            |index: usize| reports.iter().map(|(_, report)| (report.part(), &report.tests[index])).collect::<Vec<_>>();
+        reports[0].1.tests.iter().enumerate().map(|(index, test)| (named(test), together(&shards(index)))).unzip()
+    };
     let terminal = Terminal::stderr(verbosity(output));
     let mut report = Report::new(&tests, 0, terminal, Meter::Silent);
     export.begin(&tests)?;
     report.begin()?;
-    for index in 0..tests.len() {
-        let shards: Vec<(Shard, &SavedTest)> =
-            reports.iter().map(|(_, report)| (report.part(), &report.tests[index])).collect();
-        let ended = RunEvent::Ended(index, Box::new(together(&shards)));
+    for (index, run) in runs.into_iter().enumerate() {
+        let ended = RunEvent::Ended(index, Box::new(run));
         export.tell(&tests, &ended)?;
         report.tell(ended)?;
     }
@@ -61,7 +68,7 @@ fn fit(reports: &[Read]) -> Result<(), String> {
     let path = |(path, _): &Read| path.display().to_string();
     if let Some(whole) = reports.iter().find(|(_, report)| report.shard.is_none()) {
         return Err(format!(
-            "{} is the report of a whole run, made without --shard: there is nothing to put together, and what it covered was said at its end",
+            "{} is the report of a whole run, made without --shard or --partition: there is nothing to put together, and what it covered was said at its end",
             path(whole)
         ));
     }
@@ -124,7 +131,7 @@ fn named(test: &SavedTest) -> Test {
         config: String::new(),
         kind: Kind::Test,
     };
-    Test { binary: Arc::new(TestBinary::named(binary, package)), record, ignored: false, tokio: None }
+    Test { binary: Arc::new(TestBinary::named(binary, package)), record, ignored: false, unchanged: None }
 }
 
 /// What the shards of a test come to, as if one process had said it.
@@ -181,7 +188,14 @@ fn verdict(shards: &[(Shard, &SavedTest)]) -> (Verdict, String) {
     let problem = |(shard, test): &(Shard, &SavedTest)| match &test.end {
         None => Some(by(*shard, "not run: --no-fail-fast runs all tests")),
         Some(Status::Error(why)) => Some(by(*shard, why)),
-        Some(Status::Passed | Status::Unfinished | Status::ExpectedFailure | Status::Failed | Status::Stopped) => None,
+        Some(
+            Status::Passed
+            | Status::Unfinished
+            | Status::Risk(_)
+            | Status::ExpectedFailure
+            | Status::Failed
+            | Status::Stopped,
+        ) => None,
     };
     let problems: Vec<String> = shards.iter().filter_map(problem).collect();
     if !problems.is_empty() {
@@ -325,7 +339,7 @@ mod tests {
             whole.shard = None;
             whole
         };
-        let text = "is the report of a whole run, made without --shard: there is nothing to put together, and what it covered was said at its end";
+        let text = "is the report of a whole run, made without --shard or --partition: there is nothing to put together, and what it covered was said at its end";
         assert_eq!(fit_of(vec![whole()]), format!("1.json {text}"));
         assert_eq!(fit_of(vec![of(1, 2), whole(), of(2, 2)]), format!("2.json {text}"));
         assert_eq!(fit_of(vec![of(1, 4), of(3, 4)]), "no report of shard 2/4, 4/4");

@@ -5,6 +5,7 @@ pub(crate) mod check;
 pub(crate) mod help;
 pub(crate) mod list;
 pub(crate) mod merge;
+mod partitions;
 pub(crate) mod pin;
 pub(crate) mod replay;
 pub(crate) mod show;
@@ -15,27 +16,41 @@ use crate::{
     build,
     cargo_args::CargoArgs,
     cli::OutputArgs,
-    discover::{self, Test},
+    discover::{self, Found},
     error::Error,
     report::Verbosity,
-    workspace::Workspace,
+    unchanged,
+    workspace::{Workspace, can_hold_tests},
 };
 use delay_formats::protocol::Kind;
+use std::ffi::OsString;
 
-/// Builds what `arguments` select of `workspace` and returns the tests to explore.
-fn find_tests(workspace: &Workspace, arguments: &CargoArgs, output: &OutputArgs) -> Result<Vec<Test>, Error> {
-    let mut tests = if arguments.tokio { Vec::new() } else { find(Kind::Test, workspace, arguments, output)? };
-    if let Some(packages) = workspace.tokio_words(arguments) {
-        tests.extend(crate::tokio::find_tests(workspace, &packages, arguments, output)?);
+/// Builds what `arguments` select of `workspace` and returns the tests to explore: the delay tests or, without any, the ordinary ones.
+fn find_tests(workspace: &Workspace, arguments: &CargoArgs, output: &OutputArgs) -> Result<Found, Error> {
+    let ordinary = |packages: &[OsString]| unchanged::find_tests(workspace, packages, arguments, output);
+    let mut found =
+        if arguments.is_unchanged() { Found::default() } else { find(Kind::Test, workspace, arguments, output)? };
+    let meant = workspace.meant(arguments);
+    // With `--lib` and the like, the delay tests may be in a target that was not built.
+    let may_have_more = arguments.narrows_targets() && meant.iter().any(|package| can_hold_tests(package));
+    if arguments.is_unchanged() || found.tests.is_empty() && !may_have_more && unchanged::is_supported(workspace) {
+        return Ok(Found { tests: ordinary(&arguments.packages.words())?, ..Found::default() });
     }
-    Ok(tests)
+    found
+        .left_out
+        .extend(meant.iter().filter(|package| !can_hold_tests(package)).map(|package| package.name.to_string()));
+    found.left_out.retain(|package| !workspace.has_delay_tokio(package));
+    if let Some(packages) = workspace.delay_tokio_words(arguments) {
+        found.tests.extend(ordinary(&packages)?);
+    }
+    Ok(found)
 }
 
 /// Builds what `arguments` select of `workspace` and returns what it has of this kind.
-fn find(kind: Kind, workspace: &Workspace, arguments: &CargoArgs, output: &OutputArgs) -> Result<Vec<Test>, Error> {
-    let Some(packages) = workspace.package_words(arguments) else { return Ok(Vec::new()) };
+fn find(kind: Kind, workspace: &Workspace, arguments: &CargoArgs, output: &OutputArgs) -> Result<Found, Error> {
+    let Some(packages) = workspace.package_words(arguments) else { return Ok(Found::default()) };
     let mut found = discover::discover(build::build(workspace, &packages, arguments, output)?)?;
-    found.retain(|test| test.record.kind == kind);
+    found.tests.retain(|test| test.record.kind == kind);
     Ok(found)
 }
 

@@ -12,6 +12,7 @@ use crate::{
     discover::Test,
     error::Error,
     exit_code::Code,
+    filter::near_test,
     interrupt::Interrupt,
     outcome::{Leave, Status},
     report::style::{GOOD, WARNING},
@@ -52,17 +53,17 @@ pub(crate) fn pin(arguments: &PinArgs, output: &OutputArgs) -> Result<Code, Erro
         Ok(Pinner {
             arguments,
             workspace,
-            tests: find_tests(workspace, cargo, output)?,
+            tests: find_tests(workspace, cargo, output)?.tests,
             interrupt: Interrupt::listen()?,
         })
     };
     let Some(trace) = &arguments.trace else {
-        let is_tokio = |path: &PathBuf| TraceHeader::load(path).is_ok_and(|header| header.is_tokio);
+        let is_unchanged = |path: &PathBuf| TraceHeader::load(path).is_ok_and(|header| header.is_unchanged);
         let mut cargo = arguments.cargo.clone();
-        cargo.tokio |= workspace.accepted_pins().iter().any(is_tokio);
+        cargo.unchanged |= workspace.accepted_pins().iter().any(is_unchanged);
         return build(&cargo)?.review_all();
     };
-    let trace = found(trace, workspace);
+    let trace = found(trace, Some(workspace))?;
     let header = TraceHeader::load_in(workspace, &trace)?;
     if !workspace.has_package(&header.package) {
         return Err(Error::TraceTest(format!("the trace's package `{}` is not in this workspace", header.package)));
@@ -82,7 +83,10 @@ impl Pinner<'_> {
             |test: &&Test| test.record.path == name || name_of(test).to_string() == name || test.label() == name;
         let test = match self.tests.iter().filter(is_meant).collect::<Vec<_>>()[..] {
             [test] => test,
-            [] => return Err(Error::Usage(format!("there is no test `{name}`: see `cargo delay list`"))),
+            [] => {
+                let near = near_test(name, &self.tests);
+                return Err(Error::Usage(format!("there is no test `{name}`: see `cargo delay list`{near}")));
+            }
             [one, ..] => {
                 return Err(Error::Usage(format!("several tests are called `{name}`: write `{}`", one.label())));
             }

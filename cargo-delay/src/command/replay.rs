@@ -12,6 +12,7 @@ use crate::{
     discover::Test,
     error::Error,
     exit_code::Code,
+    filter::{near_test, nearest},
     interrupt::Interrupt,
     outcome::{Story, TestRun},
     report::terminal::Terminal,
@@ -19,7 +20,10 @@ use crate::{
     trace_header::TraceHeader,
     workspace::Workspace,
 };
-use delay_formats::protocol::{Command, ErrorKind, Finished, ReplayOutcome, TestRecord, Verdict};
+use delay_formats::{
+    protocol::{Command, ErrorKind, Finished, ReplayOutcome, TestRecord, Verdict, quoted},
+    trace::pin,
+};
 use std::path::{self, Path, PathBuf};
 
 /// Replays the trace named on the command line.
@@ -29,7 +33,7 @@ pub(crate) fn replay(arguments: &ReplayArgs, output: &OutputArgs) -> Result<Code
         return Err(Error::Usage(nothing_to_replay(&Workspace::load(cargo)?)));
     };
     let workspace = Workspace::load(cargo)?;
-    let trace = &found(trace, &workspace);
+    let trace = &found(trace, Some(&workspace))?;
     let header = TraceHeader::load_in(&workspace, trace)?;
     let trace = path::absolute(trace).map_err(|error| Error::File { path: trace.clone(), error })?;
     if !workspace.has_package(&header.package) {
@@ -37,7 +41,7 @@ pub(crate) fn replay(arguments: &ReplayArgs, output: &OutputArgs) -> Result<Code
         let text = format!("the trace is of the test `{test}` of package `{package}`, which is not in this workspace");
         return Err(Error::TraceTest(text));
     }
-    let tests = find_tests(&workspace, &for_trace(cargo, &header), output)?;
+    let tests = find_tests(&workspace, &for_trace(cargo, &header), output)?.tests;
     let test = the_test(&tests, &header)?;
     if *attach != AttachArgs::default() {
         return attach::attach(test, &trace, attach);
@@ -53,9 +57,22 @@ pub(crate) fn replay(arguments: &ReplayArgs, output: &OutputArgs) -> Result<Code
 }
 
 /// The file meant by `trace`: a test names its trace from the workspace's directory, and a person may be in another.
-pub(super) fn found(trace: &Path, workspace: &Workspace) -> PathBuf {
-    let from_root = workspace.root().as_std_path().join(trace);
-    if !trace.exists() && from_root.exists() { from_root } else { trace.to_owned() }
+pub(super) fn found(trace: &Path, workspace: Option<&Workspace>) -> Result<PathBuf, Error> {
+    let from_root = workspace.map(|workspace| workspace.root().as_std_path().join(trace));
+    if let Some(path) = [trace.to_owned()].into_iter().chain(from_root).find(|path| path.exists()) {
+        return Ok(path);
+    }
+    let beside = Path::new(".").join(trace).with_file_name("").read_dir().into_iter().flatten().flatten();
+    let saved =
+        workspace.into_iter().flat_map(|workspace| [workspace.fresh_traces(), workspace.pinned_traces()].concat());
+    let name = |path: &Path| path.file_name().unwrap_or_default().to_string_lossy().into_owned();
+    let known = saved.chain(beside.map(|entry| trace.with_file_name(entry.file_name())));
+    match (pin::load(trace), nearest(&name(trace), known.map(|path| (name(&path), path)))) {
+        (Err(error), Some(near)) => {
+            Err(Error::TraceTest(format!("{error}\n  did you mean {}?", quoted(&shown(&near)))))
+        }
+        (loaded, _) => Ok(loaded.map(|_| trace.to_owned())?),
+    }
 }
 
 /// What to say to `cargo delay replay` without a trace.
@@ -64,7 +81,7 @@ fn nothing_to_replay(workspace: &Workspace) -> String {
     if traces.is_empty() {
         return "which trace? `cargo delay test` saves one for each failure and names it; there is none yet".to_owned();
     }
-    let line = |trace: &PathBuf| format!("\n  cargo delay replay {}", shown(trace));
+    let line = |trace: &PathBuf| format!("\n  cargo delay replay {}", quoted(&shown(trace)));
     format!("which trace? These can be replayed:{}", traces.iter().map(line).collect::<String>())
 }
 
@@ -76,7 +93,7 @@ pub(super) fn shown(path: &Path) -> String {
 /// `arguments`, changed to build the test of a trace.
 pub(super) fn for_trace(arguments: &CargoArgs, header: &TraceHeader) -> CargoArgs {
     let mut arguments = in_package(arguments, &header.package);
-    arguments.tokio = header.is_tokio;
+    (arguments.unchanged, arguments.tokio) = (header.is_unchanged, false);
     arguments
 }
 
@@ -91,7 +108,7 @@ fn in_package(arguments: &CargoArgs, package: &str) -> CargoArgs {
 
 /// The one test that the header names.
 pub(super) fn the_test<'a>(tests: &'a [Test], header: &TraceHeader) -> Result<&'a Test, Error> {
-    let TraceHeader { package, krate, test: name, source, is_tokio: _ } = header;
+    let TraceHeader { package, krate, test: name, source, is_unchanged: _ } = header;
     let named = |test: &&Test| {
         let TestRecord { package: of, krate: its_crate, path, .. } = &test.record;
         (of, its_crate, path) == (package, krate, name)
@@ -107,8 +124,9 @@ pub(super) fn the_test<'a>(tests: &'a [Test], header: &TraceHeader) -> Result<&'
     match found.as_slice() {
         [test] => Ok(test),
         [] => Err(Error::TraceTest(format!(
-            "the trace is of the test `{krate}::{name}` of package `{package}`, and there is no such delay test (renamed, or \
-             left out by the target and feature options?)"
+            "the trace is of the test `{krate}::{name}` of package `{package}`, and there is no such test (renamed, or \
+             left out by the target and feature options?){}",
+            near_test(name, tests)
         ))),
         several => {
             let labels: Vec<String> = several.iter().map(|test| format!("\n  {}", test.label())).collect();
@@ -158,7 +176,7 @@ mod tests {
             krate: krate.to_owned(),
             test: test.to_owned(),
             source: source.map(str::to_owned),
-            is_tokio: false,
+            is_unchanged: false,
         }
     }
 

@@ -22,7 +22,7 @@ use std::{
 pub(crate) fn show(arguments: &ShowArgs, output: &OutputArgs) -> Result<Code, Error> {
     let ShowArgs { trace, format, output: file } = arguments;
     let workspace = Workspace::load(&CargoArgs::default()).ok();
-    let trace = workspace.as_ref().map_or_else(|| trace.clone(), |workspace| found(trace, workspace));
+    let trace = found(trace, workspace.as_ref())?;
     let saved = pin::load(&trace)?;
     let directory = workspace.as_ref().map(|it| it.trace_directory(it.owner(&trace).unwrap_or(&saved.test.package)));
     let notes =

@@ -4,71 +4,73 @@ use super::{find_tests, unused_pins, verbosity};
 use crate::{
     cargo_config::CargoConfig,
     cli::{NoTests, OutputArgs, SearchArgs, TestArgs, parse_budget},
+    discover::{Found, Test},
     error::Error,
     exit_code::Code,
     export::Export,
     filter::Filter,
     interrupt::Interrupt,
+    partition,
     report::{Report, Summary, progress::Meter, reach::ReachTable, style::WARNING, terminal::Terminal},
-    run::{self, OnFailure, Plan, RunEvent},
+    run::{OnFailure, Plan, RunEvent},
     saved_report::SavedReport,
     saving::Saving,
-    tokio::TokioArgs,
+    unchanged::{Overrides, UnchangedArgs, rounds},
     workspace::Workspace,
 };
-use delay_formats::protocol::{Command, Overrides, Shard};
+use delay_formats::protocol::{self, Command, Shard};
 use std::{io::Write as _, thread};
 
-/// The variables by which a person sets the threads of a search, its part and its time, without this command.
+/// The variables by which a person sets the threads of a search, its part and its length, without this command.
 const JOBS_ENV: &str = "DELAY_JOBS";
 const SHARD_ENV: &str = "DELAY_SHARD";
+const SAMPLES_ENV: &str = "DELAY_SAMPLES";
 const BUDGET_ENV: &str = "DELAY_BUDGET";
 
 /// Runs the tests that the filter admits.
 pub(crate) fn test(arguments: &TestArgs, output: &OutputArgs) -> Result<Code, Error> {
-    let TestArgs { filter, search, tokio, runner, export, cargo } = arguments;
+    let TestArgs { filter, search, unchanged, runner, export, cargo } = arguments;
     let filter = Filter::new(filter)?;
     // Before anything is built and run: to lose the report of a long run helps nobody.
     let saving = runner.report.as_deref().map(Saving::begin).transpose()?;
     let workspace = Workspace::load(cargo)?;
     let shard = shard(search, &workspace.config)?;
     let mut export = Export::new(export, workspace.root().as_std_path())?;
-    if cargo.tokio {
-        TokioArgs::check(arguments, true)?;
+    let file = Overrides::load(&workspace)?;
+    if cargo.is_unchanged() {
+        UnchangedArgs::check(arguments, true)?;
     }
-    let mut built = find_tests(&workspace, cargo, output)?;
-    tokio.apply(&mut built);
-    let unused_pins = unused_pins::all(&workspace, cargo, &built);
-    let (tests, skipped) = filter.select(built);
+    let found = find_tests(&workspace, cargo, output)?;
+    let remarks = remarks(&workspace, arguments, &file, &found, output);
+    let (mut tests, _) = filter.clone().select(found.tests.clone());
+    unchanged.apply(&file, &mut tests);
+    let (is_empty, whole) = (tests.is_empty(), partition::digest(&tests));
+    runner.partition.inspect(|partition| partition.narrow(&mut tests));
+    let skipped = found.tests.len() - tests.len();
     export.begin(&tests)?;
-    if tests.is_empty() {
+    if is_empty {
         export.finish(&tests, &Summary { skipped, ..Summary::default() })?;
-        return without_tests(runner.no_tests, skipped, cargo.tokio);
+        say(&remarks)?;
+        return without_tests(runner.no_tests, &found.tests, &filter, cargo.is_unchanged());
     }
-    TokioArgs::check(arguments, tests.iter().any(|test| test.tokio.is_some()))?;
+    // A partition may have none of the tests that an option is for.
+    UnchangedArgs::check(
+        arguments,
+        tests.iter().any(is_unchanged) || runner.partition.is_some() && found.tests.iter().any(is_unchanged),
+    )?;
     let interrupt = Interrupt::listen()?;
-    // A delay test searches on all cores, a tokio test on one.
-    let are_tokio = tests.iter().all(|test| test.tokio.is_some());
-    let usual = if are_tokio { search.jobs.map_or_else(cores, |jobs| jobs as usize) } else { 1 };
-    // A suite that passes on tokio is surveyed whole: one flaky test must not hide the others.
-    let goes_on = runner.no_fail_fast || are_tokio && !runner.fail_fast;
-    let threads = runner.test_threads.map_or(usual, |threads| threads as usize);
-    let plan = Plan {
-        tests: &tests,
-        request: if runner.reach { Command::Reach } else { Command::Test },
-        overrides: overrides(search, &workspace.config, threads.min(tests.len())),
-        threads,
-        on_failure: if goes_on { OnFailure::GoOn } else { OnFailure::Stop },
-        interrupt: &interrupt,
-    };
+    let plan = plan(&tests, arguments, &workspace.config, &interrupt);
     let terminal = Terminal::stderr(verbosity(output));
     let meter = Meter::new(runner.show_progress, tests.len());
     let budget = search.budget.or_else(|| parse_budget(workspace.config.variable(BUDGET_ENV)?.to_str()?).ok());
     let mut report = Report::new(&tests, skipped, terminal, meter).with_budget(budget);
     report.begin()?;
     let mut saved = SavedReport::of(shard, &tests);
+    saved.partition = runner.partition.map(|partition| (partition, whole));
     let mut reach = ReachTable::default();
-    let result = run::run(&plan, |happening| {
+    let is_bounded =
+        budget.or(search.samples).is_some() || workspace.config.variable(SAMPLES_ENV).is_some_and(|it| !it.is_empty());
+    let result = rounds::run(&plan, unchanged, is_bounded, |happening| {
         if let RunEvent::Ended(index, run) = &happening {
             saved.tests[*index].end(run);
             reach.add(&tests[*index].label(), run.story.reach.as_ref());
@@ -82,13 +84,62 @@ pub(crate) fn test(arguments: &TestArgs, output: &OutputArgs) -> Result<Code, Er
     let summary = report.finish()?;
     export.finish(&tests, &summary)?;
     result?;
-    for advice in unused_pins {
-        writeln!(anstream::stderr(), "{WARNING}warning{WARNING:#}: unused pin {advice}").map_err(Error::Output)?;
-    }
+    say(&remarks)?;
     if runner.reach {
         reach.write(&mut anstream::stderr(), workspace.root().as_std_path()).map_err(Error::Output)?;
     }
     Ok(if summary.failures.is_empty() && summary.run() == summary.meant { Code::Ok } else { Code::TestFailed })
+}
+
+fn is_unchanged(test: &Test) -> bool {
+    test.unchanged.is_some()
+}
+
+fn plan<'a>(tests: &'a [Test], arguments: &TestArgs, config: &CargoConfig, interrupt: &'a Interrupt) -> Plan<'a> {
+    let TestArgs { search, runner, .. } = arguments;
+    // A delay test searches on all cores, an unchanged test on one.
+    let are_unchanged = tests.iter().all(is_unchanged);
+    let usual = if are_unchanged { search.jobs.map_or_else(cores, |jobs| jobs as usize) } else { 1 };
+    // A suite that passes under `cargo test` is surveyed whole: one flaky test must not hide the others.
+    let goes_on = runner.no_fail_fast || are_unchanged && !runner.fail_fast;
+    let threads = runner.test_threads.map_or(usual, |threads| threads as usize);
+    Plan {
+        tests,
+        request: if runner.reach { Command::Reach } else { Command::Test },
+        overrides: overrides(search, config, threads.min(tests.len())),
+        threads,
+        on_failure: if goes_on { OnFailure::GoOn } else { OnFailure::Stop },
+        interrupt,
+    }
+}
+
+/// What the run did not look at, and what names a test that is not there.
+fn remarks(
+    workspace: &Workspace,
+    arguments: &TestArgs,
+    file: &Overrides<'_>,
+    found: &Found,
+    output: &OutputArgs,
+) -> Vec<String> {
+    let cargo = &arguments.cargo;
+    let mut warnings: Vec<_> =
+        unused_pins::all(workspace, cargo, &found.tests).iter().map(|it| format!("unused pin {it}")).collect();
+    // An entry may be for a test that was not built.
+    let is_whole = !cargo.narrows_targets() && workspace.meant(cargo).len() == workspace.members().len();
+    if is_whole && found.left_out.is_empty() {
+        warnings.extend(file.unused(&found.tests));
+    }
+    let mut remarks: Vec<_> = warnings.iter().map(|text| format!("{WARNING}warning{WARNING:#}: {text}")).collect();
+    if !found.left_out.is_empty() && !output.quiet {
+        let packages: Vec<&str> = found.left_out.iter().map(String::as_str).collect();
+        let packages = if packages.len() > 3 { format!("{} packages", packages.len()) } else { packages.join(", ") };
+        remarks.push(format!("note: the ordinary tests of {packages} were left out; --unchanged explores them"));
+    }
+    remarks
+}
+
+fn say(lines: &[String]) -> Result<(), Error> {
+    lines.iter().try_for_each(|line| writeln!(anstream::stderr(), "{line}")).map_err(Error::Output)
 }
 
 /// Which part of the run this is, if somebody divided it.
@@ -105,13 +156,14 @@ fn shard(search: &SearchArgs, config: &CargoConfig) -> Result<Option<Shard>, Err
 }
 
 /// What is said and done if the filter admits nothing.
-fn without_tests(action: NoTests, skipped: usize, is_tokio: bool) -> Result<Code, Error> {
-    let text = match skipped {
-        0 if is_tokio => "no tests to run: the selected packages have none".to_owned(),
-        0 => "no delay tests to run: is `delay-test` a (dev-)dependency of the selected packages?\n\
-              (--tokio explores ordinary tokio tests)"
-            .to_owned(),
-        skipped => format!("no delay tests to run: the filter leaves out all {skipped}"),
+fn without_tests(action: NoTests, built: &[Test], filter: &Filter, is_asked_unchanged: bool) -> Result<Code, Error> {
+    let text = match built.len() {
+        0 if is_asked_unchanged => "no tests to run: the selected packages have none".to_owned(),
+        0 => "no delay tests to run: is `delay-test` a (dev-)dependency of the selected packages?".to_owned(),
+        all if built.iter().any(is_unchanged) => {
+            format!("no tests to run: all {all} are left out{}", filter.suggestions(built))
+        }
+        all => format!("no delay tests to run: the filter leaves out all {all}{}", filter.suggestions(built)),
     };
     match action {
         NoTests::Fail => return Err(Error::NoTests(format!("{text}\n(use --no-tests=pass to allow this)"))),
@@ -124,7 +176,7 @@ fn without_tests(action: NoTests, skipped: usize, is_tokio: bool) -> Result<Code
 }
 
 /// The overrides, with the cores shared between `tests_at_a_time` unless somebody has said how many to use.
-fn overrides(search: &SearchArgs, config: &CargoConfig, tests_at_a_time: usize) -> Overrides {
+fn overrides(search: &SearchArgs, config: &CargoConfig, tests_at_a_time: usize) -> protocol::Overrides {
     let mut overrides = search.overrides();
     if overrides.jobs.is_none() && config.variable(JOBS_ENV).is_none() {
         overrides.jobs = u32::try_from((cores() / tests_at_a_time.max(1)).max(1)).ok();

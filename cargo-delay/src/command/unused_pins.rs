@@ -4,7 +4,7 @@
 
 use super::replay::shown;
 use crate::{cargo_args::CargoArgs, discover::Test, trace_header::TraceHeader, workspace::Workspace};
-use delay_formats::trace::source;
+use delay_formats::{protocol::quoted, trace::source};
 use std::{fs, path::Path};
 
 /// A sentence for each unused pin. `tests` are all that were built.
@@ -14,11 +14,11 @@ pub(super) fn all(workspace: &Workspace, cargo: &CargoArgs, tests: &[Test]) -> V
 
 /// What to do about the pin in `path`, if it is unused.
 pub(super) fn advice(workspace: &Workspace, cargo: &CargoArgs, tests: &[Test], path: &Path) -> Option<String> {
-    let TraceHeader { package, krate, test, source, is_tokio } = TraceHeader::load_in(workspace, path).ok()?;
+    let TraceHeader { package, krate, test, source, is_unchanged } = TraceHeader::load_in(workspace, path).ok()?;
     let built = || {
         tests
             .iter()
-            .filter(|test| test.tokio.is_some() == is_tokio)
+            .filter(|test| test.unchanged.is_some() == is_unchanged)
             .map(|test| &test.record)
             .filter(|record| record.package == package)
     };
@@ -36,8 +36,10 @@ pub(super) fn advice(workspace: &Workspace, cargo: &CargoArgs, tests: &[Test], p
     let heir = built().min_by_key(|it| (it.file != file, strsim::levenshtein(&it.path, &test)))?;
     let path = shown(path);
     Some(format!(
-        "{path}: there is no test `{krate}::{test}`\n  if it was renamed: cargo delay pin {path} --to {}::{}\n  \
+        "{path}: there is no test `{krate}::{test}`\n  if it was renamed: cargo delay pin {} --to {}::{}\n  \
          if it was removed: delete the file",
-        heir.krate, heir.path
+        quoted(&path),
+        heir.krate,
+        heir.path
     ))
 }

@@ -169,8 +169,15 @@ fn rows(trace: &Trace, notes: &Notes) -> Vec<Row> {
     let mut rows = Vec::new();
     // An execution that left its trace was not made by the trace's deviations.
     let is_followed = matches!(trace.verdict, Verdict::Fail | Verdict::Pass);
-    let mut deviations = trace.schedule.iter().zip(&notes.chosen).filter(|_| is_followed).peekable();
+    // There a deviation names the task that is held back, and has an event of its own.
+    let is_unchanged = trace.explorer.starts_with(delay_sim::wire::Settings::PREFIX);
+    let mut deviations = trace.schedule.iter().zip(&notes.chosen).filter(|_| is_followed && !is_unchanged).peekable();
     for line in &notes.events {
+        if is_unchanged && line.text.contains("is delayed") {
+            let place = line.place.as_ref().map_or_else(String::new, |place| format!(", at {place}"));
+            rows.push(Row::new(line.step, Kind::Delay, "", &format!("{} {}{place}", line.process, line.text)));
+            continue;
+        }
         while let Some((deviation, mover)) = deviations.next_if(|(deviation, _)| u64::from(deviation.step) < line.step)
         {
             let text = format!("{}: now {mover}", count(deviation.delays.into(), "delay"));

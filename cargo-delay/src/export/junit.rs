@@ -18,7 +18,7 @@ impl Junit {
         let mut result = match status {
             Status::Passed | Status::ExpectedFailure => TestCaseStatus::success(),
             // JUnit's only outcome that is neither red nor a pass.
-            Status::Unfinished => TestCaseStatus::skipped(),
+            Status::Unfinished | Status::Risk(_) => TestCaseStatus::skipped(),
             Status::Failed => TestCaseStatus::non_success(NonSuccessKind::Failure),
             Status::Error(_) | Status::Stopped => TestCaseStatus::non_success(NonSuccessKind::Error),
         };
@@ -40,7 +40,8 @@ impl Junit {
         }
         let mut report = Report::new("cargo-delay");
         report.add_test_suites(suites.into_values());
-        report.to_string().expect("writing to memory cannot fail")
+        // The writer drops control characters, but not these two, which XML forbids as well.
+        report.to_string().expect("writing to memory cannot fail").replace(['\u{fffe}', '\u{ffff}'], "\u{fffd}")
     }
 }
 

@@ -68,7 +68,7 @@ impl Export {
                 self.annotations.extend(self.annotated.as_ref().and_then(|root| github::annotation(root, test, run)));
                 self.print(&json::test_finished(test, run))
             }
-            RunEvent::Progress(_, _) | RunEvent::Quiet => Ok(()),
+            RunEvent::Progress(_, _) | RunEvent::Postponed(_) | RunEvent::Quiet => Ok(()),
         }
     }
 
@@ -94,6 +94,7 @@ fn word(status: &Status) -> &'static str {
     match status {
         Status::Passed => "passed",
         Status::Unfinished => "open",
+        Status::Risk(_) => "risk",
         Status::ExpectedFailure => "expected-failure",
         Status::Failed => "failed",
         Status::Error(_) => "error",
@@ -110,6 +111,7 @@ fn message(run: &TestRun) -> String {
     match (run.status(), run.story.findings.last()) {
         (Status::Error(why), _) => why,
         (Status::Stopped, _) => "stopped before it had an answer".to_owned(),
+        (Status::Risk(kinds), Some(_)) => format!("risk ({kinds}): {}", run.story.findings[0].title),
         (Status::Failed | Status::ExpectedFailure, Some(finding)) => finding.title.clone(),
         (Status::Passed | Status::Unfinished, _) | (_, None) => {
             coverage(run).lines().next().unwrap_or_default().to_owned()

@@ -31,7 +31,8 @@ fn runs() -> [TestRun; 6] {
 fn json_lines_look_like_this_and_are_documented() {
     let tests = tests();
     let failures = (3..).zip(&runs()[3..]).map(|(index, run)| (index, run.elapsed, run.status())).collect();
-    let summary = Summary { meant: 7, skipped: 2, passed: 1, unfinished: 1, expected: 1, failures, pending: 0 };
+    let summary =
+        Summary { meant: 7, skipped: 2, passed: 1, unfinished: 1, expected: 1, failures, ..Summary::default() };
     let mut lines = vec![json::run_started(&tests), json::test_started(&tests[0])];
     lines.extend(tests.iter().zip(runs()).map(|(test, run)| json::test_finished(test, &run)));
     lines.push(json::run_finished(&summary));

@@ -44,6 +44,10 @@ pub(crate) struct Summary {
     pub(crate) skipped: usize,
     /// Tests that passed.
     pub(crate) passed: usize,
+    /// Those of them that offered no choice.
+    pub(crate) without_choice: usize,
+    /// Test, how long it took and its status, of those with a risk.
+    pub(crate) risks: Vec<(usize, Duration, Status)>,
     /// Tests whose search was inconclusive.
     pub(crate) unfinished: usize,
     /// Tests that failed as expected.
@@ -57,7 +61,7 @@ pub(crate) struct Summary {
 impl Summary {
     /// How many tests ended.
     pub(crate) fn run(&self) -> usize {
-        self.passed + self.unfinished + self.expected + self.failures.len()
+        self.passed + self.risks.len() + self.unfinished + self.expected + self.failures.len()
     }
 }
 
@@ -107,6 +111,7 @@ impl<'a, W: Write> Report<'a, W> {
                 let Self { tests, terminal, meter, .. } = self;
                 meter.hidden(|| terminal.ended(&tests[index], &run)).map_err(Error::Output)?;
             }
+            RunEvent::Postponed(index) => drop(self.running.remove(&index)),
             RunEvent::Quiet => {}
         }
         self.show_progress().map_err(Error::Output)
@@ -114,7 +119,9 @@ impl<'a, W: Write> Report<'a, W> {
 
     fn count(&mut self, index: usize, run: &TestRun) {
         let summary = &mut self.summary;
+        summary.without_choice += usize::from(run.had_no_choice());
         match run.status() {
+            status @ Status::Risk(_) => summary.risks.push((index, run.elapsed, status)),
             Status::Passed => summary.passed += 1,
             Status::Unfinished => summary.unfinished += 1,
             Status::ExpectedFailure => summary.expected += 1,
@@ -138,6 +145,8 @@ impl<'a, W: Write> Report<'a, W> {
     /// Shows the summary and returns it.
     pub(crate) fn finish(mut self) -> Result<Summary, Error> {
         self.meter.end();
+        // By kind, which puts those first that interrupt a task.
+        self.summary.risks.sort_by_key(|(index, _, status)| (format!("{status:?}"), *index));
         self.terminal.finish(self.tests, &self.summary, self.started.elapsed()).map_err(Error::Output)?;
         Ok(self.summary)
     }

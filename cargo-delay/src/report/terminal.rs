@@ -85,13 +85,20 @@ impl<W: Write> Terminal<W> {
         let status = run.status();
         match self.verbosity {
             Verbosity::Quiet if status.is_success() => return Ok(()),
-            Verbosity::Normal if status.is_success() => return self.succeeded(test, &status, run),
+            Verbosity::Normal if status.is_success() && !matches!(status, Status::Risk(_)) => {
+                return self.succeeded(test, &status, run);
+            }
             Verbosity::Quiet | Verbosity::Normal | Verbosity::Verbose => {}
         }
         self.status_line(test, &status, run.elapsed)?;
         let why = match &status {
             Status::Error(why) => why.as_str(),
-            Status::Passed | Status::Unfinished | Status::ExpectedFailure | Status::Failed | Status::Stopped => "",
+            Status::Passed
+            | Status::Unfinished
+            | Status::Risk(_)
+            | Status::ExpectedFailure
+            | Status::Failed
+            | Status::Stopped => "",
         };
         self.details(why)?;
         if run.story.finished.is_none() && run.leave == Leave::Undisturbed {
@@ -108,7 +115,7 @@ impl<W: Write> Terminal<W> {
         }
         let prints = match status {
             Status::Failed | Status::Error(_) => true,
-            Status::Passed | Status::Unfinished | Status::ExpectedFailure | Status::Stopped => {
+            Status::Passed | Status::Unfinished | Status::Risk(_) | Status::ExpectedFailure | Status::Stopped => {
                 self.verbosity == Verbosity::Verbose
             }
         };
@@ -251,7 +258,7 @@ impl<W: Write> Terminal<W> {
             self.details("XFAIL is a bug that the test expects: -v shows its schedule")?;
         }
         writeln!(self.out, "{} {} {}", label("Summary", style), time(elapsed), counts(summary))?;
-        for (index, took, status) in &summary.failures {
+        for (index, took, status) in summary.risks.iter().chain(&summary.failures) {
             self.status_line(&tests[*index], status, *took)?;
         }
         if summary.pending > 0 {
@@ -291,12 +298,14 @@ fn head(test: &Test, status: &Status, elapsed: Duration) -> String {
     let (word, style) = match status {
         Status::Passed => ("PASS", GOOD),
         Status::Unfinished => ("OPEN", WARNING),
+        Status::Risk(_) => ("RISK", WARNING),
         Status::ExpectedFailure => ("XFAIL", GOOD),
         Status::Failed => ("FAIL", ERROR),
         Status::Error(_) => ("ERROR", ERROR),
         Status::Stopped => ("STOP", WARNING),
     };
-    format!("{} {} {}", label(word, style), time(elapsed), name(test))
+    let kinds = if let Status::Risk(kinds) = status { format!(": {kinds}") } else { String::new() };
+    format!("{} {} {}{kinds}", label(word, style), time(elapsed), name(test))
 }
 
 fn label(word: &str, style: Style) -> String {
@@ -312,12 +321,15 @@ fn name(test: &Test) -> String {
 }
 
 fn counts(summary: &Summary) -> String {
-    let Summary { meant, skipped, passed, unfinished, expected, failures, pending: _ } = summary;
+    let Summary { meant, skipped, passed, without_choice, risks, unfinished, expected, failures, pending: _ } = summary;
     let stopped = failures.iter().filter(|(_, _, status)| *status == Status::Stopped).count();
     let failed = failures.len() - stopped;
     let tests = plural_of(summary.run(), "test", "tests");
     let of = if summary.run() == *meant { String::new() } else { format!(" of {meant}") };
+    let once =
+        if *without_choice == 0 { "passed".to_owned() } else { format!("passed ({without_choice} had no choice)") };
     let parts = [
+        (risks.len(), "with a risk", WARNING),
         (*unfinished, "inconclusive", WARNING),
         (*expected, "failed as expected", GOOD),
         (failed, "failed", ERROR),
@@ -325,7 +337,7 @@ fn counts(summary: &Summary) -> String {
         (*skipped, "skipped", WARNING),
     ];
     let present = parts.into_iter().filter(|(count, _, _)| *count > 0);
-    let present = [(*passed, "passed", GOOD)].into_iter().chain(present);
+    let present = [(*passed, once.as_str(), GOOD)].into_iter().chain(present);
     let texts: Vec<String> =
         present.map(|(count, words, style)| format!("{COUNT}{count}{COUNT:#} {style}{words}{style:#}")).collect();
     format!("{tests}{of} run: {}", texts.join(", "))

@@ -8,6 +8,8 @@ mod cargo_config;
 mod check;
 mod checkpoints;
 mod export;
+#[cfg(all(target_os = "linux", target_env = "gnu", not(delay_portable)))]
+mod gate;
 mod list;
 mod optimised;
 mod pins;
@@ -26,5 +28,5 @@ mod shards;
 mod show;
 mod stop;
 #[cfg(all(target_os = "linux", target_env = "gnu", not(delay_portable)))]
-mod tokio;
+mod unchanged;
 mod verdicts;

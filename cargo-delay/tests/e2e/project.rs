@@ -91,6 +91,11 @@ impl Project {
         names
     }
 
+    #[cfg(all(target_os = "linux", target_env = "gnu", not(delay_portable)))]
+    pub(crate) fn target() -> &'static Path {
+        &TARGET
+    }
+
     /// Where the test `name` saves its trace.
     pub(crate) fn trace(package: &str, name: &str) -> PathBuf {
         TARGET.join("delay").join(package).join(format!("{name}.trace"))

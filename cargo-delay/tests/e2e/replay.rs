@@ -90,5 +90,5 @@ fn what_cannot_be_replayed_is_said() {
         .ends_with(96)
         .says(&["package `other`, which is not in this workspace"]);
     let outcome = replay("deadlocks", "renamed").ends_with(96);
-    outcome.says(&["the test `votes::renamed` of package `votes`, and there is no such delay test"]);
+    outcome.says(&["the test `votes::renamed` of package `votes`, and there is no such test"]);
 }

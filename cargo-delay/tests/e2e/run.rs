@@ -139,8 +139,8 @@ fn a_failed_build_is_cargos_to_explain() {
 }
 
 #[test]
-fn a_package_without_delay_tests_has_none_to_run() {
+fn a_target_without_delay_tests_has_none_to_run() {
     let project = Project::new("plain", "#[test]\nfn works() {}\n");
-    let outcome = project.delay(&["test"]).ends_with(4);
+    let outcome = project.delay(&["test", "--lib"]).ends_with(4).says(&["the ordinary tests of plain were left out"]);
     outcome.says(&["no delay tests to run: is `delay-test` a (dev-)dependency of the selected packages?"]);
 }

@@ -44,6 +44,8 @@ pub enum Event {
     },
     /// What the test reached, if the request asked for it.
     Reach(Reach),
+    /// This was a first look, and the test wants another turn. Only cargo-delay's own explorer of unchanged tests sends it.
+    Postponed,
     /// The test ended; always the last.
     Finished(Finished),
 }
@@ -170,6 +172,8 @@ pub enum Verdict {
     Passed,
     /// Nothing found, but the search is inconclusive. The test is green, and has not passed.
     Unfinished,
+    /// An unchanged test breaks only with these things, which it does not promise to bear. Only cargo-delay's own explorer says this.
+    Risk(String),
     /// A bug was found.
     Failed,
     /// A bug was found and `expect = "fail"` asked for one.
@@ -207,7 +211,7 @@ impl Verdict {
     /// Whether the test counts as passed.
     pub fn is_success(&self) -> bool {
         match self {
-            Self::Passed | Self::Unfinished | Self::ExpectedFailure => true,
+            Self::Passed | Self::Unfinished | Self::Risk(_) | Self::ExpectedFailure => true,
             Self::Failed | Self::Error { kind: _, message: _ } => false,
         }
     }

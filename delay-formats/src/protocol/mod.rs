@@ -43,6 +43,16 @@ pub fn suggested(words: &str) -> String {
     format!("cargo delay {words} {}", std::env::var(BUILD_ENV).unwrap_or_default()).trim_end().to_owned()
 }
 
+/// `word` as one word of a POSIX shell.
+pub fn quoted(word: &str) -> String {
+    let is_plain = |c: char| c.is_alphanumeric() || "-_.,/=@:".contains(c) || cfg!(windows) && c == '\\';
+    if !word.is_empty() && word.chars().all(is_plain) {
+        word.to_owned()
+    } else {
+        format!("'{}'", word.replace('\'', r"'\''"))
+    }
+}
+
 /// The warning about a pin that the program no longer follows.
 pub fn stale_pin(path: &str, why: &str) -> String {
     format!("the pin {path} is stale: {why}\n  `{}` removes it", suggested("pin --prune"))

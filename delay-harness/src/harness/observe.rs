@@ -33,7 +33,7 @@ pub fn observe(record: &str, make: fn() -> Observer) {
     let message = match &verdict {
         VerdictEvent::Error { kind: _, message } => Some(message.clone()),
         VerdictEvent::Failed => Some(coverage.clone()),
-        VerdictEvent::Passed | VerdictEvent::Unfinished | VerdictEvent::ExpectedFailure => None,
+        VerdictEvent::Passed | VerdictEvent::Unfinished | VerdictEvent::Risk(_) | VerdictEvent::ExpectedFailure => None,
     };
     emitter.send(Event::Finished(Finished {
         verdict,

@@ -22,7 +22,7 @@ use delay_explorers::{
 use delay_formats::{
     protocol::{
         Command, Emitter, ErrorKind, Event, Finding, Finished, Overrides, Progress as ProgressEvent, REQUEST_ENV,
-        Request, Started, TestRecord, Verdict as VerdictEvent, suggested,
+        Request, Started, TestRecord, Verdict as VerdictEvent, quoted, suggested,
     },
     settings::{Algorithm, Limits},
     trace::{TestName, Trace, pin, text},
@@ -369,10 +369,10 @@ impl Run<'_, '_> {
 
     /// Tells cargo-delay of a failure, saved in the file `path`; returns the report.
     pub(super) fn tell(&self, failure: &Failure, how: &str, path: Option<&Path>, pins: &Pins) -> String {
-        let replay = path.map(|path| suggested(&format!("replay {}", self.shown(path))));
+        let replay = path.map(|path| suggested(&format!("replay {}", quoted(&self.shown(path)))));
         let mut report = failure::report_within(schedule::columns(), failure, how, replay.as_deref());
         if let Some(path) = path.filter(|_| pins.lack(&failure.violation)) {
-            report.extend(["keep it with:   ", &suggested(&format!("pin {}", self.shown(path))), "\n"]);
+            report.extend(["keep it with:   ", &suggested(&format!("pin {}", quoted(&self.shown(path)))), "\n"]);
         }
         self.emitter.send(Event::Finding(Finding {
             title: failure::title(failure),

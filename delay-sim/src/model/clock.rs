@@ -13,8 +13,6 @@ const QUICK_STEPS: u32 = 200_000;
 pub(crate) struct Clock {
     now: u64,
     busy_steps: u32,
-    /// By `tokio::time::pause`: it moves only by jumps.
-    pub(crate) is_paused: bool,
     /// While a test builds its runtime, so that tokio's ticks fall on whole milliseconds.
     pub(crate) is_held: bool,
 }
@@ -39,12 +37,12 @@ impl Clock {
     }
 
     pub(crate) fn pass(&mut self, nanoseconds: u64) {
-        if !self.is_paused && !self.is_held {
+        if !self.is_held {
             self.now += nanoseconds;
         }
     }
 
-    /// Goes on to a tick of tokio's timers. Paused between two, `advance(d)` would stop just short of a `sleep(d)`.
+    /// Goes on to a tick of tokio's timers.
     pub(crate) fn align(&mut self) {
         self.now = self.now.next_multiple_of(1_000_000);
     }

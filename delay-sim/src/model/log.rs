@@ -1,19 +1,13 @@
-//! What happened in an execution, and what the search is told of it.
+//! What happened in an execution.
 
 use super::Model;
-use crate::wire::{Candidate, Deviation, Event, Fact, Kind, Reply, Site, Totals, WITHIN_CALL, mix};
-use std::collections::BTreeMap;
+use crate::wire::{Addresses, Event, Fact, Kind, Reply, Site, Totals, mix};
+use std::collections::{BTreeMap, BTreeSet};
 
 /// Later operations are not kept.
 const ENTRIES_MAX: usize = 1 << 20;
-
-/// Weights of places. Most bugs are in the user's own code, and few need a delay inside one call of a lock or channel.
-const OWN: u32 = 16;
-const RESUME: u32 = 8;
-const CRATE: u32 = 4;
-
-/// Later operations of one call share a place.
-const WITHIN_CALL_MAX: u64 = 8;
+const REPEATED_MAX: usize = 20;
+const PANICS_MAX: usize = 16;
 
 pub(super) struct Entry {
     pub(super) kind: Kind,
@@ -27,19 +21,30 @@ pub(super) struct Entry {
     /// Whether `own`, and `caller`, differ from those of the process's operation before.
     pub(super) is_new_line: bool,
     pub(super) is_new_call: bool,
+    /// The process went on to touch shared memory in code that has no steps.
+    pub(super) hides_more: bool,
+}
+
+impl Entry {
+    pub(super) fn of(kind: Kind, step: u32, process: u32, nth: u32, site: Site, address: usize) -> Self {
+        let (alternatives, is_new_line, is_new_call, hides_more) = Default::default();
+        Self { kind, step, process, nth, site, address, alternatives, is_new_line, is_new_call, hides_more }
+    }
 }
 
 #[derive(Default)]
 pub(crate) struct Log {
-    entries: Vec<Entry>,
+    pub(super) entries: Vec<Entry>,
     /// The operations of delayed processes, which have not happened yet.
     postponed: Vec<Entry>,
     /// By the index of their entry.
-    texts: BTreeMap<usize, String>,
+    texts: BTreeMap<usize, (String, Addresses)>,
     /// Candidates begin here: one before the last deviation would change what that means.
-    first_candidate: usize,
-    /// Operations count from the start of a runtime to the end of the body.
+    pub(super) first_candidate: usize,
+    /// Operations count from the start of a runtime or a second thread to the end of the body.
     pub(crate) is_open: bool,
+    /// The callers of the first panics, each once.
+    panics: Addresses,
 }
 
 impl Log {
@@ -62,21 +67,31 @@ impl Log {
         self.first_candidate = self.entries.len();
     }
 
-    /// For each entry, whether another process touches its address later.
-    fn is_overtakable(&self) -> Vec<bool> {
-        let mut later = BTreeMap::new();
-        let look = |entry: &Entry| {
-            let (last, has_others) = later.entry(entry.address).or_insert((entry.process, false));
-            *has_others |= *last != entry.process;
-            *has_others
+    /// The caller of the last panic of `process`, which is from now on told as that of `who`.
+    pub(super) fn attribute_panic(&mut self, process: usize, who: &str) -> u32 {
+        let is_it = |entry: &Entry| entry.kind == Kind::Panic && entry.process as usize == process;
+        let Some(at) = self.entries.iter().rposition(is_it) else {
+            // A panic hook of the test's own has kept it quiet.
+            self.panics.0.extend((!self.panics.0.contains(&0)).then_some(0));
+            return 0;
         };
-        let mut answers: Vec<bool> = self.entries.iter().rev().map(look).collect();
-        answers.reverse();
-        answers
+        who.clone_into(&mut self.texts.entry(at).or_default().0);
+        self.entries[at].site.caller
+    }
+
+    /// What never ends repeats itself. Only its first rounds are kept.
+    fn drop_repetitions(&mut self) {
+        let mut seen = BTreeSet::new();
+        let is_new = |entry: &Entry| {
+            seen.insert((entry.kind, entry.site.caller, entry.site.own)) || entry.kind == Kind::Deviation
+        };
+        let last = self.entries.iter().map(is_new).enumerate().filter(|(_, is_new)| *is_new).fold(0, |_, (at, _)| at);
+        self.entries.truncate(last + REPEATED_MAX);
+        self.texts.split_off(&self.entries.len());
     }
 
     /// The addresses that two processes touch and one writes, sorted.
-    fn shared(&self) -> Vec<usize> {
+    pub(super) fn shared(&self) -> Vec<usize> {
         let mut uses = BTreeMap::new();
         for entry in self.entries.iter().filter(|entry| matches!(entry.kind, Kind::Read | Kind::Write)) {
             let (first, has_others, is_written) = uses.entry(entry.address).or_insert((entry.process, false, false));
@@ -87,36 +102,28 @@ impl Log {
     }
 }
 
-impl Entry {
-    /// Its place and the weight of that, if a deviation here is worth a try. `nth` counts the operations of its call from the first shared one.
-    fn place(&self, is_shared: bool, nth: u64) -> Option<(u64, u32)> {
-        let Site { callee: _, caller, own } = self.site;
-        let (place, weight) = match self.kind {
-            Kind::Choice => (mix(caller.into(), self.address as u64), OWN),
-            Kind::Resume => (caller.into(), RESUME),
-            Kind::End => (mix(caller.into(), u64::MAX), RESUME),
-            // Shared or not: the task that it races with may not have got that far in this execution.
-            _ if own != 0 && self.is_new_line => (own.into(), OWN),
-            _ if is_shared && nth == 0 => (caller.into(), CRATE),
-            _ if is_shared || self.kind == Kind::Write && (nth > 0 || own == caller) => {
-                (mix(caller.into(), nth), WITHIN_CALL)
-            }
-            _ => return None,
-        };
-        (self.alternatives > 0).then_some((mix(place, weight.into()), weight))
-    }
-}
-
 impl Model {
     /// Logs an event of the running process that is not a step.
     pub(crate) fn note(&mut self, kind: Kind, site: Site, address: usize, text: String) {
         let (step, process, nth) = (self.steps, self.current as u32, self.me().steps);
-        let Log { entries, texts, .. } = &mut self.log;
-        texts.insert(entries.len(), text);
-        let (alternatives, is_new_line, is_new_call) = (0, false, false);
-        entries.push(Entry { kind, step, process, nth, site, address, alternatives, is_new_line, is_new_call });
+        let has_stack = matches!(kind, Kind::Deviation | Kind::Waits);
+        let stack = if has_stack { self.me().stack.clone() } else { Addresses::default() };
+        let Log { entries, texts, panics: Addresses(panics), .. } = &mut self.log;
+        texts.insert(entries.len(), (text, stack));
+        entries.push(Entry::of(kind, step, process, nth, site, address));
+        if kind == Kind::Panic && panics.len() < PANICS_MAX && !panics.contains(&site.caller) {
+            panics.push(site.caller);
+        }
         if kind == Kind::Deviation {
             self.log.explore_from_here();
+        }
+    }
+
+    /// The running process has come to a futex. What it did to that `word` before was no step, unless it was its last one.
+    pub(crate) fn reveal(&mut self, word: usize) {
+        let last = self.log.entries.iter_mut().rfind(|entry| entry.kind != Kind::Print);
+        if let Some(last) = last.filter(|last| last.process as usize == self.current && last.address != word) {
+            last.hides_more = matches!(last.kind, Kind::Read | Kind::Write) && last.address > crate::wire::SOCKETS;
         }
     }
 
@@ -129,53 +136,22 @@ impl Model {
         if self.log.entries.len() >= ENTRIES_MAX {
             self.learn(Fact::IsTooLong, "");
         }
+        if !self.log.panics.0.is_empty() {
+            self.learn(Fact::Panic, &self.log.panics.to_string());
+        }
         let of_entry =
             |entry: &Entry| mix(entry.step.into(), u64::from(entry.site.caller) << 32 | u64::from(entry.process));
-        let digest = self.log.entries.iter().map(of_entry).fold(0, mix);
+        let digest = self.log.entries.iter().filter(|entry| entry.kind != Kind::Print).map(of_entry).fold(0, mix);
         let mut replies = if self.limits.is_narrated { self.events() } else { self.candidates(digest) };
         replies.extend(self.facts.iter().map(|(fact, text)| Reply::Fact(*fact, text.clone())));
         replies.push(Reply::Totals(Totals { steps: self.steps, nanoseconds: self.clock.now(), digest }));
         replies
     }
 
-    /// One random step for each place.
-    fn candidates(&self, digest: u64) -> Vec<Reply> {
-        let (shared, salt) = (self.log.shared(), mix(digest, self.schedule.seed));
-        let mut within_call = vec![0; self.processes.len()];
-        let mut places = BTreeMap::new();
-        for (entry, is_overtakable) in
-            self.log.entries.iter().zip(self.log.is_overtakable()).skip(self.log.first_candidate)
-        {
-            let is_shared = shared.binary_search(&entry.address).is_ok();
-            let nth = &mut within_call[entry.process as usize];
-            if entry.is_new_call || entry.kind == Kind::Resume {
-                *nth = 0;
-            }
-            if let Some(place) = entry.place(is_shared, *nth) {
-                // Every other execution prefers a step that another process can overtake.
-                let lot = mix(salt, entry.step.into()) >> if is_overtakable || salt & 1 == 0 { 0 } else { 2 };
-                let (best, steps) = places.entry(place).or_insert(((lot, entry), 0));
-                *best = std::cmp::max_by_key(*best, (lot, entry), |(lot, _)| *lot);
-                *steps += 1;
-            }
-            *nth = WITHIN_CALL_MAX.min(*nth + u64::from(is_shared || *nth > 0));
-        }
-        let candidate = |((place, weight), ((lot, entry), steps)): (_, ((u64, &Entry), _))| {
-            // A long delay shows the most.
-            let is_long = entry.kind != Kind::Choice && lot & 1 == 0;
-            let alternative = if is_long { 1 } else { 1 + (lot >> 1) as u32 % u32::from(entry.alternatives) };
-            let process = self.processes[entry.process as usize].name.clone();
-            Reply::Candidate(Candidate {
-                place,
-                weight,
-                steps,
-                deviation: Deviation { process, nth: entry.nth, alternative },
-            })
-        };
-        places.into_iter().map(candidate).collect()
-    }
-
     fn events(&mut self) -> Vec<Reply> {
+        if self.facts.contains_key(&Fact::Cut) {
+            self.log.drop_repetitions();
+        }
         for process in 0..self.processes.len() {
             self.current = process;
             let site = self.me().site;
@@ -185,10 +161,19 @@ impl Model {
         }
         let shared = self.log.shared();
         let event = |(index, &Entry { kind, step, process, nth, site, address, .. }): (usize, &Entry)| {
-            let address = if kind == Kind::Panic || shared.binary_search(&address).is_ok() { address } else { 0 };
-            let text = self.log.texts.get(&index).cloned().unwrap_or_default();
+            let is_told = matches!(kind, Kind::Panic | Kind::Print) || shared.binary_search(&address).is_ok();
+            let (text, stack) = self.log.texts.get(&index).cloned().unwrap_or_default();
             let process = self.processes[process as usize].name.clone();
-            Reply::Event(Event { kind, step, process, nth, site, address, text })
+            Reply::Event(Event {
+                kind,
+                step,
+                process,
+                nth,
+                site,
+                address: if is_told { address } else { 0 },
+                stack,
+                text,
+            })
         };
         self.log.entries.iter().enumerate().map(event).collect()
     }

@@ -1,19 +1,24 @@
-//! The state of one execution: who is ready, who waits for what, and where the schedule deviates. All of it is safe code.
+//! The state of one execution: who is ready, and who waits for what. All of it is safe code.
 //!
 //! Invariant: a process is running, in the queue, in `blocked`, or none of these because it is a task that waits for its waker.
 
 pub(crate) mod clock;
 pub(crate) mod hosts;
+pub(crate) mod kernel;
 pub(crate) mod log;
+mod offers;
 pub(crate) mod queue;
+mod steps;
 pub(crate) mod tasks;
 
-use crate::wire::{Fact, Fault, Kind, Limits, MAIN, Schedule, Site, Switch, mix};
+use crate::wire::{Addresses, Fact, Fault, Kind, Limits, MAIN, Schedule, Site, Switch, mix};
 use clock::Clock;
 use hosts::Hosts;
-use log::{Entry, Log};
+use kernel::Kernel;
+use log::Log;
 use queue::{Queue, Turn};
 use std::collections::BTreeMap;
+use steps::Spin;
 use tasks::{Poll, Tasks};
 
 /// After this many yields in a row a process is taken to spin.
@@ -24,6 +29,7 @@ pub(crate) const BODY: usize = 1;
 
 /// A task or a thread.
 #[derive(Default)]
+#[expect(clippy::struct_excessive_bools, reason = "independent flags")]
 pub(crate) struct Process {
     /// The same in every schedule, as far as possible.
     pub(crate) name: String,
@@ -34,7 +40,16 @@ pub(crate) struct Process {
     deviations: Vec<(u32, u32)>,
     /// Its last operation, or where it was spawned.
     pub(crate) site: Site,
+    /// The calls that led there, if the execution is narrated.
+    pub(crate) stack: Addresses,
     yields: u32,
+    spin: Spin,
+    /// How many reads of sockets in a row have found nothing.
+    pub(crate) empty_reads: u32,
+    /// It is to be delayed when its operation is done.
+    pub(crate) pauses_after: bool,
+    /// It has been delayed at one of the model's `barriers`.
+    has_met_barrier: bool,
     draws: u64,
     children: u32,
     /// The next poll of a task.
@@ -81,7 +96,10 @@ pub(crate) struct Model {
     blocked: Vec<Blocked>,
     /// Delayed until the clock has moved.
     stalled: Vec<usize>,
+    /// The calls at which every process is delayed, once.
+    barriers: Vec<Site>,
     pub(crate) clock: Clock,
+    pub(crate) kernel: Kernel,
     pub(crate) tasks: Tasks,
     pub(crate) hosts: Hosts,
     pub(crate) log: Log,
@@ -102,7 +120,9 @@ impl Model {
             threads: 0,
             blocked: Vec::new(),
             stalled: Vec::new(),
+            barriers: Vec::new(),
             clock: Clock::default(),
+            kernel: Kernel::default(),
             tasks: Tasks::default(),
             hosts: Hosts::default(),
             log: Log::default(),
@@ -112,6 +132,12 @@ impl Model {
 
     pub(crate) fn me(&mut self) -> &mut Process {
         &mut self.processes[self.current]
+    }
+
+    /// The kernel, brought up to the present.
+    pub(crate) fn kernel(&mut self) -> &mut Kernel {
+        self.kernel.advance(self.clock.now());
+        &mut self.kernel
     }
 
     pub(crate) fn has(&self, switch: Switch) -> bool {
@@ -136,6 +162,7 @@ impl Model {
 
     pub(crate) fn add_thread(&mut self, site: Site) -> usize {
         let name = if self.threads == 0 { MAIN.to_owned() } else { format!("thread {}", self.threads) };
+        self.learn(Fact::HasBody, "");
         // Threads of the body may race before it starts a runtime.
         self.log.is_open |= self.threads > 0 && !self.facts.contains_key(&Fact::HasRuntime);
         self.threads += 1;
@@ -149,83 +176,6 @@ impl Model {
         let me = self.me();
         me.draws += 1;
         mix(me.hash, me.draws)
-    }
-
-    /// Counts a step of the running process, and returns the alternative that the schedule has for it.
-    fn step(&mut self, kind: Kind, site: Option<Site>, address: usize, alternatives: u8) -> u32 {
-        self.steps += 1;
-        self.clock.tick();
-        let Some(site) = site else { return 0 };
-        let (process, step) = (self.current as u32, self.steps);
-        let me = self.me();
-        me.steps += 1;
-        let (nth, before) = (me.steps, me.site);
-        let deviation = me.deviations.iter().find(|(at, _)| *at == nth).map_or(0, |(_, alternative)| *alternative);
-        me.site = if site.caller == 0 { before } else { site };
-        let (is_new_line, is_new_call) = (site.own != before.own, site.caller != before.caller);
-        self.log.push(Entry { kind, step, process, nth, site, address, alternatives, is_new_line, is_new_call });
-        deviation
-    }
-
-    /// The running process is about to touch `address`. Returns whether it has to let others run first.
-    /// A step without a site is the runtime's own, and the search is not told of it.
-    pub(crate) fn point(&mut self, kind: Kind, site: Option<Site>, address: usize) -> bool {
-        let may_stall = self.has(Switch::RealTime) && !self.clock.is_paused && self.next_deadline().is_some();
-        let alternatives = if may_stall { 3 } else { self.queue.len().min(2) as u8 };
-        let text = match self.step(kind, site, address, alternatives) {
-            0 => return self.steps.is_multiple_of(1024) && self.is_preempted(),
-
-            2 => {
-                self.enqueue(self.current, Turn::Next);
-                "is delayed for one turn"
-            }
-            3 if may_stall => {
-                self.stalled.push(self.current);
-                "is delayed past the next timer"
-            }
-            // Also a number that was meant for another step, before an edit.
-            _ => {
-                self.enqueue(self.current, Turn::Delayed);
-                "is delayed until the others wait"
-            }
-        };
-        self.log.postpone(self.steps);
-        let text = if kind == Kind::End { format!("is about to end and {text}") } else { text.to_owned() };
-        self.note(Kind::Deviation, site.unwrap_or_default(), address, text);
-        true
-    }
-
-    /// The running process has its turn again after [`Self::point`], and does what it was about to.
-    pub(crate) fn go_on(&mut self) {
-        self.log.catch_up(self.current as u32, self.steps);
-    }
-
-    /// No real scheduler lets a busy process keep others from running for ever.
-    fn is_preempted(&mut self) -> bool {
-        self.expire();
-        let is_starving = self.queue.promote_starving(self.steps);
-        if is_starving {
-            self.enqueue(self.current, Turn::Next);
-        }
-        is_starving
-    }
-
-    /// Returns 0, or the number from 1 of one of the `outcomes`.
-    pub(crate) fn choose(&mut self, site: Site, outcomes: &[&str]) -> u32 {
-        let what = outcomes[0].bytes().fold(0, |hash, byte| mix(hash, byte.into())) as usize;
-        let alternative = self.step(Kind::Choice, Some(site), what, outcomes.len() as u8).min(outcomes.len() as u32);
-        if alternative > 0 {
-            self.note(Kind::Deviation, site, 0, outcomes[alternative as usize - 1].to_owned());
-        }
-        alternative
-    }
-
-    /// The same, while the budget for `fault` lasts.
-    pub(crate) fn choose_fault(&mut self, fault: Fault, site: Site, outcomes: &[&str]) -> u32 {
-        let Some(left) = self.budgets.get(&fault).copied().filter(|left| *left > 0) else { return 0 };
-        let alternative = self.choose(site, outcomes);
-        self.budgets.insert(fault, left - alternative.min(1));
-        alternative
     }
 
     fn enqueue(&mut self, process: usize, turn: Turn) {
@@ -249,7 +199,7 @@ impl Model {
 
     pub(crate) fn block(&mut self, wait: Wait, deadline: Option<u64>) {
         let me = self.me();
-        (me.has_timed_out, me.yields) = (false, 0);
+        (me.has_timed_out, me.yields, me.empty_reads) = (false, 0, 0);
         let deadline = deadline.filter(|deadline| *deadline < clock::NEVER);
         self.blocked.push(Blocked { process: self.current, wait, deadline });
     }
@@ -273,7 +223,7 @@ impl Model {
     }
 
     fn next_deadline(&self) -> Option<u64> {
-        self.blocked.iter().filter_map(|blocked| blocked.deadline).min()
+        self.blocked.iter().filter_map(|blocked| blocked.deadline).chain(self.kernel.next_due()).min()
     }
 
     /// The running process wakes another. tokio's driver also times out for nothing, so only this shows that a timer has fired.
@@ -296,13 +246,12 @@ impl Model {
         Some(self.current)
     }
 
-    /// Nobody is ready: moves the clock to the next deadline or to `also`. Returns false if nothing can happen any more.
-    pub(crate) fn idle(&mut self, also: Option<u64>) -> bool {
+    /// Nobody is ready: moves the clock to the next deadline. Returns false if nothing can happen any more.
+    pub(crate) fn idle(&mut self) -> bool {
         if self.stalled.is_empty() && self.wake(usize::MAX, |wait| *wait == Wait::Idle) > 0 {
             return true;
         }
-        let deadline = self.next_deadline().into_iter().chain(also).min();
-        match deadline {
+        match self.next_deadline() {
             Some(deadline) => self.clock.jump_to(deadline),
             None if self.stalled.is_empty() => return false,
             None => self.release_stalled(),

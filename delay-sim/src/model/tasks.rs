@@ -19,13 +19,17 @@ pub(crate) struct Tasks {
     processes: BTreeMap<u64, usize>,
     /// The runtimes that shut down.
     closed: Vec<usize>,
-    /// By task: who ran it, and whether the body has gone on since. While the body drops its locals, servers lose their
+    /// By task: the caller of its panic, and whether the body has gone on since. While the body drops its locals, servers lose their
     /// clients and may panic; that is the end of the test and not a bug.
-    unjoined_panics: BTreeMap<u64, (usize, bool)>,
+    unjoined_panics: BTreeMap<u64, (u32, bool)>,
     /// The test ends when the body's `block_on` returns.
     pub(crate) is_tokio_test: bool,
+    /// The thread whose `block_on` is taken for the test. Under a timeout attribute it is not libtest's.
+    pub(crate) body: Option<usize>,
     /// How many calls of `block_on` the body is in.
     pub(crate) depth: u32,
+    /// How often the body has let its tasks run after it had returned.
+    pub(crate) lingered: u32,
 }
 
 impl Tasks {
@@ -68,7 +72,8 @@ impl Model {
     /// Returns the job of the running task, and whether its runtime still polls.
     pub(crate) fn begin_poll(&mut self) -> Option<(Poll, bool)> {
         let job = self.me().job.take()?;
-        self.me().polled_by = Some(job.runtime);
+        let me = self.me();
+        (me.polled_by, me.empty_reads) = (Some(job.runtime), 0);
         Some((job, !self.tasks.closed.contains(&job.runtime)))
     }
 
@@ -100,14 +105,36 @@ impl Model {
         self.processes.iter().any(|it| it.polled_by.or(it.job.map(|job| job.runtime)) == Some(runtime))
     }
 
+    /// The runtime of the task that is about to be polled.
+    pub(crate) fn runtime(&self) -> usize {
+        self.processes[self.current].job.map_or(0, |job| job.runtime)
+    }
+
+    pub(crate) fn is_body(&self) -> bool {
+        self.tasks.body == Some(self.current)
+    }
+
+    /// The running process calls `block_on`.
+    pub(crate) fn blocks_on(&mut self) {
+        let is_first = self.tasks.body.is_none() && self.me().polled_by.is_none();
+        if is_first || self.current == BODY && !self.is_body() {
+            (self.tasks.body, self.tasks.depth) = (Some(self.current), 0);
+        }
+        self.tasks.depth += u32::from(self.is_body());
+    }
+
     pub(crate) fn task_ends(&mut self, id: u64) {
+        self.learn(Fact::HasTasks, "");
         if let Some(task) = self.tasks.processes.get(&id) {
             self.processes[*task].has_ended = true;
         }
     }
 
     pub(crate) fn task_panics(&mut self, id: u64) {
-        self.tasks.unjoined_panics.insert(id, (self.current, false));
+        // On `current_thread` a task runs within the thread of its runtime.
+        let who = if self.tasks.processes.contains_key(&id) { "" } else { "a task" };
+        let caller = self.log.attribute_panic(self.current, who);
+        self.tasks.unjoined_panics.insert(id, (caller, false));
     }
 
     pub(crate) fn task_is_joined(&mut self, id: u64) {
@@ -116,7 +143,7 @@ impl Model {
 
     /// The running process goes on after a wait of its own choosing.
     pub(crate) fn has_waited(&mut self) {
-        if self.current == BODY && self.log.is_open {
+        if (self.current == BODY || self.is_body()) && self.log.is_open {
             self.tasks.unjoined_panics.values_mut().for_each(|(_, counts)| *counts = true);
         }
     }
@@ -131,8 +158,8 @@ impl Model {
     pub(super) fn judge_panics(&mut self) {
         let is_stuck = self.facts.contains_key(&Fact::Deadlock);
         let panic = self.tasks.unjoined_panics.values().find(|(_, counts)| *counts || is_stuck);
-        if let Some((process, _)) = panic.filter(|_| !self.has(Switch::NoTaskPanics)) {
-            self.facts.insert(Fact::UnjoinedPanic, self.processes[*process].name.clone());
+        if let Some((caller, _)) = panic.filter(|_| !self.has(Switch::NoTaskPanics)) {
+            self.facts.insert(Fact::UnjoinedPanic, caller.to_string());
         }
     }
 }

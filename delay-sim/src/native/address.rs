@@ -1,11 +1,11 @@
-//! IP addresses as the program passes them, the names that stand for them in the kernel, and looking up hosts.
+//! IP addresses as the program passes them, and looking up hosts.
 
 use crate::{model::hosts::Hosts, wire::Fact};
 use libc::{addrinfo, c_char, sockaddr, sockaddr_in, sockaddr_in6};
 use std::{
     ffi::{CStr, CString},
     mem,
-    net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr},
+    net::{IpAddr, Ipv4Addr, SocketAddr},
     ptr,
 };
 
@@ -48,67 +48,6 @@ pub(super) unsafe fn write(address: SocketAddr, to: *mut sockaddr, size: *mut u3
             address.sin6_addr.s6_addr = ip.octets();
             copy_out(&address, to.cast(), size)
         }
-    }
-}
-
-/// An address on a host.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) struct Endpoint {
-    pub(super) host: usize,
-    pub(super) address: SocketAddr,
-}
-
-impl Endpoint {
-    pub(super) fn with_ip(self, ip: impl Into<IpAddr>) -> Self {
-        Self { address: SocketAddr::new(ip.into(), self.address.port()), ..self }
-    }
-
-    /// Its address as the socket at `other` sees it.
-    pub(super) fn seen_by(self, other: Self) -> SocketAddr {
-        let ip = match self.address.ip() {
-            ip if !ip.is_unspecified() => ip.to_canonical(),
-            _ if self.host != other.host => Hosts::address(self.host),
-            IpAddr::V6(_) if other.address.is_ipv6() => Ipv6Addr::LOCALHOST.into(),
-            _ => Ipv4Addr::LOCALHOST.into(),
-        };
-        match ip {
-            IpAddr::V4(ip) if other.address.is_ipv6() => self.with_ip(ip.to_ipv6_mapped()).address,
-            ip => self.with_ip(ip).address,
-        }
-    }
-
-    /// The names under which a socket that takes traffic for this address may be bound.
-    pub(super) fn receivers(self) -> impl Iterator<Item = Name> {
-        let exact = self.with_ip(self.seen_by(self).ip().to_canonical());
-        let any_v4 = exact.address.is_ipv4().then(|| self.with_ip(Ipv4Addr::UNSPECIFIED));
-        [Some(exact), any_v4, Some(self.with_ip(Ipv6Addr::UNSPECIFIED))].into_iter().flatten().map(Name::of)
-    }
-}
-
-/// A `sockaddr_un` in Linux's abstract namespace. The process id keeps executions and tests apart.
-#[repr(C)]
-pub(super) struct Name {
-    family: u16,
-    path: [u8; 108],
-}
-
-impl Name {
-    pub(super) const SIZE: u32 = size_of::<Self>() as u32;
-    pub(super) const EMPTY: Self = Self { family: libc::AF_UNIX as u16, path: [0; 108] };
-
-    pub(super) fn of(Endpoint { host, address }: Endpoint) -> Self {
-        let (mut name, text) = (Self::EMPTY, format!("\0delay-{:08x} {host} {address} ", std::process::id()));
-        name.path[..text.len()].copy_from_slice(text.as_bytes());
-        name
-    }
-
-    pub(super) fn endpoint(&self) -> Option<Endpoint> {
-        let mut words = str::from_utf8(&self.path).ok()?.split(' ').skip(1);
-        Some(Endpoint { host: words.next()?.parse().ok()?, address: words.next()?.parse().ok()? })
-    }
-
-    pub(super) fn pointer(&mut self) -> *mut sockaddr {
-        ptr::from_mut(self).cast()
     }
 }
 

@@ -1,6 +1,6 @@
 //! Files are the real ones. Each operation is a step, and a crash may undo what its node has written and not synced.
 
-use super::{frames, io, turns::Sim};
+use super::{descriptors::fcntl, frames, io, turns::Sim};
 use crate::wire::{FILES, Kind};
 use libc::{c_char, c_void};
 use std::{
@@ -34,12 +34,25 @@ impl Sim {
         self.before_file_change();
         let (host, inode, path) = (self.model.me().host, io::status(fd).st_ino, format!("/proc/self/fd/{fd}"));
         if host != 0
-            && libc::fcntl(fd, libc::F_GETFL) & libc::O_DSYNC == 0
+            && fcntl::real(fd, libc::F_GETFL, 0) & libc::O_DSYNC == 0
             && self.files.0.iter().all(|known| known.inode != inode)
             && let (Ok(file), Ok(synced)) = (File::options().write(true).open(&path), fs::read(&path))
         {
             self.files.0.push(Unsynced { host, inode, file, synced });
         }
+    }
+
+    unsafe fn open(&mut self, directory: i32, path: *const c_char, flags: i32, mode: u32) -> i32 {
+        // The number of processors must not depend on the machine's quotas, nor the number of steps on their layout.
+        if !path.is_null() && CStr::from_ptr(path) == c"/proc/self/cgroup" {
+            return super::fail(libc::ENOENT);
+        }
+        self.before_file_change();
+        let fd = openat64::real(directory, path, flags, mode);
+        if fd >= 0 && flags & libc::O_TRUNC != 0 {
+            self.files.0.retain(|file| file.inode != io::status(fd).st_ino);
+        }
+        fd
     }
 
     /// Nothing has to reach the real disk.
@@ -67,21 +80,25 @@ impl Sim {
 
 wrap! {
     fn open64(sim, path: *const c_char, flags: i32, mode: u32) -> i32 {
-        // The number of processors must not depend on the machine's quotas, nor the number of steps on their layout.
-        if CStr::from_ptr(path) == c"/proc/self/cgroup" {
-            return super::fail(libc::ENOENT);
-        }
+        sim.open(libc::AT_FDCWD, path, flags, mode)
+    }
+
+    fn open(sim, path: *const c_char, flags: i32, mode: u32) -> i32 {
+        sim.open(libc::AT_FDCWD, path, flags, mode)
+    }
+
+    fn openat64(sim, directory: i32, path: *const c_char, flags: i32, mode: u32) -> i32 {
+        sim.open(directory, path, flags, mode)
+    }
+
+    fn unlinkat(sim, directory: i32, path: *const c_char, flags: i32) -> i32 {
         sim.before_file_change();
-        let fd = libc::open64(path, flags, mode);
-        if fd >= 0 && flags & libc::O_TRUNC != 0 {
-            sim.files.0.retain(|file| file.inode != io::status(fd).st_ino);
-        }
-        fd
+        libc::unlinkat(directory, path, flags)
     }
 
     fn statx(sim, directory: i32, path: *const c_char, flags: i32, mask: u32, status: *mut libc::statx) -> i32 {
         sim.before_file_use();
-        libc::statx(directory, path, flags, mask, status)
+        statx::real(directory, path, flags, mask, status)
     }
 
     fn rename(sim, from: *const c_char, to: *const c_char) -> i32 {

@@ -1,10 +1,12 @@
 //! Finds who has called an operation, by the frame pointers on the stack.
 
-use crate::wire::{CODE_BYTES, Code, Site};
+use crate::wire::{Addresses, CODE_BYTES, Code, Site};
 use std::{arch::asm, cell::Cell, ffi::c_void, ptr, sync::OnceLock};
 
 /// The address of the executable, and whose code each part of it is.
 static MAP: OnceLock<(usize, Vec<u8>)> = OnceLock::new();
+
+const FRAMES_MAX: usize = 64;
 
 thread_local! {
     /// The addresses of this thread's stack.
@@ -22,6 +24,8 @@ pub(super) fn set_map(map: Vec<u8>) {
     MAP.get_or_init(|| (start, map));
 }
 
+#[inline(always)]
+#[expect(clippy::inline_always, reason = "the frame has to outlive the walk")]
 fn frame_pointer() -> usize {
     let frame;
     // SAFETY: it copies a register.
@@ -52,31 +56,59 @@ pub(super) fn site() -> Site {
     walk().0
 }
 
-/// The same, and [`Code::Refcount`] or [`Code::Parking`] if the call is on behalf of one of these.
-pub(super) fn walk() -> (Site, Option<Code>) {
-    let (mut site, mut purpose, mut depth, mut dropping) = (Site::default(), None, 0, None);
-    let Some((start, map)) = MAP.get() else { return (site, None) };
+/// Whether a fault at `address` means that this thread's stack is used up.
+pub(super) fn is_guard(address: usize) -> bool {
+    address.abs_diff(STACK.get().0) < 1 << 16
+}
+
+/// The return addresses in the executable, innermost first, each with whose code it is.
+#[inline(always)]
+#[expect(clippy::inline_always, reason = "the frame has to outlive the walk")]
+fn callers() -> impl Iterator<Item = (u32, Code)> {
     let (mut frame, (top, base)) = (frame_pointer(), STACK.get());
-    while (top..base).contains(&frame) && frame.is_multiple_of(8) && site.own == 0 {
-        // SAFETY: it is aligned, and in the used part of this thread's stack. C code without frame pointers
-        // leaves other numbers in the chain; these end the walk or give a wrong site.
-        let [older, address] = unsafe { ptr::with_exposed_provenance::<[usize; 2]>(frame).read_volatile() };
+    let addresses = std::iter::from_fn(move || {
+        ((top..base).contains(&frame) && frame.is_multiple_of(8)).then(|| {
+            // SAFETY: it is aligned, and in this thread's stack. C code without frame pointers
+            // leaves other numbers in the chain; these end the walk or give a wrong site.
+            let [older, address] = unsafe { ptr::with_exposed_provenance::<[usize; 2]>(frame).read_volatile() };
+            frame = if older > frame { older } else { base };
+            address
+        })
+    });
+    let classified = |address: usize| {
+        let (start, map) = MAP.get()?;
         let offset = address.wrapping_sub(start + 1);
-        if let Some(code) = map.get(offset / CODE_BYTES) {
-            depth += 1;
-            let caller = if site.caller == 0 { offset as u32 } else { site.caller };
-            match Code::ALL[usize::from(*code)] {
-                Code::Runtime => break,
-                Code::Refcount if depth <= 3 => (purpose, site.callee) = (Some(Code::Refcount), offset as u32),
-                Code::Parking if site.caller == 0 => return (site, Some(Code::Parking)),
-                Code::Primitive if site.caller == 0 => site.callee = offset as u32,
-                Code::Drop => dropping = dropping.or(Some(Site { caller, ..site })),
-                Code::Crate => site.caller = caller,
-                Code::Own => (site.caller, site.own) = (caller, offset as u32),
-                Code::Glue | Code::Refcount | Code::Parking | Code::Primitive => {}
-            }
+        Some((offset as u32, Code::ALL[usize::from(*map.get(offset / CODE_BYTES)?)]))
+    };
+    addresses.filter_map(classified)
+}
+
+/// The call that panics. libtest's hook lies in between, so this looks past what counts as the runtime.
+pub(super) fn panicking() -> u32 {
+    callers().find(|(_, code)| *code >= Code::Crate).map_or(0, |(address, _)| address)
+}
+
+/// The calls in the user's code and in other crates that have led to the present one.
+pub(super) fn stack() -> Addresses {
+    let calls = callers().take_while(|(_, code)| *code != Code::Runtime);
+    Addresses(calls.filter(|(_, code)| *code >= Code::Crate).map(|(address, _)| address).take(FRAMES_MAX).collect())
+}
+
+/// The site of the present call, and [`Code::Refcount`] or [`Code::Parking`] if the call is on behalf of one of these.
+pub(super) fn walk() -> (Site, Option<Code>) {
+    let (mut site, mut purpose, mut dropping) = (Site::default(), None, None);
+    for (depth, (offset, code)) in callers().enumerate() {
+        let caller = if site.caller == 0 { offset } else { site.caller };
+        match code {
+            Code::Runtime => break,
+            Code::Refcount if depth < 3 => (purpose, site.callee) = (Some(Code::Refcount), offset),
+            Code::Parking if site.caller == 0 => return (site, Some(Code::Parking)),
+            Code::Primitive if site.caller == 0 => site.callee = offset,
+            Code::Drop => dropping = dropping.or(Some(Site { caller, ..site })),
+            Code::Crate => site.caller = caller,
+            Code::Own => return (Site { caller, own: offset, ..site }, purpose),
+            Code::Glue | Code::Refcount | Code::Parking | Code::Primitive => {}
         }
-        frame = if older > frame { older } else { base };
     }
     (dropping.filter(|_| site.caller == 0).unwrap_or(site), purpose)
 }

@@ -1,11 +1,17 @@
-//! What the hooks in tokio (`cargo-delay/src/tokio/build/hooks.rs`) and the package `delay-tokio` call. Each returns false outside a simulation.
+//! What the hooks in tokio (`cargo-delay/src/unchanged/build/hooks.rs`) and the package `delay-tokio` call. Each returns false outside a simulation.
 
 use super::{frames, turns::Sim};
 use crate::{
-    model::{BODY, Wait, tasks::Poll},
+    model::{Wait, tasks::Poll},
     wire::{Fact, Kind, Switch, parse_fault},
 };
-use std::{slice, str};
+use std::{env, slice, str};
+
+/// What std gives a thread unless it is told otherwise.
+const STACK_BYTES: usize = 2 << 20;
+
+/// How often a body that lingers lets its runtime go round.
+const LINGERINGS: u32 = 16;
 
 #[unsafe(no_mangle)]
 extern "C" fn delay_sim_schedule(runtime: usize, task: u64, run: unsafe extern "C" fn(usize, bool), data: usize) {
@@ -43,30 +49,37 @@ impl Sim {
                 model.clock.align();
                 (model.tasks.is_tokio_test, model.clock.is_held) = (true, true);
             }
-            "convert" if model.has(Switch::AsWritten) => return Some(false),
+            "convert" if model.has(Switch::AsWritten) => {
+                model.learn(Fact::MayConvert, "");
+                return Some(false);
+            }
             "convert" => model.learn(Fact::IsConverted, ""),
+            "stack" => {
+                let usual =
+                    || env::var("RUST_MIN_STACK").ok().and_then(|bytes| bytes.parse().ok()).unwrap_or(STACK_BYTES);
+                self.stacks.insert(0, if number == 0 { usual() } else { number as usize });
+            }
+            "select" => model.learn(Fact::Selects, ""),
             "runtime" => {
                 model.learn(Fact::HasRuntime, "");
                 model.log.is_open = true;
             }
-            "open" => model.open(number as usize),
+            "open" => {
+                model.open(number as usize);
+                let bytes = self.stacks.get(&0).copied().unwrap_or(STACK_BYTES);
+                self.stacks.insert(number as usize, bytes);
+            }
             "close" => {
                 while self.model.close(number as usize) {
                     self.block(Wait::Drained(number as usize), None);
                 }
             }
             "poll" => model.future_is_polled(),
-            "yield" if model.current == BODY => self.give_way(),
-            "block on" if model.current == BODY => model.tasks.depth += 1,
-            "return" if model.current == BODY => {
-                model.tasks.depth -= 1;
-                model.log.is_open &= !model.tasks.is_tokio_test || model.tasks.depth > 0;
-                // A supervisor may not have had its turn yet.
-                if model.tasks.depth == 0 && model.tasks.has_unjoined_panic() {
-                    self.block(Wait::Idle, None);
-                }
-            }
-            "yield" | "block on" | "return" | "is explored" => {}
+            "yield" if model.is_body() => self.give_way(),
+            "block on" => model.blocks_on(),
+            "lingers" => return Some(self.lingers()),
+            "return" if model.is_body() => self.body_returns(),
+            "yield" | "return" | "is explored" => {}
             "end" => {
                 let site = model.me().site;
                 self.point(Kind::End, Some(site), 0);
@@ -74,21 +87,31 @@ impl Sim {
             }
             "panic" => model.task_panics(number),
             "join" => model.task_is_joined(number),
-            // tokio pauses only a `current_thread` runtime. For a test that was converted, the virtual clock stands in.
-            "pause" | "advance" if !model.facts.contains_key(&Fact::IsConverted) => return Some(false),
-            "pause" => {
-                model.clock.align();
-                model.clock.is_paused = number != 0;
-            }
-            "advance" => {
-                self.block(Wait::Idle, None);
-                let time = self.model.clock.after(number);
-                self.model.clock.jump_to(time);
-                self.block(Wait::Idle, None);
-            }
+            "pause" if model.facts.contains_key(&Fact::IsConverted) => self.end(Fact::PausesTime, ""),
+            "pause" => model.learn(Fact::PausesTime, ""),
             _ => return None,
         }
         Some(true)
+    }
+
+    /// Whether the body, which has its result, is to be polled once more.
+    fn lingers(&mut self) -> bool {
+        let model = &mut self.model;
+        let is_outermost = model.is_body() && model.tasks.depth == 1;
+        is_outermost && model.has(Switch::Lingers) && model.tasks.lingered < LINGERINGS && {
+            model.tasks.lingered += 1;
+            self.block(Wait::Idle, None)
+        }
+    }
+
+    fn body_returns(&mut self) {
+        let model = &mut self.model;
+        model.tasks.depth = model.tasks.depth.saturating_sub(1);
+        model.log.is_open &= !model.tasks.is_tokio_test || model.tasks.depth > 0;
+        // A supervisor may not have had its turn yet.
+        if model.tasks.depth == 0 && model.tasks.has_unjoined_panic() {
+            self.block(Wait::Idle, None);
+        }
     }
 
     fn hear_test(&mut self, request: &str, text: &str) -> bool {
@@ -126,7 +149,7 @@ impl Sim {
 
     fn crash(&mut self, host: usize) {
         self.lose_unsynced(host);
-        self.net.close_all(host);
+        self.close_all(host);
         self.model.crash(host);
         self.deliver();
     }

@@ -1,9 +1,16 @@
 //! The many calls that read and write, each led to a file, a socket or a pipe.
 
-use super::{fail, frames, readiness::is_blocking, turns::Sim};
-use crate::wire::{Fact, Kind, Site};
+use super::{frames, readiness::is_blocking, turns::Sim};
+use crate::{
+    model::kernel::Object,
+    wire::{Kind, Site},
+};
 use libc::{c_void, iovec, msghdr, sockaddr};
 use std::{mem, slice};
+
+/// What a narrated execution may print, and beyond that after each panic. Any other prints to no file.
+const OUTPUT_BYTES_MAX: usize = 1 << 20;
+const PANIC_BYTES_MAX: usize = 16 << 10;
 
 /// All zeros if `fd` is not open.
 pub(super) fn status(fd: i32) -> libc::stat {
@@ -24,6 +31,20 @@ pub(super) unsafe fn gather(message: &msghdr) -> Vec<u8> {
     parts.map(|part| slice::from_raw_parts(part.iov_base.cast::<u8>(), part.iov_len)).collect::<Vec<_>>().concat()
 }
 
+pub(super) unsafe fn length(message: &msghdr) -> usize {
+    parts(message).iter().map(|part| part.iov_len).sum()
+}
+
+/// Copies what fits of `bytes` into the parts of `message`, and returns how much that is.
+pub(super) unsafe fn scatter(bytes: &[u8], message: &msghdr) -> usize {
+    let mut rest = bytes;
+    for part in parts(message).iter().filter(|part| part.iov_len > 0) {
+        let piece = rest.split_off(..part.iov_len.min(rest.len())).unwrap_or_default();
+        part.iov_base.cast::<u8>().copy_from(piece.as_ptr(), piece.len());
+    }
+    bytes.len() - rest.len()
+}
+
 fn part(buffer: *const c_void, length: usize) -> iovec {
     iovec { iov_base: buffer.cast_mut(), iov_len: length }
 }
@@ -36,7 +57,11 @@ unsafe fn message(parts: *const iovec, count: i32) -> msghdr {
 
 impl Sim {
     unsafe fn read(&mut self, fd: i32, parts: *const iovec, count: i32) -> isize {
+        if let Some(Object::Timer(timer)) = self.model.kernel.object(fd) {
+            return self.read_timer(fd, timer, &message(parts, count));
+        }
         match status(fd).st_mode & libc::S_IFMT {
+            libc::S_IFSOCK if length(&message(parts, count)) == 0 => return 0,
             libc::S_IFSOCK => return self.receive(fd, &mut message(parts, count), 0),
             libc::S_IFREG => self.before_file_use(),
             _ => _ = self.await_if_blocking(fd, libc::POLLIN, 0),
@@ -44,18 +69,29 @@ impl Sim {
         self.delivered(libc::readv(fd, parts, count))
     }
 
+    /// Printing is no step, so a trace survives an added `println!`.
+    unsafe fn print(&mut self, fd: i32, bytes: &[u8]) -> isize {
+        let offset = if self.model.limits.is_narrated { libc::lseek(fd, 0, libc::SEEK_CUR) } else { -1 };
+        let offset = usize::try_from(offset).ok();
+        if bytes.windows(13).any(|words| words == b" panicked at ") {
+            let site = Site { caller: frames::panicking(), ..Site::default() };
+            self.model.note(Kind::Panic, site, offset.unwrap_or(0), String::new());
+            self.printable = offset.unwrap_or(0).min(2 * OUTPUT_BYTES_MAX) + PANIC_BYTES_MAX;
+        }
+        let room = offset.map_or(bytes.len(), |offset| self.printable.max(OUTPUT_BYTES_MAX).saturating_sub(offset));
+        let kept = bytes.len().min(room);
+        let written = write::real(fd, bytes.as_ptr().cast(), kept);
+        if let Some(offset) = offset.filter(|_| kept > 0) {
+            self.model.note(Kind::Print, Site::default(), offset + kept, String::new());
+        }
+        if written == kept as isize { bytes.len() as isize } else { written }
+    }
+
     unsafe fn write(&mut self, fd: i32, parts: *const iovec, count: i32) -> isize {
+        if matches!(fd, libc::STDOUT_FILENO | libc::STDERR_FILENO) {
+            return self.print(fd, &gather(&message(parts, count)));
+        }
         match status(fd).st_mode & libc::S_IFMT {
-            // Printing is no step, so a trace survives an added `println!`.
-            _ if fd <= libc::STDERR_FILENO => {
-                if String::from_utf8_lossy(&gather(&message(parts, count))).contains(" panicked at ") {
-                    let offset = libc::lseek(fd, 0, libc::SEEK_CUR) as usize;
-                    let site = Site { callee: 0, ..frames::site() };
-                    self.model.learn(Fact::Panic, &site.caller.to_string());
-                    self.model.note(Kind::Panic, site, offset, String::new());
-                }
-                return libc::writev(fd, parts, count);
-            }
             libc::S_IFSOCK => return self.send(fd, &message(parts, count), 0),
             libc::S_IFREG => self.before_file_write(fd),
             libc::S_IFIFO if is_blocking(fd, 0) => {
@@ -99,12 +135,14 @@ wrap! {
     }
 
     fn recvmmsg(sim, fd: i32, messages: *mut libc::mmsghdr, count: u32, flags: i32, time: *mut libc::timespec) -> i32 {
-        if count == 0 {
-            return fail(libc::EINVAL);
+        for got in 0..count as usize {
+            let at_once = if got > 0 && flags & libc::MSG_WAITFORONE != 0 { libc::MSG_DONTWAIT } else { 0 };
+            let message = &mut *messages.add(got);
+            let length = sim.receive(fd, &mut message.msg_hdr, flags & !libc::MSG_WAITFORONE | at_once);
+            let Ok(length) = u32::try_from(length) else { return if got == 0 { -1 } else { got as i32 } };
+            message.msg_len = length;
         }
-        let Ok(length) = u32::try_from(sim.receive(fd, &mut (*messages).msg_hdr, flags)) else { return -1 };
-        (*messages).msg_len = length;
-        1
+        count as i32
     }
 
     fn write(sim, fd: i32, buffer: *const c_void, length: usize) -> isize {
@@ -130,11 +168,12 @@ wrap! {
         sim.send(fd, &*message, flags)
     }
 
-    fn close(sim, fd: i32) -> i32 {
-        if status(fd).st_mode & libc::S_IFMT == libc::S_IFSOCK {
-            sim.before_socket_use();
+    fn sendmmsg(sim, fd: i32, messages: *mut libc::mmsghdr, count: u32, flags: i32) -> i32 {
+        for sent in 0..count as usize {
+            let message = &mut *messages.add(sent);
+            let Ok(length) = u32::try_from(sim.send(fd, &message.msg_hdr, flags)) else { return if sent == 0 { -1 } else { sent as i32 } };
+            message.msg_len = length;
         }
-        sim.net.forget(fd);
-        sim.delivered(libc::close(fd))
+        count as i32
     }
 }

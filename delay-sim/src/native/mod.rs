@@ -1,20 +1,33 @@
 //! The border with the program and the kernel, and all of the simulator's `unsafe`.
 //!
-//! The argument is the same throughout. A function `__wrap_NAME` has the contract of libc's `NAME`, and `__tsan_*` that of the atomic
+//! The argument is the same throughout. A function in `wrap!` has the contract of its namesake in libc, and `__tsan_*` that of the atomic
 //! operation it replaces. Each reads and writes only what that contract allows, or hands its arguments on. Other calls of libc get
 //! pointers to locals. What goes beyond this has a comment of its own.
 //!
-//! This library has its own copy of std, which is neither instrumented nor wrapped, so it never re-enters its wrappers.
+//! The loader finds these functions before libc's (`server.rs`), for every library of the process and for this one too. While the
+//! simulator runs, a thread counts as outside the simulation, so the simulator's own calls are passed on.
 
 #![expect(unsafe_code, unsafe_op_in_unsafe_fn, reason = "see above")]
 #![expect(clippy::cast_sign_loss, clippy::cast_possible_wrap, reason = "libc mixes signed and unsigned sizes")]
 
-/// Defines `__wrap_NAME`, which is libc's `NAME` outside a simulation.
+/// Defines `NAME`, which is libc's outside a simulation, and `NAME::real`, which always is.
 macro_rules! wrap {
     ($(fn $name:ident($sim:ident $(, $argument:ident: $type:ty)* $(,)?) -> $result:ty $body:block)*) => {$(
-        #[unsafe(export_name = concat!("__wrap_", stringify!($name)))]
-        unsafe extern "C" fn $name($($argument: $type),*) -> $result {
-            let Some($sim) = &mut super::turns::Sim::enter() else { return libc::$name($($argument),*) };
+        pub(super) mod $name {
+            #[allow(unused_imports, clippy::allow_attributes, clippy::wildcard_imports, reason = "the types of the signature")]
+            use super::*;
+
+            pub(in crate::native) unsafe fn real($($argument: $type),*) -> $result {
+                static ADDRESS: std::sync::atomic::AtomicUsize = std::sync::atomic::AtomicUsize::new(0);
+                let address = crate::native::find(&ADDRESS, concat!(stringify!($name), "\0"));
+                // On both architectures variadic integers are passed as fixed ones are.
+                std::mem::transmute::<usize, unsafe extern "C" fn($($type),*) -> $result>(address)($($argument),*)
+            }
+        }
+
+        #[unsafe(no_mangle)]
+        pub(super) unsafe extern "C" fn $name($($argument: $type),*) -> $result {
+            let Some($sim) = &mut super::turns::Sim::enter() else { return $name::real($($argument),*) };
             $body
         }
     )*};
@@ -22,18 +35,40 @@ macro_rules! wrap {
 
 mod address;
 mod atomics;
+mod control;
+mod descriptors;
 mod files;
 mod frames;
 mod heap;
 mod hooks;
 mod io;
+mod locks;
 mod readiness;
 mod repeatable;
 mod server;
 mod sockets;
+mod syscalls;
 mod threads;
 mod transfer;
 mod turns;
+mod watch;
+
+use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
+
+/// The address of libc's function `name`, which ends in a zero byte.
+unsafe fn find(known: &AtomicUsize, name: &str) -> usize {
+    if known.load(Relaxed) == 0 {
+        // Before 2.36, glibc answers with the oldest version of a function, and these have changed.
+        let is_versioned = cfg!(target_arch = "x86_64") && name.starts_with("pthread_cond");
+        let name = name.as_ptr().cast();
+        // Unless it was preloaded, this library comes after libc.
+        let found = [libc::RTLD_NEXT, libc::RTLD_DEFAULT].into_iter().map(|from| {
+            if is_versioned { libc::dlvsym(from, name, c"GLIBC_2.3.2".as_ptr()) } else { libc::dlsym(from, name) }
+        });
+        known.store(found.map(|address| address as usize).find(|address| *address != 0).unwrap_or(0), Relaxed);
+    }
+    known.load(Relaxed)
+}
 
 fn errno() -> i32 {
     std::io::Error::last_os_error().raw_os_error().unwrap_or(0)
@@ -48,4 +83,9 @@ fn set_errno(errno: i32) {
 fn fail<T: From<i8>>(errno: i32) -> T {
     set_errno(errno);
     T::from(-1)
+}
+
+/// A result of the simulated kernel, as a function of libc gives it.
+fn answer<T: From<i8>>(result: Result<T, i32>) -> T {
+    result.unwrap_or_else(fail)
 }

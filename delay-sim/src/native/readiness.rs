@@ -1,57 +1,46 @@
-//! Waiting for file descriptors. The kernel says what is ready; only the waiting is simulated.
+//! Waiting for descriptors. The real kernel says which of its own are ready, and the simulated one knows the rest.
 
-use super::{
-    errno, set_errno,
-    sockets::Net,
-    turns::{Sim, State},
+use super::{descriptors::fcntl, errno, fail, repeatable::nanoseconds, set_errno, turns::Sim};
+use crate::model::{
+    Wait,
+    kernel::{ERR, HUP, Kernel, Object},
 };
-use crate::model::Wait;
-use libc::{epoll_event, pollfd};
+use libc::{c_void, epoll_event, pollfd};
 use std::{mem, slice};
 
-/// A descriptor that an epoll instance watches.
-pub(super) struct Interest {
-    fd: i32,
-    event: epoll_event,
-    /// Events to report that the kernel does not have.
-    owed: u32,
+const MILLISECOND: u64 = 1_000_000;
+
+/// Those of `events` that `fd` has now, and errors.
+fn events_of(kernel: &Kernel, fd: i32, events: i16) -> i16 {
+    let object = kernel.object(fd);
+    let mut asked = pollfd { fd, events, revents: 0 };
+    let simulated = object.map_or(0, |object| kernel.events(object) & (events as u32 | ERR | HUP)) as i16;
+    if simulated == 0 && matches!(object, None | Some(Object::Epoll(_))) {
+        // SAFETY: it gets one entry.
+        unsafe { poll::real(&raw mut asked, 1, 0) };
+    }
+    simulated | asked.revents
 }
 
-impl Net {
-    /// After a short read or write tokio waits for a new event, which the kernel has no reason to send.
-    pub(super) fn signal_again(&mut self, fd: i32, events: i32) {
-        self.interests.entry(fd).and_modify(|interest| interest.owed |= events as u32);
-    }
-
-    fn is_any_ready(&self, fds: &[(i32, i16)]) -> bool {
-        fds.iter().any(|&(fd, events)| {
-            // SAFETY: it gets one entry.
-            let is_ready = unsafe { libc::poll(&mut pollfd { fd, events, revents: 0 }, 1, 0) > 0 };
-            is_ready || self.interests.values().any(|interest| interest.is_owed_by(fd))
-        })
-    }
-}
-
-impl Interest {
-    /// mio registers through a copy of the epoll descriptor, and all epoll instances share an inode. Only a try tells them apart.
-    fn is_owed_by(&self, epoll: i32) -> bool {
-        let mut event = self.event;
-        // SAFETY: it repeats the program's own registration, or fails.
-        self.owed != 0 && unsafe { libc::epoll_ctl(epoll, libc::EPOLL_CTL_MOD, self.fd, &raw mut event) } == 0
-    }
+fn is_any_ready(kernel: &Kernel, fds: &[(i32, i16)]) -> bool {
+    fds.iter().any(|(fd, events)| events_of(kernel, *fd, *events) != 0)
 }
 
 pub(super) unsafe fn is_blocking(fd: i32, flags: i32) -> bool {
-    flags & libc::MSG_DONTWAIT == 0 && libc::fcntl(fd, libc::F_GETFL) & libc::O_NONBLOCK == 0
+    flags & libc::MSG_DONTWAIT == 0 && fcntl::real(fd, libc::F_GETFL, 0) & libc::O_NONBLOCK == 0
+}
+
+/// A negative time has no end.
+fn from_milliseconds(time: i32) -> Option<u64> {
+    u64::try_from(time).ok().map(|time| time * MILLISECOND)
 }
 
 impl Sim {
-    /// Sends on what was held back, and wakes those whose descriptors are ready. Returns whether there were any.
+    /// Wakes those whose descriptors are ready. Returns whether there were any.
     pub(super) fn deliver(&mut self) -> bool {
-        let (errno, now) = (errno(), self.model.clock.now());
-        self.net.flush(now);
-        let State { model, net, .. } = &mut **self;
-        let woken = model.wake(usize::MAX, |wait| matches!(wait, Wait::Io(fds) if net.is_any_ready(fds)));
+        let (errno, kernel) = (errno(), mem::take(self.model.kernel()));
+        let woken = self.model.wake(usize::MAX, |wait| matches!(wait, Wait::Io(fds) if is_any_ready(&kernel, fds)));
+        self.model.kernel = kernel;
         set_errno(errno);
         woken > 0
     }
@@ -62,12 +51,11 @@ impl Sim {
         result
     }
 
-    /// Returns whether one of `fds` became ready in time. A negative time has no end.
-    fn await_any(&mut self, fds: &[(i32, i16)], milliseconds: i64) -> bool {
-        let deadline =
-            u64::try_from(milliseconds).ok().map(|time| self.model.clock.after(time.saturating_mul(1_000_000)));
-        while !self.net.is_any_ready(fds) {
-            if milliseconds == 0 || !self.block(Wait::Io(fds.to_vec()), deadline) {
+    /// Returns whether one of `fds` became ready within the time.
+    fn await_any(&mut self, fds: &[(i32, i16)], time: Option<u64>) -> bool {
+        let deadline = time.map(|time| self.model.clock.after(time));
+        while !is_any_ready(self.model.kernel(), fds) {
+            if time == Some(0) || !self.block(Wait::Io(fds.to_vec()), deadline) {
                 return false;
             }
         }
@@ -82,33 +70,98 @@ impl Sim {
         let option = if events == libc::POLLIN { libc::SO_RCVTIMEO } else { libc::SO_SNDTIMEO };
         let mut time: libc::timeval = mem::zeroed();
         libc::getsockopt(fd, libc::SOL_SOCKET, option, (&raw mut time).cast(), &mut (size_of_val(&time) as u32));
-        let milliseconds = time.tv_sec * 1000 + time.tv_usec / 1000;
-        self.await_any(&[(fd, events)], if milliseconds == 0 { -1 } else { milliseconds })
+        let time = nanoseconds(&libc::timespec { tv_sec: time.tv_sec, tv_nsec: time.tv_usec * 1000 });
+        self.await_any(&[(fd, events)], Some(time).filter(|time| *time > 0))
+    }
+
+    /// Repeats a call of the simulated kernel for as long as the real one would block in it.
+    pub(super) unsafe fn retry<T>(
+        &mut self,
+        fd: i32,
+        events: i16,
+        flags: i32,
+        mut call: impl FnMut(&mut Self) -> Result<T, i32>,
+    ) -> Result<T, i32> {
+        loop {
+            match call(self) {
+                Err(libc::EAGAIN) if is_blocking(fd, flags) => {}
+                result => return result,
+            }
+            // Ready with nothing to give, as a UDP socket that was shut down.
+            let is_over = events_of(&self.model.kernel, fd, events) != 0;
+            if is_over || !self.await_if_blocking(fd, events, flags) {
+                return Err(libc::EAGAIN);
+            }
+        }
+    }
+
+    unsafe fn epoll_wait(&mut self, fd: i32, events: *mut epoll_event, most: i32, milliseconds: i32) -> i32 {
+        let Some(Object::Epoll(epoll)) = self.model.kernel.object(fd).filter(|_| most > 0) else {
+            return epoll_wait::real(fd, events, most, 0);
+        };
+        self.await_any(&[(fd, libc::POLLIN)], from_milliseconds(milliseconds));
+        let real = epoll_wait::real(fd, events, most, 0).max(0) as usize;
+        let simulated = self.model.kernel().take_events(epoll, most as usize - real);
+        for (at, &(found, data)) in (real..).zip(&simulated) {
+            events.add(at).write(epoll_event { events: found, u64: data });
+        }
+        (real + simulated.len()) as i32
+    }
+
+    unsafe fn poll(&mut self, fds: *mut pollfd, count: libc::nfds_t, time: Option<u64>) -> i32 {
+        let asked = if count == 0 { &mut [] } else { slice::from_raw_parts_mut(fds, count as usize) };
+        self.await_any(&asked.iter().map(|asked| (asked.fd, asked.events)).collect::<Vec<_>>(), time);
+        for one in &mut *asked {
+            one.revents = events_of(&self.model.kernel, one.fd, one.events);
+        }
+        asked.iter().filter(|one| one.revents != 0).count() as i32
+    }
+
+    fn new_epoll(&mut self, fd: i32) -> i32 {
+        let epoll = self.model.kernel.add_epoll();
+        self.model.kernel.open(fd, epoll)
     }
 }
 
 wrap! {
-    fn epoll_wait(sim, epoll: i32, events: *mut epoll_event, most: i32, milliseconds: i32) -> i32 {
-        sim.await_any(&[(epoll, libc::POLLIN)], milliseconds.into());
-        let Some(interest) = sim.net.interests.values_mut().find(|interest| most > 0 && interest.is_owed_by(epoll)) else {
-            return libc::epoll_wait(epoll, events, most, 0);
-        };
-        *events = epoll_event { events: mem::take(&mut interest.owed), ..interest.event };
-        1
+    fn epoll_create(sim, size: i32) -> i32 {
+        sim.new_epoll(epoll_create::real(size))
     }
 
-    fn epoll_ctl(sim, epoll: i32, operation: i32, fd: i32, event: *mut epoll_event) -> i32 {
-        if operation == libc::EPOLL_CTL_DEL {
-            sim.net.interests.remove(&fd);
-        } else {
-            sim.net.interests.insert(fd, Interest { fd, event: *event, owed: 0 });
+    fn epoll_create1(sim, flags: i32) -> i32 {
+        sim.new_epoll(epoll_create1::real(flags))
+    }
+
+    fn epoll_ctl(sim, instance: i32, operation: i32, fd: i32, event: *mut epoll_event) -> i32 {
+        let kernel = sim.model.kernel();
+        let Some(Object::Epoll(epoll)) = kernel.object(instance) else { return epoll_ctl::real(instance, operation, fd, event) };
+        let result = match (kernel.object(fd), operation, kernel.is_watched(epoll, fd)) {
+            (None, ..) => epoll_ctl::real(instance, operation, fd, event),
+            (Some(Object::Epoll(_)), ..) => sim.refuse("epoll_ctl` on another `epoll"),
+            (_, libc::EPOLL_CTL_ADD, true) => fail(libc::EEXIST),
+            (_, libc::EPOLL_CTL_MOD | libc::EPOLL_CTL_DEL, false) => fail(libc::ENOENT),
+            _ => 0,
+        };
+        if result == 0 {
+            let wanted = (operation != libc::EPOLL_CTL_DEL).then(|| ((*event).events, (*event).u64));
+            sim.model.kernel.control(epoll, fd, wanted);
         }
-        sim.delivered(libc::epoll_ctl(epoll, operation, fd, event))
+        sim.delivered(result)
+    }
+
+    fn epoll_wait(sim, epoll: i32, events: *mut epoll_event, most: i32, milliseconds: i32) -> i32 {
+        sim.epoll_wait(epoll, events, most, milliseconds)
+    }
+
+    fn epoll_pwait(sim, epoll: i32, events: *mut epoll_event, most: i32, milliseconds: i32, signals: *const c_void) -> i32 {
+        sim.epoll_wait(epoll, events, most, milliseconds)
     }
 
     fn poll(sim, fds: *mut pollfd, count: libc::nfds_t, milliseconds: i32) -> i32 {
-        let asked = if count == 0 { &[] } else { slice::from_raw_parts(fds, count as usize) };
-        sim.await_any(&asked.iter().map(|asked| (asked.fd, asked.events)).collect::<Vec<_>>(), milliseconds.into());
-        libc::poll(fds, count, 0)
+        sim.poll(fds, count, from_milliseconds(milliseconds))
+    }
+
+    fn ppoll(sim, fds: *mut pollfd, count: libc::nfds_t, time: *const libc::timespec, signals: *const c_void) -> i32 {
+        sim.poll(fds, count, time.as_ref().map(nanoseconds))
     }
 }

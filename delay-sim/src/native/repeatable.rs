@@ -1,12 +1,11 @@
 //! Makes clocks, random numbers and the number of processors functions of the schedule.
 //!
 //! `HashMap`, `rand`, `uuid` and the first branch of `select!` are seeded by `getrandom`; `fastrand` and `tempfile` by the clock, whose
-//! start therefore depends on the seed. Code that asks the processor (`rdtsc`, `rdrand`) or makes system calls without libc is not reached.
+//! start therefore depends on the seed. Code that uses `rdrand` or makes system calls without libc is not reached.
 
 use super::turns::Sim;
 use crate::wire::Kind;
-use libc::{c_char, c_void, timespec};
-use std::ffi::CStr;
+use libc::{c_void, timespec};
 
 const SECOND: u64 = 1_000_000_000;
 
@@ -21,9 +20,13 @@ pub(super) fn nanoseconds(time: &timespec) -> u64 {
     (time.tv_sec as u64).saturating_mul(SECOND).saturating_add(time.tv_nsec as u64)
 }
 
+pub(super) fn to_timespec(nanoseconds: u64) -> timespec {
+    timespec { tv_sec: (nanoseconds / SECOND) as i64, tv_nsec: (nanoseconds % SECOND) as i64 }
+}
+
 impl Sim {
     /// What `clock` shows at the start of the execution.
-    fn epoch(&self, clock: i32) -> u64 {
+    pub(super) fn epoch(&self, clock: i32) -> u64 {
         let is_date = matches!(clock, libc::CLOCK_REALTIME | libc::CLOCK_REALTIME_COARSE);
         (if is_date { DATE } else { UPTIME } + self.model.schedule.seed % 86_400) * SECOND
     }
@@ -31,9 +34,55 @@ impl Sim {
     pub(super) fn deadline(&self, clock: i32, time: &timespec) -> u64 {
         nanoseconds(time).saturating_sub(self.epoch(clock))
     }
+
+    /// Only libc knows the clock of a condition variable. The two are decades apart, so the time tells.
+    pub(super) fn deadline_on_either_clock(&self, time: &timespec) -> u64 {
+        self.deadline(if time.tv_sec as u64 > DATE / 2 { libc::CLOCK_REALTIME } else { libc::CLOCK_MONOTONIC }, time)
+    }
+
+    fn read_clock(&mut self, clock: i32) -> timespec {
+        self.access(Kind::Read, 0, false);
+        // Tests assert that `elapsed().as_micros()` is not 0, and loops wait for the clock.
+        let site = super::frames::site();
+        let is_slow = site.own != 0 && site.own == site.caller || self.model.is_rereading();
+        self.model.clock.pass(if is_slow { 1000 } else { 0 });
+        to_timespec(self.epoch(clock) + self.model.clock.now())
+    }
 }
 
-pub(super) unsafe fn fill(sim: &mut Sim, buffer: *mut c_void, length: usize) -> isize {
+/// Makes `rdtsc` fault in this thread and those that it starts. Other architectures have no way to do so.
+pub(super) unsafe fn trap_counter() {
+    #[cfg(target_arch = "x86_64")]
+    libc::prctl(libc::PR_SET_TSC, libc::PR_TSC_SIGSEGV);
+}
+
+/// If the fault is of `rdtsc` or `rdtscp`, does what they would on a processor of 1 GHz, and returns true.
+#[cfg(target_arch = "x86_64")]
+pub(super) unsafe fn answer_counter(context: &mut libc::ucontext_t) -> bool {
+    let registers = &mut context.uc_mcontext.gregs;
+    let code = registers[libc::REG_RIP as usize] as *const u8;
+    let is_there = |bytes: &&[u8]| bytes.iter().enumerate().all(|(at, byte)| *code.add(at) == *byte);
+    let Some(instruction) = [&[0x0f, 0x31][..], &[0x0f, 0x01, 0xf9]].into_iter().find(is_there) else { return false };
+    // No step, since this is a signal's stack. Two readings still differ.
+    let time = Sim::enter().map_or(0, |mut sim| {
+        sim.model.clock.pass(1);
+        sim.epoch(libc::CLOCK_MONOTONIC) + sim.model.clock.now()
+    });
+    (registers[libc::REG_RAX as usize], registers[libc::REG_RDX as usize]) =
+        ((time as u32).into(), (time >> 32) as i64);
+    if instruction.len() == 3 {
+        registers[libc::REG_RCX as usize] = 0;
+    }
+    registers[libc::REG_RIP as usize] += instruction.len() as i64;
+    true
+}
+
+#[cfg(not(target_arch = "x86_64"))]
+pub(super) unsafe fn answer_counter(_: &mut libc::ucontext_t) -> bool {
+    false
+}
+
+unsafe fn fill(sim: &mut Sim, buffer: *mut c_void, length: usize) -> isize {
     for index in 0..length {
         buffer.cast::<u8>().add(index).write(sim.model.draw() as u8);
     }
@@ -42,12 +91,7 @@ pub(super) unsafe fn fill(sim: &mut Sim, buffer: *mut c_void, length: usize) -> 
 
 wrap! {
     fn clock_gettime(sim, clock: i32, time: *mut timespec) -> i32 {
-        sim.access(Kind::Read, 0, false);
-        // Tests assert that `elapsed().as_micros()` is not 0.
-        let site = super::frames::site();
-        sim.model.clock.pass(if site.own != 0 && site.own == site.caller { 1000 } else { 0 });
-        let now = sim.epoch(clock) + sim.model.clock.now();
-        ((*time).tv_sec, (*time).tv_nsec) = ((now / SECOND) as i64, (now % SECOND) as i64);
+        *time = sim.read_clock(clock);
         0
     }
 
@@ -60,9 +104,16 @@ wrap! {
         0
     }
 
-    // The crate `getrandom` looks the function up when it first needs it.
-    fn dlsym(_sim, library: *mut c_void, name: *const c_char) -> *mut c_void {
-        if CStr::from_ptr(name) == c"getrandom" { getrandom as *mut c_void } else { libc::dlsym(library, name) }
+    fn time(sim, result: *mut i64) -> i64 {
+        let seconds = sim.read_clock(libc::CLOCK_REALTIME).tv_sec;
+        if let Some(result) = result.as_mut() { *result = seconds; }
+        seconds
+    }
+
+    fn gettimeofday(sim, time: *mut libc::timeval, zone: *mut c_void) -> i32 {
+        let timespec { tv_sec, tv_nsec } = sim.read_clock(libc::CLOCK_REALTIME);
+        if let Some(time) = time.as_mut() { *time = libc::timeval { tv_sec, tv_usec: tv_nsec / 1000 }; }
+        0
     }
 
     fn sched_getaffinity(_sim, process: i32, bytes: usize, set: *mut libc::cpu_set_t) -> i32 {

@@ -2,20 +2,26 @@
 //!
 //! So each execution begins with fresh statics and thread-locals, and one that deadlocks or aborts costs nothing more.
 
-use super::{frames, turns::Sim};
+use super::{frames, turns::Sim, watch};
 use crate::{
     model::Model,
-    wire::{Fact, MAP_ENV, OUTPUT_ENV, Reply, Schedule},
+    wire::{Fact, Limits, MAP_ENV, OUTPUT_ENV, REQUEST_ENV, Reply, Schedule},
 };
 use std::{
     env,
-    ffi::{OsStr, c_char},
+    ffi::{CStr, OsStr, OsString, c_char},
     fs::{self, File},
     io::{self, BufRead as _, BufReader, BufWriter, Write as _},
     mem,
-    os::fd::{AsFd as _, AsRawFd as _},
+    os::{
+        fd::{AsFd as _, AsRawFd as _, IntoRawFd as _},
+        unix::ffi::OsStrExt as _,
+    },
     sync::OnceLock,
 };
+
+/// Holds what `LD_PRELOAD` was, once the process has started anew.
+const PRELOAD_ENV: &str = "CARGO_DELAY_SIM_PRELOAD";
 
 static REPLIES: OnceLock<File> = OnceLock::new();
 
@@ -25,36 +31,79 @@ static START: unsafe extern "C" fn(i32, *const *const c_char) = start;
 
 /// glibc calls this while the process has one thread, which makes `fork` and changing the environment sound.
 unsafe extern "C" fn start(_: i32, arguments: *const *const c_char) {
-    let (Some(map), Some(output)) = (env::var_os(MAP_ENV), env::var_os(OUTPUT_ENV)) else { return };
-    // Addresses seed some hashers. A container may forbid this; then they are equal within one search only.
-    let persona = libc::personality(0xffff_ffff);
-    if persona & libc::ADDR_NO_RANDOMIZE == 0 && libc::personality((persona | libc::ADDR_NO_RANDOMIZE) as u64) >= 0 {
-        libc::execv(c"/proc/self/exe".as_ptr(), arguments);
-    }
-    env::remove_var(MAP_ENV);
-    if let Err(error) = serve(&map, &output) {
+    let Some(map) = env::var_os(MAP_ENV) else { return };
+    let result = match env::var_os(PRELOAD_ENV) {
+        None => start_anew(arguments),
+        Some(before) => {
+            if before.is_empty() {
+                env::remove_var("LD_PRELOAD");
+            } else {
+                env::set_var("LD_PRELOAD", before);
+            }
+            env::remove_var(MAP_ENV);
+            env::remove_var(PRELOAD_ENV);
+            serve(&map)
+        }
+    };
+    if let Err(error) = result {
         eprintln!("the simulator cannot run: {error}");
         libc::_exit(1);
     }
 }
 
+/// Executes the program again with this library before libc. That works alike with every linker, and reaches shared libraries too.
+unsafe fn start_anew(arguments: *const *const c_char) -> io::Result<()> {
+    let mut library: libc::Dl_info = mem::zeroed();
+    libc::dladdr(start as *const _, &raw mut library);
+    let mut path = OsStr::from_bytes(CStr::from_ptr(library.dli_fname).to_bytes()).to_owned();
+    // These separate the paths in the variable.
+    if path.as_bytes().iter().any(|byte| b" :".contains(byte)) {
+        path = format!("/proc/{}/fd/{}", std::process::id(), libc::dup(File::open(path)?.into_raw_fd())).into();
+    }
+    let before = env::var_os("LD_PRELOAD").unwrap_or_default();
+    env::set_var("LD_PRELOAD", [path, before.clone()].join(&OsString::from(":")));
+    env::set_var(PRELOAD_ENV, before);
+    // Addresses seed some hashers. A container may forbid this; then they are equal within one search only.
+    libc::personality((libc::personality(0xffff_ffff) | libc::ADDR_NO_RANDOMIZE) as u64);
+    let program = std::ffi::CString::new(env::current_exe()?.as_os_str().as_bytes())?;
+    libc::execv(program.as_ptr(), arguments);
+    Err(io::Error::last_os_error())
+}
+
+fn parse(request: &str) -> io::Result<(Schedule, Limits)> {
+    Schedule::from_request(request).ok_or_else(|| io::ErrorKind::InvalidData.into())
+}
+
 /// Returns in each child.
-unsafe fn serve(map: &OsStr, output: &OsStr) -> io::Result<()> {
+unsafe fn serve(map: &OsStr) -> io::Result<()> {
     frames::set_map(fs::read(map)?);
+    // Threads take turns, so more arenas would only cost page faults.
+    libc::mallopt(libc::M_ARENA_MAX, 1);
+    watch::catch_signals();
+    if let Ok(request) = env::var(REQUEST_ENV) {
+        return parse(&request).map(|(schedule, limits)| Sim::start(Model::new(schedule, limits)));
+    }
+    let output = env::var_os(OUTPUT_ENV).unwrap_or_default();
     let replies = File::from(io::stdout().as_fd().try_clone_to_owned()?);
     let mut replies = REPLIES.get_or_init(|| replies);
     let mut requests = BufReader::new(File::from(io::stdin().as_fd().try_clone_to_owned()?));
-    libc::dup2(File::open("/dev/null")?.as_raw_fd(), 0);
-    // Threads take turns, so more arenas would only cost page faults.
-    libc::mallopt(libc::M_ARENA_MAX, 1);
+    libc::dup2(File::options().read(true).write(true).open("/dev/null")?.as_raw_fd(), 0);
     libc::setrlimit(libc::RLIMIT_CORE, &mem::zeroed());
+    // This is the simulator's own std. It panics when it runs out of threads or descriptors, which is not the test's fault.
+    std::panic::set_hook(Box::new(|panic| {
+        tell(Fact::Unsupported, &format!("the simulator has failed: {}", panic.to_string().replace('\n', " ")));
+    }));
+    watch::hold_child_signal(true);
     let mut line = String::new();
     while requests.read_line(&mut line)? > 0 {
-        let mut status = 0;
-        match libc::fork() {
+        let (schedule, limits) = parse(&line)?;
+        let status = match libc::fork() {
             -1 => return Err(io::Error::last_os_error()),
-            0 => return begin(&line, output),
-            child => libc::waitpid(child, &raw mut status, 0),
+            0 => {
+                drop(requests);
+                return begin(schedule, limits, &output);
+            }
+            child => watch::child(child, limits),
         };
         // A child that was killed may have left half a line.
         replies.write_all(format!("\n{}\n", Reply::Exit(status)).as_bytes())?;
@@ -63,42 +112,47 @@ unsafe fn serve(map: &OsStr, output: &OsStr) -> io::Result<()> {
     libc::_exit(0)
 }
 
-unsafe fn begin(request: &str, output: &OsStr) -> io::Result<()> {
-    extern "C" fn at_exit() {
-        if let Some(mut sim) = Sim::enter() {
-            reply(&mut sim.model);
-        }
+unsafe fn begin(schedule: Schedule, limits: Limits, output: &OsStr) -> io::Result<()> {
+    let output = limits.is_narrated.then(|| File::options().write(true).open(output)).transpose()?;
+    for fd in [libc::STDOUT_FILENO, libc::STDERR_FILENO] {
+        libc::dup2(output.as_ref().map_or(0, File::as_raw_fd), fd);
     }
-    extern "C" fn at_abort(_: i32) {
-        at_exit();
-    }
-    let (schedule, limits) = Schedule::from_request(request).ok_or(io::ErrorKind::InvalidData)?;
-    let output = File::options().write(true).open(output)?;
-    libc::dup2(output.as_raw_fd(), 1);
-    libc::dup2(output.as_raw_fd(), 2);
+    drop(output);
     libc::prctl(libc::PR_SET_PDEATHSIG, libc::SIGKILL);
-    libc::alarm(limits.seconds);
+    watch::hold_child_signal(false);
     // Handing a turn to another processor takes ten times as long.
     let mut processors = mem::zeroed();
     libc::CPU_SET(libc::sched_getcpu().max(0) as usize, &mut processors);
     libc::sched_setaffinity(0, size_of_val(&processors), &raw const processors);
-    // This is the simulator's own std. It panics when it runs out of threads or descriptors, which is not the test's fault.
-    std::panic::set_hook(Box::new(|panic| {
-        let why = format!(
-            "the simulator has failed: {}",
-            panic.payload().downcast_ref::<String>().map_or("a bug in delay", String::as_str)
-        );
-        let _ = REPLIES.get().map(|mut replies| writeln!(replies, "\n{}", Reply::Fact(Fact::Unsupported, why)));
-    }));
     libc::atexit(at_exit);
-    libc::signal(libc::SIGABRT, at_abort as *const () as usize);
     Sim::start(Model::new(schedule, limits));
     Ok(())
 }
 
+pub(super) extern "C" fn at_exit() {
+    if let Some(mut sim) = Sim::enter() {
+        reply(&mut sim.model);
+    }
+}
+
+/// Says one thing, where the model cannot be reached.
+pub(super) fn tell(fact: Fact, text: &str) {
+    // If the search is gone, nobody needs it.
+    let _ =
+        REPLIES.get().map(|mut file| file.write_all(format!("\n{}\n", Reply::Fact(fact, text.to_owned())).as_bytes()));
+}
+
 pub(super) fn reply(model: &mut Model) {
-    let Some(file) = REPLIES.get() else { return };
+    let Some(file) = REPLIES.get() else {
+        if let Some((fact, text)) =
+            model.facts.iter().find(|(fact, _)| [Fact::Deadlock, Fact::Cut, Fact::Unsupported].contains(fact))
+        {
+            eprintln!("the schedule ends here: {fact} {text}");
+            // SAFETY: it has no preconditions.
+            unsafe { libc::raise(libc::SIGTRAP) };
+        }
+        return;
+    };
     let mut out = BufWriter::with_capacity(1 << 15, file);
-    // If the search is gone, nobody needs the answer.
     let _ = model.replies().iter().try_for_each(|reply| writeln!(out, "{reply}"));
 }

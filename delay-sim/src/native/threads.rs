@@ -1,12 +1,12 @@
-//! Threads, and the calls in which they block. std and `parking_lot` build every blocking primitive on `futex`.
+//! Threads: their start, their end and their sleeps.
 
 use super::{
-    fail, frames,
-    repeatable::{self, nanoseconds},
+    frames,
+    repeatable::nanoseconds,
     turns::{Gate, Sim},
 };
-use crate::{model::Wait, wire::Fact};
-use libc::{c_char, c_long, c_void, pthread_cond_t, pthread_mutex_t, pthread_t, timespec};
+use crate::model::Wait;
+use libc::{c_void, pthread_t, timespec};
 use std::{ptr, sync::LazyLock};
 
 type Routine = extern "C" fn(*mut c_void) -> *mut c_void;
@@ -45,36 +45,12 @@ extern "C" fn begin(start: *mut c_void) -> *mut c_void {
 }
 
 impl Sim {
-    unsafe fn futex(&mut self, word: *const u32, operation: i32, value: u32, time: *const timespec) -> c_long {
-        let wait = Wait::Futex(word.addr());
-        let clock =
-            if operation & libc::FUTEX_CLOCK_REALTIME == 0 { libc::CLOCK_MONOTONIC } else { libc::CLOCK_REALTIME };
-        let deadline = match operation & libc::FUTEX_CMD_MASK {
-            libc::FUTEX_WAKE => {
-                self.model.causes_work();
-                return self.model.wake(value as usize, |other| *other == wait) as c_long;
-            }
-            libc::FUTEX_WAIT => time.as_ref().map(|time| self.model.clock.after(nanoseconds(time))),
-            libc::FUTEX_WAIT_BITSET => time.as_ref().map(|time| self.deadline(clock, time)),
-            _ => self.end(Fact::Unsupported, "it uses a futex for more than waiting and waking"),
-        };
-        if *word != value {
-            fail(libc::EAGAIN)
-        } else if self.block(wait, deadline) {
-            0
-        } else {
-            fail(libc::ETIMEDOUT)
-        }
-    }
-
     fn sleep(&mut self, deadline: u64) -> i32 {
+        self.mark_wait();
         self.block(Wait::Time, Some(deadline));
         0
     }
 }
-
-const STARTS_PROCESS: &str = "it starts another process";
-const WAITS_IN_C: &str = "C code in it waits for a condition variable";
 
 wrap! {
     fn pthread_create(sim, id: *mut pthread_t, attributes: *const libc::pthread_attr_t, routine: Routine, argument: *mut c_void) -> i32 {
@@ -91,29 +67,11 @@ wrap! {
     fn pthread_join(sim, id: pthread_t, result: *mut *mut c_void) -> i32 {
         let Some(thread) = sim.pthreads.remove(&id) else { return libc::pthread_join(id, result) };
         if !sim.model.processes[thread].has_ended {
+            sim.mark_wait();
             sim.block(Wait::End(thread), None);
         }
         if let Some(result) = result.as_mut() { *result = sim.model.processes[thread].result as *mut c_void; }
         0
-    }
-
-    fn pthread_mutex_lock(sim, mutex: *mut pthread_mutex_t) -> i32 {
-        loop {
-            match libc::pthread_mutex_trylock(mutex) {
-                libc::EBUSY => sim.give_way(),
-                result => return result,
-            }
-        }
-    }
-
-    // On both architectures variadic integers are passed as fixed ones are.
-    fn syscall(sim, number: c_long, a1: usize, a2: usize, a3: usize, a4: usize, a5: usize, a6: usize) -> c_long {
-        match number {
-            libc::SYS_futex => sim.futex(a1 as _, a2 as i32, a3 as u32, a4 as _),
-            libc::SYS_getrandom => repeatable::fill(sim, a1 as _, a2) as c_long,
-            libc::SYS_io_uring_setup => fail(libc::ENOSYS),
-            _ => libc::syscall(number, a1, a2, a3, a4, a5, a6),
-        }
     }
 
     fn sched_yield(sim) -> i32 {
@@ -132,34 +90,13 @@ wrap! {
         sim.sleep(deadline)
     }
 
-    fn pthread_cond_wait(sim, condition: *mut pthread_cond_t, mutex: *mut pthread_mutex_t) -> i32 {
-        sim.end(Fact::Unsupported, WAITS_IN_C)
+    fn usleep(sim, microseconds: u32) -> i32 {
+        let deadline = sim.model.clock.after(u64::from(microseconds) * 1000);
+        sim.sleep(deadline)
     }
 
-    fn pthread_cond_timedwait(sim, condition: *mut pthread_cond_t, mutex: *mut pthread_mutex_t, time: *const timespec) -> i32 {
-        sim.end(Fact::Unsupported, WAITS_IN_C)
-    }
-
-    // The kernel would pick a thread whose turn it is not.
-    fn kill(sim, process: i32, signal: i32) -> i32 {
-        sim.delivered(if process == libc::getpid() { libc::raise(signal) } else { libc::kill(process, signal) })
-    }
-
-    fn fork(sim) -> i32 {
-        sim.end(Fact::Unsupported, STARTS_PROCESS)
-    }
-
-    fn posix_spawn(
-        sim, id: *mut i32, path: *const c_char, actions: *const libc::posix_spawn_file_actions_t,
-        attributes: *const libc::posix_spawnattr_t, arguments: *const *mut c_char, variables: *const *mut c_char,
-    ) -> i32 {
-        sim.end(Fact::Unsupported, STARTS_PROCESS)
-    }
-
-    fn posix_spawnp(
-        sim, id: *mut i32, path: *const c_char, actions: *const libc::posix_spawn_file_actions_t,
-        attributes: *const libc::posix_spawnattr_t, arguments: *const *mut c_char, variables: *const *mut c_char,
-    ) -> i32 {
-        sim.end(Fact::Unsupported, STARTS_PROCESS)
+    fn sleep(sim, seconds: u32) -> u32 {
+        let deadline = sim.model.clock.after(u64::from(seconds) * 1_000_000_000);
+        sim.sleep(deadline) as u32
     }
 }

@@ -1,119 +1,14 @@
 //! Sending and receiving on sockets, with what the search may do to it: short reads and writes, losses, resets, partitions.
 
-use super::{
-    address::{self, Endpoint, Name},
-    errno, fail, io,
-    readiness::is_blocking,
-    sockets::{Net, Socket},
-    turns::Sim,
+use super::{address, answer, control, descriptors::ioctl, fail, io, readiness::is_blocking, turns::Sim};
+use crate::{
+    model::kernel::{IN, OUT},
+    wire::{Fact, Fault, Site, Switch},
 };
-use crate::wire::{Fact, Fault, Site, Switch};
 use libc::{iovec, msghdr};
-use std::{
-    collections::VecDeque,
-    mem,
-    os::fd::{AsRawFd as _, BorrowedFd, OwnedFd},
-};
 
-/// About what TCP buffers on loopback. A Unix socket takes much less, and only ten datagrams.
-const HELD_BYTES_MAX: usize = 2 << 20;
-const DATAGRAM_BYTES_MAX: usize = 65_507;
-const AT_ONCE: i32 = libc::MSG_DONTWAIT | libc::MSG_NOSIGNAL;
-
-pub(super) enum Pending {
-    Bytes(Vec<u8>),
-    Datagram(Vec<u8>, Endpoint),
-    Shutdown(i32),
-}
-
-/// What a socket has sent and the kernel does not have yet.
-pub(super) struct Outbox {
-    pub(super) host: usize,
-    inode: u64,
-    fd: i32,
-    /// Keeps the connection open until all is sent.
-    copy: OwnedFd,
-    /// The virtual time before which nothing is sent.
-    release: u64,
-    pending: VecDeque<Pending>,
-    bytes: usize,
-}
-
-impl Pending {
-    /// Hands the kernel what it takes. Returns whether something is left for later.
-    unsafe fn send(&mut self, fd: i32, held_bytes: &mut usize) -> bool {
-        match self {
-            Self::Bytes(bytes) => {
-                let sent = match libc::send(fd, bytes.as_ptr().cast(), bytes.len(), AT_ONCE) {
-                    -1 if errno() == libc::EAGAIN => 0,
-                    -1 => bytes.len(),
-                    sent => sent as usize,
-                };
-                *held_bytes -= bytes.drain(..sent).len();
-                !bytes.is_empty()
-            }
-            Self::Datagram(bytes, to) => {
-                let send = |mut name: Name| {
-                    libc::sendto(fd, bytes.as_ptr().cast(), bytes.len(), AT_ONCE, name.pointer(), Name::SIZE)
-                };
-                to.receivers().map(send).find(|sent| *sent >= 0 || errno() == libc::EAGAIN).is_some_and(|sent| sent < 0)
-            }
-            Self::Shutdown(how) => {
-                libc::shutdown(fd, *how);
-                false
-            }
-        }
-    }
-}
-
-impl Net {
-    fn outbox(&mut self, fd: i32) -> Option<&mut Outbox> {
-        self.outboxes.iter_mut().find(|outbox| outbox.inode == io::status(fd).st_ino)
-    }
-
-    pub(super) unsafe fn hold(&mut self, fd: i32, host: usize, release: u64, pending: Pending) {
-        if self.outbox(fd).is_none() {
-            let copy =
-                BorrowedFd::borrow_raw(fd).try_clone_to_owned().expect("the simulator is out of file descriptors");
-            self.outboxes.push(Outbox {
-                host,
-                inode: io::status(fd).st_ino,
-                fd,
-                copy,
-                release,
-                pending: VecDeque::new(),
-                bytes: 0,
-            });
-        }
-        let outbox = self.outbox(fd).expect("it was just added");
-        outbox.release = outbox.release.max(release);
-        outbox.bytes += if let Pending::Bytes(bytes) = &pending { bytes.len() } else { 0 };
-        outbox.pending.push_back(pending);
-    }
-
-    pub(super) fn next_release(&self, now: u64) -> Option<u64> {
-        self.outboxes.iter().map(|outbox| outbox.release).filter(|release| *release > now).min()
-    }
-
-    pub(super) fn flush(&mut self, now: u64) {
-        let mut outboxes = mem::take(&mut self.outboxes);
-        for Outbox { fd, copy, pending, bytes, .. } in outboxes.iter_mut().filter(|outbox| outbox.release <= now) {
-            let (was_full, mut is_stuck) = (*bytes >= HELD_BYTES_MAX, false);
-            pending.retain_mut(|pending| {
-                // SAFETY: the descriptor is the outbox's own.
-                let is_left = is_stuck || unsafe { pending.send(copy.as_raw_fd(), bytes) };
-                // A full receiver does not hold up the datagrams for others.
-                is_stuck = is_left && !matches!(pending, Pending::Datagram(..));
-                is_left
-            });
-            if was_full && *bytes < HELD_BYTES_MAX {
-                self.signal_again(*fd, libc::EPOLLOUT);
-            }
-        }
-        outboxes.retain(|outbox| !outbox.pending.is_empty());
-        self.outboxes = outboxes;
-    }
-}
+/// After this many reads in a row that find nothing, a thread is taken to spin.
+const EMPTY_READS_MAX: u32 = 8;
 
 unsafe fn is_stream(fd: i32) -> bool {
     let mut kind = 0_i32;
@@ -129,78 +24,130 @@ impl Sim {
         message: &msghdr,
         available: usize,
         site: Site,
-        outcomes: [&str; 3],
+        events: u32,
     ) -> Option<iovec> {
         let first = io::parts(message).iter().find(|part| part.iov_len > 0)?;
         let whole = first.iov_len.min(available);
         if whole < 2 || site.caller == 0 || self.model.has(Switch::NoShortIo) || !is_stream(fd) {
             return None;
         }
+        let outcomes = match events {
+            IN => ["reads only half of the bytes", "reads only one byte", "reads one byte less"],
+            _ => ["writes only half of the bytes", "writes only one byte", "writes one byte less"],
+        };
         let iov_len = [whole / 2, 1, whole - 1][self.model.choose(site, &outcomes).checked_sub(1)? as usize];
-
         self.model.learn(Fact::HasShortIo, "");
+        self.model.kernel().signal_again(fd, events);
         Some(iovec { iov_len, ..*first })
-    }
-
-    /// The error that an IP socket has to report once.
-    fn take_error(&mut self, fd: i32) -> Option<i32> {
-        self.net.socket(fd).map(|socket| mem::take(&mut socket.error)).filter(|error| *error != 0)
     }
 
     pub(super) unsafe fn receive(&mut self, fd: i32, message: &mut msghdr, flags: i32) -> isize {
         let site = self.before_socket_use();
+        let result = match self.model.kernel.socket(fd) {
+            Some(_) if flags & (libc::MSG_OOB | libc::MSG_ERRQUEUE) != 0 => {
+                self.refuse("recv` with `MSG_OOB` or `MSG_ERRQUEUE")
+            }
+            Some(socket) if self.model.kernel.sockets[socket].is_stream() => {
+                answer(self.receive_bytes(fd, socket, message, flags, site))
+            }
+            Some(socket) => answer(self.receive_datagram(fd, socket, message, flags)),
+            None => self.receive_from_real(fd, message, flags, site),
+        };
+        self.deliver();
+        let me = self.model.me();
+        me.empty_reads = if result > 0 { 0 } else { me.empty_reads + 1 };
+        if me.empty_reads > EMPTY_READS_MAX {
+            self.give_way();
+        }
+        result
+    }
+
+    unsafe fn receive_from_real(&mut self, fd: i32, message: &mut msghdr, flags: i32, site: Site) -> isize {
         if !self.await_if_blocking(fd, libc::POLLIN, flags) {
             return fail(libc::EAGAIN);
         }
-        if let Some(error) = self.take_error(fd) {
-            return fail(error);
+        let (mut available, mut asked) = (0, *message);
+        ioctl::real(fd, libc::FIONREAD, &raw mut available);
+        if flags & libc::MSG_WAITALL != 0 && (available as usize) < io::length(message) && is_stream(fd) {
+            self.refuse("recv` with `MSG_WAITALL` on `AF_UNIX");
         }
-        let (mut available, mut name, mut asked) = (0_i32, Name::EMPTY, *message);
-        libc::ioctl(fd, libc::FIONREAD, &raw mut available);
-        let outcomes = ["reads only half of the bytes", "reads only one byte", "reads one byte less"];
-        let mut short = self.shortened(fd, message, available as usize, site, outcomes);
+        let mut short =
+            self.shortened(fd, message, if flags & libc::MSG_WAITALL == 0 { available as usize } else { 0 }, site, IN);
         if let Some(short) = &mut short {
             (asked.msg_iov, asked.msg_iovlen) = (short, 1);
-            self.net.signal_again(fd, libc::EPOLLIN);
         }
-        let socket = self.net.socket(fd).copied();
-        if socket.is_some() {
-            (asked.msg_name, asked.msg_namelen) = (name.pointer().cast(), Name::SIZE);
-        }
-        let result = self.delivered(libc::recvmsg(fd, &raw mut asked, flags));
-        match (socket, name.endpoint()) {
-            // A connected UDP socket hears only its peer.
-            (Some(Socket { is_stream: false, peer: Some(peer), local, .. }), Some(from))
-                if from.seen_by(local) != peer.seen_by(local) =>
-            {
-                if flags & libc::MSG_PEEK != 0 {
-                    libc::recvmsg(fd, &raw mut asked, 0);
-                }
-                return self.receive(fd, message, flags);
-            }
-            (Some(socket), Some(from)) => {
-                _ = address::write(from.seen_by(socket.local), message.msg_name.cast(), &raw mut message.msg_namelen);
-            }
-            (Some(_), None) => {}
-            (None, _) => message.msg_namelen = asked.msg_namelen,
-        }
-        (message.msg_flags, message.msg_controllen) = (asked.msg_flags, asked.msg_controllen);
+        let result = libc::recvmsg(fd, &raw mut asked, flags);
+        *message = msghdr { msg_iov: message.msg_iov, msg_iovlen: message.msg_iovlen, ..asked };
         result
+    }
+
+    unsafe fn receive_bytes(
+        &mut self,
+        fd: i32,
+        socket: usize,
+        message: &mut msghdr,
+        flags: i32,
+        site: Site,
+    ) -> Result<isize, i32> {
+        let (wanted, peeks) = (io::length(message), flags & libc::MSG_PEEK != 0);
+        let wants_all = flags & libc::MSG_WAITALL != 0 && is_blocking(fd, flags);
+        if wants_all && peeks {
+            self.refuse("recv` with `MSG_WAITALL` and `MSG_PEEK");
+        }
+        let take = |sim: &mut Self, most: usize| {
+            sim.retry(fd, libc::POLLIN, flags, |sim| {
+                let available = if wants_all { 0 } else { sim.model.kernel().available(socket) };
+                let most = sim.shortened(fd, message, available, site, IN).map_or(most, |short| short.iov_len);
+                sim.model.kernel().receive_bytes(socket, most, peeks)
+            })
+        };
+        let mut bytes = take(self, wanted)?;
+        while wants_all && !bytes.is_empty() && bytes.len() < wanted {
+            self.deliver();
+            match take(self, wanted - bytes.len()) {
+                Ok(more) if !more.is_empty() => bytes.extend(more),
+                Err(error) if error != libc::EAGAIN => {
+                    // For the next call.
+                    self.model.kernel.sockets[socket].error = error;
+                    break;
+                }
+                _ => break,
+            }
+        }
+        (message.msg_namelen, message.msg_controllen, message.msg_flags) = (0, 0, 0);
+        Ok(if flags & libc::MSG_TRUNC == 0 { io::scatter(&bytes, message) } else { bytes.len() } as isize)
+    }
+
+    unsafe fn receive_datagram(
+        &mut self,
+        fd: i32,
+        socket: usize,
+        message: &mut msghdr,
+        flags: i32,
+    ) -> Result<isize, i32> {
+        let peeks = flags & libc::MSG_PEEK != 0;
+        let datagram = self.retry(fd, libc::POLLIN, flags, |sim| sim.model.kernel().receive_datagram(socket, peeks))?;
+        let (socket, copied) = (&self.model.kernel.sockets[socket], io::scatter(&datagram.bytes, message));
+        address::write(socket.shown(datagram.from), message.msg_name.cast(), &raw mut message.msg_namelen);
+        message.msg_flags = if copied < datagram.bytes.len() { libc::MSG_TRUNC } else { 0 };
+        self.describe(socket, &datagram, message);
+        Ok(if flags & libc::MSG_TRUNC == 0 { copied } else { datagram.bytes.len() } as isize)
     }
 
     pub(super) unsafe fn send(&mut self, fd: i32, message: &msghdr, flags: i32) -> isize {
         let site = self.before_socket_use();
         self.crash_point();
         let (mut asked, blocks) = (*message, is_blocking(fd, flags));
-        let outcomes = ["writes only half of the bytes", "writes only one byte", "writes one byte less"];
-        let mut short = self.shortened(fd, message, if blocks { 0 } else { usize::MAX }, site, outcomes);
+        let mut short = self.shortened(fd, message, if blocks { 0 } else { usize::MAX }, site, OUT);
         if let Some(short) = &mut short {
             (asked.msg_iov, asked.msg_iovlen) = (short, 1);
-            self.net.signal_again(fd, libc::EPOLLOUT);
         }
-        let result = match self.net.bound(fd) {
-            Some(socket) if socket.is_stream => self.send_bytes(fd, &socket, &asked, blocks, site),
-            Some(socket) => self.send_datagram(fd, &socket, &asked, site),
+        let result = match self.addressed(fd, message.msg_name.cast()) {
+            Some(_) if flags & libc::MSG_OOB != 0 => self.refuse("send` with `MSG_OOB"),
+            Some(socket) if self.model.kernel.sockets[socket].is_stream() => {
+                answer(self.send_bytes(fd, socket, &io::gather(&asked), flags, site))
+            }
+            Some(socket) => answer(self.send_datagram(socket, &asked, site)),
             None if self.await_if_blocking(fd, libc::POLLOUT, flags) => {
                 libc::sendmsg(fd, &raw const asked, flags | libc::MSG_DONTWAIT)
             }
@@ -209,43 +156,47 @@ impl Sim {
         self.delivered(result)
     }
 
-    unsafe fn send_bytes(&mut self, fd: i32, socket: &Socket, message: &msghdr, blocks: bool, site: Site) -> isize {
-        let Some(peer) = socket.peer.filter(|_| !socket.is_broken) else {
-            return fail(self.take_error(fd).unwrap_or(libc::EPIPE));
+    unsafe fn send_bytes(
+        &mut self,
+        fd: i32,
+        socket: usize,
+        bytes: &[u8],
+        flags: i32,
+        site: Site,
+    ) -> Result<isize, i32> {
+        let (me, mut release) = (&self.model.kernel.sockets[socket], 0);
+        if let (host, Some(peer)) = (me.host, me.connected_peer()) {
+            if self.model.choose_fault(Fault::Drop, site, &["finds its connection reset"]) > 0 {
+                self.model.kernel().reset(socket);
+            }
+            release = self.model.partition(host, peer.host, site).unwrap_or(0);
+        }
+        let send = |sim: &mut Self, bytes| {
+            sim.retry(fd, libc::POLLOUT, flags, |sim| sim.model.kernel().send_bytes(socket, bytes, release))
         };
-        if self.net.is_reset(fd) || self.model.choose_fault(Fault::Drop, site, &["finds its connection reset"]) > 0 {
-            self.net.reset(fd, socket);
-            return fail(self.take_error(fd).unwrap_or(libc::EPIPE));
+        let mut sent = send(self, bytes)?;
+        while sent < bytes.len() && is_blocking(fd, flags) {
+            self.deliver();
+            let Ok(more) = send(self, &bytes[sent..]) else { break };
+            sent += more;
         }
-        let room = HELD_BYTES_MAX.saturating_sub(self.net.outbox(fd).map_or(0, |outbox| outbox.bytes));
-        if room == 0 && !(blocks && self.await_if_blocking(fd, libc::POLLOUT, 0)) {
-            return fail(libc::EAGAIN);
-        }
-        let mut bytes = io::gather(message);
-        bytes.truncate(if blocks { usize::MAX } else { room });
-        if let (-1, Some(socket)) = (libc::send(fd, bytes.as_ptr().cast(), 0, AT_ONCE), self.net.socket(fd)) {
-            socket.is_broken = true;
-        }
-        let (length, release) = (bytes.len(), self.model.partition(socket.local.host, peer.host, site));
-        self.net.hold(fd, socket.local.host, release.unwrap_or(0), Pending::Bytes(bytes));
-        length as isize
+        Ok(sent as isize)
     }
 
-    unsafe fn send_datagram(&mut self, fd: i32, socket: &Socket, message: &msghdr, site: Site) -> isize {
-        let address = address::read(message.msg_name.cast()).or(socket.peer.map(|peer| peer.address));
-        let Some(address) = address else { return fail(libc::EDESTADDRREQ) };
-        let Some(to) = self.route(socket, address) else { return fail(libc::ENETUNREACH) };
-        let bytes = io::gather(message);
-        if bytes.len() > DATAGRAM_BYTES_MAX {
-            return fail(libc::EMSGSIZE);
-        }
-        if self.model.partition(socket.local.host, to.host, site).is_none()
-            && self.model.choose_fault(Fault::Drop, site, &["loses a datagram"]) == 0
-        {
-            for _ in 0..=self.model.choose_fault(Fault::Duplicate, site, &["has a datagram duplicated"]) {
-                self.net.hold(fd, socket.local.host, 0, Pending::Datagram(bytes.clone(), to));
-            }
-        }
-        bytes.len() as isize
+    unsafe fn send_datagram(&mut self, socket: usize, message: &msghdr, site: Site) -> Result<isize, i32> {
+        let to = match self.model.kernel.sockets[socket].peer {
+            peer if message.msg_name.is_null() => peer.ok_or(libc::EDESTADDRREQ)?,
+            _ => self.route(socket, message.msg_name.cast())?,
+        };
+        let me = &self.model.kernel.sockets[socket];
+        let (host, class) = (me.host, control::class(me, message, to.address.is_ipv4()));
+        let is_lost = self.model.partition(host, to.host, site).is_some()
+            || self.model.choose_fault(Fault::Drop, site, &["loses a datagram"]) > 0;
+        let copies = if is_lost {
+            0
+        } else {
+            1 + self.model.choose_fault(Fault::Duplicate, site, &["has a datagram duplicated"])
+        };
+        self.model.kernel().send_datagram(socket, to, &io::gather(message), class, copies).map(|length| length as isize)
     }
 }

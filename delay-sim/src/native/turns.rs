@@ -3,7 +3,7 @@
 //! Threads rather than coroutines, because a task may be stopped with a thread-local borrowed or a lock held. As on tokio, a task
 //! borrows a worker for one poll. Most polls follow each other on the same worker, without a switch.
 
-use super::{errno, files::Files, frames, server, set_errno, sockets::Net};
+use super::{errno, files::Files, frames, repeatable, server, set_errno, syscalls::syscall, watch};
 use crate::{
     model::{Model, Wait},
     wire::{Explorer, Fact, Kind, Site},
@@ -20,8 +20,8 @@ use std::{
     thread,
 };
 
-/// Far above tokio's default, since a runtime may have asked for more.
-const WORKER_STACK_BYTES: usize = 64 << 20;
+/// Beside what its runtime gives it, a worker's stack has room for the frames of the simulator and of the hooks.
+const SPARE_STACK_BYTES: usize = 64 << 10;
 
 static STATE: OnceLock<Mutex<State>> = OnceLock::new();
 
@@ -39,10 +39,9 @@ impl Gate {
     }
 
     fn futex(&self, operation: i32, value: u32) {
+        let operation = (operation | libc::FUTEX_PRIVATE_FLAG) as usize;
         // SAFETY: a futex call on a live word, without a timeout.
-        unsafe {
-            libc::syscall(libc::SYS_futex, self.0.as_ptr(), operation | libc::FUTEX_PRIVATE_FLAG, value, 0_usize)
-        };
+        unsafe { syscall::real(libc::SYS_futex, self.0.as_ptr().addr(), operation, value as usize, 0, 0, 0) };
     }
 
     fn open(&self) {
@@ -59,12 +58,18 @@ impl Gate {
 
 pub(super) struct State {
     pub(super) model: Model,
-    pub(super) net: Net,
+    /// The hosts of the sockets that are the real kernel's, by descriptor.
+    pub(super) owners: BTreeMap<i32, usize>,
     pub(super) files: Files,
+    /// How far the output may grow for the message of the last panic.
+    pub(super) printable: usize,
     /// The threads of the processes that have one.
     pub(super) gates: BTreeMap<usize, &'static Gate>,
     pub(super) pthreads: BTreeMap<libc::pthread_t, usize>,
-    idle_workers: Vec<&'static Gate>,
+    /// The size of the stacks of each runtime, and under 0 of the one that is being built.
+    pub(super) stacks: BTreeMap<usize, usize>,
+    /// By the size of their stacks.
+    idle_workers: BTreeMap<usize, Vec<&'static Gate>>,
 }
 
 /// The simulator, as the running thread holds it during one call.
@@ -82,20 +87,35 @@ impl Sim {
     /// Makes this thread the first of a simulation.
     pub(super) fn start(model: Model) {
         let gate = Gate::new();
-        let (net, files, pthreads, idle_workers) = Default::default();
-        STATE
-            .get_or_init(|| Mutex::new(State { model, net, files, gates: [(0, gate)].into(), pthreads, idle_workers }));
+        let (owners, files, printable, pthreads, stacks, idle_workers) = Default::default();
+        let gates = [(0, gate)].into();
+        STATE.get_or_init(|| {
+            Mutex::new(State { model, owners, files, printable, gates, pthreads, stacks, idle_workers })
+        });
         GATE.set(Some(gate));
+        // SAFETY: the handler for it is in place.
+        unsafe { repeatable::trap_counter() };
     }
 
     pub(super) fn enter() -> Option<Self> {
         GATE.take().map(|gate| Self { gate, state: lock() })
     }
 
+    /// Calls a wrapper as the program would.
+    pub(super) fn outside<T>(&mut self, call: impl FnOnce() -> T) -> T {
+        self.state = None;
+        GATE.set(Some(self.gate));
+        let result = call();
+        GATE.set(None);
+        self.state = lock();
+        result
+    }
+
     /// Waits for the first turn of a new thread.
     pub(super) fn join(gate: &'static Gate) -> Self {
         gate.pass();
         frames::find_stack();
+        watch::spare_a_stack();
         Self { gate, state: lock() }
     }
 
@@ -104,9 +124,31 @@ impl Sim {
         if self.model.steps >= self.model.limits.steps {
             self.end(Fact::Cut, "");
         }
+        if self.model.steps + 1 == self.model.limits.stop {
+            // SAFETY: it has no preconditions.
+            unsafe { libc::raise(libc::SIGTRAP) };
+        }
+        if matches!(kind, Kind::Read | Kind::Write) && site.is_some_and(|site| site.caller != 0) {
+            self.keep_stack();
+        }
         if self.model.point(kind, site, address) {
             self.switch();
             self.model.go_on();
+        }
+    }
+
+    pub(super) fn keep_stack(&mut self) {
+        if self.model.limits.is_narrated {
+            self.model.me().stack = frames::stack();
+        }
+    }
+
+    /// The process is about to wait in a call that has had no step, such as a join. Reports are to name that call.
+    pub(super) fn mark_wait(&mut self) {
+        let site = frames::site();
+        if site.callee != 0 && site.caller != 0 {
+            self.model.me().site = site;
+            self.keep_stack();
         }
     }
 
@@ -149,24 +191,33 @@ impl Sim {
 
     fn next_gate(&mut self) -> &'static Gate {
         let process = self.next_process();
-        let State { gates, idle_workers, model, .. } = &mut **self;
+        let State { gates, idle_workers, model, stacks, .. } = &mut **self;
         // One explorer changes workers for each poll, which shows thread-locals that are kept across an await.
         let from_end = if model.schedule.settings.explorer == Explorer::Prr { 2 } else { 1 };
         gates.entry(process).or_insert_with(|| {
-            idle_workers.len().checked_sub(from_end).map_or_else(start_worker, |at| idle_workers.remove(at))
+            let bytes = stacks[&model.runtime()];
+            let idle = idle_workers.entry(bytes).or_default();
+            idle.len().checked_sub(from_end).map_or_else(|| start_worker(bytes), |at| idle.remove(at))
         })
     }
 
     fn next_process(&mut self) -> usize {
         loop {
+            if self.model.kernel.next_due().is_some_and(|due| due <= self.model.clock.now()) {
+                self.deliver();
+            }
             if let Some(process) = self.model.next() {
                 return process;
             }
-            let release = self.net.next_release(self.model.clock.now());
-            if !self.deliver() && !self.model.idle(release) {
+            if !self.deliver() && !self.model.idle() {
                 self.end(Fact::Deadlock, "");
             }
         }
+    }
+
+    /// Ends the execution at something that is not simulated.
+    pub(super) fn refuse(&mut self, call: &str) -> ! {
+        self.end(Fact::Unsupported, &format!("it calls `{call}`, which is not simulated"))
     }
 
     pub(super) fn end(&mut self, fact: Fact, text: &str) -> ! {
@@ -177,14 +228,15 @@ impl Sim {
     }
 }
 
-fn start_worker() -> &'static Gate {
+fn start_worker(bytes: usize) -> &'static Gate {
     let gate = Gate::new();
-    let worker = thread::Builder::new().stack_size(WORKER_STACK_BYTES).spawn(move || work(Sim::join(gate)));
+    let worker =
+        thread::Builder::new().stack_size(bytes + SPARE_STACK_BYTES).spawn(move || work(Sim::join(gate), bytes));
     worker.expect("the simulator cannot start one more thread");
     gate
 }
 
-fn work(mut sim: Sim) {
+fn work(mut sim: Sim, bytes: usize) {
     let gate = sim.gate;
     loop {
         sim.resume();
@@ -195,7 +247,7 @@ fn work(mut sim: Sim) {
         sim = Sim::enter().expect("a worker stays in the simulation");
         let task = sim.model.current;
         sim.gates.remove(&task);
-        sim.idle_workers.push(gate);
+        sim.idle_workers.entry(bytes).or_default().push(gate);
         sim.model.end_poll();
         sim.switch();
     }

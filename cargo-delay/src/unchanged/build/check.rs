@@ -1,0 +1,34 @@
+//! Whether a test binary has its hooks. Without them nothing would be explored, and every test would seem to pass.
+//!
+//! That libc's calls arrive shows only in an execution, and each one says so.
+
+use super::LIBRARY;
+use crate::unchanged::code_map::{self, Function};
+use object::{Object as _, ObjectSection as _};
+
+/// The ends of the names of std's atomic operations.
+const OPERATIONS: [&str; 5] = ["load", "store", "swap", "compare_exchange", "fetch_add"];
+
+/// The error says what is missing, and what can cause that.
+pub(in crate::unchanged) fn hooks(executable: &[u8], functions: &[Function]) -> Result<(), String> {
+    let file = object::File::parse(executable).map_err(|error| error.to_string())?;
+    let names = file.section_by_name(".dynstr").and_then(|section| section.data().ok()).unwrap_or_default();
+    let mut imports = names.split(|byte| *byte == 0);
+    let is_atomic = |Function { name, .. }: &Function| {
+        let operation = code_map::short_name(name);
+        name.trim_start_matches('<').starts_with("core::sync::atomic::")
+            && OPERATIONS.iter().any(|end| operation.ends_with(end))
+    };
+    let flaw = if !imports.clone().any(|name| name.ends_with(LIBRARY.as_bytes())) {
+        "it is not linked with the simulator. Is it linked statically, or does a wrapper of rustc or of the linker drop arguments?"
+    } else if functions.is_empty() {
+        "it has no symbols. Does a linker argument such as `-s` strip them?"
+    } else if functions.iter().any(is_atomic) && !imports.any(|name| name.starts_with(b"__tsan_atomic")) {
+        "its atomic operations are not instrumented. That needs LLVM as the back end, and no wrapper of rustc may drop `-Cpasses=tsan`"
+    } else if !functions.iter().any(|function| code_map::dropped_by(&function.name).is_some()) {
+        "this compiler has a new name for the code that drops values, which needs a newer cargo-delay"
+    } else {
+        return Ok(());
+    };
+    Err(flaw.to_owned())
+}

@@ -1,0 +1,80 @@
+//! Not part of this crate: `patch.rs` adds it to the copy of tokio as the module `__delay`, through which the hooks reach the simulator.
+
+use std::{
+    future::Future,
+    pin::Pin,
+    task::{Context, Poll},
+};
+
+extern "C" {
+    fn delay_sim_schedule(runtime: usize, task: u64, run: unsafe extern "C" fn(usize, bool), data: usize);
+    fn delay_sim_call(request: *const u8, length: usize, text: *const u8, bytes: usize, number: u64) -> bool;
+}
+
+/// For the package `delay-tokio`.
+pub fn call(request: &str, text: &str) -> bool {
+    // SAFETY: both are a `str`.
+    unsafe { delay_sim_call(request.as_ptr(), request.len(), text.as_ptr(), text.len(), 0) }
+}
+
+pub(crate) fn tell(request: &str, number: u64) -> bool {
+    // SAFETY: both are a `str`.
+    unsafe { delay_sim_call(request.as_ptr(), request.len(), "".as_ptr(), 0, number) }
+}
+
+#[cfg(feature = "rt")]
+fn number(task: crate::runtime::task::Id) -> u64 {
+    // SAFETY: an id is a `u64` or a `NonZeroU64`, with no accessor that all versions have.
+    unsafe { std::mem::transmute(task) }
+}
+
+#[cfg(feature = "rt")]
+pub(crate) fn tell_of(request: &str, task: crate::runtime::task::Id) {
+    tell(request, number(task));
+}
+
+/// Hands one poll of a task to the simulator instead of a worker's queue.
+#[cfg(feature = "rt")]
+pub(crate) fn schedule(runtime: usize, task: crate::runtime::task::Id, poll: Box<dyn FnOnce() + Send>) {
+    unsafe extern "C" fn run(data: usize, polls: bool) {
+        // SAFETY: the simulator passes back the box from below, once.
+        let poll = unsafe { Box::from_raw(data as *mut Box<dyn FnOnce() + Send>) };
+        if polls {
+            poll();
+        }
+    }
+    // SAFETY: `run` takes this data.
+    unsafe { delay_sim_schedule(runtime, number(task), run, Box::into_raw(Box::new(poll)) as usize) }
+}
+
+/// The future of a `block_on`, and its result while the simulator has it linger.
+pub(crate) struct Watched<F: Future>(Pin<Box<F>>, Option<Box<F::Output>>);
+
+pub(crate) fn watch<F: Future>(future: F) -> Watched<F> {
+    tell("block on", 0);
+    Watched(Box::pin(future), None)
+}
+
+impl<F: Future> Future for Watched<F> {
+    type Output = F::Output;
+
+    fn poll(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<F::Output> {
+        tell("poll", 0);
+        let output = match self.1.take() {
+            Some(output) => *output,
+            None => std::task::ready!(self.0.as_mut().poll(cx)),
+        };
+        if !tell("lingers", 0) {
+            return Poll::Ready(output);
+        }
+        self.1 = Some(Box::new(output));
+        cx.waker().wake_by_ref();
+        Poll::Pending
+    }
+}
+
+impl<F: Future> Drop for Watched<F> {
+    fn drop(&mut self) {
+        tell("return", 0);
+    }
+}

@@ -1,0 +1,142 @@
+//! Tells by their symbols whose code the functions of a binary are. This says where delays may go, and what reports show.
+
+use delay_sim::wire::{CODE_BYTES, Code};
+use object::{Object as _, ObjectSymbol as _, SymbolKind};
+use std::{io, ops::Range};
+
+/// Beginnings of paths. The first match counts.
+const CLASSES: [(Code, &str); 5] = [
+    (Code::Parking, "parking_lot_core::"),
+    (
+        Code::Runtime,
+        "tokio::runtime::runtime:: tokio::runtime::builder:: tokio::runtime::task::raw::poll tokio::runtime::task::raw::shutdown test::",
+    ),
+    (Code::Glue, "tokio::macros:: tokio::future:: tokio::__delay:: tokio::task::coop:: tokio::runtime::coop::"),
+    (
+        Code::Primitive,
+        "tokio:: std::sync:: std::thread::join std::time:: std::net:: std::fs:: std::os:: core::sync:: core::task::wake:: alloc::sync:: \
+         parking_lot lock_api:: mio:: socket2:: rustix:: futures_core::task:: atomic_waker::",
+    ),
+    (
+        Code::Glue,
+        "std:: core:: alloc:: __rustc:: hashbrown:: bytes:: futures_core:: futures_util::future:: log:: tracing delay_tokio::",
+    ),
+];
+
+pub(super) struct Function {
+    pub(super) name: String,
+    pub(super) addresses: Range<u64>,
+}
+
+pub(super) fn functions(executable: &[u8]) -> io::Result<Vec<Function>> {
+    let file = object::File::parse(executable).map_err(io::Error::other)?;
+    let function = |symbol: object::Symbol<'_, '_>| Function {
+        name: demangle(symbol.name().unwrap_or_default()),
+        addresses: symbol.address()..symbol.address() + symbol.size(),
+    };
+    Ok(file.symbols().filter(|symbol| symbol.kind() == SymbolKind::Text).map(function).collect())
+}
+
+pub(super) fn demangle(symbol: &str) -> String {
+    format!("{:#}", rustc_demangle::demangle(symbol))
+}
+
+/// The file that the simulator reads. `own` are the crates of the workspace.
+pub(super) fn map(functions: &[Function], own: &[String]) -> Vec<u8> {
+    let mut map = Vec::new();
+    for Function { name, addresses } in functions {
+        let (start, end) = (addresses.start as usize / CODE_BYTES, (addresses.end as usize).div_ceil(CODE_BYTES));
+        map.resize(map.len().max(end), Code::Glue as u8);
+        map[start..end].fill(classify(name, own) as u8);
+    }
+    map
+}
+
+/// What follows the name, if the function is one that the compiler writes to drop a value. It has another name from Rust 1.97 on.
+pub(super) fn dropped_by(name: &str) -> Option<&str> {
+    ["core::ptr::drop_in_place", "core::ptr::drop_glue"].iter().find_map(|glue| name.strip_prefix(glue))
+}
+
+fn classify(name: &str, own: &[String]) -> Code {
+    if let Some(dropped) = dropped_by(name) {
+        let dropped = dropped.trim_start_matches([':', '<']);
+        // Of tokio's own types only a `Stage` counts: it is a task's future or its output.
+        let is_programs =
+            dropped.starts_with("tokio::runtime::task::core::Stage<") || classify(dropped, own) >= Code::Crate;
+        return if is_programs { Code::Drop } else { Code::Glue };
+    }
+    let path = name.trim_start_matches(['<', '&']).trim_start_matches("mut ").trim_start_matches("dyn ");
+    if path.starts_with("alloc::sync::") && (path.ends_with("::clone") || path.ends_with("::drop")) {
+        return Code::Refcount;
+    }
+    // In `<Type as Trait>::method` either may be of the crate that has the code.
+    let of_trait = path.rsplit_once(" as ").filter(|_| name.starts_with('<')).map(|(_, path)| path);
+    let of_path = |path: &str| {
+        let Some((krate, _)) = path.split_once("::").filter(|(krate, _)| !krate.contains(' ')) else {
+            return Code::Glue;
+        };
+        let class = CLASSES.iter().find(|(_, starts)| starts.split(' ').any(|start| path.starts_with(start)));
+        if own.iter().any(|own| own == krate) { Code::Own } else { class.map_or(Code::Crate, |(code, _)| *code) }
+    };
+    of_path(path).max(of_trait.map_or(Code::Glue, of_path))
+}
+
+/// `Mutex::lock` for `std::sync::poison::mutex::Mutex<T>::lock`.
+pub(super) fn short_name(name: &str) -> String {
+    // `module::_::<impl Drop for Sleep>::drop`, as macros write it.
+    let name = name.split_once("<impl ").and_then(|(_, rest)| rest.split_once(" for ")).map_or(name, |(_, rest)| rest);
+    let mut depth = 0_u32;
+    let outside_brackets = |c: &char| {
+        depth += u32::from(*c == '<');
+        let is_outside = depth == 0 && *c != '>';
+        depth = depth.saturating_sub(u32::from(*c == '>'));
+        is_outside
+    };
+    let bare: String = name.trim_start_matches('<').chars().filter(outside_brackets).collect();
+    let last = |path: &'_ str, nth| {
+        path.rsplit("::")
+            .filter(|part| !part.is_empty() && !part.starts_with('{'))
+            .nth(nth)
+            .unwrap_or_default()
+            .to_owned()
+    };
+    let owner = bare.split_once(" as ").map_or_else(|| last(&bare, 1), |(owner, _)| last(owner, 0));
+    format!("{owner}::{}", last(&bare, 0))
+}
+
+/// A source file from the workspace's `root`, or from the directory of its package.
+pub(super) fn short_path(file: &str, root: &str) -> String {
+    let of_package = || Some(&file[file[..file.rfind("/src/")?].rfind('/')? + 1..]);
+    let own = file.strip_prefix(root).and_then(|rest| rest.strip_prefix('/')).filter(|rest| !rest.contains("/delay/"));
+    own.or_else(of_package).unwrap_or(file).to_owned()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn symbols_have_an_owner_and_a_short_name() {
+        let cases = [
+            ("std::sync::poison::mutex::Mutex<T>::lock", Code::Primitive, "Mutex::lock"),
+            ("<tokio::sync::mutex::Mutex<shop::Cart>>::lock::{closure#0}", Code::Primitive, "Mutex::lock"),
+            ("<alloc::sync::Arc<T,A> as core::ops::drop::Drop>::drop", Code::Refcount, "Arc::drop"),
+            ("<alloc::sync::Arc<T> as shop::Store>::put::{{closure}}", Code::Own, "Arc::put"),
+            ("<F as core::future::into_future::IntoFuture>::into_future", Code::Glue, "F::into_future"),
+            ("core::ptr::drop_in_place<shop::Cart>", Code::Drop, "ptr::drop_in_place"),
+            ("core::ptr::drop_glue::<shop::Cart>", Code::Drop, "ptr::drop_glue"),
+            ("core::ptr::drop_in_place<tokio::runtime::driver::Driver>", Code::Glue, "ptr::drop_in_place"),
+            ("__rustc::rust_begin_unwind", Code::Glue, "__rustc::rust_begin_unwind"),
+            ("tokio_util::sync::CancellationToken::cancel", Code::Crate, "CancellationToken::cancel"),
+        ];
+        for (name, code, short) in cases {
+            assert_eq!((classify(name, &["shop".to_owned()]), short_name(name).as_str()), (code, short), "{name}");
+        }
+    }
+
+    #[test]
+    fn paths_do_not_depend_on_the_machine() {
+        assert_eq!(short_path("/w/shop/cart/src/lib.rs", "/w/shop"), "cart/src/lib.rs");
+        assert_eq!(short_path("/c/registry/src/index/bb8-0.9.1/src/inner.rs", "/w/shop"), "bb8-0.9.1/src/inner.rs");
+    }
+}

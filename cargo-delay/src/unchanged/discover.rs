@@ -1,0 +1,92 @@
+//! Lists the tests of instrumented binaries. Whether a test has threads or tasks shows only when it runs, so all but delay tests are taken.
+
+use super::{Job, UnchangedArgs, build, code_map};
+use crate::{
+    build::TestBinary,
+    cargo_args::CargoArgs,
+    cli::OutputArgs,
+    discover::{self, Test},
+    error::Error,
+    workspace::Workspace,
+};
+use delay_formats::protocol::{Kind, TestRecord};
+use std::{collections::HashMap, ffi::OsString, fs, io, sync::Arc};
+
+/// Builds the `packages` for the simulator and returns their tests.
+pub(crate) fn find_tests(
+    workspace: &Workspace,
+    packages: &[OsString],
+    arguments: &CargoArgs,
+    output: &OutputArgs,
+) -> Result<Vec<Test>, Error> {
+    let (binaries, replaced_tokio) = build::build(workspace, packages, arguments, output)?;
+    let mut tests = Vec::new();
+    for binary in binaries {
+        let denies_all = arguments.tokio || workspace.has_delay_tokio(&binary.package);
+        let Some(found) = tests_of(&Arc::new(binary.clone()), workspace, denies_all, replaced_tokio.as_deref())? else {
+            if !output.quiet {
+                eprintln!("note: {} has a harness of its own, and is left out", binary.id);
+            }
+            continue;
+        };
+        tests.extend(found);
+    }
+    Ok(tests)
+}
+
+/// `None` if the binary is not libtest's.
+fn tests_of(
+    binary: &Arc<TestBinary>,
+    workspace: &Workspace,
+    denies_all: bool,
+    replaced_tokio: Option<&str>,
+) -> Result<Option<Vec<Test>>, Error> {
+    let unreadable = |error| Error::Binary { path: binary.path.clone(), error };
+    let bytes = fs::read(&binary.path).map_err(unreadable)?;
+    let functions = code_map::functions(&bytes).map_err(unreadable)?;
+    build::check::hooks(&bytes, &functions).map_err(|why| Error::Hooks { binary: binary.id.clone(), why })?;
+    if !discover::has_libtest(&bytes) {
+        return Ok(None);
+    }
+    let names = discover::list(binary, &[])?;
+    if names.is_empty() {
+        return Ok(Some(Vec::new()));
+    }
+    let map = binary.path.with_extension("code-map").into_std_path_buf();
+    build::write(&map, &code_map::map(&functions, &workspace.crates())).map_err(unreadable)?;
+    let lines =
+        addr2line::Loader::new(&binary.path).map_err(|error| unreadable(io::Error::other(error.to_string())))?;
+    // Looking for records means reading all of the binary, if it has none.
+    let has_delay = functions.iter().any(|function| function.name.starts_with("delay_harness::"));
+    let delay_tests = if has_delay { discover::records(binary, &bytes)? } else { Vec::new() };
+    let ignored = discover::list(binary, &["--ignored"])?;
+    let (krate, _hash) = binary.path.file_name().and_then(|name| name.rsplit_once('-')).unwrap_or_default();
+    let starts: HashMap<&str, u64> = functions.iter().map(|it| (it.name.as_str(), it.addresses.start)).collect();
+    let test = |path: String| {
+        let place = starts.get(&*format!("{krate}::{path}")).and_then(|start| lines.find_location(*start).ok()?);
+        let (file, line) = place.and_then(|place| place.file.zip(place.line)).unwrap_or_default();
+        let file = code_map::short_path(file, workspace.root().as_str());
+        let (package, krate) = (binary.package.clone(), krate.to_owned());
+        let job = Job {
+            binary: binary.path.clone().into(),
+            binary_id: binary.id.clone(),
+            runner: workspace.config.runner(),
+            map: map.clone(),
+            root: workspace.root().to_string(),
+            traces: workspace.trace_directory(&package),
+            package: package.clone(),
+            krate: krate.clone(),
+            path: path.clone(),
+            file: file.clone(),
+            line,
+            denies_all,
+            policy: UnchangedArgs::default().policy(denies_all, &[]),
+            turn: None,
+            attach: None,
+            replaced_tokio: replaced_tokio.map(str::to_owned),
+        };
+        let record = TestRecord { package, krate, path, file, line, config: String::new(), kind: Kind::Test };
+        Test { binary: Arc::clone(binary), ignored: ignored.contains(&record.path), record, unchanged: Some(job) }
+    };
+    Ok(Some(names.into_iter().filter(|name| delay_tests.iter().all(|record| record.path != *name)).map(test).collect()))
+}

@@ -1,0 +1,105 @@
+//! How long and how deep an unchanged test is searched: by flag, then `DELAY_*` variable, then settings file, then default.
+
+use super::Job;
+use crate::cli::parse_budget;
+use delay_formats::protocol::{INCONCLUSIVE, Overrides};
+use delay_sim::wire::{Explorer, Limits, mix};
+use std::{env, fmt::Display, io, num::NonZeroU64, time::Duration};
+
+const TIME: Duration = Duration::from_secs(10);
+
+/// The real time of one execution: at least this even if the budget is spent, and at most this unless the budget is larger.
+const EXECUTION_MIN: Duration = Duration::from_secs(2);
+const EXECUTION_MAX: Duration = Duration::from_secs(30);
+
+const DELAYS: u32 = 3;
+
+/// A few seconds of a debug build.
+const STEPS: u64 = 5_000_000;
+
+#[derive(Clone, Copy)]
+pub(super) struct Budget {
+    time: Option<Duration>,
+    /// Its part of the time of the run.
+    share: Duration,
+    spent: Duration,
+    /// The search is to stop early, and ask for another turn.
+    pub(super) is_first_look: bool,
+    pub(super) samples: Option<u64>,
+    pub(super) max_delays: u32,
+    pub(super) max_steps: u32,
+    /// Of the first schedule. It differs from test to test, or two would draw the same names for their files.
+    pub(super) seed: u64,
+    pub(super) explorer: Option<Explorer>,
+    pub(super) denies_inconclusive: bool,
+}
+
+fn setting<T, E: Display>(flag: Option<T>, name: &str, parse: fn(&str) -> Result<T, E>) -> io::Result<Option<T>> {
+    let Some(text) = env::var(name).ok().filter(|text| flag.is_none() && !text.is_empty()) else { return Ok(flag) };
+    parse(&text).map(Some).map_err(|error| io::Error::other(format!("the variable {name}: {error}")))
+}
+
+fn parse_inconclusive(text: &str) -> Result<String, String> {
+    let known = INCONCLUSIVE.contains(&text).then(|| text.to_owned());
+    known.ok_or_else(|| format!("`{text}` is none of {}", INCONCLUSIVE.join(", ")))
+}
+
+impl Budget {
+    pub(super) fn new(flags: &Overrides, job: &Job) -> io::Result<Self> {
+        let max_steps = setting(flags.max_steps, "DELAY_MAX_STEPS", str::parse)?.unwrap_or(STEPS);
+        let name = format!("{} {}", job.binary_id, job.path).bytes().fold(0, |hash, byte| mix(hash, byte.into()));
+        Ok(Self {
+            time: setting(flags.budget_ms, "DELAY_BUDGET", parse_budget)?
+                .or(job.policy.budget_ms)
+                .map(Duration::from_millis),
+            share: job.turn.map_or(Duration::MAX, |turn| turn.share()),
+            spent: job.turn.map_or(Duration::ZERO, |turn| turn.spent),
+            is_first_look: job.turn.is_some_and(|turn| turn.is_first_look),
+            samples: setting(flags.samples, "DELAY_SAMPLES", |text| text.parse().map(NonZeroU64::get))?
+                .or(job.policy.samples),
+            max_delays: setting(flags.max_delays, "DELAY_MAX_DELAYS", str::parse)?.unwrap_or(DELAYS),
+            max_steps: max_steps.min(1 << 31) as u32,
+            seed: mix(name, setting(flags.seed, "DELAY_SEED", str::parse)?.unwrap_or(0)) >> 28,
+            explorer: setting(
+                flags.explorer.as_ref().and_then(|name| name.parse().ok()),
+                "DELAY_EXPLORER",
+                str::parse,
+            )?,
+            denies_inconclusive: setting(flags.inconclusive.clone(), "DELAY_INCONCLUSIVE", parse_inconclusive)?
+                .is_some_and(|it| it == "deny"),
+        })
+    }
+
+    /// A number of samples alone has no limit of time, so that its result is the same on every machine.
+    pub(super) fn time(&self) -> Duration {
+        self.time
+            .unwrap_or(if self.samples.is_some() { Duration::MAX } else { TIME })
+            .saturating_sub(self.spent)
+            .min(self.share)
+    }
+
+    /// Whether the search may end by itself once it has tried each place often.
+    pub(super) fn is_default(&self) -> bool {
+        self.time.is_none() && self.samples.is_none()
+    }
+
+    /// The option that would give the search more room.
+    pub(super) fn option(&self) -> &'static str {
+        match (self.time, self.samples) {
+            _ if self.time() == self.share && self.share != Duration::MAX => "--run-budget",
+            (None, Some(_)) => "--samples",
+            (Some(_), Some(_)) => "--budget and --samples",
+            (_, None) => "--budget",
+        }
+    }
+
+    /// The real time that one execution may take, if the test has that much `left`.
+    pub(super) fn patience(&self, left: Duration) -> Duration {
+        left.clamp(EXECUTION_MIN, self.time.unwrap_or_default().max(EXECUTION_MAX))
+    }
+
+    pub(super) fn limits(&self, left: Duration) -> Limits {
+        let milliseconds = self.patience(left).as_millis().try_into().unwrap_or(u32::MAX);
+        Limits { steps: self.max_steps, milliseconds, stop: 0, is_narrated: false }
+    }
+}

@@ -1,0 +1,122 @@
+//! What came of one schedule.
+
+use super::Job;
+use delay_formats::trace;
+use delay_sim::wire::{Addresses, Candidate, Event, Fact, Kind, Limits, Schedule, Totals};
+use std::{
+    collections::BTreeMap,
+    io::{self, Write as _},
+    slice::SliceIndex,
+};
+
+const MINUTE: u64 = 60_000_000_000;
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Failure {
+    /// libtest says so.
+    Test,
+    Signal(i32),
+    UnjoinedPanic,
+    Deadlock,
+    /// It was cut after far more steps than a passing execution takes, and has no timer or has waited far longer too.
+    Endless,
+}
+
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub(super) enum Outcome {
+    #[default]
+    Passed,
+    Failed(Failure),
+    /// Why there is no verdict.
+    Unknown(String),
+}
+
+#[derive(Default)]
+pub(super) struct Execution {
+    pub(super) outcome: Outcome,
+    pub(super) facts: BTreeMap<Fact, String>,
+    pub(super) totals: Totals,
+    pub(super) candidates: Vec<Candidate>,
+    /// These two only if it was narrated.
+    pub(super) events: Vec<Event>,
+    pub(super) output: Vec<u8>,
+}
+
+impl Execution {
+    pub(super) fn has(&self, fact: Fact) -> bool {
+        self.facts.contains_key(&fact)
+    }
+
+    /// Those of `schedule` that took place, if it was narrated.
+    pub(super) fn deviations(&self, schedule: &Schedule) -> Vec<trace::Deviation> {
+        let applied = |event: &Event| {
+            let asked = schedule.deviations.iter().find(|it| it.process == event.process && it.nth == event.nth)?;
+            Some(trace::Deviation {
+                step: event.step - 1,
+                delays: asked.alternative,
+                process: event.process.clone(),
+                nth: event.nth,
+            })
+        };
+        self.events.iter().filter(|event| event.kind == Kind::Deviation).filter_map(applied).collect()
+    }
+
+    /// The callers of its first panics.
+    pub(super) fn panics(&self) -> Vec<u32> {
+        self.facts.get(&Fact::Panic).and_then(|text| text.parse::<Addresses>().ok()).unwrap_or_default().0
+    }
+
+    /// The caller of the panic that nobody has joined, if that is its failure.
+    pub(super) fn unjoined_panic(&self) -> Option<u32> {
+        self.facts.get(&Fact::UnjoinedPanic)?.parse().ok().filter(|_| self.failure() == Some(Failure::UnjoinedPanic))
+    }
+
+    /// `usual` are the panics that say nothing.
+    pub(super) fn ends_like(&self, other: &Self, usual: &[u32]) -> bool {
+        let [mine, theirs] = [self, other].map(|it| it.panics().into_iter().find(|panic| !usual.contains(panic)));
+        self.outcome == other.outcome && mine == theirs
+    }
+
+    pub(super) fn passes(&self) -> bool {
+        self.outcome == Outcome::Passed
+    }
+
+    pub(super) fn failure(&self) -> Option<Failure> {
+        if let Outcome::Failed(failure) = self.outcome { Some(failure) } else { None }
+    }
+
+    /// Passes on that part of what the test has printed, without libtest's summary.
+    pub(super) fn print(&self, job: &Job, part: impl SliceIndex<[u8], Output = [u8]>) -> io::Result<()> {
+        let text = String::from_utf8_lossy(self.output.get(part).unwrap_or_default());
+        let failed = format!("{} --- FAILED\n", job.path);
+        let own =
+            text.rsplit_once(&failed).or_else(|| text.rsplit_once(".\ntest result: ")).map_or(&*text, |(own, _)| own);
+        let own = own.trim_start_matches('\n').strip_prefix("running 1 test\n").unwrap_or(own);
+        own.lines()
+            .filter(|line| !line.starts_with("note: run with `RUST_BACKTRACE"))
+            .try_for_each(|line| writeln!(io::stdout(), "{line}"))
+    }
+
+    pub(super) fn judge(&self, status: i32, limits: Limits, usual: Option<Totals>) -> Outcome {
+        let Totals { steps, nanoseconds, digest: _ } = self.totals;
+        let is_far_beyond = |usual: Totals| {
+            steps / 10 > usual.steps && nanoseconds.saturating_sub(MINUTE) / 10 > usual.nanoseconds
+                || steps / 100 > usual.steps && !self.has(Fact::HasTimer)
+        };
+        if let Some(why) = self.facts.get(&Fact::Unsupported) {
+            return Outcome::Unknown(why.clone());
+        }
+        if self.has(Fact::TimedOut) {
+            return Outcome::Unknown(format!("a schedule takes over {} s (see --budget)", limits.milliseconds / 1000));
+        }
+        Outcome::Failed(match status & 0x7f {
+            signal @ 1.. => Failure::Signal(signal),
+            _ if status != 0 => Failure::Test,
+            _ if self.has(Fact::UnjoinedPanic) => Failure::UnjoinedPanic,
+            _ if self.has(Fact::Deadlock) => Failure::Deadlock,
+            _ if !self.has(Fact::Cut) => return Outcome::Passed,
+            _ if usual.is_some_and(is_far_beyond) => Failure::Endless,
+            _ => return Outcome::Unknown("it takes more steps than --max-steps allows".to_owned()),
+        })
+    }
+}

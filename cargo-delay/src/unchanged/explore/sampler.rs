@@ -1,0 +1,164 @@
+//! Chooses the next schedule: stratified sampling by the number of delays (Desai et al., Figure 7), and within that by place in the code.
+//!
+//! An execution has thousands of steps, but most repeat a few hundred places. Spreading delays over places instead of steps gives a
+//! line that runs once the same chance as one in a loop. A schedule extends one that has run by a deviation that this has offered.
+
+use super::{budget::Budget, execution::Execution};
+use delay_sim::wire::{Candidate, Deviation, Explorer, Schedule, Settings, WITHIN_CALL, mix};
+use std::{
+    collections::{BTreeMap, BTreeSet, HashSet},
+    rc::Rc,
+};
+
+/// Numbers of delays, in turn; the last stands for all larger ones too.
+const STRATA: [u32; 8] = [1, 1, 0, 1, 2, 1, 2, 3];
+
+/// Seeds to try even if nothing races: `select!` and random numbers depend on them.
+pub(super) const SEEDS_MIN: u64 = 32;
+
+/// How many samples a default search takes for each unit of weight, and for each step that can be delayed.
+const SAMPLES_PER_WEIGHT: u32 = 3;
+const SAMPLES_PER_STEP: u32 = 8;
+
+/// Work is counted in steps, so that a search ends at the same schedule on every machine. This many stand for starting a process.
+const PROCESS_WORK: u64 = 4_000;
+
+/// After this much work a default search ends, if it has its claim; and a first look in any case.
+const WORK_ENOUGH: u64 = 8_000_000;
+const WORK_FIRST_LOOK: u64 = 250_000;
+
+/// Untried schedules that are kept for a place and a number of delays.
+const WAITING_MAX: usize = 8;
+
+struct Place {
+    /// Grows with each try, the slower the more weight it has.
+    turn: u32,
+    stride: u32,
+    waiting: Vec<(Rc<Schedule>, Deviation)>,
+}
+
+impl Place {
+    fn new(weight: u32, steps: u32) -> Self {
+        // A place in a loop has more schedules to offer.
+        let stride = 1024 / (weight * (steps.ilog2() + 2));
+        // Even the lightest place has its first try before the heaviest has had many.
+        Self { turn: 64 / weight, stride, waiting: Vec::new() }
+    }
+}
+
+pub(super) struct Sampler {
+    settings: Settings,
+    explorer: Option<Explorer>,
+    seed: u64,
+    max_delays: u32,
+    /// By the number of delays.
+    strata: BTreeMap<u32, BTreeMap<u64, Place>>,
+    seen: HashSet<Schedule>,
+    seeds: u64,
+    quota: u64,
+    work: u64,
+    /// The places of the default schedule, but for those within a call.
+    first: Vec<u64>,
+    pub(super) samples: u64,
+    pub(super) most_delays: usize,
+    pub(super) places: BTreeSet<u64>,
+    pub(super) tried: BTreeSet<u64>,
+}
+
+impl Sampler {
+    pub(super) fn new(settings: Settings, &Budget { explorer, seed, max_delays, .. }: &Budget) -> Self {
+        let (strata, seen, places, tried) = Default::default();
+        Self {
+            settings,
+            explorer,
+            seed,
+            max_delays,
+            strata,
+            seen,
+            seeds: 0,
+            quota: SEEDS_MIN,
+            work: 0,
+            first: Vec::new(),
+            samples: 0,
+            most_delays: 0,
+            places,
+            tried,
+        }
+    }
+
+    /// A schedule that has not run yet. The first is the default one.
+    pub(super) fn next(&mut self) -> Schedule {
+        let delays = match STRATA[self.samples as usize % STRATA.len()] {
+            // A large program gets few samples, and a new seed changes more than a delay.
+            _ if self.seeds < SEEDS_MIN && self.samples.is_multiple_of(2) => 0,
+            _ if self.seeds < SEEDS_MIN => 1,
+            3 => 3 + self.draw(0) as u32 % (self.strata.len() as u32).saturating_sub(2).max(1),
+            delays => delays,
+        };
+        let schedule = (1..=delays).rev().find_map(|delays| self.extend(delays)).unwrap_or_else(|| self.reseed());
+        self.samples += 1;
+        self.most_delays = self.most_delays.max(schedule.deviations.len());
+        schedule
+    }
+
+    fn draw(&self, salt: u64) -> u64 {
+        mix(mix(self.seed, self.samples), salt)
+    }
+
+    fn reseed(&mut self) -> Schedule {
+        let explorer = self.explorer.unwrap_or(Explorer::ALL[self.seeds as usize % Explorer::ALL.len()]);
+        let seed = self.seed + self.seeds;
+        self.seeds += 1;
+        Schedule { settings: Settings { explorer, ..self.settings.clone() }, seed, deviations: Vec::new() }
+    }
+
+    fn extend(&mut self, delays: u32) -> Option<Schedule> {
+        let lot = self.draw(0);
+        loop {
+            let open = self.strata.get_mut(&delays)?.iter_mut().filter(|(_, place)| !place.waiting.is_empty());
+            let (key, place) = open.min_by_key(|(key, place)| (place.turn, mix(lot, **key)))?;
+            let (base, deviation) = place.waiting.swap_remove(lot as usize % place.waiting.len());
+            let mut schedule = Schedule::clone(&base);
+            schedule.deviations.push(deviation);
+            if self.seen.insert(schedule.clone()) {
+                place.turn += place.stride;
+                self.tried.insert(*key);
+                return Some(schedule);
+            }
+        }
+    }
+
+    /// Takes what the execution of `schedule` offers.
+    pub(super) fn learn(&mut self, schedule: &Schedule, execution: &Execution) {
+        self.work += PROCESS_WORK + u64::from(execution.totals.steps);
+        let (base, delays) = (Rc::new(schedule.clone()), schedule.deviations.len() as u32 + 1);
+        for Candidate { place: key, weight, steps, deviation } in execution.candidates.iter().cloned() {
+            if delays <= self.max_delays.max(1) && self.places.insert(key) {
+                self.quota += u64::from(SAMPLES_PER_WEIGHT * weight + SAMPLES_PER_STEP * steps);
+            }
+            if delays <= self.max_delays {
+                self.first.extend((self.samples == 1 && weight > WITHIN_CALL).then_some(key));
+                let lot = self.draw(key) as usize;
+                let place =
+                    self.strata.entry(delays).or_default().entry(key).or_insert_with(|| Place::new(weight, steps));
+                if place.waiting.len() == WAITING_MAX {
+                    place.waiting.swap_remove(lot % WAITING_MAX);
+                }
+                place.waiting.push((Rc::clone(&base), deviation));
+            }
+        }
+    }
+
+    /// Whether each place of the default schedule has had a delay.
+    pub(super) fn has_tried_all(&self) -> bool {
+        self.first.iter().all(|key| self.tried.contains(key))
+    }
+
+    pub(super) fn has_enough(&self) -> bool {
+        (self.samples >= self.quota || self.work >= WORK_ENOUGH) && self.has_tried_all()
+    }
+
+    pub(super) fn has_had_a_look(&self) -> bool {
+        self.work >= WORK_FIRST_LOOK
+    }
+}

@@ -1,0 +1,106 @@
+//! What is said of a test that has no failure: how far the search reaches, and what it leaves open.
+
+use super::{
+    Ended, Session,
+    execution::Execution,
+    sampler::Sampler,
+    search::{OtherFlavor, Searched, Survey},
+};
+use crate::{
+    outcome::NO_CHOICE,
+    unchanged::{overrides, risk::Risk},
+};
+use delay_formats::{
+    coverage::{count, grouped},
+    protocol::{ErrorKind, Verdict},
+};
+use delay_sim::wire::{Fact, Settings, Switch};
+use std::io;
+
+fn reach(sampler: &Sampler) -> String {
+    if sampler.places.is_empty() {
+        return format!("{}, in which no two tasks or threads were ready at once", count(sampler.samples, "schedule"));
+    }
+    let (schedules, places) = (count(sampler.samples, "schedule"), count(sampler.places.len() as u64, "place"));
+    let (delays, tried) = (count(sampler.most_delays as u64, "delay"), grouped(sampler.tried.len() as u64));
+    format!("{schedules} with up to {delays}, at {tried} of {places}")
+}
+
+impl Session<'_> {
+    fn doubts(&self, Searched { sampler, unknown, .. }: &Searched) -> Vec<String> {
+        let option = self.budget.option();
+        let early = (!sampler.has_tried_all())
+            .then(|| format!("the search ended before each call that races had a delay (see {option})"));
+        early.into_iter().chain(unknown.iter().map(|why| format!("under some schedules {why}"))).collect()
+    }
+
+    pub(super) fn conclude(&mut self, mut survey: Survey, asked: &Settings, first: &Execution) -> io::Result<Ended> {
+        let (mut doubts, mut lines) = (Vec::new(), Vec::new());
+        lines.push(match (&survey.written, first.has(Fact::HasTasks)) {
+            (Some(searched), _) => reach(&searched.sampler),
+            (None, true) => format!("{NO_CHOICE}: its tasks run on one thread"),
+            (None, false) => NO_CHOICE.to_owned(),
+        });
+        doubts.extend(survey.written.iter().flat_map(|searched| self.doubts(searched)));
+        match &survey.other {
+            OtherFlavor::NotTried => {}
+            OtherFlavor::Breaks(title) => {
+                lines.push(format!("(it needs its flavor: on several threads every schedule ends with {title})"));
+            }
+            OtherFlavor::Searched(searched) => {
+                lines[0] = match &survey.written {
+                    Some(_) => format!("{}; on several threads {}", lines[0], reach(&searched.sampler)),
+                    None => format!("no choice on its own thread; on several {}", reach(&searched.sampler)),
+                };
+                // The test as it is written has its claim without these.
+                let is_asked = self.job.policy.denied.contains(&Risk::Flavor);
+                let open = self.doubts(searched).into_iter().map(|doubt| format!("on several threads, {doubt}"));
+                if is_asked { &mut doubts } else { &mut lines }.extend(open);
+            }
+        }
+        let is_sampled = survey.written.is_some() || matches!(survey.other, OtherFlavor::Searched(_));
+        let remarks = [
+            (is_sampled, "schedules are sampled, so a pass is no proof"),
+            (is_sampled && !asked.has(Switch::RealTime), "timers fired only when all tasks waited (see --time)"),
+            (
+                first.has(Fact::CannotConvert) && first.has(Fact::HasTasks) && !asked.has(Switch::AsWritten),
+                "warning: explored on current_thread only; update tokio or enable its feature `rt-multi-thread`",
+            ),
+            (first.has(Fact::SkipsSetUp), "no delays or faults before `explore_from_here`"),
+        ];
+        lines.extend(remarks.into_iter().filter(|(applies, _)| *applies).map(|(_, text)| text.to_owned()));
+        doubts.extend(
+            first
+                .has(Fact::IsTooLong)
+                .then(|| "only the first million operations of an execution had delays".to_owned()),
+        );
+        if self.job.policy.expects_failure && survey.risks.is_empty() {
+            doubts.push(format!(
+                "the failure that {} expects was not found; if it is fixed, remove that entry",
+                overrides::FILE
+            ));
+        }
+        lines.extend(doubts.iter().map(|doubt| format!("inconclusive: {doubt}")));
+        let statement = lines.join("\n  ");
+        if !doubts.is_empty() && (survey.risks.is_empty() || self.budget.denies_inconclusive) {
+            return Ok(self.inconclusive(&statement));
+        }
+        survey.risks.sort_by(|a, b| a.risks.cmp(&b.risks));
+        let Some(foremost) = survey.risks.first() else { return Ok((Verdict::Passed, statement)) };
+        for (nth, found) in survey.risks.iter().enumerate() {
+            self.tell(found, nth)?;
+        }
+        let verdict =
+            if self.job.policy.expects_failure { Verdict::ExpectedFailure } else { Verdict::Risk(foremost.kinds()) };
+        Ok((verdict, format!("{}\nwithout that, {statement}", foremost.how)))
+    }
+
+    pub(super) fn inconclusive(&self, statement: &str) -> Ended {
+        let message = format!("{statement}\n  this is an error because `inconclusive` is \"deny\"");
+        let is_denied = self.budget.denies_inconclusive && !self.is_interrupted();
+        (
+            if is_denied { Verdict::Error { kind: ErrorKind::Inconclusive, message } } else { Verdict::Unfinished },
+            statement.to_owned(),
+        )
+    }
+}

@@ -1,0 +1,152 @@
+//! Schedules of unchanged tests as traces: saving, replaying and pins. The line `explorer:` holds the settings.
+
+use super::{
+    Ended, Session,
+    execution::{Execution, Outcome},
+    finding::Found,
+    story::Story,
+};
+use delay_formats::{
+    protocol::{self, ErrorKind, Event, PinVerdict, ReplayOutcome, Replayed, Verdict},
+    trace::{
+        self, Line, Trace,
+        notes::{Note, Notes},
+        pin, text,
+    },
+};
+use delay_sim::wire::{Deviation, Schedule};
+use std::{
+    env, io,
+    path::{Path, PathBuf},
+    rc::Rc,
+};
+
+const TRACE_LINES: usize = 500;
+const DIVERGED: &str = "the program no longer has the steps that were delayed";
+
+fn schedule_of(trace: &Trace) -> io::Result<Schedule> {
+    let settings = trace.explorer.parse().map_err(|why| io::Error::other(format!("cannot follow the trace: {why}")))?;
+    let deviation = |it: &trace::Deviation| Deviation {
+        process: it.process.replace([',', '\t', '\n'], ""),
+        nth: it.nth,
+        alternative: it.delays,
+    };
+    Ok(Schedule { settings, seed: trace.seed, deviations: trace.schedule.iter().map(deviation).collect() })
+}
+
+impl Session<'_> {
+    #[expect(clippy::default_trait_access, reason = "settings of the engine, whose types the command does not know")]
+    fn trace(&self, schedule: &Schedule, story: &Story<'_>) -> Trace {
+        let deviations = story.execution.deviations(schedule);
+        let line = |Note { step, process, text, .. }| Line { step, process, text };
+        Trace {
+            test: self.job.test_name(),
+            explorer: schedule.settings.to_string(),
+            seed: schedule.seed,
+            granularity: Default::default(),
+            end: Default::default(),
+            waiting: Default::default(),
+            max_steps: self.budget.max_steps,
+            faults: Default::default(),
+            premises: Default::default(),
+            splits: Default::default(),
+            time: Default::default(),
+            skew: 0,
+            clocks: Default::default(),
+            verdict: if story.execution.passes() { trace::Verdict::Pass } else { trace::Verdict::Fail },
+            violation: story.violation.clone(),
+            delays: deviations.iter().map(|deviation| u64::from(deviation.delays)).sum(),
+            steps: story.execution.totals.steps.into(),
+            lasso: None,
+            schedule: deviations,
+            events: story.notes(TRACE_LINES).into_iter().map(line).collect(),
+        }
+    }
+
+    pub(super) fn save(&self, schedule: &Schedule, story: &Story<'_>, suffix: &str) -> io::Result<PathBuf> {
+        let trace = self.trace(schedule, story);
+        let path = self.job.traces.join(format!("{}{suffix}.trace", pin::file_stem(&trace.test)));
+        pin::save(&path, &text::print(&trace)).map_err(io::Error::other)?;
+        self.save_notes(&trace, story);
+        Ok(path)
+    }
+
+    /// `cargo delay show` works without them, so an error does not matter.
+    fn save_notes(&self, trace: &Trace, story: &Story<'_>) {
+        let _ = Notes { events: story.notes(TRACE_LINES), ..Notes::bare(trace) }.save(&self.job.traces, trace);
+    }
+
+    pub(super) fn load_and_run(&mut self, path: &Path) -> io::Result<(Trace, Schedule, Rc<Execution>)> {
+        let trace = pin::load(path).map_err(io::Error::other)?;
+        let schedule = schedule_of(&trace)?;
+        self.budget.max_steps = trace.max_steps;
+        // That it was saved shows that other schedules end far sooner.
+        self.usual = (trace.steps >= u64::from(trace.max_steps)).then(Default::default);
+        let execution = self.narrate(&schedule)?;
+        if let Outcome::Unknown(why) = &execution.outcome {
+            return Err(io::Error::other(format!("the schedule has no verdict: {why}")));
+        }
+        Ok((trace, schedule, execution))
+    }
+
+    pub(super) fn replay(&mut self, path: &Path) -> io::Result<Ended> {
+        let (then, schedule, execution) = self.load_and_run(path)?;
+        let story = Story::titled(&self.names()?, &execution, then.violation.first());
+        self.emitter.send(Event::Replayed(self.compare(&then, &schedule, &story)));
+        execution.print(self.job, ..)?;
+        Ok((if execution.passes() { Verdict::Passed } else { Verdict::Failed }, String::new()))
+    }
+
+    pub(super) fn compare(&self, then: &Trace, schedule: &Schedule, story: &Story<'_>) -> Replayed {
+        let now = self.trace(schedule, story);
+        let (outcome, seen) = if now.violation.first() == then.violation.first() {
+            self.save_notes(&now, story);
+            (ReplayOutcome::AsRecorded, story.title())
+        } else if now.schedule.len() < then.schedule.len() {
+            (ReplayOutcome::Diverged, format!("{DIVERGED}; without them: {}", story.title()))
+        } else {
+            (ReplayOutcome::VerdictDiffers, story.title())
+        };
+        let recorded = then.violation.first().map_or("it passes", String::as_str).to_owned();
+        Replayed { outcome, recorded, seen, report: story.report(schedule, TRACE_LINES) }
+    }
+
+    pub(super) fn follow(&mut self, path: &Path, to: &Path) -> io::Result<Ended> {
+        let (then, schedule, execution) = self.load_and_run(path)?;
+        let now = self.trace(&schedule, &Story::titled(&self.names()?, &execution, then.violation.first()));
+        if now.schedule.len() < then.schedule.len() {
+            return Ok((Verdict::Error { kind: ErrorKind::Diverged, message: DIVERGED.to_owned() }, String::new()));
+        }
+        pin::save(to, &text::print(&now)).map_err(io::Error::other)?;
+        Ok((Verdict::Passed, String::new()))
+    }
+
+    /// Reports the first pin that fails.
+    pub(super) fn replay_pins(&mut self) -> io::Result<Option<Ended>> {
+        let pins = pin::pins(&env::current_dir()?, &self.job.test_name());
+        if let Some(error) = pins.errors.into_iter().next() {
+            return Err(io::Error::other(error));
+        }
+        for pin::Pin { name, path, trace } in pins.pins {
+            let schedule = schedule_of(&trace)?;
+            let execution = self.narrate(&schedule)?;
+            let verdict = match execution.outcome {
+                Outcome::Failed(_) => PinVerdict::Fails,
+                Outcome::Passed if execution.deviations(&schedule).len() < schedule.deviations.len() => {
+                    self.emitter.send(Event::Warning { text: protocol::stale_pin(&self.job.shown(&path), DIVERGED) });
+                    PinVerdict::Diverged
+                }
+                Outcome::Passed if trace.verdict == trace::Verdict::Fail => PinVerdict::Fixed,
+                Outcome::Passed => PinVerdict::Passes,
+                Outcome::Unknown(_) => PinVerdict::Diverged,
+            };
+            self.emitter.send(Event::Pin(protocol::Pin { name, verdict, path: path.display().to_string() }));
+            if verdict == PinVerdict::Fails {
+                let mut found = Found::new(schedule, execution, "found by a pin");
+                found.is_pinned = true;
+                return self.fail(&found).map(Some);
+            }
+        }
+        Ok(None)
+    }
+}

@@ -1,0 +1,72 @@
+//! The default schedule does not pass. That is the test's fault only if another passes, or if it also fails outside the simulator.
+
+use super::{
+    Ended, Session,
+    execution::{Execution, Failure, Outcome},
+    server,
+};
+use delay_sim::wire::{Fact, Schedule};
+use std::{io, time::Duration};
+
+/// Schedules to try before a test is taken to fail under all of them.
+const SAMPLES: u64 = 100;
+
+/// A test that is stuck in the simulator is taken to hang outside too, if it has not ended there after this long.
+const HANGS_AFTER: Duration = Duration::from_secs(5);
+
+impl Session<'_> {
+    pub(super) fn triage(&mut self, default: &Schedule, first: &Execution) -> io::Result<Ended> {
+        let is_finding = first.failure().is_some();
+        if is_finding
+            && self.search(&default.settings, SAMPLES, self.time_left() / 3, Execution::passes)?.found.is_some()
+        {
+            return self.report(default, first, "found in the first schedule; others pass");
+        }
+        match &first.outcome {
+            Outcome::Unknown(why) if first.has(Fact::HasNodes) || first.has(Fact::TimedOut) => {
+                return Ok(self.inconclusive(&format!("not explored: {why}")));
+            }
+            // It is written for the simulator.
+            _ if first.has(Fact::HasNodes) => return self.report(default, first, "no schedule passes"),
+            _ => {}
+        }
+        let patience = self.budget.patience(self.time_left()).min(match first.failure() {
+            Some(Failure::Deadlock) => HANGS_AFTER,
+            _ => Duration::MAX,
+        });
+        let passed = server::run_plainly(self.job, !is_finding, |time| time > patience || self.is_interrupted())?;
+        let plainly = match passed {
+            Some(true) => "it passes outside the simulator".to_owned(),
+            Some(false) => "it fails outside the simulator too".to_owned(),
+            None => format!("outside the simulator it does not end within {patience:.0?}"),
+        };
+        let hangs_too = passed.is_none() && !self.is_interrupted() && patience == HANGS_AFTER && is_finding;
+        let fails_too = passed == Some(false) || hangs_too;
+        if let Some(version) = self.job.replaced_tokio.as_ref().filter(|_| fails_too && first.has(Fact::HasRuntime)) {
+            // The binary is all that we have, so nothing shows that it fails with the tokio that its authors use.
+            let title = self.title(default)?;
+            return Ok(self.inconclusive(&format!(
+                "not explored: with the updated tokio {plainly} ({title})\n  `cargo test` shows whether it passes with the locked {version}"
+            )));
+        }
+        let why = match (&first.outcome, first.facts.get(&Fact::Unreachable)) {
+            _ if is_finding && fails_too => {
+                return self.report(default, first, &format!("no schedule passes, and {plainly}"));
+            }
+            (Outcome::Unknown(why), _) => why.clone(),
+            (_, Some(address)) => format!("it needs {address}, which is not part of the test"),
+            (_, None) => format!("no simulated schedule passes ({})", self.title(default)?),
+        };
+        let statement = format!("not explored: {why}; {plainly}");
+        // The simulator has ended the first run before it could tidy up.
+        if passed == Some(false) && self.repeat(default)?.outcome != first.outcome {
+            return Ok(self.inconclusive(&format!("{statement}, but perhaps for files that the first run has left")));
+        }
+        if passed == Some(false) {
+            return Ok((self.failure_verdict(), statement));
+        }
+        Ok(self.inconclusive(&format!(
+            "{statement}\n  `skip` in the settings file leaves such a test to `cargo test` (guide 15)"
+        )))
+    }
+}

@@ -1,0 +1,129 @@
+//! The options of `cargo delay test` for unchanged tests, and what they come to for one test.
+
+use super::{
+    overrides::{Entry, Expect, Overrides},
+    risk::{Named, Risk},
+};
+use crate::{
+    cli::{TestArgs, parse_budget},
+    discover::Test,
+    error::Error,
+};
+use clap::{Args, ValueEnum};
+use delay_sim::wire::{Explorer, Fault, Settings, Switch, parse_fault};
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeSet;
+
+// No doc comment: clap would take it for the command's.
+#[derive(Debug, Default, PartialEq, Eq, Args)]
+#[command(next_help_heading = "Options for unchanged tests")]
+pub(crate) struct UnchangedArgs {
+    /// The risks that fail the run.
+    #[arg(long, value_enum, value_name = "KIND", value_delimiter = ',')]
+    deny: Vec<Named>,
+    /// The risks not to look for. This wins over --deny.
+    #[arg(long, value_enum, value_name = "KIND", value_delimiter = ',')]
+    without: Vec<Named>,
+    /// The runtimes that a `#[tokio::test]` is explored on [default: multi-thread].
+    #[arg(long, value_enum)]
+    flavor: Option<Flavor>,
+    /// When timers may fire.
+    #[arg(long, value_enum, default_value_t)]
+    time: Time,
+    /// The most faults in one execution, such as drop=1,crash=1; also duplicate and partition.
+    #[arg(long, value_name = "KIND=N", value_delimiter = ',', value_parser = parse_fault)]
+    faults: Vec<(Fault, u32)>,
+    /// The time that all tests share, after the build [default: 5m; with --budget or --samples, no limit].
+    #[arg(long, value_name = "TIME", value_parser = parse_budget)]
+    pub(super) run_budget: Option<u64>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub(super) enum Flavor {
+    /// Its own, and then the multi-threaded one, unless it names its flavor or pauses time.
+    #[value(alias = "multi_thread")]
+    #[serde(alias = "multi_thread")]
+    MultiThread,
+    /// Only its own.
+    AsWritten,
+}
+
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, ValueEnum)]
+enum Time {
+    /// Only when all tasks wait.
+    #[default]
+    Ordered,
+    /// Also while a task is delayed.
+    Real,
+}
+
+/// What to try on one test, and what to make of a finding.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub(super) struct Policy {
+    /// The text of [`Settings`].
+    pub(super) settings: String,
+    pub(super) denied: BTreeSet<Risk>,
+    /// From the settings file.
+    pub(super) budget_ms: Option<u64>,
+    pub(super) samples: Option<u64>,
+    pub(super) expects_failure: bool,
+}
+
+impl UnchangedArgs {
+    /// `entries` are those of the settings file that match the test. The first that has a key counts, and a flag wins over all.
+    pub(super) fn policy(&self, denies_all: bool, entries: &[&Entry]) -> Policy {
+        let mut without = Risk::named(self.without.iter().chain(entries.iter().flat_map(|entry| &entry.accept)));
+        if self.flavor.or(entries.iter().find_map(|entry| entry.flavor)) == Some(Flavor::AsWritten) {
+            without.insert(Risk::Flavor);
+        }
+        let real_time = (self.time == Time::Real).then_some(Switch::RealTime);
+        let switches = without.into_iter().map(Risk::switch).chain(real_time).collect();
+        let denied = self.deny.iter().chain(entries.iter().flat_map(|entry| &entry.deny));
+        Policy {
+            settings: Settings { explorer: Explorer::Rr, switches, faults: self.faults.clone() }.to_string(),
+            denied: Risk::named(denied.chain(denies_all.then_some(&Named::Risks))),
+            budget_ms: entries.iter().find_map(|entry| entry.budget).map(|budget| budget.0),
+            samples: entries.iter().find_map(|entry| entry.samples).map(Into::into),
+            expects_failure: entries.iter().find_map(|entry| entry.expect).is_some_and(|it| it == Expect::Fail),
+        }
+    }
+
+    /// Gives each test its policy, and takes those out that the file skips.
+    pub(crate) fn apply(&self, overrides: &Overrides<'_>, tests: &mut Vec<Test>) {
+        tests.retain_mut(|test| {
+            let entries = overrides.of(test);
+            let Some(job) = &mut test.unchanged else { return true };
+            job.policy = self.policy(job.denies_all, &entries);
+            entries.iter().find_map(|entry| entry.skip) != Some(true)
+        });
+    }
+
+    /// Refuses options that would be ignored.
+    pub(crate) fn check(
+        TestArgs { search, runner, unchanged, .. }: &TestArgs,
+        has_unchanged: bool,
+    ) -> Result<(), Error> {
+        if !has_unchanged && *unchanged != Self::default() {
+            return Err(Error::Usage(
+                "--deny, --without, --flavor, --time, --faults and --run-budget need --unchanged".to_owned(),
+            ));
+        }
+        let options = [
+            ("--mode", search.mode.as_ref().is_some_and(|mode| mode != "ss")),
+            ("--explorer rtc-recv", search.explorer.as_ref().is_some_and(|name| name.parse::<Explorer>().is_err())),
+            ("--reduction", search.reduction.is_some()),
+            ("--max-states", search.max_states.is_some()),
+            ("--max-cache", search.max_cache.is_some()),
+            ("--fingerprints", search.fingerprints.is_some()),
+            ("--shard", search.shard.is_some()),
+            ("--checkpoint", search.checkpoint.is_some()),
+            ("--reach", runner.reach),
+        ];
+        let Some((name, _)) = options.into_iter().find(|(_, is_given)| *is_given && has_unchanged) else {
+            return Ok(());
+        };
+        let instead = if name == "--shard" { "; --partition divides a run by its tests" } else { "" };
+        Err(Error::Usage(format!("{name} does not apply to unchanged tests, whose schedules are sampled{instead}")))
+    }
+}

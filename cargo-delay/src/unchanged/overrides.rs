@@ -1,0 +1,104 @@
+//! The settings file: what holds for the unchanged tests that a filter chooses.
+
+use super::{
+    filterset::{Filterset, Subject},
+    options::Flavor,
+    risk::Named,
+};
+use crate::{cli::parse_budget, discover::Test, error::Error, workspace::Workspace};
+use serde::Deserialize;
+use std::{fs, io, num::NonZeroU64};
+
+/// From the workspace's directory, beside nextest's file.
+pub(super) const FILE: &str = ".config/delay.toml";
+
+#[derive(Debug, Default, Deserialize)]
+#[serde(deny_unknown_fields)]
+struct File {
+    #[serde(default)]
+    overrides: Vec<Entry>,
+}
+
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(super) struct Entry {
+    filter: Filterset,
+    pub(super) skip: Option<bool>,
+    pub(super) budget: Option<Milliseconds>,
+    pub(super) samples: Option<NonZeroU64>,
+    pub(super) flavor: Option<Flavor>,
+    #[serde(default)]
+    pub(super) accept: Vec<Named>,
+    #[serde(default)]
+    pub(super) deny: Vec<Named>,
+    pub(super) expect: Option<Expect>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub(super) enum Expect {
+    Pass,
+    Fail,
+}
+
+#[derive(Debug, Clone, Copy, Deserialize)]
+#[serde(try_from = "String")]
+pub(super) struct Milliseconds(pub(super) u64);
+
+impl TryFrom<String> for Milliseconds {
+    type Error = String;
+
+    fn try_from(text: String) -> Result<Self, String> {
+        parse_budget(&text).map(Self)
+    }
+}
+
+/// The entries of the file, in its order.
+#[derive(Debug)]
+pub(crate) struct Overrides<'a> {
+    workspace: &'a Workspace,
+    entries: Vec<Entry>,
+}
+
+impl<'a> Overrides<'a> {
+    /// A workspace need not have the file.
+    pub(crate) fn load(workspace: &'a Workspace) -> Result<Self, Error> {
+        let path = workspace.root().join(FILE).into_std_path_buf();
+        let file = match fs::read_to_string(&path) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(File::default()),
+            read => read.and_then(|text| toml::from_str(&text).map_err(io::Error::other)),
+        };
+        Ok(Self { workspace, entries: file.map_err(|error| Error::File { path, error })?.overrides })
+    }
+
+    fn matches(&self, entry: &Entry, test: &Test) -> bool {
+        let depends = |user: &str, used: &str| self.workspace.depends(user, used);
+        let members = &self.workspace.members();
+        test.unchanged.is_some()
+            && entry.filter.matches(&Subject {
+                binary_id: &test.binary.id,
+                test: &test.record.path,
+                members,
+                depends: &depends,
+            })
+    }
+
+    pub(super) fn of(&self, test: &Test) -> Vec<&Entry> {
+        self.entries.iter().filter(|entry| self.matches(entry, test)).collect()
+    }
+
+    /// A sentence for each entry that none of `tests` matches.
+    pub(crate) fn unused(&self, tests: &[Test]) -> Vec<String> {
+        let unused = self.entries.iter().filter(|entry| !tests.iter().any(|test| self.matches(entry, test)));
+        unused
+            .map(|entry| format!("in {FILE}, the filter `{}` matches no unchanged test that was built", entry.filter))
+            .collect()
+    }
+}
+
+/// The entry that gives one test the `setting`.
+pub(super) fn lines_to_paste(binary_id: &str, test: &str, setting: &str) -> String {
+    let filter = format!("binary_id(={}) & test(={})", Filterset::escaped(binary_id), Filterset::escaped(test));
+    let filter = if filter.contains('\'') { format!("{filter:?}") } else { format!("'{filter}'") };
+    format!("[[overrides]]\nfilter = {filter}\n{setting}")
+}

@@ -1,0 +1,104 @@
+//! Shares the time of a run: first a short look at every test, then the rest for those that want more.
+//!
+//! A search is a function of its seed, so the second round begins it again, and gets what one round would have got.
+
+use super::UnchangedArgs;
+use crate::{
+    discover::Test,
+    error::Error,
+    interrupt::Wish,
+    outcome::{Leave, TestRun},
+    run::{self, OnFailure, Plan, RunEvent},
+};
+use delay_formats::protocol::{ErrorKind, Verdict};
+use serde::{Deserialize, Serialize};
+use std::{
+    collections::BTreeMap,
+    time::{Duration, SystemTime},
+};
+
+const RUN_BUDGET: Duration = Duration::from_mins(5);
+
+/// The place of a test in its round.
+#[derive(Debug, Clone, Copy, Serialize, Deserialize)]
+pub(super) struct Turn {
+    pub(super) is_first_look: bool,
+    /// What its first look has taken of its budget.
+    pub(super) spent: Duration,
+    ends: SystemTime,
+    /// How many tests its thread of the runner has still to run, itself included.
+    sharers: u32,
+}
+
+impl Turn {
+    /// The test's part of what is left. What it does not use goes to those after it.
+    pub(super) fn share(&self) -> Duration {
+        self.ends.duration_since(SystemTime::now()).unwrap_or_default() / self.sharers
+    }
+}
+
+/// As [`run::run`]. `is_bounded` says that the user has given each test its length.
+pub(crate) fn run(
+    plan: &Plan<'_>,
+    arguments: &UnchangedArgs,
+    is_bounded: bool,
+    mut tell: impl FnMut(RunEvent) -> Result<(), Error>,
+) -> Result<(), Error> {
+    let budget = arguments.run_budget.map(Duration::from_millis).or((!is_bounded).then_some(RUN_BUDGET));
+    let Some(ends) = budget.and_then(|budget| SystemTime::now().checked_add(budget)) else {
+        return run::run(plan, tell);
+    };
+    let round = |indices: &[(usize, Duration)], is_first_look| -> Vec<Test> {
+        let with_turn = |(at, &(index, spent)): (usize, &(usize, Duration))| {
+            let (mut test, sharers) = (plan.tests[index].clone(), (indices.len() - at).div_ceil(plan.threads) as u32);
+            test.unchanged.iter_mut().for_each(|job| job.turn = Some(Turn { is_first_look, spent, ends, sharers }));
+            test
+        };
+        indices.iter().enumerate().map(with_turn).collect()
+    };
+    let (mut postponed, mut is_halted) = (BTreeMap::new(), false);
+    let all = round(
+        &(0..plan.tests.len()).map(|index| (index, Duration::ZERO)).collect::<Vec<_>>(),
+        plan.tests.len() > plan.threads,
+    );
+    run::run(&plan.with(&all), |event| match event {
+        RunEvent::Ended(index, run) if run.story.is_postponed && run.leave == Leave::Undisturbed => {
+            postponed.insert(index, run);
+            tell(RunEvent::Postponed(index))
+        }
+        event => {
+            is_halted |= matches!(&event, RunEvent::Ended(_, run) if !run.status().is_success());
+            tell(event)
+        }
+    })?;
+    let indices: Vec<_> = postponed.iter().map(|(index, run)| (*index, run.elapsed)).collect();
+    if !(is_halted && plan.on_failure == OnFailure::Stop) {
+        run::run(&plan.with(&round(&indices, false)), |event| match event {
+            RunEvent::Progress(at, progress) => tell(RunEvent::Progress(indices[at].0, progress)),
+            RunEvent::Ended(at, run) => {
+                tell(RunEvent::Ended(indices[at].0, further(postponed.remove(&indices[at].0), run)))
+            }
+            RunEvent::Started(_) | RunEvent::Postponed(_) | RunEvent::Quiet => tell(RunEvent::Quiet),
+        })?;
+    }
+    // The run was cut short. What the first look has covered stands.
+    let is_interrupted = plan.interrupt.wish() != Wish::GoOn;
+    postponed.into_iter().try_for_each(|(index, mut run)| {
+        run.leave = if is_interrupted { Leave::Stopped } else { run.leave };
+        tell(RunEvent::Ended(index, run))
+    })
+}
+
+/// The run that has got further, with the time of both.
+fn further(first: Option<Box<TestRun>>, second: Box<TestRun>) -> Box<TestRun> {
+    let Some(first) = first else { return second };
+    let executions = |run: &TestRun| run.story.finished.as_ref().map(|finished| finished.executions);
+    let verdict = second.story.finished.as_ref().map(|finished| &finished.verdict);
+    let has_nothing = matches!(
+        verdict,
+        Some(Verdict::Passed | Verdict::Unfinished | Verdict::Error { kind: ErrorKind::Inconclusive, .. })
+    );
+    let has_less = has_nothing && second.leave == Leave::Undisturbed && executions(&second) < executions(&first);
+    let elapsed = first.elapsed + second.elapsed;
+    Box::new(TestRun { elapsed, ..*if has_less { first } else { second } })
+}

@@ -1,0 +1,149 @@
+//! `--tokio` and `delay-tokio` on the tests in `tests/unchanged`. Searches are bounded by samples, so the machine's speed does not matter.
+
+use crate::project::{Outcome, Project};
+use std::{fs, sync::LazyLock};
+
+/// Depends on `delay-tokio`, so it needs no flag.
+static SERVICE: LazyLock<Project> = LazyLock::new(|| {
+    let source = format!("package = 'delay-tokio', path = '{}/tokio'", env!("CARGO_MANIFEST_DIR"));
+    let project = package("service", &source, "mod bugs; mod correct; mod special;");
+    project.write("src/correct.rs", include_str!("../unchanged/correct.rs"));
+    project.write("src/special.rs", include_str!("../unchanged/special.rs"));
+    project
+});
+
+pub(crate) fn package(name: &str, source: &str, modules: &str) -> Project {
+    let features =
+        ["fs", "io-util", "macros", "net", "parking_lot", "process", "rt-multi-thread", "signal", "test-util"];
+    let tokio = format!("tokio = {{ {source}, features = {features:?} }}\nlibc = '0.2'");
+    let project = Project::without_delay(name, &format!("#![cfg(test)]\n{modules}"), &tokio);
+    project.write("src/bugs.rs", include_str!("../unchanged/bugs.rs"));
+    project
+}
+
+fn explore(samples: &str, words: &str) -> Outcome {
+    let fixed = ["test", "--test-threads", "1", "--max-steps", "300000", "--samples", samples];
+    SERVICE.delay(&fixed.into_iter().chain(words.split(' ')).collect::<Vec<_>>())
+}
+
+#[test]
+fn what_passes_on_tokio_passes_in_the_simulator() {
+    SERVICE.cargo_test(&[], &["--lib", "--", "correct::", "bugs::"]).ends_with(0);
+    explore("100", "correct::")
+        .ends_with(0)
+        .does_not_say("not explored")
+        .does_not_say("warning")
+        .does_not_say("under some");
+    explore("10", "correct:: --flavor as-written").ends_with(0).does_not_say("not explored");
+}
+
+#[test]
+fn each_kind_of_bug_is_found() {
+    explore("2000", "bugs::").ends_with(100).says(&[
+        "panic in main: overbooked",
+        "deadlock: all tasks wait",
+        "task 1 was last in Mutex::lock at src/bugs.rs:44",
+        "the test does not end",
+        "main was last in Notified::poll",
+        "half a message",
+        "an update is lost",
+        "and 1 delay",
+        "at src/bugs.rs:23",
+        "risk `flavor`",
+        "panic in task 1: too early",
+        "a message outlives its receiver",
+        "the permit is not back",
+        "the task has moved",
+        "0 passed",
+    ]);
+    explore("2000", "bugs:: --fail-fast").ends_with(100).says(&["not run because of the failure"]);
+    explore("30", "bugs:: --flavor as-written --without short-io").ends_with(0);
+    explore("30", "unjoined_panic --without task-panics").ends_with(0);
+}
+
+#[test]
+fn faults_reach_sockets_and_files() {
+    explore("200", "node_syncs one_request one_datagram booting").ends_with(0).does_not_say("not explored");
+    for (words, cause) in [
+        ("node_does_not_sync", "crashes with store"),
+        ("node_panics", "cannot start"),
+        ("one_request --faults drop=1", "gets no answer"),
+        ("one_request --faults partition=1", "is cut off"),
+        ("one_request --time real", "past the next timer"),
+        ("one_datagram --faults drop=1", "loses a datagram"),
+        ("one_datagram --faults duplicate=1", "has a datagram duplicated"),
+    ] {
+        explore("2000", words).ends_with(100).says(&[cause]);
+    }
+}
+
+#[test]
+fn bugs_beside_the_runtime_are_found() {
+    explore("2000", "early_threads panic_beside truncated_beside fails_as_written").ends_with(100).says(&[
+        "an update is lost",
+        "can call blocking only",
+        "nobody looks",
+        "the file has shrunk",
+        "4 tests run: 0 passed",
+    ]);
+}
+
+#[test]
+fn a_task_is_delayed_before_its_end_and_the_hints_repeat_the_build() {
+    let hints = ["before_its_end.trace --lib\nkeep it with", "before_its_end.trace --lib\n"];
+    explore("40", "before_its_end --lib").ends_with(100).says(&["task 1 is about to end and is delayed"]).says(&hints);
+}
+
+#[test]
+fn what_cannot_be_explored_is_said() {
+    explore("10", "needs_its_flavor own_past starts_a_process").ends_with(0).says(&[
+        "it needs its flavor",
+        "one schedule ran in two ways",
+        "main at src/special.rs:",
+        "not explored: it starts another process (`posix_spawnp`); it passes outside the simulator",
+    ]);
+    explore("10", "starts_a_process --inconclusive deny").ends_with(100);
+    explore("10", "--mode ses").ends_with(2).says(&["--mode does not apply"]);
+    explore("10", "--faults dorp=1").ends_with(2).says(&["`dorp` is not one of drop"]);
+}
+
+#[test]
+fn hash_orders_and_clocks_replay() {
+    explore("200", "hash_order").ends_with(100);
+    let trace = Project::trace("service", "service__special__hash_order");
+    SERVICE.delay(&["replay", trace.to_str().unwrap()]).ends_with(0).says(&["as recorded: panic in main: [3, "]);
+}
+
+#[test]
+fn a_package_without_delay_keeps_its_files_and_can_pin() {
+    let project = package("stranger", "version = '1'", "mod bugs;");
+    let (lockfile, test) = (project.read("Cargo.lock"), ["test", "--tokio", "--samples", "2000", "atomic"]);
+    project.delay(&["test", "--samples", "200", "atomic"]).ends_with(0).says(&["RISK"]);
+    project.delay(&test).ends_with(100);
+    assert_eq!(project.read("Cargo.lock"), lockfile);
+    assert_eq!(fs::read_dir(project.path("")).unwrap().count(), 3, "the manifest, the lockfile and src");
+
+    project
+        .delay(&[&test[..], &["--config", "profile.dev.package.stranger.opt-level=3"]].concat())
+        .ends_with(100)
+        .says(&["overbooked"]);
+
+    let trace = Project::trace("stranger", "stranger__bugs__atomic");
+    let trace = trace.to_str().unwrap();
+    let diagram = project.delay_alone(&["show", trace, "--format", "mermaid"]).stdout;
+    assert!(
+        diagram.contains("fetch_add") && diagram.contains("is delayed") && !diagram.contains("now task"),
+        "{diagram}"
+    );
+    project.delay(&["pin", trace]).ends_with(0).says(&["it still fails"]).does_not_say("Compiling");
+    project.delay(&test).ends_with(100).says(&["found by a pin"]).does_not_say("keep it with");
+    project.delay(&["pin", "--check"]).ends_with(0).says(&["1 pin checked"]);
+    project.write("src/bugs.rs", &project.read("src/bugs.rs").replace("SEATS.fetch_add", "SEATS.store"));
+    project.delay(&["replay", trace]).ends_with(100).says(&["seen now: it passes"]);
+    project.delay(&["test", "--samples", "50", "atomic"]).ends_with(0).says(&["fixed: the pinned trace"]);
+
+    project.write("src/bugs.rs", "#[tokio::test]\nasync fn atomic() {}");
+    project.delay(&test).ends_with(0).says(&["is stale", "pin --prune"]);
+    project.delay(&["pin", "--prune"]).ends_with(0);
+    assert!(project.pins().is_empty());
+}

@@ -1,0 +1,152 @@
+//! Tests whose verdict depends on options, on nodes, or on what cannot be simulated.
+
+use std::{collections::HashSet, env, fs, io::Write, os::unix::fs::FileExt, sync::Mutex, time::SystemTime};
+use tokio::{
+    delay::{self, Fault, Node},
+    io::{AsyncReadExt, AsyncWriteExt},
+    net::{TcpListener, TcpStream, UdpSocket},
+    runtime::{Handle, Runtime, RuntimeFlavor},
+    time::{self, Duration},
+};
+
+fn store(syncs: bool) -> Node {
+    Node::start("store", move || async move {
+        let listener = TcpListener::bind("0.0.0.0:80").await.unwrap();
+        let mut log = fs::File::options().create(true).append(true).open(env::temp_dir().join("log")).unwrap();
+        while let Ok((mut client, _)) = listener.accept().await {
+            log.write_all(b"x").unwrap();
+            if syncs {
+                log.sync_all().unwrap();
+            }
+            let _ = client.write_u64(log.metadata().unwrap().len()).await;
+        }
+    })
+}
+
+async fn ask() -> std::io::Result<u64> {
+    TcpStream::connect("store:80").await?.read_u64().await
+}
+
+async fn ticket() -> u64 {
+    loop {
+        match ask().await {
+            Ok(ticket) => return ticket,
+            Err(_) => time::sleep(Duration::from_secs(1)).await,
+        }
+    }
+}
+
+#[tokio::test]
+async fn node_syncs() {
+    let node = store(true);
+    for fault in [Fault::Crash, Fault::Drop, Fault::Partition] {
+        delay::faults(fault, 1);
+    }
+    let first = ticket().await;
+    node.restart();
+    assert!(ticket().await > first);
+}
+
+#[tokio::test]
+async fn node_does_not_sync() {
+    store(false);
+    delay::faults(Fault::Crash, 1);
+    assert!(ticket().await < ticket().await, "a ticket is given twice");
+}
+
+#[tokio::test]
+async fn one_request() {
+    store(true);
+    time::timeout(Duration::from_secs(5), ask()).await.expect("in time").ok();
+}
+
+#[tokio::test]
+async fn one_datagram() {
+    let socket = UdpSocket::bind("127.0.0.1:4000").await.unwrap();
+    socket.send_to(b"x", "127.0.0.1:4000").await.unwrap();
+    socket.recv(&mut [0]).await.unwrap();
+    socket.try_recv(&mut [0]).expect_err("only one");
+}
+
+#[tokio::test]
+async fn races_only_while_booting() {
+    static ORDER: Mutex<Vec<u8>> = Mutex::new(Vec::new());
+    let task = tokio::spawn(async { ORDER.lock().unwrap().push(2) });
+    ORDER.lock().unwrap().push(1);
+    task.await.unwrap();
+    delay::explore_from_here();
+    assert_eq!(*ORDER.lock().unwrap(), [1, 2]);
+}
+
+#[tokio::test]
+async fn needs_its_flavor() {
+    let flavor = tokio::spawn(async { Handle::current().runtime_flavor() });
+    assert_eq!(flavor.await.unwrap(), RuntimeFlavor::CurrentThread);
+}
+
+#[tokio::test]
+async fn starts_a_process() {
+    assert!(tokio::process::Command::new("true").status().await.unwrap().success());
+}
+
+#[tokio::test]
+async fn hash_order() {
+    let order: Vec<u8> = (0..8).collect::<HashSet<_>>().into_iter().collect();
+    assert!(order[0] != 3, "{order:?} at {:?}", SystemTime::now());
+}
+
+#[tokio::test]
+async fn reads_its_own_past() {
+    static RUNS: Mutex<u8> = Mutex::new(0);
+    if fs::remove_file("past").is_err() {
+        fs::write("past", "").unwrap();
+    }
+    assert_eq!(*RUNS.lock().unwrap(), 0);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn node_panics_after_a_nested_runtime() {
+    tokio::task::block_in_place(|| tokio::runtime::Runtime::new().unwrap().block_on(async {}));
+    Node::start("broken", async || panic!("cannot start"));
+}
+
+#[test]
+fn early_threads() {
+    let count = Mutex::new(0);
+    let increment = || {
+        let seen = *count.lock().unwrap();
+        *count.lock().unwrap() = seen + 1;
+    };
+    std::thread::scope(|scope| drop([scope.spawn(increment), scope.spawn(increment)]));
+    Runtime::new().unwrap().block_on(async { assert!(*count.lock().unwrap() == 2, "an update is lost") });
+}
+
+#[test]
+fn panic_beside_a_handle() {
+    let runtime = Runtime::new().unwrap();
+    runtime.spawn(async { panic!("nobody looks") });
+    runtime.handle().block_on(async { time::sleep(Duration::from_millis(5)).await });
+}
+
+#[tokio::test]
+async fn truncated_beside_a_read() {
+    let path = env::temp_dir().join("truncated");
+    fs::write(&path, [0, 0]).unwrap();
+    let (reader, writer) = (fs::File::open(&path).unwrap(), fs::File::options().write(true).open(&path).unwrap());
+    tokio::task::spawn_blocking(move || writer.set_len(0));
+    let mut all = vec![0; reader.metadata().unwrap().len() as usize];
+    reader.read_exact_at(&mut all, 0).expect("the file has shrunk");
+}
+
+#[tokio::test]
+async fn fails_as_written() {
+    tokio::task::block_in_place(|| ());
+}
+
+#[tokio::test]
+async fn before_its_end() {
+    let (sender, receiver) = tokio::sync::oneshot::channel();
+    let task = tokio::spawn(async move { sender.send(()).unwrap() });
+    receiver.await.unwrap();
+    assert!(task.is_finished());
+}

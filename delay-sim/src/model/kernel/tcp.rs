@@ -1,0 +1,342 @@
+//! TCP connections, from `listen` to the reset. There is no TIME_WAIT: the port of a closed socket is free at once.
+
+use super::{ANY, Due, Endpoint, HUP, IN, Kernel, OUT, Object, Socket};
+use std::{collections::VecDeque, mem};
+
+const SECOND: u64 = 1_000_000_000;
+
+/// Linux's defaults: after the last try, which ends 127 s after the first, a connect times out.
+const SYN_TRIES: u32 = 7;
+const BACKLOG_MAX: usize = 4096;
+
+/// About what the two sides buffer on loopback, unless the program says otherwise.
+const SEND_BYTES: usize = 2 << 20;
+const RECEIVE_BYTES: usize = 128 << 10;
+
+#[derive(Clone, Copy, Default, PartialEq, Eq)]
+enum State {
+    #[default]
+    Fresh,
+    Listening,
+    Connecting,
+    Connected,
+    /// Refused, reset, or ended by both sides.
+    Done,
+}
+
+/// What the network does to a request for a connection.
+#[derive(Clone, Copy, Default, PartialEq, Eq)]
+pub(crate) enum Answer {
+    #[default]
+    Usual,
+    Refusal,
+    Silence,
+}
+
+enum Segment {
+    Bytes(Vec<u8>),
+    Fin,
+    Reset,
+}
+
+#[derive(Default)]
+#[expect(clippy::struct_excessive_bools, reason = "independent flags, as in the kernel")]
+pub(super) struct Stream {
+    state: State,
+    answer: Answer,
+    /// The other end, once it is connected.
+    other: usize,
+    /// No call of `connect` has reported yet how the first one ended.
+    is_unreported: bool,
+    has_sent_fin: bool,
+    has_got_fin: bool,
+    is_orphan: bool,
+    /// A write or a poll may have found no room, so room is an event.
+    was_full: bool,
+    pub(super) inbox: VecDeque<u8>,
+    /// What a partition holds back.
+    held: VecDeque<Segment>,
+    held_bytes: usize,
+    /// Of a listener: the connections that wait for `accept`.
+    queue: VecDeque<usize>,
+    backlog: usize,
+}
+
+impl Socket {
+    fn is(&self, state: State) -> bool {
+        self.stream.as_ref().is_some_and(|stream| stream.state == state)
+    }
+
+    pub(crate) fn is_listening(&self) -> bool {
+        self.is(State::Listening)
+    }
+
+    pub(crate) fn connected_peer(&self) -> Option<Endpoint> {
+        self.peer.filter(|_| !self.is_stream() || self.is(State::Connected))
+    }
+
+    /// Linux doubles what is asked for, and has a floor.
+    fn buffer(&self, name: i32, usual: usize) -> usize {
+        match self.option(libc::SOL_SOCKET, name, 0) {
+            0 => usual,
+            asked => 2 * (asked as usize).clamp(2304, 212_992),
+        }
+    }
+}
+
+impl Kernel {
+    fn stream(&mut self, socket: usize) -> &mut Stream {
+        self.sockets[socket].stream.as_mut().expect("the caller has seen that it is TCP")
+    }
+
+    /// How many bytes a connected socket can still send, and how many in all.
+    fn room(&self, socket: usize) -> (usize, usize) {
+        let Some(Stream { other, held_bytes, .. }) = self.sockets[socket].stream else { return (0, 0) };
+        let whole = self.sockets[socket].buffer(libc::SO_SNDBUF, SEND_BYTES)
+            + self.sockets[other].buffer(libc::SO_RCVBUF, RECEIVE_BYTES);
+        (whole.saturating_sub(held_bytes + self.available(other)), whole)
+    }
+
+    fn is_writable(&self, socket: usize) -> bool {
+        let (room, whole) = self.room(socket);
+        room >= whole / 3
+    }
+
+    pub(super) fn stream_events(&self, socket: usize, stream: &Stream, common: u32) -> u32 {
+        let readable = if stream.inbox.is_empty() && stream.queue.is_empty() { 0 } else { IN };
+        match stream.state {
+            State::Listening => readable,
+            State::Connecting => common,
+            State::Fresh | State::Done => common | readable | OUT | HUP,
+            State::Connected if self.sockets[socket].is_write_shut || self.is_writable(socket) => {
+                common | readable | OUT
+            }
+            State::Connected => common | readable,
+        }
+    }
+
+    pub(crate) fn listen(&mut self, socket: usize, backlog: i32) -> Result<(), i32> {
+        match self.sockets[socket].stream.as_ref().ok_or(libc::EOPNOTSUPP)?.state {
+            State::Fresh if self.is_taken(socket) => return Err(libc::EADDRINUSE),
+            State::Fresh | State::Listening => self.autobind(socket)?,
+            _ => return Err(libc::EINVAL),
+        }
+        let stream = self.stream(socket);
+        (stream.state, stream.backlog) = (State::Listening, BACKLOG_MAX.min(backlog as usize));
+        Ok(())
+    }
+
+    pub(crate) fn accept(&mut self, socket: usize) -> Result<usize, i32> {
+        match self.sockets[socket].stream.as_mut().ok_or(libc::EOPNOTSUPP)? {
+            Stream { state: State::Listening, queue, .. } => queue.pop_front().ok_or(libc::EAGAIN),
+            _ => Err(libc::EINVAL),
+        }
+    }
+
+    /// As on a socket that does not block: the first call is always `EINPROGRESS`, and the next one says how that ended.
+    pub(crate) fn connect(&mut self, socket: usize, to: Endpoint, answer: Answer) -> Result<(), i32> {
+        let stream = self.stream(socket);
+        match (stream.state, stream.is_unreported) {
+            (State::Connecting, _) => Err(libc::EALREADY),
+            (State::Connected, true) => {
+                stream.is_unreported = false;
+                Ok(())
+            }
+            (State::Done, true) => {
+                let error = self.sockets[socket].take_error().and(Err(libc::ECONNABORTED));
+                self.disconnect(socket);
+                error
+            }
+            (State::Fresh, _) => {
+                self.autobind(socket)?;
+                let me = &mut self.sockets[socket];
+                (me.local, me.peer, me.error) = (me.source(to).address, Some(to), 0);
+                *self.stream(socket) =
+                    Stream { state: State::Connecting, answer, is_unreported: true, ..Stream::default() };
+                self.ask(socket, 0);
+                Err(libc::EINPROGRESS)
+            }
+            _ => Err(libc::EISCONN),
+        }
+    }
+
+    /// Sends the request for a connection, which has had no answer `tries` times.
+    pub(super) fn ask(&mut self, socket: usize, tries: u32) {
+        let (Some(to), answer) = (self.sockets[socket].peer, self.stream(socket).answer) else { return };
+        let from = self.sockets[socket].source(to);
+        let listener = self.receiver(true, from, to).filter(|_| answer == Answer::Usual);
+        let has_room = |stream: &Stream| stream.queue.len() <= stream.backlog;
+        match listener {
+            _ if tries == SYN_TRIES => self.fail(socket, libc::ETIMEDOUT),
+            Some(listener) if has_room(self.stream(listener)) => {
+                let Socket { is_v6, options, .. } = &self.sockets[listener];
+                let (is_v6, options) = (*is_v6, options.clone());
+                let stream = Some(Stream { state: State::Connected, other: socket, ..Stream::default() });
+                let blank = Socket::new(to.host, to.address.ip(), true);
+                let other =
+                    self.add_socket(Socket { is_v6, local: to.address, peer: Some(from), options, stream, ..blank });
+                self.enter_port(other);
+                self.stream(listener).queue.push_back(other);
+                let stream = self.stream(socket);
+                (stream.state, stream.other) = (State::Connected, other);
+                self.wake(Object::Socket(socket), ANY);
+                self.wake(Object::Socket(listener), IN);
+            }
+            None if answer != Answer::Silence => self.fail(socket, libc::ECONNREFUSED),
+            _ => drop(self.agenda.insert((self.now + (SECOND << tries), Due::Syn(socket, tries + 1)))),
+        }
+    }
+
+    fn fail(&mut self, socket: usize, error: i32) {
+        self.stream(socket).state = State::Done;
+        self.sockets[socket].error = error;
+        self.sockets[socket].shut(libc::SHUT_RDWR);
+        self.wake(Object::Socket(socket), ANY);
+    }
+
+    /// Both ends of a connection fail.
+    pub(crate) fn reset(&mut self, socket: usize) {
+        if self.sockets[socket].is(State::Connected) {
+            let other = self.stream(socket).other;
+            self.arrive(socket, Segment::Reset);
+            self.arrive(other, Segment::Reset);
+        }
+    }
+
+    /// The socket is as new, and those that waited for it to accept them are reset.
+    fn disconnect(&mut self, socket: usize) {
+        self.agenda.retain(|(_, due)| !matches!(due, Due::Syn(asking, _) if *asking == socket));
+        for waiting in mem::take(self.stream(socket)).queue {
+            self.unbind(waiting);
+            self.reset(waiting);
+        }
+        let me = &mut self.sockets[socket];
+        (me.peer, me.is_read_shut, me.is_write_shut) = (None, false, false);
+    }
+
+    /// Takes what fits of `bytes`. They do not arrive before `release`.
+    pub(crate) fn send_bytes(&mut self, socket: usize, bytes: &[u8], release: u64) -> Result<usize, i32> {
+        self.sockets[socket].take_error()?;
+        let state = self.stream(socket).state;
+        match state {
+            State::Connecting => return Err(libc::EAGAIN),
+            State::Connected if !self.sockets[socket].is_write_shut => {}
+            _ => return Err(libc::EPIPE),
+        }
+        let length = bytes.len().min(self.room(socket).0);
+        if length > 0 {
+            self.transmit(socket, Segment::Bytes(bytes[..length].to_vec()), release);
+        }
+        let is_full = !self.is_writable(socket);
+        self.stream(socket).was_full |= is_full;
+        if length == 0 && !bytes.is_empty() { Err(libc::EAGAIN) } else { Ok(length) }
+    }
+
+    pub(crate) fn receive_bytes(&mut self, socket: usize, most: usize, peeks: bool) -> Result<Vec<u8>, i32> {
+        let &mut Stream { state, has_got_fin, other, .. } = self.stream(socket);
+        if self.available(socket) == 0 && !has_got_fin {
+            self.sockets[socket].take_error()?;
+            return match state {
+                State::Listening => Err(libc::ENOTCONN),
+                _ if self.sockets[socket].is_read_shut => Ok(Vec::new()),
+                State::Fresh | State::Done => Err(libc::ENOTCONN),
+                State::Connecting | State::Connected => Err(libc::EAGAIN),
+            };
+        }
+        let inbox = &mut self.stream(socket).inbox;
+        let length = most.min(inbox.len());
+        let bytes = inbox.range(..length).copied().collect();
+        inbox.drain(..if peeks { 0 } else { length });
+        if self.is_writable(other) && mem::take(&mut self.stream(other).was_full) {
+            self.wake(Object::Socket(other), OUT);
+        }
+        Ok(bytes)
+    }
+
+    fn transmit(&mut self, socket: usize, segment: Segment, release: u64) {
+        let (is_late, stream) = (release > self.now, self.stream(socket));
+        if !is_late && stream.held.is_empty() {
+            let other = stream.other;
+            return self.arrive(other, segment);
+        }
+        stream.held_bytes += if let Segment::Bytes(bytes) = &segment { bytes.len() } else { 0 };
+        stream.held.push_back(segment);
+        self.agenda.extend(is_late.then_some((release, Due::Release(socket))));
+    }
+
+    pub(super) fn flush(&mut self, socket: usize) {
+        let stream = self.stream(socket);
+        let (other, held, _) = (stream.other, mem::take(&mut stream.held), mem::take(&mut stream.held_bytes));
+        for segment in held {
+            self.arrive(other, segment);
+        }
+    }
+
+    fn arrive(&mut self, socket: usize, segment: Segment) {
+        let (is_read_shut, stream) = (self.sockets[socket].is_read_shut, self.stream(socket));
+        let other = stream.other;
+        match segment {
+            Segment::Bytes(_) if stream.state != State::Connected => self.arrive(other, Segment::Reset),
+            Segment::Bytes(_) if stream.is_orphan || is_read_shut && stream.has_sent_fin => self.reset(socket),
+            Segment::Bytes(bytes) => {
+                stream.inbox.extend(bytes);
+                self.wake(Object::Socket(socket), IN);
+            }
+            _ if stream.state != State::Connected => {}
+            Segment::Fin => {
+                stream.has_got_fin = true;
+                stream.state = if stream.has_sent_fin { State::Done } else { State::Connected };
+                self.sockets[socket].is_read_shut = true;
+                self.wake(Object::Socket(socket), ANY);
+            }
+            Segment::Reset if stream.has_got_fin => self.fail(socket, libc::EPIPE),
+            Segment::Reset => self.fail(socket, libc::ECONNRESET),
+        }
+    }
+
+    fn send_fin(&mut self, socket: usize) {
+        let stream = self.stream(socket);
+        if !mem::replace(&mut stream.has_sent_fin, true) {
+            stream.state = if stream.has_got_fin { State::Done } else { State::Connected };
+            self.transmit(socket, Segment::Fin, 0);
+        }
+    }
+
+    pub(super) fn shut_stream(&mut self, socket: usize, how: i32) -> Result<(), i32> {
+        let stream = self.stream(socket);
+        let state = stream.state;
+        stream.is_unreported &= state != State::Connected && state != State::Done;
+        match state {
+            State::Listening if how == libc::SHUT_WR => {}
+            State::Listening | State::Connecting => self.disconnect(socket),
+            State::Fresh | State::Done => {
+                self.sockets[socket].shut(how);
+                return Err(libc::ENOTCONN);
+            }
+            State::Connected => {
+                self.sockets[socket].shut(how);
+                if how != libc::SHUT_RD {
+                    self.send_fin(socket);
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Its last descriptor is closed.
+    pub(super) fn hang_up(&mut self, socket: usize) {
+        let linger = [0, 1].map(|nth| self.sockets[socket].option(libc::SOL_SOCKET, libc::SO_LINGER, nth));
+        let stream = self.stream(socket);
+        let has_unread = !mem::take(&mut stream.inbox).is_empty();
+        stream.is_orphan = true;
+        match stream.state {
+            State::Listening | State::Connecting => self.disconnect(socket),
+            State::Connected if has_unread || linger[0] != 0 && linger[1] == 0 => {
+                stream.state = State::Done;
+                self.transmit(socket, Segment::Reset, 0);
+            }
+            State::Connected => self.send_fin(socket),
+            State::Fresh | State::Done => {}
+        }
+    }
+}

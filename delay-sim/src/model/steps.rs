@@ -1,0 +1,143 @@
+//! The steps of the running process, and what the schedule does at them.
+
+use super::{Model, log::Entry, queue::Turn};
+use crate::wire::{Fault, Kind, Site, Switch, delay, mix};
+
+/// After this many reads of the same few words, and nothing else, a process is taken to wait for another.
+const REREADS_MAX: u32 = 200;
+
+/// What a process has read since it last did anything else.
+#[derive(Default)]
+pub(super) struct Spin {
+    addresses: [usize; 4],
+    rereads: u32,
+}
+
+impl Spin {
+    /// Returns how often the process has now been found spinning in a row, or 0.
+    fn after(&mut self, kind: Kind, address: usize) -> u32 {
+        if kind != Kind::Read || !self.addresses.contains(&address) {
+            self.addresses.rotate_right(1);
+            (self.addresses[0], self.rereads) = (address, 0);
+        }
+        self.rereads += 1;
+        if self.rereads.is_multiple_of(REREADS_MAX) { self.rereads / REREADS_MAX } else { 0 }
+    }
+}
+
+impl Model {
+    /// Counts a step of the running process, and returns the alternative that the schedule has for it.
+    fn step(&mut self, kind: Kind, site: Option<Site>, address: usize, alternatives: u8) -> u32 {
+        self.steps += 1;
+        self.clock.tick();
+        let Some(site) = site else { return 0 };
+        let (process, step) = (self.current as u32, self.steps);
+        let me = self.me();
+        me.steps += 1;
+        let (nth, before) = (me.steps, me.site);
+        let deviation = me.deviations.iter().find(|(at, _)| *at == nth).map_or(0, |(_, alternative)| *alternative);
+        me.site = if site.caller == 0 { before } else { site };
+        let (is_new_line, is_new_call) = (site.own != before.own, site.caller != before.caller);
+        let entry = Entry::of(kind, step, process, nth, site, address);
+        self.log.push(Entry { alternatives, is_new_line, is_new_call, ..entry });
+        deviation
+    }
+
+    /// The running process is about to touch `address`. Returns whether it has to let others run first.
+    /// A step without a site is the runtime's own, and the search is not told of it.
+    pub(crate) fn point(&mut self, kind: Kind, site: Option<Site>, address: usize) -> bool {
+        let may_stall = self.has(Switch::RealTime) && self.next_deadline().is_some();
+        let alternatives = if may_stall { 3 } else { self.queue.len().min(2) as u8 };
+        let alternative = self.step(kind, site, address, alternatives);
+        let site = site.unwrap_or_default();
+        let text = match alternative {
+            0 if self.meets_barrier(kind, site) => "is delayed there too",
+            0 => return self.is_preempted(kind, address),
+            delay::AFTER => {
+                self.me().pauses_after = true;
+                return false;
+            }
+            delay::ONE_TURN => "is delayed for one turn",
+            delay::PAST_TIMER if may_stall => "is delayed past the next timer",
+            delay::ALL => {
+                self.barriers.push(site);
+                self.me().has_met_barrier = true;
+                "is delayed, as is each that comes here, until the others wait"
+            }
+            // Also a number that was meant for another step, before an edit.
+            _ => "is delayed until the others wait",
+        };
+        match alternative {
+            delay::ONE_TURN => self.enqueue(self.current, Turn::Next),
+            delay::PAST_TIMER if may_stall => self.stalled.push(self.current),
+            _ => self.enqueue(self.current, Turn::Delayed),
+        }
+        self.log.postpone(self.steps);
+        let text = if kind == Kind::End { format!("is about to end and {text}") } else { text.to_owned() };
+        self.note(if alternative == 0 { Kind::Note } else { Kind::Deviation }, site, address, text);
+        true
+    }
+
+    /// Whether the running process has lately done nothing but read the same few words.
+    pub(crate) fn is_rereading(&mut self) -> bool {
+        self.me().spin.rereads > 16
+    }
+
+    fn meets_barrier(&mut self, kind: Kind, site: Site) -> bool {
+        matches!(kind, Kind::Read | Kind::Write)
+            && self.barriers.contains(&site)
+            && !std::mem::replace(&mut self.me().has_met_barrier, true)
+    }
+
+    /// The running process has done the operation after which the schedule delays it.
+    pub(crate) fn pause(&mut self) {
+        self.enqueue(self.current, Turn::Delayed);
+        let me = self.me();
+        me.pauses_after = false;
+        let site = me.site;
+        self.note(Kind::Deviation, site, 0, "is delayed after this, until the others wait".to_owned());
+    }
+
+    /// The running process has its turn again after [`Self::point`], and does what it was about to.
+    pub(crate) fn go_on(&mut self) {
+        self.log.catch_up(self.current as u32, self.steps);
+    }
+
+    /// No real scheduler lets a busy process keep others from running for ever.
+    fn is_preempted(&mut self, kind: Kind, address: usize) -> bool {
+        let rounds = self.me().spin.after(kind, address);
+        if rounds > 0 {
+            self.clock.spin(rounds);
+            self.enqueue(self.current, Turn::Delayed);
+            return true;
+        }
+        if !self.steps.is_multiple_of(1024) {
+            return false;
+        }
+        self.expire();
+        let is_starving = self.queue.promote_starving(self.steps);
+        let has_news = self.kernel.next_due().is_some_and(|due| due <= self.clock.now());
+        if is_starving || has_news {
+            self.enqueue(self.current, if is_starving { Turn::Next } else { Turn::First });
+        }
+        is_starving || has_news
+    }
+
+    /// Returns 0, or the number from 1 of one of the `outcomes`.
+    pub(crate) fn choose(&mut self, site: Site, outcomes: &[&str]) -> u32 {
+        let what = outcomes[0].bytes().fold(0, |hash, byte| mix(hash, byte.into())) as usize;
+        let alternative = self.step(Kind::Choice, Some(site), what, outcomes.len() as u8).min(outcomes.len() as u32);
+        if alternative > 0 {
+            self.note(Kind::Deviation, site, 0, outcomes[alternative as usize - 1].to_owned());
+        }
+        alternative
+    }
+
+    /// The same, while the budget for `fault` lasts.
+    pub(crate) fn choose_fault(&mut self, fault: Fault, site: Site, outcomes: &[&str]) -> u32 {
+        let Some(left) = self.budgets.get(&fault).copied().filter(|left| *left > 0) else { return 0 };
+        let alternative = self.choose(site, outcomes);
+        self.budgets.insert(fault, left - alternative.min(1));
+        alternative
+    }
+}

@@ -1,0 +1,96 @@
+//! Calls by number, signals, and the calls that are not simulated.
+
+use super::{descriptors, fail, io, readiness, repeatable, sockets, threads};
+use crate::wire::Fact;
+use libc::{c_char, c_long, c_void};
+
+const STARTS_PROCESS: &str = "it starts another process";
+
+/// The function that stands for a system call with the same arguments and an `int` or `long` as its result.
+fn namesake(number: c_long) -> Option<(*const (), bool)> {
+    let (int, long) = (|function| Some((function, true)), |function| Some((function, false)));
+    match number {
+        libc::SYS_read => long(io::read as _),
+        libc::SYS_write => long(io::write as _),
+        libc::SYS_getrandom => long(repeatable::getrandom as _),
+        libc::SYS_close => int(descriptors::close as _),
+        libc::SYS_accept4 => int(sockets::accept4 as _),
+        libc::SYS_sendmmsg => int(io::sendmmsg as _),
+        libc::SYS_recvmmsg => int(io::recvmmsg as _),
+        libc::SYS_epoll_create1 => int(readiness::epoll_create1 as _),
+        libc::SYS_epoll_ctl => int(readiness::epoll_ctl as _),
+        libc::SYS_epoll_pwait => int(readiness::epoll_pwait as _),
+        libc::SYS_timerfd_create => int(descriptors::timerfd_create as _),
+        libc::SYS_timerfd_settime => int(descriptors::timerfd_settime as _),
+        libc::SYS_clock_gettime => int(repeatable::clock_gettime as _),
+        libc::SYS_nanosleep => int(threads::nanosleep as _),
+        libc::SYS_sched_yield => int(threads::sched_yield as _),
+        _ => None,
+    }
+}
+
+wrap! {
+    fn syscall(sim, number: c_long, a1: usize, a2: usize, a3: usize, a4: usize, a5: usize, a6: usize) -> c_long {
+        if let Some((function, is_int)) = namesake(number) {
+            // Arguments beyond those that a function has are in registers that it ignores.
+            let function = std::mem::transmute::<*const (), unsafe extern "C" fn(usize, usize, usize, usize, usize) -> c_long>(function);
+            let result = sim.outside(|| function(a1, a2, a3, a4, a5));
+            return if is_int { (result as i32).into() } else { result };
+        }
+        match number {
+            libc::SYS_futex => sim.futex(a1 as _, a2 as i32, a3 as u32, a4 as _),
+            // Callers of these have a way for older kernels.
+            libc::SYS_io_uring_setup | libc::SYS_epoll_pwait2 | libc::SYS_clone3 => fail(libc::ENOSYS),
+            _ => syscall::real(number, a1, a2, a3, a4, a5, a6),
+        }
+    }
+
+    // The kernel would pick a thread whose turn it is not.
+    fn kill(sim, process: i32, signal: i32) -> i32 {
+        sim.delivered(if process == libc::getpid() { libc::raise(signal) } else { libc::kill(process, signal) })
+    }
+
+    // std then copies by reading and writing.
+    fn splice(sim, from: i32, at: *mut i64, to: i32, offset: *mut i64, length: usize, flags: u32) -> isize {
+        let is_simulated = [from, to].iter().any(|fd| sim.model.kernel.object(*fd).is_some());
+        if is_simulated { fail(libc::EINVAL) } else { sim.delivered(splice::real(from, at, to, offset, length, flags)) }
+    }
+
+    fn sendfile64(sim, to: i32, from: i32, offset: *mut i64, length: usize) -> isize {
+        if sim.model.kernel.object(to).is_some() { fail(libc::EINVAL) } else { sim.delivered(sendfile64::real(to, from, offset, length)) }
+    }
+
+    fn select(sim, count: i32, reads: *mut c_void, writes: *mut c_void, errors: *mut c_void, time: *mut c_void) -> i32 {
+        sim.refuse("select")
+    }
+
+    fn alarm(sim, seconds: u32) -> u32 {
+        sim.refuse("alarm")
+    }
+
+    fn setitimer(sim, which: i32, new: *const c_void, old: *mut c_void) -> i32 {
+        sim.refuse("setitimer")
+    }
+
+    fn timer_create(sim, clock: i32, event: *mut c_void, timer: *mut c_void) -> i32 {
+        sim.refuse("timer_create")
+    }
+
+    fn fork(sim) -> i32 {
+        sim.end(Fact::Unsupported, &format!("{STARTS_PROCESS} (`fork`)"))
+    }
+
+    fn posix_spawn(
+        sim, id: *mut i32, path: *const c_char, actions: *const libc::posix_spawn_file_actions_t,
+        attributes: *const libc::posix_spawnattr_t, arguments: *const *mut c_char, variables: *const *mut c_char,
+    ) -> i32 {
+        sim.end(Fact::Unsupported, &format!("{STARTS_PROCESS} (`posix_spawn`)"))
+    }
+
+    fn posix_spawnp(
+        sim, id: *mut i32, path: *const c_char, actions: *const libc::posix_spawn_file_actions_t,
+        attributes: *const libc::posix_spawnattr_t, arguments: *const *mut c_char, variables: *const *mut c_char,
+    ) -> i32 {
+        sim.end(Fact::Unsupported, &format!("{STARTS_PROCESS} (`posix_spawnp`)"))
+    }
+}
