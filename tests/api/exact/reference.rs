@@ -1,7 +1,8 @@
 //! All outcomes of a program, by tokio's documentation: every op a step, every order tried. It shares no code with the engine.
 
 use super::program::{By, CLOSED, DONE, Line, Logs, NOT_NOW, Now, Program, TASKS, Wait};
-use std::collections::{BTreeSet, HashSet, VecDeque};
+use fxhash::FxHashSet;
+use std::collections::{BTreeSet, VecDeque};
 
 /// A future: its task, and which of its line it is.
 type Who = (usize, usize);
@@ -78,7 +79,7 @@ struct State {
 pub(crate) fn outcomes(program: &Program, is_one_thread: bool) -> BTreeSet<Logs> {
     let one = Permits { free: 1, queue: Vec::new() };
     let mut open = vec![State { senders: [TASKS; 2], room: one.clone(), permits: one, ..State::default() }];
-    let (mut seen, mut outcomes) = (HashSet::new(), BTreeSet::new());
+    let (mut seen, mut outcomes) = (FxHashSet::default(), BTreeSet::new());
     while let Some(state) = open.pop() {
         let is_polled = |task: &Task| matches!(task.at, At::Line | At::Polling(..) | At::Dropping);
         let running = state.tasks.iter().position(is_polled).filter(|_| is_one_thread);

@@ -11,10 +11,8 @@ use delay::stdlib::{
 };
 use delay_core::random::SplitMix64;
 use delay_formats::settings::splits::Splits;
-use std::{
-    collections::{BTreeSet, HashSet},
-    time::Duration,
-};
+use fxhash::FxHashSet;
+use std::{collections::BTreeSet, time::Duration};
 
 #[derive(Clone, Copy, Debug)]
 enum Line {
@@ -117,7 +115,7 @@ impl State {
 }
 
 fn enumerated(program: &Program) -> BTreeSet<(Logs, [u8; 2])> {
-    let (mut open, mut known, mut outcomes) = (vec![State::default()], HashSet::new(), BTreeSet::new());
+    let (mut open, mut known, mut outcomes) = (vec![State::default()], FxHashSet::default(), BTreeSet::new());
     while let Some(state) = open.pop() {
         let next = (0..9).filter_map(|n| state.clone().step(n / 3, *program[n / 3].get(state.at[n / 3])?, n % 3));
         open.extend(next.filter(|next| known.insert(next.clone())));

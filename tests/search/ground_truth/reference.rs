@@ -5,7 +5,8 @@
 //! finite acyclic [`Graph`]. Keys are exact strings, never hashes: no collision can hide a state.
 
 use super::programs::{Op, Program, Seen, Value, received};
-use std::collections::{BTreeMap, BTreeSet, HashMap};
+use fxhash::FxHashMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// Which message of a mailbox may be received next.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -271,7 +272,7 @@ impl Machine<'_> {
     }
 
     /// The node of a state, its steps still leading to states.
-    fn node(&self, state: &State, names: &mut [HashMap<String, usize>; 3]) -> (Node, Vec<Vec<After>>) {
+    fn node(&self, state: &State, names: &mut [FxHashMap<String, usize>; 3]) -> (Node, Vec<Vec<After>>) {
         let processes = 0..state.histories.len();
         let mut keys = [0; 3];
         for ((key, names), slot) in KEYS.into_iter().zip(names).zip(&mut keys) {
@@ -300,7 +301,7 @@ impl Graph {
     pub(crate) fn of(program: &Program, semantics: Semantics) -> Self {
         let machine = Machine { program, semantics };
         let mut states = vec![machine.start()];
-        let mut numbers = HashMap::from([(states[0].clone(), 0)]);
+        let mut numbers = FxHashMap::from_iter([(states[0].clone(), 0)]);
         let (mut nodes, mut names) = (Vec::new(), Default::default());
         while let Some(state) = states.get(nodes.len()).cloned() {
             let (mut node, steps) = machine.node(&state, &mut names);

@@ -4,7 +4,8 @@
 //! the flat list costs one delay. At a state at most one delay less than it has choices is spent.
 
 use super::reference::{Event, Graph, Key, Node, Step};
-use std::collections::{BTreeMap, HashMap, HashSet, VecDeque};
+use fxhash::{FxHashMap, FxHashSet};
+use std::collections::{BTreeMap, VecDeque};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(crate) enum Kind {
@@ -159,7 +160,7 @@ impl<'a> Strata<'a> {
             return node.steps[process].iter().map(|step| follow(process, explorer, step)).collect();
         }
         let mut explorer = explorer.clone();
-        let (mut successors, mut met) = (Vec::new(), HashSet::new());
+        let (mut successors, mut met) = (Vec::new(), FxHashSet::default());
         for left in (0..node.ready.iter().filter(|ready| **ready).count()).rev() {
             let process = explorer.next(node);
             assert!(node.ready[process] && met.insert(process), "{:?} is not sound", self.kind);
@@ -173,10 +174,10 @@ impl<'a> Strata<'a> {
 
     /// N_d: how many complete executions have exactly d delays, for every d.
     pub(crate) fn executions(&self) -> Vec<u128> {
-        self.count(&self.start(), &mut HashMap::new())
+        self.count(&self.start(), &mut FxHashMap::default())
     }
 
-    fn count(&self, pair: &Pair, known: &mut HashMap<Pair, Vec<u128>>) -> Vec<u128> {
+    fn count(&self, pair: &Pair, known: &mut FxHashMap<Pair, Vec<u128>>) -> Vec<u128> {
         if let Some(counts) = known.get(pair) {
             return counts.clone();
         }
@@ -198,7 +199,7 @@ impl<'a> Strata<'a> {
     /// The fewest delays with which each node can be reached.
     pub(crate) fn distances(&self) -> Vec<usize> {
         let mut distances = vec![usize::MAX; self.graph.nodes.len()];
-        let (mut done, mut buckets) = (HashSet::new(), BTreeMap::from([(0, vec![self.start()])]));
+        let (mut done, mut buckets) = (FxHashSet::default(), BTreeMap::from([(0, vec![self.start()])]));
         while let Some(mut bucket) = buckets.first_entry() {
             let (delays, next) = (*bucket.key(), bucket.get_mut().pop());
             match next {
@@ -234,7 +235,7 @@ impl<'a> Strata<'a> {
             strata: self,
             cache,
             bound: 0,
-            met: HashMap::new(),
+            met: FxHashMap::default(),
             frontier: Vec::new(),
             so_far: Exhausted::default(),
             executions: 0,
@@ -297,7 +298,7 @@ struct Search<'a> {
     cache: Cache,
     bound: usize,
     /// By key (and explorer): the fewest delays so far.
-    met: HashMap<(usize, Option<Explorer>), usize>,
+    met: FxHashMap<(usize, Option<Explorer>), usize>,
     /// States with the first choice that was over the bound, and their explorer as it arrived there.
     frontier: Vec<(Pair, usize)>,
     so_far: Exhausted,
@@ -306,7 +307,7 @@ struct Search<'a> {
 
 impl Search<'_> {
     fn close(&mut self) {
-        let states: HashSet<usize> = self.met.keys().map(|(key, _)| *key).collect();
+        let states: FxHashSet<usize> = self.met.keys().map(|(key, _)| *key).collect();
         self.so_far.states.push(states.len());
         self.so_far.executions.push(self.executions);
         self.so_far.last_bound = self.bound;

@@ -11,9 +11,10 @@ use delay::{
     sync::mpsc::{self, UnboundedReceiver, UnboundedSender},
     task,
 };
+use fxhash::FxHashMap;
 use std::{
     cell::RefCell,
-    collections::{BTreeMap, HashMap},
+    collections::BTreeMap,
     future::Future,
     pin::Pin,
     sync::{Arc, Mutex, MutexGuard, PoisonError},
@@ -202,7 +203,7 @@ struct Book {
     is_warm: bool,
     /// Whether a complete execution counts.
     counts_when: Box<dyn Fn() -> bool + Send>,
-    counts: HashMap<Ended, u64>,
+    counts: FxHashMap<Ended, u64>,
 }
 
 /// What each process received, whether it finished, and who moved.
@@ -215,7 +216,7 @@ pub(crate) struct Ledger(Arc<Mutex<Book>>);
 impl Ledger {
     /// Counts every complete execution for which the condition holds when the next one begins.
     pub(crate) fn new(outcome: Outcome, counts_when: impl Fn() -> bool + Send + 'static) -> Self {
-        let (counts_when, counts) = (Box::new(counts_when), HashMap::new());
+        let (counts_when, counts) = (Box::new(counts_when), FxHashMap::default());
         Self(Arc::new(Mutex::new(Book { outcome, run: Run::default(), is_warm: false, counts_when, counts })))
     }
 

@@ -1,7 +1,8 @@
 //! Small programs with inputs, and all that they can come to, by brute force.
 
 use fastrand::Rng;
-use std::collections::{BTreeSet, HashMap};
+use fxhash::FxHashMap;
+use std::collections::BTreeSet;
 
 /// There are so many inputs, each below [`VALUES`].
 pub(crate) const INPUTS: usize = 2;
@@ -165,13 +166,13 @@ impl Program {
     pub(crate) fn reach(&self) -> Reach {
         let mut reach = Reach::default();
         for start in self.starts() {
-            reach.schedules = reach.schedules.max(self.visit(start, &mut HashMap::new(), &mut reach));
+            reach.schedules = reach.schedules.max(self.visit(start, &mut FxHashMap::default(), &mut reach));
         }
         reach
     }
 
     /// Returns the number of schedules from a state.
-    fn visit(&self, state: State, visited: &mut HashMap<State, u64>, reach: &mut Reach) -> u64 {
+    fn visit(&self, state: State, visited: &mut FxHashMap<State, u64>, reach: &mut Reach) -> u64 {
         if let Some(schedules) = visited.get(&state).copied().or(state.is_discarded.then_some(1)) {
             return schedules;
         }

@@ -4,8 +4,9 @@ use super::{
     actors::{Out, Protocol},
     register::History,
 };
+use fxhash::FxHashSet;
 use std::{
-    collections::{BTreeMap, HashSet, VecDeque},
+    collections::{BTreeMap, VecDeque},
     hash::{Hash, Hasher},
 };
 
@@ -111,7 +112,7 @@ impl<P: Protocol> State<P> {
 pub(crate) fn enumerate<P: Protocol>(protocol: P, wire: Wire) -> Counts {
     let initial = State::initial(protocol, wire);
     let mut counts = Counts::default();
-    let (mut visited, mut queue) = (HashSet::from([initial.clone()]), VecDeque::from([initial]));
+    let (mut visited, mut queue) = (FxHashSet::from_iter([initial.clone()]), VecDeque::from([initial]));
     while let Some(state) = queue.pop_front() {
         counts.states += 1;
         let mut reach = |next: State<P>| {

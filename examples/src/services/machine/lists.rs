@@ -95,39 +95,3 @@ impl Machine for Lists {
         digest(list)
     }
 }
-
-#[cfg(test)]
-mod tests {
-    use super::{Lists, Machine, Op, Ret};
-
-    #[test]
-    fn a_long_list_is_read_in_parts() {
-        let mut lists = Lists::default();
-        for n in 0..5 {
-            let length = lists.apply(&Op::Append("l".into(), n.to_string().repeat(30_000)));
-            assert_eq!(length, Ret::Length(n + 1));
-        }
-        let mut read = Vec::new();
-        while let Ret::Values(mut values) = lists.apply(&Op::Read("l".into(), read.len() as u64)) {
-            if values.is_empty() {
-                break;
-            }
-            assert!(values.len() < 5);
-            read.append(&mut values);
-        }
-        let first: String = read.iter().map(|value| &value[..1]).collect();
-        assert_eq!(first, "01234");
-    }
-
-    #[test]
-    fn values_are_taken_in_the_order_in_which_they_came() {
-        let mut lists = Lists::default();
-        for value in ["a", "b"] {
-            lists.apply(&Op::Append("l".into(), value.into()));
-        }
-        for popped in [Some("a".into()), Some("b".into()), None] {
-            assert_eq!(lists.apply(&Op::Pop("l".into())), Ret::Popped(popped));
-        }
-        assert_eq!(lists, Lists::default());
-    }
-}

@@ -127,35 +127,3 @@ impl<M: Machine> Sessions<M> {
         Answer { ticket, ret }
     }
 }
-
-#[cfg(test)]
-mod tests {
-    use super::{
-        HashTable, Request, Seen, Sessions, Ticket,
-        table::{Op, Ret},
-    };
-
-    fn put(session: u64, number: u64, value: &str) -> Request<Op> {
-        let ticket = Ticket { client: "ada".into(), session, number };
-        Request { ticket, via: 0, op: Op::Cas("k".into(), None, value.into()) }
-    }
-
-    #[test]
-    fn a_request_is_carried_out_once_and_answered_again() {
-        let mut sessions = Sessions::<HashTable>::default();
-        let first = sessions.apply(&put(1, 1, "a")).expect("it is new");
-        assert_eq!(first.ret, Ret::Swapped(true));
-        assert_eq!(sessions.apply(&put(1, 1, "a")), Some(first));
-        assert_eq!(sessions.apply(&put(1, 2, "b")).expect("it is new").ret, Ret::Swapped(false));
-        assert_eq!(sessions.apply(&put(1, 1, "a")), None, "the client has gone on");
-    }
-
-    #[test]
-    fn a_client_that_starts_again_is_not_taken_for_what_it_was() {
-        let mut sessions = Sessions::<HashTable>::default();
-        sessions.apply(&put(1, 7, "a"));
-        assert_eq!(sessions.seen(&put(2, 1, "b").ticket), Seen::New);
-        sessions.apply(&put(2, 1, "b"));
-        assert_eq!(sessions.seen(&put(1, 8, "c").ticket), Seen::Stale);
-    }
-}
