@@ -16,7 +16,7 @@ use std::{
     sync::Arc,
 };
 
-/// A delay test that can be run.
+/// A test that can be run.
 #[derive(Debug, Clone)]
 pub(crate) struct Test {
     /// Where it is.
@@ -43,6 +43,8 @@ pub(crate) struct Found {
     pub(crate) tests: Vec<Test>,
     /// The packages that have ordinary tests too, which are not among these.
     pub(crate) left_out: BTreeSet<String>,
+    /// Whether the ordinary tests of all selected packages were looked for.
+    pub(crate) has_ordinary: bool,
 }
 
 /// The delay tests of `binaries`.

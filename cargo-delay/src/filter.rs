@@ -70,10 +70,11 @@ impl Filter {
         self.words.iter().filter(is_unknown).map(|word| near_test(word, tests)).collect()
     }
 
-    /// The tests that are meant, and how many are not.
-    pub(crate) fn select(mut self, mut tests: Vec<Test>) -> (Vec<Test>, usize) {
+    /// The tests that are meant.
+    pub(crate) fn select(&self, tests: &[Test]) -> Vec<Test> {
+        let mut filter = self.clone();
         // The shell splits a name that was pasted as it is printed, `BINARY NAME`; as two words it would match the whole binary.
-        self.words.dedup_by(|name, binary| {
+        filter.words.dedup_by(|name, binary| {
             let label = format!("{binary} {name}");
             let is_label = tests.iter().any(|test| test.label() == label);
             if is_label {
@@ -81,10 +82,7 @@ impl Filter {
             }
             is_label
         });
-        let all = tests.len();
-        tests.retain(|test| self.admits(test));
-        let skipped = all - tests.len();
-        (tests, skipped)
+        tests.iter().filter(|test| filter.admits(test)).cloned().collect()
     }
 
     /// Whether `test` is meant.
@@ -151,9 +149,9 @@ mod tests {
         for line in ["ex::ring elects", "ex::ring::elects", "ring::elects", "ring__elects"] {
             for behind in [&[][..], &["--exact"]] {
                 let all = [("ex::ring", "elects"), ("ex::ring", "votes"), ("ex::star", "elects")];
-                let all = all.map(|(id, name)| test(id, name, false)).to_vec();
-                let (tests, skipped) = filter(&line.split(' ').collect::<Vec<_>>(), behind).unwrap().select(all);
-                assert_eq!((tests[0].label().as_str(), skipped), ("ex::ring elects", 2), "{line}");
+                let all = all.map(|(id, name)| test(id, name, false));
+                let tests = filter(&line.split(' ').collect::<Vec<_>>(), behind).unwrap().select(&all);
+                assert_eq!(tests.iter().map(Test::label).collect::<Vec<_>>(), ["ex::ring elects"], "{line}");
             }
         }
     }

@@ -1,8 +1,8 @@
-//! `--partition`: each machine takes some of the tests whole, chosen as cargo nextest chooses them.
+//! `--partition`: each machine takes some of the tests whole, with the syntax of cargo nextest.
 
 use crate::discover::Test;
 use delay_formats::protocol::Shard;
-use delay_sim::wire::mix;
+use delay_sim::wire::mix_bytes;
 use serde::{Deserialize, Serialize};
 use std::{collections::BTreeMap, fmt, str::FromStr};
 
@@ -29,7 +29,7 @@ pub(crate) enum Kind {
 const KINDS: [(&str, Kind); 3] = [("slice", Kind::Slice), ("hash", Kind::Hash), ("count", Kind::Count)];
 
 fn hash(start: u64, test: &Test) -> u64 {
-    test.label().bytes().fold(start, |hash, byte| mix(hash, byte.into()))
+    mix_bytes(start, test.label())
 }
 
 /// The same in all parts of a run, and in hardly any other run.

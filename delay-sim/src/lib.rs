@@ -1,7 +1,8 @@
 //! Runs an unchanged test binary under one schedule at a time. See `docs/design/whole-programs.md`.
 //!
-//! `cargo delay test` builds this crate as a shared library and links it into each test binary, where it receives every atomic
-//! operation, the calls of libc that wait or reach outside, and tokio's tasks. cargo-delay itself uses only [`wire`] and [`SOURCES`].
+//! `cargo delay test` builds this crate as a shared library and links it into each test binary. There it preloads itself, and
+//! receives every atomic operation, the calls of libc that wait or reach outside, and tokio's tasks.
+//! cargo-delay itself uses only [`wire`] and [`SOURCES`].
 
 pub mod wire;
 
@@ -20,7 +21,7 @@ pub const SOURCES: &[(&str, &str)] = sources! {
     "model/mod.rs" "model/clock.rs" "model/hosts.rs" "model/log.rs" "model/offers.rs" "model/queue.rs" "model/steps.rs" "model/tasks.rs"
     "model/kernel/mod.rs" "model/kernel/epoll.rs" "model/kernel/ports.rs" "model/kernel/tcp.rs" "model/kernel/timer.rs"
     "model/kernel/udp.rs"
-    "native/mod.rs" "native/address.rs" "native/atomics.rs" "native/control.rs" "native/descriptors.rs" "native/files.rs"
+    "native/mod.rs" "native/address.rs" "native/ancillary.rs" "native/atomics.rs" "native/descriptors.rs" "native/files.rs"
     "native/frames.rs" "native/heap.rs" "native/hooks.rs" "native/io.rs" "native/locks.rs" "native/readiness.rs" "native/repeatable.rs"
     "native/server.rs" "native/sockets.rs" "native/syscalls.rs" "native/threads.rs" "native/transfer.rs" "native/turns.rs"
     "native/watch.rs"

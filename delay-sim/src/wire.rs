@@ -216,7 +216,7 @@ pub struct Settings {
 }
 
 impl Settings {
-    /// What the text begins with.
+    /// What the text begins with. Saved traces hold it, also those of tests without tokio.
     pub const PREFIX: &str = "tokio ";
 
     pub fn has(&self, switch: Switch) -> bool {
@@ -297,6 +297,23 @@ record! {
 }
 
 record! {
+    /// The `nth` step at a place, from 1.
+    #[derive(Copy)]
+    Visit ':' {
+        place: u64,
+        nth: u32,
+    }
+}
+
+record! {
+    /// What a sweep has done at a place.
+    Swept '\t' {
+        place: u64,
+        deviation: Deviation,
+    }
+}
+
+record! {
     /// Return addresses of an operation, from the start of the executable; 0 where there is none.
     #[derive(Copy, Default)]
     Site ',' {
@@ -336,6 +353,8 @@ record! {
         weight: u32,
         /// How many steps of the execution are at the place.
         steps: u32,
+        /// It is a short read or a fault, and no delay.
+        is_choice: bool,
         deviation: Deviation,
     }
 }
@@ -388,22 +407,32 @@ pub struct Schedule {
     pub settings: Settings,
     pub seed: u64,
     pub deviations: Vec<Deviation>,
+    /// Further deviations, by place, since each changes the numbers of the steps after it. The reply tells what they came to.
+    pub sweep: Vec<Visit>,
 }
 
 impl Schedule {
+    /// One without a sweep.
+    pub fn new(settings: Settings, seed: u64, deviations: Vec<Deviation>) -> Self {
+        Self { settings, seed, deviations, sweep: Vec::new() }
+    }
+
     /// The line that asks for this execution.
     pub fn request(&self, limits: Limits) -> String {
         let mut fields = vec![limits.to_string(), self.settings.to_string(), self.seed.to_string()];
+        fields.push(self.sweep.iter().map(|visit| visit.to_string() + " ").collect());
         fields.extend(self.deviations.iter().map(ToString::to_string));
         fields.join("\t") + "\n"
     }
 
     /// Reads such a line.
     pub fn from_request(line: &str) -> Option<(Self, Limits)> {
-        let mut fields = line.trim_end().split('\t');
+        let mut fields = line.trim_end_matches('\n').split('\t');
         let (limits, settings, seed) =
             (fields.next()?.parse().ok()?, fields.next()?.parse().ok()?, fields.next()?.parse().ok()?);
-        Some((Self { settings, seed, deviations: fields.map(str::parse).collect::<Result<_, _>>().ok()? }, limits))
+        let sweep = fields.next()?.split_whitespace().map(str::parse).collect::<Result<_, _>>().ok()?;
+        let deviations = fields.map(str::parse).collect::<Result<_, _>>().ok()?;
+        Some((Self { settings, seed, deviations, sweep }, limits))
     }
 }
 
@@ -411,6 +440,7 @@ impl Schedule {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Reply {
     Candidate(Candidate),
+    Swept(Swept),
     Event(Event),
     Fact(Fact, String),
     Totals(Totals),
@@ -422,6 +452,7 @@ impl fmt::Display for Reply {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Candidate(candidate) => write!(f, "candidate {candidate}"),
+            Self::Swept(swept) => write!(f, "swept {swept}"),
             Self::Event(event) => write!(f, "event {event}"),
             Self::Fact(fact, text) => write!(f, "{fact} {text}"),
             Self::Totals(totals) => write!(f, "totals {totals}"),
@@ -435,6 +466,7 @@ impl Reply {
     pub fn parse(line: &str) -> Option<Self> {
         Some(match line.split_once(' ')? {
             ("candidate", rest) => Self::Candidate(rest.parse().ok()?),
+            ("swept", rest) => Self::Swept(rest.parse().ok()?),
             ("event", rest) => Self::Event(rest.parse().ok()?),
             ("totals", rest) => Self::Totals(rest.parse().ok()?),
             ("exit", rest) => Self::Exit(rest.parse().ok()?),
@@ -449,4 +481,9 @@ pub fn mix(a: u64, b: u64) -> u64 {
     x = (x ^ (x >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
     x = (x ^ (x >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
     x ^ (x >> 31)
+}
+
+/// Mixes each of the `bytes` into `start`.
+pub fn mix_bytes(start: u64, bytes: impl AsRef<[u8]>) -> u64 {
+    bytes.as_ref().iter().fold(start, |hash, byte| mix(hash, (*byte).into()))
 }

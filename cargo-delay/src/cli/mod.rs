@@ -44,7 +44,7 @@ pub(crate) struct Arguments {
 /// The commands.
 #[derive(Debug, clap::Subcommand)]
 pub(crate) enum Subcommand {
-    /// List the delay tests of the selected packages.
+    /// List the tests that `test` would explore.
     ///
     /// The tests are built and found by the records in their binaries; none is run.
     List(ListArgs),

@@ -27,12 +27,21 @@ impl AttachArgs {
     /// The debugger, and the words between it and the program that it is to run.
     pub(crate) fn debugger(&self) -> Result<Option<Vec<String>>, Error> {
         let Some(debugger) = &self.debugger else { return Ok(None) };
-        let mut words: Vec<&str> = debugger.split_whitespace().collect();
+        // Without quotes, a backslash is part of a path on Windows.
+        let words = if debugger.contains(['"', '\'']) {
+            shlex::split(debugger)
+        } else {
+            Some(debugger.split_whitespace().map(str::to_owned).collect())
+        };
+        let mut words =
+            words.ok_or_else(|| Error::Usage(format!("--debugger: a quote is not closed in `{debugger}`")))?;
         let program =
             words.first().ok_or_else(|| Error::Usage("--debugger needs a command, such as rust-gdb".to_owned()))?;
         let separator = [("gdb", "--args"), ("lldb", "--")].into_iter().find(|(name, _)| program.ends_with(name));
-        words.extend(separator.map(|(_, separator)| separator).filter(|separator| !words.contains(separator)));
-        Ok(Some(words.into_iter().map(str::to_owned).collect()))
+        words.extend(
+            separator.map(|(_, separator)| separator.to_owned()).filter(|separator| !words.contains(separator)),
+        );
+        Ok(Some(words))
     }
 }
 

@@ -22,10 +22,15 @@ pub(crate) fn list(arguments: &ListArgs, output: &OutputArgs) -> Result<Code, Er
     let ListArgs { filter, message_format, cargo } = arguments;
     let filter = Filter::new(filter)?;
     let workspace = Workspace::load(cargo)?;
-    let (tests, skipped) = filter.select(find_tests(&workspace, cargo, output)?.tests);
-    if tests.is_empty() && skipped == 0 && !cargo.is_unchanged() {
-        writeln!(anstream::stderr(), "there are no delay tests (--unchanged lists the ordinary tests)")
-            .map_err(Error::Output)?;
+    let found = find_tests(&workspace, cargo, output)?;
+    let tests = filter.select(&found.tests);
+    if found.tests.is_empty() {
+        let text = if found.has_ordinary {
+            "the selected packages have no tests"
+        } else {
+            "there are no delay tests (--unchanged lists the ordinary tests)"
+        };
+        writeln!(anstream::stderr(), "{text}").map_err(Error::Output)?;
     }
     let text = match message_format {
         MessageFormat::Human => human(&tests),

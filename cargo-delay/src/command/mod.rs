@@ -5,7 +5,6 @@ pub(crate) mod check;
 pub(crate) mod help;
 pub(crate) mod list;
 pub(crate) mod merge;
-mod partitions;
 pub(crate) mod pin;
 pub(crate) mod replay;
 pub(crate) mod show;
@@ -34,7 +33,7 @@ fn find_tests(workspace: &Workspace, arguments: &CargoArgs, output: &OutputArgs)
     // With `--lib` and the like, the delay tests may be in a target that was not built.
     let may_have_more = arguments.narrows_targets() && meant.iter().any(|package| can_hold_tests(package));
     if arguments.is_unchanged() || found.tests.is_empty() && !may_have_more && unchanged::is_supported(workspace) {
-        return Ok(Found { tests: ordinary(&arguments.packages.words())?, ..Found::default() });
+        return Ok(Found { tests: ordinary(&arguments.packages.words())?, has_ordinary: true, ..Found::default() });
     }
     found
         .left_out

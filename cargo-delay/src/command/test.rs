@@ -15,7 +15,7 @@ use crate::{
     run::{OnFailure, Plan, RunEvent},
     saved_report::SavedReport,
     saving::Saving,
-    unchanged::{Overrides, UnchangedArgs, rounds},
+    unchanged::{SettingsFile, UnchangedArgs, rounds},
     workspace::Workspace,
 };
 use delay_formats::protocol::{self, Command, Shard};
@@ -36,13 +36,13 @@ pub(crate) fn test(arguments: &TestArgs, output: &OutputArgs) -> Result<Code, Er
     let workspace = Workspace::load(cargo)?;
     let shard = shard(search, &workspace.config)?;
     let mut export = Export::new(export, workspace.root().as_std_path())?;
-    let file = Overrides::load(&workspace)?;
+    let file = SettingsFile::load(&workspace)?;
     if cargo.is_unchanged() {
-        UnchangedArgs::check(arguments, true)?;
+        UnchangedArgs::refuse_exhaustive_options(arguments)?;
     }
     let found = find_tests(&workspace, cargo, output)?;
     let remarks = remarks(&workspace, arguments, &file, &found, output);
-    let (mut tests, _) = filter.clone().select(found.tests.clone());
+    let mut tests = filter.select(&found.tests);
     unchanged.apply(&file, &mut tests);
     let (is_empty, whole) = (tests.is_empty(), partition::digest(&tests));
     runner.partition.inspect(|partition| partition.narrow(&mut tests));
@@ -51,13 +51,14 @@ pub(crate) fn test(arguments: &TestArgs, output: &OutputArgs) -> Result<Code, Er
     if is_empty {
         export.finish(&tests, &Summary { skipped, ..Summary::default() })?;
         say(&remarks)?;
-        return without_tests(runner.no_tests, &found.tests, &filter, cargo.is_unchanged());
+        return without_tests(runner.no_tests, &found, &filter);
     }
     // A partition may have none of the tests that an option is for.
-    UnchangedArgs::check(
-        arguments,
-        tests.iter().any(is_unchanged) || runner.partition.is_some() && found.tests.iter().any(is_unchanged),
-    )?;
+    if tests.iter().any(is_unchanged) || runner.partition.is_some() && found.tests.iter().any(is_unchanged) {
+        UnchangedArgs::refuse_exhaustive_options(arguments)?;
+    } else {
+        unchanged.refuse_if_given()?;
+    }
     let interrupt = Interrupt::listen()?;
     let plan = plan(&tests, arguments, &workspace.config, &interrupt);
     let terminal = Terminal::stderr(verbosity(output));
@@ -117,7 +118,7 @@ fn plan<'a>(tests: &'a [Test], arguments: &TestArgs, config: &CargoConfig, inter
 fn remarks(
     workspace: &Workspace,
     arguments: &TestArgs,
-    file: &Overrides<'_>,
+    file: &SettingsFile<'_>,
     found: &Found,
     output: &OutputArgs,
 ) -> Vec<String> {
@@ -156,12 +157,16 @@ fn shard(search: &SearchArgs, config: &CargoConfig) -> Result<Option<Shard>, Err
 }
 
 /// What is said and done if the filter admits nothing.
-fn without_tests(action: NoTests, built: &[Test], filter: &Filter, is_asked_unchanged: bool) -> Result<Code, Error> {
+fn without_tests(action: NoTests, found: &Found, filter: &Filter) -> Result<Code, Error> {
+    let built = &found.tests;
     let text = match built.len() {
-        0 if is_asked_unchanged => "no tests to run: the selected packages have none".to_owned(),
+        0 if found.has_ordinary => "no tests to run: the selected packages have none".to_owned(),
         0 => "no delay tests to run: is `delay-test` a (dev-)dependency of the selected packages?".to_owned(),
         all if built.iter().any(is_unchanged) => {
-            format!("no tests to run: all {all} are left out{}", filter.suggestions(built))
+            format!(
+                "no tests to run: the filter or `skip` in the settings file leaves out all {all}{}",
+                filter.suggestions(built)
+            )
         }
         all => format!("no delay tests to run: the filter leaves out all {all}{}", filter.suggestions(built)),
     };

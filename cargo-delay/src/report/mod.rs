@@ -145,7 +145,7 @@ impl<'a, W: Write> Report<'a, W> {
     /// Shows the summary and returns it.
     pub(crate) fn finish(mut self) -> Result<Summary, Error> {
         self.meter.end();
-        // By kind, which puts those first that interrupt a task.
+        // By the names of their kinds, so `flavor` comes first: most real bugs are of that one.
         self.summary.risks.sort_by_key(|(index, _, status)| (format!("{status:?}"), *index));
         self.terminal.finish(self.tests, &self.summary, self.started.elapsed()).map_err(Error::Output)?;
         Ok(self.summary)

@@ -14,7 +14,8 @@ const CLASSES: [(Code, &str); 5] = [
     (Code::Glue, "tokio::macros:: tokio::future:: tokio::__delay:: tokio::task::coop:: tokio::runtime::coop::"),
     (
         Code::Primitive,
-        "tokio:: std::sync:: std::thread::join std::time:: std::net:: std::fs:: std::os:: core::sync:: core::task::wake:: alloc::sync:: \
+        "tokio:: std::sync:: std::thread::join std::thread::functions::park std::thread::thread::Thread>::park \
+         std::time:: std::net:: std::fs:: std::os:: core::sync:: core::task::wake:: alloc::sync:: \
          parking_lot lock_api:: mio:: socket2:: rustix:: futures_core::task:: atomic_waker::",
     ),
     (
@@ -94,11 +95,11 @@ pub(super) fn short_name(name: &str) -> String {
     };
     let bare: String = name.trim_start_matches('<').chars().filter(outside_brackets).collect();
     let last = |path: &'_ str, nth| {
-        path.rsplit("::")
-            .filter(|part| !part.is_empty() && !part.starts_with('{'))
-            .nth(nth)
-            .unwrap_or_default()
-            .to_owned()
+        // Users know `thread::functions::park` and `task::spawn::spawn` without the private module.
+        let is_known = |part: &&str| !part.is_empty() && !part.starts_with('{') && *part != "functions";
+        let mut parts: Vec<&str> = path.rsplit("::").filter(is_known).collect();
+        parts.dedup();
+        parts.get(nth).map_or_else(String::new, |part: &&str| (*part).to_owned())
     };
     let owner = bare.split_once(" as ").map_or_else(|| last(&bare, 1), |(owner, _)| last(owner, 0));
     format!("{owner}::{}", last(&bare, 0))
@@ -127,6 +128,9 @@ mod tests {
             ("core::ptr::drop_glue::<shop::Cart>", Code::Drop, "ptr::drop_glue"),
             ("core::ptr::drop_in_place<tokio::runtime::driver::Driver>", Code::Glue, "ptr::drop_in_place"),
             ("__rustc::rust_begin_unwind", Code::Glue, "__rustc::rust_begin_unwind"),
+            ("std::thread::functions::park", Code::Primitive, "thread::park"),
+            ("<std::thread::thread::Thread>::park", Code::Primitive, "Thread::park"),
+            ("tokio::task::spawn::spawn", Code::Primitive, "task::spawn"),
             ("tokio_util::sync::CancellationToken::cancel", Code::Crate, "CancellationToken::cancel"),
         ];
         for (name, code, short) in cases {

@@ -1,4 +1,4 @@
-//! Lists the tests of instrumented binaries. Whether a test has threads or tasks shows only when it runs, so all but delay tests are taken.
+//! Lists the tests of instrumented binaries. Whether a test has threads or tasks shows only when it runs, so each is taken unless it is a delay test.
 
 use super::{Job, UnchangedArgs, build, code_map};
 use crate::{

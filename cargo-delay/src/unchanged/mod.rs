@@ -9,15 +9,16 @@ mod discover;
 mod explore;
 mod filterset;
 mod options;
-mod overrides;
 mod risk;
 pub(crate) mod rounds;
+mod settings_file;
 
+use crate::exit_code::Code;
 pub(crate) use build::is_supported;
 pub(crate) use discover::find_tests;
 pub(crate) use explore::Job;
 pub(crate) use options::UnchangedArgs;
-pub(crate) use overrides::Overrides;
+pub(crate) use settings_file::SettingsFile;
 use std::{env, process::ExitCode};
 
 /// Plays the role that this process was started for, if it is one of the three.
@@ -29,6 +30,6 @@ pub(crate) fn play_role() -> Option<ExitCode> {
     };
     Some(result.unwrap_or_else(|error| {
         eprintln!("error: {error}");
-        ExitCode::FAILURE
+        Code::Setup.into()
     }))
 }

@@ -1,8 +1,8 @@
 //! The options of `cargo delay test` for unchanged tests, and what they come to for one test.
 
 use super::{
-    overrides::{Entry, Expect, Overrides},
     risk::{Named, Risk},
+    settings_file::{Entry, Expect, SettingsFile},
 };
 use crate::{
     cli::{TestArgs, parse_budget},
@@ -65,6 +65,7 @@ pub(super) struct Policy {
     pub(super) settings: String,
     pub(super) denied: BTreeSet<Risk>,
     /// From the settings file.
+    pub(super) accepted: BTreeSet<Risk>,
     pub(super) budget_ms: Option<u64>,
     pub(super) samples: Option<u64>,
     pub(super) expects_failure: bool,
@@ -73,7 +74,8 @@ pub(super) struct Policy {
 impl UnchangedArgs {
     /// `entries` are those of the settings file that match the test. The first that has a key counts, and a flag wins over all.
     pub(super) fn policy(&self, denies_all: bool, entries: &[&Entry]) -> Policy {
-        let mut without = Risk::named(self.without.iter().chain(entries.iter().flat_map(|entry| &entry.accept)));
+        let accepted = Risk::named(entries.iter().flat_map(|entry| &entry.accept));
+        let mut without = &Risk::named(&self.without) | &accepted;
         if self.flavor.or(entries.iter().find_map(|entry| entry.flavor)) == Some(Flavor::AsWritten) {
             without.insert(Risk::Flavor);
         }
@@ -83,6 +85,7 @@ impl UnchangedArgs {
         Policy {
             settings: Settings { explorer: Explorer::Rr, switches, faults: self.faults.clone() }.to_string(),
             denied: Risk::named(denied.chain(denies_all.then_some(&Named::Risks))),
+            accepted,
             budget_ms: entries.iter().find_map(|entry| entry.budget).map(|budget| budget.0),
             samples: entries.iter().find_map(|entry| entry.samples).map(Into::into),
             expects_failure: entries.iter().find_map(|entry| entry.expect).is_some_and(|it| it == Expect::Fail),
@@ -90,25 +93,25 @@ impl UnchangedArgs {
     }
 
     /// Gives each test its policy, and takes those out that the file skips.
-    pub(crate) fn apply(&self, overrides: &Overrides<'_>, tests: &mut Vec<Test>) {
+    pub(crate) fn apply(&self, file: &SettingsFile<'_>, tests: &mut Vec<Test>) {
         tests.retain_mut(|test| {
-            let entries = overrides.of(test);
+            let entries = file.of(test);
             let Some(job) = &mut test.unchanged else { return true };
             job.policy = self.policy(job.denies_all, &entries);
             entries.iter().find_map(|entry| entry.skip) != Some(true)
         });
     }
 
-    /// Refuses options that would be ignored.
-    pub(crate) fn check(
-        TestArgs { search, runner, unchanged, .. }: &TestArgs,
-        has_unchanged: bool,
-    ) -> Result<(), Error> {
-        if !has_unchanged && *unchanged != Self::default() {
-            return Err(Error::Usage(
-                "--deny, --without, --flavor, --time, --faults and --run-budget need --unchanged".to_owned(),
-            ));
+    /// For a run without unchanged tests, which would ignore them.
+    pub(crate) fn refuse_if_given(&self) -> Result<(), Error> {
+        if *self == Self::default() {
+            return Ok(());
         }
+        Err(Error::Usage("--deny, --without, --flavor, --time, --faults and --run-budget need --unchanged".to_owned()))
+    }
+
+    /// For a run with unchanged tests, which would ignore them.
+    pub(crate) fn refuse_exhaustive_options(TestArgs { search, runner, .. }: &TestArgs) -> Result<(), Error> {
         let options = [
             ("--mode", search.mode.as_ref().is_some_and(|mode| mode != "ss")),
             ("--explorer rtc-recv", search.explorer.as_ref().is_some_and(|name| name.parse::<Explorer>().is_err())),
@@ -120,7 +123,7 @@ impl UnchangedArgs {
             ("--checkpoint", search.checkpoint.is_some()),
             ("--reach", runner.reach),
         ];
-        let Some((name, _)) = options.into_iter().find(|(_, is_given)| *is_given && has_unchanged) else {
+        let Some((name, _)) = options.into_iter().find(|(_, is_given)| *is_given) else {
             return Ok(());
         };
         let instead = if name == "--shard" { "; --partition divides a run by its tests" } else { "" };

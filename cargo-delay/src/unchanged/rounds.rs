@@ -1,6 +1,6 @@
 //! Shares the time of a run: first a short look at every test, then the rest for those that want more.
 //!
-//! A search is a function of its seed, so the second round begins it again, and gets what one round would have got.
+//! Until time runs short a search is a function of its seed, so the second round loses little by beginning it again.
 
 use super::UnchangedArgs;
 use crate::{
@@ -92,13 +92,13 @@ pub(crate) fn run(
 /// The run that has got further, with the time of both.
 fn further(first: Option<Box<TestRun>>, second: Box<TestRun>) -> Box<TestRun> {
     let Some(first) = first else { return second };
-    let executions = |run: &TestRun| run.story.finished.as_ref().map(|finished| finished.executions);
+    let steps = |run: &TestRun| run.story.finished.as_ref().map(|finished| finished.steps);
     let verdict = second.story.finished.as_ref().map(|finished| &finished.verdict);
     let has_nothing = matches!(
         verdict,
         Some(Verdict::Passed | Verdict::Unfinished | Verdict::Error { kind: ErrorKind::Inconclusive, .. })
     );
-    let has_less = has_nothing && second.leave == Leave::Undisturbed && executions(&second) < executions(&first);
+    let has_less = has_nothing && second.leave == Leave::Undisturbed && steps(&second) < steps(&first);
     let elapsed = first.elapsed + second.elapsed;
     Box::new(TestRun { elapsed, ..*if has_less { first } else { second } })
 }

@@ -52,6 +52,28 @@ fn what_breaks_as_it_is_written_fails() {
 }
 
 #[test]
+fn sleeps_pipes_and_file_locks_race() {
+    explore(&GATE, "--samples 500 late::").ends_with(100).says(&[
+        "half of the line",
+        "a sleeper's update is lost",
+        "deadlock: all tasks wait",
+        "main was last in Thread::park",
+        "3 failed",
+    ]);
+}
+
+#[test]
+fn a_long_test_has_each_place_delayed_in_a_few_schedules() {
+    explore(&GATE, "--samples 5 long::is_right --inconclusive deny").ends_with(0).says(&["PASS", "5 schedules"]);
+    explore(&GATE, "--samples 5 long::is_right --max-delays 1").ends_with(0).says(&["OPEN", "with up to 1 delay"]);
+    explore(&GATE, "--samples 40 long::races").ends_with(100).says(&[
+        "an end is lost",
+        "and 1 delay",
+        "the last update is lost",
+    ]);
+}
+
+#[test]
 fn a_risk_fails_the_run_only_if_it_is_denied() {
     let kinds = ["gate::risks::flavor: flavor", "short_io: short-io", "task_panics: task-panics"];
     let told = explore(&GATE, "--samples 200 risks::").ends_with(0).says(&kinds);
@@ -158,6 +180,10 @@ fn the_settings_file_takes_the_lines_of_a_finding() {
     project.write(".config/delay.toml", &format!("\u{feff}{}\r\n{others}", lines.join("\r\n")));
     let known = explore(&project, "--samples 500").ends_with(0);
     known.says(&["XFAIL", "1 failed as expected, 1 skipped", "the filter `test(gone)` matches no"]);
+    project.write(".config/delay.toml", "[[overrides]]\nfilter = 'all()'\naccept = ['flavor']");
+    explore(&project, "sums --deny risks")
+        .ends_with(0)
+        .says(&["`flavor` was not looked for: .config/delay.toml accepts it"]);
     project.write(".config/delay.toml", "[[overrides]]\nfilter = 'all()'\nacept = ['flavor']");
     explore(&project, "races").ends_with(96).says(&["delay.toml", "line 3", "unknown field `acept`"]);
 }
@@ -173,7 +199,7 @@ fn partitions_are_merged() {
         .ends_with(100)
         .says(&["FINDING", "2 tests run: 1 passed (1 had no choice), 1 failed"]);
     merge(&["1.json", "3.json"]).ends_with(96).says(&["no report of partition 2/3"]);
-    merge(&["1.json", "2.json", "1.json"]).ends_with(96).says(&["partition slice:1/3 is there twice"]);
+    merge(&["1.json", "2.json", "1.json"]).ends_with(96).says(&["partition 1/3 is there twice"]);
     explore(&project, "sums --partition slice:2/3 --report 2.json").ends_with(0);
     merge(&["1.json", "2.json", "3.json"]).ends_with(96).says(&["not of one run: slice:1/3 of 2 tests", "of 1 tests"]);
 }
@@ -203,11 +229,12 @@ fn a_trace_is_stepped_through_and_slips_get_a_near_match() {
     ]);
     let trace = trace.to_str().unwrap();
     // `env` stands in for a debugger, and so dies of the stop.
-    project.delay(&["replay", trace, "--debugger", "env"]).ends_with(101).says(&["left: 1"]);
+    project.delay(&["replay", trace, "--debugger", "env 'A=two words'"]).ends_with(101).says(&["left: 1"]);
     project
         .delay(&["replay", trace, "--debugger", "env", "--stop-at", "is delayed"])
         .ends_with(1)
         .does_not_say("left: 1");
+    project.delay(&["replay", trace, "--debugger", "no-gdb"]).ends_with(96).says(&["cannot run no-gdb"]);
     project.delay(&["replay", "from a lgo.trace"]).ends_with(96).says(&["did you mean 'from a log.trace'?"]);
     project.delay(&["test", "racse"]).ends_with(4).says(&["did you mean `races`?"]);
 }

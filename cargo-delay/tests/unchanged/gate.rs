@@ -28,9 +28,10 @@ mod fails {
         let (sender, receiver) = tokio::sync::oneshot::channel::<()>();
         let owned = (sender, slots.clone().try_acquire_owned().unwrap());
         tokio::spawn(async move {
-let _owned = owned;
-std::future::pending::<()>().await;
-}).abort();
+            let _owned = owned;
+            std::future::pending::<()>().await;
+        })
+        .abort();
         receiver.await.ok();
         assert!(slots.available_permits() == 1, "the permit is not back");
     }
@@ -48,9 +49,9 @@ std::future::pending::<()>().await;
         thread::scope(|scope| {
             scope.spawn(|| wait_for(&flag, &lock, &signal));
             scope.spawn(|| {
-flag.store(true, SeqCst);
-signal.notify_all();
-});
+                flag.store(true, SeqCst);
+                signal.notify_all();
+            });
         });
     }
 
@@ -88,6 +89,45 @@ signal.notify_all();
     fn after_a_flood() {
         (0..3_000).for_each(|_| println!("{:\u{ffff}<1000}\u{1b}\0", "]]>"));
         panic!("the last words");
+    }
+}
+
+/// Each needs one delay at a wait or at a call of the kernel.
+mod late {
+    use super::*;
+    use std::{
+        fs::File,
+        io::{Read, Write},
+    };
+
+    #[test]
+    fn equal_sleeps_end_together() {
+        let count = AtomicU32::new(0);
+        let add = || {
+            thread::sleep(Duration::from_millis(10));
+            count.store(count.load(SeqCst) + 1, SeqCst);
+        };
+        thread::scope(|scope| {
+            scope.spawn(add);
+            add();
+        });
+        assert!(count.load(SeqCst) == 2, "a sleeper's update is lost");
+    }
+
+    #[test]
+    fn a_pipe_is_read_between_two_writes() {
+        let (mut reader, mut writer) = std::io::pipe().unwrap();
+        thread::spawn(move || [b"a", b"b"].map(|byte| writer.write(byte).is_ok()));
+        assert!(reader.read(&mut [0; 2]).unwrap() == 2, "half of the line");
+    }
+
+    #[test]
+    fn files_are_locked_in_two_orders() {
+        let lock = |names: [&str; 2]| {
+            let files = names.map(|name| File::create(std::env::temp_dir().join(name)).unwrap());
+            files.iter().for_each(|file| file.lock().unwrap());
+        };
+        thread::scope(|scope| drop([scope.spawn(|| lock(["a", "b"])), scope.spawn(|| lock(["b", "a"]))]));
     }
 }
 
@@ -151,6 +191,87 @@ mod passes {
     }
 
     #[test]
+    fn a_long_sleep_outlasts_two_short_ones() {
+        let (ticks, (start, started)) = (AtomicU32::new(0), std::sync::mpsc::channel());
+        thread::scope(|scope| {
+            scope.spawn(|| {
+                start.send(()).unwrap();
+                (0..2).for_each(|_| thread::sleep(Duration::from_millis(50)));
+                ticks.store(2, SeqCst);
+            });
+            started.recv().unwrap();
+            thread::sleep(Duration::from_micros(100_030));
+            assert!(ticks.load(SeqCst) == 2 || !cfg!(delay_sim));
+        });
+    }
+
+    #[test]
+    fn runtimes_share_no_threads() {
+        let thread_of_a_task = |runtime: &tokio::runtime::Runtime| {
+            runtime.block_on(runtime.spawn(async { thread::current().id() })).unwrap()
+        };
+        let [one, other] = [(); 2].map(|()| tokio::runtime::Runtime::new().unwrap());
+        assert_ne!(thread_of_a_task(&one), thread_of_a_task(&other));
+    }
+
+    /// `poll` calls them full long before a write would block.
+    #[test]
+    fn unix_sockets_and_pipes_take_many_small_writes() {
+        use std::io::{Read, Write};
+        let ((near, far), (reader, writer)) =
+            (std::os::unix::net::UnixStream::pair().unwrap(), std::io::pipe().unwrap());
+        let fill = |mut writer: Box<dyn Write>, times| (0..times).for_each(|_| writer.write_all(&[7; 600]).unwrap());
+        fill(Box::new(near), 100);
+        fill(Box::new(writer), 95);
+        assert_eq!(far.chain(reader).read_to_end(&mut Vec::new()).unwrap(), 195 * 600);
+    }
+
+    #[test]
+    fn a_blocking_write_is_whole() {
+        use std::io::Write;
+        let ((mut near, mut far), (mut reader, mut writer)) =
+            (std::os::unix::net::UnixStream::pair().unwrap(), std::io::pipe().unwrap());
+        thread::spawn(move || std::io::copy(&mut far, &mut writer));
+        let copied = thread::spawn(move || std::io::copy(&mut reader, &mut std::io::sink()).unwrap());
+        assert_eq!(near.write(&vec![7; 300_000]).unwrap(), 300_000);
+        drop(near);
+        assert_eq!(copied.join().unwrap(), 300_000);
+    }
+
+    #[test]
+    fn a_sender_of_datagrams_waits_for_room() {
+        use std::os::unix::net::UnixDatagram;
+        let path = std::env::temp_dir().join(format!("delay-{}.socket", std::process::id()));
+        let (receiver, sender) = (UnixDatagram::bind(&path).unwrap(), UnixDatagram::unbound().unwrap());
+        thread::scope(|scope| {
+            scope.spawn(|| (0..30).for_each(|n| assert_eq!(sender.send_to(&[n], &path).unwrap(), 1)));
+            (0..30).for_each(|_| assert_eq!(receiver.recv(&mut [0]).unwrap(), 1));
+        });
+        std::fs::remove_file(path).unwrap();
+    }
+
+    #[test]
+    fn a_shutdown_ends_the_wait_for_a_unix_client() {
+        use std::os::{linux::net::SocketAddrExt, unix::net};
+        let address = net::SocketAddr::from_abstract_name(format!("delay-{}", std::process::id())).unwrap();
+        let listener = net::UnixListener::bind_addr(&address).unwrap();
+        thread::scope(|scope| {
+            scope.spawn(|| unsafe { libc::shutdown(std::os::fd::AsRawFd::as_raw_fd(&listener), libc::SHUT_RD) });
+            assert_eq!(listener.accept().unwrap_err().raw_os_error(), Some(libc::EINVAL));
+        });
+    }
+
+    #[test]
+    fn a_shutdown_ends_the_wait_for_a_datagram() {
+        let socket = std::net::UdpSocket::bind("LOCALHOST:0").unwrap();
+        socket.connect(socket.local_addr().unwrap()).unwrap();
+        thread::scope(|scope| {
+            scope.spawn(|| unsafe { libc::shutdown(std::os::fd::AsRawFd::as_raw_fd(&socket), libc::SHUT_RD) });
+            assert_eq!(socket.recv(&mut [0]).unwrap(), 0);
+        });
+    }
+
+    #[test]
     fn a_lock_spins() {
         let (is_held, inside) = (AtomicBool::new(false), AtomicU32::new(0));
         let enter = || {
@@ -171,7 +292,9 @@ mod passes {
             work();
             libc::pthread_mutex_unlock(&raw mut LOCK);
         };
-        let setter = thread::spawn(move || locked(|| IS_SET.store(unsafe { libc::pthread_cond_signal(&raw mut SIGNAL) } == 0, SeqCst)));
+        let setter = thread::spawn(move || {
+            locked(|| IS_SET.store(unsafe { libc::pthread_cond_signal(&raw mut SIGNAL) } == 0, SeqCst))
+        });
         locked(|| {
             while !IS_SET.load(SeqCst) {
                 unsafe { libc::pthread_cond_wait(&raw mut SIGNAL, &raw mut LOCK) };
@@ -199,10 +322,17 @@ mod passes {
         unsafe {
             libc::setsockopt(socket.as_raw_fd(), libc::IPPROTO_IP, libc::IP_PKTINFO, [1].as_ptr().cast(), 4);
             socket.send_to(b"x", ("127.0.0.7", socket.local_addr().unwrap().port())).unwrap();
-            let mut message = libc::msghdr { msg_control: control.as_mut_ptr().cast(), msg_controllen: 64, ..std::mem::zeroed() };
-            assert_eq!((libc::recvmsg(socket.as_raw_fd(), &raw mut message, 0), message.msg_flags), (0, libc::MSG_TRUNC));
+            let mut message =
+                libc::msghdr { msg_control: control.as_mut_ptr().cast(), msg_controllen: 64, ..std::mem::zeroed() };
+            assert_eq!(
+                (libc::recvmsg(socket.as_raw_fd(), &raw mut message, 0), message.msg_flags),
+                (0, libc::MSG_TRUNC)
+            );
             let info = *libc::CMSG_DATA(libc::CMSG_FIRSTHDR(&message)).cast::<libc::in_pktinfo>();
-            assert_eq!((info.ipi_addr.s_addr.to_ne_bytes(), info.ipi_ifindex, message.msg_controllen), ([127, 0, 0, 7], 1, 32));
+            assert_eq!(
+                (info.ipi_addr.s_addr.to_ne_bytes(), info.ipi_ifindex, message.msg_controllen),
+                ([127, 0, 0, 7], 1, 32)
+            );
         }
     }
 
@@ -223,7 +353,54 @@ mod passes {
             unsafe { std::arch::x86_64::cmpxchg16b(word, old, 7 << 64 | 9, SeqCst, SeqCst) }
         }
         let mut word = 1 << 100;
-        assert_eq!(unsafe { [exchange(&mut word, 0), exchange(&mut word, 1 << 100), word] }, [1 << 100, 1 << 100, 7 << 64 | 9]);
+        assert_eq!(
+            unsafe { [exchange(&mut word, 0), exchange(&mut word, 1 << 100), word] },
+            [1 << 100, 1 << 100, 7 << 64 | 9]
+        );
+    }
+}
+
+/// Too long for a schedule for each place, and for a whole log.
+mod long {
+    use super::*;
+
+    fn stress(last: impl Fn() + Sync) {
+        let count = AtomicU32::new(0);
+        let work = || {
+            for _ in 0..150_000 {
+                count.fetch_add(1, SeqCst);
+                count.fetch_sub(1, SeqCst);
+            }
+            last();
+        };
+        thread::scope(|scope| drop([scope.spawn(work), scope.spawn(work)]));
+    }
+
+    #[test]
+    fn is_right() {
+        stress(|| ());
+    }
+
+    #[test]
+    fn races_where_it_was_alone() {
+        let count = AtomicU32::new(0);
+        let add = || count.store(count.load(SeqCst) + 1, SeqCst);
+        // Steps count from the second thread on.
+        thread::spawn(|| ()).join().unwrap();
+        (0..100_000).for_each(|_| add());
+        thread::scope(|scope| drop([scope.spawn(add), scope.spawn(add)]));
+        assert!(count.load(SeqCst) == 100_002, "the last update is lost");
+    }
+
+    #[test]
+    fn races_at_its_end() {
+        let (ended, barrier) = (AtomicU32::new(0), std::sync::Barrier::new(2));
+        stress(|| {
+            barrier.wait();
+            let before = ended.load(SeqCst);
+            ended.store(before + 1, SeqCst);
+        });
+        assert!(ended.load(SeqCst) == 2, "an end is lost");
     }
 }
 

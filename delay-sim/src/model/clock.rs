@@ -6,6 +6,9 @@
 /// A century: no test waits for a later deadline.
 pub(super) const NEVER: u64 = 100 * 365 * 86_400 * 1_000_000_000;
 
+/// Linux lets a wait last this much longer, so nothing orders two that begin and end closer together.
+pub(super) const SLACK: u64 = 50_000;
+
 /// After this many steps without a sleep, a step takes about as long as in a real debug build.
 const QUICK_STEPS: u32 = 200_000;
 

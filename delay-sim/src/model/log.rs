@@ -4,8 +4,14 @@ use super::Model;
 use crate::wire::{Addresses, Event, Fact, Kind, Reply, Site, Totals, mix};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Later operations are not kept.
+/// Later operations are not kept, but for a few after each deviation.
 const ENTRIES_MAX: usize = 1 << 20;
+const ENTRIES_AFTER_DEVIATION: usize = 1 << 12;
+
+/// After this many operations, a search is told only of the first calls at each site, and then of one in `THINNING`.
+const ENTRIES_WHOLE: usize = 1 << 17;
+const THINNING: u64 = 64;
+
 const REPEATED_MAX: usize = 20;
 const PANICS_MAX: usize = 16;
 
@@ -37,6 +43,8 @@ pub(crate) struct Log {
     pub(super) entries: Vec<Entry>,
     /// The operations of delayed processes, which have not happened yet.
     postponed: Vec<Entry>,
+    /// By `caller`, `own`, kind and whether a deviation was possible: how many there were since the log is thinned.
+    calls: BTreeMap<(u32, u32, Kind, bool), u64>,
     /// By the index of their entry.
     texts: BTreeMap<usize, (String, Addresses)>,
     /// Candidates begin here: one before the last deviation would change what that means.
@@ -48,10 +56,12 @@ pub(crate) struct Log {
 }
 
 impl Log {
-    pub(super) fn push(&mut self, entry: Entry) {
-        if self.is_open && self.entries.len() < ENTRIES_MAX {
-            self.entries.push(entry);
-        }
+    /// Whether a call that begins with `entry` has been logged often enough.
+    fn is_repetition(&mut self, entry: &Entry) -> bool {
+        let calls =
+            self.calls.entry((entry.site.caller, entry.site.own, entry.kind, entry.alternatives > 0)).or_default();
+        *calls += 1;
+        *calls > THINNING && !mix(0, entry.step.into()).is_multiple_of(THINNING)
     }
 
     pub(super) fn postpone(&mut self, step: u32) {
@@ -103,6 +113,22 @@ impl Log {
 }
 
 impl Model {
+    /// Logs a step of the running process.
+    pub(super) fn record(&mut self, entry: Entry) {
+        let (log, me) = (&mut self.log, &mut self.processes[self.current]);
+        if !log.is_open || log.entries.len() >= ENTRIES_MAX.max(log.first_candidate + ENTRIES_AFTER_DEVIATION) {
+            return;
+        }
+        let begins = entry.is_new_call || entry.is_new_line || !matches!(entry.kind, Kind::Read | Kind::Write);
+        if log.entries.len() >= ENTRIES_WHOLE && !self.limits.is_narrated && (begins || !me.is_thinned) {
+            // A loop of calls at one site looks like one long call, so that is asked again now and then.
+            me.is_thinned = (begins || entry.step.is_multiple_of(THINNING as u32)) && log.is_repetition(&entry);
+        }
+        if !me.is_thinned {
+            log.entries.push(entry);
+        }
+    }
+
     /// Logs an event of the running process that is not a step.
     pub(crate) fn note(&mut self, kind: Kind, site: Site, address: usize, text: String) {
         let (step, process, nth) = (self.steps, self.current as u32, self.me().steps);
@@ -121,7 +147,8 @@ impl Model {
 
     /// The running process has come to a futex. What it did to that `word` before was no step, unless it was its last one.
     pub(crate) fn reveal(&mut self, word: usize) {
-        let last = self.log.entries.iter_mut().rfind(|entry| entry.kind != Kind::Print);
+        let is_logged = !self.me().is_thinned;
+        let last = self.log.entries.iter_mut().rfind(|entry| entry.kind != Kind::Print).filter(|_| is_logged);
         if let Some(last) = last.filter(|last| last.process as usize == self.current && last.address != word) {
             last.hides_more = matches!(last.kind, Kind::Read | Kind::Write) && last.address > crate::wire::SOCKETS;
         }
@@ -130,7 +157,7 @@ impl Model {
     /// The answer to the request, once the execution is over.
     pub(crate) fn replies(&mut self) -> Vec<Reply> {
         self.judge_panics();
-        if self.next_deadline().is_some() {
+        if self.deadlines().next().is_some() {
             self.learn(Fact::HasTimer, "");
         }
         if self.log.entries.len() >= ENTRIES_MAX {
@@ -143,6 +170,7 @@ impl Model {
             |entry: &Entry| mix(entry.step.into(), u64::from(entry.site.caller) << 32 | u64::from(entry.process));
         let digest = self.log.entries.iter().filter(|entry| entry.kind != Kind::Print).map(of_entry).fold(0, mix);
         let mut replies = if self.limits.is_narrated { self.events() } else { self.candidates(digest) };
+        replies.extend(self.swept.iter().cloned().map(Reply::Swept));
         replies.extend(self.facts.iter().map(|(fact, text)| Reply::Fact(*fact, text.clone())));
         replies.push(Reply::Totals(Totals { steps: self.steps, nanoseconds: self.clock.now(), digest }));
         replies

@@ -11,7 +11,7 @@ pub(crate) mod queue;
 mod steps;
 pub(crate) mod tasks;
 
-use crate::wire::{Addresses, Fact, Fault, Kind, Limits, MAIN, Schedule, Site, Switch, mix};
+use crate::wire::{Addresses, Fact, Fault, Kind, Limits, MAIN, Schedule, Site, Swept, Switch, mix, mix_bytes};
 use clock::Clock;
 use hosts::Hosts;
 use kernel::Kernel;
@@ -44,12 +44,14 @@ pub(crate) struct Process {
     pub(crate) stack: Addresses,
     yields: u32,
     spin: Spin,
-    /// How many reads of sockets in a row have found nothing.
+    /// How many reads of sockets and pipes in a row have found nothing.
     pub(crate) empty_reads: u32,
-    /// It is to be delayed when its operation is done.
-    pub(crate) pauses_after: bool,
+    /// The step that has asked for a delay when its operation is done.
+    pub(crate) pauses_after: Option<u32>,
     /// It has been delayed at one of the model's `barriers`.
     has_met_barrier: bool,
+    /// Its present call is one of those that a long execution does not log.
+    is_thinned: bool,
     draws: u64,
     children: u32,
     /// The next poll of a task.
@@ -71,6 +73,8 @@ pub(crate) enum Wait {
     End(usize),
     /// File descriptors and their events for `poll`.
     Io(Vec<(i32, i16)>),
+    /// Until another has received, accepted, unlocked or closed something: `poll` does not show all that the real kernel waits for.
+    Release,
     Time,
     /// Until nobody else is ready.
     Idle,
@@ -82,6 +86,7 @@ pub(crate) enum Wait {
 struct Blocked {
     process: usize,
     wait: Wait,
+    since: u64,
     deadline: Option<u64>,
 }
 
@@ -98,6 +103,9 @@ pub(crate) struct Model {
     stalled: Vec<usize>,
     /// The calls at which every process is delayed, once.
     barriers: Vec<Site>,
+    /// By place, how many more steps there until the sweep deviates.
+    unswept: BTreeMap<u64, u32>,
+    swept: Vec<Swept>,
     pub(crate) clock: Clock,
     pub(crate) kernel: Kernel,
     pub(crate) tasks: Tasks,
@@ -112,6 +120,8 @@ impl Model {
         Self {
             queue: Queue::new(schedule.settings.explorer),
             budgets: schedule.settings.faults.iter().copied().collect(),
+            unswept: schedule.sweep.iter().map(|visit| (visit.place, visit.nth)).collect(),
+            swept: Vec::new(),
             schedule,
             limits,
             processes: vec![Process::default()],
@@ -135,9 +145,14 @@ impl Model {
     }
 
     /// The kernel, brought up to the present.
-    pub(crate) fn kernel(&mut self) -> &mut Kernel {
+    pub(crate) fn kernel_now(&mut self) -> &mut Kernel {
         self.kernel.advance(self.clock.now());
         &mut self.kernel
+    }
+
+    /// Whether a timer or a retransmission of the kernel is due.
+    pub(crate) fn has_kernel_news(&self) -> bool {
+        self.kernel.next_due().is_some_and(|due| due <= self.clock.now())
     }
 
     pub(crate) fn has(&self, switch: Switch) -> bool {
@@ -154,7 +169,7 @@ impl Model {
         }
         let own = self.schedule.deviations.iter().filter(|deviation| deviation.process == name);
         let deviations = own.map(|deviation| (deviation.nth, deviation.alternative)).collect();
-        let hash = name.bytes().fold(self.schedule.seed, |hash, byte| mix(hash, byte.into()));
+        let hash = mix_bytes(self.schedule.seed, &name);
         let host = self.me().host;
         self.processes.push(Process { name, hash, deviations, site, host, ..Process::default() });
         self.processes.len() - 1
@@ -201,7 +216,7 @@ impl Model {
         let me = self.me();
         (me.has_timed_out, me.yields, me.empty_reads) = (false, 0, 0);
         let deadline = deadline.filter(|deadline| *deadline < clock::NEVER);
-        self.blocked.push(Blocked { process: self.current, wait, deadline });
+        self.blocked.push(Blocked { process: self.current, wait, since: self.clock.now(), deadline });
     }
 
     /// Makes up to `most` blocked processes ready, and returns how many.
@@ -215,15 +230,24 @@ impl Model {
 
     fn expire(&mut self) {
         let now = self.clock.now();
-        while let Some(at) = self.blocked.iter().position(|it| it.deadline.is_some_and(|deadline| deadline <= now)) {
-            let process = self.blocked.remove(at).process;
+        let mut due: Vec<_> = self.blocked.extract_if(.., |it| it.deadline.is_some_and(|at| at <= now)).collect();
+        due.sort_by_key(|it| it.deadline);
+        for Blocked { process, .. } in due {
             self.processes[process].has_timed_out = true;
             self.enqueue(process, Turn::Ranked);
         }
     }
 
-    fn next_deadline(&self) -> Option<u64> {
-        self.blocked.iter().filter_map(|blocked| blocked.deadline).chain(self.kernel.next_due()).min()
+    fn deadlines(&self) -> impl Iterator<Item = u64> {
+        self.blocked.iter().filter_map(|blocked| blocked.deadline).chain(self.kernel.next_due())
+    }
+
+    /// The end of the last wait that is as good as equal to one that ends at `first`. A wait of another length keeps its place:
+    /// tests count on a sleep of two seconds to outlast two of one.
+    fn last_alike(&self, first: u64) -> u64 {
+        let Some(one) = self.blocked.iter().find(|it| it.deadline == Some(first)) else { return first };
+        let alike = self.blocked.iter().filter(|it| it.since.abs_diff(one.since) <= clock::SLACK);
+        alike.filter_map(|it| it.deadline).filter(|deadline| deadline - first <= clock::SLACK).fold(first, u64::max)
     }
 
     /// The running process wakes another. tokio's driver also times out for nothing, so only this shows that a timer has fired.
@@ -251,8 +275,8 @@ impl Model {
         if self.stalled.is_empty() && self.wake(usize::MAX, |wait| *wait == Wait::Idle) > 0 {
             return true;
         }
-        match self.next_deadline() {
-            Some(deadline) => self.clock.jump_to(deadline),
+        match self.deadlines().min() {
+            Some(first) => self.clock.jump_to(self.last_alike(first)),
             None if self.stalled.is_empty() => return false,
             None => self.release_stalled(),
         }

@@ -1,7 +1,7 @@
 //! The deviations that an execution offers to the search, one for each place.
 
 use super::{Model, log::Entry};
-use crate::wire::{Candidate, Deviation, Kind, Reply, Site, WITHIN_CALL, delay, mix};
+use crate::wire::{Candidate, Deviation, Kind, Reply, SOCKETS, Site, Swept, WITHIN_CALL, delay, mix};
 use std::collections::BTreeMap;
 
 /// Weights of places. Most bugs are in the user's own code, and few need a delay inside one call of a lock or channel.
@@ -43,6 +43,11 @@ impl Entry {
         };
         Some((mix(place, weight.into()), weight))
     }
+
+    /// The place of a delay after it.
+    fn place_after(&self) -> u64 {
+        mix(self.site.caller.into(), u64::MAX - 1)
+    }
 }
 
 /// For each entry, whether another process touches its address later.
@@ -59,6 +64,26 @@ fn is_overtakable(entries: &[Entry]) -> Vec<bool> {
 }
 
 impl Model {
+    /// The alternative that the schedule's sweep has for this step, or 0. What is shared is not known yet, so any step of a call will do.
+    pub(super) fn sweep(&mut self, entry: &Entry) -> u32 {
+        let before = entry.place(true, 0).map(|(place, _)| (place, delay::LONG));
+        let is_atomic = matches!(entry.kind, Kind::Read | Kind::Write) && entry.address > SOCKETS;
+        let after = is_atomic.then(|| (entry.place_after(), delay::AFTER));
+        for (place, alternative) in before.into_iter().chain(after) {
+            match self.unswept.get_mut(&place) {
+                Some(visits @ 2..) => *visits -= 1,
+                Some(_) => {
+                    self.unswept.remove(&place);
+                    let deviation = Deviation { process: self.me().name.clone(), nth: entry.nth, alternative };
+                    self.swept.push(Swept { place, deviation });
+                    return alternative;
+                }
+                None => {}
+            }
+        }
+        0
+    }
+
     /// By place, weight, and whether the delay comes after the operation.
     fn visits(&self, salt: u64) -> BTreeMap<(u64, u32, bool), Visits<'_>> {
         let (shared, entries) = (self.log.shared(), &self.log.entries[self.log.first_candidate..]);
@@ -70,7 +95,7 @@ impl Model {
                 *nth = 0;
             }
             let before = entry.place(is_shared, *nth).map(|(place, weight)| (place, weight, false));
-            let after = entry.hides_more.then(|| (mix(entry.site.caller.into(), u64::MAX - 1), CRATE, true));
+            let after = entry.hides_more.then(|| (entry.place_after(), CRATE, true));
             for place in before.into_iter().chain(after).filter(|_| entry.alternatives > 0) {
                 // Every other execution prefers a step that another process can overtake.
                 let lot = mix(salt, entry.step.into()) >> if is_overtakable || salt & 1 == 0 { 0 } else { 2 };
@@ -93,7 +118,13 @@ impl Model {
         let mut offer = |place, weight, steps, entry: &Entry, alternative| {
             let process = self.processes[entry.process as usize].name.clone();
             let deviation = Deviation { process, nth: entry.nth, alternative };
-            replies.push(Reply::Candidate(Candidate { place, weight, steps, deviation }));
+            replies.push(Reply::Candidate(Candidate {
+                place,
+                weight,
+                steps,
+                is_choice: entry.kind == Kind::Choice,
+                deviation,
+            }));
         };
         for ((place, weight, is_after), visits) in self.visits(mix(digest, self.schedule.seed)) {
             let Visits { first, drawn: (lot, entry), steps, processes } = visits;

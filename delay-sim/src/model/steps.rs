@@ -1,7 +1,7 @@
 //! The steps of the running process, and what the schedule does at them.
 
 use super::{Model, log::Entry, queue::Turn};
-use crate::wire::{Fault, Kind, Site, Switch, delay, mix};
+use crate::wire::{Fault, Kind, Site, Switch, delay, mix_bytes};
 
 /// After this many reads of the same few words, and nothing else, a process is taken to wait for another.
 const REREADS_MAX: u32 = 200;
@@ -38,15 +38,18 @@ impl Model {
         let deviation = me.deviations.iter().find(|(at, _)| *at == nth).map_or(0, |(_, alternative)| *alternative);
         me.site = if site.caller == 0 { before } else { site };
         let (is_new_line, is_new_call) = (site.own != before.own, site.caller != before.caller);
-        let entry = Entry::of(kind, step, process, nth, site, address);
-        self.log.push(Entry { alternatives, is_new_line, is_new_call, ..entry });
+        let entry =
+            Entry { alternatives, is_new_line, is_new_call, ..Entry::of(kind, step, process, nth, site, address) };
+        let may_sweep = !self.unswept.is_empty() && deviation == 0 && alternatives > 0 && self.log.is_open;
+        let deviation = if may_sweep { self.sweep(&entry) } else { deviation };
+        self.record(entry);
         deviation
     }
 
     /// The running process is about to touch `address`. Returns whether it has to let others run first.
     /// A step without a site is the runtime's own, and the search is not told of it.
     pub(crate) fn point(&mut self, kind: Kind, site: Option<Site>, address: usize) -> bool {
-        let may_stall = self.has(Switch::RealTime) && self.next_deadline().is_some();
+        let may_stall = self.has(Switch::RealTime) && self.deadlines().next().is_some();
         let alternatives = if may_stall { 3 } else { self.queue.len().min(2) as u8 };
         let alternative = self.step(kind, site, address, alternatives);
         let site = site.unwrap_or_default();
@@ -54,7 +57,7 @@ impl Model {
             0 if self.meets_barrier(kind, site) => "is delayed there too",
             0 => return self.is_preempted(kind, address),
             delay::AFTER => {
-                self.me().pauses_after = true;
+                self.me().pauses_after = Some(self.me().steps);
                 return false;
             }
             delay::ONE_TURN => "is delayed for one turn",
@@ -93,9 +96,12 @@ impl Model {
     pub(crate) fn pause(&mut self) {
         self.enqueue(self.current, Turn::Delayed);
         let me = self.me();
-        me.pauses_after = false;
-        let site = me.site;
+        let (site, asked) = (me.site, me.pauses_after.take());
         self.note(Kind::Deviation, site, 0, "is delayed after this, until the others wait".to_owned());
+        // Traces name the step that asked. That is an earlier one if it was no atomic operation.
+        if let (Some(entry), Some(nth)) = (self.log.entries.last_mut(), asked) {
+            entry.nth = nth;
+        }
     }
 
     /// The running process has its turn again after [`Self::point`], and does what it was about to.
@@ -116,16 +122,16 @@ impl Model {
         }
         self.expire();
         let is_starving = self.queue.promote_starving(self.steps);
-        let has_news = self.kernel.next_due().is_some_and(|due| due <= self.clock.now());
-        if is_starving || has_news {
+        let is_preempted = is_starving || self.has_kernel_news();
+        if is_preempted {
             self.enqueue(self.current, if is_starving { Turn::Next } else { Turn::First });
         }
-        is_starving || has_news
+        is_preempted
     }
 
     /// Returns 0, or the number from 1 of one of the `outcomes`.
     pub(crate) fn choose(&mut self, site: Site, outcomes: &[&str]) -> u32 {
-        let what = outcomes[0].bytes().fold(0, |hash, byte| mix(hash, byte.into())) as usize;
+        let what = mix_bytes(0, outcomes[0]) as usize;
         let alternative = self.step(Kind::Choice, Some(site), what, outcomes.len() as u8).min(outcomes.len() as u32);
         if alternative > 0 {
             self.note(Kind::Deviation, site, 0, outcomes[alternative as usize - 1].to_owned());

@@ -58,7 +58,7 @@ wrap! {
             return libc::getaddrinfo(name, service, hints, found);
         }
         let name = CStr::from_ptr(name).to_string_lossy();
-        let local = (name == "localhost").then(|| Ipv4Addr::LOCALHOST.into());
+        let local = name.eq_ignore_ascii_case("localhost").then(|| Ipv4Addr::LOCALHOST.into());
         let Some(ip) = sim.model.hosts.named(&name).map(Hosts::address).or(local).or(name.parse().ok()) else {
             sim.model.learn(Fact::Unreachable, &name);
             return libc::EAI_NONAME;

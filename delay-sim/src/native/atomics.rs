@@ -27,7 +27,7 @@ fn step<T>(kind: Kind, address: usize, may_be_last: bool, operation: impl FnOnce
     let Some(mut sim) = Sim::enter() else { return operation() };
     sim.access(kind, address, may_be_last);
     let result = operation();
-    if sim.model.me().pauses_after {
+    if sim.model.me().pauses_after.is_some() {
         sim.model.pause();
         sim.switch();
     }

@@ -13,20 +13,20 @@ impl Sim {
     fn copied(&mut self, fd: i32, copy: i32) -> i32 {
         match self.model.kernel.object(fd) {
             _ if copy < 0 || copy == fd => {}
-            Some(object) => _ = self.model.kernel().open(copy, object),
-            None => self.model.kernel().close(copy),
+            Some(object) => _ = self.model.kernel_now().open(copy, object),
+            None => self.model.kernel_now().close(copy),
         }
         copy
     }
 
-    unsafe fn control(&mut self, fd: i32, command: i32, argument: usize) -> i32 {
+    unsafe fn fcntl(&mut self, fd: i32, command: i32, argument: usize) -> i32 {
         let result = fcntl::real(fd, command, argument);
         if matches!(command, libc::F_DUPFD | libc::F_DUPFD_CLOEXEC) { self.copied(fd, result) } else { result }
     }
 
     /// The sockets of `host` close, as those of a process that is killed.
     pub(super) fn close_all(&mut self, host: usize) {
-        self.model.kernel().kill(host);
+        self.model.kernel_now().kill(host);
         for (fd, _) in self.owners.iter().filter(|(_, owner)| **owner == host) {
             // SAFETY: the descriptor stays open for its owner, as a copy of /dev/null.
             unsafe { libc::dup2(libc::STDIN_FILENO, *fd) };
@@ -37,24 +37,28 @@ impl Sim {
         if io::length(into) < size_of::<u64>() {
             return fail(libc::EINVAL);
         }
-        let count = self.retry(fd, libc::POLLIN, 0, |sim| sim.model.kernel().read_timer(timer));
+        let count = self.retry(fd, libc::POLLIN, 0, |sim| sim.model.kernel_now().read_timer(timer));
         answer(count.map(|count| io::scatter(&count.to_ne_bytes(), into) as isize))
     }
 
     fn timer_setting(&mut self, timer: usize) -> itimerspec {
-        let [it_value, it_interval] = self.model.kernel().timer_setting(timer).map(to_timespec);
+        let [it_value, it_interval] = self.model.kernel_now().timer_setting(timer).map(to_timespec);
         itimerspec { it_interval, it_value }
     }
 }
 
 wrap! {
     fn close(sim, fd: i32) -> i32 {
-        if io::status(fd).st_mode & libc::S_IFMT == libc::S_IFSOCK {
-            sim.before_socket_use();
+        match io::status(fd).st_mode & libc::S_IFMT {
+            libc::S_IFSOCK | libc::S_IFIFO => _ = sim.before_socket_use(),
+            // Only with a lock can others tell.
+            _ if sim.files.locks.contains_key(&fd) => sim.before_file_use(),
+            _ => {}
         }
+        sim.files.locks.remove(&fd);
         sim.owners.remove(&fd);
-        sim.model.kernel().close(fd);
-        sim.delivered(close::real(fd))
+        sim.model.kernel_now().close(fd);
+        sim.made_room(close::real(fd))
     }
 
     fn dup(sim, fd: i32) -> i32 {
@@ -70,18 +74,18 @@ wrap! {
     }
 
     fn fcntl(sim, fd: i32, command: i32, argument: usize) -> i32 {
-        sim.control(fd, command, argument)
+        sim.fcntl(fd, command, argument)
     }
 
     fn fcntl64(sim, fd: i32, command: i32, argument: usize) -> i32 {
-        sim.control(fd, command, argument)
+        sim.fcntl(fd, command, argument)
     }
 
     fn ioctl(sim, fd: i32, request: c_ulong, argument: *mut i32) -> i32 {
         match sim.model.kernel.socket(fd).filter(|_| request == libc::FIONREAD) {
             Some(socket) if sim.model.kernel.sockets[socket].is_listening() => fail(libc::EINVAL),
             Some(socket) => {
-                *argument = sim.model.kernel().available(socket) as i32;
+                *argument = sim.model.kernel_now().available(socket) as i32;
                 0
             }
             None => ioctl::real(fd, request, argument),
@@ -107,7 +111,7 @@ wrap! {
         };
         let interval = nanoseconds(&new.it_interval);
         if let Some(old) = old.as_mut() { *old = sim.timer_setting(timer); }
-        sim.model.kernel().set_timer(timer, deadline, interval);
+        sim.model.kernel_now().set_timer(timer, deadline, interval);
         sim.delivered(0)
     }
 

@@ -1,16 +1,24 @@
 //! Files are the real ones. Each operation is a step, and a crash may undo what its node has written and not synced.
 
 use super::{descriptors::fcntl, frames, io, turns::Sim};
-use crate::wire::{FILES, Kind};
+use crate::{
+    model::Wait,
+    wire::{FILES, Kind},
+};
 use libc::{c_char, c_void};
 use std::{
+    collections::BTreeMap,
     ffi::CStr,
     fs::{self, File},
     os::unix::fs::FileExt as _,
 };
 
 #[derive(Default)]
-pub(super) struct Files(Vec<Unsynced>);
+pub(super) struct Files {
+    unsynced: Vec<Unsynced>,
+    /// The inodes that the test has locked, by descriptor.
+    pub(super) locks: BTreeMap<i32, u64>,
+}
 
 struct Unsynced {
     host: usize,
@@ -35,10 +43,10 @@ impl Sim {
         let (host, inode, path) = (self.model.me().host, io::status(fd).st_ino, format!("/proc/self/fd/{fd}"));
         if host != 0
             && fcntl::real(fd, libc::F_GETFL, 0) & libc::O_DSYNC == 0
-            && self.files.0.iter().all(|known| known.inode != inode)
+            && self.files.unsynced.iter().all(|known| known.inode != inode)
             && let (Ok(file), Ok(synced)) = (File::options().write(true).open(&path), fs::read(&path))
         {
-            self.files.0.push(Unsynced { host, inode, file, synced });
+            self.files.unsynced.push(Unsynced { host, inode, file, synced });
         }
     }
 
@@ -50,21 +58,40 @@ impl Sim {
         self.before_file_change();
         let fd = openat64::real(directory, path, flags, mode);
         if fd >= 0 && flags & libc::O_TRUNC != 0 {
-            self.files.0.retain(|file| file.inode != io::status(fd).st_ino);
+            self.files.unsynced.retain(|file| file.inode != io::status(fd).st_ino);
         }
         fd
     }
 
     /// Nothing has to reach the real disk.
-    fn sync(&mut self, fd: i32) -> i32 {
+    unsafe fn sync(&mut self, fd: i32) -> i32 {
         self.before_file_change();
+        let status = io::status(fd);
+        self.files.unsynced.retain(|file| file.inode != status.st_ino);
+        if matches!(status.st_mode & libc::S_IFMT, libc::S_IFREG | libc::S_IFDIR) { 0 } else { fsync::real(fd) }
+    }
+
+    unsafe fn lock(&mut self, fd: i32, operation: i32) -> i32 {
+        self.before_file_use();
         let inode = io::status(fd).st_ino;
-        self.files.0.retain(|file| file.inode != inode);
-        0
+        self.files.locks.remove(&fd);
+        while libc::flock(fd, operation | libc::LOCK_NB) != 0 {
+            if operation & libc::LOCK_NB != 0 || super::errno() != libc::EWOULDBLOCK {
+                return -1;
+            }
+            if self.files.locks.values().any(|held| *held == inode) {
+                self.block(Wait::Release, None);
+            } else {
+                // Another process has it.
+                self.give_way();
+            }
+        }
+        self.files.locks.extend((operation & libc::LOCK_UN == 0).then_some((fd, inode)));
+        self.made_room(0)
     }
 
     pub(super) fn lose_unsynced(&mut self, host: usize) {
-        let lost: Vec<_> = self.files.0.extract_if(.., |file| file.host == host).collect();
+        let lost: Vec<_> = self.files.unsynced.extract_if(.., |file| file.host == host).collect();
         for Unsynced { file, synced, .. } in lost {
             let (old, new) = (synced.len() as u64, file.metadata().map_or(0, |metadata| metadata.len()));
             let outcomes = ["keeps the unsynced writes to a file", "keeps half of the unsynced end of a file"];
@@ -122,14 +149,27 @@ wrap! {
     }
 
     fn flock(sim, fd: i32, operation: i32) -> i32 {
+        sim.lock(fd, operation)
+    }
+
+    fn lseek64(sim, fd: i32, offset: i64, from: i32) -> i64 {
         sim.before_file_use();
-        loop {
-            let result = libc::flock(fd, operation | libc::LOCK_NB);
-            if result == 0 || operation & libc::LOCK_NB != 0 || super::errno() != libc::EWOULDBLOCK {
-                return result;
-            }
-            sim.give_way();
-        }
+        lseek64::real(fd, offset, from)
+    }
+
+    fn chmod(sim, path: *const c_char, mode: u32) -> i32 {
+        sim.before_file_change();
+        libc::chmod(path, mode)
+    }
+
+    fn fchmod(sim, fd: i32, mode: u32) -> i32 {
+        sim.before_file_change();
+        libc::fchmod(fd, mode)
+    }
+
+    fn opendir(sim, path: *const c_char) -> *mut libc::DIR {
+        sim.before_file_use();
+        libc::opendir(path)
     }
 
     fn copy_file_range(sim, from: i32, at: *mut i64, to: i32, offset: *mut i64, length: usize, flags: u32) -> isize {

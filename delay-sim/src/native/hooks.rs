@@ -68,6 +68,7 @@ impl Sim {
                 model.open(number as usize);
                 let bytes = self.stacks.get(&0).copied().unwrap_or(STACK_BYTES);
                 self.stacks.insert(number as usize, bytes);
+                self.idle_workers.remove(&(number as usize));
             }
             "close" => {
                 while self.model.close(number as usize) {

@@ -1,6 +1,10 @@
 //! The many calls that read and write, each led to a file, a socket or a pipe.
 
-use super::{frames, readiness::is_blocking, turns::Sim};
+use super::{
+    answer, frames,
+    readiness::{at_once, is_blocking},
+    turns::Sim,
+};
 use crate::{
     model::kernel::Object,
     wire::{Kind, Site},
@@ -64,7 +68,14 @@ impl Sim {
             libc::S_IFSOCK if length(&message(parts, count)) == 0 => return 0,
             libc::S_IFSOCK => return self.receive(fd, &mut message(parts, count), 0),
             libc::S_IFREG => self.before_file_use(),
-            _ => _ = self.await_if_blocking(fd, libc::POLLIN, 0),
+            libc::S_IFIFO => {
+                self.before_socket_use();
+                let result = self.retry(fd, libc::POLLIN, 0, |_| at_once(fd, || libc::readv(fd, parts, count)));
+                let result = self.delivered(answer(result.map(|length| length as isize)));
+                return self.polled(result);
+            }
+            _ if is_blocking(fd, 0) => _ = self.await_events(fd, libc::POLLIN),
+            _ => {}
         }
         self.delivered(libc::readv(fd, parts, count))
     }
@@ -94,11 +105,12 @@ impl Sim {
         match status(fd).st_mode & libc::S_IFMT {
             libc::S_IFSOCK => return self.send(fd, &message(parts, count), 0),
             libc::S_IFREG => self.before_file_write(fd),
-            libc::S_IFIFO if is_blocking(fd, 0) => {
-                // A writable pipe takes this much without blocking.
+            libc::S_IFIFO => {
+                self.before_socket_use();
                 let bytes = gather(&message(parts, count));
-                self.await_if_blocking(fd, libc::POLLOUT, 0);
-                return self.delivered(libc::write(fd, bytes.as_ptr().cast(), bytes.len().min(libc::PIPE_BUF)));
+                let write = |rest: &[u8]| at_once(fd, || libc::write(fd, rest.as_ptr().cast(), rest.len()));
+                let result = self.write_all(fd, 0, bytes.len(), |_, written| write(&bytes[written..]));
+                return self.delivered(answer(result));
             }
             _ => {}
         }

@@ -19,7 +19,7 @@ impl Sim {
             libc::FUTEX_WAKE | libc::FUTEX_WAKE_BITSET => return self.wake(word.addr(), value as usize) as c_long,
             libc::FUTEX_WAIT => time.as_ref().map(|time| self.model.clock.after(nanoseconds(time))),
             libc::FUTEX_WAIT_BITSET => time.as_ref().map(|time| self.deadline(clock, time)),
-            _ => self.refuse("futex` for more than `FUTEX_WAIT` and `FUTEX_WAKE"),
+            _ => self.refuse("`futex` for more than `FUTEX_WAIT` and `FUTEX_WAKE`"),
         };
         if *word != value {
             fail(libc::EAGAIN)

@@ -34,8 +34,8 @@ macro_rules! wrap {
 }
 
 mod address;
+mod ancillary;
 mod atomics;
-mod control;
 mod descriptors;
 mod files;
 mod frames;
@@ -88,4 +88,9 @@ fn fail<T: From<i8>>(errno: i32) -> T {
 /// A result of the simulated kernel, as a function of libc gives it.
 fn answer<T: From<i8>>(result: Result<T, i32>) -> T {
     result.unwrap_or_else(fail)
+}
+
+/// A result of a function of libc, as the simulated kernel gives it.
+fn checked(result: isize) -> Result<usize, i32> {
+    usize::try_from(result).map_err(|_| errno())
 }

@@ -1,6 +1,6 @@
 //! Waiting for descriptors. The real kernel says which of its own are ready, and the simulated one knows the rest.
 
-use super::{descriptors::fcntl, errno, fail, repeatable::nanoseconds, set_errno, turns::Sim};
+use super::{checked, descriptors::fcntl, errno, fail, repeatable::nanoseconds, set_errno, turns::Sim};
 use crate::model::{
     Wait,
     kernel::{ERR, HUP, Kernel, Object},
@@ -9,6 +9,9 @@ use libc::{c_void, epoll_event, pollfd};
 use std::{mem, slice};
 
 const MILLISECOND: u64 = 1_000_000;
+
+/// After this many reads in a row that find nothing, a thread is taken to spin.
+const EMPTY_READS_MAX: u32 = 8;
 
 /// Those of `events` that `fd` has now, and errors.
 fn events_of(kernel: &Kernel, fd: i32, events: i16) -> i16 {
@@ -30,6 +33,26 @@ pub(super) unsafe fn is_blocking(fd: i32, flags: i32) -> bool {
     flags & libc::MSG_DONTWAIT == 0 && fcntl::real(fd, libc::F_GETFL, 0) & libc::O_NONBLOCK == 0
 }
 
+/// Makes a `call` of the real kernel as if `fd` did not block. No other thread runs meanwhile.
+pub(super) unsafe fn at_once(fd: i32, call: impl FnOnce() -> isize) -> Result<usize, i32> {
+    let flags = fcntl::real(fd, libc::F_GETFL, 0);
+    if flags & libc::O_NONBLOCK != 0 {
+        return checked(call());
+    }
+    fcntl::real(fd, libc::F_SETFL, (flags | libc::O_NONBLOCK) as usize);
+    let result = checked(call());
+    fcntl::real(fd, libc::F_SETFL, flags as usize);
+    result
+}
+
+/// How long a socket waits for `events`, if it has a limit.
+unsafe fn timeout(fd: i32, events: i16) -> Option<u64> {
+    let option = if events == libc::POLLIN { libc::SO_RCVTIMEO } else { libc::SO_SNDTIMEO };
+    let mut time: libc::timeval = mem::zeroed();
+    libc::getsockopt(fd, libc::SOL_SOCKET, option, (&raw mut time).cast(), &mut (size_of_val(&time) as u32));
+    Some(nanoseconds(&libc::timespec { tv_sec: time.tv_sec, tv_nsec: time.tv_usec * 1000 })).filter(|time| *time > 0)
+}
+
 /// A negative time has no end.
 fn from_milliseconds(time: i32) -> Option<u64> {
     u64::try_from(time).ok().map(|time| time * MILLISECOND)
@@ -38,7 +61,7 @@ fn from_milliseconds(time: i32) -> Option<u64> {
 impl Sim {
     /// Wakes those whose descriptors are ready. Returns whether there were any.
     pub(super) fn deliver(&mut self) -> bool {
-        let (errno, kernel) = (errno(), mem::take(self.model.kernel()));
+        let (errno, kernel) = (errno(), mem::take(self.model.kernel_now()));
         let woken = self.model.wake(usize::MAX, |wait| matches!(wait, Wait::Io(fds) if is_any_ready(&kernel, fds)));
         self.model.kernel = kernel;
         set_errno(errno);
@@ -51,10 +74,19 @@ impl Sim {
         result
     }
 
+    pub(super) fn is_ready(&self, fd: i32, events: i16) -> bool {
+        events_of(&self.model.kernel, fd, events) != 0
+    }
+
+    /// Waits until a blocking `fd` has one of the `events`. Returns false after the socket's timeout.
+    pub(super) unsafe fn await_events(&mut self, fd: i32, events: i16) -> bool {
+        self.await_any(&[(fd, events)], timeout(fd, events))
+    }
+
     /// Returns whether one of `fds` became ready within the time.
     fn await_any(&mut self, fds: &[(i32, i16)], time: Option<u64>) -> bool {
         let deadline = time.map(|time| self.model.clock.after(time));
-        while !is_any_ready(self.model.kernel(), fds) {
+        while !is_any_ready(self.model.kernel_now(), fds) {
             if time == Some(0) || !self.block(Wait::Io(fds.to_vec()), deadline) {
                 return false;
             }
@@ -62,19 +94,13 @@ impl Sim {
         true
     }
 
-    /// Waits as a blocking call on `fd` would. Returns false after the socket's timeout.
-    pub(super) unsafe fn await_if_blocking(&mut self, fd: i32, events: i16, flags: i32) -> bool {
-        if !is_blocking(fd, flags) {
-            return true;
-        }
-        let option = if events == libc::POLLIN { libc::SO_RCVTIMEO } else { libc::SO_SNDTIMEO };
-        let mut time: libc::timeval = mem::zeroed();
-        libc::getsockopt(fd, libc::SOL_SOCKET, option, (&raw mut time).cast(), &mut (size_of_val(&time) as u32));
-        let time = nanoseconds(&libc::timespec { tv_sec: time.tv_sec, tv_nsec: time.tv_usec * 1000 });
-        self.await_any(&[(fd, events)], Some(time).filter(|time| *time > 0))
+    /// Passes on the result of a call that has made room, or let go of something.
+    pub(super) fn made_room<T>(&mut self, result: T) -> T {
+        self.model.wake(usize::MAX, |wait| *wait == Wait::Release);
+        self.delivered(result)
     }
 
-    /// Repeats a call of the simulated kernel for as long as the real one would block in it.
+    /// Repeats a `call` that does not block for as long as the program's own would, which is until the socket's timeout.
     pub(super) unsafe fn retry<T>(
         &mut self,
         fd: i32,
@@ -82,17 +108,44 @@ impl Sim {
         flags: i32,
         mut call: impl FnMut(&mut Self) -> Result<T, i32>,
     ) -> Result<T, i32> {
+        let began = self.model.clock.now();
         loop {
             match call(self) {
                 Err(libc::EAGAIN) if is_blocking(fd, flags) => {}
                 result => return result,
             }
-            // Ready with nothing to give, as a UDP socket that was shut down.
-            let is_over = events_of(&self.model.kernel, fd, events) != 0;
-            if is_over || !self.await_if_blocking(fd, events, flags) {
+            let wait = if self.is_ready(fd, events) { Wait::Release } else { Wait::Io(vec![(fd, events)]) };
+            if !self.block(wait, timeout(fd, events).map(|time| began.saturating_add(time))) {
                 return Err(libc::EAGAIN);
             }
         }
+    }
+
+    /// As [`Self::retry`], and goes on until `length` bytes are written. `write` is told how many are so far.
+    pub(super) unsafe fn write_all(
+        &mut self,
+        fd: i32,
+        flags: i32,
+        length: usize,
+        mut write: impl FnMut(&mut Self, usize) -> Result<usize, i32>,
+    ) -> Result<isize, i32> {
+        let mut written = self.retry(fd, libc::POLLOUT, flags, |sim| write(sim, 0))?;
+        while written < length && is_blocking(fd, flags) {
+            self.deliver();
+            let Ok(more) = self.retry(fd, libc::POLLOUT, flags, |sim| write(sim, written)) else { break };
+            written += more;
+        }
+        Ok(written as isize)
+    }
+
+    /// Passes on the result of a call that looks for input. Who finds none again and again waits for another.
+    pub(super) fn polled<T: PartialOrd + Default>(&mut self, result: T) -> T {
+        let me = self.model.me();
+        me.empty_reads = if result > T::default() { 0 } else { me.empty_reads + 1 };
+        if me.empty_reads > EMPTY_READS_MAX {
+            self.give_way();
+        }
+        result
     }
 
     unsafe fn epoll_wait(&mut self, fd: i32, events: *mut epoll_event, most: i32, milliseconds: i32) -> i32 {
@@ -101,7 +154,7 @@ impl Sim {
         };
         self.await_any(&[(fd, libc::POLLIN)], from_milliseconds(milliseconds));
         let real = epoll_wait::real(fd, events, most, 0).max(0) as usize;
-        let simulated = self.model.kernel().take_events(epoll, most as usize - real);
+        let simulated = self.model.kernel_now().take_events(epoll, most as usize - real);
         for (at, &(found, data)) in (real..).zip(&simulated) {
             events.add(at).write(epoll_event { events: found, u64: data });
         }
@@ -133,18 +186,18 @@ wrap! {
     }
 
     fn epoll_ctl(sim, instance: i32, operation: i32, fd: i32, event: *mut epoll_event) -> i32 {
-        let kernel = sim.model.kernel();
+        let kernel = sim.model.kernel_now();
         let Some(Object::Epoll(epoll)) = kernel.object(instance) else { return epoll_ctl::real(instance, operation, fd, event) };
         let result = match (kernel.object(fd), operation, kernel.is_watched(epoll, fd)) {
             (None, ..) => epoll_ctl::real(instance, operation, fd, event),
-            (Some(Object::Epoll(_)), ..) => sim.refuse("epoll_ctl` on another `epoll"),
+            (Some(Object::Epoll(_)), ..) => sim.refuse("`epoll_ctl` on another `epoll`"),
             (_, libc::EPOLL_CTL_ADD, true) => fail(libc::EEXIST),
             (_, libc::EPOLL_CTL_MOD | libc::EPOLL_CTL_DEL, false) => fail(libc::ENOENT),
             _ => 0,
         };
         if result == 0 {
             let wanted = (operation != libc::EPOLL_CTL_DEL).then(|| ((*event).events, (*event).u64));
-            sim.model.kernel.control(epoll, fd, wanted);
+            sim.model.kernel.set_interest(epoll, fd, wanted);
         }
         sim.delivered(result)
     }

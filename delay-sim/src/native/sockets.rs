@@ -1,6 +1,10 @@
 //! The calls that set up TCP and UDP sockets, led to the simulated kernel. No traffic leaves the test. Unix sockets are the real ones.
 
-use super::{address, answer, fail, frames, readiness::is_blocking, turns::Sim};
+use super::{
+    address, answer, fail, frames,
+    readiness::{at_once, is_blocking},
+    turns::Sim,
+};
 use crate::{
     model::kernel::{Answer, Endpoint, Object, Socket},
     wire::{Fact, Fault, Kind, SOCKETS, Site},
@@ -23,6 +27,7 @@ const REFUSED: [(i32, i32, &str); 6] = [
 ];
 
 impl Sim {
+    /// The step before a call on a socket or a pipe.
     pub(super) fn before_socket_use(&mut self) -> Site {
         let site = frames::site();
         self.point(Kind::Write, Some(site).filter(|site| site.caller != 0), SOCKETS);
@@ -72,7 +77,7 @@ impl Sim {
         if !is_stream {
             let is_undone = to.as_ref().is_some_and(|to| i32::from(to.sa_family) == libc::AF_UNSPEC);
             let peer = if is_undone { None } else { Some(self.route(socket, to)?) };
-            return self.model.kernel().associate(socket, peer);
+            return self.model.kernel_now().associate(socket, peer);
         }
         let peer = self.route(socket, to)?;
         let outcomes = ["finds its connection refused", "gets no answer to its connect, as from a full backlog"];
@@ -84,13 +89,13 @@ impl Sim {
             (1, _) => Answer::Refusal,
             _ => Answer::Silence,
         };
-        let result = self.model.kernel().connect(socket, peer, answer);
+        let result = self.model.kernel_now().connect(socket, peer, answer);
         if answer == Answer::Usual && self.model.kernel.sockets[socket].error == libc::ECONNREFUSED {
             self.model.learn(Fact::Unreachable, &peer.address.to_string());
         }
         self.deliver();
-        if result == Err(libc::EINPROGRESS) && is_blocking(fd, 0) && self.await_if_blocking(fd, libc::POLLOUT, 0) {
-            return self.model.kernel().connect(socket, peer, answer);
+        if result == Err(libc::EINPROGRESS) && is_blocking(fd, 0) && self.await_events(fd, libc::POLLOUT) {
+            return self.model.kernel_now().connect(socket, peer, answer);
         }
         result
     }
@@ -98,10 +103,15 @@ impl Sim {
     unsafe fn accept(&mut self, fd: i32, from: *mut sockaddr, size: *mut u32, flags: i32) -> i32 {
         self.before_socket_use();
         let Some(listener) = self.model.kernel.socket(fd) else {
-            let is_ready = self.await_if_blocking(fd, libc::POLLIN, 0);
-            return if is_ready { self.own(accept4::real(fd, from, size, flags)) } else { fail(libc::EAGAIN) };
+            let accept = |sim: &mut Self| match at_once(fd, || accept4::real(fd, from, size, flags) as isize) {
+                // Only who would wait learns of a `shutdown`.
+                Err(libc::EAGAIN) if is_blocking(fd, 0) && sim.is_ready(fd, libc::POLLRDHUP) => Err(libc::EINVAL),
+                result => result,
+            };
+            let accepted = answer(self.retry(fd, libc::POLLIN, 0, accept).map(|new| self.own(new as i32)));
+            return self.made_room(accepted);
         };
-        let accepted = self.retry(fd, libc::POLLIN, 0, |sim| sim.model.kernel().accept(listener));
+        let accepted = self.retry(fd, libc::POLLIN, 0, |sim| sim.model.kernel_now().accept(listener));
         answer(accepted.map(|accepted| {
             let new = &self.model.kernel.sockets[accepted];
             let fd = socket::real(if new.is_v6 { libc::AF_INET6 } else { libc::AF_INET }, libc::SOCK_STREAM | flags, 0);
@@ -114,7 +124,8 @@ impl Sim {
     }
 
     unsafe fn connect_to_real(&mut self, fd: i32, to: *const sockaddr, size: u32) -> i32 {
-        let (result, mut peer) = (connect::real(fd, to, size), libc::ucred { pid: 0, uid: 0, gid: 0 });
+        let result = self.retry(fd, libc::POLLOUT, 0, |_| at_once(fd, || connect::real(fd, to, size) as isize));
+        let mut peer = libc::ucred { pid: 0, uid: 0, gid: 0 };
         getsockopt::real(
             fd,
             libc::SOL_SOCKET,
@@ -125,7 +136,7 @@ impl Sim {
         if ![0, libc::getpid()].contains(&peer.pid) {
             self.end(Fact::Unsupported, "it talks to another process over a Unix socket (`connect`)");
         }
-        self.delivered(result)
+        self.delivered(answer(result.map(|_| 0)))
     }
 
     unsafe fn bind(&mut self, socket: usize, to: *const sockaddr) -> Result<(), i32> {
@@ -138,7 +149,7 @@ impl Sim {
             self.model.learn(Fact::Unreachable, &address.to_string());
             return Err(libc::EADDRNOTAVAIL);
         }
-        self.model.kernel().bind(socket, address)
+        self.model.kernel_now().bind(socket, address)
     }
 }
 
@@ -148,12 +159,12 @@ wrap! {
             libc::AF_INET => Ipv4Addr::UNSPECIFIED.into(),
             libc::AF_INET6 => Ipv6Addr::UNSPECIFIED.into(),
             libc::AF_UNIX | libc::AF_NETLINK => return sim.own(socket::real(family, kind, protocol)),
-            _ => sim.refuse("socket` with neither `AF_INET`, `AF_INET6` nor `AF_UNIX"),
+            _ => sim.refuse("`socket` with neither `AF_INET`, `AF_INET6` nor `AF_UNIX`"),
         };
         let is_stream = match (kind & 0xf, protocol) {
             (libc::SOCK_STREAM, 0 | libc::IPPROTO_TCP) => true,
             (libc::SOCK_DGRAM, 0 | libc::IPPROTO_UDP) => false,
-            _ => sim.refuse("socket` for neither `TCP` nor `UDP"),
+            _ => sim.refuse("`socket` for neither `TCP` nor `UDP`"),
         };
         let host = sim.model.me().host;
         let socket = sim.model.kernel.add_socket(Socket::new(host, any, is_stream));
@@ -167,8 +178,12 @@ wrap! {
     }
 
     fn listen(sim, fd: i32, backlog: i32) -> i32 {
-        let Some(socket) = sim.model.kernel.socket(fd) else { return listen::real(fd, backlog) };
-        answer(sim.model.kernel().listen(socket, backlog).map(|()| 0))
+        let Some(socket) = sim.model.kernel.socket(fd) else {
+            // Others can see the file of a Unix socket that does not listen yet.
+            sim.before_socket_use();
+            return listen::real(fd, backlog);
+        };
+        answer(sim.model.kernel_now().listen(socket, backlog).map(|()| 0))
     }
 
     fn connect(sim, fd: i32, to: *const sockaddr, size: u32) -> i32 {
@@ -178,17 +193,19 @@ wrap! {
     }
 
     fn accept(sim, fd: i32, from: *mut sockaddr, size: *mut u32) -> i32 {
-        sim.accept(fd, from, size, 0)
+        let new = sim.accept(fd, from, size, 0);
+        sim.polled(new)
     }
 
     fn accept4(sim, fd: i32, from: *mut sockaddr, size: *mut u32, flags: i32) -> i32 {
-        sim.accept(fd, from, size, flags)
+        let new = sim.accept(fd, from, size, flags);
+        sim.polled(new)
     }
 
     fn shutdown(sim, fd: i32, how: i32) -> i32 {
         sim.before_socket_use();
-        let Some(socket) = sim.model.kernel.socket(fd) else { return sim.delivered(shutdown::real(fd, how)) };
-        let result = sim.model.kernel().shutdown(socket, how);
+        let Some(socket) = sim.model.kernel.socket(fd) else { return sim.made_room(shutdown::real(fd, how)) };
+        let result = sim.model.kernel_now().shutdown(socket, how);
         sim.delivered(answer(result.map(|()| 0)))
     }
 
@@ -200,14 +217,14 @@ wrap! {
 
     fn getpeername(sim, fd: i32, to: *mut sockaddr, size: *mut u32) -> i32 {
         let Some(socket) = sim.model.kernel.socket(fd) else { return getpeername::real(fd, to, size) };
-        let socket = &sim.model.kernel().sockets[socket];
+        let socket = &sim.model.kernel_now().sockets[socket];
         answer(socket.connected_peer().map(|peer| address::write(socket.shown(peer.address), to, size)).ok_or(libc::ENOTCONN))
     }
 
     fn setsockopt(sim, fd: i32, level: i32, name: i32, value: *const c_void, size: u32) -> i32 {
         let Some(socket) = sim.model.kernel.socket(fd) else { return setsockopt::real(fd, level, name, value, size) };
         if let Some((.., option)) = REFUSED.iter().find(|it| (it.0, it.1) == (level, name)) {
-            sim.refuse(&format!("setsockopt` with `{option}"));
+            sim.refuse(&format!("`setsockopt` with `{option}`"));
         }
         // As on a kernel without segmentation offload.
         let result = if level == libc::SOL_UDP { fail(libc::ENOPROTOOPT) } else { setsockopt::real(fd, level, name, value, size) };
@@ -220,7 +237,7 @@ wrap! {
 
     fn getsockopt(sim, fd: i32, level: i32, name: i32, value: *mut c_void, size: *mut u32) -> i32 {
         let socket = sim.model.kernel.socket(fd).filter(|_| level == libc::SOL_SOCKET);
-        let number = match (socket.map(|socket| &mut sim.model.kernel().sockets[socket]), name) {
+        let number = match (socket.map(|socket| &mut sim.model.kernel_now().sockets[socket]), name) {
             (Some(socket), libc::SO_ERROR) => mem::take(&mut socket.error),
             (Some(socket), libc::SO_ACCEPTCONN) => socket.is_listening().into(),
             _ => return getsockopt::real(fd, level, name, value, size),

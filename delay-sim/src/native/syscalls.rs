@@ -50,30 +50,31 @@ wrap! {
         sim.delivered(if process == libc::getpid() { libc::raise(signal) } else { libc::kill(process, signal) })
     }
 
-    // std then copies by reading and writing.
+    // These could block in the kernel. When they fail, std copies by reading and writing.
     fn splice(sim, from: i32, at: *mut i64, to: i32, offset: *mut i64, length: usize, flags: u32) -> isize {
-        let is_simulated = [from, to].iter().any(|fd| sim.model.kernel.object(*fd).is_some());
-        if is_simulated { fail(libc::EINVAL) } else { sim.delivered(splice::real(from, at, to, offset, length, flags)) }
+        let may_block = flags & libc::SPLICE_F_NONBLOCK == 0 || [from, to].iter().any(|fd| sim.model.kernel.object(*fd).is_some());
+        if may_block { fail(libc::EINVAL) } else { sim.delivered(splice::real(from, at, to, offset, length, flags)) }
     }
 
-    fn sendfile64(sim, to: i32, from: i32, offset: *mut i64, length: usize) -> isize {
-        if sim.model.kernel.object(to).is_some() { fail(libc::EINVAL) } else { sim.delivered(sendfile64::real(to, from, offset, length)) }
+    fn sendfile64(_sim, to: i32, from: i32, offset: *mut i64, length: usize) -> isize {
+        let may_block = io::status(to).st_mode & libc::S_IFMT != libc::S_IFREG;
+        if may_block { fail(libc::EINVAL) } else { sendfile64::real(to, from, offset, length) }
     }
 
     fn select(sim, count: i32, reads: *mut c_void, writes: *mut c_void, errors: *mut c_void, time: *mut c_void) -> i32 {
-        sim.refuse("select")
+        sim.refuse("`select`")
     }
 
     fn alarm(sim, seconds: u32) -> u32 {
-        sim.refuse("alarm")
+        sim.refuse("`alarm`")
     }
 
     fn setitimer(sim, which: i32, new: *const c_void, old: *mut c_void) -> i32 {
-        sim.refuse("setitimer")
+        sim.refuse("`setitimer`")
     }
 
     fn timer_create(sim, clock: i32, event: *mut c_void, timer: *mut c_void) -> i32 {
-        sim.refuse("timer_create")
+        sim.refuse("`timer_create`")
     }
 
     fn fork(sim) -> i32 {

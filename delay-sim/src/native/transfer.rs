@@ -1,14 +1,11 @@
 //! Sending and receiving on sockets, with what the search may do to it: short reads and writes, losses, resets, partitions.
 
-use super::{address, answer, control, descriptors::ioctl, fail, io, readiness::is_blocking, turns::Sim};
+use super::{address, ancillary, answer, checked, descriptors::ioctl, io, readiness::is_blocking, turns::Sim};
 use crate::{
     model::kernel::{IN, OUT},
     wire::{Fact, Fault, Site, Switch},
 };
 use libc::{iovec, msghdr};
-
-/// After this many reads in a row that find nothing, a thread is taken to spin.
-const EMPTY_READS_MAX: u32 = 8;
 
 unsafe fn is_stream(fd: i32) -> bool {
     let mut kind = 0_i32;
@@ -37,7 +34,7 @@ impl Sim {
         };
         let iov_len = [whole / 2, 1, whole - 1][self.model.choose(site, &outcomes).checked_sub(1)? as usize];
         self.model.learn(Fact::HasShortIo, "");
-        self.model.kernel().signal_again(fd, events);
+        self.model.kernel_now().signal_again(fd, events);
         Some(iovec { iov_len, ..*first })
     }
 
@@ -45,40 +42,48 @@ impl Sim {
         let site = self.before_socket_use();
         let result = match self.model.kernel.socket(fd) {
             Some(_) if flags & (libc::MSG_OOB | libc::MSG_ERRQUEUE) != 0 => {
-                self.refuse("recv` with `MSG_OOB` or `MSG_ERRQUEUE")
+                self.refuse("`recv` with `MSG_OOB` or `MSG_ERRQUEUE`")
             }
             Some(socket) if self.model.kernel.sockets[socket].is_stream() => {
-                answer(self.receive_bytes(fd, socket, message, flags, site))
+                self.receive_bytes(fd, socket, message, flags, site)
             }
-            Some(socket) => answer(self.receive_datagram(fd, socket, message, flags)),
-            None => self.receive_from_real(fd, message, flags, site),
+            socket => self.retry(fd, libc::POLLIN, flags, |sim| {
+                let result = match socket {
+                    Some(socket) => sim.receive_datagram(socket, message, flags),
+                    None => sim.receive_from_real(fd, message, flags, site),
+                };
+                // After `shutdown`, a socket for datagrams has an end only for those who would wait.
+                if result == Err(libc::EAGAIN) && is_blocking(fd, flags) && sim.is_ready(fd, libc::POLLRDHUP) {
+                    (message.msg_namelen, message.msg_controllen, message.msg_flags) = (0, 0, 0);
+                    return Ok(0);
+                }
+                result
+            }),
         };
-        self.deliver();
-        let me = self.model.me();
-        me.empty_reads = if result > 0 { 0 } else { me.empty_reads + 1 };
-        if me.empty_reads > EMPTY_READS_MAX {
-            self.give_way();
-        }
-        result
+        let result = self.made_room(answer(result));
+        self.polled(result)
     }
 
-    unsafe fn receive_from_real(&mut self, fd: i32, message: &mut msghdr, flags: i32, site: Site) -> isize {
-        if !self.await_if_blocking(fd, libc::POLLIN, flags) {
-            return fail(libc::EAGAIN);
-        }
+    unsafe fn receive_from_real(
+        &mut self,
+        fd: i32,
+        message: &mut msghdr,
+        flags: i32,
+        site: Site,
+    ) -> Result<isize, i32> {
         let (mut available, mut asked) = (0, *message);
         ioctl::real(fd, libc::FIONREAD, &raw mut available);
-        if flags & libc::MSG_WAITALL != 0 && (available as usize) < io::length(message) && is_stream(fd) {
-            self.refuse("recv` with `MSG_WAITALL` on `AF_UNIX");
+        let wants_all = flags & libc::MSG_WAITALL != 0;
+        if wants_all && (1..io::length(message)).contains(&(available as usize)) && is_stream(fd) {
+            self.refuse("`recv` with `MSG_WAITALL` on `AF_UNIX`");
         }
-        let mut short =
-            self.shortened(fd, message, if flags & libc::MSG_WAITALL == 0 { available as usize } else { 0 }, site, IN);
+        let mut short = self.shortened(fd, message, if wants_all { 0 } else { available as usize }, site, IN);
         if let Some(short) = &mut short {
             (asked.msg_iov, asked.msg_iovlen) = (short, 1);
         }
-        let result = libc::recvmsg(fd, &raw mut asked, flags);
+        let length = checked(libc::recvmsg(fd, &raw mut asked, flags | libc::MSG_DONTWAIT))?;
         *message = msghdr { msg_iov: message.msg_iov, msg_iovlen: message.msg_iovlen, ..asked };
-        result
+        Ok(length as isize)
     }
 
     unsafe fn receive_bytes(
@@ -92,13 +97,13 @@ impl Sim {
         let (wanted, peeks) = (io::length(message), flags & libc::MSG_PEEK != 0);
         let wants_all = flags & libc::MSG_WAITALL != 0 && is_blocking(fd, flags);
         if wants_all && peeks {
-            self.refuse("recv` with `MSG_WAITALL` and `MSG_PEEK");
+            self.refuse("`recv` with `MSG_WAITALL` and `MSG_PEEK`");
         }
         let take = |sim: &mut Self, most: usize| {
             sim.retry(fd, libc::POLLIN, flags, |sim| {
-                let available = if wants_all { 0 } else { sim.model.kernel().available(socket) };
+                let available = if wants_all { 0 } else { sim.model.kernel_now().available(socket) };
                 let most = sim.shortened(fd, message, available, site, IN).map_or(most, |short| short.iov_len);
-                sim.model.kernel().receive_bytes(socket, most, peeks)
+                sim.model.kernel_now().receive_bytes(socket, most, peeks)
             })
         };
         let mut bytes = take(self, wanted)?;
@@ -118,19 +123,13 @@ impl Sim {
         Ok(if flags & libc::MSG_TRUNC == 0 { io::scatter(&bytes, message) } else { bytes.len() } as isize)
     }
 
-    unsafe fn receive_datagram(
-        &mut self,
-        fd: i32,
-        socket: usize,
-        message: &mut msghdr,
-        flags: i32,
-    ) -> Result<isize, i32> {
+    unsafe fn receive_datagram(&mut self, socket: usize, message: &mut msghdr, flags: i32) -> Result<isize, i32> {
         let peeks = flags & libc::MSG_PEEK != 0;
-        let datagram = self.retry(fd, libc::POLLIN, flags, |sim| sim.model.kernel().receive_datagram(socket, peeks))?;
+        let datagram = self.model.kernel_now().receive_datagram(socket, peeks)?;
         let (socket, copied) = (&self.model.kernel.sockets[socket], io::scatter(&datagram.bytes, message));
         address::write(socket.shown(datagram.from), message.msg_name.cast(), &raw mut message.msg_namelen);
         message.msg_flags = if copied < datagram.bytes.len() { libc::MSG_TRUNC } else { 0 };
-        self.describe(socket, &datagram, message);
+        self.write_ancillary(socket, &datagram, message);
         Ok(if flags & libc::MSG_TRUNC == 0 { copied } else { datagram.bytes.len() } as isize)
     }
 
@@ -143,15 +142,18 @@ impl Sim {
             (asked.msg_iov, asked.msg_iovlen) = (short, 1);
         }
         let result = match self.addressed(fd, message.msg_name.cast()) {
-            Some(_) if flags & libc::MSG_OOB != 0 => self.refuse("send` with `MSG_OOB"),
+            Some(_) if flags & libc::MSG_OOB != 0 => self.refuse("`send` with `MSG_OOB`"),
             Some(socket) if self.model.kernel.sockets[socket].is_stream() => {
                 answer(self.send_bytes(fd, socket, &io::gather(&asked), flags, site))
             }
             Some(socket) => answer(self.send_datagram(socket, &asked, site)),
-            None if self.await_if_blocking(fd, libc::POLLOUT, flags) => {
-                libc::sendmsg(fd, &raw const asked, flags | libc::MSG_DONTWAIT)
-            }
-            None => fail(libc::EAGAIN),
+            None => answer(self.write_all(fd, flags, io::length(&asked), |_, sent| {
+                if sent == 0 {
+                    return checked(libc::sendmsg(fd, &raw const asked, flags | libc::MSG_DONTWAIT));
+                }
+                let rest = &io::gather(&asked)[sent..];
+                checked(libc::send(fd, rest.as_ptr().cast(), rest.len(), flags | libc::MSG_DONTWAIT))
+            })),
         };
         self.delivered(result)
     }
@@ -167,20 +169,13 @@ impl Sim {
         let (me, mut release) = (&self.model.kernel.sockets[socket], 0);
         if let (host, Some(peer)) = (me.host, me.connected_peer()) {
             if self.model.choose_fault(Fault::Drop, site, &["finds its connection reset"]) > 0 {
-                self.model.kernel().reset(socket);
+                self.model.kernel_now().reset(socket);
             }
             release = self.model.partition(host, peer.host, site).unwrap_or(0);
         }
-        let send = |sim: &mut Self, bytes| {
-            sim.retry(fd, libc::POLLOUT, flags, |sim| sim.model.kernel().send_bytes(socket, bytes, release))
-        };
-        let mut sent = send(self, bytes)?;
-        while sent < bytes.len() && is_blocking(fd, flags) {
-            self.deliver();
-            let Ok(more) = send(self, &bytes[sent..]) else { break };
-            sent += more;
-        }
-        Ok(sent as isize)
+        self.write_all(fd, flags, bytes.len(), |sim, sent| {
+            sim.model.kernel_now().send_bytes(socket, &bytes[sent..], release)
+        })
     }
 
     unsafe fn send_datagram(&mut self, socket: usize, message: &msghdr, site: Site) -> Result<isize, i32> {
@@ -189,7 +184,7 @@ impl Sim {
             _ => self.route(socket, message.msg_name.cast())?,
         };
         let me = &self.model.kernel.sockets[socket];
-        let (host, class) = (me.host, control::class(me, message, to.address.is_ipv4()));
+        let (host, class) = (me.host, ancillary::class(me, message, to.address.is_ipv4()));
         let is_lost = self.model.partition(host, to.host, site).is_some()
             || self.model.choose_fault(Fault::Drop, site, &["loses a datagram"]) > 0;
         let copies = if is_lost {
@@ -197,6 +192,9 @@ impl Sim {
         } else {
             1 + self.model.choose_fault(Fault::Duplicate, site, &["has a datagram duplicated"])
         };
-        self.model.kernel().send_datagram(socket, to, &io::gather(message), class, copies).map(|length| length as isize)
+        self.model
+            .kernel_now()
+            .send_datagram(socket, to, &io::gather(message), class, copies)
+            .map(|length| length as isize)
     }
 }

@@ -68,8 +68,8 @@ pub(super) struct State {
     pub(super) pthreads: BTreeMap<libc::pthread_t, usize>,
     /// The size of the stacks of each runtime, and under 0 of the one that is being built.
     pub(super) stacks: BTreeMap<usize, usize>,
-    /// By the size of their stacks.
-    idle_workers: BTreeMap<usize, Vec<&'static Gate>>,
+    /// By their runtimes, which share no thread-locals.
+    pub(super) idle_workers: BTreeMap<usize, Vec<&'static Gate>>,
 }
 
 /// The simulator, as the running thread holds it during one call.
@@ -195,15 +195,16 @@ impl Sim {
         // One explorer changes workers for each poll, which shows thread-locals that are kept across an await.
         let from_end = if model.schedule.settings.explorer == Explorer::Prr { 2 } else { 1 };
         gates.entry(process).or_insert_with(|| {
-            let bytes = stacks[&model.runtime()];
-            let idle = idle_workers.entry(bytes).or_default();
-            idle.len().checked_sub(from_end).map_or_else(|| start_worker(bytes), |at| idle.remove(at))
+            let idle = idle_workers.entry(model.runtime()).or_default();
+            idle.len()
+                .checked_sub(from_end)
+                .map_or_else(|| start_worker(stacks[&model.runtime()]), |at| idle.remove(at))
         })
     }
 
     fn next_process(&mut self) -> usize {
         loop {
-            if self.model.kernel.next_due().is_some_and(|due| due <= self.model.clock.now()) {
+            if self.model.has_kernel_news() {
                 self.deliver();
             }
             if let Some(process) = self.model.next() {
@@ -217,7 +218,7 @@ impl Sim {
 
     /// Ends the execution at something that is not simulated.
     pub(super) fn refuse(&mut self, call: &str) -> ! {
-        self.end(Fact::Unsupported, &format!("it calls `{call}`, which is not simulated"))
+        self.end(Fact::Unsupported, &format!("it calls {call}, which is not simulated"))
     }
 
     pub(super) fn end(&mut self, fact: Fact, text: &str) -> ! {
@@ -230,13 +231,12 @@ impl Sim {
 
 fn start_worker(bytes: usize) -> &'static Gate {
     let gate = Gate::new();
-    let worker =
-        thread::Builder::new().stack_size(bytes + SPARE_STACK_BYTES).spawn(move || work(Sim::join(gate), bytes));
+    let worker = thread::Builder::new().stack_size(bytes + SPARE_STACK_BYTES).spawn(move || work(Sim::join(gate)));
     worker.expect("the simulator cannot start one more thread");
     gate
 }
 
-fn work(mut sim: Sim, bytes: usize) {
+fn work(mut sim: Sim) {
     let gate = sim.gate;
     loop {
         sim.resume();
@@ -247,7 +247,7 @@ fn work(mut sim: Sim, bytes: usize) {
         sim = Sim::enter().expect("a worker stays in the simulation");
         let task = sim.model.current;
         sim.gates.remove(&task);
-        sim.idle_workers.entry(bytes).or_default().push(gate);
+        sim.idle_workers.entry(job.runtime).or_default().push(gate);
         sim.model.end_poll();
         sim.switch();
     }

@@ -73,8 +73,7 @@ impl Lockfile {
     /// Makes the file what the build needs.
     pub(super) fn prepare(root: &Path, directory: &Path, arguments: &CargoArgs) -> Result<Self, Error> {
         // Workspaces may share a target directory.
-        let key =
-            root.as_os_str().as_encoded_bytes().iter().fold(0, |key, byte| delay_sim::wire::mix(key, (*byte).into()));
+        let key = delay_sim::wire::mix_bytes(0, root.as_os_str().as_encoded_bytes());
         let [before, after] = ["before", "after"].map(|when| directory.join(format!("lockfiles/{key:016x}.{when}")));
         let files = Files { path: root.join("Cargo.lock"), before, after };
         // Ctrl-C now ends only cargo, and this process returns through `drop`.

@@ -55,6 +55,11 @@ impl Session<'_> {
     fn debug(&self, debugger: &[String], schedule: &Schedule, stop: u32) -> io::Result<ExitCode> {
         let (temporary, limits) = (tempfile::tempdir()?, Limits { stop, ..self.budget.limits(self.time_left()) });
         let mut command = server::simulated(self.job, debugger, temporary.path());
+        if stop > 0 {
+            eprintln!(
+                "the test will stop with SIGTRAP before step {stop}; `backtrace` shows your code below the simulator's"
+            );
+        }
         // Ctrl-C is the debugger's.
         let _ = ctrlc::set_handler(|| ());
         let status = command.env(REQUEST_ENV, schedule.request(limits)).status();

@@ -3,7 +3,7 @@
 use super::Job;
 use crate::cli::parse_budget;
 use delay_formats::protocol::{INCONCLUSIVE, Overrides};
-use delay_sim::wire::{Explorer, Limits, mix};
+use delay_sim::wire::{Explorer, Limits, mix, mix_bytes};
 use std::{env, fmt::Display, io, num::NonZeroU64, time::Duration};
 
 const TIME: Duration = Duration::from_secs(10);
@@ -12,10 +12,9 @@ const TIME: Duration = Duration::from_secs(10);
 const EXECUTION_MIN: Duration = Duration::from_secs(2);
 const EXECUTION_MAX: Duration = Duration::from_secs(30);
 
-const DELAYS: u32 = 3;
-
-/// A few seconds of a debug build.
-const STEPS: u64 = 5_000_000;
+/// The steps of the first schedule, and of the others unless it is long. They are about ten seconds, and a few.
+const STEPS_MAX: u32 = 20_000_000;
+const STEPS_MIN: u32 = 5_000_000;
 
 #[derive(Clone, Copy)]
 pub(super) struct Budget {
@@ -26,8 +25,9 @@ pub(super) struct Budget {
     /// The search is to stop early, and ask for another turn.
     pub(super) is_first_look: bool,
     pub(super) samples: Option<u64>,
-    pub(super) max_delays: u32,
+    pub(super) max_delays: Option<u32>,
     pub(super) max_steps: u32,
+    has_default_steps: bool,
     /// Of the first schedule. It differs from test to test, or two would draw the same names for their files.
     pub(super) seed: u64,
     pub(super) explorer: Option<Explorer>,
@@ -46,8 +46,8 @@ fn parse_inconclusive(text: &str) -> Result<String, String> {
 
 impl Budget {
     pub(super) fn new(flags: &Overrides, job: &Job) -> io::Result<Self> {
-        let max_steps = setting(flags.max_steps, "DELAY_MAX_STEPS", str::parse)?.unwrap_or(STEPS);
-        let name = format!("{} {}", job.binary_id, job.path).bytes().fold(0, |hash, byte| mix(hash, byte.into()));
+        let max_steps = setting(flags.max_steps, "DELAY_MAX_STEPS", str::parse)?;
+        let name = mix_bytes(0, format!("{} {}", job.binary_id, job.path));
         Ok(Self {
             time: setting(flags.budget_ms, "DELAY_BUDGET", parse_budget)?
                 .or(job.policy.budget_ms)
@@ -57,8 +57,9 @@ impl Budget {
             is_first_look: job.turn.is_some_and(|turn| turn.is_first_look),
             samples: setting(flags.samples, "DELAY_SAMPLES", |text| text.parse().map(NonZeroU64::get))?
                 .or(job.policy.samples),
-            max_delays: setting(flags.max_delays, "DELAY_MAX_DELAYS", str::parse)?.unwrap_or(DELAYS),
-            max_steps: max_steps.min(1 << 31) as u32,
+            max_delays: setting(flags.max_delays, "DELAY_MAX_DELAYS", str::parse)?,
+            max_steps: max_steps.map_or(STEPS_MAX, |steps: u64| steps.min(1 << 31) as u32),
+            has_default_steps: max_steps.is_none(),
             seed: mix(name, setting(flags.seed, "DELAY_SEED", str::parse)?.unwrap_or(0)) >> 28,
             explorer: setting(
                 flags.explorer.as_ref().and_then(|name| name.parse().ok()),
@@ -71,11 +72,20 @@ impl Budget {
     }
 
     /// A number of samples alone has no limit of time, so that its result is the same on every machine.
+    pub(super) fn whole_time(&self) -> Duration {
+        self.time.unwrap_or(if self.samples.is_some() { Duration::MAX } else { TIME })
+    }
+
+    /// What it has in this round.
     pub(super) fn time(&self) -> Duration {
-        self.time
-            .unwrap_or(if self.samples.is_some() { Duration::MAX } else { TIME })
-            .saturating_sub(self.spent)
-            .min(self.share)
+        self.whole_time().saturating_sub(self.spent).min(self.share)
+    }
+
+    /// The first schedule has passed in so many `steps`. One that never ends is not to take much longer.
+    pub(super) fn fit_to(&mut self, steps: u32) {
+        if self.has_default_steps {
+            self.max_steps = steps.saturating_mul(4).max(STEPS_MIN);
+        }
     }
 
     /// Whether the search may end by itself once it has tried each place often.

@@ -2,7 +2,7 @@
 
 use super::Job;
 use delay_formats::trace;
-use delay_sim::wire::{Addresses, Candidate, Event, Fact, Kind, Limits, Schedule, Totals};
+use delay_sim::wire::{Addresses, Candidate, Event, Fact, Kind, Limits, Schedule, Swept, Totals};
 use std::{
     collections::BTreeMap,
     io::{self, Write as _},
@@ -37,6 +37,7 @@ pub(super) struct Execution {
     pub(super) facts: BTreeMap<Fact, String>,
     pub(super) totals: Totals,
     pub(super) candidates: Vec<Candidate>,
+    pub(super) swept: Vec<Swept>,
     /// These two only if it was narrated.
     pub(super) events: Vec<Event>,
     pub(super) output: Vec<u8>,

@@ -4,6 +4,7 @@ mod attach;
 mod budget;
 mod execution;
 mod finding;
+mod minimise;
 mod names;
 mod sampler;
 mod search;
@@ -98,6 +99,8 @@ struct Session<'a> {
     progress: Progress,
     /// The first execution that passed.
     usual: Option<Rc<Execution>>,
+    /// The default schedule, once it has passed. Each search begins with it, and need not run it again.
+    default: Option<(Schedule, Rc<Execution>)>,
     names: OnceCell<Rc<Names>>,
     /// Whether each schedule that ran twice did the same.
     repeats: bool,
@@ -137,7 +140,7 @@ fn serve(job: &Job, emitter: &Emitter) -> io::Result<(Ended, Progress)> {
 impl<'a> Session<'a> {
     fn start(job: &'a Job, emitter: &'a Emitter, overrides: &Overrides, scratch: &Path) -> io::Result<Self> {
         let (budget, server) = (Budget::new(overrides, job)?, Server::start(job, scratch)?);
-        let (request, progress, usual, names) = Default::default();
+        let (request, progress, usual, default, names) = Default::default();
         Ok(Self {
             job,
             emitter,
@@ -147,6 +150,7 @@ impl<'a> Session<'a> {
             started: Instant::now(),
             progress,
             usual,
+            default,
             names,
             repeats: true,
         })

@@ -2,9 +2,11 @@
 //!
 //! An execution has thousands of steps, but most repeat a few hundred places. Spreading delays over places instead of steps gives a
 //! line that runs once the same chance as one in a loop. A schedule extends one that has run by a deviation that this has offered.
+//!
+//! A long test cannot afford a schedule for each place. It gets *sweeps*: schedules that delay once at every place that is left.
 
 use super::{budget::Budget, execution::Execution};
-use delay_sim::wire::{Candidate, Deviation, Explorer, Schedule, Settings, WITHIN_CALL, mix};
+use delay_sim::wire::{Candidate, Deviation, Explorer, Fact, Schedule, Settings, Visit, WITHIN_CALL, delay, mix};
 use std::{
     collections::{BTreeMap, BTreeSet, HashSet},
     rc::Rc,
@@ -12,6 +14,8 @@ use std::{
 
 /// Numbers of delays, in turn; the last stands for all larger ones too.
 const STRATA: [u32; 8] = [1, 1, 0, 1, 2, 1, 2, 3];
+
+const DELAYS: u32 = 3;
 
 /// Seeds to try even if nothing races: `select!` and random numbers depend on them.
 pub(super) const SEEDS_MIN: u64 = 32;
@@ -26,6 +30,9 @@ const PROCESS_WORK: u64 = 4_000;
 /// After this much work a default search ends, if it has its claim; and a first look in any case.
 const WORK_ENOUGH: u64 = 8_000_000;
 const WORK_FIRST_LOOK: u64 = 250_000;
+
+/// From this much work on, the places that have had no delay get sweeps.
+const WORK_SWEEP: u64 = 500_000;
 
 /// Untried schedules that are kept for a place and a number of delays.
 const WAITING_MAX: usize = 8;
@@ -51,6 +58,8 @@ pub(super) struct Sampler {
     explorer: Option<Explorer>,
     seed: u64,
     max_delays: u32,
+    /// How many sweeps there were, unless there are to be no more.
+    sweeps: Option<u64>,
     /// By the number of delays.
     strata: BTreeMap<u32, BTreeMap<u64, Place>>,
     seen: HashSet<Schedule>,
@@ -58,7 +67,9 @@ pub(super) struct Sampler {
     quota: u64,
     work: u64,
     /// The places of the default schedule, but for those within a call.
-    first: Vec<u64>,
+    first: Vec<Candidate>,
+    /// Time is running out. Work does not show what a test computes between its steps.
+    pub(super) is_late: bool,
     pub(super) samples: u64,
     pub(super) most_delays: usize,
     pub(super) places: BTreeSet<u64>,
@@ -72,13 +83,15 @@ impl Sampler {
             settings,
             explorer,
             seed,
-            max_delays,
+            max_delays: max_delays.unwrap_or(DELAYS),
+            sweeps: max_delays.is_none().then_some(0),
             strata,
             seen,
             seeds: 0,
             quota: SEEDS_MIN,
             work: 0,
             first: Vec::new(),
+            is_late: false,
             samples: 0,
             most_delays: 0,
             places,
@@ -88,6 +101,46 @@ impl Sampler {
 
     /// A schedule that has not run yet. The first is the default one.
     pub(super) fn next(&mut self) -> Schedule {
+        let schedule = self.sweep().unwrap_or_else(|| self.sample());
+        self.samples += 1;
+        schedule
+    }
+
+    fn sweep(&mut self) -> Option<Schedule> {
+        let nth = self.sweeps.filter(|_| (self.work >= WORK_SWEEP || self.is_late) && !self.has_tried_all())?;
+        // Delays change how often a place is passed, so later sweeps come earlier.
+        let visit = |&Candidate { place, steps, .. }: &Candidate| Visit {
+            place,
+            nth: 1 + self.draw(place) as u32 % (steps >> (1 + 4 * nth).min(31)).max(1),
+        };
+        let left = self.first.iter().filter(|it| !self.tried.contains(&it.place));
+        // Short reads come last and alone, or a race might be taken to need one.
+        let is_choice = left.clone().all(|it| it.is_choice);
+        let sweep = left.filter(|it| it.is_choice == is_choice).map(visit).collect();
+        let settings = Settings { explorer: self.explorer.unwrap_or(Explorer::ALL[0]), ..self.settings.clone() };
+        Some(Schedule { sweep, ..Schedule::new(settings, self.seed, Vec::new()) })
+    }
+
+    /// The `schedule` that has just run, with the deviations that its sweep came to in place of that.
+    pub(super) fn settle(&mut self, mut schedule: Schedule, execution: &Execution) -> Schedule {
+        let sweep = std::mem::take(&mut schedule.sweep);
+        if !sweep.is_empty() {
+            let may_find_more = !execution.swept.is_empty() || sweep.iter().any(|visit| visit.nth > 1);
+            self.sweeps = self.sweeps.filter(|_| may_find_more).map(|sweeps| sweeps + 1);
+        }
+        for swept in &execution.swept {
+            self.tried.insert(swept.place);
+            // Those that the sweep has missed are next.
+            if let Some(place) = self.strata.get_mut(&1).and_then(|places| places.get_mut(&swept.place)) {
+                place.turn += place.stride;
+            }
+            schedule.deviations.push(swept.deviation.clone());
+        }
+        self.most_delays = self.most_delays.max(schedule.deviations.len());
+        schedule
+    }
+
+    fn sample(&mut self) -> Schedule {
         let delays = match STRATA[self.samples as usize % STRATA.len()] {
             // A large program gets few samples, and a new seed changes more than a delay.
             _ if self.seeds < SEEDS_MIN && self.samples.is_multiple_of(2) => 0,
@@ -95,10 +148,7 @@ impl Sampler {
             3 => 3 + self.draw(0) as u32 % (self.strata.len() as u32).saturating_sub(2).max(1),
             delays => delays,
         };
-        let schedule = (1..=delays).rev().find_map(|delays| self.extend(delays)).unwrap_or_else(|| self.reseed());
-        self.samples += 1;
-        self.most_delays = self.most_delays.max(schedule.deviations.len());
-        schedule
+        (1..=delays).rev().find_map(|delays| self.extend(delays)).unwrap_or_else(|| self.reseed())
     }
 
     fn draw(&self, salt: u64) -> u64 {
@@ -109,7 +159,7 @@ impl Sampler {
         let explorer = self.explorer.unwrap_or(Explorer::ALL[self.seeds as usize % Explorer::ALL.len()]);
         let seed = self.seed + self.seeds;
         self.seeds += 1;
-        Schedule { settings: Settings { explorer, ..self.settings.clone() }, seed, deviations: Vec::new() }
+        Schedule::new(Settings { explorer, ..self.settings.clone() }, seed, Vec::new())
     }
 
     fn extend(&mut self, delays: u32) -> Option<Schedule> {
@@ -131,27 +181,31 @@ impl Sampler {
     /// Takes what the execution of `schedule` offers.
     pub(super) fn learn(&mut self, schedule: &Schedule, execution: &Execution) {
         self.work += PROCESS_WORK + u64::from(execution.totals.steps);
+        // A sweep would spend its delays on the set-up.
+        self.sweeps = self.sweeps.filter(|_| !execution.has(Fact::SkipsSetUp));
         let (base, delays) = (Rc::new(schedule.clone()), schedule.deviations.len() as u32 + 1);
-        for Candidate { place: key, weight, steps, deviation } in execution.candidates.iter().cloned() {
+        for candidate @ &Candidate { place: key, weight, steps, ref deviation, .. } in &execution.candidates {
             if delays <= self.max_delays.max(1) && self.places.insert(key) {
                 self.quota += u64::from(SAMPLES_PER_WEIGHT * weight + SAMPLES_PER_STEP * steps);
             }
             if delays <= self.max_delays {
-                self.first.extend((self.samples == 1 && weight > WITHIN_CALL).then_some(key));
+                // The line at which a crowd can be held is a place already.
+                let is_call = weight > WITHIN_CALL && deviation.alternative != delay::ALL;
+                self.first.extend((self.samples == 1 && is_call).then(|| candidate.clone()));
                 let lot = self.draw(key) as usize;
                 let place =
                     self.strata.entry(delays).or_default().entry(key).or_insert_with(|| Place::new(weight, steps));
                 if place.waiting.len() == WAITING_MAX {
                     place.waiting.swap_remove(lot % WAITING_MAX);
                 }
-                place.waiting.push((Rc::clone(&base), deviation));
+                place.waiting.push((Rc::clone(&base), deviation.clone()));
             }
         }
     }
 
     /// Whether each place of the default schedule has had a delay.
     pub(super) fn has_tried_all(&self) -> bool {
-        self.first.iter().all(|key| self.tried.contains(key))
+        self.first.iter().all(|it| self.tried.contains(&it.place))
     }
 
     pub(super) fn has_enough(&self) -> bool {

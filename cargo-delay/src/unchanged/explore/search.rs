@@ -3,7 +3,7 @@
 use super::{
     Ended, Session,
     execution::{Execution, Outcome},
-    finding::Found,
+    finding::Confirmed,
     sampler::{SEEDS_MIN, Sampler},
 };
 use crate::unchanged::risk::Risk;
@@ -49,19 +49,12 @@ pub(super) enum OtherFlavor {
 #[derive(Default)]
 pub(super) struct Survey {
     /// Findings that do not fail the run.
-    pub(super) risks: Vec<Found>,
-    /// What they need and the user has not denied. The search goes on without it.
-    known: BTreeSet<Risk>,
+    pub(super) risks: Vec<Confirmed>,
     pub(super) written: Option<Searched>,
     pub(super) other: OtherFlavor,
 }
 
 impl Survey {
-    /// `settings` without the risks that have been found.
-    fn beyond(&self, settings: &Settings) -> Settings {
-        self.known.iter().fold(settings.clone(), |settings, risk| settings.with(risk.switch()))
-    }
-
     fn is_postponed(&self) -> bool {
         self.written.as_ref().is_some_and(|searched| searched.is_postponed)
             || matches!(&self.other, OtherFlavor::Searched(searched) if searched.is_postponed)
@@ -73,10 +66,14 @@ impl Session<'_> {
         let (asked, mut survey): (Settings, _) =
             (self.job.policy.settings.parse().map_err(io::Error::other)?, Survey::default());
         let (default, first) = loop {
-            let default = self.default_schedule(&survey.beyond(&asked).with(Switch::AsWritten));
+            let default = self.default_schedule(&self.beyond(&survey, &asked).with(Switch::AsWritten));
             let first = self.execute(&default)?;
             if first.passes() {
                 break (default, first);
+            }
+            if first.has(Fact::TimedOut) && self.may_postpone() {
+                self.emitter.send(Event::Postponed);
+                return Ok(self.inconclusive("not explored: the time of the run is too short (see --run-budget)"));
             }
             // A panic for want of an outside server is not to fail the run.
             let is_doubtful = first.has(Fact::Unreachable) && self.job.policy.denied.contains(&Risk::TaskPanics);
@@ -87,6 +84,8 @@ impl Session<'_> {
                 return Ok(ended);
             }
         };
+        self.default = Some((default.clone(), Rc::clone(&first)));
+        self.budget.fit_to(first.totals.steps);
         if let Some(ended) = self.replay_pins()? {
             return Ok(ended);
         }
@@ -101,10 +100,10 @@ impl Session<'_> {
             if may_convert && let Some(ended) = self.explore_other_flavor(&mut survey, &asked)? {
                 return Ok(ended);
             }
-            if !survey.is_postponed() || survey.risks.is_empty() {
+            if !survey.is_postponed() || survey.risks.is_empty() && self.may_postpone() {
                 break;
             }
-            // A finding is not to wait for a second round.
+            // A finding is not to wait for a second round, nor a test that would get no further there.
             (self.budget.is_first_look, survey.other) = (false, OtherFlavor::NotTried);
         }
         if survey.is_postponed() {
@@ -113,8 +112,23 @@ impl Session<'_> {
         self.conclude(survey, &asked, &first)
     }
 
+    /// Whether a turn in the second round may help. That begins anew, so it needs more time than this one has taken.
+    fn may_postpone(&self) -> bool {
+        self.budget.is_first_look && self.started.elapsed() < self.budget.whole_time() / 2
+    }
+
+    /// `settings` without what the risks found so far need, unless the user has denied that.
+    fn beyond(&self, survey: &Survey, settings: &Settings) -> Settings {
+        let known = survey.risks.iter().flat_map(|found| found.risks.difference(&self.job.policy.denied));
+        known.fold(settings.clone(), |settings, risk| settings.with(risk.switch()))
+    }
+
     pub(super) fn default_schedule(&self, settings: &Settings) -> Schedule {
-        Sampler::new(settings.clone(), &self.budget).next()
+        self.sampler(settings).next()
+    }
+
+    pub(super) fn sampler(&self, settings: &Settings) -> Sampler {
+        Sampler::new(settings.clone(), &self.budget)
     }
 
     fn explore_as_written(
@@ -125,7 +139,7 @@ impl Session<'_> {
     ) -> io::Result<Option<Ended>> {
         loop {
             let time = self.time_left() / if shares { 2 } else { 1 };
-            let searched = self.hunt(&survey.beyond(&default.settings), time)?;
+            let searched = self.hunt(&self.beyond(survey, &default.settings), time)?;
             let (how, found) = (found_after(&searched), searched.found.clone());
             let Some((schedule, execution)) = found else {
                 survey.written = Some(searched);
@@ -142,7 +156,7 @@ impl Session<'_> {
     }
 
     fn explore_other_flavor(&mut self, survey: &mut Survey, asked: &Settings) -> io::Result<Option<Ended>> {
-        while let settings = survey.beyond(asked)
+        while let settings = self.beyond(survey, asked)
             && !settings.has(Switch::AsWritten)
         {
             let searched = self.hunt(&settings, self.time_left())?;
@@ -152,7 +166,7 @@ impl Session<'_> {
             };
             if searched.sampler.samples == 1
                 && let mut others @ Searched { found: None, .. } =
-                    self.search(&settings, OTHER_FLAVOR_SAMPLES, self.time_left(), Execution::passes)?
+                    self.search(self.sampler(&settings), OTHER_FLAVOR_SAMPLES, self.time_left(), Execution::passes)?
             {
                 survey.other = if others.sampler.samples >= OTHER_FLAVOR_SAMPLES || others.sampler.has_enough() {
                     OtherFlavor::Breaks(self.title(schedule)?)
@@ -189,7 +203,6 @@ impl Session<'_> {
         if found.risks.is_subset(&self.job.policy.denied) {
             return self.fail(&found).map(Some);
         }
-        survey.known.extend(found.risks.difference(&self.job.policy.denied));
         survey.risks.push(found);
         Ok(None)
     }
@@ -205,7 +218,8 @@ impl Session<'_> {
             budget.is_first_look && (sampler.has_had_a_look() || started.elapsed() > FIRST_LOOK_MAX)
         };
         let fails = |execution: &Execution| execution.failure().is_some();
-        let mut searched = self.sample(settings, time, fails, |sampler| is_over(sampler) || pauses(sampler))?;
+        let mut searched =
+            self.sample(self.sampler(settings), time, fails, |sampler| is_over(sampler) || pauses(sampler))?;
         searched.is_postponed = budget.is_first_look && searched.found.is_none() && !is_over(&searched.sampler);
         Ok(searched)
     }
@@ -213,26 +227,29 @@ impl Session<'_> {
     /// Looks for an execution that `is_wanted`, in at most so many `samples`.
     pub(super) fn search(
         &mut self,
-        settings: &Settings,
+        sampler: Sampler,
         samples: u64,
         time: Duration,
         is_wanted: impl Fn(&Execution) -> bool,
     ) -> io::Result<Searched> {
-        self.sample(settings, time, is_wanted, |sampler| sampler.samples >= samples || sampler.has_enough())
+        self.sample(sampler, time, is_wanted, |sampler| sampler.samples >= samples || sampler.has_enough())
     }
 
     fn sample(
         &mut self,
-        settings: &Settings,
+        sampler: Sampler,
         time: Duration,
         is_wanted: impl Fn(&Execution) -> bool,
         is_over: impl Fn(&Sampler) -> bool,
     ) -> io::Result<Searched> {
-        let (started, sampler) = (Instant::now(), Sampler::new(settings.clone(), &self.budget));
+        let started = Instant::now();
         let mut searched = Searched { sampler, found: None, unknown: BTreeSet::new(), is_postponed: false };
         loop {
             let (schedule, began) = (searched.sampler.next(), started.elapsed());
-            let execution = self.execute(&schedule)?;
+            let known =
+                self.default.as_ref().filter(|(default, _)| *default == schedule).map(|(_, first)| Rc::clone(first));
+            let execution = known.map_or_else(|| self.execute(&schedule), Ok)?;
+            let schedule = searched.sampler.settle(schedule, &execution);
             if is_wanted(&execution) {
                 return Ok(Searched { found: Some((schedule, execution)), ..searched });
             }
@@ -249,6 +266,7 @@ impl Session<'_> {
                 searched.unknown.insert(why.clone());
             }
             searched.sampler.learn(&schedule, &execution);
+            searched.sampler.is_late = started.elapsed() > time / 8;
             if is_over(&searched.sampler) || !has_time(1) || self.is_interrupted() {
                 return Ok(searched);
             }

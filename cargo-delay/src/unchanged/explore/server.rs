@@ -82,6 +82,7 @@ impl Server {
         for line in self.replies.by_ref().split(b'\n') {
             match Reply::parse(&String::from_utf8_lossy(&line?)) {
                 Some(Reply::Candidate(candidate)) => execution.candidates.push(candidate),
+                Some(Reply::Swept(swept)) => execution.swept.push(swept),
                 Some(Reply::Event(event)) => execution.events.push(event),
                 Some(Reply::Fact(fact, text)) => drop(execution.facts.insert(fact, text)),
                 Some(Reply::Totals(totals)) => execution.totals = totals,

@@ -3,12 +3,11 @@
 use super::{
     Ended, Session,
     execution::Execution,
-    sampler::Sampler,
     search::{OtherFlavor, Searched, Survey},
 };
 use crate::{
     outcome::NO_CHOICE,
-    unchanged::{overrides, risk::Risk},
+    unchanged::{risk::Risk, settings_file},
 };
 use delay_formats::{
     coverage::{count, grouped},
@@ -17,7 +16,10 @@ use delay_formats::{
 use delay_sim::wire::{Fact, Settings, Switch};
 use std::io;
 
-fn reach(sampler: &Sampler) -> String {
+fn reach(Searched { sampler, unknown, .. }: &Searched) -> String {
+    if sampler.places.is_empty() && !unknown.is_empty() {
+        return count(sampler.samples, "schedule");
+    }
     if sampler.places.is_empty() {
         return format!("{}, in which no two tasks or threads were ready at once", count(sampler.samples, "schedule"));
     }
@@ -37,7 +39,7 @@ impl Session<'_> {
     pub(super) fn conclude(&mut self, mut survey: Survey, asked: &Settings, first: &Execution) -> io::Result<Ended> {
         let (mut doubts, mut lines) = (Vec::new(), Vec::new());
         lines.push(match (&survey.written, first.has(Fact::HasTasks)) {
-            (Some(searched), _) => reach(&searched.sampler),
+            (Some(searched), _) => reach(searched),
             (None, true) => format!("{NO_CHOICE}: its tasks run on one thread"),
             (None, false) => NO_CHOICE.to_owned(),
         });
@@ -49,8 +51,8 @@ impl Session<'_> {
             }
             OtherFlavor::Searched(searched) => {
                 lines[0] = match &survey.written {
-                    Some(_) => format!("{}; on several threads {}", lines[0], reach(&searched.sampler)),
-                    None => format!("no choice on its own thread; on several {}", reach(&searched.sampler)),
+                    Some(_) => format!("{}; on several threads {}", lines[0], reach(searched)),
+                    None => format!("no choice on its own thread; on several {}", reach(searched)),
                 };
                 // The test as it is written has its claim without these.
                 let is_asked = self.job.policy.denied.contains(&Risk::Flavor);
@@ -69,6 +71,8 @@ impl Session<'_> {
             (first.has(Fact::SkipsSetUp), "no delays or faults before `explore_from_here`"),
         ];
         lines.extend(remarks.into_iter().filter(|(applies, _)| *applies).map(|(_, text)| text.to_owned()));
+        let accepted = self.job.policy.accepted.iter();
+        lines.extend(accepted.map(|risk| format!("`{risk}` was not looked for: {} accepts it", settings_file::FILE)));
         doubts.extend(
             first
                 .has(Fact::IsTooLong)
@@ -77,7 +81,7 @@ impl Session<'_> {
         if self.job.policy.expects_failure && survey.risks.is_empty() {
             doubts.push(format!(
                 "the failure that {} expects was not found; if it is fixed, remove that entry",
-                overrides::FILE
+                settings_file::FILE
             ));
         }
         lines.extend(doubts.iter().map(|doubt| format!("inconclusive: {doubt}")));

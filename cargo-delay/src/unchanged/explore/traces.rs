@@ -3,7 +3,7 @@
 use super::{
     Ended, Session,
     execution::{Execution, Outcome},
-    finding::Found,
+    finding::Confirmed,
     story::Story,
 };
 use delay_formats::{
@@ -31,7 +31,7 @@ fn schedule_of(trace: &Trace) -> io::Result<Schedule> {
         nth: it.nth,
         alternative: it.delays,
     };
-    Ok(Schedule { settings, seed: trace.seed, deviations: trace.schedule.iter().map(deviation).collect() })
+    Ok(Schedule::new(settings, trace.seed, trace.schedule.iter().map(deviation).collect()))
 }
 
 impl Session<'_> {
@@ -142,7 +142,7 @@ impl Session<'_> {
             };
             self.emitter.send(Event::Pin(protocol::Pin { name, verdict, path: path.display().to_string() }));
             if verdict == PinVerdict::Fails {
-                let mut found = Found::new(schedule, execution, "found by a pin");
+                let mut found = Confirmed::new(schedule, execution, "found by a pin");
                 found.is_pinned = true;
                 return self.fail(&found).map(Some);
             }

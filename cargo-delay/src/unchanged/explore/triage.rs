@@ -18,12 +18,15 @@ impl Session<'_> {
     pub(super) fn triage(&mut self, default: &Schedule, first: &Execution) -> io::Result<Ended> {
         let is_finding = first.failure().is_some();
         if is_finding
-            && self.search(&default.settings, SAMPLES, self.time_left() / 3, Execution::passes)?.found.is_some()
+            && self
+                .search(self.sampler(&default.settings), SAMPLES, self.time_left() / 3, Execution::passes)?
+                .found
+                .is_some()
         {
             return self.report(default, first, "found in the first schedule; others pass");
         }
         match &first.outcome {
-            Outcome::Unknown(why) if first.has(Fact::HasNodes) || first.has(Fact::TimedOut) => {
+            Outcome::Unknown(why) if first.has(Fact::HasNodes) => {
                 return Ok(self.inconclusive(&format!("not explored: {why}")));
             }
             // It is written for the simulator.

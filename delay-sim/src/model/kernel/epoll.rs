@@ -54,7 +54,7 @@ impl Kernel {
     }
 
     /// Adds or changes an interest in events, with the data to report; or removes it.
-    pub(crate) fn control(&mut self, epoll: usize, fd: i32, wanted: Option<(u32, u64)>) {
+    pub(crate) fn set_interest(&mut self, epoll: usize, fd: i32, wanted: Option<(u32, u64)>) {
         let object = self.object(fd);
         self.epolls[epoll].remove(fd);
         let Some((events, data)) = wanted else {

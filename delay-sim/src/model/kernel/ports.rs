@@ -1,7 +1,7 @@
 //! Which socket may have an address, and which one gets what is sent there.
 
 use super::{Kernel, Socket};
-use crate::model::hosts::Hosts;
+use crate::{model::hosts::Hosts, wire::mix};
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 
 const FIRST_FREE_PORT: u16 = 49_152;
@@ -113,7 +113,8 @@ impl Kernel {
         }
     }
 
-    /// The listener or the UDP socket for a packet: the most particular one, and of those the newest.
+    /// The listener or the UDP socket for a packet: the most particular one, and of those the newest. Those that share
+    /// their port by `SO_REUSEPORT` share its senders too.
     pub(super) fn receiver(&self, is_stream: bool, from: Endpoint, to: Endpoint) -> Option<usize> {
         let takes = |socket: &usize| {
             let socket = &self.sockets[*socket];
@@ -121,8 +122,10 @@ impl Kernel {
             is_open && socket.takes(to.address.ip())
         };
         let rank = |socket: &usize| {
-            let Socket { local, peer, is_v6, .. } = &self.sockets[*socket];
-            (!local.ip().is_unspecified(), peer.is_some(), !is_v6)
+            let me @ Socket { local, peer, is_v6, .. } = &self.sockets[*socket];
+            let shares = me.option(libc::SOL_SOCKET, libc::SO_REUSEPORT, 0) != 0;
+            let lot = shares.then(|| mix(from.address.port().into(), *socket as u64));
+            (!local.ip().is_unspecified(), peer.is_some(), !is_v6, lot)
         };
         self.ports.get(&(to.host, is_stream, to.address.port()))?.iter().copied().filter(takes).max_by_key(rank)
     }

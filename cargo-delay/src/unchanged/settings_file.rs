@@ -55,12 +55,12 @@ impl TryFrom<String> for Milliseconds {
 
 /// The entries of the file, in its order.
 #[derive(Debug)]
-pub(crate) struct Overrides<'a> {
+pub(crate) struct SettingsFile<'a> {
     workspace: &'a Workspace,
     entries: Vec<Entry>,
 }
 
-impl<'a> Overrides<'a> {
+impl<'a> SettingsFile<'a> {
     /// A workspace need not have the file.
     pub(crate) fn load(workspace: &'a Workspace) -> Result<Self, Error> {
         let path = workspace.root().join(FILE).into_std_path_buf();

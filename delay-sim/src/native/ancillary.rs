@@ -63,7 +63,7 @@ impl Sim {
     }
 
     /// Fills the control buffer of `message`.
-    pub(super) unsafe fn describe(&self, socket: &Socket, datagram: &Datagram, message: &mut msghdr) {
+    pub(super) unsafe fn write_ancillary(&self, socket: &Socket, datagram: &Datagram, message: &mut msghdr) {
         let room = if message.msg_control.is_null() { 0 } else { message.msg_controllen };
         let mut bytes = Vec::new();
         for (cmsg_level, cmsg_type, data) in self.messages(socket, datagram) {

@@ -1,36 +1,29 @@
 //! `cargo delay merge` for the partitions of one run: each test is in one report, and stays as that has it.
 
-use super::merge::Read;
+use super::{Read, each_once};
 use crate::{
     outcome::{End, Leave, Status, Story, TestRun},
     saved_report::SavedTest,
 };
 use delay_formats::protocol::{ErrorKind, Finished, Verdict};
-use std::{collections::BTreeMap, time::Duration};
+use std::time::Duration;
 
 /// All tests, if the reports are those of all partitions of one run, each once.
 pub(super) fn join(reports: &[Read]) -> Result<Vec<&SavedTest>, String> {
-    let (mut parts, mut first) = (BTreeMap::new(), None);
+    let (mut parts, mut first) = (Vec::new(), None);
     for (path, report) in reports {
-        let path = path.display().to_string();
+        let shown = path.display();
         let (partition, whole) =
-            report.partition.as_ref().ok_or(format!("{path} was made without --partition, and others with it"))?;
-        let told = format!("{partition} of {whole} by cargo-delay {} in {path}", report.release);
+            report.partition.as_ref().ok_or(format!("{shown} was made without --partition, and others with it"))?;
+        let told = format!("{partition} of {whole} by cargo-delay {} in {shown}", report.release);
         let run = (partition.kind, partition.part.of(), whole, &report.release);
         let (first_run, first_told) = first.get_or_insert((run, told.clone()));
         if run != *first_run {
             return Err(format!("the reports are not of one run: {first_told}, {told}"));
         }
-        if let Some(other) = parts.insert(partition.part.number(), path.clone()) {
-            return Err(format!("partition {partition} is there twice: {other} and {path}"));
-        }
+        parts.push((partition.part, path));
     }
-    let of = first.map_or(0, |((_, of, ..), _)| of);
-    let missing: Vec<String> =
-        (1..=of).filter(|part| !parts.contains_key(part)).take(10).map(|part| format!("{part}/{of}")).collect();
-    if !missing.is_empty() {
-        return Err(format!("no report of partition {}", missing.join(", ")));
-    }
+    each_once("partition", parts.into_iter())?;
     let mut tests: Vec<&SavedTest> = reports.iter().flat_map(|(_, report)| &report.tests).collect();
     tests.sort_by_key(|test| (&test.binary, &test.name));
     Ok(tests)

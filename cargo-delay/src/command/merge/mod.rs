@@ -1,9 +1,11 @@
-//! `cargo delay merge`: what the shards of one run come to.
+//! `cargo delay merge`: what the shards or the partitions of one run come to.
 //!
 //! Invariants: the reports are of one run, and of all its shards, each once; nothing is claimed that not all shards together bear
 //! out; what one of them found stands, whatever the others say.
 
-use super::{partitions, verbosity};
+mod partitions;
+
+use super::verbosity;
 use crate::{
     build::TestBinary,
     cli::{MergeArgs, OutputArgs},
@@ -26,7 +28,7 @@ use std::{collections::BTreeMap, path::PathBuf, sync::Arc, time::Duration};
 const EXPECT: &str = "expect";
 
 /// A report and where it came from.
-pub(super) type Read = (PathBuf, SavedReport);
+type Read = (PathBuf, SavedReport);
 
 /// Puts the reports named on the command line together.
 pub(crate) fn merge(arguments: &MergeArgs, output: &OutputArgs) -> Result<Code, Error> {
@@ -64,7 +66,6 @@ pub(crate) fn merge(arguments: &MergeArgs, output: &OutputArgs) -> Result<Code, 
 /// Whether the reports, in order of their shards, are all of one run.
 fn fit(reports: &[Read]) -> Result<(), String> {
     let Some((first, rest)) = reports.split_first() else { return Err("there is no report to merge".to_owned()) };
-    let of = first.1.part().of();
     let path = |(path, _): &Read| path.display().to_string();
     if let Some(whole) = reports.iter().find(|(_, report)| report.shard.is_none()) {
         return Err(format!(
@@ -96,15 +97,21 @@ fn fit(reports: &[Read]) -> Result<(), String> {
             }
         }
     }
-    for (one, next) in reports.iter().zip(rest) {
-        if one.1.part() == next.1.part() {
-            return Err(format!("shard {} is there twice: {} and {}", one.1.part(), path(one), path(next)));
+    each_once("shard", reports.iter().map(|(path, report)| (report.part(), path)))
+}
+
+/// Whether each part of a run is there, and only once. All are out of the same number.
+fn each_once<'a>(word: &str, parts: impl Iterator<Item = (Shard, &'a PathBuf)>) -> Result<(), String> {
+    let (mut paths, mut of) = (BTreeMap::new(), 0);
+    for (part, path) in parts {
+        of = part.of();
+        if let Some(other) = paths.insert(part.number(), path) {
+            return Err(format!("{word} {part} is there twice: {} and {}", other.display(), path.display()));
         }
     }
-    let is_there = |number: &u32| reports.iter().any(|(_, report)| report.part().number() == *number);
     let missing: Vec<String> =
-        (1..=of).filter(|number| !is_there(number)).map(|number| format!("{number}/{of}")).collect();
-    if missing.is_empty() { Ok(()) } else { Err(format!("no report of shard {}", missing.join(", "))) }
+        (1..=of).filter(|number| !paths.contains_key(number)).take(10).map(|number| format!("{number}/{of}")).collect();
+    if missing.is_empty() { Ok(()) } else { Err(format!("no report of {word} {}", missing.join(", "))) }
 }
 
 /// A setting that two shards of a test do not agree on.
