@@ -8,3 +8,4 @@ mod model;
 mod programs;
 mod refusals;
 mod rooms;
+mod senders;

@@ -36,8 +36,8 @@ impl Place {
         Self((object.index() as u32) << 2)
     }
 
-    /// The order of an endpoint's messages, which several tasks may send.
-    const fn outbox(endpoint: Object) -> Self {
+    /// The sending side of an object: the order of an endpoint's messages, or how many senders a shared object has.
+    pub(super) const fn outbox(endpoint: Object) -> Self {
         Self((endpoint.index() as u32 + 4) << 2 | 3)
     }
 

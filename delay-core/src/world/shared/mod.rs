@@ -288,6 +288,9 @@ impl World {
     pub fn look_at_shared(&mut self, object: Object, look: SharedLook) -> u64 {
         self.note_shared(SharedAct::LookAt(object, look));
         self.shared_op_on(object);
+        if look == SharedLook::Senders {
+            self.touch(access::Place::outbox(object), access::Kind::Look);
+        }
         let seen = look.at(self.shared(object));
         self.observe_result(object, seen);
         self.note_told(seen);

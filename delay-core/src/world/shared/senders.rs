@@ -3,7 +3,10 @@
 //! A channel that has none is abandoned, and stays so.
 
 use super::{Kind, again::SharedAct};
-use crate::{ids::Object, world::World};
+use crate::{
+    ids::Object,
+    world::{World, access},
+};
 
 impl World {
     fn senders_mut(&mut self, object: Object) -> &mut u32 {
@@ -17,6 +20,7 @@ impl World {
     /// There is one more sender.
     pub fn add_shared_sender(&mut self, object: Object) {
         self.note_shared(SharedAct::AddSender(object));
+        self.touch(access::Place::outbox(object), access::Kind::Gain);
         *self.senders_mut(object) += 1;
     }
 
@@ -27,6 +31,7 @@ impl World {
         let senders = self.senders_mut(object);
         let revived = *senders > 0;
         *senders += u32::from(revived);
+        self.touch_object(object, access::Kind::Write);
         self.observe_result(object, u64::from(revived));
         self.note_told(u64::from(revived));
         revived
@@ -35,6 +40,7 @@ impl World {
     /// A sender is gone.
     pub fn drop_shared_sender(&mut self, object: Object) {
         self.note_shared(SharedAct::DropSender(object));
+        self.touch(access::Place::outbox(object), access::Kind::Loss);
         self.drops_end(object);
         let senders = self.senders_mut(object);
         *senders = senders.saturating_sub(1);
