@@ -16,6 +16,7 @@ use delay_core::{
         context::{self, Context},
         prints,
     },
+    world::op::{Op, OwnOp},
 };
 use delay_formats::verdict::Violation;
 use std::hash::Hasher;
@@ -73,7 +74,7 @@ pub(crate) fn note(object: Object, text: impl FnOnce() -> String) {
 
 /// A random number of the running task; none outside a controlled execution.
 pub(crate) fn draw() -> Option<u64> {
-    context::with(|context| context.world.draw(context.seed))
+    context::with(|context| context.apply(Op::Own(OwnOp::Draw(context.seed))).number())
 }
 
 /// A task's future depends only on what `state` writes. Whether nothing else of it is pending.
@@ -89,7 +90,7 @@ pub(crate) fn checkpoint(state: impl FnOnce(&mut dyn Hasher)) -> bool {
             state(hasher);
         }
     });
-    context::with(|context| context.world.checkpoint(print)) != Some(false)
+    context::with(|context| context.apply(Op::Own(OwnOp::Checkpoint(print))).is_true()) != Some(false)
 }
 
 /// A task met a message that its state has no handler for: a violation, if under test. What to say of it.

@@ -1,11 +1,14 @@
 //! Invariants over the states of several processes: what must hold between any two steps.
 
 pub use delay_core::live::observed::Observed;
-use delay_core::live::{
-    context,
-    observed::Value,
-    point, prints,
-    showing::{Purpose, text_for},
+use delay_core::{
+    live::{
+        context,
+        observed::Value,
+        point, prints,
+        showing::{Purpose, text_for},
+    },
+    world::op::{MonitorOp, Op},
 };
 use delay_formats::{hash::Domain, settings::splits::Class};
 use std::{any::type_name, borrow::Cow, fmt, hash::Hash, panic::Location};
@@ -37,7 +40,7 @@ pub fn invariant(name: impl Into<Cow<'static, str>>, holds: impl Fn(&Observed) -
     context::with(|context| {
         context.specifies();
         let is_first = context.observations.is_empty();
-        context.world.note_invariant(of_name, is_first);
+        context.apply(Op::Monitor(MonitorOp::AddInvariant(of_name, is_first)));
         context.observations.add(name, Box::new(holds));
     });
 }
@@ -76,7 +79,7 @@ pub fn observe<T: Hash + fmt::Debug + 'static>(name: impl Into<Cow<'static, str>
     // What was there before is dropped outside the borrow.
     let _before = context::with(|context| {
         let before = context.observations.set(name, value);
-        context.world.observe_value(of_name, print);
+        context.apply(Op::Monitor(MonitorOp::Observe(of_name, print)));
         before
     });
 }

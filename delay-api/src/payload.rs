@@ -5,7 +5,7 @@ use delay_core::{
         prints,
         showing::{Purpose, text_for},
     },
-    world::shared::Change,
+    world::op::Change,
 };
 use delay_formats::hash::{Domain, Fingerprint};
 use std::{fmt, hash::Hash};

@@ -1,14 +1,14 @@
 //! Futures of which the first that is ready ends the wait: `select!`, `timeout`, `join_next`.
 //!
 //! While each branch only waits, lazy futures are exact: any that is ready wins, unless one that is polled before it was ready too
-//! (`world/order.rs`). A branch that does more has the futures made eager, and the search choose where a `select!` begins.
+//! (`world/door/apply.rs`). A branch that does more has the futures made eager, and the search choose where a `select!` begins.
 
 use delay_core::{
     live::{
         context::{self, Context, Left, Polling},
         point,
     },
-    world::{op::Outcomes, order::Slots},
+    world::op::{Hint, Op, Outcomes, Slots},
 };
 use delay_formats::{
     settings::splits::{Class, Key, Origin},
@@ -73,30 +73,30 @@ impl Round {
     }
 
     fn polled(&mut self, context: &mut Context, before: Polling, is_ready: bool) {
-        let Context { world, polling, .. } = context;
+        let polling = context.polling;
         let was_granted = polling.grants != before.grants;
         self.has_acted |= !was_granted && (is_ready || polling.ops != before.ops);
         self.has_advanced |= was_granted && !is_ready;
         if matches!(self.order, Order::Biased | Order::Open(_)) && polling.has_points {
             if self.has_acted {
-                world.need_eager();
+                context.hint(Hint::NeedEager);
                 if let Order::Open(key) = self.order {
-                    world.need(key);
+                    context.hint(Hint::Need(key));
                 }
             } else if self.has_advanced || self.order == Order::Biased && self.asked != 0 {
-                world.doubt_lazy(world.actor());
+                context.hint(Hint::DoubtLazy);
             }
         }
         if !is_ready {
-            if matches!(self.order, Order::Biased | Order::Timeout) {
-                world.asked_in_order(self.asked, polling.asked);
+            if matches!(self.order, Order::Biased | Order::Timeout) && self.asked != 0 && polling.asked != 0 {
+                context.apply(Op::InOrder(self.asked, polling.asked));
             }
             self.asked |= polling.asked;
             self.left = self.left.max(polling.left);
-            polling.left = self.left;
+            context.polling.left = self.left;
         }
-        polling.asked |= before.asked;
-        polling.is_biased = before.is_biased;
+        context.polling.asked |= before.asked;
+        context.polling.is_biased = before.is_biased;
     }
 }
 
@@ -128,7 +128,7 @@ impl Select {
         let Round { order, asked, .. } = *self.round();
         *self.round() = Round { is_first: asked == 0, ..Round::new(order) };
         let Order::Open(key) = order else { return 0 };
-        if context::with(|context| context.world.splits(key)) != Some(true) {
+        if context::with(|context| context.hint(Hint::Splits(key))) != Some(true) {
             point::spin(key);
             return 0;
         }

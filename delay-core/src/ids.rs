@@ -96,7 +96,7 @@ impl Object {
 pub struct Message(pub u32);
 
 /// Where a process keeps one of the ops it waits for.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Hash)]
 pub struct Slot(pub u32);
 
 impl Slot {

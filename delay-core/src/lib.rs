@@ -5,7 +5,7 @@
 //! |---|---|---|
 //! | process | [`ids::Process`] | task |
 //! | program state S | [`world::World`] | |
-//! | Choices(s) | [`world::Choice`], `world/choice.rs` | |
+//! | Choices(s) | [`world::Choice`], `world/state/choices.rs` | |
 //! | delaying explorer (D, Next, Step, Delay, d0) | [`explorer::Explorer`] | scheduler |
 //!
 //! Reading order: `world/mod.rs` (what a state is), `live/mod.rs` (how real futures move it), `explorer.rs` (who decides).

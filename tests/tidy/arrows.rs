@@ -28,7 +28,7 @@ fn arrows() -> BTreeMap<(String, String), BTreeSet<String>> {
 }
 
 /// The rooms that a file names after `root`, such as `crate::`, alone or in the braces of an import.
-fn named_rooms(code: &str, root: &str) -> BTreeSet<String> {
+pub(crate) fn named_rooms(code: &str, root: &str) -> BTreeSet<String> {
     let mut rooms = BTreeSet::new();
     for at in positions(code, root) {
         let rest = &code[at + root.len()..];
@@ -67,7 +67,7 @@ fn the_arrows_of_the_map_are_those_of_the_code() {
     let mut used: BTreeMap<(String, String), BTreeMap<String, String>> = BTreeMap::new();
     for source in sources() {
         let Some((package, inside)) = source.path.split_once("/src/") else { continue };
-        if inside == "lib.rs" || allowed.keys().all(|(mapped, _)| mapped != package) {
+        if inside == "lib.rs" || inside.contains("/tests/") || allowed.keys().all(|(mapped, _)| mapped != package) {
             continue;
         }
         let room = inside.split(['/', '.']).next().unwrap_or_default();

@@ -3,7 +3,7 @@
 use crate::backend;
 use delay_core::{
     live::{context, leaf::Leaf},
-    world::op::{Observation, Op, Outcomes},
+    world::op::{Op, Outcomes, Turn},
 };
 use delay_formats::site::Site;
 use std::task::{self, Poll};
@@ -24,9 +24,9 @@ impl Asking {
         let (outcomes, site) = (self.outcomes, self.leaf.site());
         self.leaf.poll_with(
             cx,
-            || Op::Choose(outcomes),
+            || Op::Turn(Turn::Choose(outcomes)),
             |context, seen| {
-                let Observation::Outcome(outcome) = seen else { crate::bug!("a choice saw {seen:?}") };
+                let outcome = seen.number() as u32;
                 context.record(site, |_| words(outcome));
                 outcome
             },

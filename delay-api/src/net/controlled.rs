@@ -16,11 +16,11 @@ use delay_core::{
         leaf::Leaf,
         point,
     },
-    world::{mailbox::Reception, op::Op},
+    world::op::{MailboxOp, Op, Reception, Turn},
 };
 use delay_formats::{
     hash::Fingerprint,
-    settings::{fault::Rule, splits::Class},
+    settings::{fault::BudgetId, splits::Class},
     site::Site,
 };
 use std::{
@@ -68,7 +68,7 @@ type Mailbox<M> = Core<Envelope<M>, Letter<M>>;
 /// A link, with the budget it pays from and its number among the links of the execution.
 struct Known<M> {
     link: Link<M>,
-    rule: Rule,
+    budget: BudgetId,
     number: usize,
 }
 
@@ -89,10 +89,10 @@ impl<M> Controlled<M> {
             let known = context::with(|context| {
                 // A link without faults spares messages: it need not match any.
                 context.links.push((text, !link.faults.is_any()));
-                (context.world.add_budget(link.faults), context.links.len() - 1)
+                (BudgetId(context.apply(Op::NewBudget(link.faults)).number() as u16), context.links.len() - 1)
             });
-            let (rule, number) = known.unwrap_or_else(|| backend::misplaced());
-            Known { link, rule, number }
+            let (budget, number) = known.unwrap_or_else(|| backend::misplaced());
+            Known { link, budget, number }
         };
         let links = links.into_iter().map(known).collect();
         let execution = context::with(|context| context.execution).unwrap_or_else(|| backend::misplaced());
@@ -116,18 +116,20 @@ impl<M> Controlled<M> {
     #[track_caller]
     pub(super) fn bind(&self, address: Address) -> Option<Bound<M>> {
         let mailbox = route_to(&self.routes, address);
-        let is_free = backend::within(self.execution, |context| context.world.bind(mailbox.object));
+        let is_free = backend::within(self.execution, |context| {
+            context.apply(Op::Mailbox(mailbox.object, MailboxOp::Bind)).is_true()
+        });
         is_free.then_some(Bound(mailbox))
     }
 
     #[track_caller]
     #[inline]
     pub(super) fn send(&self, to: Address, envelope: Envelope<M>, site: Site) -> Sending<M> {
-        let rule = self.rule_for(to, &envelope);
+        let budget = self.budget_for(to, &envelope);
         let by = (self.delivery == Delivery::PerSender)
             .then(|| Process::of_endpoint(route_to(&self.routes, envelope.from).object));
         let mailbox = route_to(&self.routes, to);
-        Sending { mailbox, leaf: Leaf::new(self.execution, site), parcel: Parcel::under(rule, by, envelope) }
+        Sending { mailbox, leaf: Leaf::new(self.execution, site), parcel: Parcel::under(budget, by, envelope) }
     }
 
     #[track_caller]
@@ -135,25 +137,25 @@ impl<M> Controlled<M> {
         let to = route_to(&self.routes, peer).object;
         let _op = point::op(Class::Look);
         let signal = backend::within(self.execution, |context| {
-            let signal = context.world.create(Delivery::Fifo, u32::MAX, true);
+            let signal = context.apply(Op::NewMailbox(Delivery::Fifo, u32::MAX, true)).object();
             context.labels.name_object(signal, "connection", Some(format!("the connection to {peer}").into()));
-            context.world.watch_connection(signal, to);
+            context.apply(Op::Mailbox(signal, MailboxOp::WatchConnection(to)));
             signal
         });
         Watching { signal, peer, execution: self.execution, leaf: Leaf::new(self.execution, site), news: None }
     }
 
     /// Which budget pays for what happens to a message.
-    fn rule_for(&self, to: Address, Envelope { from, message }: &Envelope<M>) -> Rule {
+    fn budget_for(&self, to: Address, Envelope { from, message }: &Envelope<M>) -> BudgetId {
         let Some(known) = self.links.iter().find(|known| known.link.matches(*from, to, message)) else {
-            return Rule::TEST;
+            return BudgetId::TEST;
         };
         context::with(|context| {
             if let Some((_, matched)) = context.links.get_mut(known.number) {
                 *matched = true;
             }
         });
-        known.rule
+        known.budget
     }
 }
 
@@ -161,14 +163,15 @@ impl<M> Controlled<M> {
 #[inline]
 fn elsewhere(context: &Context, object: Object) -> Option<String> {
     let world = &context.world;
-    if world.is_bound_here(object) {
+    let (home, here) = (world.state.mailboxes[object].node(), world.state.tasks.node_of(world.actor()));
+    if home == here {
         return None;
     }
     let place = |node: Option<Process>| match node {
         Some(root) => format!("on {}", context.labels.process(world, root)),
         None => "outside any node".to_owned(),
     };
-    let (home, here) = (place(world.host(object)), place(world.node_of(world.actor())));
+    let (home, here) = (place(home), place(here));
     Some(format!("was bound {home} and is used {here}"))
 }
 
@@ -243,15 +246,17 @@ impl Watching {
     pub(super) fn poll(&mut self, cx: &task::Context<'_>) -> Poll<()> {
         let (signal, peer, site) = (self.signal, self.peer, self.leaf.site());
         if self.news.is_none() {
-            task::ready!(self.leaf.poll_with(cx, || Op::Closed(signal), |_, _| ()));
+            task::ready!(self.leaf.poll_with(cx, || Op::Mailbox(signal, MailboxOp::Closed), |_, _| ()));
         }
         let seen = |context: &mut Context, _| context.record(site, |_| format!("sees its connection to {peer} break"));
-        self.news.get_or_insert_with(|| Leaf::new(self.execution, site)).poll_with(cx, || Op::Yield, seen)
+        self.news.get_or_insert_with(|| Leaf::new(self.execution, site)).poll_with(cx, || Op::Turn(Turn::Yield), seen)
     }
 }
 
 impl Drop for Watching {
     fn drop(&mut self) {
-        backend::within_if(self.execution, |context| context.world.forget_connection(self.signal));
+        backend::within_if(self.execution, |context| {
+            context.apply(Op::Mailbox(self.signal, MailboxOp::ForgetConnection))
+        });
     }
 }

@@ -8,11 +8,11 @@ use delay_core::{
         leaf::Leaf,
         point,
     },
-    world::op::Op,
+    world::op::{NodeOp, Op, OwnOp},
 };
 use delay_formats::{
     settings::{
-        fault::{Faults, Mail},
+        fault::{BudgetId, Faults, Mail},
         splits::Class,
     },
     site::Site,
@@ -38,13 +38,13 @@ impl Clone for Controlled {
 
 impl Drop for Controlled {
     fn drop(&mut self) {
-        backend::within_if(self.execution, |context| context.world.release_node_handle(self.root));
+        backend::within_if(self.execution, |context| context.apply(Op::Node(self.root, NodeOp::DropHandle)));
     }
 }
 
 impl Controlled {
     fn new(root: Process, execution: u64) -> Self {
-        backend::within_if(execution, |context| context.world.add_node_handle(root));
+        backend::within_if(execution, |context| context.apply(Op::Node(root, NodeOp::AddHandle)));
         Self { root, execution }
     }
 
@@ -75,7 +75,10 @@ impl Controlled {
         });
         let task = init();
         let started = context::with(|context| {
-            let root = context.world.spawn_node(site, mail, faults);
+            let root = context.world.apply(Op::Own(OwnOp::Spawn), site).process();
+            let budget =
+                faults.map_or(BudgetId::TEST, |faults| BudgetId(context.apply(Op::NewBudget(faults)).number() as u16));
+            context.apply(Op::Node(root, NodeOp::Start(mail, budget)));
             context.labels.name_process(root, Some(name), site);
             context.nodes.push((root, init));
             context.spawned.push((root, task));
@@ -89,7 +92,7 @@ impl Controlled {
     #[track_caller]
     pub(super) fn is_up(&self) -> bool {
         let _op = point::op(Class::Look);
-        backend::within(self.execution, |context| context.world.look_at_node(self.root))
+        backend::within(self.execution, |context| context.apply(Op::Node(self.root, NodeOp::IsUp)).is_true())
     }
 
     pub(super) fn down(&self, site: Site) -> Downing {
@@ -97,11 +100,15 @@ impl Controlled {
     }
 
     pub(super) fn crash(&self, site: Site) -> Changing {
-        Changing { leaf: Leaf::new(self.execution, site), op: Op::Crash(self.root), _node: self.clone() }
+        Changing { leaf: Leaf::new(self.execution, site), op: Op::Node(self.root, NodeOp::Crash), _node: self.clone() }
     }
 
     pub(super) fn restart(&self, site: Site) -> Changing {
-        Changing { leaf: Leaf::new(self.execution, site), op: Op::Restart(self.root), _node: self.clone() }
+        Changing {
+            leaf: Leaf::new(self.execution, site),
+            op: Op::Node(self.root, NodeOp::Restart),
+            _node: self.clone(),
+        }
     }
 }
 
@@ -129,7 +136,7 @@ impl Downing {
         let (root, site) = (self.root, self.leaf.site());
         self.leaf.poll_with(
             cx,
-            || Op::Down(root),
+            || Op::Node(root, NodeOp::Down),
             |context, _| {
                 context.record(site, |context| {
                     format!("sees that {} is down", context.labels.process(&context.world, root))

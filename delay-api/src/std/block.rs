@@ -1,4 +1,4 @@
-//! Waiting in the middle of a poll: the caller's side of `world/split/block.rs`.
+//! Waiting in the middle of a poll: the caller's side of `World::block`.
 
 use super::gate::within;
 use delay_core::{
@@ -6,7 +6,7 @@ use delay_core::{
         context,
         native::stack::{self, Pause},
     },
-    world::op::Op,
+    world::op::{ClockOp, Hint, Op},
 };
 use delay_formats::{site::Site, verdict::Violation};
 use std::{thread, time::Duration};
@@ -18,7 +18,7 @@ pub(super) fn is_possible() -> bool {
 
 /// The program uses threads, or what they share.
 pub(super) fn meet_threads() {
-    within(|context| context.world.meet_threads());
+    within(|context| context.hint(Hint::Threads));
     need_stack();
 }
 
@@ -39,7 +39,7 @@ pub(super) fn on(ops: &[Op], site: Site) -> Option<Op> {
     meet_threads();
     if thread::panicking() {
         retry();
-        return ops.iter().copied().find(|op| !matches!(op, Op::Shared { .. }));
+        return ops.iter().copied().find(|op| !matches!(op, Op::Shared(..)));
     }
     let before = within(|context| {
         context.acts();
@@ -73,7 +73,7 @@ fn retry() {
 /// A timer that runs from now.
 pub(super) fn timer(span: Duration) -> Op {
     let span = u64::try_from(span.as_nanos()).unwrap_or(u64::MAX);
-    within(|context| Op::Sleep(context.world.actors_now().saturating_add(span)))
+    within(|context| Op::Clock(ClockOp::Sleep(context.world.actors_now().saturating_add(span))))
 }
 
 /// The program does what cannot be explored: that is no bug of its own.

@@ -1,17 +1,19 @@
 //! The part that all of these types share: their object in the World, and one op on it.
 
 use super::{block, spin};
-pub(super) use delay_core::world::shared::gate::{Until, Usage};
+pub(super) use delay_core::world::op::{Until, Usage};
 use delay_core::{
-    ids::{Object, Process},
+    ids::Object,
     live::{
         context::{self, Context},
         native::{platform, stack},
         point,
     },
     world::{
-        op::{Op, Outcomes},
-        shared::{Ask, gate},
+        World,
+        cell::Look,
+        op::{Blueprint, GateOp, Hint, Op, Outcomes, OwnOp},
+        rules::shared::GateState,
     },
 };
 use delay_formats::{hash::Fingerprint, settings::splits::Class, site::Site};
@@ -33,6 +35,10 @@ pub(super) fn within<R>(f: impl FnOnce(&mut Context) -> R) -> R {
 }
 
 /// Locks what is never held across an op.
+pub(super) fn state_of(world: &World, gate: Object) -> &GateState {
+    world.state.shared[gate].gate().state(&mut Look::default())
+}
+
 pub(super) fn locked<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
@@ -50,7 +56,8 @@ impl Gate {
     pub(super) fn object(&self, word: &'static str, site: Site) -> Option<Object> {
         within(|context| {
             let (execution, object) = *self.0.get_or_init(|| {
-                let object = context.world.create_gate();
+                context.hint(Hint::Threads);
+                let object = context.apply(Op::NewShared(Blueprint::Gate)).object();
                 context.labels.creation = Some(site);
                 context.labels.name_object(object, word, None);
                 (context.execution, object)
@@ -83,10 +90,10 @@ impl Gate {
             ));
             return if thread::panicking() { None } else { context::unwind() };
         };
-        let found = within(|Context { world, .. }| {
-            world.use_gate(object, usage);
-            let found = matches!(usage, Usage::Read | Usage::Try).then(|| world.gate(object).contents());
-            found.inspect(|found| world.see_at_gate(*found))
+        let found = within(|context| {
+            context.apply(GateOp::Visit(usage).on(object));
+            let found = matches!(usage, Usage::Read | Usage::Try).then(|| state_of(&context.world, object).contents());
+            found.inspect(|found| _ = context.apply(Op::Own(OwnOp::See(*found))))
         });
         Some(Visit { object, site, may_block, found, op })
     }
@@ -104,24 +111,29 @@ pub(super) struct Visit {
 }
 
 impl Visit {
-    pub(super) fn look<R>(&self, look: impl FnOnce(&gate::Gate) -> R) -> R {
-        within(|context| look(context.world.gate(self.object)))
+    pub(super) fn look<R>(&self, look: impl FnOnce(&GateState) -> R) -> R {
+        within(|context| look(state_of(&context.world, self.object)))
     }
 
     pub(super) fn is(&self, until: Until) -> bool {
         self.look(|gate| gate.lets_through(until))
     }
 
-    pub(super) fn change(&self, change: impl FnOnce(&mut gate::Gate, Process)) {
-        within(|Context { world, .. }| {
-            let actor = world.actor();
-            world.change_gate(self.object, |gate| change(gate, actor));
-        });
+    pub(super) fn change(&self, op: GateOp) {
+        within(|context| context.apply(op.on(self.object)));
+    }
+
+    pub(super) fn set_word(&self, word: impl FnOnce(u32) -> u32) {
+        self.change(self.look(|gate| GateOp::Set(word(gate.word), gate.version)));
+    }
+
+    pub(super) fn set_version(&self, version: impl FnOnce(Fingerprint) -> Fingerprint) {
+        self.change(self.look(|gate| GateOp::Set(gate.word, version(gate.version))));
     }
 
     /// The op uses its gate in this way too.
     pub(super) fn also(&self, usage: Usage) {
-        within(|context| context.world.use_gate(self.object, usage));
+        self.change(GateOp::Visit(usage));
     }
 
     /// The actor gets at the value.
@@ -131,8 +143,8 @@ impl Visit {
 
     /// The value is a function of what the actor has seen.
     pub(super) fn wrote(&self) {
-        let mark = within(|context| context.world.actors_mark());
-        self.change(|gate, _| gate.version = gate.version.and(mark));
+        let mark = within(|context| context.world.ledger.actors_mark());
+        self.set_version(|version| version.and(mark));
     }
 
     pub(super) fn record(&self, what: impl Display) {
@@ -165,9 +177,9 @@ impl Visit {
                 return None;
             }
             self.record("waits for");
-            let op = Op::Shared { object: self.object, ask: Ask::Until(until) };
+            let op = GateOp::Until(until).on(self.object);
             let ops: Vec<Op> = [op].into_iter().chain(timeout.map(block::timer)).collect();
-            is_late = matches!(block::on(&ops, self.site), Some(Op::Sleep(_)));
+            is_late = matches!(block::on(&ops, self.site), Some(Op::Clock(_)));
         }
         if is_late {
             // The timer has begun a new step, in which this is the first use.
@@ -194,7 +206,7 @@ impl Visit {
 impl Drop for Visit {
     fn drop(&mut self) {
         if self.may_block {
-            let unchanged = self.found.filter(|found| *found == self.look(gate::Gate::contents));
+            let unchanged = self.found.filter(|found| *found == self.look(GateState::contents));
             spin::after_op(self.object, self.site, unchanged);
         }
     }
@@ -208,7 +220,7 @@ pub(super) fn with_points<R>(has_points: bool, f: impl FnOnce() -> R) -> R {
 }
 
 pub(super) fn see(seen: Fingerprint) {
-    within(|context| context.world.see_at_gate(seen));
+    within(|context| context.apply(Op::Own(OwnOp::See(seen))));
 }
 
 pub(super) fn see_number(number: u64) {

@@ -6,12 +6,12 @@
 
 use super::{
     block,
-    gate::{Until, within},
+    gate::{Until, state_of, within},
 };
 use delay_core::{
     ids::Object,
     live::context::Context,
-    world::{op::Op, shared::Ask},
+    world::op::{GateOp, Hint, Op, OwnOp, Turn},
 };
 use delay_formats::{
     hash::Fingerprint,
@@ -29,14 +29,14 @@ const REPEATS_MAX: usize = 1 << 12;
 /// Lets others move now and then, so that a loop of any kind has steps that can be counted.
 fn take_turns(site: Site) {
     let is_due = within(|context| {
-        let is_due = context.polling.ops >= SPINS_MAX && !context.world.is_current_thread();
+        let is_due = context.polling.ops >= SPINS_MAX && !context.world.ledger.assumptions.splits.is_current_thread();
         if is_due {
             context.polling.ops = 1;
         }
         is_due
     });
     if is_due && !thread::panicking() {
-        block::on(&[Op::Yield], site);
+        block::on(&[Op::Turn(Turn::Yield)], site);
     }
 }
 
@@ -76,7 +76,7 @@ pub(super) fn round(site: Site) {
     }
     block::meet_threads();
     if thread::panicking() {
-        block::on(&[Op::Yield], site);
+        block::on(&[Op::Turn(Turn::Yield)], site);
         return;
     }
     let ops = within(|context| end_round(context, site));
@@ -108,8 +108,8 @@ fn end_round(context: &mut Context, site: Site) -> Vec<Op> {
         }
         return Vec::new();
     }
-    let is_current = spin.reads.iter().all(|(object, _, found)| world.gate(*object).contents() == *found);
-    world.see_at_gate(Fingerprint::default().with(u64::from(is_current)));
+    let is_current = spin.reads.iter().all(|(object, _, found)| state_of(world, *object).contents() == *found);
+    world.apply(Op::Own(OwnOp::See(Fingerprint::default().with(u64::from(is_current)))), site);
     spin.repeats = 0;
     spin.rounds = if mem::take(&mut spin.has_news) { 0 } else { spin.rounds + 1 };
     let key = Class::Spin.at(Origin::of(site));
@@ -119,7 +119,7 @@ fn end_round(context: &mut Context, site: Site) -> Vec<Op> {
         threads.spins.alone = None;
         context.record(site, |_| "spins".to_owned());
         return seat(context, true);
-    } else if spin.rounds == 1 && !world.splits(key) {
+    } else if spin.rounds == 1 && !world.apply(Op::Hint(Hint::Splits(key)), site).is_true() {
         threads.spins.alone = Some(key);
     }
     Vec::new()
@@ -128,15 +128,12 @@ fn end_round(context: &mut Context, site: Site) -> Vec<Op> {
 /// The actor waits for a change of what it has read, or does so no more.
 fn seat(context: &mut Context, waits: bool) -> Vec<Op> {
     let (actor, mut ops) = (context.world.actor(), Vec::new());
-    context.world.see_at_gate(Fingerprint::default());
+    context.apply(Op::Own(OwnOp::See(Fingerprint::default())));
     for (object, ..) in context.spin().reads.clone() {
-        let op = Op::Shared { object, ask: Ask::Until(Until::Called(actor)) };
+        let op = GateOp::Until(Until::Called(actor)).on(object);
         if !ops.contains(&op) {
             ops.push(op);
-            context.world.change_gate(object, |gate| {
-                gate.seated.retain(|other| *other != actor);
-                gate.seated.extend(waits.then_some(actor));
-            });
+            context.apply(GateOp::Seat(actor, waits).on(object));
         }
     }
     ops

@@ -12,10 +12,7 @@ use delay_core::{
         leaf::Leaf,
         prints,
     },
-    world::{
-        op::{Observation, Op},
-        store::{Access, Store},
-    },
+    world::op::{Answer, Op, Store, StoreOp},
 };
 use delay_formats::{hash::Domain, settings::Keeps, site::Site};
 use std::{
@@ -51,8 +48,10 @@ impl<T: Stored> Controlled<T> {
 
     /// None if it is open as something else.
     fn open_in(context: &mut Context, name: &str, keeps: Keeps, payload: Payload<T>) -> Option<Self> {
-        let (node, execution) = (context.world.node_of(context.world.actor()), context.execution);
-        let store = context.world.open_store(prints::of_text(Domain::Store, name), keeps);
+        let (node, execution) = (context.world.state.tasks.node_of(context.world.actor()), context.execution);
+        let Answer::Store(store) = context.apply(Op::OpenStore(prints::of_text(Domain::Store, name), keeps)) else {
+            crate::bug!("no store was opened")
+        };
         if let Some(open) = context.stores.iter().find(|open| open.node == node && open.name == name) {
             let values = Arc::clone(&open.values).downcast().ok().filter(|_| open.keeps == keeps)?;
             return Some(Self { store, execution, values, payload });
@@ -66,19 +65,19 @@ impl<T: Stored> Controlled<T> {
     }
 
     pub(super) fn write(&self, value: T, site: Site) -> Asking<T> {
-        let access = Access::Write(self.payload.content(&value));
+        let access = StoreOp::Write(self.payload.content(&value));
         Asking { value: Some(value), ..self.access(access, site) }
     }
 
     pub(super) fn sync(&self, site: Site) -> Asking<T> {
-        self.access(Access::Sync, site)
+        self.access(StoreOp::Sync, site)
     }
 
     pub(super) fn read(&self, site: Site) -> Asking<T> {
-        self.access(Access::Read, site)
+        self.access(StoreOp::Read, site)
     }
 
-    fn access(&self, access: Access, site: Site) -> Asking<T> {
+    fn access(&self, access: StoreOp, site: Site) -> Asking<T> {
         Asking { handle: self.clone(), leaf: Leaf::new(self.execution, site), access, value: None }
     }
 }
@@ -86,7 +85,7 @@ impl<T: Stored> Controlled<T> {
 pub(super) struct Asking<T> {
     handle: Controlled<T>,
     leaf: Leaf,
-    access: Access,
+    access: StoreOp,
     /// Invariant: there is one until it was written, if it is a write.
     value: Option<T>,
 }
@@ -98,12 +97,12 @@ impl<T: Stored> Asking<T> {
             handle.check_home();
         }
         let (store, access, site) = (handle.store, *access, leaf.site());
-        let reads = access == Access::Read;
+        let reads = access == StoreOp::Read;
         let (seen, held, is_torn, recording) = task::ready!(leaf.poll_with(
             cx,
             || Op::Store(store, access),
             |context, seen| {
-                let (written, is_torn) = context.world.stored(store);
+                let (written, is_torn) = context.world.state.stores[store].stored();
                 let held: Vec<Message> = if reads { written.collect() } else { Vec::new() };
                 (seen, held, is_torn, context.recorder.is_some())
             }
@@ -116,7 +115,7 @@ impl<T: Stored> Asking<T> {
                 context.record_text(context.world.actor(), site, text);
             });
         }
-        if let (Observation::Sent(message), Some(value)) = (seen, value.take()) {
+        if let (Answer::Sent(message), Some(value)) = (seen, value.take()) {
             lock(&handle.values).push((message, value));
         }
         Poll::Ready(Contents { values, is_torn })
@@ -128,7 +127,9 @@ impl<T: Clone> Controlled<T> {
     #[track_caller]
     fn check_home(&self) {
         let abroad = backend::within(self.execution, |context| {
-            (!context.world.is_at_home(self.store)).then(|| context.labels.store(self.store).to_owned())
+            let state = &context.world.state;
+            (state.stores[self.store].node != state.tasks.node_of(context.world.actor()))
+                .then(|| context.labels.store(self.store).to_owned())
         });
         if let Some(name) = abroad {
             panic!("the store {name} is used on another node than it was opened on: open it where it is used");
@@ -144,12 +145,12 @@ impl<T: Clone> Controlled<T> {
         held.iter().map(value_of).collect()
     }
 
-    fn words(&self, access: Access, value: Option<&T>, held: &[T]) -> String {
+    fn words(&self, access: StoreOp, value: Option<&T>, held: &[T]) -> String {
         match (access, value) {
-            (Access::Write(_), Some(value)) => format!("writes {} to", self.payload.text(value)),
-            (Access::Write(_), None) => "writes to".to_owned(),
-            (Access::Sync, _) => "syncs".to_owned(),
-            (Access::Read, _) => {
+            (StoreOp::Write(_), Some(value)) => format!("writes {} to", self.payload.text(value)),
+            (StoreOp::Write(_), None) => "writes to".to_owned(),
+            (StoreOp::Sync, _) => "syncs".to_owned(),
+            (StoreOp::Read, _) => {
                 let held: Vec<String> = held.iter().map(|value| self.payload.text(value)).collect();
                 format!("reads [{}] from", held.join(", "))
             }

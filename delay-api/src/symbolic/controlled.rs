@@ -2,12 +2,15 @@
 //! present values, so an execution without delays has the inputs nearest to zero.
 
 use crate::std::block::need_stack;
-use delay_core::live::{
-    context,
-    inputs::{Outcome, suppose, within},
-    native::stack::Pause,
-    point,
-    showing::Purpose,
+use delay_core::{
+    live::{
+        context,
+        inputs::{Outcome, suppose, within},
+        native::stack::Pause,
+        point,
+        showing::Purpose,
+    },
+    world::op::Hint,
 };
 use delay_formats::{coverage::Gap, settings::splits::Class, site::Site};
 use delay_symbolic::{Op, Sort, Term};
@@ -16,7 +19,7 @@ use std::thread;
 #[track_caller]
 pub(super) fn declare(name: &str, sort: Sort, labels: &'static [&'static str], site: Site) -> Term {
     assert!(context::is_controlled(), "the input {name:?} is asked for outside a `#[delay_test]`");
-    within(|context| context.world.meet_inputs());
+    within(|context| context.hint(Hint::Inputs));
     need_stack();
     within(|context| context.declare(name, sort, labels, site))
 }
@@ -92,7 +95,7 @@ pub(super) fn branch(site: Site, outcome: bool, is_open: bool) {
 }
 
 pub(super) fn assume(condition: &dyn Fn() -> bool, site: Site) {
-    let Some(is_alone) = context::with(|context| context.world.is_alone()) else { return };
+    let Some(is_alone) = context::with(|context| context.world.ledger.is_alone()) else { return };
     let mut ways = Vec::new();
     suppose(site, |way| {
         ways.extend(condition().then(way));

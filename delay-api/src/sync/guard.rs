@@ -8,7 +8,10 @@ use crate::{
     backend::{self, Side},
     payload::Payload,
 };
-use delay_core::{live::point, world::shared::Change};
+use delay_core::{
+    live::point,
+    world::op::{Blueprint, Change, Op},
+};
 use delay_formats::{hash::Fingerprint, settings::splits::Class};
 use std::ops::{Deref, DerefMut};
 use tokio::sync::TryLockError;
@@ -25,7 +28,7 @@ impl<T> Control<T> {
         // The value's `Hash` is the user's code, which runs outside.
         let change = payload.change(value);
         let controlled = |context: &mut delay_core::live::context::Context| {
-            let object = context.world.create_lock(u64::from(permits), change);
+            let object = context.apply(Op::NewShared(Blueprint::Lock(u64::from(permits), change))).object();
             Permits::new(context, object, word)
         };
         Self { side: backend::choose(controlled, || ()), payload }

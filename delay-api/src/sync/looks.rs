@@ -1,29 +1,38 @@
 //! What a look at a channel or a lock has found, in the words of a report. The object's name follows.
 
-use delay_core::world::{look::MailboxQuery, shared::again::SharedLook};
+use delay_core::world::op::{BroadcastOp, MailboxOp, SemaphoreOp, SendersOp, WatchOp};
 
-pub(super) fn mailbox(look: MailboxQuery, found: u64) -> String {
+pub(super) fn mailbox(look: MailboxOp, found: u64) -> String {
     match look {
-        MailboxQuery::Room => number("capacity", found),
-        MailboxQuery::Queued => number("len", found),
-        MailboxQuery::Senders => number("senders", found),
-        MailboxQuery::IsEmpty => flag("is_empty", found),
-        MailboxQuery::HasSenders => flag("has_senders", found),
-        MailboxQuery::IsClosed | MailboxQuery::IsOver => flag("is_closed", found),
+        MailboxOp::Room => number("capacity", found),
+        MailboxOp::Len => number("len", found),
+        MailboxOp::Senders => number("senders", found),
+        MailboxOp::IsEmpty => flag("is_empty", found),
+        MailboxOp::HasSenders => flag("has_senders", found),
+        _ => flag("is_closed", found),
     }
 }
 
-pub(super) fn shared(look: SharedLook, found: u64) -> String {
+pub(super) fn semaphore(look: SemaphoreOp, found: u64) -> String {
+    if look == SemaphoreOp::Free { number("permits", found) } else { flag("is_closed", found) }
+}
+
+pub(super) fn watch(look: WatchOp, found: u64) -> String {
     match look {
-        SharedLook::Free => number("permits", found),
-        SharedLook::Receivers => number("receivers", found),
-        SharedLook::Senders => number("senders", found),
-        SharedLook::Kept | SharedLook::Behind(_) => number("len", found),
-        SharedLook::HasReceivers => flag("has_receivers", found),
-        SharedLook::Seen(_) | SharedLook::News(_) if found < 2 => flag("has_changed", found),
-        SharedLook::IsClosed | SharedLook::IsAbandoned | SharedLook::Seen(_) | SharedLook::News(_) => {
-            flag("is_closed", found)
-        }
+        WatchOp::Receivers => number("receivers", found),
+        WatchOp::Senders(SendersOp::Count) => number("senders", found),
+        WatchOp::HasReceivers => flag("has_receivers", found),
+        WatchOp::HasChanged if found < 2 => flag("has_changed", found),
+        _ => flag("is_closed", found),
+    }
+}
+
+pub(super) fn broadcast(look: BroadcastOp, found: u64) -> String {
+    match look {
+        BroadcastOp::Receivers => number("receivers", found),
+        BroadcastOp::Senders(SendersOp::Count) => number("senders", found),
+        BroadcastOp::Len | BroadcastOp::Behind => number("len", found),
+        _ => flag("is_closed", found),
     }
 }
 

@@ -17,12 +17,7 @@ use delay_core::{
         leaf::Leaf,
         point,
     },
-    world::{
-        World,
-        look::MailboxQuery,
-        mailbox::Reception,
-        op::{Immediate, Observation, Op},
-    },
+    world::op::{Answer, Hint, Letter, MailboxOp, Op, Reception},
 };
 use delay_formats::{
     settings::{Delivery, splits::Class},
@@ -65,9 +60,9 @@ pub(crate) struct Kind {
 impl<T, V: View<T>> Core<T, V> {
     /// Creates a mailbox in the current execution.
     pub(crate) fn create(context: &mut Context, kind: &Kind, view: V, name: Option<&'static str>) -> Arc<Self> {
-        let object = context.world.create(kind.delivery, kind.capacity, kind.one_message);
+        let object = context.apply(Op::NewMailbox(kind.delivery, kind.capacity, kind.one_message)).object();
         if kind.is_networked {
-            context.world.join_network(object, view.copies());
+            context.apply(Op::Mailbox(object, MailboxOp::JoinNetwork(view.copies())));
         }
         context.labels.name_object(object, kind.word, name.map(Into::into));
         Arc::new(Self {
@@ -104,7 +99,7 @@ impl<T, V: View<T>> Core<T, V> {
     /// Whether a message that was received stays in the mailbox: it was duplicated.
     #[inline]
     fn comes_again(&self, context: &Context, message: Message) -> bool {
-        self.copies && context.world.holds(self.object, message)
+        self.copies && context.world.state.holds(self.object, message)
     }
 
     /// What is received: the value that was taken, or a copy of it if the message stays in the mailbox.
@@ -127,32 +122,32 @@ impl<T, V: View<T>> Core<T, V> {
         parcel: &mut Parcel<T>,
         cx: &task::Context<'_>,
     ) -> Poll<Result<(), T>> {
-        let Parcel { value, content, rule, by } = parcel;
+        let Parcel { value, content, budget, by } = parcel;
         if leaf.is_new() {
             *content = value.as_ref().and_then(|value| self.view.content(value));
         }
         let (to, site) = (self.object, leaf.site());
         let (seen, recording) = task::ready!(leaf.poll_with(
             cx,
-            || Op::Send { to, content: *content, rule: *rule, by: *by },
+            || Op::Mailbox(to, MailboxOp::Send(Letter { content: *content, budget: *budget, by: *by })),
             |context, seen| {
-                if let Observation::Sent(message) = seen {
+                if let Answer::Sent(message) = seen {
                     self.put_unless_recorded(context, message, value);
                 }
                 (seen, context.recorder.is_some())
             }
         ));
         let value = match (seen, value.take()) {
-            (Observation::Sent(_), None) => return sent(leaf),
+            (Answer::Sent(_), None) => return sent(leaf),
             (_, Some(value)) => value,
             (_, None) => crate::bug!("a send without a value"),
         };
-        if let Observation::Sent(message) = seen {
+        if let Answer::Sent(message) = seen {
             self.record_departure(recording, site, message, &value, "to");
             backend::within(self.execution, |context| self.put(context, message, value));
             return sent(leaf);
         }
-        if let Observation::Lost(message) = seen {
+        if let Answer::Lost(message) = seen {
             self.record_departure(recording, site, message, &value, "in vain to");
             return Poll::Ready(Ok(()));
         }
@@ -166,14 +161,14 @@ impl<T, V: View<T>> Core<T, V> {
         let (from, site) = (self.object, leaf.site());
         let arrived = task::ready!(leaf.poll_with(
             cx,
-            || Op::Receive(from),
+            || Op::Mailbox(from, MailboxOp::Receive),
             |context, seen| {
                 let recording = context.recorder.is_some();
                 match seen {
-                    Observation::Received(message) if !recording && !self.copies => {
+                    Answer::Received(message) if !recording && !self.copies => {
                         Arrived::Value(self.take(context, message))
                     }
-                    Observation::Received(message) => {
+                    Answer::Received(message) => {
                         let again = self.comes_again(context, message);
                         Arrived::Told { taken: Some((message, self.take(context, message), again)), recording }
                     }
@@ -201,8 +196,8 @@ impl<T, V: View<T>> Core<T, V> {
     /// Polls for a permit; `Err` means that the receiver is gone.
     pub(crate) fn poll_reserve(&self, leaf: &mut Leaf, cx: &task::Context<'_>) -> Poll<Result<(), ()>> {
         let (to, site) = (self.object, leaf.site());
-        let (seen, recording) = task::ready!(leaf.poll_with(cx, || Op::Reserve(to), told));
-        if seen == Observation::Closed {
+        let (seen, recording) = task::ready!(leaf.poll_with(cx, || Op::Mailbox(to, MailboxOp::Reserve), told));
+        if seen == Answer::Closed {
             self.record(recording, site, || "gets no permit of closed".to_owned());
             return Poll::Ready(Err(()));
         }
@@ -213,20 +208,20 @@ impl<T, V: View<T>> Core<T, V> {
     /// Polls until the receiver is gone.
     pub(crate) fn poll_closed(&self, leaf: &mut Leaf, cx: &task::Context<'_>) -> Poll<()> {
         let (of, site) = (self.object, leaf.site());
-        let (_, recording) = task::ready!(leaf.poll_with(cx, || Op::Closed(of), told));
+        let (_, recording) = task::ready!(leaf.poll_with(cx, || Op::Mailbox(of, MailboxOp::Closed), told));
         self.record(recording, site, || "sees closed".to_owned());
         Poll::Ready(())
     }
 
     /// Sends without waiting; what cannot be sent comes back.
     #[track_caller]
-    pub(crate) fn send_now(&self, value: T, site: Site) -> Result<(), (T, Immediate)> {
+    pub(crate) fn send_now(&self, value: T, site: Site) -> Result<(), (T, Answer)> {
         let _op = point::op(Class::Send);
         let content = self.view.content(&value);
         let mut value = Some(value);
-        let (sent, recording) = self.sent_now(&mut value, |world| world.send_now(self.object, content));
+        let (sent, recording) = self.sent_now(&mut value, || MailboxOp::TrySend(content));
         let Some(value) = value else { return Ok(()) };
-        if let Immediate::Done(message) = sent {
+        if let Answer::Sent(message) = sent {
             self.put_recorded(site, message, value);
             return Ok(());
         }
@@ -236,9 +231,10 @@ impl<T, V: View<T>> Core<T, V> {
 
     /// Takes a permit without waiting.
     #[track_caller]
-    pub(crate) fn reserve_now(&self, site: Site) -> Result<(), Immediate> {
+    pub(crate) fn reserve_now(&self, site: Site) -> Result<(), Answer> {
         let _op = point::op(Class::Look);
-        let (reserved, recording) = self.now(|context| context.world.reserve_now(self.object));
+        let (reserved, recording) = self.now(|context| context.apply(Op::Mailbox(self.object, MailboxOp::TryReserve)));
+        let reserved = if let Answer::Value(_) = reserved { Ok(()) } else { Err(reserved) };
         let what = if reserved.is_ok() { "gets a permit of" } else { "gets no permit of" };
         self.record(recording, site, || what.to_owned());
         reserved
@@ -250,18 +246,18 @@ impl<T, V: View<T>> Core<T, V> {
         let _op = point::op(Class::Send);
         let content = self.view.content(&value);
         let mut value = Some(value);
-        let (sent, _) = self.sent_now(&mut value, |world| world.send_reserved(self.object, content));
-        if let (Immediate::Done(message), Some(value)) = (sent, value) {
+        let (sent, _) = self.sent_now(&mut value, || MailboxOp::SendReserved(content));
+        if let (Answer::Sent(message), Some(value)) = (sent, value) {
             self.put_recorded(site, message, value);
         }
     }
 
     /// Sends without waiting, and puts the value in unless it has to be shown first. Says too whether the execution is recorded.
     #[track_caller]
-    fn sent_now(&self, value: &mut Option<T>, send: impl FnOnce(&mut World) -> Immediate) -> (Immediate, bool) {
+    fn sent_now(&self, value: &mut Option<T>, send: impl FnOnce() -> MailboxOp) -> (Answer, bool) {
         self.now(|context| {
-            let sent = send(&mut context.world);
-            if let Immediate::Done(message) = sent {
+            let sent = context.apply(Op::Mailbox(self.object, send()));
+            if let Answer::Sent(message) = sent {
                 self.put_unless_recorded(context, message, value);
             }
             sent
@@ -278,11 +274,11 @@ impl<T, V: View<T>> Core<T, V> {
 
     /// Receives without waiting.
     #[track_caller]
-    pub(crate) fn receive_now(&self, site: Site) -> Result<T, Immediate> {
+    pub(crate) fn receive_now(&self, site: Site) -> Result<T, Answer> {
         let _op = point::op(Class::Look);
         let ((received, taken), recording) = self.now(|context| {
-            let received = context.world.receive_now(self.object);
-            let Immediate::Done(message) = received else { return (received, None) };
+            let received = context.apply(Op::Mailbox(self.object, MailboxOp::TryReceive));
+            let Answer::Received(message) = received else { return (received, None) };
             let again = self.comes_again(context, message);
             (received, Some((message, self.take(context, message), again)))
         });
@@ -363,7 +359,7 @@ enum Arrived<T> {
 
 /// What a leaf was told, and whether events are recorded.
 #[inline]
-fn told(context: &mut Context, seen: Observation) -> (Observation, bool) {
+fn told(context: &mut Context, seen: Answer) -> (Answer, bool) {
     (seen, context.recorder.is_some())
 }
 
@@ -379,19 +375,19 @@ fn sent<T>(leaf: &Leaf) -> Poll<Result<(), T>> {
 impl<T, V> Core<T, V> {
     pub(crate) fn add_sender(&self) {
         let _op = point::op(Class::Clone);
-        backend::within_if(self.execution, |context| context.world.add_sender(self.object));
+        backend::within_if(self.execution, |context| context.apply(Op::Mailbox(self.object, MailboxOp::AddSender)));
     }
 
     pub(crate) fn drop_sender(&self) {
         let _op = point::op(Class::Drop);
-        backend::within_if(self.execution, |context| context.world.drop_sender(self.object));
+        backend::within_if(self.execution, |context| context.apply(Op::Mailbox(self.object, MailboxOp::DropSender)));
     }
 
     /// A weak sender becomes a sender, unless none is left: an observation.
     #[track_caller]
     pub(crate) fn revive_sender(&self) -> bool {
         let _op = point::op(Class::Look);
-        let revived = self.look(MailboxQuery::HasSenders) != 0;
+        let revived = self.look(MailboxOp::HasSenders) != 0;
         if revived {
             self.add_sender();
         }
@@ -401,14 +397,16 @@ impl<T, V> Core<T, V> {
     /// How many senders there are: an observation.
     #[track_caller]
     pub(crate) fn sender_count(&self) -> usize {
-        self.look(MailboxQuery::Senders) as usize
+        self.look(MailboxOp::Senders) as usize
     }
 
     /// How many weak senders there are: an observation.
     #[track_caller]
     pub(crate) fn weak_sender_count(&self) -> usize {
         let count = self.weak_senders.count();
-        backend::within(self.execution, |context| context.world.look_beyond(self.object, count)) as usize
+        backend::within(self.execution, |context| {
+            context.apply(Op::Mailbox(self.object, MailboxOp::See(count))).number()
+        }) as usize
     }
 
     pub(crate) fn add_weak_sender(&self) {
@@ -430,24 +428,27 @@ impl<T, V> Core<T, V> {
             let is_owned = self.values.is_owned_by(context);
             let mut values =
                 if is_owned { mem::replace(self.values.of(context), Values::new()) } else { Values::new() };
-            let is_lost = |message| !context.world.holds(self.object, message);
-            let has_lost =
-                is_there && (context.world.is_hostile() || context.world.has_nodes()) && values.messages().any(is_lost);
-            let is_meant = !is_there || context.world.receiver_gone(self.object, reception);
+            let is_lost = |message| !context.world.state.holds(self.object, message);
+            let has_lost = is_there
+                && (context.world.state.environment.is_hostile() || context.world.state.environment.nodes.is_any())
+                && values.messages().any(is_lost);
+            let is_meant =
+                !is_there || context.apply(Op::Mailbox(self.object, MailboxOp::DropReceiver(reception))).is_true();
             // What is held back may find the name bound anew.
-            let is_kept = |message| !is_meant || is_there && context.world.is_held_back(self.object, message);
+            let is_kept =
+                |message| !is_meant || is_there && context.world.state.environment.is_held_back(self.object, message);
             let gone = if values.is_empty() { Values::new() } else { values.take_unless(is_kept) };
             if is_owned {
                 *self.values.of(context) = values;
             }
-            (gone, has_lost.then(|| context.world.journal.acts()))
+            (gone, has_lost.then(|| context.world.ledger.recorder.journal.written()))
         });
         let Some((gone, has_lost)) = dropped else { return };
 
         // Outside any borrow: destructors are the user's code.
         drop(gone);
         if let Some(acts) = has_lost {
-            context::with(|context| context.world.dropped_lost(acts));
+            context::with(|context| context.hint(Hint::DroppedLost(acts)));
         }
     }
 
@@ -455,14 +456,14 @@ impl<T, V> Core<T, V> {
     #[track_caller]
     pub(crate) fn close(&self) {
         let _op = point::op(Class::Close);
-        backend::within(self.execution, |context| context.world.close(self.object));
+        backend::within(self.execution, |context| context.apply(Op::Mailbox(self.object, MailboxOp::Close)));
     }
 
     /// Looks at the mailbox: an observation of the actor.
     #[track_caller]
-    pub(crate) fn look(&self, look: MailboxQuery) -> u64 {
+    pub(crate) fn look(&self, look: MailboxOp) -> u64 {
         let _op = point::op(Class::Look);
-        let found = backend::within(self.execution, |context| context.world.look(self.object, look));
+        let found = backend::within(self.execution, |context| context.apply(Op::Mailbox(self.object, look)).number());
         backend::note(self.object, || super::looks::mailbox(look, found));
         found
     }
@@ -470,12 +471,12 @@ impl<T, V> Core<T, V> {
     /// Most messages it holds. Never changes, so not an observation.
     #[track_caller]
     pub(crate) fn capacity(&self) -> usize {
-        backend::within(self.execution, |context| context.world.mailbox(self.object).capacity() as usize)
+        backend::within(self.execution, |context| context.world.state.mailboxes[self.object].capacity() as usize)
     }
 
     /// Gives a permit back.
     pub(crate) fn release(&self) {
         let _op = point::op(Class::Release);
-        backend::within_if(self.execution, |context| context.world.release(self.object));
+        backend::within_if(self.execution, |context| context.apply(Op::Mailbox(self.object, MailboxOp::Release)));
     }
 }

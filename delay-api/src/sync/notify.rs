@@ -7,10 +7,7 @@ use crate::backend::{self, Side};
 use delay_core::{
     ids::Object,
     live::{leaf::Leaf, point},
-    world::{
-        op::Op,
-        shared::{Ask, Ticket, notify::End},
-    },
+    world::op::{Blueprint, End, NotifyOp, Op, Ticket},
 };
 use delay_formats::{settings::splits::Class, site::Site};
 use std::{
@@ -60,7 +57,7 @@ impl Notify {
     #[track_caller]
     pub fn new() -> Self {
         let controlled = |context: &mut delay_core::live::context::Context| {
-            let object = context.world.create_notify();
+            let object = context.apply(Op::NewShared(Blueprint::Notify)).object();
             context.labels.name_object(object, "notify", None);
             Control { object, execution: context.execution }
         };
@@ -80,11 +77,11 @@ impl Notify {
     }
 
     #[track_caller]
-    fn notify(&self, controlled: impl FnOnce(&mut delay_core::world::World, Object), theirs: fn(&theirs::Notify)) {
+    fn notify(&self, op: NotifyOp, theirs: fn(&theirs::Notify)) {
         match &self.inner {
             Side::Controlled(control) => {
                 let _op = point::op(Class::Signal);
-                backend::within(control.execution, |context| controlled(&mut context.world, control.object));
+                backend::within(control.execution, |context| context.apply(op.on(control.object)));
                 backend::note(control.object, || "notifies".to_owned());
             }
             Side::Tokio(notify) => theirs(notify),
@@ -94,19 +91,19 @@ impl Notify {
     /// Notifies the task that has waited longest, or else the next that waits.
     #[track_caller]
     pub fn notify_one(&self) {
-        self.notify(|world, object| world.notify(object, End::First), theirs::Notify::notify_one);
+        self.notify(NotifyOp::One(End::First), theirs::Notify::notify_one);
     }
 
     /// Notifies the task that came last, or else the next that waits.
     #[track_caller]
     pub fn notify_last(&self) {
-        self.notify(|world, object| world.notify(object, End::Last), theirs::Notify::notify_last);
+        self.notify(NotifyOp::One(End::Last), theirs::Notify::notify_last);
     }
 
     /// Notifies every future there is.
     #[track_caller]
     pub fn notify_waiters(&self) {
-        self.notify(delay_core::world::World::notify_all, theirs::Notify::notify_waiters);
+        self.notify(NotifyOp::All, theirs::Notify::notify_waiters);
     }
 }
 
@@ -129,7 +126,8 @@ impl Listening {
         let inner = match of {
             Side::Controlled(of) => {
                 let _op = point::op(Class::Look);
-                let ticket = backend::within(of.execution, |context| context.world.listen(of.object));
+                let ticket =
+                    backend::within(of.execution, |context| context.apply(NotifyOp::Listen.on(of.object)).ticket());
                 Side::Controlled(Asking { of: *of, ticket, leaf: Leaf::new(of.execution, site), over: false })
             }
             Side::Tokio(notify) => Side::Tokio(Box::pin(Arc::clone(notify).notified_owned())),
@@ -146,9 +144,9 @@ impl Listening {
                 let _op = point::op(Class::Look);
                 let Control { object, execution } = asking.of;
                 asking.over = backend::within(execution, |context| {
-                    let notified = context.world.ask_now(object, asking.ticket);
+                    let notified = context.apply(NotifyOp::Enable.on((object, asking.ticket))).is_true();
                     if notified {
-                        context.world.heard(object, asking.ticket);
+                        context.apply(NotifyOp::Heard.on((object, asking.ticket)));
                     }
                     notified
                 });
@@ -166,9 +164,9 @@ impl Listening {
             Side::Controlled(asking) if asking.over => Poll::Ready(()),
             Side::Controlled(Asking { of, ticket, leaf, over }) => {
                 let (object, ticket, site) = (of.object, *ticket, leaf.site());
-                let op = || Op::Shared { object, ask: Ask::Notified(ticket) };
+                let op = || NotifyOp::Notified.on((object, ticket));
                 task::ready!(leaf.poll_with(cx, op, |context, _| {
-                    context.world.heard(object, ticket);
+                    context.apply(NotifyOp::Heard.on((object, ticket)));
                     context.record(site, |context| {
                         format!("is notified by {}", context.labels.object(&context.world, object))
                     });
@@ -187,7 +185,7 @@ impl Drop for Asking {
             // Nobody waits any more; then what it was notified of goes on.
             self.leaf = Leaf::new(self.of.execution, self.leaf.site());
             backend::within_if(self.of.execution, |context| {
-                context.world.stop_listening(self.of.object, self.ticket);
+                context.apply(NotifyOp::Unlisten.on((self.of.object, self.ticket)));
             });
         }
     }

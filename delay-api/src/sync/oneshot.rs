@@ -9,7 +9,7 @@ use crate::{
 };
 use delay_core::{
     live::{leaf::Leaf, narrate::Await, point},
-    world::{look::MailboxQuery, mailbox::Reception, op::Immediate},
+    world::op::{Answer, MailboxOp, Reception},
 };
 use delay_formats::{
     settings::{Delivery, splits::Class},
@@ -151,7 +151,7 @@ impl<T> Sender<T> {
     #[track_caller]
     pub fn is_closed(&self) -> bool {
         match &self.inner {
-            Side::Controlled(sender) => sender.core.look(MailboxQuery::IsClosed) != 0,
+            Side::Controlled(sender) => sender.core.look(MailboxOp::IsClosed) != 0,
             Side::Tokio(sender) => sender.is_closed(),
         }
     }
@@ -253,10 +253,10 @@ impl<T> Receiver<T> {
             Side::Controlled(receiver) => {
                 receiver.give_up();
                 let received = receiver.core.receive_now(Location::caller());
-                receiver.over = !matches!(received, Err(Immediate::Empty));
+                receiver.over = !matches!(received, Err(Answer::Empty));
                 received.map_err(|nothing| match nothing {
-                    Immediate::Closed => TryRecvError::Closed,
-                    Immediate::Done(_) | Immediate::Empty | Immediate::Full => TryRecvError::Empty,
+                    Answer::Closed => TryRecvError::Closed,
+                    _ => TryRecvError::Empty,
                 })
             }
             Side::Tokio(receiver) => receiver.try_recv().map_err(|error| match error {
@@ -287,7 +287,7 @@ impl<T> Receiver<T> {
     #[track_caller]
     pub fn is_empty(&self) -> bool {
         match &self.inner {
-            Side::Controlled(receiver) => receiver.core.look(MailboxQuery::IsEmpty) != 0,
+            Side::Controlled(receiver) => receiver.core.look(MailboxOp::IsEmpty) != 0,
             Side::Tokio(receiver) => receiver.is_empty(),
         }
     }

@@ -1,7 +1,7 @@
 //! A value on its way into a mailbox.
 
 use delay_core::ids::Process;
-use delay_formats::{hash::Fingerprint, settings::fault::Rule};
+use delay_formats::{hash::Fingerprint, settings::fault::BudgetId};
 
 /// A value on its way into a mailbox.
 pub(crate) struct Parcel<T> {
@@ -10,17 +10,17 @@ pub(crate) struct Parcel<T> {
     /// Its fingerprint, from the first poll on, unless it is opaque.
     pub(super) content: Option<Fingerprint>,
     /// Which budget its faults are taken from.
-    pub(super) rule: Rule,
+    pub(super) budget: BudgetId,
     /// In whose place it is sent, if not in the task's.
     pub(super) by: Option<Process>,
 }
 
 impl<T> Parcel<T> {
     pub(crate) fn new(value: T) -> Self {
-        Self::under(Rule::TEST, None, value)
+        Self::under(BudgetId::TEST, None, value)
     }
 
-    pub(crate) fn under(rule: Rule, by: Option<Process>, value: T) -> Self {
-        Self { value: Some(value), content: None, rule, by }
+    pub(crate) fn under(budget: BudgetId, by: Option<Process>, value: T) -> Self {
+        Self { value: Some(value), content: None, budget, by }
     }
 }

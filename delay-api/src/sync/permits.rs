@@ -6,13 +6,11 @@ use crate::backend;
 use delay_core::{
     ids::{Object, Process},
     live::{context::Context, leaf::Leaf, point},
-    world::{
-        op::{Observation, Op},
-        shared::{Ask, Change, again::SharedLook, semaphore::Refused},
-    },
+    world::op::{Answer, Change, SemaphoreOp},
 };
 use delay_formats::{settings::splits::Class, site::Site};
 use std::future::poll_fn;
+use tokio::sync::TryAcquireError;
 
 /// A semaphore of one execution.
 #[derive(Clone, Copy, Debug)]
@@ -38,10 +36,10 @@ impl Permits {
     /// Waits for permits; none if the semaphore was closed.
     pub(super) async fn acquire(self, count: u32, site: Site) -> Option<Held> {
         let mut leaf = Leaf::new(self.execution, site);
-        let op = || Op::Shared { object: self.object, ask: Ask::Acquire(count) };
+        let op = || SemaphoreOp::Acquire(count).on(self.object);
         poll_fn(|cx| {
             leaf.poll_with(cx, op, |context, seen| {
-                let closed = seen == Observation::Closed;
+                let closed = seen == Answer::Closed;
                 self.record(context, site, if closed { "sees closed" } else { "acquires" });
                 (!closed).then(|| self.held(context.world.actor(), u64::from(count)))
             })
@@ -51,10 +49,14 @@ impl Permits {
 
     /// Takes permits without waiting.
     #[track_caller]
-    pub(super) fn try_acquire(self, count: u32, site: Site) -> Result<Held, Refused> {
+    pub(super) fn try_acquire(self, count: u32, site: Site) -> Result<Held, TryAcquireError> {
         let _op = point::op(Class::Look);
         backend::within(self.execution, |context| {
-            let taken = context.world.acquire_now(self.object, count);
+            let taken = match context.apply(SemaphoreOp::TryAcquire(count).on(self.object)) {
+                Answer::Closed => Err(TryAcquireError::Closed),
+                Answer::Empty => Err(TryAcquireError::NoPermits),
+                _ => Ok(()),
+            };
             self.record(context, site, if taken.is_ok() { "acquires" } else { "cannot acquire" });
             taken.map(|()| self.held(context.world.actor(), u64::from(count)))
         })
@@ -71,32 +73,34 @@ impl Permits {
     #[track_caller]
     pub(super) fn add(self, count: u64) {
         let _op = point::op(Class::Release);
-        backend::within(self.execution, |context| context.world.add_permits(self.object, count));
+        backend::within(self.execution, |context| context.apply(SemaphoreOp::Add(count).on(self.object)));
     }
 
     #[track_caller]
     pub(super) fn forget_free(self, count: u64) -> u64 {
         let _op = point::op(Class::Look);
-        backend::within(self.execution, |context| context.world.forget_free(self.object, count))
+        backend::within(self.execution, |context| {
+            context.apply(SemaphoreOp::ForgetFree(count).on(self.object)).number()
+        })
     }
 
     #[track_caller]
     pub(super) fn close(self) {
         let _op = point::op(Class::Close);
-        backend::within(self.execution, |context| context.world.close_semaphore(self.object));
+        backend::within(self.execution, |context| context.apply(SemaphoreOp::Close.on(self.object)));
     }
 
     #[track_caller]
-    pub(super) fn look(self, look: SharedLook) -> u64 {
+    pub(super) fn look(self, look: SemaphoreOp) -> u64 {
         let _op = point::op(Class::Look);
-        let found = backend::within(self.execution, |context| context.world.look_at_shared(self.object, look));
-        backend::note(self.object, || super::looks::shared(look, found));
+        let found = backend::within(self.execution, |context| context.apply(look.on(self.object)).number());
+        backend::note(self.object, || super::looks::semaphore(look, found));
         found
     }
 
     /// The value is reached by whoever owns the lock alone.
     pub(super) fn reach(self) {
-        backend::within_if(self.execution, |context| context.world.reach_value(self.object));
+        backend::within_if(self.execution, |context| context.apply(SemaphoreOp::Reach.on(self.object)));
     }
 
     pub(super) fn is(self, other: Self) -> bool {
@@ -113,7 +117,9 @@ impl Held {
         if there {
             let _op = point::op(Class::Release);
             let change = if std::thread::panicking() { Change::Opaque } else { change() };
-            backend::within_if(execution, |context| context.world.release_permits(object, self.holder, count, change));
+            backend::within_if(execution, |context| {
+                context.apply(SemaphoreOp::Release(self.holder, count, change).on(object))
+            });
         }
         self.count -= count;
     }
@@ -121,7 +127,7 @@ impl Held {
     pub(super) fn forget(mut self) {
         let Permits { object, execution } = self.of;
         let count = std::mem::take(&mut self.count);
-        backend::within_if(execution, |context| context.world.forget_held(object, self.holder, count));
+        backend::within_if(execution, |context| context.apply(SemaphoreOp::Forget(self.holder, count).on(object)));
     }
 
     pub(super) fn merge(&mut self, mut other: Self) {
@@ -129,7 +135,7 @@ impl Held {
         let count = std::mem::take(&mut other.count);
         if other.holder != self.holder {
             backend::within_if(execution, |context| {
-                context.world.pass_permits(object, other.holder, self.holder, count);
+                context.apply(SemaphoreOp::Pass(other.holder, self.holder, count).on(object));
             });
         }
         self.count += count;

@@ -4,7 +4,7 @@
 
 use super::permits::{Held, Permits};
 use crate::backend::{self, Side};
-use delay_core::world::shared::{Change, again::SharedLook, semaphore::Refused};
+use delay_core::world::op::{Blueprint, Change, Op, SemaphoreOp};
 use delay_formats::site::Site;
 use std::{fmt, panic::Location, sync::Arc};
 use tokio::sync as theirs;
@@ -57,7 +57,7 @@ impl Semaphore {
     pub fn new(permits: usize) -> Self {
         assert!(permits <= Self::MAX_PERMITS, "a semaphore may not have more than MAX_PERMITS permits");
         let controlled = |context: &mut delay_core::live::context::Context| {
-            let object = context.world.create_semaphore(permits as u64);
+            let object = context.apply(Op::NewShared(Blueprint::Semaphore(permits as u64))).object();
             Permits::new(context, object, "semaphore")
         };
         Self { inner: backend::choose(controlled, || Arc::new(theirs::Semaphore::new(permits))) }
@@ -67,7 +67,7 @@ impl Semaphore {
     #[track_caller]
     pub fn available_permits(&self) -> usize {
         match &self.inner {
-            Side::Controlled(permits) => permits.look(SharedLook::Free) as usize,
+            Side::Controlled(permits) => permits.look(SemaphoreOp::Free) as usize,
             Side::Tokio(semaphore) => semaphore.available_permits(),
         }
     }
@@ -103,7 +103,7 @@ impl Semaphore {
     #[track_caller]
     pub fn is_closed(&self) -> bool {
         match &self.inner {
-            Side::Controlled(permits) => permits.look(SharedLook::IsClosed) != 0,
+            Side::Controlled(permits) => permits.look(SemaphoreOp::IsClosed) != 0,
             Side::Tokio(semaphore) => semaphore.is_closed(),
         }
     }
@@ -121,10 +121,7 @@ impl Semaphore {
     #[track_caller]
     fn try_ask(&self, n: u32, site: Site) -> Result<Inner, TryAcquireError> {
         match &self.inner {
-            Side::Controlled(permits) => permits.try_acquire(n, site).map(Side::Controlled).map_err(|why| match why {
-                Refused::NoPermits => TryAcquireError::NoPermits,
-                Refused::Closed => TryAcquireError::Closed,
-            }),
+            Side::Controlled(permits) => permits.try_acquire(n, site).map(Side::Controlled),
             Side::Tokio(semaphore) => Arc::clone(semaphore).try_acquire_many_owned(n).map(Side::Tokio),
         }
     }

@@ -8,7 +8,7 @@ use crate::{
 use delay_core::{
     ids::Process,
     live::{context, leaf::Leaf, narrate::Await, point},
-    world::op::Op,
+    world::op::{Hint, Op, TaskOp},
 };
 use delay_formats::{settings::splits::Class, site::Site};
 use std::{
@@ -35,13 +35,13 @@ impl Clone for Target {
 
 impl Drop for Target {
     fn drop(&mut self) {
-        backend::within_if(self.execution, |context| context.world.release_handle(self.process));
+        backend::within_if(self.execution, |context| context.apply(Op::Task(self.process, TaskOp::DropHandle)));
     }
 }
 
 impl Target {
     fn new(process: Process, execution: u64) -> Self {
-        backend::within_if(execution, |context| context.world.add_handle(process));
+        backend::within_if(execution, |context| context.apply(Op::Task(process, TaskOp::AddHandle)));
         Self { process, execution }
     }
 
@@ -49,7 +49,7 @@ impl Target {
         let _op = point::op(Class::Abort);
         backend::within_if(self.execution, |context| {
             context.record(site, |context| format!("aborts {}", context.labels.process(&context.world, self.process)));
-            context.world.abort(self.process, site);
+            context.world.apply(Op::Task(self.process, TaskOp::Abort), site);
         });
     }
 
@@ -58,7 +58,7 @@ impl Target {
         let _op = point::op(Class::Look);
         let site = Location::caller();
         backend::within_if(self.execution, |context| {
-            let is_over = context.world.look_at_process(self.process).is_over();
+            let is_over = context.apply(Op::Task(self.process, TaskOp::IsOver)).is_true();
             let state = if is_over { "finished" } else { "unfinished" };
             context.note(site, |context| {
                 format!("finds {} {state}", context.labels.process(&context.world, self.process))
@@ -74,7 +74,7 @@ impl Target {
 
     /// It is asked for among others, in the order in which they were spawned.
     pub(super) fn asked_in_order(&self) {
-        backend::within_if(self.execution, |context| context.world.ask_in_order(self.process));
+        backend::within_if(self.execution, |context| context.hint(Hint::AskInOrder(self.process)));
     }
 }
 
@@ -89,7 +89,9 @@ pub(super) struct Joining<T> {
 impl<T> Drop for Joining<T> {
     fn drop(&mut self) {
         if std::mem::needs_drop::<T>() && !self.leaf.is_done() {
-            backend::within_if(self.target.execution, |context| context.world.abandon_result(self.target.process));
+            backend::within_if(self.target.execution, |context| {
+                context.apply(Op::Task(self.target.process, TaskOp::AbandonResult))
+            });
         }
     }
 }
@@ -116,7 +118,7 @@ impl<T> Joining<T> {
         let (child, site) = (self.target.process, self.leaf.site());
         task::ready!(self.leaf.poll_with(
             cx,
-            || Op::Join(child),
+            || Op::Task(child, TaskOp::Join),
             |context, _| {
                 context.record(site, |context| format!("joins {}", context.labels.process(&context.world, child)));
             }
@@ -130,7 +132,7 @@ impl<T> Joining<T> {
         self.give_up();
         let (child, site) = (self.target.process, Location::caller());
         let over = backend::within(self.target.execution, |context| {
-            let over = context.world.join_now(child);
+            let over = context.apply(Op::Task(child, TaskOp::TryJoin)).is_true();
             if over {
                 context.record(site, |context| format!("joins {}", context.labels.process(&context.world, child)));
             }
@@ -295,7 +297,7 @@ impl Id {
     /// The program sees it, and can tell the task from others.
     pub(super) fn seen(self) -> Self {
         if let Named::Controlled(process) = self.0 {
-            context::with(|context| context.world.tell_apart(process));
+            context::with(|context| context.hint(Hint::TellApart(process)));
         }
         self
     }
@@ -304,7 +306,7 @@ impl Id {
     /// task's rank, lowest first. Without effect outside a controlled execution.
     pub fn rank(self, value: u32) {
         if let Named::Controlled(process) = self.0 {
-            context::with(|context| context.world.call(process, value));
+            context::with(|context| context.apply(Op::Task(process, TaskOp::Call(value))));
         }
     }
 }

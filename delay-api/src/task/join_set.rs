@@ -5,7 +5,10 @@ use crate::{
     backend::{self, Side},
     node,
 };
-use delay_core::live::{context, point};
+use delay_core::{
+    live::{context, point},
+    world::op::{Op, OwnOp},
+};
 use delay_formats::site::Site;
 use std::{
     borrow::Cow,
@@ -285,7 +288,7 @@ where
     let tasks = vec![task; count];
     let _op = point::spawning();
     let mut set = JoinSet::new();
-    context::with(|context| context.world.declare_copies(count as u32));
+    context::with(|context| context.apply(Op::Own(OwnOp::Copies(count as u32))));
     for task in tasks {
         // Called by the task itself: what it makes is the task's.
         set.spawn(async move { task().await });

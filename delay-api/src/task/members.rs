@@ -13,7 +13,7 @@ use delay_core::{
     live::{context::Context, leaf::Leaf, point},
     world::{
         World,
-        op::{Immediate, Observation, Op},
+        op::{Answer, Hint, MailboxOp, Op, TaskOp},
     },
 };
 use delay_formats::{
@@ -45,8 +45,8 @@ pub(super) struct Members<T> {
 
 impl<T> Members<T> {
     pub(super) fn new(context: &mut Context) -> Self {
-        let split = Class::Join.at(context.world.origin());
-        let ends = context.world.splits(split).then(|| mailbox(context, u32::MAX));
+        let split = Class::Join.at(context.origin());
+        let ends = context.hint(Hint::Splits(split)).then(|| mailbox(context, u32::MAX));
         Self { polled: Vec::new(), reporting: BTreeMap::new(), execution: context.execution, split, ends, leaf: None }
     }
 
@@ -68,9 +68,9 @@ impl<T> Members<T> {
         }
         let (abort, process) = (joining.abort_handle(), joining.target().process);
         if let Some(ends) = self.ends {
-            let key = backend::within(self.execution, |Context { world, .. }| {
-                world.report_to(process, ends);
-                key(world, process)
+            let key = backend::within(self.execution, |context| {
+                context.apply(Op::Task(process, TaskOp::ReportTo(ends)));
+                key(&context.world, process)
             });
             self.reporting.insert(key, joining);
         } else {
@@ -83,11 +83,12 @@ impl<T> Members<T> {
     pub(super) fn try_next(&mut self) -> Option<Joined<T>> {
         let _op = point::op(Class::Look);
         if !self.polled.is_empty() && self.len() > 1 {
-            backend::within(self.execution, |Context { world, .. }| world.need(self.split));
+            backend::within(self.execution, |context| context.hint(Hint::Need(self.split)));
         }
         if let Some(ends) = self.ends {
             self.leaf = None;
-            while let Immediate::Done(end) = backend::within(self.execution, |context| context.world.receive_now(ends))
+            while let Answer::Received(end) =
+                backend::within(self.execution, |context| context.apply(Op::Mailbox(ends, MailboxOp::TryReceive)))
             {
                 if let Some(joined) = self.join_reported(end) {
                     return Some(joined);
@@ -122,9 +123,9 @@ impl<T> Members<T> {
     fn poll_reported(&mut self, cx: &task::Context<'_>, site: Site) -> Poll<Option<Joined<T>>> {
         while let Some(ends) = self.ends {
             let leaf = self.leaf.get_or_insert_with(|| Leaf::new(self.execution, site));
-            let seen = task::ready!(leaf.poll_with(cx, || Op::Receive(ends), |_, seen| seen));
+            let seen = task::ready!(leaf.poll_with(cx, || Op::Mailbox(ends, MailboxOp::Receive), |_, seen| seen));
             self.leaf = None;
-            let Observation::Received(end) = seen else { crate::bug!("the mailbox of a JoinSet is closed") };
+            let Answer::Received(end) = seen else { crate::bug!("the mailbox of a JoinSet is closed") };
             if let Some(joined) = self.join_reported(end) {
                 return Poll::Ready(Some(joined));
             }
@@ -134,7 +135,8 @@ impl<T> Members<T> {
 
     /// Joins the task whose end this is, unless it was detached.
     fn join_reported(&mut self, end: Message) -> Option<Joined<T>> {
-        let key = backend::within(self.execution, |Context { world, .. }| key(world, world.reported_by(end)));
+        let key =
+            backend::within(self.execution, |Context { world, .. }| key(world, world.state.tasks.reported_by(end)));
         let mut task = self.reporting.remove(&key)?;
         let joined = task.join_now()?;
         Some(self.joined(&task, joined))
@@ -147,9 +149,11 @@ impl<T> Members<T> {
 
     fn joined(&self, task: &Joining<T>, joined: Result<T, JoinError>) -> Joined<T> {
         let id = task.target().id();
-        backend::within(self.execution, |Context { world, recorder, .. }| {
-            if recorder.is_some() && self.tasks().any(|other| !world.is_live(other.target().process)) {
-                world.doubt(self.split);
+        backend::within(self.execution, |context| {
+            if context.recorder.is_some()
+                && self.tasks().any(|other| !context.world.state.tasks.is_live(other.target().process))
+            {
+                context.hint(Hint::Doubt(self.split));
             }
         });
         joined.map(|result| (id, result))
@@ -176,12 +180,12 @@ impl<T> Members<T> {
 }
 
 fn mailbox(context: &mut Context, capacity: u32) -> Object {
-    let ends = context.world.create(Delivery::Fifo, capacity, true);
+    let ends = context.apply(Op::NewMailbox(Delivery::Fifo, capacity, true)).object();
     context.labels.name_object(ends, "JoinSet", None);
     ends
 }
 
 /// Sorts the tasks of one spawner as they were spawned, in every execution alike.
 fn key(world: &World, process: Process) -> (u32, u64) {
-    (world.names.of_process(process).1, world.names.process_short(process))
+    (world.ledger.names.of_process(process).1, world.ledger.names.process_short(process))
 }

@@ -19,7 +19,7 @@ use delay_core::{
         leaf::Leaf,
         point,
     },
-    world::op::Op,
+    world::op::{Hint, Op, OwnOp, Turn},
 };
 use delay_formats::{
     settings::splits::{Class, Origin},
@@ -97,7 +97,7 @@ where
     if context::is_controlled() {
         // It shares the thread of its spawner.
         context::with(|context| {
-            context.pin(context.world.origin());
+            context.pin(context.origin());
             context.pin(Origin::of(site));
         });
         return controlled_spawn(None, future, site);
@@ -125,7 +125,7 @@ where
         context::with(|context| *result.of(context) = Some(output));
     });
     let spawned = context::with(|context| {
-        let process = context.world.spawn(site);
+        let process = context.world.apply(Op::Own(OwnOp::Spawn), site).process();
         context.labels.name_task(process, name, std::any::type_name::<F>(), site);
         context.spawned.push((process, task));
         context.record(site, |context| context.labels.spawn(&context.world, process));
@@ -176,10 +176,10 @@ pub fn yield_now() -> impl Future<Output = ()> + Send + Sync + use<> {
             Side::Controlled(mut leaf) => {
                 let goes_on = |context: &mut Context, _| {
                     // What was ready beside it would have come first.
-                    context.world.doubt_lazy(context.world.actor());
+                    context.hint(Hint::DoubtLazy);
                     context.record(site, |_| "goes on".to_owned());
                 };
-                poll_fn(|cx| leaf.poll_with(cx, || Op::Yield, goes_on)).await;
+                poll_fn(|cx| leaf.poll_with(cx, || Op::Turn(Turn::Yield), goes_on)).await;
             }
             Side::Tokio(()) => tokio::task::yield_now().await,
         }

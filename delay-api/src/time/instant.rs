@@ -1,7 +1,10 @@
 //! Points in time: virtual ones inside a controlled execution, tokio's outside.
 
 use super::{Duration, nanos};
-use delay_core::live::{context, point};
+use delay_core::{
+    live::{context, point},
+    world::op::{ClockOp, Hint, Op},
+};
 use delay_formats::settings::splits::Class;
 use std::{
     cmp::Ordering,
@@ -49,7 +52,7 @@ impl Instant {
         let _op = point::op(Class::Clock);
         let site = std::panic::Location::caller();
         let read = context::with(|context| {
-            let now = context.world.look_at_clock();
+            let now = context.apply(Op::Clock(ClockOp::Now)).number();
             context.note(site, |_| format!("reads the clock: {:?}", Duration::from_nanos(now)));
             now
         });
@@ -75,14 +78,14 @@ impl Instant {
     }
 
     fn computed(nanos: u64, seen: bool) -> Self {
-        context::with(|context| context.world.add_deadline(nanos.saturating_sub(EPOCH)));
+        context::with(|context| context.apply(Op::Clock(ClockOp::Compute(nanos.saturating_sub(EPOCH)))));
         Self(At::Virtual { nanos, seen, is_computed: true })
     }
 
     /// Like `look`, and tells the World if a possible deadline is being compared.
     fn compared(self) -> At {
         if let At::Virtual { nanos, is_computed: true, .. } = self.0 {
-            context::with(|context| context.world.compare_deadline(nanos.saturating_sub(EPOCH)));
+            context::with(|context| context.hint(Hint::Compare(nanos.saturating_sub(EPOCH))));
         }
         self.look()
     }
@@ -115,7 +118,7 @@ impl Instant {
     /// What it is, for somebody who is going to know it.
     fn look(self) -> At {
         if let At::Virtual { nanos, seen: false, is_computed } = self.0 {
-            context::with(|context| context.world.see_time(nanos));
+            context::with(|context| context.apply(Op::Clock(ClockOp::See(nanos))));
             return At::Virtual { nanos, seen: true, is_computed };
         }
         self.0

@@ -7,7 +7,7 @@ use super::{
 use crate::backend::{self, Side};
 use delay_core::{
     live::{context::Context, leaf::Leaf},
-    world::op::Op,
+    world::op::{ClockOp, Hint, Op, Turn},
 };
 use delay_formats::site::Site;
 use std::{
@@ -84,7 +84,7 @@ impl Next {
     fn turn(context: &mut Context, site: Site, period: Duration) -> Self {
         let due = context.world.actors_now();
         context.polling.deadlines = context.polling.deadlines.wrapping_add(due);
-        context.world.keep_deadline(due.saturating_add(nanos(period)));
+        context.apply(Op::Clock(ClockOp::Fix(due.saturating_add(nanos(period)))));
         Self::Turn { leaf: Leaf::new(context.execution, site), due, poll: context.polling.began }
     }
 }
@@ -125,21 +125,21 @@ impl Ticking {
             }
             Next::Turn { leaf, due, poll } => {
                 let site = leaf.site();
-                backend::within(self.execution, |Context { world, polling, .. }| {
-                    if leaf.is_new() && *poll != polling.began && world.orders_timers() {
+                backend::within(self.execution, |context| {
+                    if leaf.is_new() && *poll != context.polling.began && context.hint(Hint::OrdersTimers) {
                         // Time may have passed, and no timer of the World says how much.
-                        world.see_time(*due);
+                        context.apply(Op::Clock(ClockOp::See(*due)));
                     }
                 });
 
                 task::ready!(leaf.poll_with(
                     cx,
-                    || Op::Ready,
+                    || Op::Turn(Turn::Ready),
                     |context, _| {
                         context.record(site, |_| "sees its interval start".to_owned());
                         let now = context.world.actors_now();
-                        context.world.hold_time(now);
-                        if context.world.reads_clock() { *due } else { now }
+                        context.apply(Op::Clock(ClockOp::Hold(now)));
+                        if context.world.state.environment.plan.premises.reads_clock { *due } else { now }
                     }
                 ))
             }
@@ -153,8 +153,9 @@ impl Ticking {
         /// By so much a tick may be late and not count as missed, as in tokio.
         const GRACE: u64 = 5_000_000;
         let period = nanos(self.period);
-        let now =
-            backend::within(self.execution, |context| context.world.reads_clock().then(|| context.world.actors_now()));
+        let now = backend::within(self.execution, |context| {
+            context.world.state.environment.plan.premises.reads_clock.then(|| context.world.actors_now())
+        });
         match (now.map_or(0, |now| now.saturating_sub(tick)), self.behavior) {
             (1..=GRACE, _) | (1.., MissedTickBehavior::Burst) => Due::At(tick.saturating_add(period)),
             (0, _) | (_, MissedTickBehavior::Delay) => Due::After(period),

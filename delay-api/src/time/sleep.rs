@@ -7,7 +7,7 @@ use delay_core::{
         context::{self, Context},
         leaf::Leaf,
     },
-    world::op::Op,
+    world::op::{ClockOp, Hint, Op, Turn},
 };
 use delay_formats::{
     settings::splits::{Class, Origin},
@@ -88,7 +88,7 @@ pub(super) struct Timer {
 
 /// A deadline is kept outside the World, from this poll on.
 fn keep(context: &mut Context, deadline: u64) -> (u64, u64) {
-    context.world.keep_deadline(deadline);
+    context.apply(Op::Clock(ClockOp::Fix(deadline)));
     context.polling.deadlines = context.polling.deadlines.wrapping_add(deadline);
     (deadline, context.polling.began)
 }
@@ -124,11 +124,14 @@ impl Timer {
     /// Another deadline follows this one, and a slow task may miss both.
     pub(super) fn repeats_after(&self, period: u64) {
         backend::within(self.execution, |context| {
-            if self.leaf.is_new() && context.world.lets_time_pass() && context.world.orders_timers() {
+            if self.leaf.is_new()
+                && context.world.state.environment.plan.lets_time_pass()
+                && context.hint(Hint::OrdersTimers)
+            {
                 let time = self.fixed_time(context);
-                context.world.see_time(time);
-                context.world.resume_deadline();
-                context.world.keep_deadline(time.saturating_add(period));
+                context.apply(Op::Clock(ClockOp::See(time)));
+                context.hint(Hint::ResumeDeadline);
+                context.apply(Op::Clock(ClockOp::Fix(time.saturating_add(period))));
             }
         });
     }
@@ -171,15 +174,16 @@ impl Timer {
     /// Takes up a deadline that was fixed before. Where timers fire in any order and no clock is read, it makes no difference.
     fn take_up(&mut self, context: &mut Context) {
         let Some((deadline, poll)) = self.aside.take() else { return };
-        let is_ordered = context.world.orders_timers();
+        let is_ordered = context.hint(Hint::OrdersTimers);
         if poll == context.polling.began {
             context.polling.deadlines = context.polling.deadlines.wrapping_sub(deadline);
-        } else if is_ordered || context.world.reads_clock() {
+        } else if is_ordered || context.world.state.environment.plan.premises.reads_clock {
             // Time may have passed, and no timer of the World says how much.
-            context.world.see_time(deadline);
-            context.world.resume_deadline();
+            context.apply(Op::Clock(ClockOp::See(deadline)));
+            context.hint(Hint::ResumeDeadline);
         }
-        let counts = context.world.reads_clock() || is_ordered && poll == context.polling.began;
+        let counts =
+            context.world.state.environment.plan.premises.reads_clock || is_ordered && poll == context.polling.began;
         if counts && (self.was_polled || deadline != self.time(context)) {
             self.settled = Some(deadline);
         }
@@ -196,19 +200,20 @@ impl Timer {
     /// Whether it is ready at once, since its deadline has passed.
     fn has_passed(&self, context: &mut Context) -> bool {
         let (now, key) = (context.world.actors_now(), Class::Due.at(Origin::of(self.leaf.site())));
-        let has_passed = self.fired || context.world.reads_clock() && self.time(context) <= now;
+        let has_passed =
+            self.fired || context.world.state.environment.plan.premises.reads_clock && self.time(context) <= now;
         if !has_passed {
             return false;
         }
-        context.world.demand(key);
-        context.world.hold_time(now);
-        context.world.splits(key)
+        context.hint(Hint::Demand(key));
+        context.apply(Op::Clock(ClockOp::Hold(now)));
+        context.hint(Hint::Splits(key))
     }
 
     /// Whether it has run out while it was pending, and so must win against the branches after it.
     fn is_overdue(&self, context: &mut Context, deadline: u64) -> bool {
-        context.polling.is_biased && context.world.is_overdue(deadline) && {
-            context.world.see_time(deadline);
+        context.polling.is_biased && context.hint(Hint::IsOverdue(deadline)) && {
+            context.apply(Op::Clock(ClockOp::See(deadline)));
             self.has_passed(context)
         }
     }
@@ -225,18 +230,18 @@ impl Timer {
             self.take_up(context);
             let is_known_before = self.settled.is_some() || matches!(self.due, Due::At(_));
             if is_known_before && self.leaf.is_new() {
-                context.world.needs_time_of_day();
-                context.world.resume_deadline();
+                context.hint(Hint::TimeOfDay);
+                context.hint(Hint::ResumeDeadline);
                 self.is_due = self.has_passed(context);
             }
             (fixed, self.time(context))
         });
         (self.settled, self.was_polled) = (Some(deadline), true);
         let fires = |context: &mut Context, _| {
-            context.world.hold_time(deadline);
+            context.apply(Op::Clock(ClockOp::Hold(deadline)));
             context.record(site, |_| "sees its timer fire".to_owned());
         };
-        let op = if self.is_due { Op::Ready } else { Op::Sleep(deadline) };
+        let op = if self.is_due { Op::Turn(Turn::Ready) } else { Op::Clock(ClockOp::Sleep(deadline)) };
         if self.leaf.poll_with(cx, || op, fires).is_pending() {
             if self.is_due || !backend::within(self.execution, |context| self.is_overdue(context, fixed)) {
                 return Poll::Pending;
@@ -276,7 +281,7 @@ impl Sleep {
             Inner::Virtual { timer } => {
                 let time = backend::within(timer.execution, |context| {
                     let time = timer.fixed_time(context);
-                    context.world.see_time(time);
+                    context.apply(Op::Clock(ClockOp::See(time)));
                     time
                 });
                 Instant::deadline(time)

@@ -1,7 +1,7 @@
 //! Learned execution: what a process does next is looked up, if it was seen doing it before.
 //!
-//! A process is a function of what it has seen. [`Automata`] remember, for each place a process was polled at, the acts that
-//! followed ([`crate::world::journal`]), and after each answer of the World the acts that followed that one: a tree of reactions for
+//! A process is a function of what it has seen. [`Automata`] remember, for each place a process was polled at, the ops that
+//! followed ([`crate::world::record::journal`]), and after each digest the ops that followed that one: a tree of reactions for
 //! each place. Doing them again needs neither the future nor the path that leads there.
 //!
 //! Invariants:
@@ -18,10 +18,7 @@ mod view;
 
 use crate::{
     ids::Process,
-    world::{
-        World,
-        journal::{Act, Answer},
-    },
+    world::{World, op::Answer, record::journal::Entry},
 };
 use delay_formats::hash::{Fingerprint, IdMap};
 use reaction::are_alike;
@@ -61,7 +58,7 @@ struct ReactionSegment {
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 enum Then {
-    /// The last act is answered by the World.
+    /// The last op has a digest.
     Asks,
     Ends(Ending),
 }
@@ -70,7 +67,7 @@ enum Then {
 #[derive(Debug)]
 pub struct Automata {
     stretches: IdMap<u64, ReactionSegment>,
-    acts: Vec<Act>,
+    acts: Vec<Entry>,
     /// How many acts may be kept before nothing more is learnt.
     acts_max: usize,
 }
@@ -90,7 +87,7 @@ impl Automata {
     /// Where the reaction begins that a process is about to show.
     #[inline]
     pub fn key(world: &World, process: Process, call: Call) -> u64 {
-        world.place_of(process).with(call as u64).short()
+        world.places().of(process).with(call as u64).short()
     }
 
     /// Does again what the actor does at this place. Processes that are spawned on the way are added to `born`.
@@ -100,32 +97,32 @@ impl Automata {
     pub fn follow(&self, world: &mut World, mut key: u64, born: &mut Vec<Process>) -> Option<Ending> {
         loop {
             let stretch = self.stretches.get(&key)?;
-            let mut answer = None;
-            for act in &self.acts[stretch.from as usize..stretch.to as usize] {
-                debug_assert!(answer.is_none(), "an act that is answered ends its stretch: {act:?} follows one");
-                if world.names_another(act) {
+            let mut digest = None;
+            for Entry { op, site, .. } in &self.acts[stretch.from as usize..stretch.to as usize] {
+                // An op with a digest ends its stretch, unless the task has got at its object by memory that the World does not see.
+                if digest.is_some() || !world.places().admits(op) {
                     return None;
                 }
-                match world.do_again(*act) {
-                    Answer::Nothing => {}
-                    Answer::Value(told) => answer = Some(told),
-                    Answer::Spawned(process) => born.push(process),
+                let answer;
+                (answer, digest) = world.apply_again(op, site);
+                if let Answer::Process(child) = answer {
+                    born.push(child);
                 }
             }
-            match (stretch.then, answer) {
+            match (stretch.then, digest) {
                 (Then::Ends(ending), None) => return Some(ending),
-                (Then::Asks, Some(answer)) => key = after(key, answer),
-                (then, answer) => crate::bug!("a stretch {then:?} was answered {answer:?}"),
+                (Then::Asks, Some(digest)) => key = after(key, digest),
+                _ => return None,
             }
         }
     }
 
     /// Learns what a process did from a place on. False if a process that had seen the same did something else.
-    pub fn learn(&mut self, mut key: u64, acts: &[Act], ending: Ending) -> bool {
+    pub fn learn(&mut self, mut key: u64, (acts, digests): (&[Entry], &[Option<u64>]), ending: Ending) -> bool {
         let mut begins = 0;
-        for (at, act) in acts.iter().enumerate() {
-            let Act::Answered(answer) = *act else { continue };
-            if !self.agrees(key, &acts[begins..at], Then::Asks) {
+        for (at, digest) in digests.iter().enumerate() {
+            let Some(answer) = *digest else { continue };
+            if !self.agrees(key, &acts[begins..=at], Then::Asks) {
                 return false;
             }
             (key, begins) = (after(key, answer), at + 1);
@@ -133,7 +130,7 @@ impl Automata {
         self.agrees(key, &acts[begins..], Then::Ends(ending))
     }
 
-    fn agrees(&mut self, key: u64, acts: &[Act], then: Then) -> bool {
+    fn agrees(&mut self, key: u64, acts: &[Entry], then: Then) -> bool {
         if let Some(known) = self.stretches.get(&key) {
             return known.then == then && are_alike(&self.acts[known.from as usize..known.to as usize], acts);
         }

@@ -7,8 +7,8 @@ use crate::{
     ids::{Object, Process},
     world::{
         World,
-        mailbox::Queued,
-        parts::{identity_of_message, print_in_bag},
+        record::read_set::Queued,
+        rules::mailbox::contents::{in_bag, print_of_bag, print_of_sequence},
     },
 };
 use delay_formats::{
@@ -35,7 +35,8 @@ pub(super) enum Move {
 pub(super) struct Messages {
     by_identity: IdMap<Fingerprint, u32>,
     all: Vec<Queued>,
-    lists: Vec<(Delivery, Box<[u32]>)>,
+    /// What moves lead to: they are forgotten with the steps.
+    pub(super) lists: Vec<(Delivery, Box<[u32]>)>,
     /// Of what is queued where a step saw all of it, and of who waits where they were many.
     wholes: IdMap<Fingerprint, u32>,
 }
@@ -44,7 +45,7 @@ impl Messages {
     /// The number of a message.
     pub(super) fn number(&mut self, queued: &Queued) -> u32 {
         let all = &mut self.all;
-        *self.by_identity.entry(identity_of_message(queued)).or_insert_with(|| {
+        *self.by_identity.entry(queued.identity()).or_insert_with(|| {
             all.push(*queued);
             all.len() as u32
         })
@@ -53,11 +54,6 @@ impl Messages {
     /// The numbers of messages.
     pub(super) fn numbers(&mut self, queue: &[Queued]) -> Box<[u32]> {
         queue.iter().map(|queued| self.number(queued)).collect()
-    }
-
-    /// No move leads to a list any more.
-    pub(super) fn forget_lists(&mut self) {
-        self.lists.clear();
     }
 
     /// The number of a list.
@@ -152,7 +148,7 @@ impl Contents {
     fn add(&mut self, queued: &Queued, count: usize) {
         match self {
             Self::Sequence(sequence) => sequence.push(queued.id, count),
-            Self::Bag(bag) => *bag = bag.plus(print_in_bag(queued)),
+            Self::Bag(bag) => *bag = bag.plus(in_bag(queued.id)),
             Self::Other => {}
         }
     }
@@ -192,7 +188,7 @@ impl Queue {
 
     /// What it adds to the order of arrivals.
     pub(super) fn arrivals(&self, messages: &Messages, world: &World) -> Fingerprint {
-        world.arrivals_of_messages(self.object, self.delivery, &self.all(messages))
+        world.parts().arrivals_of(self.object, self.delivery, &self.all(messages))
     }
 
     fn all(&self, messages: &Messages) -> Vec<Queued> {
@@ -289,7 +285,7 @@ impl Queue {
         let Some(number) = number else { crate::bug!("no message at place {place} of a queue") };
         match &mut self.prints.contents {
             Contents::Sequence(sequence) if place == 0 => sequence.take_first(messages.of(number).id),
-            Contents::Bag(bag) => *bag = bag.minus(print_in_bag(messages.of(number))),
+            Contents::Bag(bag) => *bag = bag.minus(in_bag(messages.of(number).id)),
             Contents::Sequence(_) | Contents::Other => self.count_anew(messages),
         }
         self.print_again(messages, world);
@@ -325,17 +321,17 @@ impl Queue {
 
     #[inline]
     fn print_again(&mut self, messages: &Messages, world: &World) {
-        let count = self.numbers.len();
+        let (name, count) = (world.ledger.names.object_print(self.object), self.numbers.len() as u64);
         self.prints.print = match self.prints.contents {
-            _ if world.names.shows_arrival(self.object) => self.print_anew(messages, world),
-            Contents::Sequence(sequence) => world.print_of_sequence(self.object, count, sequence),
-            Contents::Bag(bag) => world.print_of_bag(self.object, count, bag),
+            _ if world.ledger.assumptions.shows_arrival(self.object) => self.print_anew(messages, world),
+            Contents::Sequence(sequence) => print_of_sequence(name, count, sequence),
+            Contents::Bag(bag) => print_of_bag(name, count, bag),
             Contents::Other => self.print_anew(messages, world),
         };
     }
 
     #[cold]
     fn print_anew(&self, messages: &Messages, world: &World) -> Fingerprint {
-        world.print_of_messages(self.object, self.delivery, &self.all(messages))
+        world.parts().print_of_messages(self.object, self.delivery, &self.all(messages))
     }
 }

@@ -3,17 +3,19 @@
 //! A combinator asks in any order, and looks more or less often. What is asked for, what is given up and everything else that was
 //! done, in its order, is the same.
 
-use crate::world::journal::Act;
+use crate::world::{
+    op::{ClockOp, Op, TaskOp},
+    record::journal::Entry,
+};
 use delay_formats::hash::{Domain, Fingerprint};
-use std::fmt::Debug;
 
-/// Whether two stretches of acts are of one reaction.
+/// Whether two stretches of ops are of one reaction.
 #[inline]
-pub(super) fn are_alike(one: &[Act], other: &[Act]) -> bool {
+pub(super) fn are_alike(one: &[Entry], other: &[Entry]) -> bool {
     one == other || Digest::of(one) == Digest::of(other)
 }
 
-/// The parts of a stretch of acts that count.
+/// The parts of a stretch of ops that count.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 struct Digest {
     /// In order.
@@ -26,23 +28,20 @@ struct Digest {
 
 impl Digest {
     #[cold]
-    fn of(acts: &[Act]) -> Self {
+    fn of(acts: &[Entry]) -> Self {
         let mut digest = Self::default();
-        for act in acts {
-            match *act {
-                Act::Wait(op, site) => {
-                    let place = u64::from(site.line()) << 32 | u64::from(site.column());
-                    digest.asked = digest.asked.plus(print_of(op).with(place));
+        for entry in acts {
+            let place = u64::from(entry.site.line()) << 32 | u64::from(entry.site.column());
+            let print = Fingerprint::of_value(Domain::Observation, &entry.op).with(place);
+            match entry.op {
+                Op::Task(_, TaskOp::GiveUp(_)) => digest.given_up += 1,
+                Op::Poll(_) => {}
+                op if entry.waits && !matches!(op, Op::Clock(ClockOp::SleepFor(_))) => {
+                    digest.asked = digest.asked.plus(print)
                 }
-                Act::Cancel(_) => digest.given_up += 1,
-                Act::LookAtWait(_) => {}
-                act => digest.done = digest.done.and(print_of(act)),
+                _ => digest.done = digest.done.and(print),
             }
         }
         digest
     }
-}
-
-fn print_of(what: impl Debug) -> Fingerprint {
-    Fingerprint::of_text(Domain::Observation, &format!("{what:?}"))
 }

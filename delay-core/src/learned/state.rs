@@ -5,7 +5,11 @@ use crate::{
     ids::{Object, Process},
     world::{
         World,
-        parts::{Alternatives, Line, Part, PartState, Waits, leave},
+        record::{
+            read_set::{Line, Part, Waits},
+            waiters::leave,
+        },
+        state::parts::{Alternatives, PartState},
     },
 };
 use delay_formats::hash::Fingerprint;

@@ -10,7 +10,7 @@
 //! Looking up all successors of a state together, so that their loads overlap, would gain at most 7 %.
 //!
 //! Invariants:
-//! - A number stands for one part and one identity ([`crate::world::parts`]); 0 for a part that is not there.
+//! - A number stands for one part and one identity ([`crate::world::state::parts`]); 0 for a part that is not there.
 //! - What a step changes, it has looked at, but for messages that it adds or takes, and who begins or ends to wait. So by how much it changes a sum over the
 //!   parts is known, too.
 
@@ -24,7 +24,8 @@ use crate::{
     ids::{Object, Process},
     world::{
         Choice, World,
-        parts::{Alternatives, Line, Moved, Part, PartState, Rest, Seen, Unit, Waits},
+        record::read_set::{Line, Moved, Part, Seen, Waits},
+        state::parts::{Alternatives, PartState, Rest, Unit},
     },
 };
 use delay_formats::hash::{Fingerprint, IdMap};
@@ -139,7 +140,7 @@ impl TransitionCache {
         self.points.clear();
         self.effects.clear();
         self.deeds.clear();
-        self.messages.forget_lists();
+        self.messages.lists.clear();
     }
 
     /// The events of the last step that was made here.
@@ -157,7 +158,7 @@ impl TransitionCache {
         while let Some(effect) = self.find(state, choice.process, first) {
             if self.have(state, effect, world) {
                 // What invariants have not seen yet, the World shows them.
-                if state.news().is_none_or(|shown| world.invariants_hold_of(shown)) {
+                if state.news().is_none_or(|shown| world.state.specifications.invariants_hold_of(shown)) {
                     return true;
                 }
                 break;
@@ -363,38 +364,34 @@ impl TransitionCache {
 
     /// Whether a part of the state is as the World has it, in all that steps can tell.
     pub fn is_same(&mut self, part: Part, state: &State, world: &World) -> bool {
-        self.number(part, world.look_at_part(part)).number == state.number(part)
+        self.number(part, world.parts().get(part)).number == state.number(part)
     }
 
     /// The World stands at another state, and so does this from now on.
     pub fn follow(&mut self, state: &mut State, world: &World) {
         state.begin_step();
-        let gone: Vec<Part> = state.parts().filter(|part| !world.has_part(*part)).collect();
-        for part in world.parts().chain(gone) {
+        let gone: Vec<Part> = state.parts().filter(|part| !world.parts().has(*part)).collect();
+        for part in world.parts().all().chain(gone) {
             let before = state.number(part);
-            let change = self.number(part, world.look_at_part(part));
+            let change = self.number(part, world.parts().get(part));
             if change.number != before {
                 state.change(change);
                 self.exchange(&mut state.sums, before, change.number);
             }
         }
-        let gone: Vec<Object> = state.objects().filter(|object| !world.objects().contains(object)).collect();
-        for object in world.objects().iter().copied().chain(gone) {
-            let queue = world.queue_of(object).map(|(delivery, queue)| {
+        let gone: Vec<Object> =
+            state.objects().filter(|object| !world.state.mailboxes.present().contains(object)).collect();
+        for object in world.state.mailboxes.present().iter().copied().chain(gone) {
+            let queue = world.parts().queue_of(object).map(|(delivery, queue)| {
                 let numbers = self.messages.numbers(&queue);
                 Queue::of(object, delivery, &numbers, &self.messages, world)
             });
             state.replace_queue(object, queue);
-            Self::follow_lines(state, object, world);
+            for (line, waiting) in world.parts().lines_of(object) {
+                state.replace_line(line, waiting);
+            }
         }
-        (state.sums.rest, state.sums.steps) = (self.number_of_rest(&world.rest_of_parts()), world.steps());
-    }
-
-    /// Who waits for a mailbox.
-    fn follow_lines(state: &mut State, object: Object, world: &World) {
-        for (line, waiting) in world.lines_of(object) {
-            state.replace_line(line, waiting);
-        }
+        (state.sums.rest, state.sums.steps) = (self.number_of_rest(&world.parts().rest()), world.steps());
     }
 
     /// The state at which the World stands. No step can be taken back.

@@ -3,10 +3,7 @@
 use super::{queues::Queue, state::State, steps::TransitionCache};
 use crate::{
     ids::{Object, Process},
-    world::{
-        World,
-        parts::{Part, Rest},
-    },
+    world::{World, record::read_set::Part, state::parts::Rest},
 };
 use delay_formats::{hash::Fingerprint, settings::Delivery};
 
@@ -43,13 +40,13 @@ impl TransitionCache {
         number == 0 || !self.parts[number as usize - 1].is_live
     }
 
-    /// See [`World::next_mover`].
+    /// See [`Reduction::next_mover`](crate::world::state::Reduction::next_mover).
     #[inline]
     pub fn next_mover(&self, state: &State, world: &World) -> Option<Process> {
         let is_mover =
             |process: &Process| self.parts[state.number(Part::process(process.index())) as usize - 1].is_mover;
         let first =
-            state.enabled_processes().filter(is_mover).min_by_key(|process| world.names.process_short(*process));
+            state.enabled_processes().filter(is_mover).min_by_key(|process| world.ledger.names.process_short(*process));
         first.filter(|_| self.rest(state).and_then(Rest::choosing).is_none())
     }
 }

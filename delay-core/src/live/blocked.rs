@@ -10,7 +10,11 @@ use super::{
     context::{self, Further},
     native::stack::Resume,
 };
-use crate::{ids::Process, live::spin::Spins, world::Choice};
+use crate::{
+    ids::Process,
+    live::spin::Spins,
+    world::{Choice, Resumption},
+};
 use delay_formats::verdict::Violation;
 use std::{any::Any, collections::BTreeMap, io::Write, mem};
 
@@ -30,12 +34,6 @@ pub struct Threads {
     pub spins: Spins,
 }
 
-impl Threads {
-    pub(super) fn reset(&mut self) {
-        *self = Self::default();
-    }
-}
-
 /// Ends the test program where neither returning nor unwinding is possible.
 pub fn abort(why: &str) -> ! {
     // Not `eprintln!`: what the test harness captures would be lost.
@@ -44,14 +42,15 @@ pub fn abort(why: &str) -> ! {
 }
 
 impl Live<'_> {
-    fn paused_processes(&self) -> impl Iterator<Item = Process> {
+    pub(super) fn paused_processes(&self) -> impl Iterator<Item = Process> {
         self.paused.polls.iter().map(|(process, _)| *process)
     }
 
     /// The paused polls that can go on at once.
     pub(super) fn unblocked(&self) -> impl Iterator<Item = Process> {
         let retried = &self.outside().threads.retried;
-        self.paused_processes().filter(|process| !self.world().is_blocked(*process) && !retried.contains(process))
+        self.paused_processes()
+            .filter(|process| !self.world().task(*process).is_blocked() && !retried.contains(process))
     }
 
     /// A step is over. If a destructor waits in the middle of a panic, that panic is the end of the execution.
@@ -72,7 +71,7 @@ impl Live<'_> {
     pub(super) fn end_crashed(&mut self, members: &[Process]) {
         for process in members.iter().rev() {
             if self.outside_mut().threads.handles.remove(process).is_some() {
-                self.outside_mut().world.dropping(*process);
+                self.outside_mut().world.ledger.act_as(*process);
                 self.drop_task(*process);
             }
         }
@@ -96,7 +95,7 @@ impl Live<'_> {
         let (polled, _) = self.resume(process, Further::Nothing, how);
         if matches!(polled, Err(_) | Ok(super::poll::Polled::Over)) {
             self.drop_task(process);
-            if self.world().is_live(process) {
+            if self.world().state.tasks.is_live(process) {
                 self.outside_mut().world.finish(process);
             }
         }
@@ -105,7 +104,7 @@ impl Live<'_> {
 
     /// Ends the polls that are left after a drain.
     pub(super) fn run_out_blocked(&mut self) {
-        self.outside_mut().world.set_draining(true);
+        self.outside_mut().world.ledger.is_draining = true;
         let has_failed = self.violation().is_some();
         while !self.paused.is_empty() {
             self.go_on_anyhow();
@@ -115,12 +114,13 @@ impl Live<'_> {
                 .paused_processes()
                 .filter(|process| !unwinding.contains(process) && !self.is_stalled(*process))
                 .min();
-            let is_stuck = has_failed || self.world().is_quiescent() && self.world().is_live(Process::BODY);
+            let is_stuck =
+                has_failed || self.world().state.is_quiescent() && self.world().state.tasks.is_live(Process::BODY);
             match next {
                 Some(process) if !is_stuck || !retried.is_empty() => {
                     let world = &mut self.outside_mut().world;
                     world.drain(process);
-                    world.unblock(delay_formats::hash::Fingerprint::default());
+                    world.unblock(Resumption::default());
                     self.resume_out_of_turn(process, Some(Resume::Unwind));
                 }
                 _ if self.paused.is_empty() => {}
@@ -131,7 +131,7 @@ impl Live<'_> {
                 }
             }
         }
-        self.outside_mut().world.set_draining(false);
+        self.outside_mut().world.ledger.is_draining = false;
     }
 
     /// Whether it stands in a foreign call, which cannot be unwound.
@@ -157,11 +157,11 @@ impl Live<'_> {
             let actor = self.world().actor();
             self.poll_spawned(actor);
             let world = self.world();
-            let all = world.processes().iter().copied().chain([Process::CLOCK]);
-            let count = world.processes().len() + 1;
+            let all = world.state.tasks.present().iter().copied().chain([Process::CLOCK]);
+            let count = world.state.tasks.present().len() + 1;
             let mut in_turn = all.cycle().skip(turn % count).take(count);
-            let chooser = world.choosing().map(|(process, _)| process);
-            match chooser.or_else(|| in_turn.find(|process| world.alternatives_of(*process) > 0)) {
+            let chooser = world.state.choosing().map(|(process, _)| process);
+            match chooser.or_else(|| in_turn.find(|process| world.state.alternatives_of(*process) > 0)) {
                 _ if self.paused.is_empty() => return,
                 Some(process) => {
                     let Some(next) = self.outside_mut().world.grant(Choice { process, alternative: 0 }) else { return };

@@ -16,9 +16,16 @@ use super::{
 use crate::{
     ids::{Process, Slot},
     live::event::Event,
-    world::{After, World, order::Slots},
+    world::{
+        After, World,
+        op::{Answer, ClockOp, Hint, Op, Slots},
+    },
 };
-use delay_formats::{settings::Keeps, site::Site, verdict::Violation};
+use delay_formats::{
+    settings::{Keeps, splits::Origin},
+    site::Site,
+    verdict::Violation,
+};
 use qcell::QCellOwner;
 use std::{
     any::Any,
@@ -124,6 +131,24 @@ pub struct Context {
 }
 
 impl Context {
+    /// The actor performs an op that does not wait, and that no report has to place.
+    #[cfg_attr(not(debug_assertions), inline(always), expect(clippy::inline_always, reason = "the op is a constant"))]
+    pub fn apply(&mut self, op: Op) -> Answer {
+        self.world.apply(op, super::poll::SITE)
+    }
+
+    /// Tells the search something about what it assumes. Returns the answer, if the hint has one.
+    #[cfg_attr(not(debug_assertions), inline(always), expect(clippy::inline_always, reason = "the hint is a constant"))]
+    pub fn hint(&mut self, hint: Hint) -> bool {
+        self.apply(Op::Hint(hint)).is_true()
+    }
+
+    /// Where the actor was spawned.
+    #[inline]
+    pub fn origin(&self) -> Origin {
+        self.world.task(self.world.actor()).origin()
+    }
+
     /// A poll begins.
     #[inline]
     pub(super) fn begin_poll(&mut self) {
@@ -134,7 +159,7 @@ impl Context {
     #[inline]
     fn hold_deadlines(&mut self) {
         if self.polling.deadlines != 0 {
-            self.world.hold_time(self.polling.deadlines);
+            self.apply(Op::Clock(ClockOp::Hold(self.polling.deadlines)));
         }
     }
 
@@ -143,8 +168,8 @@ impl Context {
     pub fn acts(&mut self) {
         match self.polling.left {
             Left::Nothing => {}
-            Left::Waiting => self.world.doubt_lazy(self.world.actor()),
-            Left::Untried => self.world.need_eager(),
+            Left::Waiting => _ = self.hint(Hint::DoubtLazy),
+            Left::Untried => _ = self.hint(Hint::NeedEager),
         }
     }
 
@@ -161,7 +186,7 @@ impl Context {
     pub fn record_text(&mut self, process: Process, site: Site, text: String) {
         let (site, text) = self.narrated(process, site, text);
         let process = self.labels.process(&self.world, process);
-        let (step, now) = (self.world.choices(), self.world.now());
+        let (step, now) = (self.world.choices(), self.world.state.clock.now());
         if let Some(events) = &mut self.recorder {
             events.push(Event { step, now, process, text, site: Some(site), subject: self.labels.take_subject() });
         }
@@ -173,7 +198,7 @@ impl Context {
     }
 }
 
-/// It needs no destructor, so that nobody has to ask whether its thread is ending: an execution is put in place and taken out again.
+/// It needs no destructor, so that no op has to ask whether its thread is ending: an execution is put in place and taken out again.
 struct Current {
     context: RefCell<ManuallyDrop<Option<Box<Context>>>>,
     /// The engine itself is waking a leaf of this process.
@@ -290,13 +315,13 @@ pub(crate) fn after_pending(further: Further) -> Option<After> {
         // These come first.
         if further == Further::Nothing
             || context.violation.is_some()
-            || context.world.is_draining()
+            || context.world.ledger.is_draining
             || current.self_woken.get()
         {
             return Some(After::Outside);
         }
         match context.world.after_poll() {
-            // Nobody has to be woken for it.
+            // No leaf has to be woken for it.
             After::Took if context.leaf_wakers.is_empty() => {
                 context.begin_poll();
                 None
@@ -332,27 +357,19 @@ pub fn unwind() -> ! {
     std::panic::resume_unwind(Box::new(Unwound))
 }
 
-/// Who calls a process's waker.
-pub(crate) enum Wake {
-    /// The engine: the process is about to be polled anyway.
-    Engine,
-    /// The process itself, in its own poll; it will be polled again.
-    Itself,
-    /// Code the engine does not control.
-    Foreign,
-}
-
-/// A process's waker was called on this thread.
-pub(crate) fn woken(process: Process) -> Wake {
+/// A process's waker was called on this thread. Returns whether that was by code the engine does not control.
+pub(crate) fn woken(process: Process) -> bool {
     here(|current| {
         if current.waking.get() == Some(process) {
-            Wake::Engine
-        } else if current.polling.get() == Some(process) {
-            current.self_woken.set(true);
-            Wake::Itself
-        } else {
-            Wake::Foreign
+            // By the engine: the process is about to be polled anyway.
+            return false;
         }
+        // In its own poll: it will be polled again.
+        let is_itself = current.polling.get() == Some(process);
+        if is_itself {
+            current.self_woken.set(true);
+        }
+        !is_itself
     })
 }
 

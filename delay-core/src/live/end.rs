@@ -16,11 +16,11 @@ impl Live<'_> {
     pub(super) fn goes_on(&self) -> bool {
         let Context { world, violation, .. } = self.outside();
         violation.is_none()
-            && world.enabled() > 0
-            && world.is_unremarkable()
+            && world.state.enabled() > 0
+            && world.ledger.can_continue()
             && self.watch.is_none()
             && self.options.temperature.is_none()
-            && (self.options.end == End::Quiescent || world.process(Process::BODY).is_live())
+            && (self.options.end == End::Quiescent || world.task(Process::BODY).is_live())
             && world.steps() < u64::from(self.options.max_steps)
     }
 
@@ -29,7 +29,9 @@ impl Live<'_> {
         let (end, max_steps) = (self.options.end, u64::from(self.options.max_steps));
         let context = self.outside();
         // First: what else went wrong may be due to them.
-        if let Some(premises) = context.world.lacks().filter(|_| !self.options.premises_are_given) {
+        if let Some(premises) =
+            context.world.ledger.assumptions.lacking_premises().filter(|_| !self.options.premises_are_given)
+        {
             self.outside_mut().violation = Some(Violation::Premises(premises));
             return Status::Violated;
         }
@@ -40,34 +42,23 @@ impl Live<'_> {
         if context.violation.is_some() {
             return Status::Violated;
         }
-        if context.world.notes().two_choices {
-            let message = "a task waits for two explicit choices at once (a select! or join! over choose or flip), whose order the program leaves open: await one after the other".to_owned();
-            self.outside_mut().violate(Violation::Refused { message });
-            return Status::Violated;
+        if let Some(message) = context.world.ledger.refusal() {
+            return self.fail(Violation::Refused { message: message.to_owned() });
         }
-
-        if context.world.notes().fifo_in_macro {
-            let message = "granularity \"macro\" loses interleavings of FIFO mailboxes: use granularity \"send\", or endpoints with per-sender or unordered delivery".to_owned();
-            self.outside_mut().violate(Violation::Refused { message });
-            return Status::Violated;
-        }
-        if context.world.has_too_many_nodes() {
+        if context.world.state.environment.has_too_many_nodes() {
             let message =
-                "partitions are explored among at most 8 nodes: start fewer, or leave `partition` out of faults(..)"
-                    .to_owned();
-            self.outside_mut().violate(Violation::Refused { message });
-            return Status::Violated;
+                "partitions are explored among at most 8 nodes: start fewer, or leave `partition` out of faults(..)";
+            return self.fail(Violation::Refused { message: message.to_owned() });
         }
-        let body_ended = !context.world.process(Process::BODY).is_live();
+        let body_ended = !context.world.task(Process::BODY).is_live();
         if body_ended && end == End::Body {
             return self.finished_cold();
         }
-        if context.world.is_quiescent() {
+        if context.world.state.is_quiescent() {
             return self.quiescent(body_ended);
         }
         if let Some(violation) = self.too_hot() {
-            self.outside_mut().violate(violation);
-            return Status::Violated;
+            return self.fail(violation);
         }
         let is_cut = self.world().steps() >= max_steps;
         match self.watch.take() {
@@ -77,12 +68,18 @@ impl Live<'_> {
         }
     }
 
+    /// The execution ends in a violation.
+    pub(super) fn fail(&mut self, violation: Violation) -> Status {
+        self.outside_mut().violate(violation);
+        Status::Violated
+    }
+
     #[cold]
     fn cut(&mut self) -> Status {
         let Context { world, labels, .. } = self.outside();
         let actor = world.actor();
-        if self.totals.still_running.is_none() && world.is_live(actor) {
-            let state = world.process(actor);
+        if self.totals.still_running.is_none() && world.state.tasks.is_live(actor) {
+            let state = world.task(actor);
             let task = match state.waiting().next().filter(|_| !state.is_interrupted()) {
                 Some(pending) => format!("{} at {}", labels.process(world, actor), place(pending.site)),
                 None => labels.process_at(world, actor),
@@ -96,7 +93,8 @@ impl Live<'_> {
     fn quiescent(&mut self, body_ended: bool) -> Status {
         if self.totals.unbound.is_none() {
             let context = self.outside();
-            self.totals.unbound = context.world.unbound().map(|object| context.labels.object(&context.world, object));
+            self.totals.unbound =
+                context.world.state.unbound().map(|object| context.labels.object(&context.world, object));
         }
         if let Some(waiter) = self.waits_uncontrolled()
             && (!body_ended || self.inbox.has_any())
@@ -107,31 +105,26 @@ impl Live<'_> {
             }
             let context = self.outside();
             let process = context.labels.process_at(&context.world, waiter);
-            let violation = Violation::Uncontrolled { process };
-            self.outside_mut().violate(violation);
-            return Status::Violated;
+            return self.fail(Violation::Uncontrolled { process });
         }
         let waits = self.waits();
         let world = self.world();
-        let is_owed = !body_ended || world.hot().is_some() || self.options.waiting == Waiting::Deny;
+        let is_owed =
+            !body_ended || world.state.specifications.hot().next().is_some() || self.options.waiting == Waiting::Deny;
         if is_owed
-            && world
-                .processes()
-                .iter()
-                .flat_map(|process| world.process(*process).waiting())
-                .any(|pending| world.is_past_horizon(pending.op))
+            && world.state.tasks.present().iter().flat_map(|process| world.task(*process).waiting()).any(|pending| {
+                pending.op.deadline().is_some_and(|deadline| world.state.environment.plan.is_past_horizon(deadline))
+            })
         {
             // It might have come later.
             return Status::Truncated;
         }
         // Pitfall B.20: only the body must come to its end; a server that waits is no deadlock.
         if !body_ended {
-            self.outside_mut().violate(Violation::Deadlock { waits });
-            return Status::Violated;
+            return self.fail(Violation::Deadlock { waits });
         }
         if self.options.waiting == Waiting::Deny && !waits.is_empty() {
-            self.outside_mut().violate(Violation::Waiting { waits });
-            return Status::Violated;
+            return self.fail(Violation::Waiting { waits });
         }
         self.finished_cold()
     }
@@ -141,7 +134,8 @@ impl Live<'_> {
     fn too_hot(&self) -> Option<Violation> {
         let most = self.options.temperature?;
         let world = self.world();
-        let (monitor, since) = world.hot_monitors().find(|(_, since)| world.choices() - since > u64::from(most))?;
+        let (monitor, since) =
+            world.state.specifications.hot().find(|(_, since)| world.choices() - since > u64::from(most))?;
         Some(Violation::Temperature { monitor: self.outside().monitor_name(monitor), since, most })
     }
 
@@ -149,16 +143,15 @@ impl Live<'_> {
     fn finished_cold(&mut self) -> Status {
         let context = self.outside_mut();
         context.inputs.noticed.has_kept = true;
-        let Some((monitor, since)) = context.world.hot() else { return Status::Finished };
+        let Some((monitor, since)) = context.world.state.specifications.hot().next() else { return Status::Finished };
         let monitor = context.monitor_name(monitor);
-        context.violate(Violation::Hot { monitor, since });
-        Status::Violated
+        self.fail(Violation::Hot { monitor, since })
     }
 
     /// Whether uncontrolled code could wake a task. Steps that were looked up know of no wakers; a failure is executed anyway.
     fn may_be_woken(&self) -> bool {
         self.is_attached()
-            && (self.world().processes().iter().any(|process| self.is_waker_held(process.index()))
+            && (self.world().state.tasks.present().iter().any(|process| self.is_waker_held(process.index()))
                 || self.inbox.has_arrived())
     }
 
@@ -167,18 +160,18 @@ impl Live<'_> {
         let world = self.world();
         let may_be_woken = LazyCell::new(|| self.may_be_woken());
         let lost = |process: &&Process| {
-            let state = world.process(**process);
+            let state = world.task(**process);
             state.is_live() && state.waiting().next().is_none() && (**process == Process::BODY || *may_be_woken)
         };
-        world.processes().iter().find(lost).copied()
+        world.state.tasks.present().iter().find(lost).copied()
     }
 
     /// Who waits for what.
     pub fn waits(&self) -> Vec<Wait> {
         let Context { world, labels, .. } = self.outside();
-        let live = world.processes().iter().filter(|process| world.process(**process).is_live());
+        let live = world.state.tasks.present().iter().filter(|process| world.task(**process).is_live());
         live.map(|process| {
-            let pending: Vec<_> = world.process(*process).waiting().collect();
+            let pending: Vec<_> = world.task(*process).waiting().collect();
             Wait {
                 process: labels.process(world, *process),
                 ops: pending.iter().map(|pending| labels.op(world, pending.op)).collect(),

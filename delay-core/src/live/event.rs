@@ -2,7 +2,7 @@
 
 use crate::{
     ids::{Message, Object},
-    world::store::Store,
+    world::op::Store,
 };
 use delay_formats::{
     site::{Site, is_users},

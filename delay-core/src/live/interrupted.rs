@@ -44,7 +44,7 @@ impl Live<'_> {
     #[inline(never)]
     pub(super) fn poll_stacked(&mut self, process: Process, further: Further) -> (Outcome, bool) {
         let polled = self.resume(process, further, None);
-        if matches!(polled.0, Ok(Polled::Paused(Pause::Stalled))) && !self.world().is_draining() {
+        if matches!(polled.0, Ok(Polled::Paused(Pause::Stalled))) && !self.world().ledger.is_draining {
             self.note_contention();
             self.drain();
             self.outside_mut().world.drain(process);
@@ -89,7 +89,7 @@ impl Live<'_> {
 
     /// Runs all paused polls to their ends, so that they hold no lock any more. That is one of the schedules: the search has the others.
     fn drain(&mut self) {
-        self.outside_mut().world.set_draining(true);
+        self.outside_mut().world.ledger.is_draining = true;
         let mut retries = 0;
         while self.unblocked().next().is_some() && retries < RETRIES_MAX {
             let round: Vec<Process> = self.unblocked().collect();
@@ -101,14 +101,14 @@ impl Live<'_> {
             retries = if self.unblocked().count() < round.len() { 0 } else { retries + 1 };
         }
         if self.unblocked().next().is_some() {
-            let names: Vec<String> = self.paused.polls.iter().map(|(process, _)| self.label(*process)).collect();
+            let names: Vec<String> = self.paused_processes().map(|process| self.label(process)).collect();
             let message =
                 format!("deadlock: {} block their threads on locks that they hold among them", names.join(" and "));
             self.outside_mut().violate(Violation::Refused { message });
             // They stand in foreign calls, which cannot be unwound.
             mem::forget(mem::take(&mut self.paused.polls));
         }
-        self.outside_mut().world.set_draining(false);
+        self.outside_mut().world.ledger.is_draining = false;
     }
 
     /// The execution is given up: what its interrupted polls still do counts for nothing.
@@ -117,24 +117,33 @@ impl Live<'_> {
             return;
         }
         let (panics, recording) = (self.totals.panics, mem::take(&mut self.recording));
-        let before = self.outside_mut().world.begin_run_out();
-        self.drain();
-        self.run_out_blocked();
-        self.outside_mut().world.end_run_out(before);
+        self.suspended(|live| {
+            live.drain();
+            live.run_out_blocked();
+        });
         self.inbox.take();
         (self.totals.panics, self.recording) = (panics, recording);
+    }
+
+    /// What `f` does are no steps, and shows nothing about the program.
+    pub(super) fn suspended(&mut self, f: impl FnOnce(&mut Self)) {
+        self.outside_mut().world.ledger.assumptions.is_suspended = true;
+        let live_only = self.world().ledger.recorder.live_only;
+        f(self);
+        let ledger = &mut self.outside_mut().world.ledger;
+        (ledger.assumptions.is_suspended, ledger.recorder.live_only) = (false, live_only);
     }
 
     /// Ends the interrupted polls of a node that crashes. What they send or announce is lost, and a panic counts for nothing.
     pub(super) fn cut_short(&mut self, root: Process) {
         // The poll of a thread may never end.
-        if self.paused.is_empty() || self.world().has_threads() {
+        if self.paused.is_empty() || self.world().ledger.has_threads() {
             return;
         }
         let recorder = self.outside_mut().recorder.take();
-        self.outside_mut().world.set_draining(true);
+        self.outside_mut().world.ledger.is_draining = true;
         for _ in 0..=RETRIES_MAX {
-            for process in self.world().members(root) {
+            for process in self.world().state.tasks.members(root) {
                 if self.paused.position(process).is_some() {
                     self.outside_mut().world.drain(process);
                     let (polled, _) =
@@ -145,7 +154,7 @@ impl Live<'_> {
                 }
             }
         }
-        self.outside_mut().world.set_draining(false);
+        self.outside_mut().world.ledger.is_draining = false;
         self.outside_mut().recorder = recorder;
     }
 
@@ -158,7 +167,7 @@ impl Live<'_> {
 
     /// Runs user code outside a poll. It may want a lock that an interrupted process holds, and must not panic.
     pub(super) fn call<R>(&mut self, process: Process, f: impl FnOnce() -> R) -> R {
-        if self.paused.is_empty() || self.world().is_draining() {
+        if self.paused.is_empty() || self.world().ledger.is_draining {
             return self.installed(process, |_| f()).0;
         }
         let (mut call, mut how) = (Stacked::new(f), Resume::Beside);

@@ -4,7 +4,10 @@ use super::aliases::Aliases;
 use crate::{
     ids::{Message, Object, Process},
     live::event::Subject,
-    world::{World, op::Op, shared::Ask, store::Store},
+    world::{
+        World,
+        op::{MailboxOp, NodeOp, Op, SharedOp, Store, Turn},
+    },
 };
 use delay_formats::{site::Site, verdict::place};
 use std::borrow::Cow;
@@ -122,7 +125,7 @@ impl Labels {
             _ => {}
         }
         match self.given(process) {
-            Some(name) if world.processes().iter().any(|p| *p != process && self.given(*p) == Some(name)) => {
+            Some(name) if world.state.tasks.present().iter().any(|p| *p != process && self.given(*p) == Some(name)) => {
                 format!("{name}@{}", self.canonical(world, process))
             }
             Some(name) => name.to_owned(),
@@ -138,7 +141,7 @@ impl Labels {
         if process == Process::BODY {
             return "main".to_owned();
         }
-        let (parent, k) = world.names.of_process(process);
+        let (parent, k) = world.ledger.names.of_process(process);
         format!("{}.{}", self.saved_process(world, parent), k + 1)
     }
 
@@ -161,7 +164,7 @@ impl Labels {
         if let Some(name) = name.or(alias.map(String::as_str)) {
             return name.to_owned();
         }
-        let (creator, k) = world.names.of_object(object);
+        let (creator, k) = world.ledger.names.of_object(object);
         format!("{kind} {}#{}", self.process(world, creator), k + 1)
     }
 
@@ -177,52 +180,34 @@ impl Labels {
     }
 
     /// What is waited for on a shared object, in words.
-    fn ask(&self, world: &World, object: Object, ask: Ask) -> String {
-        let label = self.object(world, object);
-        match ask {
-            Ask::Acquire(permits) | Ask::Queued(permits) | Ask::Woken(permits) => {
-                let semaphore = world.semaphore(object);
-                let what = match permits {
-                    _ if semaphore.is_lock() => "the lock".to_owned(),
-                    1 => "a permit of".to_owned(),
-                    _ => format!("{permits} permits of"),
-                };
-                let holders: Vec<String> = semaphore.holders().map(|holder| self.process(world, holder)).collect();
-                let held =
-                    if holders.is_empty() { String::new() } else { format!(", held by {}", holders.join(" and ")) };
-                format!("{what} {label}{held}")
-            }
-            Ask::Notified(_) => format!("a notification of {label}"),
-            Ask::Changed(_) => format!("a change of {label}"),
-            Ask::Next(_) => format!("a message on {label}"),
-            Ask::Until(_) => {
-                let holders: Vec<String> =
-                    world.gate(object).holders.iter().map(|holder| self.process(world, *holder)).collect();
-                if holders.is_empty() { label } else { format!("{label}, held by {}", holders.join(" and ")) }
-            }
-            Ask::Deserted => format!("the receivers of {label} to be gone"),
-        }
+    fn shared(&self, world: &World, object: Object, op: SharedOp) -> String {
+        let (shared, mut words) = (&world.state.shared[object], String::new());
+        // Writing to a string does not fail.
+        _ = shared.describe(op, &self.object(world, object), &mut words);
+        let holders: Vec<String> = shared.holders().into_iter().map(|holder| self.process(world, holder)).collect();
+        if holders.is_empty() { words } else { format!("{words}, held by {}", holders.join(" and ")) }
     }
 
-    /// An op in words.
+    /// An op that waits, in words.
     pub(crate) fn op(&self, world: &World, op: Op) -> String {
         match op {
-            Op::Start => "its start".to_owned(),
-            Op::Yield | Op::Ready | Op::Turn(_) => "its turn".to_owned(),
-            Op::Send { to, .. } => format!("room in {}", self.object(world, to)),
-            Op::Reserve(to) => format!("a permit of {}", self.object(world, to)),
-            Op::Receive(from) => format!("a message on {}", self.object(world, from)),
-            Op::Closed(of) => format!("{} to be closed", self.object(world, of)),
-            Op::Join(child) => format!("{} to end", self.process(world, child)),
-            Op::Sleep(_) => "a timer".to_owned(),
-            Op::Crash(node) => format!("the crash of {}", self.process(world, node)),
-            Op::Restart(node) => format!("the restart of {}", self.process(world, node)),
+            Op::Turn(Turn::Start) => "its start".to_owned(),
+            Op::Turn(Turn::Yield | Turn::Ready | Turn::Resume(_)) => "its turn".to_owned(),
+            Op::Mailbox(to, MailboxOp::Send(_)) => format!("room in {}", self.object(world, to)),
+            Op::Mailbox(to, MailboxOp::Reserve) => format!("a permit of {}", self.object(world, to)),
+            Op::Mailbox(from, MailboxOp::Receive) => format!("a message on {}", self.object(world, from)),
+            Op::Mailbox(of, MailboxOp::Closed) => format!("{} to be closed", self.object(world, of)),
+            Op::Task(child, _) => format!("{} to end", self.process(world, child)),
+            Op::Clock(_) => "a timer".to_owned(),
+            Op::Node(node, NodeOp::Crash) => format!("the crash of {}", self.process(world, node)),
+            Op::Node(node, NodeOp::Restart) => format!("the restart of {}", self.process(world, node)),
             Op::Store(store, _) => format!("storage {}", self.store(store)),
-            Op::Down(node) => format!("{} to be down", self.process(world, node)),
-            Op::Choose(outcomes) => format!("a choice of {}", outcomes.count),
-            Op::Woken => "a wake by uncontrolled code".to_owned(),
-            Op::Cancel => "its cancellation".to_owned(),
-            Op::Shared { object, ask } => self.ask(world, object, ask),
+            Op::Node(node, NodeOp::Down) => format!("{} to be down", self.process(world, node)),
+            Op::Turn(Turn::Choose(outcomes)) => format!("a choice of {}", outcomes.count),
+            Op::Turn(Turn::Woken) => "a wake by uncontrolled code".to_owned(),
+            Op::Turn(Turn::Cancel) => "its cancellation".to_owned(),
+            Op::Shared(handle, op) => self.shared(world, handle.object, op),
+            op => crate::bug!("{op:?} does not wait"),
         }
     }
 }

@@ -37,15 +37,15 @@ impl Watch {
 
     /// The execution has come to a state of the loop.
     fn come_to(&mut self, state: Fingerprint, world: &World) {
-        let (open, outcomes) = (world.demands(), world.fair_outcomes());
+        let (open, outcomes) = (world.fairness().demands(), world.fairness().fair_outcomes());
         if let Some(lacking) = &mut self.lacking {
             let (before, alternative, moved) = self.choice;
-            self.hot &= world.steadily_hot();
-            lacking.leave(before, alternative, &world.met(moved));
+            self.hot &= world.fairness().steadily_hot();
+            lacking.leave(before, alternative, &world.fairness().met(moved));
             lacking.come_to(state, &open, outcomes);
         } else {
             self.state = state;
-            self.hot = world.hot_monitors().fold(0, |bits, (monitor, _)| bits | 1 << monitor);
+            self.hot = world.state.specifications.hot().fold(0, |bits, (monitor, _)| bits | 1 << monitor);
             self.lacking = Some(Lacking::at(state, &open, outcomes));
         }
     }
@@ -71,7 +71,7 @@ impl Live<'_> {
     /// A choice is about to be made.
     pub(super) fn watch_choice(&mut self, choice: Choice) {
         let Some(mut watch) = self.watch.take() else { return };
-        watch.choice = (self.fingerprint(), choice.alternative, self.world().moved_by(choice));
+        watch.choice = (self.fingerprint(), choice.alternative, self.world().fairness().moved_by(choice));
         self.watch = Some(watch);
     }
 
@@ -105,17 +105,15 @@ impl Live<'_> {
             (true, false) => return Status::Truncated,
             (true, true) => {}
         }
-        let context = self.outside_mut();
-        let monitor = (context.monitors[watch.hot.trailing_zeros() as usize].name)();
+        let monitor = (self.outside().monitors[watch.hot.trailing_zeros() as usize].name)();
         let Lasso { start, length } = watch.lasso;
-        context.violate(Violation::Lasso { monitor, start, length });
-        Status::Violated
+        self.fail(Violation::Lasso { monitor, start, length })
     }
 
     /// Writes down where the loop is, if this execution is being recorded.
     fn tell(&mut self, text: String) {
         let context = self.outside_mut();
-        let (step, now) = (context.world.choices(), context.world.now());
+        let (step, now) = (context.world.choices(), context.world.state.clock.now());
         if let Some(events) = &mut context.recorder {
             events.push(Event { step, now, process: "--".to_owned(), text, site: None, subject: Subject::default() });
         }

@@ -7,7 +7,7 @@ use crate::{
         context::{Context, Left},
         point,
     },
-    world::op::{Observation, Op, Outcomes},
+    world::op::{Answer, Hint, Op, Outcomes, TaskOp},
 };
 use delay_formats::{
     settings::splits::{Class, Origin},
@@ -21,7 +21,7 @@ pub struct Leaf {
     execution: u64,
     site: Site,
     state: State,
-    /// A poll takes what is ready: see `world/split/eager.rs`.
+    /// A poll takes what is ready: it is eager, as in tokio.
     is_eager: bool,
 }
 
@@ -57,7 +57,7 @@ impl Leaf {
         &mut self,
         cx: &task::Context<'_>,
         op: impl Fn() -> Op,
-        then: impl FnOnce(&mut Context, Observation) -> R,
+        then: impl FnOnce(&mut Context, Answer) -> R,
     ) -> Poll<R> {
         if self.is_new() && handle::within(self.execution, |context| self.begin_plainly(context, cx, &op)) {
             return Poll::Pending;
@@ -90,8 +90,8 @@ impl Leaf {
     #[inline(always)]
     #[expect(clippy::inline_always, reason = "which op it is, is known where it is called")]
     fn begin_plainly(&mut self, context: &mut Context, cx: &task::Context<'_>, op: impl Fn() -> Op) -> bool {
-        let is_plain = !context.world.may_split(Class::Poll)
-            && !context.world.may_split(Class::Expire)
+        let is_plain = !context.world.ledger.assumptions.splits.may_split(Class::Poll)
+            && !context.world.ledger.assumptions.splits.may_split(Class::Expire)
             && context.survey.is_none();
         if is_plain {
             self.wait_lazily(context, cx, op());
@@ -102,8 +102,8 @@ impl Leaf {
     #[inline(always)]
     #[expect(clippy::inline_always, reason = "which op it is, is known where it is called")]
     fn wait_lazily(&mut self, context: &mut Context, cx: &task::Context<'_>, op: Op) {
-        let left = if context.world.is_local(&op) { Left::Untried } else { Left::Waiting };
-        self.state = State::Waiting(context.world.actor(), context.world.wait(op, self.site));
+        let left = if context.world.state.is_local(&op) { Left::Untried } else { Left::Waiting };
+        self.state = State::Waiting(context.world.actor(), context.world.apply(op, self.site).slot());
         self.pend(context, cx, left);
     }
 
@@ -113,11 +113,13 @@ impl Leaf {
         let is_attempted = handle::within(self.execution, |context| {
             match self.state {
                 State::Waiting(_, slot) if self.is_of_actor(context) => {
-                    return Some(context.world.awaits_attempt(slot));
+                    // One that was set aside waits again.
+                    let awaits = context.world.task(context.world.actor()).awaits(slot);
+                    return Some(awaits && matches!(context.apply(Op::Poll(slot)), Answer::Pending(_)));
                 }
                 // It was moved to another task, which waits from here on.
                 State::Waiting(process, slot) => {
-                    if let Some(slot) = context.world.take_over(process, slot) {
+                    if let Answer::Pending(slot) = context.apply(Op::Task(process, TaskOp::TakeOver(slot))) {
                         self.state = State::Waiting(context.world.actor(), slot);
                         return Some(self.is_eager);
                     }
@@ -128,13 +130,13 @@ impl Leaf {
             if context.survey.is_some() {
                 context.survey_poll(op, self.site);
             }
-            let class = if matches!(op, Op::Sleep(_)) {
+            let class = if op.deadline().is_some() {
                 Some(Class::Expire)
             } else {
-                context.world.is_local(&op).then_some(Class::Poll)
+                context.world.state.is_local(&op).then_some(Class::Poll)
             };
             (self.state, self.is_eager) =
-                (State::New, class.is_some_and(|class| context.world.splits(class.at(Origin::of(self.site)))));
+                (State::New, class.is_some_and(|class| context.world.ledger.splits(class.at(Origin::of(self.site)))));
             if !self.is_eager {
                 self.wait_lazily(context, cx, op);
             }
@@ -147,23 +149,23 @@ impl Leaf {
     }
 
     fn attempt(&mut self, unasked: Option<Op>) {
-        if let Some(timer @ Op::Sleep(_)) = unasked {
+        if let Some(timer @ Op::Clock(_)) = unasked {
             let has_run_out = point::choose(Outcomes::new(2, false), self.site) == Some(1);
             return handle::within(self.execution, |Context { world, .. }| {
-                let slot = world.wait(timer, self.site);
+                let slot = world.apply(timer, self.site).slot();
                 (self.state, self.is_eager) = (State::Waiting(world.actor(), slot), false);
                 if has_run_out {
-                    world.expire(slot);
+                    world.apply(Op::Expire(slot), self.site);
                 }
             });
         }
         let _op = point::op(Class::Attempt);
         handle::within(self.execution, |Context { world, .. }| {
             if let Some(op) = unasked {
-                self.state = State::Waiting(world.actor(), world.wait(op, self.site));
+                self.state = State::Waiting(world.actor(), world.apply(op, self.site).slot());
             }
             if let State::Waiting(_, slot) = self.state {
-                world.attempt(slot);
+                world.apply(Op::Attempt(slot), self.site);
             }
         });
     }
@@ -171,16 +173,16 @@ impl Leaf {
     /// What it was granted, if anything: then it is done.
     #[inline(always)]
     #[expect(clippy::inline_always, reason = "once for every op")]
-    fn look(&mut self, context: &mut Context) -> Option<Observation> {
+    fn look(&mut self, context: &mut Context) -> Option<Answer> {
         let State::Waiting(process, slot) = self.state else { return None };
-        let seen = context.world.look_at(process, slot)?;
+        let seen = Some(context.apply(Op::Poll(slot))).filter(|answer| !matches!(answer, Answer::Pending(_)))?;
         self.state = State::Done;
         if self.is_eager {
             // It may be ready without having been woken, and another future may get its slot.
             context.spent_wakers.extend(take_waker(&mut context.leaf_wakers, process, slot));
         }
         if context.polling.left != Left::Nothing {
-            context.world.doubt_lazy(process);
+            context.hint(Hint::DoubtLazy);
         }
         Some(seen)
     }
@@ -191,14 +193,14 @@ impl Leaf {
     fn pend(&self, context: &mut Context, cx: &task::Context<'_>, left: Left) {
         let State::Waiting(process, slot) = self.state else { return };
         if context.polling.left != Left::Nothing {
-            context.world.doubt_lazy(process);
+            context.hint(Hint::DoubtLazy);
         }
         context.polling.left = context.polling.left.max(left);
         // Polled twice, or with a waker that wakes nothing: its task looks, and does not wait.
         let is_again =
             left == Left::Waiting && context.polling.asked & slot.bit() != 0 && context.polling.left == Left::Untried;
         if is_again || cx.waker().data().is_null() {
-            context.world.need_eager();
+            context.hint(Hint::NeedEager);
         }
         context.polling.asked |= slot.bit();
         remember_waker(context, process, slot, cx);
@@ -211,7 +213,7 @@ impl Leaf {
     }
 }
 
-fn take_waker(wakers: &mut Vec<(Process, Slot, Waker)>, process: Process, slot: Slot) -> Option<Waker> {
+pub(super) fn take_waker(wakers: &mut Vec<(Process, Slot, Waker)>, process: Process, slot: Slot) -> Option<Waker> {
     let at = wakers.iter().position(|(p, s, _)| (*p, *s) == (process, slot))?;
     Some(wakers.swap_remove(at).2)
 }
@@ -248,13 +250,13 @@ fn give_up(execution: u64, process: Process, slot: Slot) {
         if context.polling.has_points {
             context.acts();
         }
-        context.world.is_queued(process, slot)
+        context.world.task(process).may_be_queued(slot)
     });
     let _op = (is_queued == Some(true)).then(|| point::op(Class::Release));
     let waker = handle::within_if(execution, |context| {
-        context.world.cancel(process, slot);
+        context.apply(Op::Task(process, TaskOp::GiveUp(slot)));
         take_waker(&mut context.leaf_wakers, process, slot)
     });
-    // Dropped outside the borrow: a waker's destructor is somebody else's code.
+    // Dropped outside the borrow: a waker's destructor is the user's code.
     drop(waker);
 }

@@ -9,7 +9,7 @@ use super::{Divergence, Live, Status, poll::SITE};
 use crate::{
     ids::Process,
     learned::{Automata, Call, Ending},
-    world::{Choice, Next, World, parts::Unit},
+    world::{Choice, Next, World, record::undo::Undo, state::parts::Unit},
 };
 use delay_formats::{coverage::LiveOnlyReason, limits};
 
@@ -46,7 +46,7 @@ impl GaveUp {
     /// What the program did, a bit each of [`LiveOnlyReason`].
     pub(super) fn beyond(self, world: &World) -> u32 {
         match self {
-            Self::Cannot => world.beyond_learning(),
+            Self::Cannot => world.ledger.recorder.live_only_reasons(),
             Self::Differs => LiveOnlyReason::Differences.bit(),
         }
     }
@@ -57,7 +57,7 @@ impl Live<'_> {
     pub fn learn(&mut self) {
         if self.gave_up.is_none() && !super::mechanism::is_off("reactions") {
             // A search that begins anew with fewer movers meets the same reactions.
-            let known = self.learning.take().filter(|_| self.world().assumes_movers());
+            let known = self.learning.take().filter(|_| self.world().ledger.assumptions.has_movers());
             self.learning = Some(Box::new(Learning {
                 automata: known.map_or_else(|| Automata::new(limits::ACTS_MAX), |known| known.automata),
                 attached: true,
@@ -76,6 +76,11 @@ impl Live<'_> {
         self.gave_up
     }
 
+    /// Whether the program does what cannot be done again without its tasks, or is faster executed.
+    fn is_beyond_learning(&self) -> bool {
+        self.world().ledger.recorder.live_only != 0 || self.world().state.has_many_tasks()
+    }
+
     fn give_up(&mut self, why: GaveUp) {
         self.gave_up = Some(why);
         // Some budget of faults may be spent when the execution ends.
@@ -85,7 +90,7 @@ impl Live<'_> {
 
     fn set_learning_aside(&mut self) -> Option<Box<Learning>> {
         let world = &mut self.outside_mut().world;
-        world.forget_kept_steps();
+        world.undo(Undo::Forget);
         self.absorbed = world.steps();
         self.learning.take()
     }
@@ -96,7 +101,7 @@ impl Live<'_> {
         self.learning.is_some()
     }
 
-    /// Executes live, whatever was learnt. Where it stands afterwards is nobody's business.
+    /// Executes live, whatever was learnt. The search must not rely on where it stands afterwards.
     pub fn without_learning<R>(&mut self, f: impl FnOnce(&mut Self) -> R) -> R {
         if self.learning.is_none() {
             return f(self);
@@ -113,7 +118,7 @@ impl Live<'_> {
 
     /// A set-up is over: whether steps can be learnt from here on.
     pub(super) fn begin_learning(&mut self) {
-        if self.learning.is_some() && self.world().is_beyond_learning() {
+        if self.learning.is_some() && self.is_beyond_learning() {
             self.give_up(GaveUp::Cannot);
         }
         if let Some(learning) = &mut self.learning {
@@ -132,7 +137,7 @@ impl Live<'_> {
             let common = self.path.iter().zip(path).take_while(|(one, other)| one == other).count();
             self.step_back_to(common);
         } else {
-            self.outside_mut().world.forget_kept_steps();
+            self.outside_mut().world.undo(Undo::Forget);
             self.restart();
             self.fingerprint();
             if let Some(learning) = &mut self.learning {
@@ -161,7 +166,7 @@ impl Live<'_> {
         let context = self.outside_mut();
         context.violation = None;
         for _ in 0..back {
-            context.world.step_back();
+            context.world.undo(Undo::StepBack);
         }
     }
 
@@ -177,13 +182,11 @@ impl Live<'_> {
     fn leave_futures(&mut self) {
         self.absorb();
         self.fingerprint();
-        self.outside_mut().world.begin_kept_step();
+        self.outside_mut().world.undo(Undo::Begin);
         self.run_out();
-        let before = self.outside_mut().world.begin_run_out();
-        self.drop_futures();
+        self.suspended(Self::drop_futures);
         let context = self.outside_mut();
-        context.world.end_run_out(before);
-        context.world.step_back();
+        context.world.undo(Undo::StepBack);
         (context.unheard, context.unheard_first, context.unseen) = (0, None, 0);
         if let Some(learning) = &mut self.learning {
             learning.attached = false;
@@ -213,9 +216,9 @@ impl Live<'_> {
             if !self.attach() {
                 return self.differs();
             }
-            self.outside_mut().world.begin_kept_step();
+            self.outside_mut().world.undo(Undo::Begin);
             self.step_watched(choice);
-            if self.world().is_beyond_learning() {
+            if self.is_beyond_learning() {
                 self.give_up(GaveUp::Cannot);
             } else if self.learning.as_ref().is_some_and(|learning| learning.differs) {
                 return self.differs();
@@ -274,9 +277,9 @@ impl Live<'_> {
         if self.is_attached() {
             return true;
         }
-        let expected = (self.status, self.fingerprint(), self.world().named_slots());
+        let expected = (self.status, self.fingerprint(), self.world().places().named_slots());
         let path = std::mem::take(&mut self.path);
-        self.outside_mut().world.keep_nothing();
+        self.outside_mut().world.undo(Undo::Pause);
         let in_place = self.learning.as_ref().is_some_and(|learning| learning.in_place);
         self.restart();
         for choice in &path {
@@ -291,7 +294,9 @@ impl Live<'_> {
             learning.in_place = in_place;
         }
         let agrees = self.learning.as_ref().is_none_or(|learning| !learning.differs);
-        agrees && self.path == path && (self.status, self.fingerprint(), self.world().named_slots()) == expected
+        agrees
+            && self.path == path
+            && (self.status, self.fingerprint(), self.world().places().named_slots()) == expected
     }
 
     /// Makes a choice if all that follows is known.
@@ -299,15 +304,15 @@ impl Live<'_> {
         let Some(mut learning) = self.learning.take() else { return false };
         let context = self.outside_mut();
         context.violation = None;
-        context.world.begin_kept_step();
+        context.world.undo(Undo::Begin);
         learning.born.clear();
         learning.units.clear();
         if learning.looks {
-            context.world.begin_looking();
+            context.world.begin_unit();
         }
         let is_known = learning.follow(&mut context.world, choice).is_some();
         if std::mem::take(&mut learning.looks) {
-            learning.units.push(context.world.end_looking(true));
+            learning.units.push(context.world.end_unit(true));
             if !is_known {
                 learning.units.clear();
             }
@@ -315,7 +320,7 @@ impl Live<'_> {
         if is_known {
             self.path.push(choice);
         } else {
-            context.world.step_back();
+            context.world.undo(Undo::StepBack);
         }
         self.learning = Some(learning);
         if is_known {
@@ -337,7 +342,7 @@ impl Live<'_> {
     #[expect(clippy::inline_always, reason = "as above")]
     pub(super) fn learn_at<R>(&mut self, key: Option<u64>, process: Process, f: impl FnOnce(&mut Self) -> R) -> R {
         if key.is_some() {
-            self.outside_mut().world.open_journal();
+            self.outside_mut().world.ledger.recorder.open_journal();
         }
         let result = f(self);
         if let Some(key) = key {
@@ -358,9 +363,9 @@ impl Live<'_> {
 
     fn end_call(&mut self, process: Process, key: u64) {
         let context = self.context.as_deref_mut().unwrap_or_else(|| crate::bug!("learns in the middle of a step"));
-        let is_over = context.world.process(process).status().is_over();
+        let is_over = context.world.task(process).status().is_over();
         let ending = if is_over { Ending::Finished } else { Ending::Pending };
-        let acts = context.world.journal.close();
+        let acts = context.world.ledger.recorder.journal.close();
         if let Some(learning) = &mut self.learning
             && context.violation.is_none()
         {
@@ -375,18 +380,18 @@ impl Learning {
     fn follow(&mut self, world: &mut World, choice: Choice) -> Option<()> {
         let Self { automata, born, looks, units, .. } = self;
         // Whose timer fires, the rest says: what is looked at after that is no function of itself.
-        let cuts = *looks && world.has_units() && !choice.process.is_environment();
+        let cuts = *looks && world.parts().has_units() && !choice.process.is_environment();
         let mut next = world.grant(choice);
         next?;
         while let Some(granted) = next {
             next = match granted {
                 Next::Poll(process, _) => {
                     react(automata, world, process, Call::Granted, born)?;
-                    let goes_on = world.goes_on();
-                    // Whoever was spawned is still to be polled, at the end of the step.
+                    let goes_on = world.further();
+                    // A task that was spawned is still to be polled, at the end of the step.
                     if cuts && goes_on.is_some() && born.is_empty() {
-                        units.push(world.end_looking(false));
-                        world.begin_looking();
+                        units.push(world.end_unit(false));
+                        world.begin_unit();
                     }
                     goes_on.and_then(|further| world.go_on(further))
                 }
@@ -397,7 +402,8 @@ impl Learning {
                 Next::Stay(_) => None,
                 Next::Crash(root, then) => {
                     crash(automata, world, root, born)?;
-                    then.filter(|(process, _)| world.is_live(*process)).map(|(process, slot)| Next::Poll(process, slot))
+                    then.filter(|(process, _)| world.state.tasks.is_live(*process))
+                        .map(|(process, slot)| Next::Poll(process, slot))
                 }
                 Next::Restart(root, then) => {
                     world.restart(root, SITE);
@@ -409,9 +415,10 @@ impl Learning {
         }
         world.settle(world.actor());
         start(automata, world, born)?;
-        let is_new = |point| !world.names.is_apart(point);
+        let is_new = |point| !world.ledger.assumptions.is_boundary(point);
+        let lacks_boundary = world.ledger.assumptions.lacking_boundary().is_some_and(is_new);
         // Invariants are functions of values, which only an execution has.
-        if world.notes().early.is_some_and(is_new) || world.shows_news() { None } else { Some(()) }
+        (!lacks_boundary && !world.state.specifications.shows_news()).then_some(())
     }
 }
 
@@ -431,7 +438,7 @@ fn start(automata: &Automata, world: &mut World, born: &mut Vec<Process>) -> Opt
     let (actor, mut at) = (world.actor(), 0);
     while let Some(child) = born.get(at).copied() {
         at += 1;
-        if world.process(child).waiting().next().is_none() {
+        if world.task(child).waiting().next().is_none() {
             world.begin_first_poll(child);
             react(automata, world, child, Call::First, born)?;
             world.end_first_poll(child, actor);
@@ -443,24 +450,25 @@ fn start(automata: &Automata, world: &mut World, born: &mut Vec<Process>) -> Opt
 
 /// Does again what [`Live::crash`] does. A crash in which something is spawned is always executed.
 fn crash(automata: &Automata, world: &mut World, root: Process, born: &mut Vec<Process>) -> Option<()> {
-    let (actor, members) = (world.actor(), world.members(root));
-    world.begin_crash();
+    let (actor, members) = (world.actor(), world.state.tasks.members(root));
+    world.state.environment.nodes.is_crashing = true;
     for process in members.iter().copied() {
-        if world.process(process).is_interrupted() {
-            world.set_draining(true);
+        if world.task(process).is_interrupted() {
+            world.ledger.is_draining = true;
             world.drain(process);
             let ending = automata.follow(world, Automata::key(world, process, Call::CutShort), born);
-            world.set_draining(false);
+            world.ledger.is_draining = false;
             ending?;
         }
     }
     let keys: Vec<u64> = members.iter().map(|process| Automata::key(world, *process, Call::Crashed)).collect();
-    world.dropping(actor);
+    world.ledger.act_as(actor);
     world.crash(root);
     for (process, key) in members.into_iter().zip(keys) {
-        world.dropping(process);
+        world.ledger.act_as(process);
         automata.follow(world, key, born)?;
     }
-    world.crashed(actor);
+    world.state.environment.nodes.is_crashing = false;
+    world.ledger.act_as(actor);
     born.is_empty().then_some(())
 }

@@ -46,8 +46,11 @@ pub mod traced;
 use crate::{
     ids::Process,
     live::event::Event,
-    name::Copies,
-    world::{Choice, World},
+    world::{
+        Choice, World,
+        assume::{Copies, Refuted, refine},
+        rules::Plan,
+    },
 };
 pub use body::{Body, BodyFuture, Effort, Make};
 use context::{Context, TaskFuture};
@@ -123,15 +126,16 @@ impl<'b> Live<'b> {
     pub fn new(body: &'b Body<'b>, options: Options) -> Self {
         panics::install_hook();
         monitors::listen();
-        let mut world = World::new(options.granularity);
+        let Options { granularity, faults, premises, time, skew, clocks, .. } = options;
+        let plan = Plan { granularity, faults, premises, time, skew, clocks, wire: None };
+        #[cfg(not(feature = "test-hooks"))]
+        let world = World::new(plan, &options.splits);
         #[cfg(feature = "test-hooks")]
-        {
-            world.mask(options.masked);
-            world.carry(options.wire);
-        }
-        world.set_environment(options.faults, options.premises, options.time, options.skew);
-        world.set_clocks(options.clocks);
-        world.set_splits(&options.splits);
+        let world = {
+            let mut world = World::new(Plan { wire: options.wire, ..plan }, &options.splits);
+            world.ledger.recorder.mask = options.masked;
+            world
+        };
         let context = Context {
             world,
             owner: QCellOwner::new(),
@@ -207,10 +211,7 @@ impl<'b> Live<'b> {
     /// Whether a search may see that an execution violated something: a test masks that too.
     #[inline]
     pub fn shows_violations(&self) -> bool {
-        #[cfg(feature = "test-hooks")]
-        return !self.world().masks(crate::world::masked::Part::Violations);
-        #[cfg(not(feature = "test-hooks"))]
-        true
+        !self.world().ledger.recorder.masks(crate::world::Mask::Violations)
     }
 
     /// The choices made so far in this execution.
@@ -243,7 +244,7 @@ impl<'b> Live<'b> {
     pub fn totals(&mut self) -> Totals {
         self.absorb();
         let inputs = self.outside().inputs.totals(self.options.inputs);
-        Totals { lacks: *self.world().lacking_splits(), inputs, ..self.totals.clone() }
+        Totals { lacks: *self.world().ledger.assumptions.splits.lacking(), inputs, ..self.totals.clone() }
     }
 
     /// From the next execution on, events are recorded in words and the program's panics and prints are let through.
@@ -253,13 +254,14 @@ impl<'b> Live<'b> {
 
     /// From the next execution on, splits steps as a trace says.
     pub fn follow_splits(&mut self, applied: &Applied) {
-        self.outside_mut().world.follow_splits(applied);
+        self.outside_mut().world.ledger.assumptions.splits.follow(applied);
     }
 
     /// Whether the search should begin anew with the splits that it lacks, after so many steps that were not made here.
     #[inline]
     pub fn wants_splits(&self, steps: u64) -> bool {
-        !self.world().lacking_splits().is_empty() && self.totals.steps + steps >= self.options.patience
+        !self.world().ledger.assumptions.splits.lacking().is_empty()
+            && self.totals.steps + steps >= self.options.patience
     }
 
     /// The events of this execution, if they were recorded.
@@ -285,41 +287,45 @@ impl<'b> Live<'b> {
 
     /// Starts a new execution: the body is polled to its first op, and what it spawned is too.
     pub fn restart(&mut self) -> Status {
-        loop {
-            self.absorb();
-            self.absorbed = 0;
-            self.tear_down();
-            self.path.clear();
-            self.rewind_watch();
-            self.totals.executions += 1;
-            let recording = self.recording;
-            let context = self.outside_mut();
-            context.execution = next_execution();
-            context.recorder = recording.then(Vec::new);
-            (context.violation, context.unheard, context.unseen, context.foreign_wakes) = (None, 0, 0, 0);
-            context.threads.reset();
-            context.inputs.reset();
-            context.world.reset();
-            if mechanism::is_off("fast-path") {
-                context.world.close_fast_path();
-            }
-            context.world.rewind_splits(recording);
-            context.labels.forget_execution();
-            // Pitfall B.18: no execution continues a clone of another.
-            let body = self.installed(Process::BODY, |live| live.body.make()).0;
-            self.add_task(Process::BODY, body);
-            self.first_poll(Process::BODY, Process::BODY);
-            #[cfg(feature = "test-hooks")]
-            if let Some(next) = self.outside_mut().world.set_up_goes_on() {
-                self.run(next);
-            }
-            self.poll_spawned(Process::BODY);
-            if !self.learn_apart() && !self.outside().world.is_to_exchange() {
-                break;
-            }
-        }
+        refine(|| self.set_up());
         self.begin_learning();
         self.conclude()
+    }
+
+    fn set_up(&mut self) -> Result<(), Refuted> {
+        self.absorb();
+        self.absorbed = 0;
+        self.tear_down();
+        self.path.clear();
+        self.rewind_watch();
+        self.totals.executions += 1;
+        let recording = self.recording;
+        let context = self.outside_mut();
+        context.execution = next_execution();
+        context.recorder = recording.then(Vec::new);
+        (context.violation, context.unheard, context.unseen, context.foreign_wakes) = (None, 0, 0, 0);
+        context.threads = blocked::Threads::default();
+        context.inputs.reset();
+        context.world.reset();
+        if mechanism::is_off("fast-path") {
+            context.world.ledger.recorder.wake();
+        }
+        context.world.ledger.assumptions.splits.rewind(recording);
+        context.labels.forget_execution();
+        // Pitfall B.18: no execution continues a clone of another.
+        let body = self.installed(Process::BODY, |live| live.body.make()).0;
+        self.add_task(Process::BODY, body);
+        self.first_poll(Process::BODY, Process::BODY);
+        // The set-up of a program of another checker goes on to its first receive.
+        #[cfg(feature = "test-hooks")]
+        if let Some(next) = self.options.wire.and_then(|_| self.go_on()) {
+            self.run(next);
+        }
+        self.poll_spawned(Process::BODY);
+        let ledger = &self.world().ledger;
+        // Copies are followed from the start of an execution.
+        let is_to_exchange = !ledger.exchanges() && ledger.assumptions.exchanged().is_some();
+        if self.learn_apart() || is_to_exchange { Err(Refuted) } else { Ok(()) }
     }
 
     /// Makes one choice.
@@ -345,7 +351,9 @@ impl<'b> Live<'b> {
     /// Whether the execution showed an op that must be a step of its own, or a poll that needs a stack, not known before.
     fn learn_apart(&mut self) -> bool {
         let Context { world, threads, .. } = self.outside_mut();
-        threads.lacked_stack || world.notes().early.is_some_and(|point| world.names.remember_apart(point))
+        let assumptions = &mut world.ledger.assumptions;
+        threads.lacked_stack
+            || assumptions.lacking_boundary().is_some_and(|point| assumptions.mark_step_boundary(point))
     }
 
     /// Decides where the execution stands after a step.
@@ -374,23 +382,23 @@ impl<'b> Live<'b> {
         self.totals.add(&Totals {
             executions: 0,
             steps,
-            merged_ops: context.world.has_refused_splits(),
-            reads_clock: self.options.time.is_none() && context.world.reads_clock(),
+            merged_ops: context.world.ledger.assumptions.splits.is_refused(),
+            reads_clock: self.options.time.is_none() && context.world.state.environment.plan.premises.reads_clock,
             lacks: Splits::NONE,
-            has_checkpoints: context.world.notes().forgotten,
+            has_checkpoints: context.world.ledger.has_checkpoints(),
             foreign_wakes: std::mem::take(&mut context.foreign_wakes),
             woken_first: context.woken_first.take(),
             unheard: std::mem::take(&mut context.unheard),
             unheard_first: context.unheard_first.take(),
-            possible_faults: context.world.possible_faults(),
-            met_faults: context.world.met_faults(),
+            possible_faults: context.world.ledger.recorder.possible_faults,
+            met_faults: context.world.ledger.recorder.met_faults,
             links: std::mem::take(&mut context.links),
             unbound: None,
             still_running: None,
             unseen: std::mem::take(&mut context.unseen),
             panics: 0,
             inputs: None,
-            copies: alike(context.world.names.copies()),
+            copies: alike(context.world.ledger.assumptions.copies()),
             beyond_learning: self.gave_up.map_or(0, |why| why.beyond(&context.world)),
         });
     }
@@ -437,7 +445,12 @@ impl<'b> Live<'b> {
 
     /// Drops the tasks, and what nodes start with and have stored.
     fn drop_futures(&mut self) {
-        self.outside_mut().world.tear_down();
+        let ledger = &mut self.outside_mut().world.ledger;
+        ledger.assumptions.is_suspended = true;
+        if ledger.actor().is_environment() {
+            // A destructor sends in the name of some task.
+            ledger.act_as(Process::BODY);
+        }
         let panics = self.totals.panics;
         for index in 0..self.tasks.len() {
             if self.tasks[index].is_some() {
@@ -452,7 +465,7 @@ impl<'b> Live<'b> {
     }
 
     fn discard<T>(&mut self, values: T) {
-        // A destructor that panics after the end has nobody left to tell.
+        // A destructor that panics after the end has no execution left to fail.
         let _ = self.installed(Process::BODY, |_| poll::guarded(|| drop(values)));
         self.inbox.take();
         self.renew_wakers();

@@ -4,6 +4,7 @@ use super::{
     context, panics, point,
     showing::{Purpose, text_for},
 };
+use crate::world::op::{MonitorOp, Op};
 use delay_formats::{hash::Fingerprint, limits, settings::splits::Class, site::Site, verdict::Violation};
 use std::{
     any::{Any, TypeId},
@@ -11,7 +12,7 @@ use std::{
     sync::atomic::{AtomicU8, Ordering},
 };
 
-/// Who may hear what is announced, as bits. Zero: nobody, in the whole process. The lowest bit is the engine's, the others are `delay-api`'s.
+/// Who may hear what is announced, as bits. Zero: no listener, in the whole process. The lowest bit is the engine's, the others are `delay-api`'s.
 pub static LISTENERS: AtomicU8 = AtomicU8::new(0);
 
 /// A controlled execution was made in this process, and may be that of any thread. Never taken back.
@@ -53,7 +54,7 @@ pub fn register(name: fn() -> String, monitor: Box<dyn Monitor>) -> Option<(u64,
         if let Some(shown) = &shown {
             context.note_monitor(context.monitors.len() - 1, shown);
         }
-        Some((context.execution, context.world.add_monitor(state, is_hot)))
+        Some((context.execution, context.apply(Op::Monitor(MonitorOp::Add(state, is_hot))).number() as usize))
     })
     .flatten()
 }
@@ -74,11 +75,11 @@ pub fn change<M: Monitor>(execution: u64, index: usize, change: impl FnOnce(&mut
 pub fn announce(event: &dyn Any, shown: &dyn fmt::Debug, type_name: fn() -> String, site: Site) {
     let _op = point::op(Class::Announce);
     // What a destructor says while its node crashes is not said.
-    let Some(count) =
-        context::with(|context| (!context.world.is_crashing()).then(|| context.world.count_monitors())).flatten()
-    else {
-        return;
-    };
+    let count = context::with(|context| {
+        (!context.world.state.environment.nodes.is_crashing)
+            .then(|| context.apply(Op::Monitor(MonitorOp::Count)).number() as usize)
+    });
+    let Some(count) = count.flatten() else { return };
     let (mut heard, event_type) = (false, event.type_id());
     if context::with(|context| context.recorder.is_some()) == Some(true) {
         // Shown outside the borrow: `Debug` is the user's code.
@@ -88,13 +89,10 @@ pub fn announce(event: &dyn Any, shown: &dyn fmt::Debug, type_name: fn() -> Stri
     for index in 0..count {
         let taken = context::with(|context| {
             let monitor = context.monitors[index].monitor.take_if(|monitor| monitor.hears(event_type))?;
-            context.world.ask_monitor(index);
+            context.apply(Op::Monitor(MonitorOp::Tell(index)));
             Some(monitor)
         });
         if let Some(monitor) = taken.flatten() {
-            if !heard {
-                context::with(|context| context.world.announce());
-            }
             heard = true;
             tell(index, monitor, event);
         }
@@ -120,7 +118,7 @@ fn tell(index: usize, mut monitor: Box<dyn Monitor>, event: &dyn Any) {
         if let Some(shown) = &shown {
             context.note_monitor(index, shown);
         }
-        context.world.set_monitor(index, state, is_hot);
+        context.apply(Op::Monitor(MonitorOp::Set(index, state, is_hot)));
         context.monitors[index].monitor = Some(monitor);
         if let Err(message) = said {
             let monitor = (context.monitors[index].name)();

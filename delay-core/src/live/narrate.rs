@@ -7,7 +7,7 @@ use super::{
 use crate::{
     ids::{Object, Process},
     live::event::{Event, Subject},
-    world::op::Op,
+    world::op::{MailboxOp, Op},
 };
 use delay_formats::{
     site::{Site, is_users},
@@ -80,11 +80,11 @@ impl Context {
 
     /// A further line for a timer that fires although the schedule shows that the task's wait is over.
     fn overtaken(&self, task: Process) -> Option<String> {
-        self.world.process(task).waiting().find_map(|pending| match pending.op {
-            Op::Receive(mailbox) => {
+        self.world.task(task).waiting().find_map(|pending| match pending.op {
+            Op::Mailbox(mailbox, MailboxOp::Receive) => {
                 Some(format!("\n(the message of step {} is still in flight)", self.in_flight(mailbox)?))
             }
-            Op::Join(child) if !self.world.is_live(child) => {
+            Op::Task(child, _) if !self.world.state.tasks.is_live(child) => {
                 Some(format!("\n(it has not yet seen {} end)", self.labels.process(&self.world, child)))
             }
             _ => None,
@@ -160,7 +160,9 @@ impl Live<'_> {
             }
             let before = events.last().map_or(0, |event| event.now);
             let (text, now) = match choice.process {
-                Process::CLOCK => ("fires a timer", recorded.peek().map_or(self.world().now(), |event| event.now)),
+                Process::CLOCK => {
+                    ("fires a timer", recorded.peek().map_or(self.world().state.clock.now(), |event| event.now))
+                }
                 Process::FAULTS => ("injects no fault", before),
                 _ => ("runs", before),
             };

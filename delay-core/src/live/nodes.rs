@@ -4,7 +4,7 @@ use super::{Live, context::Context, poll::SITE};
 use crate::{
     ids::{Process, Slot},
     learned::Call,
-    world::environment::EnvironmentEvent,
+    world::cell::EnvironmentEvent,
 };
 
 impl Live<'_> {
@@ -13,38 +13,39 @@ impl Live<'_> {
     pub(super) fn crash(&mut self, root: Process, then: Option<(Process, Slot)>) -> Option<(Process, Slot)> {
         let actor = then.map_or(Process::FAULTS, |(process, _)| process);
         self.record_of(actor, |live| format!("crashes {}", live.label(root)));
-        self.outside_mut().world.begin_crash();
+        self.outside_mut().world.state.environment.nodes.is_crashing = true;
         self.cut_short(root);
-        let keys: Vec<_> =
-            self.world().members(root).into_iter().map(|process| self.key_of(process, Call::Crashed)).collect();
-        self.outside_mut().world.dropping(actor);
+        let live = self.world().state.tasks.members(root);
+        let keys: Vec<_> = live.into_iter().map(|process| self.key_of(process, Call::Crashed)).collect();
+        self.outside_mut().world.ledger.act_as(actor);
         let members = self.outside_mut().world.crash(root);
         for process in &members {
-            self.outside_mut().world.dropping(*process);
+            self.outside_mut().world.ledger.act_as(*process);
             self.unwind(*process);
         }
         self.end_crashed(&members);
         for (process, key) in members.into_iter().zip(keys) {
-            self.outside_mut().world.dropping(process);
+            self.outside_mut().world.ledger.act_as(process);
             self.learn_at(key, process, |live| live.drop_task(process));
         }
         // What its destructors spawned is gone with it.
         let context = self.outside_mut();
         let (gone, kept): (Vec<_>, Vec<_>) = std::mem::take(&mut context.spawned)
             .into_iter()
-            .partition(|(process, _)| context.world.node_of(*process) == Some(root));
+            .partition(|(process, _)| context.world.state.tasks.node_of(*process) == Some(root));
         context.spawned = kept;
         for (process, task) in gone {
             let world = &mut self.outside_mut().world;
-            world.dropping(process);
-            if world.is_live(process) {
+            world.ledger.act_as(process);
+            if world.state.tasks.is_live(process) {
                 world.finish(process);
             }
             self.add_task(process, task);
             self.drop_task(process);
         }
-        self.outside_mut().world.crashed(actor);
-        then.filter(|(process, _)| self.world().is_live(*process))
+        self.outside_mut().world.state.environment.nodes.is_crashing = false;
+        self.outside_mut().world.ledger.act_as(actor);
+        then.filter(|(process, _)| self.world().state.tasks.is_live(*process))
     }
 
     /// Starts a node again, up to the first op of its first process.
@@ -57,7 +58,7 @@ impl Live<'_> {
         let init = known.unwrap_or_else(|| crate::bug!("{root:?} cannot be started again"));
         context.world.restart(root, SITE);
         self.add_task(root, init());
-        if self.world().process(root).waiting().next().is_none() {
+        if self.world().task(root).waiting().next().is_none() {
             self.first_poll(root, actor);
         }
         self.poll_spawned(actor);
@@ -75,7 +76,7 @@ impl Context {
     /// Writes down what the environment has done in this step so far.
     #[cold]
     pub fn record_environment(&mut self) {
-        for what in self.world.take_happened() {
+        for what in std::mem::take(&mut self.world.ledger.happened) {
             let text = self.words_for(what);
             self.record_text(Process::FAULTS, SITE, text);
         }
@@ -106,7 +107,8 @@ impl Context {
                 format!("loses {writes} of {}{torn}", labels.store(store))
             }
             EnvironmentEvent::Cut => {
-                let side: Vec<String> = world.cut_off().map(|root| labels.process(world, root)).collect();
+                let side: Vec<String> =
+                    world.state.environment.nodes.cut_off().map(|root| labels.process(world, root)).collect();
                 format!("cuts {} off from the other nodes", side.join(", "))
             }
             EnvironmentEvent::Drifts(root, drift) => {

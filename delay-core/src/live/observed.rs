@@ -127,7 +127,7 @@ impl Live<'_> {
             let process = context.labels.process(&context.world, actor);
             context.violate(Violation::Invariant { name, process, message });
         } else {
-            context.world.note_invariants_hold();
+            context.world.state.specifications.note_invariants_hold();
         }
     }
 }

@@ -44,13 +44,13 @@ pub struct Options {
     pub temperature: Option<u32>,
     /// What a test leaves out of the fingerprint.
     #[cfg(feature = "test-hooks")]
-    pub masked: Option<crate::world::masked::Part>,
+    pub masked: Option<crate::world::Mask>,
     /// The splits that a test has the search begin with; no probe follows then.
     #[cfg(feature = "test-hooks")]
     pub first_splits: Option<&'static Splits>,
     /// How a test has messages carried.
     #[cfg(feature = "test-hooks")]
-    pub wire: Option<crate::world::as_set::Wire>,
+    pub wire: Option<crate::world::rules::Wire>,
 }
 
 impl Default for Options {

@@ -5,7 +5,7 @@ use crate::{
         context::{self, Context},
         native::stack::{self, Pause},
     },
-    world::op::{Observation, Outcomes},
+    world::op::{Answer, Hint, Op, Outcomes, TaskOp, Turn},
 };
 use delay_formats::{
     limits,
@@ -27,11 +27,13 @@ pub fn op(class: Class) -> Atomic {
         context::pause(Pause::Interrupted);
     }
     match class {
-        Class::Look | Class::Clock => spin(
-            context::with(|context| class.at(context.world.origin())).unwrap_or_else(|| crate::bug!("it is polled")),
-        ),
+        Class::Look | Class::Clock => {
+            spin(context::with(|context| class.at(context.origin())).unwrap_or_else(|| crate::bug!("it is polled")))
+        }
         // A poll that a crash cuts short is run out with its sends and announcements muted. These cannot be.
-        Class::Signal | Class::Observe if context::with(|context| context.world.is_crashing()) == Some(true) => {
+        Class::Signal | Class::Observe
+            if context::with(|context| context.world.state.environment.nodes.is_crashing) == Some(true) =>
+        {
             context::unwind()
         }
         _ => {}
@@ -56,14 +58,15 @@ pub fn spawning() -> Atomic {
 pub fn spin(key: Key) {
     let spins = context::with(|context| {
         context.polling.spins = context.polling.spins.saturating_add(1);
-        (context.polling.spins, context.world.is_draining())
+        (context.polling.spins, context.world.ledger.is_draining)
     });
     match spins {
         // What it waits for may be up to a poll that is drained later.
         Some((limits::POLL_BUDGET, true)) if stack::may_stall() => context::pause(Pause::Stalled),
         Some((limits::LOOKS_MAX, is_draining))
             if is_draining
-                || context::with(|Context { world, .. }| !world.is_alone() && world.demand(key)) == Some(true) =>
+                || context::with(|context| !context.world.ledger.is_alone() && context.hint(Hint::Demand(key)))
+                    == Some(true) =>
         {
             context::unwind()
         }
@@ -94,7 +97,7 @@ fn enter(context: &mut Context, class: Class) -> Option<bool> {
     if context.survey.is_some() {
         context.survey_point();
     }
-    let is_interrupted = context.world.point(class);
+    let is_interrupted = context.apply(Op::Point(class)).is_true();
     if is_interrupted {
         context.polling.spins = 0;
     }
@@ -107,7 +110,7 @@ impl Drop for Atomic {
         let Some(class) = self.0 else { return };
         let is_split = context::with(|context| {
             context.polling.has_points = true;
-            context.world.may_split_after()
+            may_split_after(context)
         });
         // The caller of an attempt has yet to move its value.
         if is_split == Some(true) && !matches!(class, Class::Attempt | Class::Clone | Class::Observe | Class::End) {
@@ -116,14 +119,19 @@ impl Drop for Atomic {
     }
 }
 
+#[inline]
+fn may_split_after(context: &Context) -> bool {
+    context.world.ledger.assumptions.splits.may_have(|| Class::After.at(context.origin()))
+}
+
 /// Other tasks may see what this one did before it goes on with plain code.
 #[inline(never)]
 pub fn after() {
     let is_interrupted = context::with(|context| {
-        context.world.may_split_after()
+        may_split_after(context)
             && context.polling.has_points
             && !thread::panicking()
-            && context.world.point(Class::After)
+            && context.apply(Op::Point(Class::After)).is_true()
     });
     if is_interrupted == Some(true) {
         context::pause(Pause::Interrupted);
@@ -133,15 +141,19 @@ pub fn after() {
 /// Has the search choose an outcome in the middle of a poll. None where the task cannot be interrupted.
 pub fn choose(outcomes: Outcomes, site: Site) -> Option<u32> {
     let slot = context::with(|Context { world, polling, .. }| {
-        (polling.has_points && !thread::panicking()).then(|| world.choose_in_poll(outcomes, site))?
+        (polling.has_points && !thread::panicking() && world.state.tasks.may_interrupt(&world.ledger)).then(|| {
+            let slot = world.apply(Op::Turn(Turn::Choose(outcomes)), site).slot();
+            world.apply(Op::Interrupt, site);
+            slot
+        })
     })??;
     context::pause(Pause::Interrupted);
-    context::with(|Context { world, .. }| {
-        let Some(Observation::Outcome(outcome)) = world.look_at(world.actor(), slot) else {
+    context::with(|context| {
+        let Answer::Value(outcome) = context.apply(Op::Poll(slot)) else {
             // It is drained.
-            world.cancel(world.actor(), slot);
+            context.apply(Op::Task(context.world.actor(), TaskOp::GiveUp(slot)));
             return None;
         };
-        Some(outcome)
+        Some(outcome as u32)
     })?
 }

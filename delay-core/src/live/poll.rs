@@ -4,18 +4,23 @@ use super::{
     Handle, Live, Status,
     context::{self, Context, Further, TaskFuture},
     interrupted::Unwound,
+    leaf::take_waker,
     native::stack::Pause,
     panics,
 };
 use crate::{
     ids::{Process, Slot},
     learned::Call,
-    world::{After, Choice, FAST_SLOT, Next},
+    world::{
+        After, Choice, FAST_SLOT, Next,
+        op::{Op, Turn},
+    },
 };
 use delay_formats::{coverage::LiveOnlyReason, limits, panics::text_of, site::Site, verdict::Violation};
 use std::{
     any::Any,
     panic::{AssertUnwindSafe, Location, catch_unwind},
+    sync::Arc,
     task::Waker,
 };
 
@@ -93,7 +98,7 @@ impl<'b> Live<'b> {
         recorder.is_none()
             && spawned.is_empty()
             && !self.inbox.has_any()
-            && world.notes().early.is_none()
+            && world.ledger.assumptions.lacking_boundary().is_none()
             && !observations.changed
             && self.goes_on()
     }
@@ -151,7 +156,7 @@ impl<'b> Live<'b> {
             After::Took => Some((process, FAST_SLOT)),
             After::Settled => None,
             After::Outside if self.outside().violation.is_some() => None,
-            After::Outside => self.goes_on_outside_fast_path(),
+            After::Outside => self.go_on().and_then(|next| self.asks_for(next)),
         }
     }
 
@@ -163,10 +168,10 @@ impl<'b> Live<'b> {
         self.learn_from(process, Call::Granted, |live| live.poll(process, Further::Taken))
     }
 
-    /// Whom to poll further, if the step goes on by an op that is not in the World's fast path.
-    fn goes_on_outside_fast_path(&mut self) -> Option<(Process, Slot)> {
-        let next = self.outside_mut().world.inline()?;
-        self.asks_for(next)
+    /// Grants the actor's only op, if the step goes on with it.
+    pub(super) fn go_on(&mut self) -> Option<Next> {
+        let world = &mut self.outside_mut().world;
+        world.go_on(world.further()?)
     }
 
     /// Whom a granted choice asks to poll, after what it asks for besides.
@@ -202,8 +207,7 @@ impl<'b> Live<'b> {
         if leaf_wakers.is_empty() {
             return;
         }
-        if let Some(at) = leaf_wakers.iter().position(|(p, s, _)| (*p, *s) == (process, slot)) {
-            let waker = leaf_wakers.swap_remove(at).2;
+        if let Some(waker) = take_waker(leaf_wakers, process, slot) {
             context::wake_leaf(process, waker);
         }
     }
@@ -215,12 +219,12 @@ impl<'b> Live<'b> {
 
     /// Writes down what the actor waits for at its new place; unless it was the environment that did something.
     fn record_stay(&mut self, process: Process) {
-        if process.is_environment() || !self.world().happened().is_empty() {
+        if process.is_environment() || !self.world().ledger.happened.is_empty() {
             return;
         }
         self.outside_mut().record(SITE, |context| {
             let ops =
-                context.world.process(process).waiting().map(|pending| context.labels.op(&context.world, pending.op));
+                context.world.task(process).waiting().map(|pending| context.labels.op(&context.world, pending.op));
             format!("waits for {}", ops.collect::<Vec<_>>().join(" or "))
         });
     }
@@ -232,7 +236,7 @@ impl<'b> Live<'b> {
     pub(super) fn poll(&mut self, process: Process, further: Further) -> After {
         let mut rounds = 0;
         loop {
-            let (polled, self_woken) = if self.world().has_splits() {
+            let (polled, self_woken) = if self.world().ledger.assumptions.splits.is_any() {
                 self.poll_stacked(process, further)
             } else {
                 self.poll_here(process, further)
@@ -364,7 +368,7 @@ impl<'b> Live<'b> {
             for (process, task) in spawned.drain(..) {
                 self.add_task(process, task);
                 // A process that waits already has a start that is a step of its own.
-                if self.outside().world.process(process).waiting().next().is_none() {
+                if self.outside().world.task(process).waiting().next().is_none() {
                     self.first_poll(process, spawner);
                 }
             }
@@ -382,26 +386,30 @@ impl<'b> Live<'b> {
     pub(super) fn take_foreign_wakes(&mut self) {
         let woken = self.inbox.take();
         let context = self.outside_mut();
-        context.world.beyond_journal(LiveOnlyReason::Wakes);
+        context.world.ledger.recorder.force_live(LiveOnlyReason::Wakes);
         for process in woken {
             context.foreign_wakes += 1;
             if context.woken_first.is_none() {
                 context.woken_first = Some(context.labels.process_at(&context.world, process));
             }
-            context.world.wake(process, SITE);
+            context.world.ledger.recorder.accesses.refuse("wakes by code that delay does not control");
+            let task = context.world.task(process);
+            if task.is_live() && task.waiting().all(|pending| pending.op != Op::Turn(Turn::Woken)) {
+                context.world.give_turn(process, Turn::Woken, SITE);
+            }
         }
     }
 
     /// Whether the program has a waker of the process with this index.
     pub(super) fn is_waker_held(&self, index: usize) -> bool {
-        self.handles[index].inner.is_shared(OWN_REFERENCES)
+        Arc::strong_count(&self.handles[index].inner) > OWN_REFERENCES
     }
 
-    /// Gives each process whose waker somebody may still hold a new one: a late wake must not reach the next execution.
+    /// Gives each process whose waker the program may still hold a new one: a late wake must not reach the next execution.
     pub(super) fn renew_wakers(&mut self) {
         for index in 0..self.handles.len() {
             if self.is_waker_held(index) {
-                self.handles[index].inner.retire();
+                self.handles[index].retire();
                 let handle = Handle::new(Process::new(index as u32), &self.inbox);
                 self.outside_mut().wakers[index].clone_from(&handle.waker);
                 self.handles[index] = handle;

@@ -2,13 +2,18 @@
 
 use super::{Live, Status};
 use crate::{
-    ids::{Object, Process},
+    ids::Process,
     name::{Histories, Order},
-    world::{Choice, op::Op, parts::Rest, process::Status as ProcessStatus, split::Races},
+    world::{
+        Choice,
+        assume::{Assumption, Assumptions},
+        cell::Status as ProcessStatus,
+        op::{Op, Turn},
+        state::Symmetry,
+    },
 };
 use delay_formats::{
     hash::{Domain, Fingerprint},
-    settings::{Delivery, splits::Key},
     verdict::Divergence,
 };
 
@@ -21,7 +26,7 @@ pub struct Footprint {
     pub shape: u64,
     /// One of the ops it waits for, for words.
     waits_for: Option<Op>,
-    /// Its shape was decided by somebody else: it was aborted, or waits for something the engine does not control.
+    /// Its shape was not decided by the process itself: it was aborted, or waits for something the engine does not control.
     pub is_foreign: bool,
 }
 
@@ -42,53 +47,36 @@ impl Live<'_> {
     /// From here on the explorer is told of messages that are sent, or it is not.
     #[inline]
     pub fn tell_sent(&mut self, tells: bool) {
-        self.outside_mut().world.tell_sent(tells);
+        self.outside_mut().world.state.tells_sent = tells;
     }
 
-    /// The same for states that differ only in which copy of a task is which, where copies are exchanged.
+    /// Makes the keys of states: their fingerprints, up to which copy of a task is which.
     #[inline]
-    pub fn key(&mut self) -> Fingerprint {
-        self.outside_mut().world.key()
+    pub fn symmetry(&mut self) -> Symmetry<'_> {
+        self.outside_mut().world.symmetry()
     }
 
-    /// That of a state elsewhere: see [`crate::world::World::key_elsewhere`].
-    pub fn key_elsewhere<Q: Iterator<Item = (Process, Fingerprint)>>(
-        &mut self,
-        parts: impl Iterator<Item = Fingerprint>,
-        queues: impl Iterator<Item = (Object, Fingerprint, Delivery, Q)>,
-        rest: Option<&Rest>,
-    ) -> Option<Fingerprint> {
-        self.outside_mut().world.key_elsewhere(parts, queues, rest)
-    }
-
-    /// From the next execution on, exchanges copies of a task, or does not, for this reason.
-    pub fn exchange_copies(&mut self, no: Option<&'static str>) {
-        self.outside_mut().world.names.exchange_copies(no);
-    }
-
-    /// Copies of a task turn out to be told apart: all that was visited counts for nothing.
-    pub fn tell_copies_apart(&mut self, why: &'static str) {
-        self.outside_mut().world.names.tell_copies_apart(why);
-    }
-
-    /// See [`crate::world::World::merge_races`].
-    pub fn merge_races(&mut self, races: &Races) {
-        self.outside_mut().world.merge_races(races);
-    }
-
-    /// See [`crate::world::World::assume_movers`].
-    pub fn assume_movers(&mut self, racy: Option<&[Key]>) {
-        self.outside_mut().world.assume_movers(racy);
+    /// What the search assumes, to be changed between steps.
+    pub fn assumptions(&mut self) -> &mut Assumptions {
+        &mut self.outside_mut().world.ledger.assumptions
     }
 
     /// The next step of a process is not to be taken for a mover.
     pub fn refuse_mover(&mut self, process: Process) {
-        self.outside_mut().world.refuse_mover(process);
+        if let Some(key) = self.world().reduction().mover(process) {
+            self.assumptions().refute(Assumption::Mover(key));
+        }
     }
 
     /// Gives names the ids that they have in another search. Nothing was executed yet.
     pub fn follow_names(&mut self, order: &Order) {
-        self.outside_mut().world.names.follow(order);
+        let ledger = &mut self.outside_mut().world.ledger;
+        ledger.assumptions.follow(order, &mut ledger.names);
+    }
+
+    /// The names in the order of their ids.
+    pub fn names(&self) -> Order {
+        self.world().ledger.assumptions.order(&self.world().ledger.names)
     }
 
     /// Re-executes a path from the start. From step `from` on, each step is compared with what the process did the
@@ -167,15 +155,17 @@ impl Live<'_> {
             // No task's step: what it did shows in what follows.
             return Footprint { history: u64::from(process.number()), shape: 0, waits_for: None, is_foreign: true };
         }
-        let state = world.process(process);
+        let state = world.task(process);
         let waits_for = state.waiting().next().map(|pending| pending.op);
         // In no order: a combinator may ask in any.
-        let shape =
-            state.waiting().filter(|pending| pending.op != Op::Woken).fold(Fingerprint::default(), |bag, pending| {
-                bag.plus(Fingerprint::of_value(Domain::Process, &std::mem::discriminant(&pending.op)))
-            });
+        let asked = state.waiting().filter(|pending| pending.op != Op::Turn(Turn::Woken));
+        let tags = asked.map(|pending| match &pending.op {
+            Op::Turn(turn) => Fingerprint::of_value(Domain::Part, &std::mem::discriminant(turn)),
+            op => Fingerprint::of(Domain::Process).with(op.tag()),
+        });
+        let shape = tags.fold(Fingerprint::default(), Fingerprint::plus);
         Footprint {
-            history: world.history(process).of(world.names.process_print(process)).short(),
+            history: world.ledger.history(process).of(world.ledger.names.process_print(process)).short(),
             shape: shape.with(state.status() as u64).short(),
             waits_for,
             is_foreign: state.status() == ProcessStatus::Cancelled

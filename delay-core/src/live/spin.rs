@@ -1,7 +1,10 @@
 //! What is known of the spin loops of an execution. `delay-api` finds them, in `std/spin.rs`.
 
 use super::context::Context;
-use crate::ids::{Object, Process};
+use crate::{
+    ids::{Object, Process},
+    world::op::Hint,
+};
 use delay_formats::{hash::Fingerprint, settings::splits::Key, site::Site};
 use std::collections::BTreeMap;
 
@@ -29,7 +32,7 @@ impl Context {
     /// The actor does something else than go round.
     pub fn stop_spinning(&mut self) {
         if let Some(key) = self.threads.spins.alone.take() {
-            self.world.need(key);
+            self.hint(Hint::Need(key));
         }
     }
 

@@ -28,7 +28,7 @@ mod unix {
         kept: Kept,
     }
 
-    /// Whether somebody reads what is written there.
+    /// Whether what is written there is read.
     #[derive(Clone, Copy, PartialEq, Eq)]
     enum Kept {
         Yes,
@@ -43,7 +43,7 @@ mod unix {
     }
 
     fn turn(stdout: BorrowedFd<'_>, stderr: BorrowedFd<'_>) -> io::Result<()> {
-        // A stream that nobody reads any more cannot be flushed, and need not be.
+        // A stream that has no reader any more cannot be flushed, and need not be.
         let _ = io::stdout().flush();
         rustix::stdio::dup2_stdout(stdout)?;
         rustix::stdio::dup2_stderr(stderr)?;
@@ -62,7 +62,7 @@ mod unix {
 
     /// Runs `f` so that what it prints is not lost: with the streams where they led at first, unless they are captured.
     pub fn aloud<R>(f: impl FnOnce() -> R) -> R {
-        // Whoever holds the lock has turned them back already, or is this very thread: a panic within `f`.
+        // The thread that holds the lock has turned them back already, or is this very one: a panic within `f`.
         let Ok(turned) = TURNED.try_lock() else { return f() };
         let Some(turned) = turned.as_ref().filter(|turned| turned.kept == Kept::No) else { return f() };
         let _ = turned.back();

@@ -56,7 +56,7 @@ impl Context {
     pub fn survey_end(&mut self) {
         let Some(Survey { before, changed, .. }) = &self.survey else { return };
         if changed.iter().zip(before).zip(thread_locals()).any(|((changed, before), now)| *changed && *before == now) {
-            self.pin(self.world.origin());
+            self.pin(self.origin());
         }
     }
 
@@ -71,10 +71,11 @@ impl Context {
 
     /// The actor registers a monitor or an invariant, which must not miss what tasks spawned before it do.
     pub fn specifies(&mut self) {
+        let origin = self.origin();
         if let Some(survey) =
-            self.survey.as_mut().filter(|_| self.world.choices() == 0 && self.world.processes().len() > 1)
+            self.survey.as_mut().filter(|_| self.world.choices() == 0 && self.world.state.tasks.present().len() > 1)
         {
-            survey.found.insert(Class::SetUp.at(self.world.origin()));
+            survey.found.insert(Class::SetUp.at(origin));
         }
     }
 }

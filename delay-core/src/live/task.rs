@@ -1,9 +1,9 @@
 //! Wakers of processes, and the wakes that come from outside.
 //!
 //! The engine knows which process to poll, so its own ops need no waker. A process's waker exists for what the engine
-//! does not control: whoever calls it makes the process ready and the test "partly uncontrolled".
+//! does not control: a call of it makes the process ready and the test "partly uncontrolled".
 
-use super::context::{self, Wake};
+use super::context;
 use crate::ids::Process;
 use delay_formats::limits;
 use std::{
@@ -53,7 +53,7 @@ impl Inbox {
         std::mem::take(&mut *woken)
     }
 
-    /// Waits until somebody is woken from another thread, but not for ever.
+    /// Waits until a process is woken from another thread, but not for ever.
     pub(super) fn wait(&self) -> bool {
         thread_local! {
         /// After a wait in vain the test has failed, and is only executed again to be reported.
@@ -75,33 +75,14 @@ pub(super) struct ProcessWaker {
     dead: AtomicBool,
 }
 
-impl ProcessWaker {
-    pub(super) fn new(process: Process, inbox: &Arc<Inbox>) -> Arc<Self> {
-        Arc::new(Self { process, inbox: Arc::clone(inbox), dead: AtomicBool::new(false) })
-    }
-
-    /// Whether somebody else may still call this waker, given how many references the engine itself holds.
-    pub(super) fn is_shared(self: &Arc<Self>, own: usize) -> bool {
-        Arc::strong_count(self) > own
-    }
-
-    pub(super) fn retire(&self) {
-        self.dead.store(true, Ordering::Relaxed);
-    }
-}
-
 impl std::task::Wake for ProcessWaker {
     fn wake(self: Arc<Self>) {
         self.wake_by_ref();
     }
 
     fn wake_by_ref(self: &Arc<Self>) {
-        if self.dead.load(Ordering::Relaxed) {
-            return;
-        }
-        match context::woken(self.process) {
-            Wake::Engine | Wake::Itself => {}
-            Wake::Foreign => self.inbox.push(self.process),
+        if !self.dead.load(Ordering::Relaxed) && context::woken(self.process) {
+            self.inbox.push(self.process);
         }
     }
 }
@@ -115,7 +96,11 @@ pub(super) struct Handle {
 
 impl Handle {
     pub(super) fn new(process: Process, inbox: &Arc<Inbox>) -> Self {
-        let inner = ProcessWaker::new(process, inbox);
+        let inner = Arc::new(ProcessWaker { process, inbox: Arc::clone(inbox), dead: AtomicBool::new(false) });
         Self { waker: Rc::new(Waker::from(Arc::clone(&inner))), inner }
+    }
+
+    pub(super) fn retire(&self) {
+        self.inner.dead.store(true, Ordering::Relaxed);
     }
 }

@@ -15,13 +15,13 @@ pub fn listener() -> Dispatch {
     LISTENER.with(|kept| kept.borrow().clone()).unwrap_or_else(|| dispatcher::get_default(Clone::clone))
 }
 
-/// Runs `f` on a thread of the engine's own: nobody listens, and `listener` is kept aside.
+/// Runs `f` on a thread of the engine's own: no subscriber listens, and `listener` is kept aside.
 pub fn silenced<R>(listener: Dispatch, f: impl FnOnce() -> R) -> R {
     LISTENER.with(|kept| *kept.borrow_mut() = Some(listener));
     dispatcher::with_default(&Dispatch::none(), f)
 }
 
-/// Runs `f` with whoever listens.
+/// Runs `f` with the subscriber that listens.
 pub fn aloud<R>(f: impl FnOnce() -> R) -> R {
     dispatcher::with_default(&listener(), f)
 }

@@ -2,44 +2,20 @@
 //!
 //! A process is named by its spawn path (parent, k-th spawn), an object by its creator and k-th creation, never by a
 //! global order of creation. [`Names`] lives as long as a search: the first execution that meets a name gives it an
-//! id, every later one gets the same. What else must outlive an execution so that the next treats the same process
-//! the same way stands here too: which starts, receives, sends and turns are
-//! steps of their own, and what was learnt to tell states apart by.
+//! id, every later one gets the same.
 
 use crate::ids::{FIRST_ENDPOINT, Object, Process};
 use delay_formats::{
-    hash::{Domain, Fingerprint, IdSet},
+    hash::{Domain, Fingerprint},
     limits,
 };
 use std::cmp::Ordering;
 
 /// The names of one search. Invariant: entries are only ever added.
 #[derive(Debug, Clone)]
-#[expect(clippy::struct_excessive_bools, reason = "facts that have nothing to do with each other")]
 pub struct Names {
     processes: Vec<ProcessName>,
     objects: Vec<ObjectName>,
-    /// Starts (by the initial local id), receives (by the local id they lead to), sends and turns (by that before them) that are steps of
-    /// their own.
-    apart: IdSet<Fingerprint>,
-    /// A bit for each of them, several sharing one: most points have none.
-    apart_bits: u64,
-    /// Some of them are ops.
-    has_ops_apart: bool,
-    /// What processes have seen is hashed. Who samples looks at no state, and asks for nothing but to tell points apart: that only
-    /// once there is one.
-    keeps_histories: bool,
-    /// Somebody looks at states.
-    compares_states: bool,
-    /// Some monitor was hot: whether one can stay so for ever has to be looked for.
-    sees_heat: bool,
-    sees_old_mail: bool,
-    /// Tasks that were spawned as copies of one another.
-    copies: Copies,
-    /// Why states in which copies have changed places are told apart, if they are.
-    no_exchange: Option<&'static str>,
-    /// How often something was learnt that a search has to know from its beginning.
-    revision: u32,
 }
 
 /// Tasks that a process has spawned as copies of one another.
@@ -54,6 +30,11 @@ pub struct Class {
 }
 
 impl Class {
+    /// Whether another has a task of these.
+    pub(crate) fn overlaps(self, other: Self) -> bool {
+        (other.first..other.first + other.count).any(|k| self.place(other.parent, k).is_some())
+    }
+
     /// Which of them this spawn is, if it is one.
     fn place(self, parent: Process, k: u32) -> Option<u32> {
         let place = k.checked_sub(self.first).filter(|place| *place < self.count)?;
@@ -61,44 +42,8 @@ impl Class {
     }
 }
 
-/// What is known of copies: of the first that were met, since one class is exchanged at most.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-pub enum Copies {
-    /// There are none.
-    #[default]
-    None,
-    /// States in which they have changed places are one state.
-    Exchanged(Class),
-    /// They are told apart, for this reason.
-    Apart(Class, &'static str),
-}
-
 const _: () = assert!(limits::PROCESSES_MAX <= FIRST_ENDPOINT, "no endpoint has the number of a task");
 const _: () = assert!(FIRST_ENDPOINT + limits::OBJECTS_MAX < u32::MAX - 1, "nor that of the environment");
-
-/// Why copies are told apart where loops are looked for.
-const HEAT: &str = "a monitor can be hot: a loop may lead from a state to one in which they have changed places";
-
-/// Where an execution can have a step of its own or go on within one: a start, a receive, a send or a turn. It is the same in another execution
-/// whose process has seen the same.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Point {
-    /// A start, by the initial local id.
-    Start(Fingerprint),
-    /// A receive, by the local id after it: that before it and the message it takes are in there.
-    Receive(Fingerprint),
-    /// Another op, by the local id before it.
-    Op(Fingerprint),
-}
-
-impl Point {
-    #[inline]
-    fn print(self) -> Fingerprint {
-        match self {
-            Self::Start(local) | Self::Receive(local) | Self::Op(local) => local,
-        }
-    }
-}
 
 /// Whether what processes have seen is hashed: what states are compared by.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -116,7 +61,7 @@ pub struct Order {
     pub processes: Vec<(u32, u32)>,
     /// Creator and number of its creation, and whether the order of arrival decides in it.
     pub objects: Vec<(u32, u32, bool)>,
-    /// See [`Names::sees_old_mail`].
+    /// Whether the age of mail is part of the state.
     pub sees_old_mail: bool,
 }
 
@@ -140,7 +85,6 @@ struct ObjectName {
     print: Fingerprint,
     /// The print, shortened: looked at with every op.
     short: u64,
-    shows_arrival: bool,
 }
 
 impl Default for Names {
@@ -154,20 +98,7 @@ impl Default for Names {
             children: Vec::new(),
             objects: Vec::new(),
         };
-        Self {
-            processes: vec![body],
-            objects: Vec::new(),
-            apart: IdSet::default(),
-            apart_bits: 0,
-            has_ops_apart: false,
-            keeps_histories: true,
-            compares_states: true,
-            sees_heat: false,
-            sees_old_mail: false,
-            copies: Copies::None,
-            no_exchange: Some("this search looks at executions, not at states"),
-            revision: 0,
-        }
+        Self { processes: vec![body], objects: Vec::new() }
     }
 }
 
@@ -214,7 +145,7 @@ impl Names {
         debug_assert_eq!(of.objects.len(), k as usize, "objects are named in order");
         of.objects.push(id);
         let print = Fingerprint::of(Domain::ObjectName).and(of.print).with(u64::from(k));
-        self.objects.push(ObjectName { creator, k, print, short: print.short(), shows_arrival: false });
+        self.objects.push(ObjectName { creator, k, print, short: print.short() });
         id
     }
 
@@ -297,155 +228,26 @@ impl Names {
         self.cmp_processes(x.creator, y.creator).then(x.k.cmp(&y.k))
     }
 
-    /// Whether this start, receive, send or turn is a step of its own.
-    #[inline]
-    pub fn is_apart(&self, point: Point) -> bool {
-        if !self.has_ops_apart && !matches!(point, Point::Start(_)) {
-            return false;
-        }
-        let print = point.print();
-        self.apart_bits & print.bit() != 0 && self.apart.contains(&print)
-    }
-
-    /// How many are.
-    pub fn apart(&self) -> usize {
-        self.apart.len()
-    }
-
-    /// Remembers that it is. Returns false if it was known. Where no histories are kept the point is not known yet: from now on
-    /// they are, and the path shows it once more.
-    pub fn remember_apart(&mut self, point: Point) -> bool {
-        if !self.keeps_histories {
-            self.keeps_histories = true;
-            return true;
-        }
-        self.has_ops_apart |= !matches!(point, Point::Start(_));
-        let print = point.print();
-        self.apart_bits |= print.bit();
-        self.apart.insert(print)
-    }
-
-    /// Whether what processes have seen is hashed.
-    #[inline]
-    pub fn keeps_histories(&self) -> bool {
-        self.keeps_histories
-    }
-
-    /// From the next execution on, hashes what processes have seen, or does so only if points have to be told apart.
-    pub fn keep_histories(&mut self, kept: Histories) {
-        self.compares_states = kept == Histories::Kept;
-        self.keeps_histories = self.compares_states || !self.apart.is_empty();
-    }
-
-    /// Whether somebody looks at states, or at what steps met.
-    #[inline]
-    pub fn compares_states(&self) -> bool {
-        self.compares_states
-    }
-
-    /// Whether the order of arrival in this mailbox decides what a receive that does not wait takes.
-    pub fn shows_arrival(&self, object: Object) -> bool {
-        self.objects[object.index()].shows_arrival
-    }
-
-    /// Remembers that it does.
-    pub fn remember_arrival(&mut self, object: Object) {
-        let shows = &mut self.objects[object.index()].shows_arrival;
-        self.revision += u32::from(!*shows);
-        *shows = true;
-    }
-
     /// The names in the order of their ids.
-    pub fn order(&self) -> Order {
+    pub(crate) fn order(&self, shows_arrival: impl Fn(Object) -> bool) -> Order {
         let processes = self.processes.iter().skip(1).map(|name| (name.parent.number(), name.k));
-        let objects = self.objects.iter().map(|name| (name.creator.number(), name.k, name.shows_arrival));
-        Order { processes: processes.collect(), objects: objects.collect(), sees_old_mail: self.sees_old_mail }
+        let objects = self
+            .objects
+            .iter()
+            .zip(0..)
+            .map(|(name, id)| (name.creator.number(), name.k, shows_arrival(Object::new(id))));
+        Order { processes: processes.collect(), objects: objects.collect(), sees_old_mail: false }
     }
 
     /// Gives names the ids that they have in another search, before any execution gives them others.
-    pub fn follow(&mut self, order: &Order) {
-        self.sees_old_mail = order.sees_old_mail;
+    pub(crate) fn follow(&mut self, order: &Order) {
         for (number, (parent, k)) in (1..).zip(&order.processes) {
             let id = self.child(Process::new(*parent), *k);
             assert_eq!(id.number(), number, "the names are those of a search that has not begun");
         }
-        for (number, (creator, k, shows_arrival)) in (0..).zip(&order.objects) {
+        for (number, (creator, k, _)) in (0..).zip(&order.objects) {
             let id = self.object(Process::new(*creator), *k);
             assert_eq!(id.index(), number, "the names are those of a search that has not begun");
-            self.objects[id.index()].shows_arrival = *shows_arrival;
-        }
-    }
-
-    /// Whether some node has bound a name for the first time after a restart, with mail waiting. Then the age of mail is part of the state.
-    pub fn sees_old_mail(&self) -> bool {
-        self.sees_old_mail
-    }
-
-    /// An assumption of the search was wrong.
-    pub fn revise(&mut self) {
-        self.revision += 1;
-    }
-
-    /// Makes the age of mail part of the state.
-    pub fn remember_old_mail(&mut self) {
-        self.revision += u32::from(!self.sees_old_mail);
-        self.sees_old_mail = true;
-    }
-
-    /// Whether some monitor was hot in some execution of this search.
-    pub fn sees_heat(&self) -> bool {
-        self.sees_heat
-    }
-
-    /// Remembers that one was.
-    pub fn remember_heat(&mut self) {
-        self.revision += u32::from(!self.sees_heat);
-        self.sees_heat = true;
-        self.tell_copies_apart(HEAT);
-    }
-
-    /// From here on, states in which copies of a task have changed places are one state; or, for this reason, they are told apart.
-    pub fn exchange_copies(&mut self, no: Option<&'static str>) {
-        self.no_exchange = no;
-    }
-
-    /// What is known of copies.
-    pub fn copies(&self) -> Copies {
-        self.copies
-    }
-
-    /// The copies whose places do not matter.
-    #[inline]
-    pub fn exchanged(&self) -> Option<Class> {
-        match self.copies {
-            Copies::Exchanged(class) => Some(class),
-            Copies::None | Copies::Apart(..) => None,
-        }
-    }
-
-    /// These tasks are about to be spawned as copies of one another.
-    pub fn declare_copies(&mut self, class: Class) {
-        match self.copies {
-            Copies::None => {
-                let no = self.no_exchange.or(self.sees_heat.then_some(HEAT));
-                self.copies = no.map_or(Copies::Exchanged(class), |no| Copies::Apart(class, no));
-                self.revision += u32::from(no.is_none());
-            }
-            Copies::Exchanged(known) => {
-                let is_inside = |k| known.place(class.parent, k).is_some();
-                if known != class && (class.first..class.first + class.count).any(is_inside) {
-                    self.tell_copies_apart("their number is not the same in all executions");
-                }
-            }
-            Copies::Apart(..) => {}
-        }
-    }
-
-    /// Copies turn out to be told apart, for this reason: all that was visited counts for nothing.
-    pub fn tell_copies_apart(&mut self, why: &'static str) {
-        if let Copies::Exchanged(class) = self.copies {
-            self.copies = Copies::Apart(class, why);
-            self.revision += 1;
         }
     }
 
@@ -471,11 +273,6 @@ impl Names {
     pub fn all(&self) -> (impl Iterator<Item = Process>, impl Iterator<Item = Object>) {
         let processes = (0..self.processes.len()).map(|index| Process::new(index as u32));
         (processes, (0..self.objects.len()).map(|index| Object::new(index as u32)))
-    }
-
-    /// How often something was learnt that a search has to know from its beginning.
-    pub fn revision(&self) -> u32 {
-        self.revision
     }
 }
 

@@ -19,10 +19,8 @@ fn the_same_name_is_the_same_id_in_any_order() {
     let (x, y) = (names.object(b, 0), names.object(a, 0));
     assert_eq!(names.cmp_objects(y, x), Ordering::Less);
 
-    names.remember_arrival(x);
     let mut other = Names::default();
-    other.follow(&names.order());
-    assert_eq!(other.order(), names.order());
+    other.follow(&names.order(|_| false));
+    assert_eq!(other.order(|_| false), names.order(|_| false));
     assert_eq!((other.child(a, 0), other.object(b, 0)), (a0, x));
-    assert!(other.shows_arrival(x) && !other.shows_arrival(y) && other.revision() == 0);
 }

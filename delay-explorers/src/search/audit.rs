@@ -55,12 +55,12 @@ impl Hit {
             explorer = cursor.into_explorer();
             explorer.tell(live.world().events());
             let world = live.world();
-            mover = world.next_mover();
+            mover = world.reduction().next_mover();
             // Which of several copies comes to its choice first depends on their names.
-            if mover.is_some() || world.assumes_movers() && world.choosing().is_some() {
+            if mover.is_some() || world.ledger.assumptions.has_movers() && world.state.choosing().is_some() {
                 continue;
             }
-            let state = live.key();
+            let state = live.symmetry().key();
             if met.insert(state, steps).is_none() {
                 last_new = steps;
             }

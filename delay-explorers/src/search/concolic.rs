@@ -18,7 +18,7 @@ use crate::any::AnyExplorer;
 use delay_core::{
     explorer::Event,
     live::{Live, Status},
-    world::{Choice, access::Kind},
+    world::{Choice, record::access::Kind},
 };
 use delay_formats::{
     coverage::Coverage,
@@ -77,10 +77,10 @@ struct Search<'b, 'm> {
 impl Search<'_, '_> {
     fn run(&mut self, mut explorer: AnyExplorer) -> Result<(), Stop> {
         self.live.restart();
-        self.trace.begin(self.live.world().accesses());
+        self.trace.begin(self.live.world().reduction().accesses());
         loop {
             let world = self.live.world();
-            if let Some(what) = world.irreducible().filter(|_| self.is_efficient) {
+            if let Some(what) = world.reduction().irreducible().filter(|_| self.is_efficient) {
                 return Err(Stop::Irreducible(what.to_owned()));
             }
             self.coverage.states += 1;
@@ -88,7 +88,7 @@ impl Search<'_, '_> {
                 explorer.tell(world.events());
                 let cursor =
                     Cursor::at(world, explorer).map_err(|unsound| Stop::Unsound(self.live.label(unsound.0)))?;
-                let (choices, is_choosing) = (world.choice_count(), world.choosing().is_some());
+                let (choices, is_choosing) = (world.state.choice_count(), world.state.choosing().is_some());
                 self.coverage.met_choice |= choices > 1;
                 self.stack.push(Frame {
                     cursor,
@@ -96,7 +96,7 @@ impl Search<'_, '_> {
                     alternatives: 0,
                     is_choosing,
                     needs_delay: false,
-                    seen: world.seen(),
+                    seen: world.reduction().seen(),
                 });
             } else {
                 self.end()?;
@@ -116,12 +116,12 @@ impl Search<'_, '_> {
         let Some(top) = self.stack.last_mut() else { crate::bug!("there is a state") };
         let (choice, explorer) = (top.cursor.choice(), top.cursor.explorer().clone());
         top.alternatives =
-            if top.is_choosing { top.choices } else { self.live.world().alternatives_of(choice.process) };
+            if top.is_choosing { top.choices } else { self.live.world().state.alternatives_of(choice.process) };
         let stands = if top.is_choosing { Stands::Chosen } else { Stands::Alone };
         if self.live.step(choice) == Status::Diverged {
             return Err(Stop::Nondeterministic(self.live.divergence_here("a choice", "no such choice")));
         }
-        if self.is_efficient && self.live.world().irreducible().is_none() {
+        if self.is_efficient && self.live.world().reduction().irreducible().is_none() {
             self.find_races(choice, stands);
         }
         self.path.push(choice);
@@ -140,7 +140,7 @@ impl Search<'_, '_> {
             (choice.process, 0),
             Some(self.path.len() as u32),
             stands,
-            world.accesses(),
+            world.reduction().accesses(),
             Some(&mut self.races),
         );
         for step in self.races.drain(..).filter_map(|race| self.trace.event(race.first).step) {
@@ -148,7 +148,7 @@ impl Search<'_, '_> {
         }
         let blocks =
             world.events().iter().any(|event| matches!(event, Event::Blocked(other) if *other != choice.process));
-        if blocks || world.accesses().iter().any(|access| access.kind == Kind::Abort) {
+        if blocks || world.reduction().accesses().iter().any(|access| access.kind == Kind::Abort) {
             self.delay_last_step();
         }
     }
@@ -170,9 +170,9 @@ impl Search<'_, '_> {
             return Err(Stop::Found(finding(&self.live, deviations)));
         }
         // A send that never finds room is in no race, though any earlier step may have taken its room.
-        if world.crowded_out().next().is_some() {
+        if world.reduction().crowded_out().next().is_some() {
             self.stack.iter_mut().for_each(|frame| frame.needs_delay = true);
-        } else if !world.is_quiescent() {
+        } else if !world.state.is_quiescent() {
             self.delay_last_step();
         }
         Ok(())

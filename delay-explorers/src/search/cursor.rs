@@ -1,4 +1,4 @@
-//! Choices(s) in the explorer's order: where the flat list of `world/choice.rs` meets the explorer.
+//! Choices(s) in the explorer's order: where the flat list of `world/state/choices.rs` meets the explorer.
 //!
 //! A delay moves one place along the list; the explorer is told (`Explorer::delay`) only when that leaves a process.
 
@@ -24,21 +24,21 @@ pub trait Choices {
 impl Choices for World {
     #[inline]
     fn choosing(&self) -> Option<(Process, u32)> {
-        self.choosing()
+        self.state.choosing()
     }
 
     #[inline]
     fn enabled(&self) -> u32 {
-        self.enabled()
+        self.state.enabled()
     }
 
     #[inline]
     fn alternatives_of(&self, process: Process) -> u32 {
-        self.alternatives_of(process)
+        self.state.alternatives_of(process)
     }
 
     fn sum_enabled(&self, mark: impl Fn(Process) -> u64) -> u64 {
-        let enabled = self.processes().iter().filter(|process| self.alternatives_of(**process) > 0);
+        let enabled = self.state.tasks.present().iter().filter(|process| self.alternatives_of(**process) > 0);
         enabled.fold(0, |sum, process| sum.wrapping_add(mark(*process)))
     }
 }

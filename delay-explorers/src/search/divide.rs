@@ -5,7 +5,7 @@
 //! shards together visit every state that a search which is not divided would.
 //!
 //! A shard cannot know what the others have visited: states may be visited by several. And it cannot say of a state it did not visit
-//! that nobody did: what was cut short is not walked on at its end.
+//! that no shard did: what was cut short is not walked on at its end.
 
 use super::frontier::Frontier;
 use delay_formats::{

@@ -14,8 +14,8 @@ pub(super) enum Halt {
     Found,
     Diverged(Divergence),
     Unsound(Unsound),
-    /// States must be told apart further: all of it again.
-    Restart,
+    /// An assumption of the search was refuted.
+    Refuted,
     /// Another worker was halted.
     Other,
 }

@@ -102,7 +102,7 @@ pub fn search(
 /// The violation an execution ended in.
 pub fn finding(live: &Live<'_>, deviations: Vec<Deviation>) -> Finding {
     let Some(violation) = live.violation().cloned() else { crate::bug!("violated without a violation") };
-    Finding { deviations, violation, faults: live.world().faults(), steps: live.path().len() as u64 }
+    Finding { deviations, violation, faults: live.world().state.environment.faults(), steps: live.path().len() as u64 }
 }
 
 /// No finding: the search ends so that it can begin anew with the splits that it lacks.

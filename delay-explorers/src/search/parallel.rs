@@ -140,7 +140,7 @@ pub(super) fn sample(
     let work = || shared.work(program, settings, budget, sampler);
     threads(jobs.saturating_sub(1) as u32, work, work);
     let ended = shared.ended.into_inner().unwrap_or_else(PoisonError::into_inner);
-    // Pitfall B.17: not whoever was first.
+    // Pitfall B.17: not the worker that was first.
     let first = ended.into_iter().min_by_key(|ended| ended.number);
     let coverage = shared.coverage.into_inner().unwrap_or_else(PoisonError::into_inner);
     (coverage, first.map(|ended| ended.stop))

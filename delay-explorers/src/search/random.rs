@@ -76,7 +76,7 @@ pub(super) fn walk(
     let mut cursor = Cursor::before(explorer.clone());
     cursor.tell(worker.live.world().events());
     while worker.live.status() == Status::Running && step < depth {
-        let count = worker.live.world().choice_count();
+        let count = worker.live.world().state.choice_count();
         let delays = if count > 1 && (one_in == 1 || random.below(one_in) == 0) {
             random.below(count as usize) as u32
         } else {

@@ -1,6 +1,6 @@
 //! SES as it is saved, and how it goes on from that.
 //!
-//! A saved entry is a path as delays. The entries become a frontier like any other: whoever takes one up walks its path, and compares the
+//! A saved entry is a path as delays. The entries become a frontier like any other: the worker that takes one up walks its path, and compares the
 //! state it comes to. So a program that is another now is noticed as one that is not deterministic. Entries stand in the order in which they
 //! were found, so that most of a path is that of the entry before.
 
@@ -17,7 +17,7 @@ use delay_formats::coverage::Coverage;
 use std::sync::{Arc, Mutex};
 
 impl<V: Visited> Search<'_, '_, V> {
-    /// Saves what is left, which nobody is at work on, with what was covered so far.
+    /// Saves what is left, which no worker is at work on, with what was covered so far.
     pub(super) fn save(&self, keep: Option<&Keep<'_>>, mut coverage: Coverage, names: Order) {
         let keep = keep.filter(|keep| !keep.is_nowhere());
         // Where loops are looked for, the graph of all that was visited would have to be saved too.

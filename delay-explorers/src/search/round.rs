@@ -18,7 +18,7 @@ pub(super) struct Sums {
 }
 
 /// Into how many ranges a frontier is cut, at most. A worker that begins another goes a long way, within one it is a step or two from entry to
-/// entry; and nobody may wait long for the last.
+/// entry; and no worker may wait long for the last.
 const RANGES: usize = 64;
 /// Fewer entries are not worth a way of their own.
 const RANGE_MIN: usize = 32;

@@ -71,7 +71,7 @@ pub fn run(
             },
         };
         if let Some(positions) = &mut positions {
-            let choices = world.choice_count();
+            let choices = world.state.choice_count();
             positions.choices += u32::from(choices > 1);
             // Pitfall B.16: of the present segment, where another choice is left.
             if choices > spent + 1 && deviations.is_empty() {

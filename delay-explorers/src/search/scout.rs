@@ -74,7 +74,7 @@ pub fn survey(mut program: Program<'_>, explorer: &AnyExplorer, settings: &Setti
             break;
         }
     }
-    found.extend(worker.live.world().lacking_splits());
+    found.extend(worker.live.world().ledger.assumptions.splits.lacking());
     found
 }
 
@@ -128,7 +128,7 @@ pub fn probe(
     let mut worker = scout_up_to(if is_timed { TIMED_STEPS_MAX } else { STEPS_MAX }, program, settings, budget);
     worker.live.restart();
     // Nodes share memory only with their test, whose notes are meant to be one with the op beside them.
-    if worker.live.world().has_nodes() && program.options.splits.has_class(Class::After) {
+    if worker.live.world().state.environment.nodes.is_any() && program.options.splits.has_class(Class::After) {
         return None;
     }
     let steps = (coverage.transitions + 4).saturating_mul(PROBED_FOR_EACH).min(PROBED_MAX);
@@ -191,15 +191,15 @@ fn walk_near(
         cursor.tell(world.events());
         cursor.come_to(world).ok()?;
         let actor = world.actor();
-        let is_interrupted = world.is_live(actor) && world.process(actor).is_interrupted();
-        let wanted = match world.choosing() {
+        let is_interrupted = world.state.tasks.is_live(actor) && world.task(actor).is_interrupted();
+        let wanted = match world.state.choosing() {
             _ if random.below(path.len() + 2) == 0 => None,
             Some(_) if is_interrupted => None,
             Some((process, _)) => ahead.find(|choice| choice.process == process),
             None if is_interrupted && random.below(4) < persists => Some(Choice { process: actor, alternative: 0 }),
-            None => ahead.find(|choice| choice.alternative < world.alternatives_of(choice.process)),
+            None => ahead.find(|choice| choice.alternative < world.state.alternatives_of(choice.process)),
         };
-        let most = if wanted.is_some() { u32::MAX } else { random.below(world.choice_count() as usize) as u32 };
+        let most = if wanted.is_some() { u32::MAX } else { random.below(world.state.choice_count() as usize) as u32 };
         while Some(cursor.choice()) != wanted && cursor.spent() < most && cursor.delay(world).ok()? {}
         deviations.extend((cursor.spent() > 0).then_some(Deviation { step, delays: cursor.spent() }));
         live.step(cursor.choice());

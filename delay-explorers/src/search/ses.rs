@@ -26,8 +26,8 @@ use super::{
 use crate::{any::AnyExplorer, search::halt::Halt};
 use delay_core::{
     live::{Effort, Live, Options},
-    name::{Copies, Order},
-    world::split::Races,
+    name::Order,
+    world::assume::{Copies, Races, Refuted, refine},
 };
 use delay_formats::{
     coverage::Coverage,
@@ -80,7 +80,7 @@ fn sweep<V: Visited>(
     let nowhere = Keep::nowhere();
     let mut apart = no_exchange(&program.options, &settings, keep);
     let mut racy = settings.plan.movers.then(Vec::new);
-    loop {
+    refine(|| {
         // What was found is not saved, nor what was visited since then.
         let keep = if found.is_some() { &nowhere } else { keep };
         let mut search = Search::<V>::new(program, &settings, budget);
@@ -90,7 +90,7 @@ fn sweep<V: Visited>(
         let stop = match keep.position().map_or(Ok(()), |saved| search.take_up(saved)) {
             Ok(()) => search.run(&mut live, explorer, keep),
             // What was saved stays as it is.
-            Err(coverage) => return (Outcome { coverage: *coverage, stop: Stop::Memory }, Vec::new()),
+            Err(coverage) => return Ok((Outcome { coverage: *coverage, stop: Stop::Memory }, Vec::new())),
         };
         program.body.count(Effort { states: V::of(&search.visited).count(), ..Effort::default() });
         let is_found = matches!(stop, Ok(Stop::Found(_) | Stop::Nondeterministic(_)));
@@ -98,10 +98,10 @@ fn sweep<V: Visited>(
         racy = locked(&search.seen_racy).take();
         match stop {
             // That can be said to all workers.
-            Err(Halt::Restart) if racy != search.racy => {}
-            Err(Halt::Restart) if apart.is_none() && seen_apart.is_some() => apart = seen_apart,
+            Err(Halt::Refuted) if racy != search.racy => {}
+            Err(Halt::Refuted) if apart.is_none() && seen_apart.is_some() => apart = seen_apart,
             // Learnt that states were told apart too little: all of it again. What one worker has learnt the others do not know.
-            Err(Halt::Restart) => settings.jobs = 1,
+            Err(Halt::Refuted) => settings.jobs = 1,
             // Which one is found first depends on who was faster.
             Ok(stop) if is_found && settings.deterministic && settings.jobs > 1 => {
                 found = Some(search.outcome(stop));
@@ -110,17 +110,18 @@ fn sweep<V: Visited>(
             Err(halt) => crate::bug!("a search ends with {halt:?}"),
             Ok(stop) => {
                 // Its time may be up before it comes to anything: what was found was found.
-                if let Some(found) = found.filter(|_| !is_found) {
-                    return found;
+                if let Some(found) = found.take_if(|_| !is_found) {
+                    return Ok(found);
                 }
                 if stop.is_open() {
                     let coverage = locked(&search.coverage).clone();
-                    search.save(Some(keep), coverage, live.world().names.order());
+                    search.save(Some(keep), coverage, live.names());
                 }
-                return search.outcome(stop);
+                return Ok(search.outcome(stop));
             }
         }
-    }
+        Err(Refuted)
+    })
 }
 
 /// Why copies of a task are told apart, whatever they do.
@@ -248,8 +249,8 @@ impl<'a, 'b, V: Visited> Search<'a, 'b, V> {
         if let Some(names) = &self.names {
             live.follow_names(names);
         }
-        live.exchange_copies(self.apart);
-        live.assume_movers(self.racy.as_deref());
+        live.assumptions().exchange_copies(self.apart);
+        live.assumptions().assume_movers(self.racy.as_deref());
         // Where nothing is merged, every execution is to be executed. A test that masks a part wants to see what is missed.
         if V::MERGES && live.is_unmasked() && self.settings.execution == Execution::Learned {
             live.learn();
@@ -285,7 +286,7 @@ impl<'a, 'b, V: Visited> Search<'a, 'b, V> {
         }
     }
 
-    /// Takes part in all rounds. Nobody may leave before the others.
+    /// Takes part in all rounds. No worker may leave before the others.
     fn rounds(
         &self,
         mut worker: Option<&mut Worker<'_, '_>>,
@@ -341,7 +342,7 @@ impl<'a, 'b, V: Visited> Search<'a, 'b, V> {
         }
         if !is_first {
             locked(&self.others).push(worker.covered());
-            locked(&self.races).push(worker.live().world().race_table().clone());
+            locked(&self.races).push(worker.live().world().ledger.assumptions.races().clone());
         }
         searched
     }
@@ -356,12 +357,12 @@ impl<'a, 'b, V: Visited> Search<'a, 'b, V> {
             Halt::Found => worker.take_found().map(Stop::Found),
             Halt::Diverged(divergence) => Some(Stop::Nondeterministic(divergence.clone())),
             Halt::Unsound(Unsound(process)) => Some(Stop::Unsound(worker.live().label(*process))),
-            Halt::Restart => {
+            Halt::Refuted => {
                 let mut seen = locked(&self.seen_racy);
-                *seen = seen.take().zip(worker.live().world().racy_places()).map(|(known, own)| {
+                *seen = seen.take().zip(worker.live().world().ledger.assumptions.racy_places()).map(|(known, own)| {
                     known.iter().chain(own.iter().filter(|key| !known.contains(key))).copied().collect()
                 });
-                if let Copies::Apart(_, why) = worker.live().world().names.copies() {
+                if let Copies::Apart(_, why) = worker.live().world().ledger.assumptions.copies() {
                     locked(&self.seen_apart).get_or_insert(why);
                 }
                 None
@@ -373,7 +374,7 @@ impl<'a, 'b, V: Visited> Search<'a, 'b, V> {
         locked(&self.round).halt();
     }
 
-    /// A round is over: what comes next. Nobody else is at work.
+    /// A round is over: what comes next. No other worker is at work.
     fn meet(&self, worker: &mut Worker<'_, '_>, explorer: &AnyExplorer) -> Result<(), Halt> {
         let round = std::mem::take(&mut *locked(&self.round));
         let Ok(round) = Arc::try_unwrap(round) else { crate::bug!("a round that is over is somebody's") };
@@ -439,7 +440,7 @@ impl<'a, 'b, V: Visited> Search<'a, 'b, V> {
         Then::Round
     }
 
-    /// What all have covered so far. Nobody else is at work.
+    /// What all have covered so far. No other worker is at work.
     fn so_far(&self, worker: &mut Worker<'_, '_>) -> Coverage {
         let mut coverage = locked(&self.coverage).clone();
         for other in std::mem::take(&mut *locked(&self.others)) {
@@ -464,7 +465,7 @@ impl<'a, 'b, V: Visited> Search<'a, 'b, V> {
         let ended = std::mem::take(&mut *locked(&self.ended));
         let rank = |halt: &Halt| match halt {
             Halt::Found => 0,
-            Halt::Restart => 1,
+            Halt::Refuted => 1,
             Halt::Unsound(_) => 2,
             Halt::Diverged(_) => 3,
             Halt::Spent(_) => 4,

@@ -28,7 +28,7 @@ use delay_formats::{
 };
 
 /// Samples per stratum in the paper: 100 + 3^delays.
-pub(super) fn samples_of(settings: &Settings, delays: u32) -> u64 {
+fn samples_of(settings: &Settings, delays: u32) -> u64 {
     settings.samples.unwrap_or_else(|| 3u64.saturating_pow(delays).saturating_add(100))
 }
 

@@ -52,7 +52,7 @@ pub(super) struct Trail<'s, 'b> {
     /// The events of the last step with its movers.
     events: Vec<Event>,
     /// How much was known of what tells states apart when the search began.
-    revision: u32,
+    refutations: u32,
 }
 
 /// A state of the path.
@@ -80,9 +80,9 @@ impl<'s, 'b> Trail<'s, 'b> {
         let mut first = explorer.clone();
         first.tell(walk.events());
         Self {
-            takes_movers: walk.live().world().assumes_movers(),
+            takes_movers: walk.live().world().ledger.assumptions.has_movers(),
             events: Vec::new(),
-            revision: walk.live().world().revision(),
+            refutations: walk.live().world().ledger.assumptions.refutations(),
             walk,
             places: vec![Place::FIRST],
             explorers: vec![first],
@@ -184,17 +184,17 @@ impl<'s, 'b> Trail<'s, 'b> {
             // Endless movers would starve other tasks; and what is not learnt may be a use that the World does not see.
             if status == Status::Truncated
                 || !self.walk.live().is_learning()
-                || self.walk.live().world().names.sees_heat()
+                || self.walk.live().world().ledger.assumptions.sees_heat()
             {
                 self.walk.assume_no_movers();
-                return Err(Halt::Restart);
+                return Err(Halt::Refuted);
             }
             self.is_current()?;
             self.events.extend_from_slice(self.walk.events());
             let Some(process) = self.walk.next_mover().filter(|_| status == Status::Running) else { return Ok(status) };
             if left == 0 {
                 let refused = self.walk.here().map(|live| live.refuse_mover(process));
-                return Err(refused.map_or_else(|divergence| self.diverged(divergence), |()| Halt::Restart));
+                return Err(refused.map_or_else(|divergence| self.diverged(divergence), |()| Halt::Refuted));
             }
             left -= 1;
             status = self.make(Choice { process, alternative: 0 })?;
@@ -210,13 +210,17 @@ impl<'s, 'b> Trail<'s, 'b> {
     /// Restarts the search if an assumption has changed.
     #[inline]
     pub(super) fn is_current(&self) -> Result<(), Halt> {
-        if self.walk.live().world().revision() == self.revision { Ok(()) } else { Err(Halt::Restart) }
+        if self.walk.live().world().ledger.assumptions.refutations() == self.refutations {
+            Ok(())
+        } else {
+            Err(Halt::Refuted)
+        }
     }
 
     /// The violation that the execution stands at, which the explorer came to with these delays.
     pub(super) fn finding(live: &mut Live<'_>, explorer: &AnyExplorer, spent: Vec<Deviation>) -> Result<Finding, Halt> {
         let mut finding = super::finding(live, spent);
-        if live.world().assumes_movers() {
+        if live.world().ledger.assumptions.has_movers() {
             // A trace knows no movers: each is a choice, and may cost delays.
             finding.deviations = deviations_of(live, explorer).map_err(Halt::Diverged)?;
         }
@@ -352,7 +356,7 @@ impl<'s, 'b> Trail<'s, 'b> {
     #[cold]
     pub(super) fn diverged(&self, divergence: Divergence) -> Halt {
         if self.learns && self.walk.live().gave_up() == Some(GaveUp::Differs) {
-            Halt::Restart
+            Halt::Refuted
         } else {
             Halt::Diverged(divergence)
         }

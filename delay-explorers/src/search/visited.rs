@@ -42,7 +42,7 @@ pub trait Visited: Sized {
     fn nothing(fingerprints: Fingerprints, bytes_max: u64) -> Self::Set;
     /// What was saved; within so many bytes. None if they are too few.
     fn again(prints: &Prints, bytes_max: u64) -> Option<Self::Set>;
-    /// What is to be saved. Nobody has an access.
+    /// What is to be saved. No worker has an access.
     fn prints(set: &Self::Set) -> Prints;
     /// An access.
     fn of(set: &Self::Set) -> Self;

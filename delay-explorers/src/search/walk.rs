@@ -14,8 +14,8 @@ use delay_core::{
     live::{Footprint, Live, Status, mechanism},
     world::{
         Choice, World,
-        parts::{Rest, Unit},
-        split::Races,
+        assume::Races,
+        state::parts::{Rest, Unit},
     },
 };
 use delay_formats::{
@@ -72,17 +72,18 @@ impl<'s, 'b> Walk<'s, 'b> {
         let status = live.go_to(&[], 0, &[]);
         live.fingerprint();
         // What is held back lands among what is queued then.
-        let is_late = live.world().may_hold_back();
-        let is_counted = live.options().temperature.is_none() && !live.world().names.sees_heat() && !is_late;
-        walk.exchanges = live.world().exchanges();
+        let is_late = live.world().state.environment.may_hold_back();
+        let is_counted =
+            live.options().temperature.is_none() && !live.world().ledger.assumptions.sees_heat() && !is_late;
+        walk.exchanges = live.world().ledger.exchanges();
         if status == Ok(Status::Running)
             && live.is_learning()
             && is_counted
             && !mechanism::is_off("known-steps")
-            && live.world().is_made_of_parts()
+            && live.world().parts().are_all()
         {
             let mut steps = TransitionCache::new(limits::POINTS_MAX);
-            let (state, apart) = (steps.begin(live.world()), live.world().names.apart());
+            let (state, apart) = (steps.begin(live.world()), live.world().ledger.assumptions.boundaries());
             walk.numbers = Some(Box::new(CachedState { state, steps, was_known: false, apart }));
             // Where something may go wrong, that is part of the state too, and has no number.
             if walk.fingerprint() != walk.live.fingerprint() {
@@ -204,7 +205,7 @@ impl<'s, 'b> Walk<'s, 'b> {
         self.here()?.fingerprint();
         // Tasks that share memory unseen may do otherwise than was learnt.
         let expected = self.numbers.as_ref().map(|numbers| numbers.state.print());
-        if self.live.status() != Status::Running || expected != Some(self.live.world().sum_of_parts()) {
+        if self.live.status() != Status::Running || expected != Some(self.live.world().state.sum_of_parts()) {
             return Err(self.live.divergence_here("the state it came to before", "another state"));
         }
         let Some(mut numbers) = self.numbers.take() else { crate::bug!("asks numbers that are not there") };
@@ -213,7 +214,7 @@ impl<'s, 'b> Walk<'s, 'b> {
         self.live.fingerprint();
         self.path.push(choice);
         let units = units.filter(|_| has_same_slots && status != Status::Violated);
-        let may_go_on = self.live.is_learning() && status != Status::Diverged && self.live.world().is_made_of_parts();
+        let may_go_on = self.live.is_learning() && status != Status::Diverged && self.live.world().parts().are_all();
         if !may_go_on || !numbers.learn(choice, units, self.live.world()) {
             // From here on without numbers.
             self.footprints.resize_with(self.path.len(), || None);
@@ -222,7 +223,7 @@ impl<'s, 'b> Walk<'s, 'b> {
         self.numbers = Some(numbers);
         debug_assert_eq!(
             (self.fingerprint(), self.choice_count()),
-            (self.live.fingerprint(), self.live.world().choice_count()),
+            (self.live.fingerprint(), self.live.world().state.choice_count()),
             "the numbers say what the World says"
         );
         Ok(status)
@@ -234,17 +235,17 @@ impl<'s, 'b> Walk<'s, 'b> {
         let world = self.live.world();
         self.numbers
             .as_ref()
-            .map_or_else(|| world.next_mover(), |numbers| numbers.steps.next_mover(&numbers.state, world))
+            .map_or_else(|| world.reduction().next_mover(), |numbers| numbers.steps.next_mover(&numbers.state, world))
     }
 
     /// Adds the uses that another worker has seen.
     pub(super) fn merge_races(&mut self, races: &Races) {
-        self.live.merge_races(races);
+        self.live.assumptions().merge_races(races);
     }
 
     /// No step is taken for a mover any more.
     pub(super) fn assume_no_movers(&mut self) {
-        self.live.assume_movers(None);
+        self.live.assumptions().assume_movers(None);
     }
 
     /// Whether the last step has left all as it was, as far as that is known.
@@ -282,7 +283,7 @@ impl<'s, 'b> Walk<'s, 'b> {
             None => self.live.fingerprint(),
             Some(CachedState { state, steps, .. }) => match steps.rest(state) {
                 None => state.print(),
-                Some(rest) => self.live.world().print_with_rest(state.print(), rest),
+                Some(rest) => self.live.world().parts().print_with_rest(state.print(), rest),
             },
         }
     }
@@ -297,30 +298,34 @@ impl<'s, 'b> Walk<'s, 'b> {
     }
 
     fn key_of_exchanged(&mut self) -> Result<Fingerprint, Divergence> {
-        let Some(CachedState { state, steps, .. }) = self.numbers.as_deref() else { return Ok(self.live.key()) };
-        let known = self.live.key_elsewhere(steps.prints(state), steps.queues(state), steps.rest(state));
+        let Some(CachedState { state, steps, .. }) = self.numbers.as_deref() else {
+            return Ok(self.live.symmetry().key());
+        };
+        let known = self.live.symmetry().key_elsewhere(steps.prints(state), steps.queues(state), steps.rest(state));
         debug_assert!(
-            !self.is_here || known.is_none_or(|key| key == self.live.key()),
+            !self.is_here || known.is_none_or(|key| key == self.live.symmetry().key()),
             "the numbers say what the World does"
         );
         match known {
             Some(key) => Ok(key),
             // What a copy sees of a part, the World says where it stands there.
-            None => self.here().map(Live::key),
+            None => self.here().map(|live| live.symmetry().key()),
         }
     }
 
     /// The order in which messages arrived, where the fingerprint leaves it out.
     pub(super) fn arrivals(&self) -> Fingerprint {
         let world = self.live.world();
-        self.numbers.as_ref().map_or_else(|| world.arrivals(), |numbers| numbers.steps.arrivals(&numbers.state, world))
+        self.numbers
+            .as_ref()
+            .map_or_else(|| world.parts().arrivals(), |numbers| numbers.steps.arrivals(&numbers.state, world))
     }
 
     /// |Choices(s)| of the state here.
     #[inline]
     pub(super) fn choice_count(&self) -> u32 {
         match self.numbers.as_deref() {
-            None => self.live.world().choice_count(),
+            None => self.live.world().state.choice_count(),
             Some(numbers) => {
                 let all = || numbers.state.all_alternatives() + numbers.timer_choices();
                 numbers.choosing().map_or_else(all, |(_, outcomes)| outcomes)
@@ -362,8 +367,8 @@ impl<'s, 'b> Walk<'s, 'b> {
 
 impl CachedState {
     fn forget_if_apart(&mut self, world: &World) {
-        if world.names.apart() != self.apart {
-            self.apart = world.names.apart();
+        if world.ledger.assumptions.boundaries() != self.apart {
+            self.apart = world.ledger.assumptions.boundaries();
             self.steps.forget();
         }
     }
@@ -371,8 +376,8 @@ impl CachedState {
     /// Whether processes with several waits keep them in the same slots on both sides. A `select!` that polls in random order may
     /// fill others when the program is executed again; a step on that World says nothing of these numbers.
     fn has_same_slots(&mut self, world: &World) -> bool {
-        let selects = |index: usize| world.process(Process::new(index as u32)).waiting().count() > 1;
-        let mut selecting = world.parts().filter(|part| part.process_index().is_some_and(selects));
+        let selects = |index: usize| world.task(Process::new(index as u32)).waiting().count() > 1;
+        let mut selecting = world.parts().all().filter(|part| part.process_index().is_some_and(selects));
         selecting.all(|part| self.steps.is_same(part, &self.state, world))
     }
 
@@ -389,7 +394,7 @@ impl CachedState {
         debug_assert!(
             !goes_on
                 || (state.print(), state.enabled(), state.all_alternatives())
-                    == (world.sum_of_parts(), world.enabled(), world.all_alternatives()),
+                    == (world.state.sum_of_parts(), world.state.enabled(), world.state.all_alternatives()),
             "the numbers stand where the World does"
         );
         goes_on
@@ -410,20 +415,20 @@ impl Choices for Walk<'_, '_> {
     #[inline]
     fn choosing(&self) -> Option<(Process, u32)> {
         match self.numbers.as_deref() {
-            None => self.live.world().choosing(),
+            None => self.live.world().state.choosing(),
             Some(numbers) => numbers.choosing(),
         }
     }
 
     #[inline]
     fn enabled(&self) -> u32 {
-        self.numbers.as_ref().map_or_else(|| self.live.world().enabled(), |numbers| numbers.state.enabled())
+        self.numbers.as_ref().map_or_else(|| self.live.world().state.enabled(), |numbers| numbers.state.enabled())
     }
 
     #[inline]
     fn alternatives_of(&self, process: Process) -> u32 {
         match self.numbers.as_deref() {
-            None => self.live.world().alternatives_of(process),
+            None => self.live.world().state.alternatives_of(process),
             Some(numbers) if process == Process::CLOCK => numbers.timer_choices(),
             Some(numbers) => numbers.state.alternatives(process),
         }

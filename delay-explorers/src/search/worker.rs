@@ -26,6 +26,7 @@ use crate::any::AnyExplorer;
 use delay_core::{
     live::{Live, Status},
     name::Order,
+    world::assume::Assumption,
 };
 use delay_formats::{coverage::Coverage, hash::Fingerprint, settings::Settings, verdict::Finding};
 use std::sync::Arc;
@@ -207,7 +208,7 @@ impl<'s, 'b> Worker<'s, 'b> {
     fn execute<V: Visited>(&mut self, spent: u32, delays: u32, round: &Round, visited: &mut V) -> Result<(), Halt> {
         // At the bound this state is left for good after this choice.
         let choice = self.trail.turn(spent, !V::ORDERED && delays == self.bound && !self.live().is_free_choice())?;
-        let moved = self.lassos.as_ref().and_then(|_| self.trail.walk.world().moved_by(choice));
+        let moved = self.lassos.as_ref().and_then(|_| self.trail.walk.world().fairness().moved_by(choice));
         let executions = self.live().executions();
         let status = self.trail.step(choice, spent)?;
         if self.live().executions() != executions {
@@ -278,7 +279,8 @@ impl<'s, 'b> Worker<'s, 'b> {
     fn is_new<V: Visited>(&mut self, state: Fingerprint, delays: u32, visited: &mut V) -> bool {
         let walk = &self.trail.walk;
         #[cfg(feature = "test-hooks")]
-        let delays = if walk.live().world().masks(delay_core::world::masked::Part::Delays) { 0 } else { delays };
+        let delays =
+            if walk.live().world().ledger.recorder.masks(delay_core::world::Mask::Delays) { 0 } else { delays };
         let explorer = self.trail.told();
         if V::ORDERED {
             // Pitfall B.1: how many delays a choice costs is decided by the explorer and, within a receive, by arrival.
@@ -425,10 +427,10 @@ impl<'s, 'b> Worker<'s, 'b> {
         for hit in std::mem::take(&mut self.audit).hits {
             let found = self.trail.walk.aside(|live| {
                 let walked = hit.walk_on(live, visited);
-                if matches!(walked, Err(Halt::Diverged(_))) && live.world().exchanges() {
+                if matches!(walked, Err(Halt::Diverged(_))) && live.world().ledger.exchanges() {
                     // What is wrong then, if anything is, a search shows that tells all states apart.
-                    live.tell_copies_apart(OTHERWISE);
-                    return Err(Halt::Restart);
+                    live.assumptions().refute(Assumption::Symmetric(OTHERWISE));
+                    return Err(Halt::Refuted);
                 }
                 (walked? == Status::Violated)
                     .then(|| Trail::finding(live, &self.trail.blank, hit.spent.into_vec()))
@@ -461,7 +463,7 @@ impl<'s, 'b> Worker<'s, 'b> {
 
     /// The names it knows.
     pub(super) fn names(&self) -> Order {
-        self.trail.walk.live().world().names.order()
+        self.trail.walk.live().names()
     }
 
     /// What it found, if it did.

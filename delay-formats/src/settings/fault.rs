@@ -130,9 +130,9 @@ impl Faults {
 
 /// Which budget the faults of a message, or of a node, are taken from.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Hash)]
-pub struct Rule(pub u16);
+pub struct BudgetId(pub u16);
 
-impl Rule {
+impl BudgetId {
     /// The budget of the test.
     pub const TEST: Self = Self(0);
 }

@@ -163,10 +163,16 @@ impl Origin {
 }
 
 /// One split.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Hash)]
 pub struct Key(u32);
 
 impl Key {
+    /// All of it as one number.
+    #[inline]
+    pub fn number(self) -> u32 {
+        self.0
+    }
+
     #[inline]
     pub fn class(self) -> Class {
         Class::ALL[(self.0 & CLASS_BITS) as usize].0

@@ -13,7 +13,7 @@ pub enum Delivery {
 }
 
 /// What a store keeps.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Hash)]
 pub enum Keeps {
     /// The last value.
     Last,

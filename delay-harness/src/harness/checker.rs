@@ -276,7 +276,7 @@ impl Checker {
     /// Leaves a part of the state out of its fingerprint: for this repository's own tests.
     #[cfg(feature = "test-hooks")]
     #[must_use]
-    pub const fn mask(mut self, part: delay_core::world::masked::Part) -> Self {
+    pub const fn mask(mut self, part: delay_core::world::Mask) -> Self {
         self.config.masked = Some(part);
         self
     }
@@ -302,7 +302,7 @@ impl Checker {
     /// Has messages carried as another checker's network does: for this repository's own tests.
     #[cfg(feature = "test-hooks")]
     #[must_use]
-    pub const fn wire(mut self, wire: delay_core::world::as_set::Wire) -> Self {
+    pub const fn wire(mut self, wire: delay_core::world::rules::Wire) -> Self {
         self.config.wire = Some(wire);
         self
     }

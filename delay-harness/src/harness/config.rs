@@ -78,9 +78,9 @@ pub(super) struct Config {
     #[cfg(feature = "test-hooks")]
     pub(super) first_splits: Option<&'static Splits>,
     #[cfg(feature = "test-hooks")]
-    pub(super) masked: Option<delay_core::world::masked::Part>,
+    pub(super) masked: Option<delay_core::world::Mask>,
     #[cfg(feature = "test-hooks")]
-    pub(super) wire: Option<delay_core::world::as_set::Wire>,
+    pub(super) wire: Option<delay_core::world::rules::Wire>,
 }
 
 impl Config {

@@ -1,9 +1,6 @@
 //! How a test spends its budget: on the search, on shorter executions first if they are long, and on samples before and after.
 
-use super::{
-    Failure,
-    session::{Session, Work},
-};
+use super::session::{Session, Work};
 use delay_core::live::mechanism;
 use delay_explorers::{
     any::AnyExplorer,
@@ -16,9 +13,11 @@ use delay_explorers::{
     },
 };
 use delay_formats::{
+    coverage::Coverage,
     settings::{Algorithm, Cache, End, Execution, Granularity, Mode, Reduction, Settings, splits::Splits},
-    verdict::{Stop, Violation},
+    verdict::{Finding, Stop, Violation},
 };
+use std::collections::VecDeque;
 
 /// After a failure with needless delays, a search for one with few visits this many states more than it took to find it.
 const PLAIN_STATES: u64 = 1 << 16;
@@ -39,7 +38,10 @@ pub(super) struct Size {
     pub(super) is_probed: bool,
 }
 
-impl Session<'_, '_> {
+/// Random schedules, each kind with the splits that it adds and its time.
+pub(super) type Probes<'s> = VecDeque<(Probe, Splits, Budget<'s>)>;
+
+impl<'s> Session<'s, '_> {
     /// One search under the present assumptions.
     pub(super) fn search_by_size(&self, explorer: &AnyExplorer, from: Option<Saved>, size: &mut Size) -> Outcome {
         size.is_probed = false;
@@ -142,13 +144,7 @@ impl Session<'_, '_> {
     }
 
     /// After a search that has found nothing: some schedules at random. `cache` is the one that the test asked for.
-    pub(super) fn probe(
-        &mut self,
-        explorer: &AnyExplorer,
-        outcome: &mut Outcome,
-        cache: Cache,
-        size: Size,
-    ) -> Option<Failure> {
+    pub(super) fn probes(&mut self, outcome: &Outcome, cache: Cache, size: Size) -> Probes<'s> {
         let settings = self.settings;
         let is_due = match settings.mode {
             // A test that asks for each execution once, live, gets no others.
@@ -165,7 +161,7 @@ impl Session<'_, '_> {
         };
 
         if !is_due || !settings.plan.probes || !settings.shard.is_whole() || self.is_hooked() {
-            return None;
+            return VecDeque::new();
         }
         self.program.options.premises_are_given = true;
         // Long steps first: each order of them is likelier.
@@ -180,27 +176,25 @@ impl Session<'_, '_> {
         } else {
             (Probe::Short, [(Splits::NONE, self.budget.overtime()), (Splits::ALL, self.budget.overtime())])
         };
-        for (splits, budget) in rounds.into_iter().skip(usize::from(probe == Probe::Short && size.is_probed)) {
+        let rounds = rounds.into_iter().skip(usize::from(probe == Probe::Short && size.is_probed));
+        rounds.map(|(splits, budget)| (probe, splits, budget)).collect()
+    }
+
+    /// The first finding of these. A probe that has one is not over.
+    pub(super) fn probe(
+        &mut self,
+        explorer: &AnyExplorer,
+        probes: &mut Probes<'_>,
+        coverage: &mut Coverage,
+    ) -> Option<Finding> {
+        while let Some((probe, splits, budget)) = probes.front() {
             if !splits.is_empty() {
-                self.split(explorer, &splits);
+                self.split(explorer, splits);
             }
-            while let Some(mut finding) =
-                scout::probe(self.program, explorer, &settings, &budget, probe, &mut outcome.coverage)
-            {
-                match self.confirm(explorer, &mut finding) {
-                    // Once more, with the splits that were added.
-                    Ok(None) => {}
-                    Ok(failure) => {
-                        outcome.coverage.probed += 1;
-                        outcome.stop = Stop::Found(finding);
-                        return failure;
-                    }
-                    Err(divergence) => {
-                        outcome.stop = Stop::Nondeterministic(divergence);
-                        return None;
-                    }
-                }
+            if let Some(finding) = scout::probe(self.program, explorer, &self.settings, budget, *probe, coverage) {
+                return Some(finding);
             }
+            probes.pop_front();
         }
         None
     }

@@ -173,7 +173,7 @@ fn attributed(live: &mut Live<'_>, path: &[Choice], mut capture: streams::Captur
 fn lines(text: &mut String, live: &Live<'_>, step: usize, process: Process, printed: &str) {
     let who = live.label(process);
     let step = if step == 0 { String::new() } else { step.to_string() };
-    let now = match live.world().now() {
+    let now = match live.world().state.clock.now() {
         0 => String::new(),
         nanoseconds => format!(" at {:?}", Duration::from_nanos(nanoseconds)),
     };

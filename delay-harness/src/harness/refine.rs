@@ -1,15 +1,19 @@
 //! Assume, notice, begin anew: searches with the cheapest assumptions first, until one search has broken none of its own.
 //!
-//! Invariant: each round gives up an assumption for good, and a program has finitely many.
+//! Invariant: each attempt gives up an assumption for good, and a program has finitely many.
 
 use super::{
     Checkpoint, Expect, Failure,
-    plan::Size,
+    plan::{Probes, Size},
     session::{Recorded, Session},
+};
+use delay_core::world::{
+    Choice,
+    assume::{Refuted, refine},
 };
 use delay_explorers::{
     any::AnyExplorer,
-    search::{Outcome, scout},
+    search::{Outcome, saved::Saved, scout},
 };
 use delay_formats::{
     coverage::LiveOnlyReason,
@@ -18,12 +22,26 @@ use delay_formats::{
         Cache, Mode, Reduction,
         splits::{Class, Splits},
     },
-    verdict::{Divergence, Finding, Stop, Violation},
+    verdict::{Finding, Stop, Violation},
 };
+use std::mem;
 
-impl Session<'_, '_> {
+/// What one attempt leaves to the next.
+struct Run<'s> {
+    from: Option<Saved>,
+    size: Size,
+    /// The cache that the test asked for.
+    cache: Cache,
+    /// The last search, while a finding of it or of a probe is in doubt; and the path and violation of that.
+    searched: Option<Outcome>,
+    doubted: Option<(Vec<Choice>, Violation)>,
+    /// Those that are left, once a search has broken no assumption.
+    probes: Option<Probes<'s>>,
+}
+
+impl<'s> Session<'s, '_> {
     /// The last search, and what it has found, recorded.
-    pub(super) fn refine(&mut self, explorer: &AnyExplorer, mut size: Size) -> (Outcome, Option<Failure>) {
+    pub(super) fn refine(&mut self, explorer: &AnyExplorer, size: Size) -> (Outcome, Option<Failure>) {
         let cache = self.settings.cache;
         // What is lacking is neither saved nor told to other shards.
         let is_patient = self.checkpoint.is_none() && self.settings.shard.is_whole();
@@ -44,71 +62,107 @@ impl Session<'_, '_> {
         if !self.program.options.splits.is_empty() {
             self.survey(explorer);
         }
-        let mut from = self.checkpoint.and_then(Checkpoint::take).map(|(assumed, saved)| {
+        let from = self.checkpoint.and_then(Checkpoint::take).map(|(assumed, saved)| {
             (self.program.options.premises, self.program.options.splits) = (assumed.premises, assumed.splits);
             saved
         });
-        loop {
-            let premises = self.program.options.premises;
-            let mut outcome = self.search_by_size(explorer, from.take(), &mut size);
-            let lacks = outcome.coverage.totals.lacks;
-            // If there is another round, the other shards have divided another search.
-            self.settings.divides &= outcome.coverage.shared.is_none();
-            if let Stop::Found(finding) = &mut outcome.stop {
-                let confirmed = if let Violation::Premises(premises) = finding.violation {
-                    self.program.options.premises = premises;
-                    Ok(None)
-                } else {
-                    self.confirm(explorer, finding)
-                };
-                match confirmed {
-                    Ok(Some(failure)) => return (outcome, Some(failure)),
-                    // A search that ended for its premises has not had its time without splits.
-                    Ok(None) => {
-                        if self.program.options.premises == premises {
-                            self.split(explorer, &lacks);
-                        }
-                        continue;
-                    }
-                    Err(divergence) => outcome.stop = Stop::Nondeterministic(divergence),
-                }
-            }
-            if self.gives_up_assumption(explorer, &outcome, &lacks) {
-                continue;
-            }
-            let totals = &mut outcome.coverage.totals;
-            totals.merged_ops |= !lacks.is_empty();
-            if self.settings.cache != cache {
-                totals.beyond_learning |= LiveOnlyReason::Differences.bit();
-            }
-            let failure = self.probe(explorer, &mut outcome, cache, size);
-            return (outcome, failure);
-        }
+        let mut run = Run { from, size, cache, searched: None, probes: None, doubted: None };
+        refine(|| self.attempt(explorer, &mut run))
     }
 
-    /// Makes sure that tokio can show a finding, or one like it. None if that takes another search, with the splits that were added.
-    pub(super) fn confirm(
+    /// Searches, or goes on with the probes after the last search.
+    fn attempt(&mut self, explorer: &AnyExplorer, run: &mut Run<'s>) -> Result<(Outcome, Option<Failure>), Refuted> {
+        // A finding that was in doubt is looked for again near its path, before anything else.
+        let retrace = |(path, violation): (Vec<Choice>, Violation)| {
+            scout::retrace(self.program, explorer, &path, &violation, &self.budget.part(16))
+        };
+        let mut near = run.doubted.take().and_then(retrace);
+        let mut outcome = match run.searched.take() {
+            Some(outcome) if run.probes.is_some() || near.is_some() => outcome,
+            doubted => {
+                if let Some(outcome) = doubted {
+                    self.split(explorer, &outcome.coverage.totals.lacks);
+                }
+                let outcome = self.search_by_size(explorer, run.from.take(), &mut run.size);
+                // If there is another attempt, the other shards have divided another search.
+                self.settings.divides &= outcome.coverage.shared.is_none();
+                outcome
+            }
+        };
+        if run.probes.is_none() {
+            outcome.stop = near.take().map_or(outcome.stop, Stop::Found);
+            if let Some(failure) = self.judge(explorer, &mut outcome, run)? {
+                return Ok((outcome, Some(failure)));
+            }
+            run.probes = Some(self.probes(&outcome, run.cache, run.size));
+        }
+        let Some(finding) = near.or_else(|| self.probe(explorer, run.probes.as_mut()?, &mut outcome.coverage)) else {
+            return Ok((outcome, None));
+        };
+        let failure = self.confirm(explorer, finding, &mut outcome, run)?;
+        outcome.coverage.probed += u64::from(failure.is_some());
+        Ok((outcome, failure))
+    }
+
+    /// What a search has found, unless it has broken an assumption.
+    fn judge(
         &mut self,
         explorer: &AnyExplorer,
-        finding: &mut Finding,
-    ) -> Result<Option<Failure>, Divergence> {
-        loop {
-            let Recorded { failure, path, doubts } = self.record(explorer, finding)?;
-            let before = self.program.options.splits;
-            if !doubts.is_empty() {
-                self.split(explorer, &doubts);
-            } else if !failure.trace.splits.is_empty() {
-                self.split(explorer, &scout::survey_near(self.program, explorer, &path, &self.budget.overtime()));
+        outcome: &mut Outcome,
+        run: &mut Run<'_>,
+    ) -> Result<Option<Failure>, Refuted> {
+        let lacks = outcome.coverage.totals.lacks;
+        if let Stop::Found(finding) = &outcome.stop {
+            if let Violation::Premises(premises) = finding.violation {
+                // A search that ended for its premises has not had its time without splits.
+                if mem::replace(&mut self.program.options.premises, premises) == premises {
+                    self.split(explorer, &lacks);
+                }
+                return Err(Refuted);
             }
-            if self.program.options.splits == before {
+            if let Some(failure) = self.confirm(explorer, finding.clone(), outcome, run)? {
                 return Ok(Some(failure));
             }
-            let Some(near) = scout::retrace(self.program, explorer, &path, &finding.violation, &self.budget.part(16))
-            else {
-                return Ok(None);
-            };
-            *finding = near;
         }
+        if self.gives_up_assumption(explorer, outcome, &lacks) {
+            return Err(Refuted);
+        }
+        let totals = &mut outcome.coverage.totals;
+        totals.merged_ops |= !lacks.is_empty();
+        if self.settings.cache != run.cache {
+            totals.beyond_learning |= LiveOnlyReason::Differences.bit();
+        }
+        Ok(None)
+    }
+
+    /// Makes sure that tokio can show a finding, which then ends the outcome. If it may not, the splits that tell are added. None if the
+    /// program does not repeat it.
+    fn confirm(
+        &mut self,
+        explorer: &AnyExplorer,
+        finding: Finding,
+        outcome: &mut Outcome,
+        run: &mut Run<'_>,
+    ) -> Result<Option<Failure>, Refuted> {
+        let Recorded { failure, path, doubts } = match self.record(explorer, &finding) {
+            Ok(recorded) => recorded,
+            Err(divergence) => {
+                outcome.stop = Stop::Nondeterministic(divergence);
+                return Ok(None);
+            }
+        };
+        let before = self.program.options.splits;
+        if !doubts.is_empty() {
+            self.split(explorer, &doubts);
+        } else if !failure.trace.splits.is_empty() {
+            self.split(explorer, &scout::survey_near(self.program, explorer, &path, &self.budget.overtime()));
+        }
+        if self.program.options.splits != before {
+            (run.searched, run.doubted) = (Some(outcome.clone()), Some((path, finding.violation)));
+            return Err(Refuted);
+        }
+        outcome.stop = Stop::Found(finding);
+        Ok(Some(failure))
     }
 
     pub(super) fn split(&mut self, explorer: &AnyExplorer, more: &Splits) {

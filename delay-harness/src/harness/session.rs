@@ -306,7 +306,7 @@ impl<'b> Session<'_, 'b> {
             max_steps: options.max_steps,
             faults: options.faults,
             premises: options.premises,
-            splits: live.world().applied_splits(),
+            splits: live.world().ledger.assumptions.splits.applied(),
             // All that real time adds to `any` is among the splits.
             time: options.time.unwrap_or_default(),
             skew: options.skew,
@@ -321,7 +321,7 @@ impl<'b> Session<'_, 'b> {
         };
         let failure =
             Failure { trace, events: live.events().to_vec(), violation, story: Story::of(&live, &finding.deviations) };
-        Ok(Recorded { failure, path: live.path().to_vec(), doubts: live.world().doubts() })
+        Ok(Recorded { failure, path: live.path().to_vec(), doubts: live.world().ledger.assumptions.splits.doubts() })
     }
 }
 

@@ -84,11 +84,11 @@ fn follow(live: &mut Live<'_>, explorer: &AnyExplorer, trace: &Trace, meter: &mu
         let schedule = name(live, &prefix.deviations);
         replay(live, explorer, &Trace { schedule, ..found }, meter)
     };
-    replayed.trace.splits = live.world().applied_splits();
+    replayed.trace.splits = live.world().ledger.assumptions.splits.applied();
     let unfollowed = unmatched.into_iter().chain(next..events).filter_map(|at| lines[..events].get(at).cloned());
     let has_diverged = matches!(replayed.trace.verdict, Verdict::Diverged { .. });
     // Only a search can settle whether tokio has such an order.
-    let is_doubtful = replayed.violation.is_some() && !live.world().doubts().is_empty();
+    let is_doubtful = replayed.violation.is_some() && !live.world().ledger.assumptions.splits.doubts().is_empty();
     (!has_diverged && !is_doubtful).then(|| Repaired { replayed, unfollowed: unfollowed.collect() })
 }
 
@@ -161,7 +161,8 @@ impl Walker<'_, '_> {
                     best = (prefix.clone(), alignment.clone());
                 }
             }
-            let choices = if self.live.status() == Status::Running { self.live.world().choice_count() } else { 0 };
+            let choices =
+                if self.live.status() == Status::Running { self.live.world().state.choice_count() } else { 0 };
             for delays in 0..choices.min(TRIES_MAX) {
                 let mut longer = Prefix { steps: prefix.steps + 1, ..prefix.clone() };
                 longer.deviations.extend((delays > 0).then_some(Deviation { step: prefix.steps, delays }));

@@ -126,7 +126,11 @@ impl Story {
             return;
         }
         let deviations: Vec<Deviation> = self.turns.iter().map(|turn| turn.deviation).collect();
-        let (length, faults, doubts) = (live.path().len() as u32, live.world().faults(), live.world().doubts());
+        let (length, faults, doubts) = (
+            live.path().len() as u32,
+            live.world().state.environment.faults(),
+            live.world().ledger.assumptions.splits.doubts(),
+        );
         live.watch(None);
         // A program that never ends would run to `max_steps` each time.
         live.cut_after(live.world().steps().saturating_mul(4).saturating_add(500));
@@ -198,12 +202,16 @@ impl Trials<'_, '_, '_> {
     /// How the last run ended. `None` if that proves nothing: tokio may not have its order, or it was cut with a monitor hot.
     fn ending(&self) -> Option<Ending> {
         let world = self.live.world();
-        if !world.doubts().is_empty() && world.doubts() != self.doubts {
+        if !world.ledger.assumptions.splits.doubts().is_empty()
+            && world.ledger.assumptions.splits.doubts() != self.doubts
+        {
             return None;
         }
         match self.live.status() {
             Status::Finished => Some(Ending::Passes),
-            Status::Truncated => world.hot().is_none().then_some(Ending::Cut(self.live.path().len())),
+            Status::Truncated => {
+                world.state.specifications.hot().next().is_none().then_some(Ending::Cut(self.live.path().len()))
+            }
             Status::Violated if self.live.violation()?.is_like(self.violation) => Some(Ending::FailsAlike),
             Status::Violated => Some(Ending::FailsOtherwise),
             Status::Running | Status::Diverged => None,
@@ -232,7 +240,7 @@ impl Trials<'_, '_, '_> {
                 }
                 // A further fault that hides the failure explains nothing.
                 if let Some(ending @ (Ending::Passes | Ending::Cut(_))) = self.ending()
-                    && self.live.world().faults() <= self.faults
+                    && self.live.world().state.environment.faults() <= self.faults
                 {
                     let step = u64::from(step) + 1;
                     let difference = difference([events, &self.live.events_of_all_steps()], step);

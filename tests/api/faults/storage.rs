@@ -7,7 +7,7 @@ use delay::{
     storage::{Cell, Log},
     task, time,
 };
-use delay_core::world::masked::Part;
+use delay_core::world::Mask;
 use std::{
     future::Future,
     pin::Pin,
@@ -172,7 +172,7 @@ fn what_is_stored_is_part_of_the_state() {
     let every = outcomes(Checker::new().cache(Cache::Off), forgetful_writer);
     assert_eq!(every, ["Some(1)", "Some(2)"]);
     assert_eq!(outcomes(Checker::new(), forgetful_writer), every);
-    assert_eq!(outcomes(Checker::new().mask(Part::Storage), forgetful_writer).len(), 1);
+    assert_eq!(outcomes(Checker::new().mask(Mask::Storage), forgetful_writer).len(), 1);
 }
 
 #[test]

@@ -6,7 +6,7 @@ use delay::{
     sync::{self, Mutex, RwLock, Semaphore},
     task,
 };
-use delay_core::world::masked::Part;
+use delay_core::world::Mask;
 use std::sync::Arc;
 
 /// In which order n tasks got the lock.
@@ -135,8 +135,8 @@ fn without_versions_what_is_behind_a_lock_is_missed() {
     };
     assert_eq!(missed(&exhaustive), (0, 0));
     // A search that masks something is not audited; there is no timer here to miss. So it is the versions that find both.
-    assert_eq!(missed(&|| exhaustive().mask(Part::Timers)), (0, 0));
-    assert_eq!(missed(&|| exhaustive().mask(Part::Version)), (1, 1));
+    assert_eq!(missed(&|| exhaustive().mask(Mask::Timers)), (0, 0));
+    assert_eq!(missed(&|| exhaustive().mask(Mask::Version)), (1, 1));
     finds(&exhaustive().check(|| last_writer(1)), "the wrong one was last");
 }
 

@@ -6,7 +6,7 @@ use delay::{
     sync::{Notify, Semaphore, watch},
     task,
 };
-use delay_core::world::masked::Part;
+use delay_core::world::Mask;
 use std::{pin::pin, sync::Arc};
 
 async fn one_for_two() -> (bool, bool) {
@@ -66,7 +66,7 @@ fn without_versions_the_last_value_is_missed() {
         all.iter().filter(|missed| **missed).count()
     };
     assert_eq!(missed(&exhaustive), 0);
-    assert_eq!(missed(&|| exhaustive().mask(Part::Version)), 1);
+    assert_eq!(missed(&|| exhaustive().mask(Mask::Version)), 1);
 }
 
 async fn watched() -> Vec<u8> {

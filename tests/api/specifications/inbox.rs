@@ -9,7 +9,7 @@ use delay::{
     sync::mpsc::{self, UnboundedReceiver, UnboundedSender},
     task,
 };
-use delay_core::world::masked::Part;
+use delay_core::world::Mask;
 use delay_formats::verdict::Violation;
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
@@ -240,8 +240,8 @@ fn a_checkpoint_that_forgets_the_inbox_is_caught_by_the_audit_alone() {
     let text = found(&exhaustive().check(|| with_checkpoint(false)));
     assert!(text.contains("the second came first"), "{text}");
     // A search with a mask is not audited; this one leaves nothing out that there is.
-    passes(&exhaustive().mask(Part::Observed).check(|| with_checkpoint(false)));
-    let text = found(&exhaustive().mask(Part::Observed).check(|| with_checkpoint(true)));
+    passes(&exhaustive().mask(Mask::Observed).check(|| with_checkpoint(false)));
+    let text = found(&exhaustive().mask(Mask::Observed).check(|| with_checkpoint(true)));
     assert!(text.contains("the second came first"), "{text}");
 }
 

@@ -2,7 +2,7 @@
 
 use super::{exhaustive, found, passes};
 use delay::{invariant, observe, task};
-use delay_core::world::masked::Part;
+use delay_core::world::Mask;
 use delay_formats::verdict::Violation;
 
 fn one_leader() {
@@ -83,7 +83,7 @@ fn an_order_that_only_the_values_remember_is_found() {
 
 #[test]
 fn without_the_values_in_the_key_it_is_missed() {
-    passes(&exhaustive().mask(Part::Observed).check(an_order_only_the_values_remember));
+    passes(&exhaustive().mask(Mask::Observed).check(an_order_only_the_values_remember));
 }
 
 #[test]

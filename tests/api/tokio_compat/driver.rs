@@ -156,7 +156,7 @@ where
     'anew: loop {
         let (mut seen, mut outcomes) = (BTreeSet::new(), BTreeSet::new());
         live.restart();
-        let revision = live.world().revision();
+        let revision = live.world().ledger.assumptions.refutations();
         seen.insert(live.fingerprint());
         let mut open = vec![Vec::new()];
         while let Some(path) = open.pop() {
@@ -164,7 +164,7 @@ where
             for choice in choices(&live) {
                 follow(&mut live, &path);
                 let status = live.step(choice);
-                if live.world().revision() != revision {
+                if live.world().ledger.assumptions.refutations() != revision {
                     continue 'anew;
                 }
                 if !seen.insert(live.fingerprint()) {
@@ -224,12 +224,15 @@ fn advance(live: &mut Live<'_>, path: &mut Vec<(Choice, usize)>) -> bool {
 /// Every choice of the state.
 fn choices(live: &Live<'_>) -> Vec<Choice> {
     let world = live.world();
-    if let Some((process, outcomes)) = world.choosing() {
+    if let Some((process, outcomes)) = world.state.choosing() {
         return (0..outcomes).map(|alternative| Choice { process, alternative }).collect();
     }
-    let of = |process| (0..world.alternatives(process)).map(move |alternative| Choice { process, alternative });
+    let of =
+        |process| (0..world.state.alternatives_of(process)).map(move |alternative| Choice { process, alternative });
     world
-        .processes()
+        .state
+        .tasks
+        .present()
         .iter()
         .copied()
         .chain([Process::CLOCK])
@@ -239,5 +242,5 @@ fn choices(live: &Live<'_>) -> Vec<Choice> {
 }
 
 fn is_live(live: &Live<'_>, process: Process) -> bool {
-    process == Process::CLOCK || live.world().process(process).is_live()
+    process == Process::CLOCK || live.world().task(process).is_live()
 }

@@ -7,7 +7,7 @@ use delay::{
     net::{Delivery, Network},
     task,
 };
-use delay_core::world::masked::Part;
+use delay_core::world::Mask;
 
 /// The notes' RELAY over per-sender endpoints, declared S, A, B, C. S: ? ? ?. A: !S(init) !C(go). B: !S(use). C: ? !S(quit).
 fn relay(bad: [&'static str; 3]) {
@@ -46,9 +46,9 @@ fn what_needs_four_delays_is_found_within_four() {
 
 #[test]
 fn without_the_fewest_delays_it_is_missed_although_the_bound_is_claimed() {
-    let report = with_delta_2().mask(Part::Delays).check(|| async { relay(LATE) });
+    let report = with_delta_2().mask(Mask::Delays).check(|| async { relay(LATE) });
     assert!(!report.is_failure(), "found it: {:?}", report.stop);
     assert!(report.sentences().starts_with("every state reached within 4 delays"), "{}", report.sentences());
     // In the end it is found.
-    finds(&exhaustive().explorer("rr").delta(2).mask(Part::Delays).check(|| async { relay(LATE) }), "init");
+    finds(&exhaustive().explorer("rr").delta(2).mask(Mask::Delays).check(|| async { relay(LATE) }), "init");
 }

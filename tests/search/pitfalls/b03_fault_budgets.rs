@@ -8,7 +8,7 @@ use delay::{
     node::Node,
     task,
 };
-use delay_core::world::masked::Part;
+use delay_core::world::Mask;
 use std::sync::{
     Arc,
     atomic::{AtomicBool, Ordering},
@@ -77,7 +77,7 @@ fn a_crash_in_the_middle_is_found_after_one_at_the_start() {
 
 #[test]
 fn without_budgets_in_the_key_it_is_missed() {
-    misses(&check(exhaustive().mask(Part::Budgets)));
+    misses(&check(exhaustive().mask(Mask::Budgets)));
 }
 
 /// Whatever goes wrong leads back to where the program was, with less of the budget.
@@ -107,7 +107,7 @@ async fn indifferent() {
 fn each_budget_tells_states_apart() {
     let states = |faults, mask: bool| {
         let checker = exhaustive().faults(faults);
-        let checker = if mask { checker.mask(Part::Budgets) } else { checker };
+        let checker = if mask { checker.mask(Mask::Budgets) } else { checker };
         let report = checker.check(indifferent);
         assert!(report.is_complete(), "{:?}", report.stop);
         report.coverage.states
@@ -124,7 +124,7 @@ fn each_budget_tells_states_apart() {
 /// What a node begins with again may be all that is left of how it was started.
 #[test]
 fn how_a_node_was_started_is_part_of_the_state() {
-    let report = exhaustive().faults(Faults::NONE.crash(1).restart(1)).mask(Part::Timers).check(|| async {
+    let report = exhaustive().faults(Faults::NONE.crash(1).restart(1)).mask(Mask::Timers).check(|| async {
         let chosen = delay::choose(3).await;
         let was_up = Arc::new(AtomicBool::new(false));
         Node::start("node", move || {

@@ -3,7 +3,7 @@
 
 use super::{exhaustive, finds, misses};
 use delay::{monitor, monitor::Monitor, task};
-use delay_core::world::masked::Part;
+use delay_core::world::Mask;
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 enum Said {
@@ -47,5 +47,5 @@ fn an_order_that_only_the_monitor_saw_is_found() {
 
 #[test]
 fn without_monitors_in_the_key_it_is_missed() {
-    misses(&exhaustive().mask(Part::Monitors).check(three_speakers));
+    misses(&exhaustive().mask(Mask::Monitors).check(three_speakers));
 }

@@ -2,7 +2,7 @@
 
 use super::{exhaustive, finds, misses};
 use delay::{Payload, checkpoint, sync::mpsc, task};
-use delay_core::world::masked::Part;
+use delay_core::world::Mask;
 
 /// The body receives when both have sent; only the queue knows who was first.
 async fn two_in_a_queue() {
@@ -30,7 +30,7 @@ fn an_order_that_only_the_queue_knows_is_found() {
 #[test]
 fn without_the_order_in_the_key_it_is_missed() {
     // One of the explorers begins with the bug.
-    let missed = |explorer| !exhaustive().explorer(explorer).mask(Part::Order).check(two_in_a_queue).is_failure();
+    let missed = |explorer| !exhaustive().explorer(explorer).mask(Mask::Order).check(two_in_a_queue).is_failure();
     assert!(missed("rtc") || missed("rr"));
 }
 
@@ -62,5 +62,5 @@ fn two_equal_messages_are_two() {
 
 #[test]
 fn with_contents_combined_by_xor_they_are_none() {
-    misses(&exhaustive().mask(Part::Multiplicity).check(two_equal_votes));
+    misses(&exhaustive().mask(Mask::Multiplicity).check(two_equal_votes));
 }

@@ -2,7 +2,7 @@
 
 use super::{exhaustive, finds, misses};
 use delay::{checkpoint, flip, rng, task};
-use delay_core::world::masked::Part;
+use delay_core::world::Mask;
 use rand::Rng;
 
 /// The second draw is odd with this seed, the first is not.
@@ -24,5 +24,5 @@ fn how_often_it_drew_outlives_a_checkpoint() {
 
 #[test]
 fn without_counters_in_the_key_the_second_draw_is_missed() {
-    misses(&exhaustive().seed(SEED).mask(Part::Counters).check(draws_once_or_twice));
+    misses(&exhaustive().seed(SEED).mask(Mask::Counters).check(draws_once_or_twice));
 }

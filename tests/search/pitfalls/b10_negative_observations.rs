@@ -2,7 +2,7 @@
 
 use super::{exhaustive, finds, misses};
 use delay::{Payload, sync::mpsc, task};
-use delay_core::world::masked::Part;
+use delay_core::world::Mask;
 
 async fn looks_twice() {
     let (sender, mut receiver) = mpsc::unbounded_channel_with(Payload::visible());
@@ -30,6 +30,6 @@ fn nothing_and_then_something_is_found() {
 #[test]
 fn without_negative_observations_it_is_missed() {
     for explorer in ["rtc", "rr"] {
-        misses(&exhaustive().explorer(explorer).mask(Part::Empty).check(looks_twice));
+        misses(&exhaustive().explorer(explorer).mask(Mask::Empty).check(looks_twice));
     }
 }

@@ -2,7 +2,7 @@
 
 use super::{exhaustive, finds, misses, passes};
 use delay::{checkpoint, task, time};
-use delay_core::world::masked::Part;
+use delay_core::world::Mask;
 use std::time::Duration;
 
 /// Whoever looks at the clock knows whether the long timer was set before the short one ran out, or after.
@@ -23,7 +23,7 @@ fn what_is_left_of_a_timer_is_part_of_the_state() {
 
 #[test]
 fn without_pending_timers_in_the_key_it_is_missed() {
-    misses(&exhaustive().mask(Part::Timers).check(two_timers));
+    misses(&exhaustive().mask(Mask::Timers).check(two_timers));
 }
 
 #[test]

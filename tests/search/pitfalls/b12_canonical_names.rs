@@ -2,7 +2,7 @@
 
 use super::{exhaustive, passes};
 use delay::{Granularity, Payload, flip, sync::mpsc, task};
-use delay_core::world::masked::Part;
+use delay_core::world::Mask;
 
 /// The notes' SPAWN(3).
 async fn spawns_three() {
@@ -45,7 +45,7 @@ fn spawning_has_the_tabulated_states() {
 #[test]
 fn children_named_by_order_of_creation_are_more_states() {
     let canonical = exhaustive().check(two_parents);
-    let by_order = exhaustive().mask(Part::Names).check(two_parents);
+    let by_order = exhaustive().mask(Mask::Names).check(two_parents);
     passes(&canonical);
     // Each parent and child: before its spawn, after it, and the child done.
     assert_eq!(canonical.coverage.states, 9);

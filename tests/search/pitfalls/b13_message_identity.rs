@@ -2,7 +2,7 @@
 
 use super::{exhaustive, finds, misses, passes};
 use delay::{Payload, checkpoint, flip, sync::mpsc, task};
-use delay_core::world::masked::Part;
+use delay_core::world::Mask;
 
 /// The sender forgets what it sent; the message in the queue is all that tells.
 async fn sends_and_forgets(payload: Payload<bool>) {
@@ -26,7 +26,7 @@ fn messages_differ_by_content_and_by_origin() {
 
 #[test]
 fn without_the_senders_history_opaque_messages_are_all_one() {
-    misses(&exhaustive().mask(Part::Origin).check(|| sends_and_forgets(Payload::opaque())));
+    misses(&exhaustive().mask(Mask::Origin).check(|| sends_and_forgets(Payload::opaque())));
 }
 
 /// Equal contents of different senders are one message in a state, and several opaque ones.

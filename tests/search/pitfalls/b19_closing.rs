@@ -2,7 +2,7 @@
 
 use super::{exhaustive, finds, misses};
 use delay::{Payload, checkpoint, sync::mpsc, task};
-use delay_core::world::masked::Part;
+use delay_core::world::Mask;
 
 /// The holder forgets whether it dropped the only sender; the channel knows.
 async fn dropped_or_not() {
@@ -27,5 +27,5 @@ fn a_closed_channel_wakes_its_receiver() {
 
 #[test]
 fn without_it_in_the_key_the_end_is_missed() {
-    misses(&exhaustive().mask(Part::Closed).check(dropped_or_not));
+    misses(&exhaustive().mask(Mask::Closed).check(dropped_or_not));
 }

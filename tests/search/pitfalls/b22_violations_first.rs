@@ -2,7 +2,7 @@
 
 use super::{exhaustive, finds, misses};
 use delay::{monitor, monitor::Monitor, task};
-use delay_core::world::masked::Part;
+use delay_core::world::Mask;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 enum Said {
@@ -46,5 +46,5 @@ fn a_wrong_step_to_a_known_state_is_found() {
 
 #[test]
 fn behind_the_cache_it_is_missed() {
-    misses(&exhaustive().mask(Part::Violations).check(two_speakers));
+    misses(&exhaustive().mask(Mask::Violations).check(two_speakers));
 }

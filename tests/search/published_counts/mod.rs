@@ -23,7 +23,7 @@ mod register;
 use abd::Abd;
 use actors::{Protocol, body};
 use delay::{Checker, Granularity};
-use delay_core::world::as_set;
+use delay_core::world::rules;
 use enumerate::{Counts, Wire, enumerate};
 use paxos::Paxos;
 use ping_pong::PingPong;
@@ -40,9 +40,9 @@ fn compare<P: Protocol>(protocol: P, wire: Wire, published: u64) {
     let counted = enumerate(protocol, wire);
     assert_eq!(counted.states, published, "the brute force: {counted:?}");
     let carried = match wire {
-        Wire::Exact => as_set::Wire::Exact,
-        Wire::Duplicating => as_set::Wire::Duplicating,
-        Wire::LossyDuplicating => as_set::Wire::LossyDuplicating,
+        Wire::Exact => rules::Wire::Exact,
+        Wire::Duplicating => rules::Wire::Duplicating,
+        Wire::LossyDuplicating => rules::Wire::LossyDuplicating,
     };
     let checker = Checker::new().granularity(Granularity::Macro).budget(Duration::from_mins(10)).wire(carried);
     // The count does not depend on the explorer; a large one is made once.

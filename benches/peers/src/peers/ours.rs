@@ -10,7 +10,7 @@ use delay::{Checker, Execution, Granularity, Mode, Reduction};
 use delay_core::{
     explorer::{Event, Explorer},
     ids::Process,
-    world::as_set::Wire,
+    world::rules::Wire,
 };
 use delay_explorers::run_to_completion::RunToCompletion;
 use std::{

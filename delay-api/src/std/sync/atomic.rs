@@ -29,7 +29,7 @@ fn access<V: Copy + PartialEq, R>(
         gate::see_number(bits(before));
     }
     if is_changed {
-        visit.change(|gate, _| gate.version = Fingerprint::of(delay_formats::hash::Domain::Version).with(bits(after)));
+        visit.set_version(|_| Fingerprint::of(delay_formats::hash::Domain::Version).with(bits(after)));
         visit.record(format_args!("writes {after} over {before} in"));
     } else {
         visit.record(format_args!("reads {before} in"));

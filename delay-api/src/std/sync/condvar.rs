@@ -2,6 +2,7 @@
 
 use super::lock::{Mutex, MutexGuard, map};
 use crate::std::gate::{self, Gate, Until, Usage, within};
+use delay_core::world::op::GateOp;
 use std::{
     sync::{self as theirs, LockResult, PoisonError},
     time::{Duration, Instant},
@@ -47,10 +48,11 @@ impl Condvar {
             });
         };
         let lock = guard.lock;
-        visit.change(|gate, actor| gate.seated.push(actor));
+        let actor = within(|context| context.world.actor());
+        visit.change(GateOp::Seat(actor, true));
         drop(guard);
-        let is_called = visit.wait(Until::Called(within(|context| context.world.actor())), timeout);
-        visit.change(|gate, actor| gate.seated.retain(|other| *other != actor));
+        let is_called = visit.wait(Until::Called(actor), timeout);
+        visit.change(GateOp::Seat(actor, false));
         visit.record(if is_called { "is woken by" } else { "times out on" });
         drop(visit);
         map(lock.lock(), |guard| (guard, WaitTimeoutResult(!is_called)))
@@ -110,12 +112,10 @@ impl Condvar {
         visit.record(if count == 0 { "notifies nobody on" } else { "notifies one on" });
         if count > 0 {
             let at = visit.choose(count);
-            visit.change(|gate, _| {
-                // In an execution that is run out, another may have come first.
-                if at < gate.seated.len() {
-                    gate.seated.remove(at);
-                }
-            });
+            // In an execution that is run out, another may have come first.
+            if let Some(task) = visit.look(|gate| gate.seated.get(at).copied()) {
+                visit.change(GateOp::Seat(task, false));
+            }
         }
     }
 
@@ -123,7 +123,7 @@ impl Condvar {
     #[track_caller]
     pub fn notify_all(&self) {
         let Some(visit) = self.gate.visit("condvar", Usage::Write) else { return self.inner.notify_all() };
-        visit.change(|gate, _| gate.seated.clear());
+        visit.change(GateOp::CallAll);
         visit.record("notifies all on");
     }
 }

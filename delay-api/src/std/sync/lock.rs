@@ -1,6 +1,7 @@
 //! `Mutex` and `RwLock`: std's own behind a gate, so that under test they are free whenever they are asked for.
 
 use crate::std::gate::{Gate, OnDrop, Until, Usage, Visit, surely, within};
+use delay_core::world::op::GateOp;
 use delay_formats::site::Site;
 use std::{
     fmt,
@@ -19,10 +20,8 @@ const FREE: Until = Until::Clear(WAITER - 1);
 const READABLE: Until = Until::Clear(WRITER | !(WAITER - 1));
 
 pub(super) fn take(visit: &Visit, share: u32) {
-    visit.change(|gate, actor| {
-        gate.word += share;
-        gate.holders.push(actor);
-    });
+    visit.set_word(|word| word + share);
+    visit.change(GateOp::Hold(true));
     visit.read();
     visit.record(if share == WRITER { "locks" } else { "locks for reading" });
 }
@@ -31,12 +30,8 @@ pub(super) fn give(visit: &Visit, share: u32) {
     if share == WRITER {
         visit.wrote();
     }
-    visit.change(|gate, actor| {
-        gate.word = gate.word.saturating_sub(share);
-        if let Some(at) = gate.holders.iter().position(|holder| *holder == actor) {
-            gate.holders.remove(at);
-        }
-    });
+    visit.set_word(|word| word.saturating_sub(share));
+    visit.change(GateOp::Hold(false));
     visit.record("unlocks");
 }
 
@@ -212,8 +207,8 @@ fn wait(visit: &Visit, until: Until) {
 fn wait_before_readers(visit: &Visit, until: Until) {
     // That it waits shows to readers, so it matters whether an unlock has come before.
     visit.also(Usage::Write);
-    visit.change(|gate, _| gate.word += WAITER);
-    let _waiter = OnDrop(|| visit.change(|gate, _| gate.word -= WAITER));
+    visit.set_word(|word| word + WAITER);
+    let _waiter = OnDrop(|| visit.set_word(|word| word - WAITER));
     visit.wait(until, None);
 }
 

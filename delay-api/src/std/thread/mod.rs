@@ -34,7 +34,7 @@ pub struct ThreadId(Side<Fingerprint, theirs::ThreadId>);
 
 impl Thread {
     fn of(context: &mut Context, process: Process, name: Option<String>) -> Self {
-        let id = context.world.names.process_print(process);
+        let id = context.world.ledger.names.process_print(process);
         let new = || Self(Side::Controlled(Arc::new(Controlled { id, name, token: Gate::new() })));
         let handle = context.threads.handles.entry(process).or_insert_with(|| Box::new(new()));
         handle.downcast_ref::<Self>().unwrap_or_else(|| crate::bug!("only threads are kept there")).clone()
@@ -62,7 +62,7 @@ impl Thread {
         match &self.0 {
             Side::Controlled(thread) => {
                 if let Some(visit) = thread.token.visit("park token", Usage::Write) {
-                    visit.change(|gate, _| gate.word = 1);
+                    visit.set_word(|_| 1);
                     visit.record("gives");
                 }
             }
@@ -97,7 +97,7 @@ fn park_at_most(timeout: Option<Duration>) {
     let Side::Controlled(thread) = current().0 else { return timeout.map_or_else(theirs::park, theirs::park_timeout) };
     if let Some(visit) = thread.token.visit("park token", Usage::Write) {
         visit.record(if visit.wait(Until::Set(1), timeout) { "takes" } else { "times out on" });
-        visit.change(|gate, _| gate.word = 0);
+        visit.set_word(|_| 0);
     }
 }
 

@@ -2,6 +2,7 @@
 
 use super::{Builder, JoinHandle, Result, Scope, Thread, spawn::take_result};
 use crate::std::gate::{Gate, Until, Usage, locked, surely, within};
+use delay_core::world::op::GateOp;
 use delay_formats::site::Site;
 use std::{
     fmt, io,
@@ -48,7 +49,7 @@ impl Member {
         // Only a member or the owner can spawn, so this never closes the gate on an owner that waits.
         let visit = counts.gate.visit_at("scope", Usage::Give, site);
         if let Some(visit) = &visit {
-            visit.change(|gate, _| gate.word += 1);
+            visit.set_word(|word| word + 1);
         }
         *locked(&counts.running) += 1;
         let member = Self(Arc::clone(counts), site);
@@ -63,8 +64,8 @@ impl Drop for Member {
         surely(&self.0.gate, self.1, |visit| {
             if let Some(visit) = visit {
                 // It may have written to what it borrows. A sum, since the order of the ends tells nothing.
-                let mark = within(|context| context.world.actors_mark());
-                visit.change(|gate, _| (gate.word, gate.version) = (gate.word - 1, gate.version.plus(mark)));
+                let mark = within(|context| context.world.ledger.actors_mark());
+                visit.change(visit.look(|gate| GateOp::Set(gate.word - 1, gate.version.plus(mark))));
             } else if theirs::panicking() {
                 self.0.panics.fetch_add(1, Ordering::SeqCst);
             }

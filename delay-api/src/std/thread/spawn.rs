@@ -5,7 +5,10 @@ use crate::std::{
     Side, block,
     gate::{Gate, Until, Usage, is_controlled, locked, surely, within},
 };
-use delay_core::live::point;
+use delay_core::{
+    live::point,
+    world::op::{Op, OwnOp},
+};
 use delay_formats::site::Site;
 use std::{
     any::Any,
@@ -70,7 +73,7 @@ fn begin_spawn() -> point::Atomic {
 }
 
 fn controlled<T: 'static>(name: Option<String>, f: impl FnOnce() -> T + 'static, site: Site) -> JoinHandle<T> {
-    if within(|context| context.world.is_current_thread()) {
+    if within(|context| context.world.ledger.assumptions.splits.is_current_thread()) {
         block::refuse(
             "flavor \"current_thread\" would never interrupt a thread: use \"multi_thread\" in a test that spawns threads",
         );
@@ -88,7 +91,7 @@ fn controlled<T: 'static>(name: Option<String>, f: impl FnOnce() -> T + 'static,
         *locked(&parts.1) = Some(value);
     });
     let thread = within(|context| {
-        let process = context.world.spawn(site);
+        let process = context.world.apply(Op::Own(OwnOp::Spawn), site).process();
         context.labels.name_process(process, name.clone().map(Into::into), site);
         context.spawned.push((process, task));
         let label = context.labels.process(&context.world, process);
@@ -128,7 +131,7 @@ impl Drop for Ending {
         surely(&self.0.0, self.1, |visit| {
             if let Some(visit) = visit {
                 visit.wrote();
-                visit.change(|gate, _| gate.word = 1);
+                visit.set_word(|_| 1);
             }
         });
     }

@@ -12,9 +12,8 @@ use delay_core::{
     ids::{Message, Object},
     live::{leaf::Leaf, point},
     world::{
-        World,
-        op::Op,
-        shared::{Ask, again::SharedLook},
+        cell::Look,
+        op::{Answer, Blueprint, BroadcastOp, Handle, Op, SendersOp},
     },
 };
 use delay_formats::{settings::splits::Class, site::Site};
@@ -82,21 +81,23 @@ type Kept<T> = (Message, Arc<Mutex<T>>);
 
 impl<T> Core<T> {
     #[track_caller]
-    fn now<R>(&self, op: impl FnOnce(&mut World, Object) -> R) -> R {
-        backend::within(self.execution, |context| op(&mut context.world, self.object))
+    fn now(&self, op: Op) -> Answer {
+        backend::within(self.execution, |context| context.apply(op))
     }
 
     #[track_caller]
-    fn look(&self, look: SharedLook) -> usize {
+    fn look(&self, look: BroadcastOp, handle: impl Into<Handle>) -> usize {
         let _op = point::op(Class::Look);
-        let found = self.now(|world, object| world.look_at_shared(object, look));
-        backend::note(self.object, || super::looks::shared(look, found));
+        let found = self.now(look.on(handle)).number();
+        backend::note(self.object, || super::looks::broadcast(look, found));
         found as usize
     }
 
     fn add_sender(&self) {
         let _op = point::op(Class::Clone);
-        backend::within_if(self.execution, |context| context.world.add_shared_sender(self.object));
+        backend::within_if(self.execution, |context| {
+            context.apply(BroadcastOp::Senders(SendersOp::Add).on(self.object))
+        });
     }
 
     fn values(&self) -> MutexGuard<'_, VecDeque<Kept<T>>> {
@@ -105,21 +106,26 @@ impl<T> Core<T> {
 
     #[track_caller]
     fn sender_count(&self) -> usize {
-        self.look(SharedLook::Senders)
+        self.look(BroadcastOp::Senders(SendersOp::Count), self.object)
     }
 
     #[track_caller]
     fn weak_sender_count(&self) -> usize {
         let count = self.weak_senders.count();
-        self.now(|world, object| world.look_beyond_shared(object, count)) as usize
+        self.now(BroadcastOp::See(count).on(self.object)).number() as usize
+    }
+
+    /// How many messages are kept, and how many receivers have yet to take the last. None if the execution is over.
+    fn kept(&self) -> Option<(usize, u64)> {
+        backend::within_if(self.execution, |context| {
+            let unread = context.world.state.shared[self.object].broadcast().unread(&mut Look::default());
+            (unread.len(), unread.back().copied().unwrap_or(0))
+        })
     }
 
     /// Drops the values that no receiver can get any more.
     fn trim(&self) {
-        let Some(kept) = backend::within_if(self.execution, |context| context.world.broadcast(self.object).kept())
-        else {
-            return;
-        };
+        let Some((kept, _)) = self.kept() else { return };
         let mut values = self.values();
         let over = values.len().saturating_sub(kept);
         let gone: Vec<_> = values.drain(..over).collect();
@@ -132,15 +138,16 @@ impl<T> Core<T> {
     fn send(&self, value: T, site: Site) -> Result<usize, SendError<T>> {
         let _op = point::op(Class::Signal);
         let content = self.payload.content(&value);
-        let sent = self.now(|world, object| world.send_to_all(object, content));
-        let Some((message, receivers)) = sent else {
+        let (Answer::Sent(message), Some((_, receivers))) =
+            (self.now(BroadcastOp::Send(content).on(self.object)), self.kept())
+        else {
             self.record(site, || format!("cannot send {} to", self.payload.text(&value)));
             return Err(SendError(value));
         };
         self.record(site, || format!("sends {} to", self.payload.text(&value)));
         self.values().push_back((message, Arc::new(Mutex::new(value))));
         self.trim();
-        Ok(receivers)
+        Ok(receivers as usize)
     }
 
     #[track_caller]
@@ -196,7 +203,8 @@ impl<T> Sender<T> {
         assert!(capacity <= usize::MAX >> 1, "broadcast channel capacity exceeded `usize::MAX / 2`");
         let made = backend::choose(
             |context| {
-                let object = context.world.create_broadcast(capacity.next_power_of_two() as u64);
+                let object =
+                    context.apply(Op::NewShared(Blueprint::Broadcast(capacity.next_power_of_two() as u64))).object();
                 context.labels.name_object(object, "broadcast", None);
                 (object, context.execution)
             },
@@ -238,7 +246,7 @@ impl<T> Sender<T> {
     #[track_caller]
     pub fn len(&self) -> usize {
         match &self.inner {
-            Side::Controlled(core) => core.look(SharedLook::Kept),
+            Side::Controlled(core) => core.look(BroadcastOp::Len, core.object),
             Side::Tokio(sender) => sender.len(),
         }
     }
@@ -253,7 +261,7 @@ impl<T> Sender<T> {
     #[track_caller]
     pub fn receiver_count(&self) -> usize {
         match &self.inner {
-            Side::Controlled(core) => core.look(SharedLook::Receivers),
+            Side::Controlled(core) => core.look(BroadcastOp::Receivers, core.object),
             Side::Tokio(sender) => sender.receiver_count(),
         }
     }
@@ -306,7 +314,7 @@ impl<T> Sender<T> {
             match &self.inner {
                 Side::Controlled(core) => {
                     let mut leaf = Leaf::new(core.execution, site);
-                    let op = || Op::Shared { object: core.object, ask: Ask::Deserted };
+                    let op = || BroadcastOp::Deserted.on(core.object);
                     poll_fn(|cx| leaf.poll_with(cx, op, |_, _| ())).await;
                 }
                 Side::Tokio(sender) => sender.closed().await,
@@ -332,7 +340,9 @@ impl<T> Drop for Sender<T> {
     fn drop(&mut self) {
         if let Side::Controlled(core) = &self.inner {
             let _op = point::op(Class::Drop);
-            backend::within_if(core.execution, |context| context.world.drop_shared_sender(core.object));
+            backend::within_if(core.execution, |context| {
+                context.apply(BroadcastOp::Senders(SendersOp::Drop).on(core.object))
+            });
         }
     }
 }
@@ -355,7 +365,7 @@ impl<T> WeakSender<T> {
         let inner = match &self.inner {
             Side::Controlled(core) => {
                 let _op = point::op(Class::Look);
-                if !core.now(World::revive_shared_sender) {
+                if !core.now(BroadcastOp::Senders(SendersOp::Revive).on(core.object)).is_true() {
                     return None;
                 }
                 Side::Controlled(Arc::clone(core))

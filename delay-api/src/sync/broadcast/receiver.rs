@@ -10,11 +10,7 @@ use crate::{
 };
 use delay_core::{
     live::{leaf::Leaf, point},
-    world::{
-        World,
-        op::Op,
-        shared::{Ask, Ticket, again::SharedLook, broadcast::Taken},
-    },
+    world::op::{Answer, BroadcastOp, SendersOp, Ticket},
 };
 use delay_formats::{settings::splits::Class, site::Site};
 use std::{fmt, future::poll_fn, panic::Location, sync::Arc};
@@ -30,7 +26,7 @@ impl<T> Listener<T> {
     #[track_caller]
     pub(super) fn new(core: &Arc<Core<T>>) -> Self {
         let _op = point::op(Class::Look);
-        let ticket = core.now(World::add_listener);
+        let ticket = core.now(BroadcastOp::Subscribe.on(core.object)).ticket();
         Self { core: Arc::clone(core), ticket }
     }
 }
@@ -38,12 +34,12 @@ impl<T> Listener<T> {
 impl<T: Clone> Listener<T> {
     /// What was taken, with its value.
     #[track_caller]
-    fn deliver(&self, taken: Taken, site: Site) -> Result<T, TryRecvError> {
+    fn deliver(&self, taken: Answer, site: Site) -> Result<T, TryRecvError> {
         let result = match taken {
-            Taken::Message(message) => Ok(self.core.copy(message)),
-            Taken::Lagged(lost) => Err(TryRecvError::Lagged(lost)),
-            Taken::Empty => Err(TryRecvError::Empty),
-            Taken::Closed => Err(TryRecvError::Closed),
+            Answer::Received(message) => Ok(self.core.copy(message)),
+            Answer::Value(lost) => Err(TryRecvError::Lagged(lost)),
+            Answer::Empty => Err(TryRecvError::Empty),
+            _ => Err(TryRecvError::Closed),
         };
         self.core.trim();
         self.core.record(site, || match &result {
@@ -58,8 +54,10 @@ impl<T: Clone> Listener<T> {
     async fn recv(&self, site: Site) -> Result<T, RecvError> {
         let (object, ticket) = (self.core.object, self.ticket);
         let mut leaf = Leaf::new(self.core.execution, site);
-        let op = || Op::Shared { object, ask: Ask::Next(ticket) };
-        let taken = poll_fn(|cx| leaf.poll_with(cx, op, |context, _| context.world.take_next(object, ticket))).await;
+        let op = || BroadcastOp::Next.on((object, ticket));
+        let taken =
+            poll_fn(|cx| leaf.poll_with(cx, op, |context, _| context.apply(BroadcastOp::Take.on((object, ticket)))))
+                .await;
         self.deliver(taken, site).map_err(|error| match error {
             TryRecvError::Lagged(lost) => RecvError::Lagged(lost),
             TryRecvError::Closed => RecvError::Closed,
@@ -72,7 +70,9 @@ impl<T> Drop for Listener<T> {
     fn drop(&mut self) {
         let _op = point::op(Class::Close);
         let Self { core, ticket } = self;
-        backend::within_if(core.execution, |context| context.world.remove_listener(core.object, *ticket));
+        backend::within_if(core.execution, |context| {
+            context.apply(BroadcastOp::DropReceiver.on((core.object, *ticket)))
+        });
         core.trim();
     }
 }
@@ -87,7 +87,9 @@ impl<T> Receiver<T> {
     #[track_caller]
     pub fn len(&self) -> usize {
         match &self.inner {
-            Side::Controlled(listener) => listener.core.look(SharedLook::Behind(listener.ticket)),
+            Side::Controlled(listener) => {
+                listener.core.look(BroadcastOp::Behind, (listener.core.object, listener.ticket))
+            }
             Side::Tokio(receiver) => receiver.len(),
         }
     }
@@ -102,7 +104,9 @@ impl<T> Receiver<T> {
     #[track_caller]
     pub fn is_closed(&self) -> bool {
         match &self.inner {
-            Side::Controlled(listener) => listener.core.look(SharedLook::IsAbandoned) != 0,
+            Side::Controlled(listener) => {
+                listener.core.look(BroadcastOp::Senders(SendersOp::AreGone), listener.core.object) != 0
+            }
             Side::Tokio(receiver) => receiver.is_closed(),
         }
     }
@@ -190,7 +194,7 @@ impl<T: Clone> Receiver<T> {
         match &mut self.inner {
             Side::Controlled(listener) => {
                 let _op = point::op(Class::Look);
-                let taken = listener.core.now(|world, object| world.take_next_now(object, listener.ticket));
+                let taken = listener.core.now(BroadcastOp::TryTake.on((listener.core.object, listener.ticket)));
                 listener.deliver(taken, Location::caller())
             }
             Side::Tokio(receiver) => receiver.try_recv(),

@@ -16,7 +16,7 @@ use crate::{
 };
 use delay_core::{
     live::leaf::Leaf,
-    world::{look::MailboxQuery, op::Immediate},
+    world::op::{Answer, MailboxOp},
 };
 use delay_formats::site::Site;
 use std::{
@@ -237,7 +237,7 @@ impl<T> Sender<T> {
     #[track_caller]
     pub fn capacity(&self) -> usize {
         match &self.inner {
-            Side::Controlled(sender) => sender.0.look(MailboxQuery::Room) as usize,
+            Side::Controlled(sender) => sender.0.look(MailboxOp::Room) as usize,
             Side::Tokio(sender) => sender.capacity(),
         }
     }
@@ -289,10 +289,10 @@ impl<T> Sender<T> {
 }
 
 /// Why an immediate send was refused, in tokio's words.
-fn refused<E>(why: Immediate, what: E) -> TrySendError<E> {
+fn refused<E>(why: Answer, what: E) -> TrySendError<E> {
     match why {
-        Immediate::Closed => TrySendError::Closed(what),
-        Immediate::Done(_) | Immediate::Empty | Immediate::Full => TrySendError::Full(what),
+        Answer::Closed => TrySendError::Closed(what),
+        _ => TrySendError::Full(what),
     }
 }
 
@@ -411,7 +411,7 @@ impl<T> Receiver<T> {
     #[track_caller]
     pub fn capacity(&self) -> usize {
         match &self.inner {
-            Side::Controlled(receiver) => receiver.core.look(MailboxQuery::Room) as usize,
+            Side::Controlled(receiver) => receiver.core.look(MailboxOp::Room) as usize,
             Side::Tokio(receiver) => receiver.capacity(),
         }
     }

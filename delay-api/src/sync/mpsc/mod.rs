@@ -16,7 +16,7 @@ use crate::{backend::Side, inbox::Source, payload::Payload};
 pub use bounded::{Receiver, Sender, WeakSender, channel, channel_with};
 use delay_core::{
     live::leaf::Leaf,
-    world::{look::MailboxQuery, mailbox::Reception, op::Immediate},
+    world::op::{Answer, MailboxOp, Reception},
 };
 use delay_formats::{settings::Delivery, site::Site};
 use methods::receiver_methods;
@@ -64,7 +64,7 @@ impl<T> Drop for SenderCore<T> {
 impl<T> SenderCore<T> {
     #[track_caller]
     fn is_closed(&self) -> bool {
-        self.0.look(MailboxQuery::IsClosed) != 0
+        self.0.look(MailboxOp::IsClosed) != 0
     }
 
     fn downgrade(&self) -> WeakCore<T> {
@@ -127,8 +127,8 @@ impl<T> ReceiverCore<T> {
     fn try_recv(&mut self) -> Result<T, TryRecvError> {
         self.polled = None;
         self.core.receive_now(Location::caller()).map_err(|nothing| match nothing {
-            Immediate::Closed => TryRecvError::Disconnected,
-            Immediate::Done(_) | Immediate::Empty | Immediate::Full => TryRecvError::Empty,
+            Answer::Closed => TryRecvError::Disconnected,
+            _ => TryRecvError::Empty,
         })
     }
 
@@ -140,17 +140,17 @@ impl<T> ReceiverCore<T> {
 
     #[track_caller]
     fn is_closed(&self) -> bool {
-        self.core.look(MailboxQuery::IsOver) != 0
+        self.core.look(MailboxOp::IsOver) != 0
     }
 
     #[track_caller]
     fn len(&self) -> usize {
-        self.core.look(MailboxQuery::Queued) as usize
+        self.core.look(MailboxOp::Len) as usize
     }
 
     #[track_caller]
     fn is_empty(&self) -> bool {
-        self.core.look(MailboxQuery::IsEmpty) != 0
+        self.core.look(MailboxOp::IsEmpty) != 0
     }
 
     fn poll_recv(&mut self, cx: &task::Context<'_>, site: Site) -> Poll<Option<T>> {

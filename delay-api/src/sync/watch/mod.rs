@@ -10,11 +10,7 @@ use crate::{
 use delay_core::{
     ids::Object,
     live::{context::Context, leaf::Leaf, native::stack, point},
-    world::{
-        World,
-        op::{Observation, Op},
-        shared::{Ask, again::SharedLook, watch::Seen},
-    },
+    world::op::{Answer, Blueprint, Handle, Op, SendersOp, WatchOp},
 };
 use delay_formats::{settings::splits::Class, site::Site};
 use std::{
@@ -86,26 +82,26 @@ struct Core<T> {
 
 impl<T> Core<T> {
     #[track_caller]
-    fn now<R>(&self, op: impl FnOnce(&mut World, Object) -> R) -> R {
-        backend::within(self.execution, |context| op(&mut context.world, self.object))
+    fn now(&self, op: Op) -> Answer {
+        backend::within(self.execution, |context| context.apply(op))
     }
 
     #[track_caller]
-    fn look(&self, look: SharedLook) -> u64 {
+    fn look(&self, look: WatchOp, handle: impl Into<Handle>) -> u64 {
         let _op = point::op(Class::Look);
-        let found = self.now(|world, object| world.look_at_shared(object, look));
-        backend::note(self.object, || super::looks::shared(look, found));
+        let found = self.now(look.on(handle)).number();
+        backend::note(self.object, || super::looks::watch(look, found));
         found
     }
 
     fn add_sender(&self) {
         let _op = point::op(Class::Clone);
-        backend::within_if(self.execution, |context| context.world.add_shared_sender(self.object));
+        backend::within_if(self.execution, |context| context.apply(WatchOp::Senders(SendersOp::Add).on(self.object)));
     }
 
     fn drop_sender(&self) {
         let _op = point::op(Class::Drop);
-        backend::within_if(self.execution, |context| context.world.drop_shared_sender(self.object));
+        backend::within_if(self.execution, |context| context.apply(WatchOp::Senders(SendersOp::Drop).on(self.object)));
     }
 
     #[track_caller]
@@ -156,28 +152,22 @@ impl<T> Core<T> {
     fn modify(&self, site: Site, modify: impl FnOnce(&mut T) -> bool) -> bool {
         let _op = point::op(Class::Signal);
         let mut value = self.write();
-        self.now(World::see_watched);
+        self.now(WatchOp::Borrow.on(self.object));
         let changed = modify(&mut value);
         let change = self.payload.change(&value);
         drop(value);
-        self.now(|world, object| {
-            if changed {
-                world.change_watched(object, change);
-            } else {
-                world.change_quietly(object, change);
-            }
-        });
+        self.now(if changed { WatchOp::Send(change) } else { WatchOp::Modify(change) }.on(self.object));
         self.record(site, if changed { "changes" } else { "does not change" });
         changed
     }
 
     /// Waits on the object.
-    async fn wait(&self, ask: Ask, site: Site, then: impl Fn(&mut Context, Observation)) -> Observation {
+    async fn wait(&self, op: Op, site: Site, then: impl Fn(&mut Context, Answer)) -> Answer {
         let mut leaf = Leaf::new(self.execution, site);
         poll_fn(|cx| {
             leaf.poll_with(
                 cx,
-                || Op::Shared { object: self.object, ask },
+                || op,
                 |context, seen| {
                     then(context, seen);
                     seen
@@ -215,7 +205,7 @@ impl<T> Sender<T> {
     #[track_caller]
     pub(crate) fn hold(&self, is_held: bool) {
         if let Side::Controlled(core) = &self.inner {
-            core.now(|world, object| world.hold_watched(object, is_held));
+            core.now(WatchOp::Hold(is_held).on(core.object));
         }
     }
 
@@ -224,7 +214,7 @@ impl<T> Sender<T> {
         let change = payload.change(&init);
         let made = backend::choose(
             |context| {
-                let object = context.world.create_watch(change);
+                let object = context.apply(Op::NewShared(Blueprint::Watch(change))).object();
                 context.labels.name_object(object, word, None);
                 (object, context.execution)
             },
@@ -249,14 +239,14 @@ impl<T> Sender<T> {
         match &self.inner {
             Side::Controlled(core) => {
                 let _op = point::op(Class::Signal);
-                if core.look(SharedLook::HasReceivers) == 0 {
+                if core.look(WatchOp::HasReceivers, core.object) == 0 {
                     return Err(SendError(value));
                 }
                 let mut now = core.write();
                 let old = std::mem::replace(&mut *now, value);
                 let change = core.payload.change(&now);
                 drop(now);
-                core.now(|world, object| world.change_watched(object, change));
+                core.now(WatchOp::Send(change).on(core.object));
                 core.record(Location::caller(), "changes");
                 drop(old);
                 Ok(())
@@ -296,7 +286,7 @@ impl<T> Sender<T> {
         match &self.inner {
             Side::Controlled(core) => {
                 let _op = point::op(Class::Look);
-                core.now(World::see_watched);
+                core.now(WatchOp::Borrow.on(core.object));
                 Ref { inner: Side::Controlled((core.borrow(), false)) }
             }
             Side::Tokio(sender) => Ref { inner: Side::Tokio(sender.borrow()) },
@@ -319,7 +309,7 @@ impl<T> Sender<T> {
     pub(crate) async fn closed_at(&self, site: Site) {
         match &self.inner {
             Side::Controlled(core) => {
-                core.wait(Ask::Deserted, site, |_, _| {}).await;
+                core.wait(WatchOp::Deserted.on(core.object), site, |_, _| {}).await;
             }
             Side::Tokio(sender) => sender.closed().await,
         }
@@ -329,7 +319,7 @@ impl<T> Sender<T> {
     #[track_caller]
     pub fn subscribe(&self) -> Receiver<T> {
         let inner = match &self.inner {
-            Side::Controlled(core) => Side::Controlled(Watcher::new(core, Seen::Last)),
+            Side::Controlled(core) => Side::Controlled(Watcher::new(core)),
             Side::Tokio(sender) => Side::Tokio(sender.subscribe()),
         };
         Receiver { inner }
@@ -339,7 +329,7 @@ impl<T> Sender<T> {
     #[track_caller]
     pub fn receiver_count(&self) -> usize {
         match &self.inner {
-            Side::Controlled(core) => core.look(SharedLook::Receivers) as usize,
+            Side::Controlled(core) => core.look(WatchOp::Receivers, core.object) as usize,
             Side::Tokio(sender) => sender.receiver_count(),
         }
     }
@@ -348,7 +338,7 @@ impl<T> Sender<T> {
     #[track_caller]
     pub fn sender_count(&self) -> usize {
         match &self.inner {
-            Side::Controlled(core) => core.look(SharedLook::Senders) as usize,
+            Side::Controlled(core) => core.look(WatchOp::Senders(SendersOp::Count), core.object) as usize,
             Side::Tokio(sender) => sender.sender_count(),
         }
     }

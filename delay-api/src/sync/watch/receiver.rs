@@ -4,10 +4,7 @@ use super::{Core, error::RecvError};
 use crate::backend::{self, Side};
 use delay_core::{
     live::{leaf::Leaf, point},
-    world::{
-        op::{Observation, Op},
-        shared::{Ask, Ticket, again::SharedLook, watch::Seen},
-    },
+    world::op::{Answer, Op, SendersOp, Ticket, Turn, WatchOp},
 };
 use delay_formats::{settings::splits::Class, site::Site};
 use std::{
@@ -29,39 +26,41 @@ pub(super) struct Watcher<T> {
 
 impl<T> Watcher<T> {
     #[track_caller]
-    pub(super) fn new(core: &Arc<Core<T>>, seen: Seen) -> Self {
+    fn now(&self, op: WatchOp) -> Answer {
+        self.core.now(op.on((self.core.object, self.ticket)))
+    }
+
+    #[track_caller]
+    pub(super) fn new(core: &Arc<Core<T>>) -> Self {
         let _op = point::op(Class::Look);
-        let ticket = core.now(|world, object| world.add_watcher(object, seen));
+        let ticket = core.now(WatchOp::Subscribe.on(core.object)).ticket();
         Self { core: Arc::clone(core), ticket, is_part: false }
     }
 
     #[track_caller]
     fn borrow(&self, mark: bool) -> (RwLockReadGuard<'_, T>, bool) {
         let _op = point::op(Class::Look);
-        let has_changed = self.core.now(|world, object| {
-            let has_changed = world.look_at_shared(object, SharedLook::Seen(self.ticket)) != 0;
-            world.see_watched(object);
-            if mark {
-                world.mark_watcher(object, self.ticket, Seen::Last);
-            }
-            has_changed
-        });
+        let has_changed = self.now(WatchOp::IsMarked).is_true();
+        self.core.now(WatchOp::Borrow.on(self.core.object));
+        if mark {
+            self.now(WatchOp::Mark(false));
+        }
         (self.core.borrow(), has_changed)
     }
 
     async fn changed(&self, site: Site) -> Result<(), RecvError> {
         let (object, ticket) = (self.core.object, self.ticket);
-        let seen = self.core.wait(Ask::Changed(ticket), site, |context, seen| {
-            let closed = seen == Observation::Closed;
+        let seen = self.core.wait(WatchOp::Changed.on((object, ticket)), site, |context, seen| {
+            let closed = seen == Answer::Closed;
             if !closed {
-                context.world.mark_watcher(object, ticket, Seen::Last);
+                context.apply(WatchOp::Mark(false).on((object, ticket)));
             }
             context.record(site, |context| {
                 let what = if closed { "sees the end of" } else { "sees a change of" };
                 format!("{what} {}", context.labels.object(&context.world, object))
             });
         });
-        if seen.await == Observation::Closed { Err(RecvError(())) } else { Ok(()) }
+        if seen.await == Answer::Closed { Err(RecvError(())) } else { Ok(()) }
     }
 }
 
@@ -70,7 +69,9 @@ impl<T> Drop for Watcher<T> {
         if !self.is_part {
             let _op = point::op(Class::Close);
             let (object, ticket) = (self.core.object, self.ticket);
-            backend::within_if(self.core.execution, |context| context.world.remove_watcher(object, ticket));
+            backend::within_if(self.core.execution, |context| {
+                context.apply(WatchOp::DropReceiver.on((object, ticket)))
+            });
         }
     }
 }
@@ -108,10 +109,12 @@ impl<T> Receiver<T> {
     #[track_caller]
     pub fn has_changed(&self) -> Result<bool, RecvError> {
         match &self.inner {
-            Side::Controlled(watcher) => match watcher.core.look(SharedLook::News(watcher.ticket)) {
-                2 => Err(RecvError(())),
-                seen => Ok(seen != 0),
-            },
+            Side::Controlled(watcher) => {
+                match watcher.core.look(WatchOp::HasChanged, (watcher.core.object, watcher.ticket)) {
+                    2 => Err(RecvError(())),
+                    seen => Ok(seen != 0),
+                }
+            }
             Side::Tokio(receiver) => receiver.has_changed().map_err(|_| RecvError(())),
         }
     }
@@ -120,7 +123,9 @@ impl<T> Receiver<T> {
     #[track_caller]
     pub fn is_closed(&self) -> bool {
         match &self.inner {
-            Side::Controlled(watcher) => watcher.core.look(SharedLook::IsAbandoned) != 0,
+            Side::Controlled(watcher) => {
+                watcher.core.look(WatchOp::Senders(SendersOp::AreGone), watcher.core.object) != 0
+            }
             Side::Tokio(receiver) => receiver.is_closed(),
         }
     }
@@ -131,7 +136,7 @@ impl<T> Receiver<T> {
         match &mut self.inner {
             Side::Controlled(watcher) => {
                 let _op = point::op(Class::Look);
-                watcher.core.now(|world, object| world.mark_watcher(object, watcher.ticket, Seen::Older));
+                watcher.now(WatchOp::Mark(true));
             }
             Side::Tokio(receiver) => receiver.mark_changed(),
         }
@@ -143,7 +148,7 @@ impl<T> Receiver<T> {
         match &mut self.inner {
             Side::Controlled(watcher) => {
                 let _op = point::op(Class::Look);
-                watcher.core.now(|world, object| world.mark_watcher(object, watcher.ticket, Seen::Last));
+                watcher.now(WatchOp::Mark(false));
             }
             Side::Tokio(receiver) => receiver.mark_unchanged(),
         }
@@ -172,7 +177,7 @@ impl<T> Receiver<T> {
             let inner = match &mut self.inner {
                 Side::Controlled(watcher) => {
                     let mut turn = Leaf::new(watcher.core.execution, site);
-                    poll_fn(|cx| turn.poll_with(cx, || Op::Ready, |_, _| ())).await;
+                    poll_fn(|cx| turn.poll_with(cx, || Op::Turn(Turn::Ready), |_, _| ())).await;
                     let mut closed = false;
                     loop {
                         let found = {
@@ -231,7 +236,7 @@ impl<T> Clone for Receiver<T> {
         let inner = match &self.inner {
             Side::Controlled(watcher) => {
                 let _op = point::op(Class::Clone);
-                let ticket = watcher.core.now(|world, object| world.clone_watcher(object, watcher.ticket));
+                let ticket = watcher.now(WatchOp::CloneReceiver).ticket();
                 Side::Controlled(Watcher { core: Arc::clone(&watcher.core), ticket, is_part: false })
             }
             Side::Tokio(receiver) => Side::Tokio(receiver.clone()),

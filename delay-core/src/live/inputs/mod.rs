@@ -88,7 +88,7 @@ impl Live<'_> {
     /// Whether the present choice is the outcome of a condition on inputs.
     pub fn decides_input(&self) -> bool {
         let asker = self.outside().inputs.asker;
-        asker.is_some() && self.world().choosing().map(|(process, _)| process) == asker
+        asker.is_some() && self.world().state.choosing().map(|(process, _)| process) == asker
     }
 
     /// Whether the alternatives of the present choice cost no delays.

@@ -8,7 +8,10 @@ use crate::{
         context::{self, Context},
         native::stack,
     },
-    world::split::ask::Asked,
+    world::{
+        Asked,
+        op::{InputOp, Op, Turn},
+    },
 };
 use delay_formats::{
     coverage::Gap,
@@ -95,7 +98,7 @@ impl Context {
         let input = Term::input(name, sort, labels);
         let told = self.inputs.told.iter().find(|(name, _)| name == input.name());
         self.inputs.solving.told.extend(told.and_then(|(_, value)| Some((input, input.parse(value)?))));
-        self.world.add_input(print(input));
+        self.apply(Op::Input(InputOp::Add(print(input))));
         self.inputs.solving.recorded.extend(self.recorder.as_ref().map(|events| (input, events.len())));
         self.record(site, |_| action::has_input(input.name(), &input.show(0)));
         input
@@ -106,8 +109,16 @@ impl Context {
         if process == Process::BODY || process.is_environment() {
             return String::new();
         }
-        let (parent, index) = self.world.names.of_process(process);
+        let (parent, index) = self.world.ledger.names.of_process(process);
         format!("{}{}{}", self.path_of(parent), if parent == Process::BODY { '@' } else { '.' }, index + 1)
+    }
+
+    /// Whether what the actor does now is lost: the execution is over or will be made again, or its node crashes.
+    fn counts_for_nothing(&self) -> bool {
+        let assumptions = &self.world.ledger.assumptions;
+        assumptions.is_suspended
+            || assumptions.lacking_boundary().is_some()
+            || self.world.state.environment.nodes.is_crashing
     }
 
     pub fn allows(&mut self, condition: Term) -> bool {
@@ -141,7 +152,7 @@ impl Context {
         } else {
             Fingerprint::of_value(Domain::Input, &path.print())
         };
-        self.world.replace_path_condition(std::mem::replace(print, now), now);
+        self.world.apply(Op::Input(InputOp::Replace(std::mem::replace(print, now), now)), crate::live::poll::SITE);
         let Some(events) = &mut self.recorder else { return };
         for (input, event) in recorded {
             events[*event].text = action::has_input(input.name(), &input.show(path.value(*input)));
@@ -150,16 +161,16 @@ impl Context {
 
     /// Leaves out the inputs for which a feasible condition does not hold.
     pub fn fix(&mut self, condition: Term, gap: Gap, site: Site) {
-        if !self.world.counts_for_nothing() && self.is_feasible(!condition, site) {
+        if !self.counts_for_nothing() && self.is_feasible(!condition, site) {
             self.inputs.noticed.gaps[gap as usize].insert(place(site));
             self.constrain(condition);
         }
     }
 
     pub fn ask(&mut self, condition: Term, site: Site) -> Outcome {
-        self.world.consults_inputs();
+        self.apply(Op::Input(InputOp::Consult));
         let present = self.inputs.solving.path.value(condition) == 1;
-        if self.world.counts_for_nothing() {
+        if self.counts_for_nothing() {
             return Outcome::Decided(present);
         }
         let has_both_outcomes = self.is_feasible(stated(condition, !present), site);
@@ -181,16 +192,16 @@ impl Context {
             }
             self.fix(stated(condition, present), Gap::Uninterruptible, site);
         }
-        self.world.decided(print(stated(condition, present)));
+        self.apply(Op::Input(InputOp::Decided(print(stated(condition, present)))));
         Outcome::Decided(present)
     }
 
     /// A comparison may end the step in the middle of the poll, where what was spawned cannot have its first poll yet.
     fn start_spawned_apart(&mut self, site: Site) {
         for (child, _) in &self.spawned {
-            let state = self.world.process(*child);
+            let state = self.world.task(*child);
             if state.is_live() && state.waiting().next().is_none() {
-                self.world.start_apart(*child, self.labels.site_of(*child).unwrap_or(site));
+                self.world.give_turn(*child, Turn::Start, self.labels.site_of(*child).unwrap_or(site));
             }
         }
     }
@@ -208,15 +219,15 @@ impl Context {
         } else {
             self.fix(stated, Gap::Uninterruptible, site);
         }
-        self.world.decided(print(stated));
+        self.apply(Op::Input(InputOp::Decided(print(stated))));
         outcome
     }
 
     /// Returns false if the execution ends here.
     pub fn assume(&mut self, conditions: &[Term], site: Site) -> bool {
         self.inputs.is_used = true;
-        self.world.restricts_inputs();
-        if self.world.counts_for_nothing() {
+        self.apply(Op::Input(InputOp::Restrict));
+        if self.counts_for_nothing() {
             return conditions.iter().all(|condition| self.inputs.solving.path.value(*condition) == 1);
         }
         for condition in conditions {

@@ -20,7 +20,10 @@ use crate::{
 use delay_core::{
     ids::Process,
     live::{Effort, Live, Status},
-    world::Choice,
+    world::{
+        Choice,
+        assume::{Refuted, refine},
+    },
 };
 use delay_formats::{
     coverage::Coverage,
@@ -36,7 +39,7 @@ pub(in crate::search) fn search(
     budget: &Budget<'_>,
 ) -> Outcome {
     let mut live = program.live();
-    loop {
+    refine(|| {
         // The other half is for the tree.
         let set = Pairs::nothing(settings.fingerprints, budget.cache_max() / 2);
         if settings.cache != Cache::Off && settings.execution == Execution::Learned {
@@ -58,11 +61,10 @@ pub(in crate::search) fn search(
         let Search { mut coverage, visited, .. } = search;
         coverage.states = visited.count();
         program.body.count(Effort { states: coverage.states, ..Effort::default() });
-        if let Some(stop) = stop {
-            coverage.absorb(&live.totals());
-            return Outcome { coverage, stop };
-        }
-    }
+        let stop = stop.ok_or(Refuted)?;
+        coverage.absorb(&live.totals());
+        Ok(Outcome { coverage, stop })
+    })
 }
 
 /// A choice that was made or is still to be made.
@@ -90,11 +92,11 @@ struct Search<'a, 'b> {
 }
 
 impl Search<'_, '_> {
-    /// Returns `Ok` if fingerprints have changed their meaning, so that the search must start again.
+    /// Returns `Ok` if an assumption was refuted.
     fn run(&mut self) -> Result<(), Stop> {
         self.live.go_to(&[], 0, &[]).map_err(Stop::Nondeterministic)?;
-        let (revision, mut meter) = (self.live.world().revision(), self.budget.meter());
-        while self.live.world().revision() == revision {
+        let (refutations, mut meter) = (self.live.world().ledger.assumptions.refutations(), self.budget.meter());
+        while self.live.world().ledger.assumptions.refutations() == refutations {
             self.visit()?;
             let edge = self.next_edge().ok_or(Stop::Exhausted)?;
             let executions = self.live.executions();
@@ -162,8 +164,10 @@ impl Search<'_, '_> {
             return Err(Stop::Memory);
         }
         let world = self.live.world();
-        let can_move =
-            |task: &Process| world.is_live(*task) && (world.choosing().is_some() || world.alternatives_of(*task) > 0);
+        let can_move = |task: &Process| {
+            world.state.tasks.is_live(*task)
+                && (world.state.choosing().is_some() || world.state.alternatives_of(*task) > 0)
+        };
         let running = self.at.map(|edge| self.tree[edge].running).filter(can_move);
         let is_new = self.visited.insert(self.live.fingerprint(), &running, self.coverage.bound);
         if (is_new || self.coverage.cache == Cache::Off) && self.live.status() == Status::Running {
@@ -174,19 +178,19 @@ impl Search<'_, '_> {
 
     fn expand(&mut self, running: Option<Process>) {
         let world = self.live.world();
-        self.coverage.met_choice |= world.choice_count() > 1;
+        self.coverage.met_choice |= world.state.choice_count() > 1;
         let mut add = |work: &mut Vec<usize>, process, alternatives: u32, running| {
             for alternative in (0..alternatives).rev() {
                 work.push(self.tree.len());
                 self.tree.push(Edge { parent: self.at, choice: Choice { process, alternative }, running });
             }
         };
-        if let Some((process, outcomes)) = world.choosing() {
+        if let Some((process, outcomes)) = world.state.choosing() {
             return add(&mut self.now, process, outcomes, running.unwrap_or(Process::FAULTS));
         }
         for process in enabled(world).rev() {
             let work = if running.is_none_or(|running| running == process) { &mut self.now } else { &mut self.next };
-            add(work, process, world.alternatives_of(process), process);
+            add(work, process, world.state.alternatives_of(process), process);
         }
     }
 

@@ -79,9 +79,9 @@ impl Scheduler for Trial<'_> {
 }
 
 pub(super) fn parent(world: &World, process: Process) -> Option<Process> {
-    (process != Process::BODY && !process.is_environment()).then(|| world.names.parent(process))
+    (process != Process::BODY && !process.is_environment()).then(|| world.ledger.names.parent(process))
 }
 
 fn name(world: &World, process: Process) -> u64 {
-    if process.is_environment() { process.number().into() } else { world.names.process_short(process) }
+    if process.is_environment() { process.number().into() } else { world.ledger.names.process_short(process) }
 }

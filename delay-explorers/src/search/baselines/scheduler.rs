@@ -11,7 +11,10 @@ use delay_core::{
     ids::Process,
     live::Status,
     random::SplitMix64,
-    world::{Choice, World, op::Op},
+    world::{
+        Choice, World,
+        op::{MailboxOp, NodeOp, Op},
+    },
 };
 
 /// Schedules one execution. Its decisions must not depend on the numbers of processes, which differ between workers.
@@ -39,14 +42,14 @@ pub(super) fn execute(
     live.restart();
     while live.status() == Status::Running {
         let world = live.world();
-        choices += u32::from(world.choice_count() > 1);
-        let (process, alternatives) = world.choosing().unwrap_or_else(|| {
+        choices += u32::from(world.state.choice_count() > 1);
+        let (process, alternatives) = world.state.choosing().unwrap_or_else(|| {
             processes.clear();
             processes.extend(enabled(world));
             steps += 1;
             let process =
                 if steps > fair_after { any(&processes, random) } else { scheduler.pick(world, &processes, random) };
-            (process, world.alternatives_of(process))
+            (process, world.state.alternatives_of(process))
         });
         live.step(Choice { process, alternative: random.below(alternatives as usize) as u32 });
         if let Some(spent) = worker.meter.tick(|| progress(live)) {
@@ -63,8 +66,8 @@ pub(super) fn execute(
 
 /// The tasks that can move, oldest first, and then the environment.
 pub(super) fn enabled(world: &World) -> impl DoubleEndedIterator<Item = Process> {
-    let all = world.processes().iter().copied().chain([Process::CLOCK, Process::FAULTS]);
-    all.filter(|process| world.alternatives_of(*process) > 0)
+    let all = world.state.tasks.present().iter().copied().chain([Process::CLOCK, Process::FAULTS]);
+    all.filter(|process| world.state.alternatives_of(*process) > 0)
 }
 
 /// What an operation competes for. Objects have the names that all workers agree on.
@@ -82,12 +85,14 @@ pub(super) enum Target {
 
 /// The targets of the operations that a process waits for.
 pub(super) fn targets(world: &World, process: Process) -> impl Iterator<Item = Target> {
-    let waiting = (!process.is_environment()).then(|| world.process(process).waiting());
+    let waiting = (!process.is_environment()).then(|| world.task(process).waiting());
     waiting.into_iter().flatten().filter_map(|pending| match pending.op {
-        Op::Send { to, .. } | Op::Reserve(to) => Some(Target::Tail(world.names.object_short(to))),
-        Op::Receive(from) => Some(Target::Head(world.names.object_short(from))),
-        Op::Shared { object, .. } => Some(Target::Shared(world.names.object_short(object))),
-        Op::Sleep(_) | Op::Join(_) | Op::Closed(_) | Op::Down(_) => None,
+        Op::Mailbox(to, MailboxOp::Send(_) | MailboxOp::Reserve) => {
+            Some(Target::Tail(world.ledger.names.object_short(to)))
+        }
+        Op::Mailbox(from, MailboxOp::Receive) => Some(Target::Head(world.ledger.names.object_short(from))),
+        Op::Shared(handle, _) => Some(Target::Shared(world.ledger.names.object_short(handle.object))),
+        Op::Clock(_) | Op::Task(..) | Op::Mailbox(..) | Op::Node(_, NodeOp::Down) => None,
         _ => Some(Target::Unknown),
     })
 }

@@ -35,14 +35,14 @@ impl<'a> Surw<'a> {
     }
 
     fn intend(&mut self, world: &World, random: &mut SplitMix64) {
-        let left = |urw: &Urw<'_>, task| if world.is_live(task) { urw.left(world, task) } else { 0 };
+        let left = |urw: &Urw<'_>, task| if world.state.tasks.is_live(task) { urw.left(world, task) } else { 0 };
         while let Some(pair @ [parent, _]) = self.urw.next_spawn(world) {
             if self.intended == Some(parent) {
                 self.intended = weighted(&pair, |task| self.urw.left(world, task), random);
             }
         }
-        if !self.intended.is_some_and(|task| world.is_live(task)) {
-            self.intended = weighted(world.processes(), |task| left(&self.urw, task), random);
+        if !self.intended.is_some_and(|task| world.state.tasks.is_live(task)) {
+            self.intended = weighted(world.state.tasks.present(), |task| left(&self.urw, task), random);
         }
     }
 }

@@ -37,7 +37,7 @@ impl<'a> Urw<'a> {
 
     /// Takes the steps of the next new task from its parent, and returns parent and task.
     pub(super) fn next_spawn(&mut self, world: &World) -> Option<[Process; 2]> {
-        let child = *world.processes().get(self.seen)?;
+        let child = *world.state.tasks.present().get(self.seen)?;
         self.seen += 1;
         let parent = parent(world, child)?;
         self.spend(parent, self.left(world, child));

@@ -3,7 +3,7 @@
 //! **Counting.** No counter is shared per key. An access claims room for a number of keys at a time and spends it; what is
 //! claimed and not spent is not in the table. Claims never exceed [`Slots::limit`], so an insertion always finds a place.
 //!
-//! **Growing.** Slots move when a table grows, so nobody may be looking at them. An access holds an `Arc` of the slots and no
+//! **Growing.** Slots move when a table grows, so no worker may be looking at them. An access holds an `Arc` of the slots and no
 //! lock. Who finds nothing left to claim raises a flag, lets go of its own `Arc` and waits until all others have. They look at
 //! the flag each time they ask for room, once a step of a search, and let go as well; those that have ended let go when they are
 //! dropped. The last `Arc` is then the table's own, which is what the compiler wants to see before it lets the slots be changed. So:
@@ -66,10 +66,10 @@ pub struct Table<const KEY: usize, const WORDS: usize>(Arc<Shared<KEY, WORDS>>);
 struct Shared<const KEY: usize, const WORDS: usize> {
     /// Keys that were inserted, and those that accesses may insert without asking.
     claimed: AtomicU64,
-    /// Somebody waits for all others to let go of the slots.
+    /// A worker waits for all others to let go of the slots.
     wanted: AtomicBool,
     kept: Mutex<Kept<KEY, WORDS>>,
-    /// Somebody has let go of the slots, or they have grown.
+    /// A worker has let go of the slots, or they have grown.
     changed: Condvar,
     memory: Arc<Memory>,
 }
@@ -125,7 +125,7 @@ impl<const KEY: usize, const WORDS: usize> Table<KEY, WORDS> {
         Some(Self::of(slots, keys as u64, memory))
     }
 
-    /// The words of all keys with their values, one after the other; those of whoever has an access may be missing.
+    /// The words of all keys with their values, one after the other; those of a worker that has an access may be missing.
     pub fn words(&self) -> Vec<u64> {
         self.0.kept().slots.words()
     }
@@ -244,7 +244,7 @@ impl<const KEY: usize, const WORDS: usize> Access<KEY, WORDS> {
         }
     }
 
-    /// Lets the table grow that somebody else wants to.
+    /// Lets the table grow that another worker wants to.
     fn make_way(&mut self) {
         self.leave();
         self.slots = Some(self.shared.enter(self.shared.kept()));

@@ -1,7 +1,7 @@
 //! SES with partial-order reduction: of executions that differ only in the order of steps that commute, one.
 //!
 //! Two executions are of one class if one becomes the other by exchanging neighbours that come to the same in either order
-//! (`world/access/mod.rs` says which). Every step is looked at for earlier ones that it races with; where the other order is not visited
+//! (`world/record/access.rs` says which). Every step is looked at for earlier ones that it races with; where the other order is not visited
 //! from the state before the earlier one, a step that leads there is wanted at that state. What was begun at a state sleeps below its later
 //! siblings until a step comes in its way: so no class is executed twice.
 //!
@@ -37,7 +37,7 @@ use delay_core::{
     live::{Live, Status},
     world::{
         Choice,
-        access::{Access, Kind},
+        record::access::{Access, Kind},
     },
 };
 use delay_formats::{
@@ -130,7 +130,7 @@ impl<'s, 'b> Dpor<'s, 'b> {
         self.check_reducible()?;
         let mut first = self.spare.take().unwrap_or_else(|| crate::bug!("no explorer"));
         first.tell(self.live.world().events());
-        self.trace.begin(self.live.world().accesses());
+        self.trace.begin(self.live.world().reduction().accesses());
         self.coverage.states = 1;
         let start = Choice { process: Process::BODY, alternative: 0 };
         let root = self.tree.add(start, 0, 0, 0, &mut first);
@@ -217,10 +217,11 @@ impl<'s, 'b> Dpor<'s, 'b> {
         let is_input = self.live.decides_input();
         let status = self.make(choice, key, spent, true)?;
         self.coverage.transitions += 1;
-        let opens = status == Status::Running && self.live.world().choosing().is_some();
+        let opens = status == Status::Running && self.live.world().state.choosing().is_some();
         let what = if opens { What::Opening } else { What::Step };
-        self.tree.begin(top, choice.process, key, what, self.live.world().accesses());
-        let unit = self.tree.unit_after(top, choice, key, is_input, self.live.world().decisions());
+        self.tree.begin(top, choice.process, key, what, self.live.world().reduction().accesses());
+        let unit =
+            self.tree.unit_after(top, choice, key, is_input, self.live.world().ledger.recorder.accesses.decisions);
         self.want_disabled(unit.from, choice.process);
         let mut explorer = cursor.into_explorer();
         // Pitfall B.22: whatever else there is to say of the state.
@@ -248,9 +249,9 @@ impl<'s, 'b> Dpor<'s, 'b> {
             let below = self.tree.add(choice, key, spent, delays, &mut explorer);
             if opens {
                 self.defer_races(top, below);
-                self.tree.open(top, below, unit, self.live.world().accesses());
+                self.tree.open(top, below, unit, self.live.world().reduction().accesses());
             } else {
-                self.tree.close(top, unit, self.live.world().accesses());
+                self.tree.close(top, unit, self.live.world().reduction().accesses());
                 self.tree.hand_down(unit.from, below);
             }
             self.note_state(below);
@@ -260,7 +261,7 @@ impl<'s, 'b> Dpor<'s, 'b> {
                 self.let_in();
             }
         } else {
-            self.tree.close(top, unit, self.live.world().accesses());
+            self.tree.close(top, unit, self.live.world().reduction().accesses());
             self.end(status);
         }
         self.spare = Some(explorer);
@@ -272,11 +273,11 @@ impl<'s, 'b> Dpor<'s, 'b> {
         let mut explorer = self.spare.take().unwrap_or_else(|| crate::bug!("no explorer"));
         explorer.clone_from(&self.tree.at(top).explorer);
         let mut cursor = Cursor::at(self.live.world(), explorer).map_err(|unsound| self.unsound(unsound))?;
-        self.coverage.met_choice |= self.live.world().choice_count() > 1;
+        self.coverage.met_choice |= self.live.world().state.choice_count() > 1;
         loop {
             let (choice, state) = (cursor.choice(), self.tree.at(top));
             if !state.is_fruitful() || state.wants_all || state.wanted.contains(&choice.process) {
-                let key = self.live.alternative(choice);
+                let key = self.live.world().reduction().alternative(choice);
                 if !self.tree.is_settled(top, choice.process, key) {
                     let delays = state.delays + cursor.spent();
                     return Ok(if delays <= self.bound {
@@ -309,12 +310,12 @@ impl<'s, 'b> Dpor<'s, 'b> {
         if !state.wanted.contains(&process) {
             state.wanted.push(process);
         }
-        if let Some((_, outcomes)) = world.choosing() {
+        if let Some((_, outcomes)) = world.state.choosing() {
             let is_more = choice.alternative + 1 < outcomes;
             (state.is_open, state.least) = (false, if is_more { state.delays + spent + 1 } else { NEVER });
             return;
         }
-        let alternatives = |process: &Process| world.alternatives(*process);
+        let alternatives = |process: &Process| world.state.alternatives_of(*process);
         let wanted: u32 = state.wanted.iter().map(alternatives).sum();
         let is_more = state.wants_all || wanted > state.steps() + 1;
         (state.is_open, state.least) = (is_more, NEVER);
@@ -330,7 +331,7 @@ impl<'s, 'b> Dpor<'s, 'b> {
 
     /// Makes a step, the live execution standing at the top state. Its races stand in `races`.
     fn make(&mut self, choice: Choice, key: u64, spent: u32, is_new: bool) -> Result<Status, Halt> {
-        let stands = if self.live.world().choosing().is_some() { Stands::Chosen } else { Stands::Alone };
+        let stands = if self.live.world().state.choosing().is_some() { Stands::Chosen } else { Stands::Alone };
         let status = self.live.step(choice);
         if status == Status::Diverged {
             let divergence = self.live.divergence_here("a choice", "no such choice");
@@ -338,7 +339,7 @@ impl<'s, 'b> Dpor<'s, 'b> {
         }
         self.check_reducible()?;
         self.races.clear();
-        let (races, touched) = (is_new.then_some(&mut self.races), self.live.world().accesses());
+        let (races, touched) = (is_new.then_some(&mut self.races), self.live.world().reduction().accesses());
         self.has_rooms |= touched.iter().any(|access| access.capacity > 0);
         self.trace.push((choice.process, key), Some(self.path.len() as u32), stands, touched, races);
         self.path.push(choice);
@@ -364,7 +365,7 @@ impl<'s, 'b> Dpor<'s, 'b> {
     #[inline]
     fn note_state(&mut self, node: Node) {
         let (world, state) = (self.live.world(), self.tree.at_mut(node));
-        (state.enabled, state.seen) = (world.plainly_enabled(), world.seen());
+        (state.enabled, state.seen) = (world.reduction().plainly_enabled(), world.reduction().seen());
     }
 
     #[inline]
@@ -383,7 +384,7 @@ impl<'s, 'b> Dpor<'s, 'b> {
                 want(&mut self.tree, &mut self.scout, top, *other);
             }
         }
-        for access in self.live.world().accesses().iter().filter(|access| access.kind == Kind::Abort) {
+        for access in self.live.world().reduction().accesses().iter().filter(|access| access.kind == Kind::Abort) {
             want(&mut self.tree, &mut self.scout, top, access.place.as_process());
         }
     }
@@ -433,7 +434,7 @@ impl<'s, 'b> Dpor<'s, 'b> {
             self.coverage.executions += 1;
         }
         self.coverage.longest = self.coverage.longest.max(self.live.world().steps());
-        if self.live.world().crowded_out().next().is_some() {
+        if self.live.world().reduction().crowded_out().next().is_some() {
             self.doubtful.get_or_insert(CROWDS);
         }
         self.let_in();
@@ -441,7 +442,7 @@ impl<'s, 'b> Dpor<'s, 'b> {
 
     /// What waits for room might have come first.
     fn let_in(&mut self) {
-        let crowded_out: Vec<(Process, Access)> = self.live.world().crowded_out().collect();
+        let crowded_out: Vec<(Process, Access)> = self.live.world().reduction().crowded_out().collect();
         let step = self.path.len() as u32;
         for (process, access) in crowded_out {
             self.races.clear();
@@ -452,7 +453,7 @@ impl<'s, 'b> Dpor<'s, 'b> {
     }
 
     fn check_reducible(&self) -> Result<(), Halt> {
-        let Some(what) = self.live.world().irreducible() else { return Ok(()) };
+        let Some(what) = self.live.world().reduction().irreducible() else { return Ok(()) };
         Err(Halt(Stop::Irreducible(what.to_owned())))
     }
 

@@ -13,7 +13,7 @@ use delay_core::{
     ids::Process,
     world::{
         Choice,
-        access::{Access, Kind},
+        record::access::{Access, Kind},
     },
 };
 use delay_formats::hash::Fingerprint;
@@ -35,7 +35,7 @@ struct Begun {
     /// Where what it touched begins and ends.
     from: u32,
     to: u32,
-    /// Once something else was begun there: before that nobody asks.
+    /// Once something else was begun there: before that the search does not ask.
     outline: Outline,
 }
 
@@ -127,7 +127,7 @@ pub(super) struct State {
     pub(super) wants_all: bool,
     /// How many processes can make a step, if each can make one only: then the explorer alone knows what a step costs.
     pub(super) enabled: Option<u32>,
-    /// Something may be left to do here that nobody has looked for.
+    /// Something may be left to do here that the search has not looked for.
     pub(super) is_open: bool,
     /// Fewest delays of an execution that goes on from here; [`NEVER`] if none is left.
     pub(super) least: u32,

@@ -1,6 +1,6 @@
 //! What is wanted at a state, and what it costs.
 //!
-//! Where each process can make one step at most, the explorer alone knows how many delays a step costs: nobody has to go there to find out.
+//! Where each process can make one step at most, the explorer alone knows how many delays a step costs: the search does not have to go there to find out.
 
 use super::tree::{Node, Tree};
 use crate::any::AnyExplorer;

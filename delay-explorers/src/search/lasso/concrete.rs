@@ -64,10 +64,10 @@ impl Way<'_, '_> {
 
     /// Makes a choice; says whether it is the edge's.
     fn is(&mut self, edge: &Edge, choice: Choice) -> bool {
-        let moved = self.live.world().moved_by(choice);
+        let moved = self.live.world().fairness().moved_by(choice);
         self.live.step(choice) != Status::Diverged
             && self.live.fingerprint() == self.graph.state(edge.to).print
-            && self.live.world().met(moved) == self.graph.demands(edge.met)
+            && self.live.world().fairness().met(moved) == self.graph.demands(edge.met)
     }
 
     /// Choices(s), the wanted one first.

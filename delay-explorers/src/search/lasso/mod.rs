@@ -38,7 +38,7 @@ impl Lassos {
     /// Begins with the state the execution stands at, if any monitor can be hot.
     pub(super) fn begin(state: Fingerprint, world: &World) -> Option<Self> {
         let mut lassos = Self::default();
-        world.names.sees_heat().then(|| {
+        world.ledger.assumptions.sees_heat().then(|| {
             lassos.come_to(state, world);
             lassos
         })
@@ -46,8 +46,8 @@ impl Lassos {
 
     fn come_to(&mut self, state: Fingerprint, world: &World) -> Number {
         self.graph.number(state).unwrap_or_else(|| {
-            let open = self.graph.set(world.demands());
-            self.graph.add_state(state, open, world.fair_outcomes())
+            let open = self.graph.set(world.fairness().demands());
+            self.graph.add_state(state, open, world.fairness().fair_outcomes())
         })
     }
 
@@ -61,9 +61,9 @@ impl Lassos {
         world: &World,
     ) {
         let to = self.come_to(to, world);
-        let met = self.graph.set(world.met(moved));
+        let met = self.graph.set(world.fairness().met(moved));
         if let Some(from) = self.graph.number(from) {
-            self.graph.add_edge(from, Edge { to, choice, met, hot: world.steadily_hot() });
+            self.graph.add_edge(from, Edge { to, choice, met, hot: world.fairness().steadily_hot() });
         }
     }
 

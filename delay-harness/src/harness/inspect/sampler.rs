@@ -94,10 +94,10 @@ impl<'s, 'b> Sampler<'s, 'b> {
         self.live.restart();
         loop {
             let world = self.live.world();
-            let tasks = world.processes().iter().filter(|it| !it.is_environment() && world.is_live(**it));
+            let tasks =
+                world.state.tasks.present().iter().filter(|it| !it.is_environment() && world.state.tasks.is_live(**it));
             for task in tasks {
-                self.waits
-                    .extend(world.process(*task).waiting().map(|pending| self.live.awaited_at(*task, pending.site)));
+                self.waits.extend(world.task(*task).waiting().map(|pending| self.live.awaited_at(*task, pending.site)));
             }
             self.steps += 1;
             if self.meter.tick(|| Progress { steps: self.steps, ..Progress::default() }).is_some() {
@@ -109,7 +109,7 @@ impl<'s, 'b> Sampler<'s, 'b> {
             }
             cursor.tell(world.events());
             cursor.come_to(world).ok()?;
-            let choices = world.choice_count();
+            let choices = world.state.choice_count();
             for _ in 0..delays(self.choices.len() as u32, choices, &mut self.random).min(choices - 1) {
                 cursor.delay(world).ok()?;
             }

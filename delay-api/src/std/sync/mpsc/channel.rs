@@ -4,7 +4,7 @@ use crate::{
     backend,
     std::gate::{Gate, Until, Usage, Visit, locked, see, see_number, within},
 };
-use delay_core::live::prints;
+use delay_core::{live::prints, world::op::GateOp};
 use delay_formats::hash::{Domain, Fingerprint};
 use std::{
     collections::VecDeque,
@@ -56,12 +56,11 @@ impl<T> Channel<T> {
         let State { queue, senders, is_closed, is_offered, is_awaited } = &*state;
         let flags = prints::of(Domain::Version, &(senders, is_closed, is_offered, is_awaited));
         let bit = |bit, is_set| if is_set { bit } else { 0 };
-        visit.change(|gate, _| {
-            gate.version = queue.iter().fold(flags, |print, (_, mark)| print.and(*mark));
-            gate.word = bit(CAN_RECEIVE, !queue.is_empty() || *senders == 0)
-                | bit(CAN_SEND, *is_closed || !is_offered && queue.len() < self.bound.max(1))
-                | bit(OFFER_IS_OVER, *is_closed || queue.is_empty());
-        });
+        let version = queue.iter().fold(flags, |print, (_, mark)| print.and(*mark));
+        let word = bit(CAN_RECEIVE, !queue.is_empty() || *senders == 0)
+            | bit(CAN_SEND, *is_closed || !is_offered && queue.len() < self.bound.max(1))
+            | bit(OFFER_IS_OVER, *is_closed || queue.is_empty());
+        visit.change(GateOp::Set(word, version));
         result
     }
 
@@ -72,7 +71,7 @@ impl<T> Channel<T> {
         if is_closed {
             return Err(value);
         }
-        let mark = within(|context| context.world.actors_mark());
+        let mark = within(|context| context.world.ledger.actors_mark());
         self.change(visit, |state| state.queue.push_back((value, mark)));
         Ok(())
     }

@@ -3,7 +3,7 @@
 //! The accesses to a place stand in three lanes, each in its order, so that what cannot matter is not walked over.
 
 use super::{Lanes, Noted, Race, Trace};
-use delay_core::world::access::{Access, Kind};
+use delay_core::world::record::access::{Access, Kind};
 
 /// Which of the accesses to a place before may matter is looked up in one of these.
 pub(super) const SENDS: usize = 0;

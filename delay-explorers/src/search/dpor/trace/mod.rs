@@ -21,7 +21,10 @@ mod tests;
 use candidates::{OTHERS, lane, needs_taking};
 use delay_core::{
     ids::Process,
-    world::access::{Access, Kind, Place},
+    world::{
+        op::Place,
+        record::access::{Access, Kind},
+    },
 };
 
 /// One op.

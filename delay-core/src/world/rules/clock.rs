@@ -1,0 +1,362 @@
+//! Time: the timers that may fire and in what order, and what a task can learn of the time of day.
+//!
+//! With `time = "real"` a timer that fires after a later one is a task that was slow, so most orders need no rule. Two things do, and each
+//! is a split, so that other programs pay nothing:
+//! - A task that polls two timers in order sees the first if both have run out.
+//! - Time passes without a timer, up to a deadline that the program only compares.
+
+use super::{faults::Environment, node::NodeClock, task::Tasks};
+use crate::{
+    ids::{Process, Slot},
+    world::{
+        assume::Assumption,
+        cell::{EnvironmentEvent, Ledger, Var},
+        op::{Answer, ClockOp, Place, Slots},
+        record::undo::{Kept, clone_in_place},
+    },
+};
+use delay_formats::{
+    coverage::LiveOnlyReason,
+    hash::{Domain, Fingerprint},
+    settings::splits::Class,
+};
+use std::collections::VecDeque;
+
+/// How far the clock goes past a deadline, so that `>` holds as well as `>=`: the resolution of tokio's timers.
+const PAST: u64 = 1_000_000;
+
+#[derive(Debug, Default)]
+pub struct Clock {
+    /// Virtual nanoseconds since the start.
+    pub(in crate::world) now: Var<u64>,
+    /// In the order in which they are offered: by deadline, then by the name of their task.
+    pub(in crate::world) timers: VecDeque<Timer>,
+    /// The sum of their names, and of each name times its deadline.
+    sums: (Fingerprint, Fingerprint),
+    /// Times still to come that the program compares, ascending.
+    pub(in crate::world) deadlines: Vec<u64>,
+}
+
+#[derive(Clone, Copy, Debug)]
+pub(in crate::world) struct Timer {
+    pub(in crate::world) task: Process,
+    pub(in crate::world) slot: Slot,
+    pub(in crate::world) deadline: u64,
+    /// Its task and its place in the code.
+    name: Fingerprint,
+}
+
+clone_in_place!(Clock: now, timers, sums, deadlines);
+
+impl Timer {
+    /// Whether it may fire before what else its task waits for. The timers of a blocked task's futures wait for it.
+    #[inline]
+    pub(in crate::world) fn may_fire(&self, tasks: &Tasks) -> bool {
+        let state = tasks.unnoted(self.task);
+        let pending = &state.pending[self.slot.index()];
+        !state.is_interrupted && pending.behind == 0 || pending.is_blocking()
+    }
+}
+
+impl Environment {
+    /// The clock that a task goes by, where clocks differ.
+    #[inline]
+    pub(in crate::world) fn clock_of(&self, task: Process, tasks: &Tasks) -> Option<NodeClock> {
+        if self.plan.clock_settings() == 1 { None } else { tasks.node_of(task).map(|root| self.nodes[root].clock) }
+    }
+}
+
+impl Clock {
+    /// Virtual nanoseconds since the start of the execution.
+    #[inline]
+    pub fn now(&self) -> u64 {
+        *self.now.peek()
+    }
+
+    /// Pitfall B.11: deadlines count from now, since absolute time would make every state different.
+    pub(in crate::world) fn timers_print(&self) -> Fingerprint {
+        self.sums.0.and(self.sums.1.minus(self.sums.0.times(self.now())))
+    }
+
+    /// The timers that may fire next, in order. Where time is ordered, each is the first of its node, and none is before it for certain.
+    pub(in crate::world) fn due<'c>(
+        &'c self,
+        tasks: &'c Tasks,
+        environment: &Environment,
+    ) -> impl Iterator<Item = &'c Timer> + use<'c> {
+        let all = || self.timers.iter().filter(|timer| timer.may_fire(tasks));
+        let (node, skew) = (|timer: &Timer| tasks.unnoted(timer.task).node, environment.plan.skew);
+        let first = all().next().filter(|_| !environment.plan.lets_time_pass()).map(|timer| timer.deadline);
+        let near = all().take_while(move |timer| first.is_none_or(|first| timer.deadline - first <= skew));
+        near.filter(move |timer| {
+            first.is_none()
+                || all().take_while(|other| other.deadline < timer.deadline).all(|other| node(other) != node(timer))
+        })
+    }
+
+    /// The next time that the clock may reach without a timer firing, if a task could still notice.
+    #[inline]
+    pub(in crate::world) fn next_deadline(&self, tasks: &Tasks, environment: &Environment) -> Option<u64> {
+        let computed = self.deadlines.first().copied();
+        if computed.is_none() && !(tasks.totals.has_order && environment.plan.lets_time_pass())
+            || tasks.totals.enabled == 0 && self.timers.is_empty()
+        {
+            return None;
+        }
+        let is_behind_timer = |timer: &&Timer| {
+            let state = tasks.unnoted(timer.task);
+            state.pending[timer.slot.index()].behind & state.timers != 0
+        };
+        let held = self.timers.iter().filter(is_behind_timer).map(|timer| timer.deadline);
+        held.filter(|time| *time > self.now()).chain(computed).min()
+    }
+}
+
+/// The rule of the clock.
+pub(in crate::world) struct Time<'w> {
+    pub(in crate::world) clock: &'w mut Kept<Clock>,
+    pub(in crate::world) tasks: &'w mut Tasks,
+    pub(in crate::world) environment: &'w mut Environment,
+    pub(in crate::world) ledger: &'w mut Ledger,
+}
+
+impl Time<'_> {
+    fn reads_clock(&self) -> bool {
+        self.environment.plan.premises.reads_clock
+    }
+
+    fn lets_time_pass(&self) -> bool {
+        self.environment.plan.lets_time_pass()
+    }
+
+    fn is_real(&self) -> bool {
+        self.environment.plan.time.is_none()
+    }
+
+    /// What the clock of the actor's node shows.
+    fn shown(&self) -> u64 {
+        self.environment
+            .clock_of(self.ledger.actor(), self.tasks)
+            .map_or(self.clock.now(), |clock| clock.shows(self.clock.now()))
+    }
+
+    /// When it shows a time.
+    pub(in crate::world) fn when_shown(&self, shown: u64) -> u64 {
+        self.environment.clock_of(self.ledger.actor(), self.tasks).map_or(shown, |clock| clock.reaches(shown))
+    }
+
+    /// An op as the journal has it. Times of day stand there only where they are part of the state.
+    pub(in crate::world) fn for_journal(&self, op: ClockOp) -> Option<ClockOp> {
+        let may_split = |class| self.reads_clock() && self.ledger.assumptions.splits.may_split(class);
+        match op {
+            ClockOp::Sleep(shown) if !self.reads_clock() && shown != u64::MAX => {
+                Some(ClockOp::SleepFor(shown.saturating_sub(self.shown())))
+            }
+            ClockOp::Hold(_) if !self.reads_clock() => None,
+            ClockOp::Compute(_) | ClockOp::Fix(_) if !may_split(Class::Deadline) => None,
+            ClockOp::Fix(_) if !may_split(Class::Timers) => None,
+            op => Some(op),
+        }
+    }
+
+    /// When the timer of an op that waits runs out, by the actor's clock.
+    pub(in crate::world) fn deadline_of(&self, op: ClockOp) -> Option<u64> {
+        match op {
+            ClockOp::Sleep(shown) => Some(shown),
+            ClockOp::SleepFor(span) => Some(self.shown().saturating_add(span)),
+            _ => None,
+        }
+    }
+
+    /// An op that does not wait.
+    pub(in crate::world) fn apply(&mut self, op: ClockOp) -> Answer {
+        match op {
+            ClockOp::Now => {
+                self.clock.now.read(&mut self.ledger.at(Place::CLOCK));
+                if self.lets_time_pass() {
+                    self.ledger.rule_out_mover();
+                }
+                self.apply(ClockOp::See(self.shown()));
+                return Answer::Known(self.shown());
+            }
+            ClockOp::See(time) => {
+                self.need_time_of_day();
+                self.clock.now.notice(&mut self.ledger.at(Place::CLOCK));
+                // What the clock will show next is not a function of anything else.
+                self.ledger.refute(Assumption::ClockUnread);
+                self.ledger.observe_print(self.ledger.actor(), Fingerprint::of(Domain::Clock).with(time));
+            }
+            ClockOp::Hold(time) if self.reads_clock() => {
+                self.meet_time();
+                self.ledger.observe_print(self.ledger.actor(), Fingerprint::of(Domain::Clock).with(time).with(1));
+            }
+            ClockOp::Fix(shown) if self.ledger.splits(Class::Timers.key()) => {
+                return self.apply(ClockOp::Compute(shown));
+            }
+            ClockOp::Compute(shown) if self.ledger.splits(Class::Deadline.key()) && self.reads_clock() => {
+                self.add_deadline(shown)
+            }
+            ClockOp::Hold(_) | ClockOp::Fix(_) | ClockOp::Compute(_) => {}
+            ClockOp::Sleep(_) | ClockOp::SleepFor(_) => crate::bug!("{op:?} waits"),
+        }
+        Answer::Done
+    }
+
+    /// What depends on the time of day can be learnt only where that is part of the state.
+    pub(in crate::world) fn need_time_of_day(&mut self) {
+        if !self.reads_clock() {
+            self.ledger.recorder.force_live(LiveOnlyReason::Time);
+        }
+    }
+
+    /// The actor takes up what time it is, without looking. That matters if others can let time pass before, and some task looks.
+    fn meet_time(&mut self) {
+        // The rate of a clock is chosen after the step that starts its node.
+        if self.reads_clock() && (self.lets_time_pass() || self.environment.plan.clocks.drift > 0) {
+            self.clock.now.notice(&mut self.ledger.at(Place::CLOCK));
+            self.ledger.rule_out_mover();
+        }
+    }
+
+    fn add_deadline(&mut self, shown: u64) {
+        let time = self.when_shown(shown.saturating_add(PAST));
+        if shown > self.shown()
+            && !self.environment.plan.is_past_horizon(time)
+            && let Err(at) = self.clock.deadlines.binary_search(&time)
+        {
+            self.clock.deadlines.insert(at, time);
+            self.ledger.at(Place::CLOCK).expect_change();
+        }
+    }
+
+    pub(in crate::world) fn orders_timers(&mut self) -> bool {
+        !self.lets_time_pass() || self.ledger.splits(Class::Timers.key())
+    }
+
+    /// Whether a timer that is polled before other futures must be ready, since a later one has fired.
+    pub(in crate::world) fn is_overdue(&mut self, shown: u64) -> bool {
+        if !self.lets_time_pass() || shown >= self.shown() {
+            return false;
+        }
+        if self.is_real() {
+            self.ledger.assumptions.splits.doubt(Class::Timers.key());
+        }
+        self.ledger.splits(Class::Timers.key())
+    }
+
+    pub(in crate::world) fn compare(&mut self, shown: u64) {
+        if self.is_real() && shown >= self.shown() {
+            self.ledger.refute(Assumption::Joined(Class::Deadline.key()));
+        }
+    }
+
+    /// If timers keep their order, it matters how slow the actor was since it fixed the deadline.
+    pub(in crate::world) fn resume_deadline(&mut self) {
+        if self.ledger.splits(Class::Timers.key()) && self.lets_time_pass() {
+            self.ledger.refute(Assumption::Joined(Class::Deadline.key()));
+        }
+    }
+
+    /// The actor has polled the first of these ops, then the others.
+    pub(in crate::world) fn order_timers(&mut self, first: Slots, then: Slots) {
+        let actor = self.ledger.actor();
+        let (first, then) = (first & !then & self.tasks.unnoted(actor).timers, then & self.tasks.unnoted(actor).timers);
+        if first == 0 || then == 0 {
+            return;
+        }
+        if !self.ledger.splits(Class::Timers.key()) {
+            if self.is_real() || !self.lets_time_pass() {
+                self.ledger.assumptions.splits.note_polled_later(actor, then);
+            }
+            return;
+        }
+        self.tasks.totals.has_order = true;
+        let pending = &mut self.tasks[actor].pending;
+        // An earlier poll may have had them the other way round.
+        Slot::each(first).for_each(|earlier| pending[earlier.index()].behind &= !then);
+        for later in Slot::each(then) {
+            let is_ahead = |slot: &Slot| pending[slot.index()].op.deadline() <= pending[later.index()].op.deadline();
+            pending[later.index()].behind |=
+                Slot::each(first).filter(is_ahead).fold(0, |slots, slot| slots | slot.bit());
+        }
+        self.ledger.histories.mark_dirty(actor);
+    }
+
+    /// The actor begins to wait for the timer in a slot.
+    pub(in crate::world) fn begin_wait(&mut self, slot: Slot, deadline: u64) {
+        self.ledger.recorder.accesses.refuse("timers (sleep, timeout, interval)");
+        if !self.tasks[self.ledger.actor()].is_aborted() && !self.environment.plan.is_past_horizon(deadline) {
+            self.set(slot, deadline);
+        }
+        self.meet_time();
+    }
+
+    /// Where the timers of a task with this deadline begin.
+    fn first_of(&self, task: Process, deadline: u64) -> usize {
+        let names = &self.ledger.names;
+        self.clock.timers.partition_point(|other| {
+            other.deadline.cmp(&deadline).then_with(|| names.cmp_processes(other.task, task)).is_lt()
+        })
+    }
+
+    pub(in crate::world) fn set(&mut self, slot: Slot, deadline: u64) {
+        let task = self.ledger.actor();
+        let first = self.first_of(task, deadline);
+        let is_before = |other: &&Timer| {
+            (other.task, other.deadline) == (task, deadline) && self.tasks.cmp_slots(task, other.slot, slot).is_le()
+        };
+        let at = first + self.clock.timers.range(first..).take_while(is_before).count();
+        let (state, clock) = (&mut self.tasks[task], &mut **self.clock);
+        let name = Fingerprint::of(Domain::Clock)
+            .and(self.ledger.names.process_print(task))
+            .with(state.pending[slot.index()].mark());
+        state.timers |= slot.bit();
+        clock.timers.insert(at, Timer { task, slot, deadline, name });
+        clock.sums = (clock.sums.0.plus(name), clock.sums.1.plus(name.times(deadline)));
+    }
+
+    /// A timer has fired, or was given up.
+    pub(in crate::world) fn remove(&mut self, task: Process, slot: Slot, deadline: u64) {
+        let first = self.first_of(task, deadline);
+        let mut own = self.clock.timers.range(first..).take_while(|timer| timer.task == task);
+        let found = own.position(|timer| timer.slot == slot);
+        if let Some(Timer { name, deadline, .. }) = found.and_then(|at| self.clock.timers.remove(first + at)) {
+            self.clock.sums = (self.clock.sums.0.minus(name), self.clock.sums.1.minus(name.times(deadline)));
+            self.tasks[task].timers &= !slot.bit();
+        }
+        if self.tasks.totals.has_order {
+            self.tasks.keep_ahead(task, !slot.bit(), self.ledger);
+        }
+    }
+
+    /// A timer of the actor fires. One that comes after its time shows that the clock of its node is slow.
+    pub(in crate::world) fn fire(&mut self, slot: Slot, deadline: u64) {
+        let task = self.ledger.actor();
+        self.advance(deadline, self.lets_time_pass() && self.reads_clock());
+        if self.environment.plan.skew > 0
+            && !self.lets_time_pass()
+            && let Some(root) = self.tasks.node_of(task)
+        {
+            self.environment.nodes[root].clock.slow = self.clock.now() - deadline;
+        }
+        self.remove(task, slot, deadline);
+        let splits = &mut self.ledger.assumptions.splits;
+        if splits.was_polled_later(task, slot) && self.tasks[task].timers != 0 {
+            splits.doubt(Class::Timers.key());
+        }
+    }
+
+    /// The clock goes on to [`Clock::next_deadline`].
+    pub(in crate::world) fn pass(&mut self, time: u64) {
+        self.ledger.happened.push(EnvironmentEvent::Passed(time - self.clock.now()));
+        self.advance(time, true);
+    }
+
+    /// It is at least this late. `may_race`: some task reads the clock, and could have done so first.
+    fn advance(&mut self, time: u64, may_race: bool) {
+        let (clock, cx) = (&mut **self.clock, &mut self.ledger.at(Place::CLOCK));
+        let now = if may_race { clock.now.write(cx) } else { clock.now.own(cx) };
+        *now = time.max(*now);
+        clock.deadlines.retain(|deadline| *deadline > time);
+    }
+}

@@ -1,0 +1,192 @@
+//! The rule of an unbounded channel with one reader, while nothing is recorded. It does what the general rule and the door do, but does
+//! not ask what has only one answer. The tests `ground_truth` compare the two.
+//!
+//! Invariant: a task that has a mailbox as its fast path waits for nothing but to receive from it, by its first slot.
+
+use super::{Mailbox, kind_now, kind_of};
+use crate::{
+    ids::{Message, Object, Process, Slot},
+    world::{
+        assume::Point,
+        cell::{Ledger, Phase},
+        op::{Answer, Choice, Content, MailboxOp, Op, Place},
+        record::{history::History, read_set::Queued, undo::Table},
+        rules::task::Tasks,
+    },
+};
+use delay_formats::{hash::Fingerprint, limits, settings::fault::BudgetId, site::Site};
+
+/// By which slot a task waits in the fast path.
+pub const FAST_SLOT: Slot = Slot(0);
+
+/// How a step goes on after a poll.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum After {
+    /// The task took another message, and is to be polled again.
+    Took,
+    /// It waits for a message: the step is over, and settled.
+    Settled,
+    /// It does not take the fast path.
+    Outside,
+}
+
+/// The tables, while none keeps or notes anything.
+pub(in crate::world) struct FastPath<'w> {
+    pub(in crate::world) tasks: &'w mut Tasks,
+    pub(in crate::world) mailboxes: &'w mut Table<Object, Mailbox>,
+    pub(in crate::world) ledger: &'w mut Ledger,
+}
+
+impl Mailbox {
+    /// A history after this message was received from the mailbox with this name.
+    #[inline(always)]
+    pub(in crate::world) const fn after_receive(before: Fingerprint, name: u64, message: Fingerprint) -> Fingerprint {
+        let kind = MailboxOp::Receive.order().1 << 8 | kind_of(Answer::Received(Message(0)));
+        History::after(before, name, kind, Some(message))
+    }
+}
+
+impl FastPath<'_> {
+    /// The actor starts to wait for a message, if it waits for nothing else.
+    #[inline(always)]
+    pub(in crate::world) fn wait(self, from: Object, site: Site) -> Option<Slot> {
+        let task = self.ledger.actor();
+        let (state, mailbox) = (self.tasks.plain_mut(task), self.mailboxes.plain_mut(from));
+        if state.in_use > 0 {
+            return None;
+        }
+        state.insert(Op::Mailbox(from, MailboxOp::Receive), site);
+        state.fast_path = mailbox.is_straight.then_some(from);
+        mailbox.readers.push_unnoted(task);
+        mailbox.reader = Some(task);
+        Some(FAST_SLOT)
+    }
+
+    /// The first message of a mailbox, if only one task waits for it.
+    #[inline(always)]
+    fn first(&self, from: Object) -> Option<Queued> {
+        let mailbox = self.mailboxes.unnoted(from);
+        mailbox.queue.peek().messages.first_unnoted().copied().filter(|_| mailbox.readers.unnoted().len() == 1)
+    }
+
+    /// Grants a choice, if it is such a receive.
+    #[inline(always)]
+    pub(in crate::world) fn grant(mut self, Choice { process, alternative }: Choice) -> bool {
+        // One that is of another execution has a fast path still.
+        let state = self.tasks.unnoted_get(process).filter(|state| alternative < state.alternatives && state.is_live());
+        let Some(from) = state.and_then(|state| state.fast_path) else { return false };
+        let Some(first) = self.first(from) else { return false };
+        self.ledger.begin_grant();
+        self.tasks.begin_step(process, self.ledger);
+        self.receive(process, from, first, false)
+    }
+
+    /// Takes the first message. Inside a step that is only done if it need not be a step of its own: says whether it was.
+    #[inline(always)]
+    fn receive(&mut self, task: Process, from: Object, first: Queued, is_inside: bool) -> bool {
+        let (ledger, mut local) = (&mut *self.ledger, Fingerprint::default());
+        if ledger.keeps_histories() {
+            let history = ledger.histories.plain_mut(task);
+            local = Mailbox::after_receive(history.local, ledger.names.object_short(from), first.id);
+            if is_inside && ledger.assumptions.is_boundary(Point::Op(local)) {
+                return false;
+            }
+            history.local = local;
+            ledger.histories.mark_dirty(task);
+        }
+        if is_inside {
+            (ledger.inside, ledger.phase) = (Some(Point::Op(local)), Phase::default());
+        }
+        ledger.progress.steps += 1;
+        // A receive that waits reports nothing but to the recorders.
+        let mailbox = self.mailboxes.plain_mut(from);
+        mailbox.readers.reset();
+        mailbox.queue.unreported().messages.drop_first_unnoted();
+        self.mailboxes.mark_dirty(from);
+        let state = self.tasks.plain_mut(task);
+        debug_assert!(state.waits_in_fast_path(from), "changing a slot leaves the fast path");
+        state.grant(FAST_SLOT, Answer::Received(first.message));
+        state.pending[FAST_SLOT.index()].taken = Some(first);
+        if !ledger.assumptions.boundaries.is_sampled {
+            ledger.taken.push((from, first.id));
+        }
+        true
+    }
+
+    /// What comes after the actor was polled.
+    #[inline(always)]
+    pub(in crate::world) fn after_poll(mut self) -> After {
+        let task = self.ledger.actor();
+        let state = self.tasks.unnoted(task);
+        let (Some(from), before) = (state.fast_path, state.alternatives) else { return After::Outside };
+        debug_assert!(state.waits_in_fast_path(from), "nothing was granted that it has not looked at");
+        let mailbox = self.mailboxes.unnoted(from);
+        let has_message = mailbox.queue.peek().messages.first_unnoted().is_some();
+        let now = u32::from(has_message || mailbox.is_over_once_empty());
+        if has_message && state.handles == 0 && self.tasks.present().len() <= limits::LEARNT_TASKS_MAX {
+            let Some(first) = self.first(from) else { return After::Outside };
+            if self.receive(task, from, first, true) {
+                return After::Took;
+            }
+        }
+        if now != before {
+            self.tasks.plain_mut(task).alternatives = now;
+            self.tasks.note_change(task, before, now, self.ledger);
+        }
+        After::Settled
+    }
+
+    /// Sends, if the mailbox is such a channel and open. Says too whether its readers have yet to be woken.
+    #[inline(always)]
+    pub(in crate::world) fn send(mut self, to: Object, content: Content) -> Option<(Message, bool)> {
+        let (mailbox, from) = (self.mailboxes.unnoted(to), self.ledger.actor());
+        if !mailbox.is_straight || mailbox.closed.peek() {
+            return None;
+        }
+        let cx = &mut self.ledger.at(Place::object(to));
+        mailbox.closed.refuses(false, cx);
+        mailbox.queue.offer(from, true, cx);
+        let message = self.ledger.next_message();
+        // Where no histories are kept, nothing asks what it is.
+        let id = if self.ledger.keeps_histories() {
+            observe_send(to, content.as_ref(), self.ledger)
+        } else {
+            Fingerprint::default()
+        };
+        self.mailboxes.mark_dirty(to);
+        let mailbox = self.mailboxes.plain_mut(to);
+        let messages = &mut mailbox.queue.unreported().messages;
+        messages.push_unnoted(Queued { message, arrival: message.0, sender: from, budget: BudgetId::TEST, id });
+        let must_wake = match *mailbox.readers.unnoted() {
+            // A task that can receive the first of a queue cannot do more because of another.
+            _ if messages.len_unnoted() > 1 => false,
+            [] => false,
+            [reader] => !self.wake(reader),
+            _ => true,
+        };
+        Some((message, must_wake))
+    }
+
+    /// The first message has come for a task that waits. Returns false if it does so outside the fast path.
+    #[inline(always)]
+    fn wake(&mut self, reader: Process) -> bool {
+        let state = self.tasks.plain_mut(reader);
+        if state.fast_path.is_none() || state.alternatives > 0 || reader == self.ledger.actor() {
+            return false;
+        }
+        state.alternatives = 1;
+        self.tasks.note_change(reader, 0, 1, self.ledger);
+        true
+    }
+}
+
+/// What a message is called that the actor has sent, and sees sent.
+#[inline(never)]
+fn observe_send(to: Object, content: Option<&Fingerprint>, ledger: &mut Ledger) -> Fingerprint {
+    let (from, about) = (ledger.actor(), ledger.names.object_short(to));
+    let history = ledger.histories.plain_mut(from);
+    let id = content.copied().unwrap_or_else(|| history.origin(ledger.names.process_short(from), about));
+    history.observe(about, kind_now(MailboxOp::TrySend(None), Answer::Sent(Message(0))), None);
+    ledger.histories.mark_dirty(from);
+    id
+}

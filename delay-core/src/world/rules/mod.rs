@@ -1,0 +1,16 @@
+//! What each op does, one file for each kind of object. A rule never sees the World.
+//!
+//! The rules of [`shared`] have one object each, and all look alike: a new primitive goes there. The others are the engine's own, and
+//! are lent the tables that they need.
+
+pub(super) mod clock;
+pub(super) mod faults;
+pub mod mailbox;
+pub(super) mod monitor;
+pub(super) mod node;
+pub(super) mod point;
+pub mod shared;
+pub(super) mod store;
+pub mod task;
+
+pub use faults::{Plan, Wire};
