@@ -86,3 +86,24 @@ fn every_task_sees_all_that_it_can() {
 fn so_it_does_in_many_more_programs() {
     compare_random(5_000);
 }
+
+#[test]
+fn a_sender_can_look_at_the_room_before_a_dropped_receiver_frees_it() {
+    let all = Arc::new(Mutex::new(BTreeSet::new()));
+    let report = Checker::new().reduction(Reduction::Dpor).check(|| async {
+        let ((sender, receiver), (go, mut goes)) = (mpsc::channel(1), mpsc::unbounded_channel());
+        sender.send(()).await.expect("there is room");
+        task::spawn(async move {
+            task::yield_now().await;
+            go.send(()).expect("the body waits");
+            drop(receiver);
+        });
+        goes.recv().await;
+        let room = sender.capacity();
+        all.lock().expect("no task panics").insert(room);
+        // Dropping the receiver of `go` would race with the send.
+        std::mem::forget((goes, sender));
+    });
+    assert!(report.is_complete(), "{}", report.sentences());
+    assert_eq!(*all.lock().expect("no task panics"), [0, 1].into());
+}

@@ -241,6 +241,9 @@ impl Queue {
     pub(in crate::world) fn discard(&mut self, reception: Reception, cx: &mut Cx<'_>) {
         let races = reception == Reception::Open && !self.peek().messages.is_empty();
         cx.report(&self.0, CONTENTS, if races { Verb::Discard } else { Verb::Clear });
+        if races && self.peek().is_bounded() {
+            cx.report(&self.0, ROOM, Verb::Vacate);
+        }
         self.0.open().messages.clear();
     }
 }
