@@ -44,3 +44,26 @@ fn a_count_of_senders_depends_on_clones_and_drops() {
     sees_both_orders(|| watch::Sender::new(()), watch::Sender::sender_count);
     sees_both_orders(|| broadcast::Sender::<()>::new(1), broadcast::Sender::strong_count);
 }
+
+#[test]
+fn an_upgrade_can_come_after_the_drop_that_it_kept_from_being_the_last() {
+    for upgrades_first in [false, true] {
+        let all = Arc::new(Mutex::new(BTreeSet::new()));
+        let report = Checker::new().reduction(Reduction::Dpor).check(|| async {
+            let sender = broadcast::Sender::<()>::new(1);
+            let (weak, mut sender) = (sender.downgrade(), Some(sender));
+            for upgrades in [upgrades_first, !upgrades_first] {
+                let (all, weak, sender) = (all.clone(), weak.clone(), sender.take_if(|_| !upgrades));
+                task::spawn(async move {
+                    task::yield_now().await;
+                    drop(sender);
+                    let upgraded = upgrades.then(|| weak.upgrade());
+                    all.lock().expect("no task panics").extend(upgraded.as_ref().map(Option::is_some));
+                    pending::<()>().await;
+                });
+            }
+        });
+        assert!(report.is_complete(), "{}", report.sentences());
+        assert_eq!(*all.lock().expect("no task panics"), [false, true].into());
+    }
+}

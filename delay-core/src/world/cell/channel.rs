@@ -26,6 +26,9 @@ impl Senders {
         if op == SendersOp::Add {
             cx.report(&self.0, HANDLES, Verb::Clone);
             self.0.open().0 += 1;
+        } else if op == SendersOp::Revive {
+            // Had it come later, a drop could have been the last.
+            self.0.consult(cx);
         }
         cx.depends_at = cx.place;
         match op {
