@@ -107,3 +107,26 @@ fn a_sender_can_look_at_the_room_before_a_dropped_receiver_frees_it() {
     assert!(report.is_complete(), "{}", report.sentences());
     assert_eq!(*all.lock().expect("no task panics"), [0, 1].into());
 }
+
+#[test]
+fn a_send_through_a_permit_can_come_before_a_select() {
+    let all = Arc::new(Mutex::new(BTreeSet::new()));
+    let report = Checker::new().reduction(Reduction::Dpor).check(|| async {
+        let (sender, mut receiver) = mpsc::channel(1);
+        task::spawn(async move {
+            task::yield_now().await;
+            let permit = sender.reserve().await.expect("the receiver stays");
+            task::yield_now().await;
+            permit.send(());
+            std::future::pending::<()>().await;
+        });
+        let all = all.clone();
+        task::spawn(async move {
+            let has_received = delay::select! { _ = receiver.recv() => true, () = task::yield_now() => false };
+            all.lock().expect("no task panics").insert(has_received);
+            std::future::pending::<()>().await;
+        });
+    });
+    assert!(report.is_complete(), "{}", report.sentences());
+    assert_eq!(*all.lock().expect("no task panics"), [false, true].into());
+}

@@ -155,8 +155,8 @@ impl Trace {
                 {
                     races.push(Race { first, second: number });
                 }
-                let covers = lane == TAKES || noted.access.kind == Kind::Write;
-                at = if covers { 0 } else { noted.before };
+                // Takes depend on each other, so the last stands for all. Nothing depends on an `Await`, not even a write.
+                at = if lane == TAKES { 0 } else { noted.before };
             }
         }
     }
