@@ -3,6 +3,8 @@
 
 mod apply;
 mod step;
+#[cfg(test)]
+mod tests;
 
 use super::{
     assume::{Assumptions, Broken, Splitting},
