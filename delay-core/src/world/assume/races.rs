@@ -75,12 +75,12 @@ pub struct Races(IdMap<u64, Vec<Entry<u64>>>);
 pub(in crate::world) struct Entered {
     by_place: Vec<Vec<Entry>>,
     /// Uses that were found covered, packed, by their hash. Nearly every op finds its own here.
-    recent: [u128; 256],
+    recent: Box<[u128; 1024]>,
 }
 
 impl Default for Entered {
     fn default() -> Self {
-        Self { by_place: Vec::new(), recent: [u128::MAX; 256] }
+        Self { by_place: Vec::new(), recent: Box::new([u128::MAX; 1024]) }
     }
 }
 
@@ -91,8 +91,8 @@ impl Entered {
         let key = joined.map_or(0, |key| u64::from(key.number()) << 32 | 1 << 16);
         let what = key | u64::from(by.is_some()) << 17 | u64::from(aspect) << 8 | how as u64;
         let whose = (place.index() as u64) << 32 | u64::from(by.map_or(0, Process::number));
-        let hash = what.wrapping_add(whose.rotate_left(20)).wrapping_mul(0x9e37_79b9_7f4a_7c15);
-        ((hash >> 56) as usize, u128::from(what) << 64 | u128::from(whose))
+        let hash = what.wrapping_mul(0x9e37_79b9_7f4a_7c15).wrapping_add(whose.wrapping_mul(0xc2b2_ae3d_27d4_eb4f));
+        ((hash >> 54) as usize, u128::from(what) << 64 | u128::from(whose))
     }
 
     #[inline(always)]

@@ -419,7 +419,7 @@ impl Ledger {
     }
 
     /// A task observes an op: by the short print of what it is about, its kind and outcome, and what was seen if anything was.
-    #[inline]
+    #[inline(always)]
     pub(in crate::world) fn observe(&mut self, task: Process, about: u64, kind: u64, seen: Option<Fingerprint>) {
         if self.keeps_histories() {
             let history = &mut self.histories[task];

@@ -89,7 +89,7 @@ const NONE: u64 = u64::MAX - 1;
 impl<I: Id, T> Index<I> for Table<I, T> {
     type Output = T;
 
-    #[inline]
+    #[inline(always)]
     fn index(&self, id: I) -> &T {
         if self.is_watched {
             self.keeper.look_at(id.at());
@@ -99,7 +99,7 @@ impl<I: Id, T> Index<I> for Table<I, T> {
 }
 
 impl<I: Id, T: Clone> IndexMut<I> for Table<I, T> {
-    #[inline]
+    #[inline(always)]
     fn index_mut(&mut self, id: I) -> &mut T {
         let item = &mut self.items[id.at()];
         // One question for both, which are nearly always off.

@@ -102,8 +102,7 @@ impl State {
 
     /// Counts a task's alternatives anew.
     #[inline(always)]
-    pub(in crate::world) fn count(&self, task: Process) -> u32 {
-        let state = &self.tasks[task];
+    pub(in crate::world) fn count(&self, task: Process, state: &Task) -> u32 {
         match state.pending.first() {
             _ if !state.is_live() || state.in_use == 0 => 0,
             // What most tasks wait for.

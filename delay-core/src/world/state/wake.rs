@@ -56,8 +56,8 @@ impl Wake<'_> {
         let is_plain = !self.state.tasks.totals.has_order && !self.ledger.recorder.read_set.is_open();
         let counted = if is_plain { None } else { self.prepare_count(task) };
         let Self { state, ledger } = self;
-        let now = counted.unwrap_or_else(|| state.count(task));
-        let before = state.tasks[task].alternatives;
+        let waiter = &state.tasks[task];
+        let (before, now) = (waiter.alternatives, counted.unwrap_or_else(|| state.count(task, waiter)));
         if now != before {
             state.tasks[task].alternatives = now;
             state.tasks.note_change(task, before, now, ledger);

@@ -290,7 +290,11 @@ impl Program {
         state.mailboxes.present().to_vec().into_iter().for_each(|object| state.mailboxes.mark_dirty(object));
         state.shared.present().to_vec().into_iter().for_each(|object| state.shared.mark_dirty(object));
         state.fingerprint(ledger) == print
-            && state.tasks.present().iter().all(|task| state.tasks[*task].alternatives == state.count(*task))
+            && state
+                .tasks
+                .present()
+                .iter()
+                .all(|task| state.tasks[*task].alternatives == state.count(*task, &state.tasks[*task]))
     }
 
     /// A task does an op in a step of its own. None if it has to wait, or cannot run.

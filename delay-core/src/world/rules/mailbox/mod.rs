@@ -161,11 +161,16 @@ impl Mailbox {
             }
             MailboxOp::Receive => self.receivable(look),
             MailboxOp::Send(letter) if self.decides_at_send(environment) && !self.closed.peek() => {
-                self.fates(letter.by.unwrap_or(task), letter.budget, environment).count() as u32
+                self.count_fates(task, letter, environment)
             }
             MailboxOp::Closed => u32::from(self.closed.look(false, look)),
             _ => u32::from(self.closed.look(true, look) || self.queue.peek().has_room()),
         }
+    }
+
+    #[inline(never)]
+    fn count_fates(&self, task: Process, letter: &Letter, environment: &Environment) -> u32 {
+        self.fates(letter.by.unwrap_or(task), letter.budget, environment).count() as u32
     }
 
     /// The actor begins to wait for an op.

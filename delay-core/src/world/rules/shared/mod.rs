@@ -151,7 +151,7 @@ impl Kind {
         with_rule!(self, op, |rule, op| rule.is_ready(op, look))
     }
 
-    #[inline]
+    #[inline(always)]
     pub(in crate::world) fn apply(&mut self, op: SharedOp, cx: &mut Cx<'_>) -> Answer {
         with_rule!(self, op, |rule, op| rule.apply(op, cx))
     }
