@@ -37,7 +37,7 @@ impl Digest {
                 Op::Task(_, TaskOp::GiveUp(_)) => digest.given_up += 1,
                 Op::Poll(_) => {}
                 op if entry.waits && !matches!(op, Op::Clock(ClockOp::SleepFor(_))) => {
-                    digest.asked = digest.asked.plus(print)
+                    digest.asked = digest.asked.plus(print);
                 }
                 _ => digest.done = digest.done.and(print),
             }

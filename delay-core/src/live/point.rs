@@ -28,7 +28,7 @@ pub fn op(class: Class) -> Atomic {
     }
     match class {
         Class::Look | Class::Clock => {
-            spin(context::with(|context| class.at(context.origin())).unwrap_or_else(|| crate::bug!("it is polled")))
+            spin(context::with(|context| class.at(context.origin())).unwrap_or_else(|| crate::bug!("it is polled")));
         }
         // A poll that a crash cuts short is run out with its sends and announcements muted. These cannot be.
         Class::Signal | Class::Observe

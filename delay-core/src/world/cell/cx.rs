@@ -204,7 +204,7 @@ impl Cx<'_> {
                 Probe::Polled => ledger.note_use(place, aspect, Use::Read),
                 Probe::Ahead => ledger.note_use(place, aspect, Use::Settled),
                 Probe::Wanted => {
-                    ledger.enter(place, Entry { aspect, how: Use::Take, joined: None, by: Some(ledger.actor()) })
+                    ledger.enter(place, Entry { aspect, how: Use::Take, joined: None, by: Some(ledger.actor()) });
                 }
                 Probe::PassedOver => {}
             }

@@ -196,7 +196,7 @@ impl World {
                 }
             }
             Hint::DroppedLost(written) if ledger.recorder.journal.written() > written => {
-                ledger.force_live_step(LiveOnlyReason::Lost)
+                ledger.force_live_step(LiveOnlyReason::Lost);
             }
             Hint::TellApart(_) | Hint::AskInOrder(_) | Hint::DroppedLost(_) => {}
         }
@@ -438,7 +438,7 @@ impl World {
                 }
                 if op.waits() == Some(Wait::Queue) && (!was.is_waiting() || was.queueing != Queueing::No) {
                     self.on_shared(handle, op, Some(was.waiter(task, slot)), |rule, cx| {
-                        rule.cancel(op, !was.is_waiting(), cx)
+                        rule.cancel(op, !was.is_waiting(), cx);
                     });
                 }
             }
@@ -448,13 +448,13 @@ impl World {
             }
             (Stage::Waiting, Op::Task(child, _)) => _ = leave(&mut state.tasks[child].joiners, task),
             (Stage::Waiting, Op::Node(root, NodeOp::Down)) => {
-                _ = leave(&mut state.environment.nodes[root].watchers, task)
+                _ = leave(&mut state.environment.nodes[root].watchers, task);
             }
             (Stage::Waiting, Op::Turn(Turn::Choose(_))) => {
-                state.tasks.choosing.retain(|choice| (choice.0, choice.1) != (task, slot))
+                state.tasks.choosing.retain(|choice| (choice.0, choice.1) != (task, slot));
             }
             (Stage::Waiting, op) => {
-                _ = op.deadline().inspect(|deadline| state.time(ledger).remove(task, slot, *deadline))
+                _ = op.deadline().inspect(|deadline| state.time(ledger).remove(task, slot, *deadline));
             }
             (Stage::Granted(Answer::Received(_)), Op::Mailbox(from, _)) => {
                 self.wake().on_mailbox(from, |mailbox, _, cx| {
@@ -465,10 +465,10 @@ impl World {
                 self.wake().on_mailbox(to, |mailbox, around, cx| {
                     mailbox.queue.amend(cx).messages.retain(|queued| queued.message != message);
                     around.environment.transit.late.retain(|(_, queued)| queued.message != message);
-                })
+                });
             }
             (Stage::Granted(Answer::Sent(message)), Op::Store(store, StoreOp::Write(_))) => {
-                state.stores[store].unwrite(message, ledger)
+                state.stores[store].unwrite(message, ledger);
             }
             (Stage::Granted(Answer::Done), Op::Mailbox(to, MailboxOp::Reserve)) | (Stage::Held, Op::Mailbox(to, _)) => {
                 self.wake().on_mailbox(to, |mailbox, _, cx| mailbox.release(cx));

@@ -9,7 +9,7 @@ use crate::{
     ids::{Object, Process, Slot},
     world::{
         assume::Point,
-        cell::{EnvironmentEvent, Life, Phase, Probe, Status},
+        cell::{Aborted, EnvironmentEvent, Life, Phase, Probe, Status},
         op::{Answer, Choice, Letter, MailboxOp, NodeOp, Op, Place, Turn},
         record::{Mask, read_set::Queued, waiters::leave},
         rules::{
@@ -116,7 +116,7 @@ impl World {
             match state.environment.nodes.decisions.pop_front()? {
                 Decision::Lose(store) => state.stores[store].lose(alternative, ledger),
                 Decision::Skew(root) => {
-                    state.environment.nodes.set_clock(root, alternative, &state.environment.plan, ledger)
+                    state.environment.nodes.set_clock(root, alternative, &state.environment.plan, ledger);
                 }
             }
             return Some(Next::Stay(process));
@@ -515,7 +515,7 @@ impl World {
         (state.is_interrupted, state.lingers) = (false, false);
         if status == Status::Finished {
             // An abort that came too late leaves no trace.
-            state.aborted = Default::default();
+            state.aborted = Aborted::default();
         }
         state.life.end(status, &mut self.ledger.at(Place::process(task)));
         if let Some(to) = state.reports_to
@@ -571,7 +571,9 @@ impl World {
         node.past = node.past.and(all.fold(Fingerprint::default(), |bag, task| bag.plus(self.ledger.local(*task))));
         *node.is_up.amend(&mut self.ledger.at(Place::NODES)) = false;
         let members = tasks.members(root);
-        members.iter().for_each(|task| self.end(*task, Status::Cancelled));
+        for task in &members {
+            self.end(*task, Status::Cancelled);
+        }
         self.wake().watchers(root);
         self.state.environment.nodes.decisions.extend(self.state.stores.endangered(root).map(Decision::Lose));
         self.links().unbind(root);
@@ -590,7 +592,7 @@ impl World {
         // With nothing left but its name, and what counts what it made: names are given once.
         let (task, history) = (&mut self.state.tasks[root], &mut self.ledger.histories[root]);
         (task.life, task.aborted, history.local, history.has_forgotten) =
-            (Life::new(Status::Live), Default::default(), initial, false);
+            (Life::new(Status::Live), Aborted::default(), initial, false);
         self.ledger.histories.mark_dirty(root);
         self.ledger.events.push(Event::Start(root));
         if self.ledger.assumptions.is_boundary(Point::Start(initial)) {

@@ -268,9 +268,9 @@ pub struct Kept<T> {
     is_due: bool,
     /// How many steps can be taken back.
     depth: u32,
-    /// What it was, and its print, before the step at each of some depths. What lies beyond `kept` is there to be used again.
+    /// What it was, and its print, before the step at each of some depths. What lies beyond `in_use` is there to be used again.
     old: Vec<((u32, Option<Fingerprint>), T)>,
-    kept: usize,
+    in_use: usize,
 }
 
 impl<T: Clone> Kept<T> {
@@ -284,7 +284,10 @@ impl<T: Clone> Kept<T> {
 
     /// What it was before the last step that can be taken back.
     pub(in crate::world) fn before(&self) -> &T {
-        self.old[..self.kept].last().filter(|((depth, _), _)| *depth == self.depth).map_or(&self.value, |(_, old)| old)
+        self.old[..self.in_use]
+            .last()
+            .filter(|((depth, _), _)| *depth == self.depth)
+            .map_or(&self.value, |(_, old)| old)
     }
 
     #[inline(always)]
@@ -293,30 +296,30 @@ impl<T: Clone> Kept<T> {
         match undo {
             Undo::Begin => self.depth += 1,
             Undo::StepBack => {
-                if self.kept > 0 {
+                if self.in_use > 0 {
                     self.put_back();
                 }
                 self.depth -= 1;
             }
             Undo::Pause => {}
-            Undo::Forget => (self.depth, self.kept) = (0, 0),
+            Undo::Forget => (self.depth, self.in_use) = (0, 0),
         }
     }
 
     #[inline(never)]
     fn put_back(&mut self) {
-        let ((depth, print), old) = &mut self.old[self.kept - 1];
+        let ((depth, print), old) = &mut self.old[self.in_use - 1];
         if *depth == self.depth {
             mem::swap(&mut self.value, old);
             self.print.set(*print);
-            self.kept -= 1;
+            self.in_use -= 1;
         }
     }
 
     #[inline(never)]
     fn keep(&mut self) {
         self.is_due = false;
-        keep(&mut self.old, &mut self.kept, (self.depth, self.print.get()), &self.value);
+        keep(&mut self.old, &mut self.in_use, (self.depth, self.print.get()), &self.value);
     }
 }
 

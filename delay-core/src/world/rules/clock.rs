@@ -194,7 +194,7 @@ impl Time<'_> {
                 return self.apply(ClockOp::Compute(shown));
             }
             ClockOp::Compute(shown) if self.ledger.splits(Class::Deadline.key()) && self.reads_clock() => {
-                self.add_deadline(shown)
+                self.add_deadline(shown);
             }
             ClockOp::Hold(_) | ClockOp::Fix(_) | ClockOp::Compute(_) => {}
             ClockOp::Sleep(_) | ClockOp::SleepFor(_) => crate::bug!("{op:?} waits"),

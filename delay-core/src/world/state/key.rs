@@ -37,6 +37,7 @@ pub struct Symmetry<'w> {
 impl Symmetry<'_> {
     /// The fingerprint of the state; the same for states that differ only in which copy is which, where copies are exchanged.
     #[inline]
+    #[expect(clippy::redundant_closure_for_method_calls, reason = "the method alone is bound to one lifetime")]
     pub fn key(self) -> Fingerprint {
         let print = self.state.fingerprint(self.ledger);
         if self.ledger.recorder.views.is_on() {

@@ -112,11 +112,14 @@ fn check(seed: u64) -> Result<(), String> {
         return Ok(());
     };
     let Some(x_later) = x_later else { return Ok(()) };
-    if (&x_first.seen, &y_later.seen, one.world.fingerprint())
-        == (&x_later.seen, &y_first.seen, other.world.fingerprint())
-    {
-        return Ok(());
-    }
+    let commute = (&x_first.seen, &y_later.seen) == (&x_later.seen, &y_first.seen)
+        && one.world.fingerprint() == other.world.fingerprint();
+    if commute { Ok(()) } else { check_order(&x_first, &y_first, &y_later, has_movers) }
+}
+
+/// The laws of two ops that do not commute.
+fn check_order(x_first: &Ran, y_first: &Ran, y_later: &Ran, has_movers: bool) -> Result<(), String> {
+    let (x, y) = (x_first.op, y_first.op);
     let ends_step = |meaning: Meaning| meaning.commits || meaning.is_alone || meaning.races.is_some();
     let ends_step = x_first.reports.iter().any(|(_, report)| ends_step(report.source.1.meaning()));
     // A monitor is told in the step that it watches, and the destructor of a result reports its own ops.
@@ -127,7 +130,7 @@ fn check(seed: u64) -> Result<(), String> {
         if y_first.seen == QUEUED || matches!(x_first.op, Op::Mailbox(_, MailboxOp::Reserve)) {
             return Ok(());
         }
-        law!(races(&x_first, &y_later), "(c) {x:?} does not race with a later {y:?}, and they do not commute");
+        law!(races(x_first, y_later), "(c) {x:?} does not race with a later {y:?}, and they do not commute");
     } else if let (Some(first), Some(later)) = (&x_first.accesses, &y_later.accesses) {
         let depends = first.iter().any(|access| {
             later.iter().any(|other| {

@@ -151,7 +151,7 @@ impl Mailbox {
             Fate::AheadOf(_) | Fate::Lost => {}
             Fate::Late | Fate::AgainLater(_) => environment.hold_back(queued, cx),
             Fate::Twice(_, other) => {
-                self.arrive(Queued { arrival: cx.ledger().next_message().0, ..queued }, other, environment, cx)
+                self.arrive(Queued { arrival: cx.ledger().next_message().0, ..queued }, other, environment, cx);
             }
         }
         note(kind, message, cx);

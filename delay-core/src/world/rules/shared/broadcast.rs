@@ -75,9 +75,9 @@ impl Rule for Broadcast {
                 let is_granted = op == BroadcastOp::Take;
                 let (next, print) = self.next(is_granted || self.senders.are_gone(cx), cx);
                 if is_granted {
-                    cx.tell(print)
+                    cx.tell(print);
                 } else {
-                    cx.see(print)
+                    cx.see(print);
                 }
                 let behind = self.receivers.catch_up(cx).1;
                 let before = *behind;
