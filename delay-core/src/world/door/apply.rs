@@ -385,7 +385,11 @@ impl World {
             let Stage::Granted(answer) = was.stage else { continue };
             let stage = match (was.op, answer) {
                 (Op::Mailbox(_, MailboxOp::Receive), Answer::Received(_)) => Stage::Dormant,
-                (Op::Shared(_, op), _) if matches!(op.waits(), Some(Wait::Condition | Wait::News)) => Stage::Dormant,
+                (Op::Shared(_, op), _)
+                    if matches!(op.waits(), Some(Wait::Condition | Wait::Announced | Wait::News)) =>
+                {
+                    Stage::Dormant
+                }
                 // Its fate is decided when it is really sent.
                 (Op::Mailbox(to, MailboxOp::Send(_)), _)
                     if self.state.mailboxes[to].decides_at_send(&self.state.environment) =>

@@ -68,8 +68,7 @@ impl Rule for Gate {
     const IS_PUBLIC: bool = true;
 
     fn waits(op: GateOp) -> Option<Wait> {
-        // The visit before it has reported that it wants something.
-        matches!(op, GateOp::Until(_)).then_some(Wait::News)
+        matches!(op, GateOp::Until(_)).then_some(Wait::Announced)
     }
 
     fn is_ready(&self, op: GateOp, look: &mut Look) -> bool {

@@ -75,6 +75,8 @@ trait Rule: Clone + Hash {
 pub(in crate::world) enum Wait {
     /// For a condition that other tasks can make false again. It takes nothing, so it waits anew if its future is not polled.
     Condition,
+    /// The same, where an op before it has already reported what its task wants.
+    Announced,
     /// The same for one that stays true until its own task acts.
     News,
     /// It takes something when it is granted, and its handle gives that back if need be.
