@@ -78,7 +78,7 @@ impl Live<'_> {
 
     /// Whether the program does what cannot be done again without its tasks, or is faster executed.
     fn is_beyond_learning(&self) -> bool {
-        self.world().ledger.recorder.live_only != 0 || self.world().state.has_many_tasks()
+        self.world().ledger.recorder.live_only != 0 || self.world().state.tasks.are_many()
     }
 
     fn give_up(&mut self, why: GaveUp) {

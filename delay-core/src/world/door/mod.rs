@@ -161,7 +161,7 @@ impl World {
     /// What the clock of the actor's node shows.
     pub fn actors_now(&self) -> u64 {
         let State { clock, environment, tasks, .. } = &self.state;
-        environment.clock_of(self.actor(), tasks).map_or(clock.now(), |own| own.shows(clock.now()))
+        environment.shown_to(self.actor(), tasks, clock.now())
     }
 
     #[inline]

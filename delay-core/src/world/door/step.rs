@@ -379,7 +379,7 @@ impl World {
             (Granularity::Send, Op::Mailbox(from, MailboxOp::Receive)) => {
                 let (mailbox, buffer) =
                     (&self.state.mailboxes[*from], self.state.mailboxes.unnoted(*from).queue.peek());
-                let is_fifo = buffer.delivery == Delivery::Fifo && !buffer.is_bounded() && !self.state.has_many_tasks();
+                let is_fifo = buffer.delivery == Delivery::Fifo && !buffer.is_bounded() && !self.state.tasks.are_many();
                 let goes_on = is_fifo && !buffer.messages.is_empty() && pending.is_waiting() && !state.is_aborted();
                 // Where the network may do something, it is a choice.
                 let is_still = || !(mailbox.is_networked && environment.allows(Kind::Reorder)) && is_certain();

@@ -64,6 +64,12 @@ impl Environment {
     pub(in crate::world) fn clock_of(&self, task: Process, tasks: &Tasks) -> Option<NodeClock> {
         if self.plan.clock_settings() == 1 { None } else { tasks.node_of(task).map(|root| self.nodes[root].clock) }
     }
+
+    /// What that clock shows at a time.
+    #[inline]
+    pub(in crate::world) fn shown_to(&self, task: Process, tasks: &Tasks, now: u64) -> u64 {
+        self.clock_of(task, tasks).map_or(now, |clock| clock.shows(now))
+    }
 }
 
 impl Clock {
@@ -135,9 +141,7 @@ impl Time<'_> {
 
     /// What the clock of the actor's node shows.
     fn shown(&self) -> u64 {
-        self.environment
-            .clock_of(self.ledger.actor(), self.tasks)
-            .map_or(self.clock.now(), |clock| clock.shows(self.clock.now()))
+        self.environment.shown_to(self.ledger.actor(), self.tasks, self.clock.now())
     }
 
     /// When it shows a time.

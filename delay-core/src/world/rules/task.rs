@@ -19,6 +19,7 @@ use crate::{
 };
 use delay_formats::{
     hash::{Domain, Fingerprint},
+    limits,
     settings::splits::Origin,
     site::Site,
 };
@@ -408,6 +409,12 @@ impl Tasks {
     #[inline]
     pub fn is_live(&self, task: Process) -> bool {
         self.get(task).is_some_and(Task::is_live)
+    }
+
+    /// Whether finding something out by executing the program again would cost more than it saves.
+    #[inline]
+    pub(crate) fn are_many(&self) -> bool {
+        self.present().len() > limits::LEARNT_TASKS_MAX
     }
 
     pub fn node_of(&self, task: Process) -> Option<Process> {

@@ -17,12 +17,9 @@ use crate::{
         },
     },
 };
-use delay_formats::{
-    limits,
-    settings::{
-        Delivery,
-        splits::{Class, Origin},
-    },
+use delay_formats::settings::{
+    Delivery,
+    splits::{Class, Origin},
 };
 use std::mem;
 
@@ -41,12 +38,6 @@ impl State {
             mailbox.delivery() == Delivery::Unordered && !mailbox.closed.peek() && !mailbox.senders.peek_gone();
         (is_open && only.is_waiting() && !self.environment.is_hostile() && mailbox.mishaps(&self.environment) == 0)
             .then_some(from)
-    }
-
-    /// Whether finding something out by executing the program again would cost more than it saves.
-    #[inline]
-    pub(crate) fn has_many_tasks(&self) -> bool {
-        self.tasks.present().len() > limits::LEARNT_TASKS_MAX
     }
 }
 
@@ -167,7 +158,7 @@ impl Wake<'_> {
         if !waits_in_line || mailbox.queue.peek().messages.may_have_been_empty() {
             self.readers(object);
         }
-        if is_full && self.state.has_many_tasks() {
+        if is_full && self.state.tasks.are_many() {
             // Last first: the default explorer then finds each on top of its stack.
             for at in (0..self.state.mailboxes[object].writers.all().len()).rev() {
                 self.others(&[self.state.mailboxes[object].writers.all()[at]]);

@@ -14,7 +14,7 @@ use crate::{
         rules::task::Tasks,
     },
 };
-use delay_formats::{hash::Fingerprint, limits, settings::fault::BudgetId, site::Site};
+use delay_formats::{hash::Fingerprint, settings::fault::BudgetId, site::Site};
 
 /// By which slot a task waits in the fast path.
 pub const FAST_SLOT: Slot = Slot(0);
@@ -123,7 +123,7 @@ impl FastPath<'_> {
         let mailbox = self.mailboxes.unnoted(from);
         let has_message = mailbox.queue.peek().messages.first_unnoted().is_some();
         let now = u32::from(has_message || mailbox.is_over_once_empty());
-        if has_message && state.handles == 0 && self.tasks.present().len() <= limits::LEARNT_TASKS_MAX {
+        if has_message && state.handles == 0 && !self.tasks.are_many() {
             let Some(first) = self.first(from) else { return After::Outside };
             if self.receive(task, from, first, true) {
                 return After::Took;
