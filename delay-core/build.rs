@@ -6,7 +6,7 @@ fn main() {
     println!("cargo::rerun-if-changed=build.rs");
     let is = |name: &str, values: &[&str]| env::var(name).is_ok_and(|value| values.contains(&value.as_str()));
     set("optimised", !is("OPT_LEVEL", &["0"]));
-    // A task that is interrupted may hold a std lock. Only `live/native/linux.rs` sees that another task waits for it.
+    // A task that is interrupted may hold a std lock. Only `live/native/linux/` sees that another task waits for it.
     let is_linux = is("CARGO_CFG_TARGET_OS", &["linux"])
         && is("CARGO_CFG_TARGET_ENV", &["gnu"])
         && is("CARGO_CFG_TARGET_ARCH", &["x86_64", "aarch64"]);

@@ -26,7 +26,7 @@ pub use delay_api::{
 pub use delay_formats::settings::fault::{Faults, Time};
 #[cfg(feature = "controlled")]
 pub use delay_formats::{
-    settings::{Algorithm, Cache, End, Execution, Fingerprints, Granularity, Inputs, Mode, Reduction, Waiting},
+    settings::{Algorithm, Cache, End, Execution, Fingerprints, Granularity, Inputs, Mode, Panics, Reduction, Waiting},
     verdict::Stop,
 };
 #[cfg(feature = "controlled")]

@@ -63,3 +63,37 @@ fn panics_the_program_catches_leave_nothing_behind() {
 fn ten_million_samples_leave_nothing_behind() {
     flat(10_000_000, |samples| random(samples).check(two_tasks).assert_passed());
 }
+
+/// A server with a request under way and a destructor that panics, on a node that crashes.
+async fn crashes() {
+    struct Open(Vec<u8>);
+    impl Drop for Open {
+        fn drop(&mut self) {
+            assert!(self.0.is_empty(), "not committed");
+        }
+    }
+    let (tell, mut told) = mpsc::unbounded_channel();
+    let node = delay::node::Node::start("server", move || {
+        let tell = tell.clone();
+        async move {
+            let _open = Open(vec![0; 1_000]);
+            task::spawn(two_tasks());
+            let _ = tell.send(());
+            std::future::pending::<()>().await;
+        }
+    });
+    told.recv().await;
+    node.crash().await;
+    node.restart().await;
+}
+
+#[test]
+fn crashes_leave_nothing_behind() {
+    flat(30_000, |samples| random(samples).check(crashes).assert_passed());
+}
+
+#[test]
+#[ignore = "takes a minute"]
+fn a_million_crashes_leave_nothing_behind() {
+    flat(1_000_000, |samples| random(samples).check(crashes).assert_passed());
+}

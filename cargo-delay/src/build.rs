@@ -9,6 +9,7 @@ use crate::{
     error::Error,
     optimise,
     report::style::columns,
+    watch,
     workspace::{Workspace, can_hold_tests, cargo},
 };
 use cargo_metadata::{
@@ -75,6 +76,14 @@ pub(crate) fn build(
 ) -> Result<Vec<TestBinary>, Error> {
     let is_wanted = |package: &Package| can_hold_tests(package) || arguments.packages.is_explicit();
     let (mut optimised, words) = optimise::plan(workspace, arguments);
+    if watch::applies(workspace, arguments) {
+        return Ok(binaries(
+            workspace,
+            &watch::build(workspace, packages, arguments, output, words)?,
+            arguments,
+            is_wanted,
+        ));
+    }
     let mut command = command(packages, arguments, output);
     command.args(words);
     let products = run_cargo(command)?;

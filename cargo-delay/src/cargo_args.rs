@@ -14,6 +14,9 @@ pub(crate) struct CargoArgs {
     /// The same as --unchanged --deny flavor,short-io,task-panics.
     #[arg(long, help_heading = None::<&str>)]
     pub(crate) tokio: bool,
+    /// Do not watch std's locks and atomics in delay tests; the build is then that of `cargo test`.
+    #[arg(long, help_heading = None::<&str>)]
+    pub(crate) unwatched: bool,
     #[command(flatten)]
     pub(crate) packages: PackageArgs,
     #[command(flatten)]
@@ -230,7 +233,8 @@ impl CargoArgs {
 
     /// The words for `cargo test`, but for the packages.
     pub(crate) fn build_words(&self) -> Vec<OsString> {
-        let Self { unchanged: _, tokio: _, packages: _, targets, features, compilation, manifest, other } = self;
+        let Self { unchanged: _, tokio: _, unwatched: _, packages: _, targets, features, compilation, manifest, other } =
+            self;
         let mut words = Words::default();
         targets.add(&mut words);
         features.add(&mut words);
@@ -244,9 +248,11 @@ impl CargoArgs {
 
     /// The options that another command needs to build the same tests, for a shell.
     pub(crate) fn to_repeat(&self) -> String {
-        let Self { unchanged: _, tokio: _, packages, targets, features, compilation, manifest, other } = self;
+        let Self { unchanged: _, tokio: _, unwatched, packages, targets, features, compilation, manifest, other } =
+            self;
         // A trace names its package, but the others may turn features on.
         let mut words = Words(packages.words());
+        words.flag("--unwatched", *unwatched);
         targets.add(&mut words);
         features.add(&mut words);
         CompilationArgs { build_jobs: None, timings: false, ..compilation.clone() }.add(&mut words);

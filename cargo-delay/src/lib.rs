@@ -28,6 +28,7 @@ mod saved_report;
 mod saving;
 mod trace_header;
 mod unchanged;
+mod watch;
 mod watchdog;
 mod workspace;
 

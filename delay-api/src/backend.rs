@@ -14,7 +14,7 @@ use delay_core::{
     ids::Object,
     live::{
         context::{self, Context},
-        prints,
+        point, prints,
     },
     world::op::{Op, OwnOp},
 };
@@ -45,17 +45,25 @@ pub(crate) fn choose<C, T>(controlled: impl FnOnce(&mut Context) -> C, tokio: im
     }
 }
 
-/// Refuses an op that would block the one thread an execution runs on.
+/// Waits for a future of a controlled handle in the middle of a poll, as tokio's `blocking_*` calls do.
 ///
 /// # Panics
-/// Inside a controlled execution.
-#[inline]
+/// In an async task, as they do.
 #[track_caller]
-pub(crate) fn refuse_blocking(what: &str, instead: &str) {
+pub(crate) fn block_on<F: Future>(future: F) -> F::Output {
+    let may_block =
+        context::with(|context| context.polling.is_in_place || context.world.task(context.world.actor()).is_thread());
     assert!(
-        !is_controlled(),
-        "{what} would block the thread on which delay runs every task: use {instead} in code under test"
+        may_block != Some(false),
+        "Cannot block the current thread from within a runtime: await it, or call it in `spawn_blocking` or `block_in_place`"
     );
+    point::block_on(future, std::panic::Location::caller())
+}
+
+/// Whether the caller is a destructor on a node that crashes. A killed process tells nobody anything.
+#[inline]
+pub(crate) fn is_killed() -> bool {
+    context::with(|context| context.is_killed()) == Some(true)
 }
 
 /// Shows in reports what the caller found in an object or did to it. The object's name follows the text.

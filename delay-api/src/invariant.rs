@@ -61,6 +61,9 @@ pub fn observe<T: Hash + fmt::Debug + 'static>(name: impl Into<Cow<'static, str>
         return;
     };
     let _op = looked_at.then(|| point::op(Class::Observe));
+    if crate::backend::is_killed() {
+        return;
+    }
     let name = name.into();
     if recorded {
         // Shown outside the borrow: `Debug` is the user's code.

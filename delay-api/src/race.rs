@@ -63,6 +63,7 @@ impl Round {
             let before = context.polling;
             (context.polling.asked, context.polling.left) = (0, self.outside);
             context.polling.is_biased |= self.order == Order::Biased && self.is_first;
+            context.polling.is_shuffled |= matches!(self.order, Order::Open(_));
             before
         });
         let output = poll();
@@ -96,7 +97,7 @@ impl Round {
             context.polling.left = self.left;
         }
         context.polling.asked |= before.asked;
-        context.polling.is_biased = before.is_biased;
+        (context.polling.is_biased, context.polling.is_shuffled) = (before.is_biased, before.is_shuffled);
     }
 }
 

@@ -60,6 +60,21 @@ pub const STORED_BYTES_MAX: usize = 1 << 30;
 pub const WARM_UP_STEPS_MAX: u32 = 1 << 14;
 /// How long the engine waits for a wake by uncontrolled code before it gives the execution up, in milliseconds.
 pub const FOREIGN_WAIT_MS: u64 = 1_000;
+/// Seconds after which a poll is cut off, at least; else a third of the time budget.
+pub const POLL_SECONDS_MIN: u32 = 4;
+
+/// The same without a time budget.
+pub const POLL_SECONDS_DEFAULT: u32 = 60;
+
+/// Most polls that a search leaves where they block, each with its stack. Past it the search ends as inconclusive.
+pub const ABANDONED_MAX: u32 = 2_048;
+
+/// Reads without a change after which memory that was not watched is, since a loop may wait for it.
+pub const UNWATCHED_READS_MAX: u32 = 1 << 18;
+
+/// Nanoseconds from which a timer never fires: 30 years, which tokio puts in the place of what it cannot represent.
+pub const NEVER_NANOS: u64 = 30 * 365 * 86_400 * 1_000_000_000;
+
 /// Steps between two looks at the clock.
 pub const TICK_STEPS: u32 = 4_096;
 /// Seconds a test explores by default under plain `cargo test`.

@@ -93,6 +93,7 @@ const KEYS: &[(&str, Takes)] = &[
     ("expect", Takes::Word(&EXPECTATIONS)),
     ("inconclusive", Takes::Word(&LEVELS)),
     ("waiting", Takes::Word(&WAITINGS)),
+    ("panics", Takes::Word(&PANICS)),
     ("flavor", Takes::Word(&FLAVORS)),
     ("inputs", Takes::Word(&INPUTS)),
     ("faults", Takes::Faults),
@@ -138,6 +139,7 @@ const FLAVORS: Words =
     Words { of: "Flavor", variants: &[("multi_thread", "MultiThread"), ("current_thread", "CurrentThread")] };
 const INPUTS: Words = Words { of: "Inputs", variants: &[("delays", "Delays"), ("free", "Free")] };
 const TIMES: Words = Words { of: "Time", variants: &[("real", "Real"), ("any", "Any"), ("ordered", "Ordered")] };
+const PANICS: Words = Words { of: "Panics", variants: &[("fail", "Fail"), ("joined", "Joined")] };
 const WAITINGS: Words = Words { of: "Waiting", variants: &[("allow", "Allow"), ("deny", "Deny")] };
 
 /// Keys that mean something in some modes only.
@@ -191,10 +193,7 @@ pub(crate) fn settings(given: &[Given], errors: &mut Vec<Error>) -> Settings {
 
 fn argument(key: &Ident, value: &Expr, settings: &mut Settings) -> Result<()> {
     let Some((_, takes)) = KEYS.iter().find(|(name, _)| key == name) else {
-        let names = KEYS.iter().map(|&(name, _)| name);
-        let hint = value::did_you_mean(&key.to_string(), names.clone(), |name| format!("`{name}`"));
-        let all = names.map(|name| format!("`{name}`")).collect::<Vec<_>>().join(", ");
-        return Err(Error::new(key.span(), format!("unknown key `{key}`{hint}\nthe keys are {all}")));
+        return Err(unknown(key));
     };
     let value = ungrouped(value);
     let shown = match takes {
@@ -377,4 +376,19 @@ fn ungrouped(mut value: &Expr) -> &Expr {
         value = &group.expr;
     }
     value
+}
+
+fn unknown(key: &Ident) -> Error {
+    let names = KEYS.iter().map(|&(name, _)| name);
+    let hint = match key.to_string().as_str() {
+        "start_paused" => {
+            ": time is always virtual, and with `time = \"ordered\"` it passes only while no task can move".to_owned()
+        }
+        "worker_threads" => {
+            ": the default explores any number of threads, and `flavor = \"current_thread\"` one".to_owned()
+        }
+        key => value::did_you_mean(key, names.clone(), |name| format!("`{name}`")),
+    };
+    let all = names.map(|name| format!("`{name}`")).collect::<Vec<_>>().join(", ");
+    Error::new(key.span(), format!("unknown key `{key}`{hint}\nthe keys are {all}"))
 }

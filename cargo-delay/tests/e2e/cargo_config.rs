@@ -36,5 +36,5 @@ fn the_build_of_cargo_test_workspace_is_reused() {
     project.write("user/Cargo.toml", manifest);
     project.write("user/src/lib.rs", "");
     project.cargo_test(&[], &["--workspace", "--no-run"]).ends_with(0);
-    project.delay(&["test", "--workspace"]).ends_with(0).does_not_say("Compiling");
+    project.delay(&["test", "--workspace", "--unwatched"]).ends_with(0).does_not_say("Compiling");
 }

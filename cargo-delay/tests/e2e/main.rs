@@ -30,3 +30,5 @@ mod stop;
 #[cfg(all(target_os = "linux", target_env = "gnu", not(delay_portable)))]
 mod unchanged;
 mod verdicts;
+#[cfg(all(target_os = "linux", target_env = "gnu", not(delay_portable)))]
+mod watched;

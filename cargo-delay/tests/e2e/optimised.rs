@@ -22,7 +22,7 @@ fn with_profile(name: &str, profile: &str) -> Project {
 #[test]
 fn the_command_optimises_the_engine_and_says_so_once() {
     let project = with_profile("unoptimised", "");
-    let first = project.delay(&["list"]).ends_with(0);
+    let first = project.delay(&["list", "--unwatched"]).ends_with(0);
     first
         .says(&[
             "level 2",
@@ -30,15 +30,15 @@ fn the_command_optimises_the_engine_and_says_so_once() {
             "[profile.dev.package]\ndelay-core = { opt-level = 2",
         ])
         .does_not_say("batsat");
-    project.delay(&["list"]).ends_with(0).says(&["level 2"]).does_not_say("second build");
-    project.delay(&["list", "--release"]).ends_with(0).says(&["level 3"]).does_not_say("second build");
-    project.delay(&["list", "--config", "profile.dev.opt-level=1"]).ends_with(0).says(&["level 1"]);
+    project.delay(&["list", "--unwatched"]).ends_with(0).says(&["level 2"]).does_not_say("second build");
+    project.delay(&["list", "--unwatched", "--release"]).ends_with(0).says(&["level 3"]).does_not_say("second build");
+    project.delay(&["list", "--unwatched", "--config", "profile.dev.opt-level=1"]).ends_with(0).says(&["level 1"]);
 }
 
 #[test]
 fn a_level_in_the_manifest_stays() {
     let project = with_profile("levelled", "package.delay-core.opt-level = 1\n");
-    project.delay(&["list"]).ends_with(0).says(&["level 1"]).does_not_say("second build");
+    project.delay(&["list", "--unwatched"]).ends_with(0).says(&["level 1"]).does_not_say("second build");
 }
 
 #[test]

@@ -97,5 +97,8 @@ fn a_destructor_that_aborts_the_process_is_named() {
     let library = "struct Guard;\nimpl Drop for Guard { fn drop(&mut self) { panic!(\"not finished\") } }\n\
                    #[delay::delay_test]\nasync fn guarded() { let _guard = Guard; panic!() }\n";
     let ran = Project::new("guard", library).delay(&["test"]).ends_with(100);
-    ran.says(&["a destructor panics at src/lib.rs:2 while its task unwinds: not finished"]);
+    ran.says(&[
+        "a destructor panics while its task unwinds, which aborts the program: not finished",
+        "at src/lib.rs:2",
+    ]);
 }

@@ -34,3 +34,7 @@ pub(super) fn assume(_: &dyn Fn() -> bool, _: Site) {}
 pub(super) fn is_for_state() -> bool {
     false
 }
+
+pub(super) fn is_for_trace() -> bool {
+    true
+}

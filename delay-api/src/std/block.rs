@@ -5,6 +5,7 @@ use delay_core::{
     live::{
         context,
         native::stack::{self, Pause},
+        point,
     },
     world::op::{ClockOp, Hint, Op},
 };
@@ -19,19 +20,6 @@ pub(super) fn is_possible() -> bool {
 /// The program uses threads, or what they share.
 pub(super) fn meet_threads() {
     within(|context| context.hint(Hint::Threads));
-    need_stack();
-}
-
-/// Has the execution made again if this poll has no stack.
-pub(crate) fn need_stack() {
-    if !stack::is_running() && !thread::panicking() {
-        within(|context| {
-            context.threads.lacked_stack = true;
-            // It ends the step even if the program catches the unwind, and is never reported.
-            context.violate(Violation::Refused { message: "a poll without a stack blocks".to_owned() });
-        });
-        context::unwind();
-    }
 }
 
 /// Blocks until one of the ops is granted, and returns it. None if the caller has to look for itself.
@@ -41,16 +29,7 @@ pub(super) fn on(ops: &[Op], site: Site) -> Option<Op> {
         retry();
         return ops.iter().copied().find(|op| !matches!(op, Op::Shared(..)));
     }
-    let before = within(|context| {
-        context.acts();
-        context.survey_end();
-        context.world.block(ops, site)
-    });
-    context::pause(Pause::Interrupted);
-    within(|context| {
-        context.survey_start();
-        context.world.unblock(before)
-    })
+    point::block(ops, site)
 }
 
 /// See `live/blocked.rs`.

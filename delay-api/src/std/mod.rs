@@ -2,7 +2,7 @@
 //!
 //! Inside a controlled execution a thread is a process like a task, and both may block. Outside one all of this behaves as std's.
 
-pub(super) mod block;
+mod block;
 mod gate;
 pub(crate) mod spin;
 pub mod sync;

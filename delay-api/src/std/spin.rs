@@ -6,12 +6,12 @@
 
 use super::{
     block,
-    gate::{Until, state_of, within},
+    gate::{state_of, within},
 };
 use delay_core::{
     ids::Object,
     live::context::Context,
-    world::op::{GateOp, Hint, Op, OwnOp, Turn},
+    world::op::{Hint, Op, OwnOp, Turn},
 };
 use delay_formats::{
     hash::Fingerprint,
@@ -28,13 +28,7 @@ const REPEATS_MAX: usize = 1 << 12;
 
 /// Lets others move now and then, so that a loop of any kind has steps that can be counted.
 fn take_turns(site: Site) {
-    let is_due = within(|context| {
-        let is_due = context.polling.ops >= SPINS_MAX && !context.world.ledger.assumptions.splits.is_current_thread();
-        if is_due {
-            context.polling.ops = 1;
-        }
-        is_due
-    });
+    let is_due = within(Context::is_due_to_yield);
     if is_due && !thread::panicking() {
         block::on(&[Op::Turn(Turn::Yield)], site);
     }
@@ -85,7 +79,7 @@ pub(super) fn round(site: Site) {
     } else {
         block::on(&ops, site);
         within(|context| {
-            seat(context, false);
+            context.seat_spinner(false);
             context.forget_reads();
         });
     }
@@ -118,23 +112,9 @@ fn end_round(context: &mut Context, site: Site) -> Vec<Op> {
     } else if spin.rounds == SPINS_MAX {
         threads.spins.alone = None;
         context.record(site, |_| "spins".to_owned());
-        return seat(context, true);
+        return context.seat_spinner(true);
     } else if spin.rounds == 1 && !world.apply(Op::Hint(Hint::Splits(key)), site).is_true() {
         threads.spins.alone = Some(key);
     }
     Vec::new()
-}
-
-/// The actor waits for a change of what it has read, or does so no more.
-fn seat(context: &mut Context, waits: bool) -> Vec<Op> {
-    let (actor, mut ops) = (context.world.actor(), Vec::new());
-    context.apply(Op::Own(OwnOp::See(Fingerprint::default())));
-    for (object, ..) in context.spin().reads.clone() {
-        let op = GateOp::Until(Until::Called(actor)).on(object);
-        if !ops.contains(&op) {
-            ops.push(op);
-            context.apply(GateOp::Seat(actor, waits).on(object));
-        }
-    }
-    ops
 }

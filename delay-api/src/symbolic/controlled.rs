@@ -1,7 +1,6 @@
 //! Inputs under test. A condition that can come out either way is a choice in the middle of a poll. Its first outcome is the one for the
 //! present values, so an execution without delays has the inputs nearest to zero.
 
-use crate::std::block::need_stack;
 use delay_core::{
     live::{
         context,
@@ -20,7 +19,7 @@ use std::thread;
 pub(super) fn declare(name: &str, sort: Sort, labels: &'static [&'static str], site: Site) -> Term {
     assert!(context::is_controlled(), "the input {name:?} is asked for outside a `#[delay_test]`");
     within(|context| context.hint(Hint::Inputs));
-    need_stack();
+
     within(|context| context.declare(name, sort, labels, site))
 }
 
@@ -117,4 +116,9 @@ pub(super) fn assume(condition: &dyn Fn() -> bool, site: Site) {
     {
         context::unwind();
     }
+}
+
+/// Whether a text is made for people alone: by `delay`, for the message of a panic, or outside the execution.
+pub(super) fn is_for_trace() -> bool {
+    context::with(|context| context.inputs.showing == Some(Purpose::Trace)) != Some(false) || thread::panicking()
 }

@@ -191,14 +191,15 @@ impl<T: Integer> Hash for Sym<T> {
 }
 
 impl<T: Integer> fmt::Debug for Sym<T> {
-    /// The expression; in the report of a failure, its value.
+    /// Its value, as for `Display`: the program may compare such texts. Only what `delay` itself shows is the expression.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self.0 {
             Value::Known(value) => fmt::Debug::fmt(&value, f),
             Value::Open(term) if controlled::is_for_state() => write!(f, "<{:x}>", term.print()),
             Value::Open(term) => match controlled::shown(term) {
                 Some(bits) => fmt::Debug::fmt(&T::from_bits(bits), f),
-                None => term.fmt(f),
+                None if controlled::is_for_trace() => term.fmt(f),
+                None => fmt::Debug::fmt(&self.get(), f),
             },
         }
     }

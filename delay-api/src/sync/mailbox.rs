@@ -20,7 +20,10 @@ use delay_core::{
     world::op::{Answer, Hint, Letter, MailboxOp, Op, Reception},
 };
 use delay_formats::{
-    settings::{Delivery, splits::Class},
+    settings::{
+        Delivery,
+        splits::{Class, Key, Origin},
+    },
     site::Site,
 };
 use std::{
@@ -38,6 +41,8 @@ pub(crate) struct Core<T, V = Payload<T>> {
     /// Values of queued messages, in the order they were put in.
     values: Owned<Values<T>>,
     weak_senders: Weak,
+    /// The split that has a send take its room first, as in tokio. None where that is one with leaving the message.
+    halves: Option<Key>,
 }
 
 impl<T, V> fmt::Debug for Core<T, V> {
@@ -64,6 +69,7 @@ impl<T, V: View<T>> Core<T, V> {
         if kind.is_networked {
             context.apply(Op::Mailbox(object, MailboxOp::JoinNetwork(view.copies())));
         }
+        let place = context.labels.creation.map(Origin::of).unwrap_or_default();
         context.labels.name_object(object, kind.word, name.map(Into::into));
         Arc::new(Self {
             object,
@@ -72,6 +78,15 @@ impl<T, V: View<T>> Core<T, V> {
             view,
             values: Owned::new(context, Values::new()),
             weak_senders: Weak::new(),
+            halves: (!kind.is_networked && !kind.one_message).then(|| Class::Halves.at(place)),
+        })
+    }
+
+    /// Whether the send that begins now is two ops. A receiver that is dropped between them leaves the message where it is.
+    #[inline]
+    pub(crate) fn is_halved(&self) -> bool {
+        self.halves.is_some_and(|key| {
+            context::with(|context| !context.is_killed() && context.hint(Hint::Splits(key))) == Some(true)
         })
     }
 
@@ -216,7 +231,15 @@ impl<T, V: View<T>> Core<T, V> {
     /// Sends without waiting; what cannot be sent comes back.
     #[track_caller]
     pub(crate) fn send_now(&self, value: T, site: Site) -> Result<(), (T, Answer)> {
-        let _op = point::op(Class::Send);
+        let op = point::op(Class::Send);
+        if self.is_halved() {
+            if let Err(why) = self.reserve_now(site) {
+                return Err((value, why));
+            }
+            drop(op);
+            self.send_reserved(value, site);
+            return Ok(());
+        }
         let content = self.view.content(&value);
         let mut value = Some(value);
         let (sent, recording) = self.sent_now(&mut value, || MailboxOp::TrySend(content));
@@ -441,12 +464,17 @@ impl<T, V> Core<T, V> {
             if is_owned {
                 *self.values.of(context) = values;
             }
-            (gone, has_lost.then(|| context.world.ledger.recorder.journal.written()))
+            let may_race = is_there && reception == Reception::Open && !context.is_killed();
+            (gone, has_lost.then(|| context.world.ledger.recorder.journal.written()), may_race.then_some(context.ops))
         });
-        let Some((gone, has_lost)) = dropped else { return };
+        let Some((gone, has_lost, ops)) = dropped else { return };
 
         // Outside any borrow: destructors are the user's code.
         drop(gone);
+        if let Some((key, ops)) = self.halves.zip(ops) {
+            // Others can tell whether a message is dropped now.
+            context::with(|context| ops != context.ops && context.hint(Hint::Need(key)));
+        }
         if let Some(acts) = has_lost {
             context::with(|context| context.hint(Hint::DroppedLost(acts)));
         }

@@ -159,12 +159,11 @@ impl<T> Mutex<T> {
     /// Locks in code that is not async, blocking the thread.
     ///
     /// # Panics
-    /// In a controlled execution, and on a thread of a tokio runtime.
+    /// In an async task, outside `block_in_place`.
     #[track_caller]
     pub fn blocking_lock(&self) -> MutexGuard<'_, T> {
-        backend::refuse_blocking("blocking_lock", "lock().await");
         match &self.control.side {
-            Side::Controlled(_) => backend::misplaced(),
+            Side::Controlled(_) => backend::block_on(self.lock()),
             Side::Tokio(()) => self.guard(self.value.blocking_lock(), None),
         }
     }
@@ -172,12 +171,11 @@ impl<T> Mutex<T> {
     /// As [`Mutex::blocking_lock`], for a guard that keeps the mutex.
     ///
     /// # Panics
-    /// In a controlled execution, and on a thread of a tokio runtime.
+    /// In an async task, outside `block_in_place`.
     #[track_caller]
     pub fn blocking_lock_owned(self: Arc<Self>) -> OwnedMutexGuard<T> {
-        backend::refuse_blocking("blocking_lock_owned", "lock_owned().await");
         match &self.control.side {
-            Side::Controlled(_) => backend::misplaced(),
+            Side::Controlled(_) => backend::block_on(self.lock_owned()),
             Side::Tokio(()) => {
                 let guard = Arc::clone(&self.value).blocking_lock_owned();
                 OwnedMutexGuard { inner: Guarded::new(guard, None, self.control.payload(), Access::Write) }

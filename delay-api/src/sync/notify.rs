@@ -79,6 +79,7 @@ impl Notify {
     #[track_caller]
     fn notify(&self, op: NotifyOp, theirs: fn(&theirs::Notify)) {
         match &self.inner {
+            Side::Controlled(_) if backend::is_killed() => {}
             Side::Controlled(control) => {
                 let _op = point::op(Class::Signal);
                 backend::within(control.execution, |context| context.apply(op.on(control.object)));

@@ -298,12 +298,11 @@ impl<T> Receiver<T> {
     /// If the sender was dropped without sending.
     ///
     /// # Panics
-    /// In a controlled execution, and on a thread of a tokio runtime.
+    /// In an async task, outside `block_in_place`.
     #[track_caller]
     pub fn blocking_recv(self) -> Result<T, RecvError> {
-        backend::refuse_blocking("blocking_recv", "the receiver's await");
         match self.inner {
-            Side::Controlled(_) => backend::misplaced(),
+            Side::Controlled(_) => backend::block_on(self),
             Side::Tokio(receiver) => receiver.blocking_recv().map_err(|_| RecvError(())),
         }
     }

@@ -17,6 +17,7 @@ use tokio::sync::TryAcquireError;
 pub(super) struct Permits {
     object: Object,
     execution: u64,
+    word: &'static str,
 }
 
 /// Permits that are held.
@@ -24,13 +25,14 @@ pub(super) struct Permits {
 pub(super) struct Held {
     pub(super) of: Permits,
     holder: Process,
+    site: Site,
     pub(super) count: u64,
 }
 
 impl Permits {
     pub(super) fn new(context: &mut Context, object: Object, word: &'static str) -> Self {
         context.labels.name_object(object, word, None);
-        Self { object, execution: context.execution }
+        Self { object, execution: context.execution, word }
     }
 
     /// Waits for permits; none if the semaphore was closed.
@@ -40,8 +42,8 @@ impl Permits {
         poll_fn(|cx| {
             leaf.poll_with(cx, op, |context, seen| {
                 let closed = seen == Answer::Closed;
-                self.record(context, site, if closed { "sees closed" } else { "acquires" });
-                (!closed).then(|| self.held(context.world.actor(), u64::from(count)))
+                self.record(context, site, if closed { "sees closed" } else { "acquires" }, count.into());
+                (!closed).then(|| self.held(context.world.actor(), count.into(), site))
             })
         })
         .await
@@ -57,17 +59,25 @@ impl Permits {
                 Answer::Empty => Err(TryAcquireError::NoPermits),
                 _ => Ok(()),
             };
-            self.record(context, site, if taken.is_ok() { "acquires" } else { "cannot acquire" });
-            taken.map(|()| self.held(context.world.actor(), u64::from(count)))
+            self.record(context, site, if taken.is_ok() { "acquires" } else { "cannot acquire" }, count.into());
+            taken.map(|()| self.held(context.world.actor(), count.into(), site))
         })
     }
 
-    fn held(self, holder: Process, count: u64) -> Held {
-        Held { of: self, holder, count }
+    fn held(self, holder: Process, count: u64, site: Site) -> Held {
+        Held { of: self, holder, site, count }
     }
 
-    fn record(self, context: &mut Context, site: Site, what: &str) {
-        context.record(site, |context| format!("{what} {}", context.labels.object(&context.world, self.object)));
+    /// Only reports say how a lock is held: traces keep their words.
+    fn record(self, context: &mut Context, site: Site, what: &str, count: u64) {
+        context.record(site, |context| {
+            let how = match count {
+                _ if self.word != "rwlock" || !context.labels.is_narrated() => "",
+                1 => " for reading",
+                _ => " for writing",
+            };
+            format!("{what} {}{how}", context.labels.object(&context.world, self.object))
+        });
     }
 
     #[track_caller]
@@ -112,26 +122,29 @@ impl Held {
     /// Gives so many of the permits back.
     pub(super) fn release(&mut self, count: u64, change: impl FnOnce() -> Change) {
         // The value's `Hash` is the user's code: it does not run for an execution that is over, nor in the course of a panic.
-        let Permits { object, execution } = self.of;
+        let Permits { object, execution, .. } = self.of;
         let there = backend::within_if(execution, |_| ()).is_some();
         if there {
             let _op = point::op(Class::Release);
             let change = if std::thread::panicking() { Change::Opaque } else { change() };
             backend::within_if(execution, |context| {
-                context.apply(SemaphoreOp::Release(self.holder, count, change).on(object))
+                context.apply(SemaphoreOp::Release(self.holder, count, change).on(object));
+                if count > 0 && context.labels.is_narrated() && self.of.word != "semaphore" {
+                    self.of.record(context, self.site, "releases", count);
+                }
             });
         }
         self.count -= count;
     }
 
     pub(super) fn forget(mut self) {
-        let Permits { object, execution } = self.of;
+        let Permits { object, execution, .. } = self.of;
         let count = std::mem::take(&mut self.count);
         backend::within_if(execution, |context| context.apply(SemaphoreOp::Forget(self.holder, count).on(object)));
     }
 
     pub(super) fn merge(&mut self, mut other: Self) {
-        let Permits { object, execution } = self.of;
+        let Permits { object, execution, .. } = self.of;
         let count = std::mem::take(&mut other.count);
         if other.holder != self.holder {
             backend::within_if(execution, |context| {
@@ -143,6 +156,6 @@ impl Held {
 
     pub(super) fn split(&mut self, count: u64) -> Option<Self> {
         self.count = self.count.checked_sub(count)?;
-        Some(Self { of: self.of, holder: self.holder, count })
+        Some(Self { of: self.of, holder: self.holder, site: self.site, count })
     }
 }

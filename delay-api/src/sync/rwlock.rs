@@ -245,12 +245,11 @@ impl<T> RwLock<T> {
     /// Locks to read in code that is not async, blocking the thread.
     ///
     /// # Panics
-    /// In a controlled execution, and on a thread of a tokio runtime.
+    /// In an async task, outside `block_in_place`.
     #[track_caller]
     pub fn blocking_read(&self) -> RwLockReadGuard<'_, T> {
-        backend::refuse_blocking("blocking_read", "read().await");
         match &self.control.side {
-            Side::Controlled(_) => backend::misplaced(),
+            Side::Controlled(_) => backend::block_on(self.read()),
             Side::Tokio(()) => {
                 let guard = self.value.blocking_read();
                 RwLockReadGuard { inner: Guarded::new(guard, None, self.control.payload(), Access::Read) }
@@ -316,12 +315,11 @@ impl<T> RwLock<T> {
     /// Locks to write in code that is not async, blocking the thread.
     ///
     /// # Panics
-    /// In a controlled execution, and on a thread of a tokio runtime.
+    /// In an async task, outside `block_in_place`.
     #[track_caller]
     pub fn blocking_write(&self) -> RwLockWriteGuard<'_, T> {
-        backend::refuse_blocking("blocking_write", "write().await");
         match &self.control.side {
-            Side::Controlled(_) => backend::misplaced(),
+            Side::Controlled(_) => backend::block_on(self.write()),
             Side::Tokio(()) => {
                 let guard = self.value.blocking_write();
                 RwLockWriteGuard { inner: Guarded::new(guard, None, self.control.payload(), Access::Write) }

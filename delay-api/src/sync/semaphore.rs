@@ -200,7 +200,7 @@ impl Semaphore {
     /// If the semaphore is closed.
     ///
     /// # Panics
-    /// In a controlled execution, and on a thread of a tokio runtime.
+    /// In an async task, outside `block_in_place`.
     #[track_caller]
     pub fn blocking_acquire(&self) -> Result<SemaphorePermit<'_>, AcquireError> {
         self.blocking_acquire_many(1)
@@ -212,7 +212,7 @@ impl Semaphore {
     /// If the semaphore is closed.
     ///
     /// # Panics
-    /// In a controlled execution, and on a thread of a tokio runtime.
+    /// In an async task, outside `block_in_place`.
     #[track_caller]
     pub fn blocking_acquire_many(&self, n: u32) -> Result<SemaphorePermit<'_>, AcquireError> {
         Ok(SemaphorePermit { semaphore: self, inner: Some(self.blocking_ask(n)?) })
@@ -224,7 +224,7 @@ impl Semaphore {
     /// If the semaphore is closed.
     ///
     /// # Panics
-    /// In a controlled execution, and on a thread of a tokio runtime.
+    /// In an async task, outside `block_in_place`.
     #[track_caller]
     pub fn blocking_acquire_owned(self: Arc<Self>) -> Result<OwnedSemaphorePermit, AcquireError> {
         self.blocking_acquire_many_owned(1)
@@ -236,7 +236,7 @@ impl Semaphore {
     /// If the semaphore is closed.
     ///
     /// # Panics
-    /// In a controlled execution, and on a thread of a tokio runtime.
+    /// In an async task, outside `block_in_place`.
     #[track_caller]
     pub fn blocking_acquire_many_owned(self: Arc<Self>, n: u32) -> Result<OwnedSemaphorePermit, AcquireError> {
         let inner = Some(self.blocking_ask(n)?);
@@ -245,9 +245,8 @@ impl Semaphore {
 
     #[track_caller]
     fn blocking_ask(&self, n: u32) -> Result<Inner, AcquireError> {
-        backend::refuse_blocking("blocking_acquire", "acquire().await");
         match &self.inner {
-            Side::Controlled(_) => backend::misplaced(),
+            Side::Controlled(_) => backend::block_on(self.ask(n, Location::caller())),
             Side::Tokio(semaphore) => {
                 let permit = Arc::clone(semaphore).blocking_acquire_many_owned(n);
                 permit.map(Side::Tokio).map_err(|_| AcquireError(()))

@@ -2,7 +2,10 @@
 
 use super::{JoinHandle, controlled_spawn};
 use crate::node;
-use delay_core::live::context;
+use delay_core::{
+    live::{context, point},
+    world::op::{Op, TaskOp},
+};
 use std::panic::Location;
 
 /// Runs code that may block, outside of the threads that run tasks.
@@ -28,7 +31,13 @@ where
 {
     let site = Location::caller();
     if context::is_controlled() {
-        return controlled_spawn(None, async move { f() }, site);
+        // With the spawn, so that no other task comes between.
+        let _op = point::spawning();
+        let task = controlled_spawn(None, async move { f() }, site);
+        context::with(|context| {
+            context.spawned.last().map(|(task, _)| *task).map(|task| context.apply(Op::Task(task, TaskOp::MakeThread)))
+        });
+        return task;
     }
     let task = tokio::task::spawn_blocking(f);
     if let Some(node) = node::here() {
@@ -49,5 +58,15 @@ pub fn block_in_place<F, R>(f: F) -> R
 where
     F: FnOnce() -> R,
 {
-    if context::is_controlled() { f() } else { tokio::task::block_in_place(f) }
+    let may_block = context::with(|context| {
+        !context.world.ledger.assumptions.splits.is_current_thread()
+            || context.world.task(context.world.actor()).is_thread()
+    });
+    let Some(may_block) = may_block else { return tokio::task::block_in_place(f) };
+    assert!(may_block, "can call blocking only when running on the multi-threaded runtime");
+    let set = |to| context::with(|context| std::mem::replace(&mut context.polling.is_in_place, to));
+    let before = set(true);
+    let result = f();
+    set(before == Some(true));
+    result
 }

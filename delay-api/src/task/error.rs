@@ -24,6 +24,10 @@ impl JoinError {
         Self { kind: Kind::Cancelled, id }
     }
 
+    pub(super) fn panicked(id: Id, payload: Box<dyn Any + Send>) -> Self {
+        Self { kind: Kind::Panicked(Mutex::new(payload)), id }
+    }
+
     pub(super) fn from_tokio(error: tokio::task::JoinError) -> Self {
         let id = Id::of_tokio(error.id());
         let kind = error.try_into_panic().map_or(Kind::Cancelled, |payload| Kind::Panicked(Mutex::new(payload)));

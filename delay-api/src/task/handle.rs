@@ -18,6 +18,7 @@ use std::{
     pin::Pin,
     sync::Arc,
     task::{self, Poll},
+    thread,
 };
 
 /// A task of a controlled execution that can be aborted as long as this exists: the World counts them.
@@ -47,6 +48,9 @@ impl Target {
 
     pub(super) fn abort(&self, site: Site) {
         let _op = point::op(Class::Abort);
+        if backend::is_killed() {
+            return;
+        }
         backend::within_if(self.execution, |context| {
             context.record(site, |context| format!("aborts {}", context.labels.process(&context.world, self.process)));
             context.world.apply(Op::Task(self.process, TaskOp::Abort), site);
@@ -82,7 +86,7 @@ impl Target {
 pub(super) struct Joining<T> {
     target: Target,
     /// Where the task leaves its result.
-    cell: Arc<Owned<Option<T>>>,
+    cell: Arc<Owned<Option<thread::Result<T>>>>,
     leaf: Leaf,
 }
 
@@ -97,7 +101,12 @@ impl<T> Drop for Joining<T> {
 }
 
 impl<T> Joining<T> {
-    pub(super) fn new(process: Process, execution: u64, cell: Arc<Owned<Option<T>>>, site: Site) -> Self {
+    pub(super) fn new(
+        process: Process,
+        execution: u64,
+        cell: Arc<Owned<Option<thread::Result<T>>>>,
+        site: Site,
+    ) -> Self {
         Self { target: Target::new(process, execution), cell, leaf: Leaf::new(execution, site) }
     }
 
@@ -147,8 +156,12 @@ impl<T> Joining<T> {
     }
 
     fn take(&mut self) -> Result<T, JoinError> {
-        let output = backend::within(self.target.execution, |context| self.cell.of(context).take());
-        output.ok_or_else(|| JoinError::cancelled(self.target.id()))
+        let output = backend::within(self.target.execution, |context| {
+            context.unjoined.retain(|(task, _)| *task != self.target.process);
+            self.cell.of(context).take()
+        });
+        let id = self.target.id();
+        output.ok_or_else(|| JoinError::cancelled(id))?.map_err(|payload| JoinError::panicked(id, payload))
     }
 }
 

@@ -1,6 +1,8 @@
 //! Tasks: spawn, join, abort, yield. Mirrors `tokio::task`.
 
 mod blocking;
+mod caught;
+pub mod coop;
 mod erased;
 mod error;
 mod handle;
@@ -35,8 +37,7 @@ use std::{
     panic::Location,
     sync::Arc,
 };
-// They need no control: what a task may use is what its own polls have left.
-pub use tokio::task::{LocalKey, coop};
+pub use tokio::task::LocalKey;
 
 /// Spawns a task.
 ///
@@ -115,12 +116,12 @@ where
     F::Output: 'static,
 {
     let _op = point::spawning();
-    let cell = context::with(|context| Arc::new(Owned::new(context, None)));
-    let Some(cell) = cell else { crate::bug!("spawned without an execution") };
+    let cell = context::with(|context| (Arc::new(Owned::new(context, None)), context.panics));
+    let Some((cell, panics)) = cell else { crate::bug!("spawned without an execution") };
     let result = Arc::clone(&cell);
     // Boxed before the execution is borrowed: nothing of the user's runs inside the borrow.
     let task = Box::pin(async move {
-        let output = future.await;
+        let output = caught::Caught { future, panics }.await;
         let _op = point::op(Class::End);
         context::with(|context| *result.of(context) = Some(output));
     });

@@ -1,7 +1,8 @@
 //! Points in time: virtual ones inside a controlled execution, tokio's outside.
 
-use super::{Duration, nanos};
+use super::{Duration, NEVER, nanos};
 use delay_core::{
+    ids::Process,
     live::{context, point},
     world::op::{ClockOp, Hint, Op},
 };
@@ -13,8 +14,8 @@ use std::{
     ops,
 };
 
-/// What the virtual clock shows at the start, so that instants before it can be named, as they can on a real machine.
-const EPOCH: u64 = 365 * 24 * 3600 * 1_000_000_000;
+/// How far from the start a virtual instant can lie, in nanoseconds: as far as std's can on Linux.
+const RANGE: i128 = i64::MAX as i128 * 1_000_000_000;
 
 /// A point in time. Mirrors `tokio::time::Instant`.
 ///
@@ -33,13 +34,15 @@ pub struct Instant(At);
 
 #[derive(Clone, Copy)]
 enum At {
-    /// Virtual nanoseconds since `EPOCH` before the start. Invariant: nobody can tell what `unseen` ones are without
+    /// Virtual nanoseconds since the start. Invariant: nobody can tell what `unseen` ones are without
     /// it being an observation.
     Virtual {
-        nanos: u64,
+        nanos: i128,
         seen: bool,
         /// It is a sum or a difference, and so may be a deadline.
         is_computed: bool,
+        /// Who has read it from the clock, and in which poll.
+        reading: Option<(Process, u64)>,
     },
     Real(tokio::time::Instant),
 }
@@ -54,38 +57,51 @@ impl Instant {
         let read = context::with(|context| {
             let now = context.apply(Op::Clock(ClockOp::Now)).number();
             context.note(site, |_| format!("reads the clock: {:?}", Duration::from_nanos(now)));
-            now
+            At::Virtual {
+                nanos: now.into(),
+                seen: true,
+                is_computed: false,
+                reading: Some((context.world.actor(), context.polling.began)),
+            }
         });
-        match read {
-            Some(now) => Self::seen(now),
-            None => Self(At::Real(tokio::time::Instant::now())),
-        }
-    }
-
-    /// A virtual time since the start that the process knows.
-    pub(super) fn seen(since_start: u64) -> Self {
-        Self(At::Virtual { nanos: EPOCH.saturating_add(since_start), seen: true, is_computed: false })
+        Self(read.unwrap_or_else(|| At::Real(tokio::time::Instant::now())))
     }
 
     /// A virtual time since the start of which nothing is known until somebody looks.
     pub(super) fn unseen(since_start: u64) -> Self {
-        Self(At::Virtual { nanos: EPOCH.saturating_add(since_start), seen: false, is_computed: false })
+        Self(At::Virtual { nanos: since_start.into(), seen: false, is_computed: false, reading: None })
     }
 
     /// When a timer is due: the clock may pass it before the timer is seen to fire.
     pub(super) fn deadline(since_start: u64) -> Self {
-        Self::computed(EPOCH.saturating_add(since_start), true)
+        Self::computed(since_start.into(), true)
     }
 
-    fn computed(nanos: u64, seen: bool) -> Self {
-        context::with(|context| context.apply(Op::Clock(ClockOp::Compute(nanos.saturating_sub(EPOCH)))));
-        Self(At::Virtual { nanos, seen, is_computed: true })
+    fn computed(nanos: i128, seen: bool) -> Self {
+        context::with(|context| context.apply(Op::Clock(ClockOp::Compute(on_clock(nanos)))));
+        Self(At::Virtual { nanos, seen, is_computed: true, reading: None })
+    }
+
+    /// Two instants that are compared. Equal readings of two tasks can be in either order on a real clock, unless one was just taken.
+    fn compared_with(self, other: Self) -> (At, At) {
+        if let (
+            At::Virtual { nanos: one, reading: Some(first), .. },
+            At::Virtual { nanos: two, reading: Some(second), .. },
+        ) = (self.0, other.0)
+            && one == two
+            && first.0 != second.0
+        {
+            context::with(|context| {
+                ![first, second].contains(&(context.world.actor(), context.polling.began)) && context.hint(Hint::Tie)
+            });
+        }
+        (self.compared(), other.compared())
     }
 
     /// Like `look`, and tells the World if a possible deadline is being compared.
     fn compared(self) -> At {
         if let At::Virtual { nanos, is_computed: true, .. } = self.0 {
-            context::with(|context| context.hint(Hint::Compare(nanos.saturating_sub(EPOCH))));
+            context::with(|context| context.hint(Hint::Compare(on_clock(nanos))));
         }
         self.look()
     }
@@ -110,16 +126,16 @@ impl Instant {
     #[track_caller]
     pub(super) fn since_start(self) -> u64 {
         match self.look() {
-            At::Virtual { nanos, .. } => nanos.saturating_sub(EPOCH),
+            At::Virtual { nanos, .. } => on_clock(nanos),
             At::Real(_) => panic!("a real instant is used inside a controlled execution: take it there"),
         }
     }
 
     /// What it is, for somebody who is going to know it.
     fn look(self) -> At {
-        if let At::Virtual { nanos, seen: false, is_computed } = self.0 {
-            context::with(|context| context.apply(Op::Clock(ClockOp::See(nanos))));
-            return At::Virtual { nanos, seen: true, is_computed };
+        if let At::Virtual { nanos, seen: false, is_computed, reading } = self.0 {
+            context::with(|context| context.apply(Op::Clock(ClockOp::See(nanos.cast_unsigned() as u64))));
+            return At::Virtual { nanos, seen: true, is_computed, reading };
         }
         self.0
     }
@@ -151,9 +167,12 @@ impl Instant {
     #[must_use]
     #[track_caller]
     pub fn checked_duration_since(&self, earlier: Self) -> Option<Duration> {
-        match (self.compared(), earlier.compared()) {
-            (At::Virtual { nanos: to, .. }, At::Virtual { nanos: from, .. }) => {
-                to.checked_sub(from).map(Duration::from_nanos)
+        match self.compared_with(earlier) {
+            (At::Virtual { nanos: to, is_computed, .. }, At::Virtual { nanos: from, reading, .. }) => {
+                if is_computed && reading.is_some() {
+                    context::with(|context| context.hint(Hint::Remains(on_clock(to))));
+                }
+                u128::try_from(to - from).ok().map(Duration::from_nanos_u128)
             }
             (At::Real(to), At::Real(from)) => to.checked_duration_since(from),
             (At::Virtual { .. }, At::Real(_)) | (At::Real(_), At::Virtual { .. }) => mixed(),
@@ -179,8 +198,7 @@ impl Instant {
     pub fn checked_add(&self, duration: Duration) -> Option<Self> {
         match self.0 {
             At::Virtual { nanos: at, seen, .. } => {
-                let at = at.checked_add(u64::try_from(duration.as_nanos()).ok()?)?;
-                Some(Self::computed(at, seen))
+                Some(at + duration.as_nanos().cast_signed()).filter(|at| *at < RANGE).map(|at| Self::computed(at, seen))
             }
             At::Real(at) => at.checked_add(duration).map(Self::of_tokio),
         }
@@ -190,10 +208,17 @@ impl Instant {
     #[must_use]
     pub fn checked_sub(&self, duration: Duration) -> Option<Self> {
         match self.0 {
-            At::Virtual { nanos: at, seen, .. } => Some(Self::computed(at.checked_sub(nanos(duration))?, seen)),
+            At::Virtual { nanos: at, seen, .. } => Some(at - duration.as_nanos().cast_signed())
+                .filter(|at| *at > -RANGE)
+                .map(|at| Self::computed(at, seen)),
             At::Real(at) => at.checked_sub(duration).map(Self::of_tokio),
         }
     }
+}
+
+/// A time since the start as the World's clock has it.
+fn on_clock(since_start: i128) -> u64 {
+    u64::try_from(since_start.max(0)).map_or(NEVER, |time| nanos(Duration::from_nanos(time)))
 }
 
 #[cold]
@@ -222,7 +247,7 @@ impl PartialOrd for Instant {
 
 impl Ord for Instant {
     fn cmp(&self, other: &Self) -> Ordering {
-        match (self.compared(), other.compared()) {
+        match self.compared_with(*other) {
             (At::Virtual { nanos: one, .. }, At::Virtual { nanos: two, .. }) => one.cmp(&two),
             (At::Real(one), At::Real(two)) => one.cmp(&two),
             (At::Virtual { .. }, At::Real(_)) | (At::Real(_), At::Virtual { .. }) => mixed(),
@@ -242,10 +267,12 @@ impl Hash for Instant {
 impl fmt::Debug for Instant {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self.look() {
-            At::Virtual { nanos, .. } => match nanos.checked_sub(EPOCH) {
-                Some(after) => write!(f, "{:?} after the start", Duration::from_nanos(after)),
-                None => write!(f, "{:?} before the start", Duration::from_nanos(EPOCH - nanos)),
-            },
+            At::Virtual { nanos, .. } => write!(
+                f,
+                "{:?} {} the start",
+                Duration::from_nanos_u128(nanos.unsigned_abs()),
+                if nanos < 0 { "before" } else { "after" }
+            ),
             At::Real(at) => at.fmt(f),
         }
     }

@@ -14,6 +14,8 @@ mod paused;
 mod sleep;
 mod timeout;
 
+use delay_core::world::rules::NEVER;
+use delay_formats::limits;
 pub use instant::Instant;
 pub use interval::{Interval, MissedTickBehavior, interval, interval_at};
 #[cfg(feature = "test-util")]
@@ -22,7 +24,7 @@ pub use sleep::{Sleep, sleep, sleep_until};
 pub use std::time::Duration;
 pub use timeout::{Timeout, error, timeout, timeout_at};
 
-/// A duration in virtual nanoseconds. Nobody waits for more than 584 years.
+/// A duration in virtual nanoseconds. One of 30 years or more never ends.
 fn nanos(duration: Duration) -> u64 {
-    u64::try_from(duration.as_nanos()).unwrap_or(u64::MAX)
+    u64::try_from(duration.as_nanos()).ok().filter(|nanos| *nanos < limits::NEVER_NANOS).unwrap_or(NEVER)
 }

@@ -242,7 +242,11 @@ impl Timer {
             context.record(site, |_| "sees its timer fire".to_owned());
         };
         let op = if self.is_due { Op::Turn(Turn::Ready) } else { Op::Clock(ClockOp::Sleep(deadline)) };
+        let was_pending = !self.leaf.is_new() && !self.is_due;
         if self.leaf.poll_with(cx, || op, fires).is_pending() {
+            if was_pending && backend::within(self.execution, |context| self.leaf.expires(context)) {
+                return self.poll(cx);
+            }
             if self.is_due || !backend::within(self.execution, |context| self.is_overdue(context, fixed)) {
                 return Poll::Pending;
             }

@@ -4,13 +4,13 @@
 //! it, and so is the tracker while it is open: when no receiver is left, it is closed and empty. Outside one it is
 //! tokio-util's own tracker.
 //!
-//! Differs from tokio-util's where a tracker that is closed and empty is opened again, or tracks a task again, before
-//! somebody who waits has gone on: here he waits again.
+//! Who waits when it is closed and empty goes on, even if that is over by then: its end is notified.
 
 use crate::{
     backend::{self, Side},
     payload::Payload,
-    sync::watch,
+    race::{Order, Round},
+    sync::{Notify, watch},
     task as tasks,
     task::JoinHandle,
 };
@@ -18,9 +18,9 @@ use delay_core::live::point;
 use delay_formats::settings::splits::Class;
 use std::{
     fmt,
-    future::Future,
+    future::{Future, poll_fn},
     panic::Location,
-    pin::Pin,
+    pin::{Pin, pin},
     sync::Arc,
     task::{self, Poll},
 };
@@ -47,6 +47,8 @@ pub struct TaskTracker {
 struct Tracked {
     /// Invariant: held while it is not closed.
     is_closed: watch::Sender<bool>,
+    /// It was closed and empty, and is so no more.
+    was_done: Notify,
 }
 
 impl Tracked {
@@ -54,13 +56,39 @@ impl Tracked {
     fn new() -> Self {
         let is_closed = watch::Sender::part_of(false, Payload::visible(), "tracker");
         is_closed.hold(true);
-        Self { is_closed }
+        Self { is_closed, was_done: Notify::new() }
+    }
+
+    /// It is about to be opened, or to track a task.
+    fn revive(&self) {
+        if self.is_closed.is_deserted() {
+            self.was_done.notify_waiters();
+        }
+    }
+
+    #[track_caller]
+    fn wait(&self) -> Waits<'_> {
+        let (is_done, was_done) = (self.is_closed.closed_at(Location::caller()), self.was_done.notified());
+        Box::pin(async move {
+            let (mut is_done, mut was_done) = (pin!(is_done), pin!(was_done));
+            poll_fn(|cx| {
+                let mut round = Round::new(Order::Alike);
+                match round.poll(|| is_done.as_mut().poll(cx)) {
+                    Poll::Pending => round.poll(|| was_done.as_mut().poll(cx)),
+                    done @ Poll::Ready(()) => done,
+                }
+            })
+            .await;
+        })
     }
 
     /// Closes or opens it; whether it was not so before.
     #[track_caller]
     fn set(&self, closed: bool) -> bool {
         let _op = point::op(Class::Signal);
+        if !closed {
+            self.revive();
+        }
         let is_new = self.is_closed.send_if_modified(|now| std::mem::replace(now, closed) != closed);
         if is_new {
             self.is_closed.hold(!closed);
@@ -91,9 +119,8 @@ impl TaskTracker {
     /// Waits until it is closed and has no tasks. A scheduling point.
     #[track_caller]
     pub fn wait(&self) -> TaskTrackerWaitFuture<'_> {
-        let site = Location::caller();
         let inner = match &self.inner {
-            Side::Controlled(tracked) => Either::Left(Box::pin(tracked.is_closed.closed_at(site)) as Waits<'_>),
+            Side::Controlled(tracked) => Either::Left(tracked.wait()),
             Side::Tokio(tracker) => Either::Right(tracker.wait()),
         };
         TaskTrackerWaitFuture { inner }
@@ -187,7 +214,11 @@ impl TaskTracker {
     #[track_caller]
     pub fn token(&self) -> TaskTrackerToken {
         let counted = match &self.inner {
-            Side::Controlled(tracked) => Side::Controlled(tracked.is_closed.subscribe()),
+            Side::Controlled(tracked) => {
+                let _op = point::op(Class::Look);
+                tracked.revive();
+                Side::Controlled(tracked.is_closed.subscribe())
+            }
             Side::Tokio(tracker) => Side::Tokio(tracker.token()),
         };
         TaskTrackerToken { _counted: counted, tracker: self.clone() }

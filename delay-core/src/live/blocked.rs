@@ -21,11 +21,23 @@ use std::{any::Any, collections::BTreeMap, io::Write, mem};
 /// Steps that an execution which is given up goes on for, before the next of its blocked polls is unwound.
 const RUN_OUT_STEPS: usize = 1 << 10;
 
-/// What an execution keeps for `delay::stdlib`.
+/// What an execution keeps of tasks that block.
 #[derive(Default)]
+#[expect(clippy::struct_excessive_bools, reason = "facts that have nothing to do with each other")]
 pub struct Threads {
-    /// A poll without a stack was about to block: the execution has to be made again.
-    pub lacked_stack: bool,
+    /// A poll without thread-locals of its own has blocked in std: the execution has to be made again.
+    pub(super) must_repeat: bool,
+    pub(super) watches_memory: bool,
+    /// The poll that runs now is cut off if it blocks.
+    pub(super) is_doomed: bool,
+    /// Some task has blocked in std.
+    pub(super) has_waited: bool,
+    /// Those that do now, each with the address that it waits on.
+    pub(super) waiters: Vec<(Process, usize)>,
+    /// All that are blocked in the middle of a poll.
+    pub(super) blocked: Vec<Process>,
+    /// How many of them spin on watched memory.
+    pub(super) spinning: u32,
     /// The polls that are known to unwind.
     pub unwinding: Vec<Process>,
     pub retried: Vec<Process>,
@@ -112,7 +124,11 @@ impl Live<'_> {
             // Parents first: their destructors may tell their children to end.
             let next = self
                 .paused_processes()
-                .filter(|process| !unwinding.contains(process) && !self.is_stalled(*process))
+                .filter(|process| {
+                    !unwinding.contains(process)
+                        && !self.paused.is_foreign(*process)
+                        && self.unblocked().all(|other| other != *process)
+                })
                 .min();
             let is_stuck =
                 has_failed || self.world().state.is_quiescent() && self.world().state.tasks.is_live(Process::BODY);
@@ -124,6 +140,12 @@ impl Live<'_> {
                     self.resume_out_of_turn(process, Some(Resume::Unwind));
                 }
                 _ if self.paused.is_empty() => {}
+                None if !is_stuck
+                    && retried.is_empty()
+                    && self.paused_processes().any(|process| self.paused.is_foreign(process)) =>
+                {
+                    self.end_foreign();
+                }
                 _ if retried.is_empty() => self.leak(),
                 _ => {
                     let after = self.violation().map(|violation| format!(", after: {violation}")).unwrap_or_default();
@@ -134,14 +156,28 @@ impl Live<'_> {
         self.outside_mut().world.ledger.is_draining = false;
     }
 
-    /// Whether it stands in a foreign call, which cannot be unwound.
-    fn is_stalled(&self, process: Process) -> bool {
-        self.unblocked().any(|other| other == process)
+    /// Polls that are blocked in std cannot be unwound. The destructors of the other tasks may wake them; else they are cut off.
+    fn end_foreign(&mut self) {
+        let others: Vec<_> = (0..)
+            .map(Process::new)
+            .zip(&self.tasks)
+            .filter_map(|(process, task)| task.as_ref().map(|_| process))
+            .collect();
+        for process in &others {
+            self.outside_mut().world.drain(*process);
+            self.drop_task(*process);
+            if self.world().state.tasks.is_live(*process) {
+                self.outside_mut().world.finish(*process);
+            }
+        }
+        for process in self.paused_processes().filter(|_| others.is_empty()).collect::<Vec<_>>() {
+            self.unwind(process, true);
+        }
     }
 
     /// The destructors of a deadlocked program may never return. Few executions fail, so their memory can be spared.
     fn leak(&mut self) {
-        mem::forget(mem::take(&mut self.paused.polls));
+        self.paused.polls.clear();
         mem::forget(mem::take(&mut self.outside_mut().spawned));
         self.tasks.iter_mut().for_each(|task| mem::forget(task.take()));
         self.outside_mut().leaf_wakers.clear();

@@ -8,10 +8,12 @@ use super::{
     inputs::InputState,
     interrupted::Unwound,
     labels::Labels,
+    memory::Memory,
     monitors::Registered,
     native::stack::{self, Pause, Resume},
     observed::Observations,
     survey::Survey,
+    waits::{self, Known},
 };
 use crate::{
     ids::{Process, Slot},
@@ -22,7 +24,7 @@ use crate::{
     },
 };
 use delay_formats::{
-    settings::{Keeps, splits::Origin},
+    settings::{Keeps, Panics, splits::Origin},
     site::Site,
     verdict::Violation,
 };
@@ -33,6 +35,7 @@ use std::{
     future::Future,
     mem::ManuallyDrop,
     pin::Pin,
+    rc::Rc,
     sync::Arc,
     task::Waker,
 };
@@ -53,6 +56,7 @@ pub struct OpenStore {
 
 /// What has happened in the present poll.
 #[derive(Clone, Copy, Debug, Default)]
+#[expect(clippy::struct_excessive_bools, reason = "facts that have nothing to do with each other")]
 pub struct Polling {
     /// Granted ops of the execution when it began: tells it from other polls of its process.
     pub began: u64,
@@ -70,6 +74,17 @@ pub struct Polling {
     pub grants: u32,
     /// Looks and rounds of `select!` since it was last interrupted.
     pub(crate) spins: u32,
+    /// Futures that were ready in it, which tokio counts against its cooperative budget.
+    pub(crate) spent: u32,
+    /// It has no such budget now.
+    pub is_unconstrained: bool,
+    /// It is in `block_in_place`.
+    pub is_in_place: bool,
+    /// It is in a branch of a `select!` that may begin with any.
+    pub is_shuffled: bool,
+    /// How often it has waited in std, and whether it has yielded its thread.
+    pub(super) stalls: u8,
+    pub(super) has_yielded: bool,
     /// The sum of the deadlines that it has fixed and that the World does not have.
     pub deadlines: u64,
 }
@@ -97,6 +112,16 @@ pub struct Context {
     /// What is stored, by node and name.
     pub stores: Vec<OpenStore>,
     pub polling: Polling,
+    /// Counts the ops that do not wait, also those of destructors and those within others.
+    pub ops: u32,
+    /// None while the execution is in place: allocations are noted while the context is borrowed.
+    pub(super) memory: Option<Box<Memory>>,
+    pub(super) known: Rc<Known>,
+    pub panics: Panics,
+    /// The panics of tasks that nobody has joined.
+    pub unjoined: Vec<(Process, Violation)>,
+    /// The waker of the leaf whose op was just granted, if that is not its task's.
+    pub(super) due: Option<Waker>,
     pub(crate) survey: Option<Survey>,
     pub threads: Threads,
     pub inputs: InputState,
@@ -147,6 +172,18 @@ impl Context {
     #[inline]
     pub fn origin(&self) -> Origin {
         self.world.task(self.world.actor()).origin()
+    }
+
+    /// Whether each poll has thread-locals of its own.
+    #[inline]
+    pub(super) fn is_apart(&self) -> bool {
+        self.threads.watches_memory || self.known.waker.get() == waits::Waker::Task
+    }
+
+    /// Whether the actor is a destructor on a node that crashes. What that does has no effect.
+    #[inline]
+    pub fn is_killed(&self) -> bool {
+        self.world.state.environment.nodes.is_crashing
     }
 
     /// A poll begins.
@@ -201,6 +238,7 @@ impl Context {
 /// It needs no destructor, so that no op has to ask whether its thread is ending: an execution is put in place and taken out again.
 struct Current {
     context: RefCell<ManuallyDrop<Option<Box<Context>>>>,
+    memory: RefCell<ManuallyDrop<Option<Box<Memory>>>>,
     /// The engine itself is waking a leaf of this process.
     waking: Cell<Option<Process>>,
     /// The process being polled.
@@ -215,7 +253,7 @@ thread_local! {
     static CURRENT: Current = const {
         Current {
             context: RefCell::new(ManuallyDrop::new(None)),
-            waking: Cell::new(None),
+            memory: RefCell::new(ManuallyDrop::new(None)), waking: Cell::new(None),
             polling: Cell::new(None),
             self_woken: Cell::new(false),
             quiet: Cell::new(false),
@@ -254,6 +292,18 @@ fn with_dyn(f: &mut dyn FnMut(&mut Context)) {
     here(|current| current.context.borrow_mut().as_deref_mut().map(f));
 }
 
+/// Runs `f` on what the current execution knows of memory, unless that is under way.
+#[inline]
+pub(super) fn with_memory<R>(f: impl FnOnce(&mut Memory) -> R) -> Option<R> {
+    here(|current| current.memory.try_borrow_mut().ok()?.as_deref_mut().map(f))
+}
+
+/// The process that allocates now, if one does, and whether it is our own code.
+#[inline]
+pub(super) fn allocator() -> Option<(Process, bool)> {
+    here(|current| Some((current.polling.get()?, current.context.try_borrow_mut().is_err())))
+}
+
 /// The test body has returned.
 pub fn returned(result: Result<(), String>) {
     if let Err(message) = result {
@@ -277,6 +327,7 @@ pub(crate) fn install(context: &mut Option<Box<Context>>, process: Process, quie
     here(|current| {
         let mut place = current.context.borrow_mut();
         assert!(place.is_none(), "a controlled execution cannot run inside another one");
+        **current.memory.borrow_mut() = context.as_mut().and_then(|context| context.memory.take());
         std::mem::swap(&mut **place, context);
         current.polling.set(Some(process));
         current.self_woken.set(false);
@@ -291,6 +342,9 @@ pub(crate) fn uninstall(context: &mut Option<Box<Context>>) -> bool {
         current.quiet.set(false);
         current.polling.set(None);
         std::mem::swap(&mut **current.context.borrow_mut(), context);
+        if let Some(context) = context {
+            context.memory = current.memory.borrow_mut().take();
+        }
         current.self_woken.get()
     })
 }
@@ -333,7 +387,10 @@ pub(crate) fn after_pending(further: Further) -> Option<After> {
 
 /// Whether an execution is in place and user code runs.
 pub(super) fn is_free() -> bool {
-    here(|current| current.context.try_borrow_mut().is_ok_and(|context| context.is_some()))
+    here(|current| {
+        current.context.try_borrow_mut().is_ok_and(|context| context.is_some())
+            && current.memory.try_borrow_mut().is_ok()
+    })
 }
 
 /// Leaves the present poll where it is, until its process goes on.
@@ -373,7 +430,24 @@ pub(crate) fn woken(process: Process) -> bool {
     })
 }
 
-/// Wakes a leaf of a process that is polled anyway, or over. Others may wait for the same future.
+/// Calls the waker of a leaf of the process being polled. Returns whether that has woken the process.
+pub(super) fn wake_own(waker: Waker) -> bool {
+    let before = here(|current| current.self_woken.replace(false));
+    waker.wake();
+    here(|current| current.self_woken.replace(before))
+}
+
+/// The process being polled is polled again if it is pending.
+pub(super) fn wake_self() {
+    here(|current| current.self_woken.set(true));
+}
+
+/// Panics are kept and not printed, until the execution is taken out.
+pub(super) fn hush() {
+    here(|current| current.quiet.set(true));
+}
+
+/// Wakes a leaf of a process that is over. Others may wait for the same future.
 pub(crate) fn wake_leaf(process: Process, waker: Waker) {
     here(|current| current.waking.set(Some(process)));
     waker.wake();
@@ -393,6 +467,13 @@ pub(crate) fn keep_panic(place: impl FnOnce() -> (String, String)) -> bool {
 }
 
 /// Message and place of the last kept panic.
-pub(crate) fn take_panic() -> Option<(String, String)> {
+pub fn take_panic() -> Option<(String, String)> {
     PANIC.take()
+}
+
+/// Keeps a panic that was kept with other thread-locals.
+pub(super) fn put_panic(panic: Option<(String, String)>) {
+    if panic.is_some() {
+        PANIC.set(panic);
+    }
 }

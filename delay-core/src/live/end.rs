@@ -1,8 +1,9 @@
 //! Where an execution stands after a step: running, at its end, cut, or in violation.
 
 use super::{Context, Live, Status};
-use crate::ids::Process;
+use crate::{ids::Process, world::rules::NEVER};
 use delay_formats::{
+    coverage::Corner,
     settings::{End, Waiting},
     verdict::{Violation, Wait, place},
 };
@@ -96,6 +97,16 @@ impl Live<'_> {
             self.totals.unbound =
                 context.world.state.unbound().map(|object| context.labels.object(&context.world, object));
         }
+        if !body_ended && super::waits::ends_outside(self.outside()) {
+            return self.again();
+        }
+        if !body_ended && self.outside().threads.spinning > 0 {
+            self.totals.corners |= Corner::Spinning.bit();
+            return Status::Truncated;
+        }
+        if let Some((_, panic)) = self.outside().unjoined.first() {
+            return self.fail(panic.clone());
+        }
         if let Some(waiter) = self.waits_uncontrolled()
             && (!body_ended || self.inbox.has_any())
         {
@@ -113,7 +124,10 @@ impl Live<'_> {
             !body_ended || world.state.specifications.hot().next().is_some() || self.options.waiting == Waiting::Deny;
         if is_owed
             && world.state.tasks.present().iter().flat_map(|process| world.task(*process).waiting()).any(|pending| {
-                pending.op.deadline().is_some_and(|deadline| world.state.environment.plan.is_past_horizon(deadline))
+                pending
+                    .op
+                    .deadline()
+                    .is_some_and(|deadline| deadline != NEVER && world.state.environment.plan.is_past_horizon(deadline))
             })
         {
             // It might have come later.
@@ -143,6 +157,9 @@ impl Live<'_> {
     fn finished_cold(&mut self) -> Status {
         let context = self.outside_mut();
         context.inputs.noticed.has_kept = true;
+        if let Some((_, panic)) = context.unjoined.first().cloned() {
+            return self.fail(panic);
+        }
         let Some((monitor, since)) = context.world.state.specifications.hot().next() else { return Status::Finished };
         let monitor = context.monitor_name(monitor);
         self.fail(Violation::Hot { monitor, since })
@@ -161,7 +178,9 @@ impl Live<'_> {
         let may_be_woken = LazyCell::new(|| self.may_be_woken());
         let lost = |process: &&Process| {
             let state = world.task(**process);
-            state.is_live() && state.waiting().next().is_none() && (**process == Process::BODY || *may_be_woken)
+            state.is_live()
+                && state.waiting().next().is_none()
+                && (**process == Process::BODY && !state.has_ops() || *may_be_woken)
         };
         world.state.tasks.present().iter().find(lost).copied()
     }

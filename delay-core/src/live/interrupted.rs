@@ -1,4 +1,4 @@
-//! Polls that can be interrupted: each runs on a stack of its own, which is kept until its process goes on.
+//! Each poll runs on a stack of its own, which is kept until its process goes on.
 //!
 //! Invariant: an interrupted poll is run to its end while the World still stands where it does. Unwinding it is the last resort:
 //! that poisons locks, and a destructor that panics then aborts the test.
@@ -6,26 +6,36 @@
 use super::{
     Live,
     context::{self, Context, Further, TaskFuture},
-    native::stack::{Pause, Resume, Stacked},
+    native::{
+        platform,
+        stack::{Cut, Pause, Resume, Stacked},
+    },
     poll::{Polled, guarded, poll_on},
+    waits::Waker,
 };
 use crate::{ids::Process, learned::Call};
 use delay_formats::verdict::Violation;
 use std::{any::Any, mem};
+use tracing_core::dispatcher;
 
 type Outcome = Result<Polled, Box<dyn Any + Send>>;
+
+type Poll<'b> = Stacked<'b, (TaskFuture<'b>, Outcome)>;
 
 /// How often stalled tasks try again without any getting on before they count as deadlocked. `parking_lot` must not run out of its
 /// seven yields: it would queue this thread twice.
 const RETRIES_MAX: u32 = 2;
 
+/// The same where each has thread-locals of its own: enough for `parking_lot` to go on to a wait that is seen.
+const RETRIES_APART: u32 = 16;
+
 /// The payload with which a poll is unwound.
-pub(crate) struct Unwound;
+pub struct Unwound;
 
 /// The polls that are paused, oldest first.
 #[derive(Default)]
 pub(super) struct Paused<'b> {
-    pub(super) polls: Vec<(Process, Stacked<'b, (TaskFuture<'b>, Outcome)>)>,
+    pub(super) polls: Vec<(Process, Poll<'b>)>,
 }
 
 impl Paused<'_> {
@@ -34,6 +44,12 @@ impl Paused<'_> {
         self.polls.is_empty()
     }
 
+    /// Whether a process has paused in a hook.
+    pub(super) fn is_foreign(&self, process: Process) -> bool {
+        self.position(process).is_some_and(|at| self.polls[at].1.is_foreign())
+    }
+
+    #[inline]
     pub(super) fn position(&self, process: Process) -> Option<usize> {
         self.polls.iter().position(|(other, _)| *other == process)
     }
@@ -41,7 +57,7 @@ impl Paused<'_> {
 
 impl Live<'_> {
     /// Polls a process on a stack of its own, or goes on with its poll. Says too whether it woke itself.
-    #[inline(never)]
+    #[inline]
     pub(super) fn poll_stacked(&mut self, process: Process, further: Further) -> (Outcome, bool) {
         let polled = self.resume(process, further, None);
         if matches!(polled.0, Ok(Polled::Paused(Pause::Stalled))) && !self.world().ledger.is_draining {
@@ -53,34 +69,49 @@ impl Live<'_> {
         polled
     }
 
+    #[inline]
     pub(super) fn resume(&mut self, process: Process, further: Further, how: Option<Resume>) -> (Outcome, bool) {
-        let poll = if let Some(at) = self.paused.position(process) {
+        let mut poll = if let Some(at) = self.paused.position(process) {
             self.paused.polls.remove(at).1
         } else if let Some(mut task) = self.tasks.get_mut(process.index()).and_then(Option::take) {
             let waker = self.handles[process.index()].waker.clone();
-            let is_surveyed = self.outside().survey.is_some();
-            Stacked::new(move || {
+            let context = self.outside_mut();
+            let (is_surveyed, due) = (context.survey.is_some(), context.due.take());
+            let seed = context.threads.watches_memory.then_some(context.seed);
+            Stacked::new(context.is_apart(), move || {
+                seed.into_iter().for_each(platform::seed_hashers);
                 if is_surveyed {
                     context::with(Context::survey_start);
                 }
-                let polled = guarded(|| poll_on(&mut task, &waker, further));
+                let polled = guarded(|| poll_on(&mut task, &waker, due, further));
                 if is_surveyed && polled.is_ok() {
                     context::with(Context::survey_end);
                 }
                 (task, polled)
             })
         } else {
+            self.outside_mut().due = None;
             return (Ok(Polled::Gone), false);
         };
         let how = how.unwrap_or(if self.paused.is_empty() { Resume::Alone } else { Resume::Beside });
-        let (resumed, self_woken) = self.polling(process, |_| poll.resume(how));
+        let seconds = self.options.poll_seconds;
+        let (resumed, self_woken) = if poll.has_seat() {
+            on_seat(self, process, &mut poll, how)
+        } else {
+            self.polling(process, |_| poll.resume(how, seconds))
+        };
         self.outside_mut().stop_spinning();
+        self.outside_mut().due = None;
         match resumed {
             Ok((task, polled)) => {
                 self.tasks[process.index()] = Some(task);
                 (polled, self_woken)
             }
-            Err((poll, why)) => {
+            Err(Pause::Cut(why)) => {
+                self.outside_mut().cut_off(process, why);
+                (Ok(Polled::Gone), false)
+            }
+            Err(why) => {
                 self.paused.polls.push((process, poll));
                 (Ok(Polled::Paused(why)), false)
             }
@@ -88,10 +119,11 @@ impl Live<'_> {
     }
 
     /// Runs all paused polls to their ends, so that they hold no lock any more. That is one of the schedules: the search has the others.
+    #[cold]
     fn drain(&mut self) {
         self.outside_mut().world.ledger.is_draining = true;
-        let mut retries = 0;
-        while self.unblocked().next().is_some() && retries < RETRIES_MAX {
+        let (mut retries, is_apart) = (0, self.outside().is_apart());
+        while self.unblocked().next().is_some() && retries < if is_apart { RETRIES_APART } else { RETRIES_MAX } {
             let round: Vec<Process> = self.unblocked().collect();
             for process in &round {
                 self.outside_mut().world.drain(*process);
@@ -104,9 +136,13 @@ impl Live<'_> {
             let names: Vec<String> = self.paused_processes().map(|process| self.label(process)).collect();
             let message =
                 format!("deadlock: {} block their threads on locks that they hold among them", names.join(" and "));
-            self.outside_mut().violate(Violation::Refused { message });
+            let context = self.outside_mut();
+            context.violate(Violation::Refused { message });
+            // A task that is not interrupted may hold the lock. Then these can wait for it, once each has thread-locals of its own.
+            context.known.learn(Waker::Task);
+            context.threads.must_repeat |= !is_apart && context.is_apart();
             // They stand in foreign calls, which cannot be unwound.
-            mem::forget(mem::take(&mut self.paused.polls));
+            self.paused.polls.clear();
         }
         self.outside_mut().world.ledger.is_draining = false;
     }
@@ -158,27 +194,90 @@ impl Live<'_> {
         self.outside_mut().recorder = recorder;
     }
 
-    /// Unwinds the poll of a crashed process that could not be cut short.
-    pub(super) fn unwind(&mut self, process: Process) {
-        if self.paused.position(process).is_some() {
+    /// Ends the poll of a crashed process that could not be cut short. One that stands in a hook cannot be unwound, and is run out; if it
+    /// is blocked there, that waits until the destructors of the others have woken it, which `is_last` says.
+    pub(super) fn unwind(&mut self, process: Process, is_last: bool) {
+        if self.paused.is_foreign(process) {
+            let context = self.outside_mut();
+            if !is_last && context.threads.blocked.contains(&process) {
+                return;
+            }
+            context.world.ledger.act_as(process);
+            let before = (mem::replace(&mut context.world.ledger.is_draining, true), context.recorder.take());
+            context.threads.is_doomed = true;
+            drop(self.resume(process, Further::Nothing, Some(Resume::Alone)));
+            let context = self.outside_mut();
+            context.threads.is_doomed = false;
+            (context.world.ledger.is_draining, context.recorder) = before;
+            if is_last {
+                self.drop_task(process);
+            }
+        } else if !is_last && self.paused.position(process).is_some() {
             drop(self.resume(process, Further::Nothing, Some(Resume::Unwind)));
         }
     }
 
-    /// Runs user code outside a poll. It may want a lock that an interrupted process holds, and must not panic.
-    pub(super) fn call<R>(&mut self, process: Process, f: impl FnOnce() -> R) -> R {
-        if self.paused.is_empty() || self.world().ledger.is_draining {
-            return self.installed(process, |_| f()).0;
-        }
-        let (mut call, mut how) = (Stacked::new(f), Resume::Beside);
-        loop {
-            match self.installed(process, |_| call.resume(how)).0 {
-                Ok(result) => return result,
-                Err((stalled, _)) => (call, how) = (stalled, Resume::Alone),
+    /// Runs user code outside a poll. It may want a lock that an interrupted process holds, and must not panic. None if it was cut off.
+    pub(super) fn call<R>(&mut self, process: Process, f: impl FnOnce() -> R) -> Option<R> {
+        let is_beside = !self.paused.is_empty() && !self.world().ledger.is_draining;
+        let (mut call, seconds) = (Stacked::new(false, f), self.options.poll_seconds);
+        for round in 0..RETRIES_APART {
+            let how = if is_beside && round == 0 { Resume::Beside } else { Resume::Alone };
+            match self.installed(process, |_| call.resume(how, seconds)).0 {
+                Ok(result) => return Some(result),
+                Err(Pause::Cut(Cut::Aborts)) => {
+                    call.recycle();
+                    self.outside_mut().cut_off(process, Cut::Aborts);
+                    return None;
+                }
+                Err(Pause::Interrupted | Pause::Stalled) if is_beside => {}
+                Err(_) => break,
             }
             self.note_contention();
             self.drain();
             self.outside_mut().world.drain(process);
         }
+        self.outside_mut().cut_off(process, Cut::Stuck);
+        None
+    }
+}
+
+/// Resumes a poll that has thread-locals of its own. What the engine keeps in such goes along.
+#[inline(never)]
+fn on_seat<'b>(
+    live: &mut Live<'b>,
+    process: Process,
+    poll: &mut Poll<'b>,
+    how: Resume,
+) -> (Result<(TaskFuture<'b>, Outcome), Pause>, bool) {
+    let (listener, seconds) = (dispatcher::get_default(Clone::clone), live.options.poll_seconds);
+    let (result, panic) = poll.seated(|poll| {
+        let resume = |_: &mut Live<'b>| {
+            context::hush();
+            poll.resume(how, seconds)
+        };
+        (dispatcher::with_default(&listener, || live.polling(process, resume)), context::take_panic())
+    });
+    context::put_panic(panic);
+    result
+}
+
+impl Context {
+    /// The code of a process was left where it stood. That counts for nothing if the process is killed.
+    #[cold]
+    fn cut_off(&mut self, process: Process, why: Cut) {
+        let panic = context::take_panic();
+        self.threads.waiters.retain(|(waiter, _)| *waiter != process);
+        if self.is_killed() {
+            return;
+        }
+        self.violate(match (why, panic) {
+            (Cut::Aborts, Some((message, place))) => Violation::Panic {
+                process: self.labels.process(&self.world, process),
+                message: format!("a destructor panics while its task unwinds, which aborts the program: {message}"),
+                place: Some(place),
+            },
+            _ => Violation::Stuck { process: self.labels.process_at(&self.world, process) },
+        });
     }
 }

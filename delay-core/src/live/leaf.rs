@@ -7,9 +7,10 @@ use crate::{
         context::{Context, Left},
         point,
     },
-    world::op::{Answer, Hint, Op, Outcomes, TaskOp},
+    world::op::{Answer, Budget, Hint, Op, Outcomes, TaskOp},
 };
 use delay_formats::{
+    limits,
     settings::splits::{Class, Origin},
     site::Site,
 };
@@ -77,6 +78,7 @@ impl Leaf {
                 return Poll::Pending;
             };
             context.polling.grants += u32::from(!is_attempted);
+            context.polling.spent += 1;
             Poll::Ready(then(context, seen))
         })
     }
@@ -119,6 +121,7 @@ impl Leaf {
                 }
                 // It was moved to another task, which waits from here on.
                 State::Waiting(process, slot) => {
+                    context.spent_wakers.extend(take_waker(&mut context.leaf_wakers, process, slot));
                     if let Answer::Pending(slot) = context.apply(Op::Task(process, TaskOp::TakeOver(slot))) {
                         self.state = State::Waiting(context.world.actor(), slot);
                         return Some(self.is_eager);
@@ -160,12 +163,18 @@ impl Leaf {
             });
         }
         let _op = point::op(Class::Attempt);
-        handle::within(self.execution, |Context { world, .. }| {
+        handle::within(self.execution, |Context { world, polling, .. }| {
+            let is_exempt = polling.is_in_place || world.task(world.actor()).is_thread();
+            let budget = match polling.spent {
+                _ if polling.is_unconstrained => Budget::Unconstrained,
+                limits::POLL_BUDGET.. if !is_exempt => Budget::Spent,
+                _ => Budget::Left,
+            };
             if let Some(op) = unasked {
                 self.state = State::Waiting(world.actor(), world.apply(op, self.site).slot());
             }
             if let State::Waiting(_, slot) = self.state {
-                world.apply(Op::Attempt(slot), self.site);
+                world.apply(Op::Attempt(slot, budget), self.site);
             }
         });
     }
@@ -177,7 +186,7 @@ impl Leaf {
         let State::Waiting(process, slot) = self.state else { return None };
         let seen = Some(context.apply(Op::Poll(slot))).filter(|answer| !matches!(answer, Answer::Pending(_)))?;
         self.state = State::Done;
-        if self.is_eager {
+        if !context.leaf_wakers.is_empty() {
             // It may be ready without having been woken, and another future may get its slot.
             context.spent_wakers.extend(take_waker(&mut context.leaf_wakers, process, slot));
         }
@@ -206,6 +215,16 @@ impl Leaf {
         remember_waker(context, process, slot, cx);
     }
 
+    /// Has a timer that is pending fire, if a later one of its task has. Returns whether it did.
+    pub fn expires(&self, context: &mut Context) -> bool {
+        let State::Waiting(_, slot) = self.state else { return false };
+        let is_overtaken = !context.polling.is_shuffled && context.hint(Hint::IsOvertaken(slot));
+        if is_overtaken {
+            context.apply(Op::Expire(slot));
+        }
+        is_overtaken
+    }
+
     /// Whether its op is performed in the middle of a poll.
     #[inline]
     pub fn is_eager(&self) -> bool {
@@ -218,19 +237,21 @@ pub(super) fn take_waker(wakers: &mut Vec<(Process, Slot, Waker)>, process: Proc
     Some(wakers.swap_remove(at).2)
 }
 
-/// A leaf polled by a combinator has another waker than its process: it must be called before the next poll.
+/// A leaf polled by a combinator has another waker than its process: the process is polled again only if that one wakes it.
 #[inline(always)]
 #[expect(clippy::inline_always, reason = "a comparison, and nearly always nothing more")]
 fn remember_waker(context: &mut Context, process: Process, slot: Slot, cx: &task::Context<'_>) {
-    if context.wakers[process.index()].will_wake(cx.waker()) {
-        return;
+    if !context.wakers[process.index()].will_wake(cx.waker()) {
+        keep_waker(context, process, slot, cx.waker().clone());
+    } else if !context.leaf_wakers.is_empty() {
+        context.spent_wakers.extend(take_waker(&mut context.leaf_wakers, process, slot));
     }
-    keep_waker(context, process, slot, cx.waker().clone());
 }
 
 fn keep_waker(context: &mut Context, process: Process, slot: Slot, waker: Waker) {
     match context.leaf_wakers.iter_mut().find(|(p, s, _)| (*p, *s) == (process, slot)) {
-        Some(known) => known.2 = waker,
+        Some(known) if known.2.will_wake(&waker) => {}
+        Some(known) => context.spent_wakers.push(std::mem::replace(&mut known.2, waker)),
         None => context.leaf_wakers.push((process, slot, waker)),
     }
 }

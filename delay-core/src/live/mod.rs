@@ -6,8 +6,8 @@
 //! Invariants:
 //! - A step polls its process until everything it waits for is pending again; a spawned process is polled to its
 //!   first op right after its spawner.
-//! - Exactly one op is granted per poll, and its leaf's own waker is called before the poll, so that combinators with
-//!   wakers of their own poll it.
+//! - Exactly one op is granted per poll. If its leaf has a waker of its own, that is called first, and the process is
+//!   polled only if this wakes it.
 //! - User code only ever runs with the context installed and not borrowed, and every call into it may panic.
 
 mod aliases;
@@ -24,6 +24,7 @@ mod lasso;
 pub mod leaf;
 mod learning;
 pub mod mechanism;
+mod memory;
 pub mod monitors;
 pub mod narrate;
 pub mod native;
@@ -42,6 +43,7 @@ pub mod streams;
 mod survey;
 mod task;
 pub mod traced;
+mod waits;
 
 use crate::{
     ids::Process,
@@ -55,11 +57,13 @@ use crate::{
 pub use body::{Body, BodyFuture, Effort, Make};
 use context::{Context, TaskFuture};
 use delay_formats::{
-    coverage::{Alike, Totals},
+    coverage::{Alike, Corner, Totals},
     hash::Fingerprint,
+    limits,
     settings::splits::{Applied, Splits},
     verdict::{Divergence, Violation},
 };
+pub use interrupted::Unwound;
 use lasso::Watch;
 pub use learning::GaveUp;
 use learning::Learning;
@@ -116,6 +120,11 @@ impl std::fmt::Debug for Live<'_> {
     }
 }
 
+/// Whether this test binary was built so that memory can be watched.
+pub fn is_watched() -> bool {
+    native::platform::watch_memory().is_ok()
+}
+
 fn next_execution() -> u64 {
     static EXECUTION: AtomicU64 = AtomicU64::new(1);
     EXECUTION.fetch_add(1, Ordering::Relaxed)
@@ -136,8 +145,19 @@ impl<'b> Live<'b> {
             world.ledger.recorder.mask = options.masked;
             world
         };
+        let mut memory = Box::<memory::Memory>::default();
+        match native::platform::watch_memory() {
+            Ok(()) if options.watches => memory.is_on = true,
+            watched => memory.corners = watched.err().unwrap_or(Corner::Unsteady).bit(),
+        }
         let context = Context {
             world,
+            ops: 0,
+            memory: Some(memory),
+            known: waits::Known::of_thread(),
+            panics: options.panics,
+            unjoined: Vec::new(),
+            due: None,
             owner: QCellOwner::new(),
             nodes: Vec::new(),
             stores: Vec::new(),
@@ -304,14 +324,21 @@ impl<'b> Live<'b> {
         context.execution = next_execution();
         context.recorder = recording.then(Vec::new);
         (context.violation, context.unheard, context.unseen, context.foreign_wakes) = (None, 0, 0, 0);
-        context.threads = blocked::Threads::default();
+        let watches_memory = context.world.ledger.assumptions.splits.watches_memory();
+        context.threads = blocked::Threads { watches_memory, ..blocked::Threads::default() };
+        context.memory.iter_mut().for_each(|memory| memory.reset());
+        context.unjoined.clear();
         context.inputs.reset();
         context.world.reset();
-        if mechanism::is_off("fast-path") {
+        // Each poll seeds its hashers, and the fast path makes several at once.
+        if mechanism::is_off("fast-path") || watches_memory {
             context.world.ledger.recorder.wake();
         }
         context.world.ledger.assumptions.splits.rewind(recording);
         context.labels.forget_execution();
+        if native::stack::abandoned() > limits::ABANDONED_MAX {
+            context.violate(Violation::Stuck { process: "a task that is left blocked in std".to_owned() });
+        }
         // Pitfall B.18: no execution continues a clone of another.
         let body = self.installed(Process::BODY, |live| live.body.make()).0;
         self.add_task(Process::BODY, body);
@@ -348,12 +375,11 @@ impl<'b> Live<'b> {
         self.status
     }
 
-    /// Whether the execution showed an op that must be a step of its own, or a poll that needs a stack, not known before.
+    /// Whether the execution showed an op that must be a step of its own, or a poll that needs thread-locals of its own, not known before.
     fn learn_apart(&mut self) -> bool {
         let Context { world, threads, .. } = self.outside_mut();
         let assumptions = &mut world.ledger.assumptions;
-        threads.lacked_stack
-            || assumptions.lacking_boundary().is_some_and(|point| assumptions.mark_step_boundary(point))
+        threads.must_repeat || assumptions.lacking_boundary().is_some_and(|point| assumptions.mark_step_boundary(point))
     }
 
     /// Decides where the execution stands after a step.
@@ -384,6 +410,7 @@ impl<'b> Live<'b> {
             steps,
             merged_ops: context.world.ledger.assumptions.splits.is_refused(),
             reads_clock: self.options.time.is_none() && context.world.state.environment.plan.premises.reads_clock,
+            corners: context.memory.as_ref().map_or(0, |memory| memory.corners),
             lacks: Splits::NONE,
             has_checkpoints: context.world.ledger.has_checkpoints(),
             foreign_wakes: std::mem::take(&mut context.foreign_wakes),
@@ -426,7 +453,9 @@ impl<'b> Live<'b> {
     /// Drops what is left of the execution. Destructors may perform ops; the World they act on is about to be reset.
     fn tear_down(&mut self) {
         self.run_out();
-        self.outside_mut().spent_wakers.clear();
+        let Context { spent_wakers, due, .. } = self.outside_mut();
+        spent_wakers.clear();
+        *due = None;
         let context = self.outside();
         let nothing_to_see = context.monitors.is_empty() && context.observations.is_empty();
         let nothing_kept = context.nodes.is_empty() && context.stores.is_empty() && context.spawned.is_empty();
@@ -466,7 +495,7 @@ impl<'b> Live<'b> {
 
     fn discard<T>(&mut self, values: T) {
         // A destructor that panics after the end has no execution left to fail.
-        let _ = self.installed(Process::BODY, |_| poll::guarded(|| drop(values)));
+        let _ = self.call(Process::BODY, || poll::guarded(|| drop(values)));
         self.inbox.take();
         self.renew_wakers();
     }

@@ -21,12 +21,15 @@ impl Live<'_> {
         let members = self.outside_mut().world.crash(root);
         for process in &members {
             self.outside_mut().world.ledger.act_as(*process);
-            self.unwind(*process);
+            self.unwind(*process, false);
         }
         self.end_crashed(&members);
-        for (process, key) in members.into_iter().zip(keys) {
+        for (process, key) in members.iter().copied().zip(keys) {
             self.outside_mut().world.ledger.act_as(process);
             self.learn_at(key, process, |live| live.drop_task(process));
+        }
+        for process in members {
+            self.unwind(process, true);
         }
         // What its destructors spawned is gone with it.
         let context = self.outside_mut();
@@ -43,6 +46,8 @@ impl Live<'_> {
             self.add_task(process, task);
             self.drop_task(process);
         }
+        // A poll that unwinds may have waited for those.
+        self.end_crashed(&[]);
         self.outside_mut().world.state.environment.nodes.is_crashing = false;
         self.outside_mut().world.ledger.act_as(actor);
         then.filter(|(process, _)| self.world().state.tasks.is_live(*process))
@@ -57,7 +62,8 @@ impl Live<'_> {
         let known = context.nodes.iter().find(|(other, _)| *other == root).map(|(_, init)| init.clone());
         let init = known.unwrap_or_else(|| crate::bug!("{root:?} cannot be started again"));
         context.world.restart(root, SITE);
-        self.add_task(root, init());
+        let task = self.installed(root, |_| init()).0;
+        self.add_task(root, task);
         if self.world().task(root).waiting().next().is_none() {
             self.first_poll(root, actor);
         }
@@ -78,7 +84,9 @@ impl Context {
     pub fn record_environment(&mut self) {
         for what in std::mem::take(&mut self.world.ledger.happened) {
             let text = self.words_for(what);
-            self.record_text(Process::FAULTS, SITE, text);
+            // Traces have had it so from their first version.
+            let is_time = self.labels.is_narrated() && matches!(what, EnvironmentEvent::Passed(_));
+            self.record_text(if is_time { Process::CLOCK } else { Process::FAULTS }, SITE, text);
         }
     }
 

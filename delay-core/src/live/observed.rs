@@ -123,7 +123,7 @@ impl Live<'_> {
         let broken = self.call(actor, || observations.broken());
         let context = self.outside_mut();
         context.observations = observations;
-        if let Some((name, message)) = broken {
+        if let Some((name, message)) = broken.flatten() {
             let process = context.labels.process(&context.world, actor);
             context.violate(Violation::Invariant { name, process, message });
         } else {

@@ -3,7 +3,7 @@
 use delay_formats::{
     limits,
     settings::{
-        Clocks, End, Granularity, Inputs, Premises, Waiting,
+        Clocks, End, Granularity, Inputs, Panics, Premises, Waiting,
         fault::{Faults, Time},
         splits::Splits,
     },
@@ -18,6 +18,12 @@ pub struct Options {
     pub end: End,
     /// Whether processes may be left waiting.
     pub waiting: Waiting,
+    /// What the panic of a spawned task is.
+    pub panics: Panics,
+    /// Memory is watched where the test binary has the hooks.
+    pub watches: bool,
+    /// After how many seconds a poll is cut off.
+    pub poll_seconds: u32,
     /// What a branch on symbolic inputs costs.
     pub inputs: Inputs,
     /// Most steps of one execution.
@@ -59,6 +65,9 @@ impl Default for Options {
             granularity: Granularity::Send,
             end: End::Quiescent,
             waiting: Waiting::Allow,
+            panics: Panics::Fail,
+            watches: true,
+            poll_seconds: limits::POLL_SECONDS_DEFAULT,
             inputs: Inputs::Delays,
             max_steps: limits::STEPS_DEFAULT,
             seed: 0,

@@ -10,8 +10,10 @@ pub(crate) fn install_hook() {
     ONCE.call_once(|| {
         let previous = panic::take_hook();
         panic::set_hook(Box::new(move |info| {
+            if context::allocator().is_some() && is_abort(info) {
+                return;
+            }
             let kept = context::keep_panic(|| {
-                tell_of_abort(info);
                 let place = info.location().map(|at| format!("{}:{}", at.file(), at.line()));
                 (text_of(info.payload()), place.unwrap_or_default())
             });
@@ -22,15 +24,19 @@ pub(crate) fn install_hook() {
     });
 }
 
-/// Rust aborts if a destructor panics during unwinding. That panic was kept, and no report will show it.
-fn tell_of_abort(info: &panic::PanicHookInfo<'_>) {
+/// Rust aborts if a destructor panics during unwinding. That panic was kept. Returns true if its task is cut off instead.
+fn is_abort(info: &panic::PanicHookInfo<'_>) -> bool {
     if info.payload_as_str() == Some("panic in a destructor during cleanup") {
+        if super::native::platform::catch_abort() {
+            return true;
+        }
         let (message, place) = context::take_panic().unwrap_or_default();
         abort(&format!(
             "a destructor panics at {place} while its task unwinds: {message}\n  A task unwinds after a panic or a failed `assume`. \
              Let the destructor check `std::thread::panicking()` first."
         ));
     }
+    false
 }
 
 /// What a check of the user's says. One that panics says what the panic says.

@@ -2,10 +2,13 @@
 
 use crate::{
     live::{
-        context::{self, Context},
-        native::stack::{self, Pause},
+        context::{self, Context, Left},
+        native::stack::{self, Cut, Pause},
     },
-    world::op::{Answer, Hint, Op, Outcomes, TaskOp, Turn},
+    world::{
+        Resumption,
+        op::{Answer, Hint, Op, Outcomes, TaskOp, Turn},
+    },
 };
 use delay_formats::{
     limits,
@@ -13,7 +16,10 @@ use delay_formats::{
     site::Site,
     verdict::Violation,
 };
-use std::thread;
+use std::{
+    task::{self, Poll},
+    thread,
+};
 
 /// An op that is under way. The ops that it is made of have no points of their own.
 #[must_use = "the op lasts as long as this"]
@@ -39,6 +45,89 @@ pub fn op(class: Class) -> Atomic {
         _ => {}
     }
     Atomic(Some(class))
+}
+
+/// The same from a hook, which must not unwind.
+pub(super) fn foreign(class: Class) -> Atomic {
+    let Some(is_interrupted) = context::with(|context| enter(context, class)).flatten() else { return Atomic(None) };
+    if is_interrupted {
+        context::pause(Pause::Interrupted);
+    }
+    Atomic(Some(class))
+}
+
+impl Atomic {
+    /// Runs a part of the op in which the task can be set aside, if it could be before the op.
+    pub fn with_points<R>(&self, f: impl FnOnce() -> R) -> R {
+        let set = |has_points| self.0.and_then(|_| context::with(|context| context.polling.has_points = has_points));
+        set(true);
+        let result = f();
+        set(false);
+        result
+    }
+}
+
+/// Blocks in the middle of a poll until one of the ops is granted, and returns it. None if the caller has to look for itself.
+pub fn block(ops: &[Op], site: Site) -> Option<Op> {
+    let before = context::with(|context| {
+        context.acts();
+        context.survey_end();
+        context.world.block(ops, site)
+    })?;
+    resume(before)
+}
+
+/// The same, or until a future that the poll has left pending can go on.
+pub fn park(ops: &[Op], site: Site) -> Option<Op> {
+    let before = context::with(|context| {
+        context.hint(Hint::Threads);
+        context.survey_end();
+        context.world.park(ops, site)
+    })?;
+    let granted = resume(before);
+    let due = context::with(|context| {
+        (context.polling.left, context.polling.asked) = (Left::Nothing, 0);
+        context.due.take()
+    })?;
+    match due {
+        Some(waker) => waker.wake(),
+        // The future may be one that the caller does not poll.
+        None if granted.is_none() => context::wake_self(),
+        None => {}
+    }
+    granted
+}
+
+fn resume(before: Resumption) -> Option<Op> {
+    let is_doomed = context::with(|context| {
+        context.threads.blocked.push(context.world.actor());
+        context.threads.is_doomed
+    });
+    if is_doomed == Some(true) {
+        stack::cut(Cut::Stuck);
+    }
+    context::pause(Pause::Interrupted);
+    context::with(|context| {
+        let actor = context.world.actor();
+        context.threads.blocked.retain(|other| *other != actor);
+        context.survey_start();
+        context.world.unblock(before)
+    })?
+}
+
+/// Waits for a future in the middle of a poll.
+pub fn block_on<F: Future>(future: F, site: Site) -> F::Output {
+    let waker = context::with(|context| context.wakers[context.world.actor().index()].clone());
+    let (waker, mut future) = (waker.unwrap_or_else(|| super::handle::misplaced()), std::pin::pin!(future));
+    loop {
+        if let Poll::Ready(output) = future.as_mut().poll(&mut task::Context::from_waker(&waker)) {
+            return output;
+        }
+        if thread::panicking() || context::with(|context| context.polling.has_points) != Some(true) {
+            stack::cut(Cut::Stuck);
+        }
+        park(&[], site);
+    }
 }
 
 /// Begins a spawn, which needs no point: nothing can tell that it came early.
@@ -85,6 +174,7 @@ pub fn spin(key: Key) {
 /// Whether the task is interrupted first; none where the op has no point.
 #[inline]
 fn enter(context: &mut Context, class: Class) -> Option<bool> {
+    context.ops = context.ops.wrapping_add(1);
     // A thread has one count of panics: another task would see this one's.
     if !context.polling.has_points || thread::panicking() {
         return None;

@@ -13,7 +13,7 @@ use crate::{
     learned::Call,
     world::{
         After, Choice, FAST_SLOT, Next,
-        op::{Op, Turn},
+        op::{Hint, Op, Turn},
     },
 };
 use delay_formats::{coverage::LiveOnlyReason, limits, panics::text_of, site::Site, verdict::Violation};
@@ -52,10 +52,17 @@ pub(super) enum Polled {
     Gone,
 }
 
-/// Polls a process whose execution is in place.
+/// Polls a process whose execution is in place, unless the waker that is due does not wake it.
 #[inline(always)]
 #[expect(clippy::inline_always, reason = "once in every step of every execution")]
-pub(super) fn poll_on(task: &mut TaskFuture<'_>, waker: &Waker, further: Further) -> Polled {
+pub(super) fn poll_on(task: &mut TaskFuture<'_>, waker: &Waker, due: Option<Waker>, further: Further) -> Polled {
+    if due.is_some_and(|due| !context::wake_own(due)) {
+        context::with(|context| {
+            context.hint(Hint::DoubtLazy);
+            context.record(SITE, |_| "is not woken: its future has another waker".to_owned());
+        });
+        return Polled::Pending;
+    }
     loop {
         if task.as_mut().poll(&mut std::task::Context::from_waker(waker)).is_ready() {
             return Polled::Over;
@@ -164,7 +171,10 @@ impl<'b> Live<'b> {
     #[inline(always)]
     #[expect(clippy::inline_always, reason = "once in every step of every execution")]
     fn poll_granted(&mut self, process: Process, slot: Slot) -> After {
-        self.wake_leaf(process, slot);
+        let context = self.outside_mut();
+        if !context.leaf_wakers.is_empty() {
+            context.due = take_waker(&mut context.leaf_wakers, process, slot);
+        }
         self.learn_from(process, Call::Granted, |live| live.poll(process, Further::Taken))
     }
 
@@ -201,17 +211,6 @@ impl<'b> Live<'b> {
         }
     }
 
-    #[inline]
-    fn wake_leaf(&mut self, process: Process, slot: Slot) {
-        let leaf_wakers = &mut self.outside_mut().leaf_wakers;
-        if leaf_wakers.is_empty() {
-            return;
-        }
-        if let Some(waker) = take_waker(leaf_wakers, process, slot) {
-            context::wake_leaf(process, waker);
-        }
-    }
-
     /// Writes down what the engine itself did with the actor, if this execution is being recorded.
     fn record(&mut self, text: &str) {
         self.outside_mut().record(SITE, |_| text.to_owned());
@@ -236,11 +235,7 @@ impl<'b> Live<'b> {
     pub(super) fn poll(&mut self, process: Process, further: Further) -> After {
         let mut rounds = 0;
         loop {
-            let (polled, self_woken) = if self.world().ledger.assumptions.splits.is_any() {
-                self.poll_stacked(process, further)
-            } else {
-                self.poll_here(process, further)
-            };
+            let (polled, self_woken) = self.poll_stacked(process, further);
             match polled {
                 Ok(Polled::Settled) => return After::Settled,
                 Ok(Polled::Took) => return After::Took,
@@ -267,28 +262,6 @@ impl<'b> Live<'b> {
                 return After::Outside;
             }
         }
-    }
-
-    /// Polls a process that cannot be interrupted. Says too whether it woke itself.
-    #[inline(always)]
-    #[expect(clippy::inline_always, reason = "once in every step of every execution")]
-    fn poll_here(&mut self, process: Process, further: Further) -> (Result<Polled, Box<dyn Any + Send>>, bool) {
-        let is_surveyed = self.outside().survey.is_some();
-        self.polling(process, |live| {
-            let waker = &live.handles[process.index()].waker;
-            let task = live.tasks.get_mut(process.index()).and_then(Option::as_mut);
-            if is_surveyed {
-                context::with(Context::survey_start);
-            }
-            let polled = match task {
-                Some(task) => guarded(|| poll_on(task, waker, further)),
-                None => Ok(Polled::Gone),
-            };
-            if is_surveyed && polled.is_ok() {
-                context::with(Context::survey_end);
-            }
-            polled
-        })
     }
 
     fn finished(&mut self, process: Process) {
@@ -326,7 +299,8 @@ impl<'b> Live<'b> {
         };
         let dropped = self.call(process, || guarded(|| drop(task)));
         self.wake_heirs(process);
-        if let Err(payload) = dropped {
+        // A process that is killed runs no destructors.
+        if let Some(Err(payload)) = dropped.filter(|_| !self.outside().is_killed()) {
             self.panicked(process, payload.as_ref());
         }
     }

@@ -22,10 +22,10 @@ pub fn text_for(purpose: Purpose, text: impl FnOnce() -> String) -> String {
     }
 
     let _before = context::with(|context| context.inputs.showing.replace(purpose)).map(Restore);
-    text()
+    super::memory::unwatched(text)
 }
 
 #[cfg(not(feature = "inputs"))]
 pub fn text_for(_: Purpose, text: impl FnOnce() -> String) -> String {
-    text()
+    super::memory::unwatched(text)
 }

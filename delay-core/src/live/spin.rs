@@ -1,11 +1,11 @@
-//! What is known of the spin loops of an execution. `delay-api` finds them, in `std/spin.rs`.
+//! What is known of the spin loops of an execution. `delay-api` finds them in `std/spin.rs`, and `memory/word.rs` in watched memory.
 
 use super::context::Context;
 use crate::{
     ids::{Object, Process},
-    world::op::Hint,
+    world::op::{GateOp, Hint, Op, OwnOp, Until},
 };
-use delay_formats::{hash::Fingerprint, settings::splits::Key, site::Site};
+use delay_formats::{hash::Fingerprint, limits::SPINS_MAX, settings::splits::Key, site::Site};
 use std::collections::BTreeMap;
 
 #[derive(Debug, Default)]
@@ -43,6 +43,29 @@ impl Context {
     pub fn forget_reads(&mut self) {
         self.stop_spinning();
         *self.spin() = Spin::default();
+    }
+
+    /// Whether the poll has made so many ops that others get a turn. It counts anew then.
+    pub fn is_due_to_yield(&mut self) -> bool {
+        let is_due = self.polling.ops >= SPINS_MAX && !self.world.ledger.assumptions.splits.is_current_thread();
+        if is_due {
+            self.polling.ops = 1;
+        }
+        is_due
+    }
+
+    /// The actor waits for a change of what it has read, or does so no more. Returns what to block on.
+    pub fn seat_spinner(&mut self, waits: bool) -> Vec<Op> {
+        let (actor, mut ops) = (self.world.actor(), Vec::new());
+        self.apply(Op::Own(OwnOp::See(Fingerprint::default())));
+        for (object, ..) in self.spin().reads.clone() {
+            let op = GateOp::Until(Until::Called(actor)).on(object);
+            if !ops.contains(&op) {
+                ops.push(op);
+                self.apply(GateOp::Seat(actor, waits).on(object));
+            }
+        }
+        ops
     }
 
     pub fn forget_older_reads(&mut self) {

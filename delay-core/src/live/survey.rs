@@ -54,6 +54,10 @@ impl Context {
     /// The poll has returned.
     #[cold]
     pub fn survey_end(&mut self) {
+        // A poll with thread-locals of its own shows them to nobody.
+        if self.is_apart() || self.world.ledger.assumptions.splits.lacking().watches_memory() {
+            return;
+        }
         let Some(Survey { before, changed, .. }) = &self.survey else { return };
         if changed.iter().zip(before).zip(thread_locals()).any(|((changed, before), now)| *changed && *before == now) {
             self.pin(self.origin());

@@ -20,10 +20,7 @@ use delay_core::{
 };
 use delay_formats::{
     coverage::Coverage,
-    settings::{
-        Algorithm, Settings,
-        splits::{Class, Splits},
-    },
+    settings::{Algorithm, Settings, splits::Splits},
     verdict::{Deviation, Finding, Violation},
 };
 
@@ -103,7 +100,10 @@ pub fn survey_near(mut program: Program<'_>, explorer: &AnyExplorer, path: &[Cho
 
 /// Whether an execution has ended in a way that takes long.
 fn is_slow(live: &Live<'_>) -> bool {
-    matches!(live.violation(), Some(Violation::Uncontrolled { .. } | Violation::Spinning { .. }))
+    matches!(
+        live.violation(),
+        Some(Violation::Uncontrolled { .. } | Violation::Spinning { .. } | Violation::Stuck { .. })
+    )
 }
 
 /// How long a probe goes on.
@@ -127,10 +127,6 @@ pub fn probe(
     let is_timed = probe == Probe::Timed;
     let mut worker = scout_up_to(if is_timed { TIMED_STEPS_MAX } else { STEPS_MAX }, program, settings, budget);
     worker.live.restart();
-    // Nodes share memory only with their test, whose notes are meant to be one with the op beside them.
-    if worker.live.world().state.environment.nodes.is_any() && program.options.splits.has_class(Class::After) {
-        return None;
-    }
     let steps = (coverage.transitions + 4).saturating_mul(PROBED_FOR_EACH).min(PROBED_MAX);
     let algorithms = if is_timed { &TIMED[..] } else { &[Algorithm::Random] };
     let samplers = algorithms.iter().map(|algorithm| Sampler::new(*algorithm, explorer, settings, &mut worker));

@@ -8,6 +8,8 @@ use crate::verdict::Stop;
 pub enum Doubt {
     /// The search was stopped by a budget or interrupted.
     Unfinished,
+    /// The code of a task had to be cut off.
+    CutOff,
     /// Every execution was cut short.
     AllCut,
     /// Something other than the scheduler woke a task.
@@ -27,6 +29,7 @@ impl Doubt {
     pub fn label(self) -> &'static str {
         match self {
             Self::Unfinished => "inconclusive (the search did not finish)",
+            Self::CutOff => "inconclusive (a task was cut off)",
             Self::AllCut => "inconclusive (no execution ended)",
             Self::Uncontrolled => "inconclusive (partly uncontrolled)",
             Self::Races => "inconclusive (some races were not explored)",
@@ -46,6 +49,7 @@ impl Coverage {
     /// Returns the first doubt that follows from the numbers of a search that found nothing.
     pub fn doubt(&self, stop: &Stop) -> Option<Doubt> {
         let doubts = [
+            (self.has_cut_off(), Doubt::CutOff),
             (!stop.is_end(), Doubt::Unfinished),
             (self.is_all_cut() || self.vain_assumptions().is_some() && !self.is_partial(), Doubt::AllCut),
             (self.totals.foreign_wakes > 0, Doubt::Uncontrolled),

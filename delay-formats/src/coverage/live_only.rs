@@ -35,11 +35,13 @@ pub enum LiveOnlyReason {
     Threads,
     /// Which outcomes a condition has depends on what other processes have decided.
     Inputs,
+    /// Which panics are yet to be joined is not in the World.
+    Panics,
 }
 
 impl LiveOnlyReason {
     /// All, in the order in which they are told.
-    pub const ALL: [Self; 16] = [
+    pub const ALL: [Self; 17] = [
         Self::Time,
         Self::Nodes,
         Self::Storage,
@@ -54,6 +56,7 @@ impl LiveOnlyReason {
         Self::Order,
         Self::Threads,
         Self::Inputs,
+        Self::Panics,
         Self::Wakes,
         Self::Differences,
     ];
@@ -79,8 +82,9 @@ impl LiveOnlyReason {
             Self::Handles => "receivers handed from task to task beside checkpoints",
             Self::Drops => "dropping what another task waits for",
             Self::Order => "timeouts, and biased select!s, of what is ready at once",
-            Self::Threads => "threads, and what they share (`delay::stdlib`)",
+            Self::Threads => "threads, and what is shared through std",
             Self::Inputs => "symbolic inputs",
+            Self::Panics => "tasks that panic",
             Self::Wakes => "wakes by code delay does not control",
             Self::Differences => "tasks that share what delay does not see",
         }

@@ -1,6 +1,7 @@
 //! The numbers behind every printed promise, and the only place that builds such a sentence.
 
 mod baselines;
+mod corners;
 mod doubt;
 mod found;
 mod inputs;
@@ -15,6 +16,7 @@ use crate::{
     settings::{Algorithm, Cache, Fingerprints, Mode, Reduction, Settings},
     verdict::{Lasso, Stop},
 };
+pub use corners::Corner;
 pub use doubt::Doubt;
 pub use live_only::LiveOnlyReason;
 pub use shards::{Part, Shared};
@@ -366,6 +368,7 @@ impl Coverage {
     }
 
     fn caveats(&self, stop: &Stop, text: &mut String) {
+        let is_claimed = text.starts_with("every ");
         let mut add = |line: String| {
             let _ = write!(text, "\n  {line}");
         };
@@ -411,7 +414,8 @@ impl Coverage {
                 probability(self.collision_chance())
             ));
         }
-        self.remarks(stop, add);
+        self.remarks(stop, &mut add);
+        self.corners(is_claimed, &mut add);
     }
 
     /// What was noticed of the program.
@@ -421,7 +425,7 @@ impl Coverage {
                 .to_owned());
         }
         if self.totals.reads_clock {
-            add("the clock stopped only at known deadlines: limits on `elapsed()` are open (guide 02, \"Time\")"
+            add("still open: limits on `elapsed()`, as the clock stopped only at known deadlines (guide 02, \"Time\")"
                 .to_owned());
         }
         if self.totals.foreign_wakes > 0 {

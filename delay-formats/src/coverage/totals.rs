@@ -15,6 +15,8 @@ pub struct Totals {
     pub merged_ops: bool,
     /// The program reads a clock that stops only at the deadlines it knows.
     pub reads_clock: bool,
+    /// What could not be looked into, a bit each of [`Corner`](super::Corner).
+    pub corners: u32,
     /// The task that was running when the first execution was cut, and where it waited.
     pub still_running: Option<String>,
     /// The splits that the search lacked.
@@ -77,6 +79,7 @@ impl Totals {
             steps,
             merged_ops,
             reads_clock,
+            corners,
             still_running,
             lacks,
             has_checkpoints,
@@ -101,6 +104,7 @@ impl Totals {
         self.steps += steps;
         self.merged_ops |= merged_ops;
         self.reads_clock |= reads_clock;
+        self.corners |= corners;
         self.lacks.extend(lacks);
         self.has_checkpoints |= has_checkpoints;
         self.foreign_wakes += foreign_wakes;

@@ -205,6 +205,7 @@ fn noticed(totals: &Totals) -> wire::Noticed {
         steps,
         merged_ops,
         reads_clock,
+        corners,
         still_running,
         // What the search does next depends on these; what it has covered does not.
         lacks: _,
@@ -228,6 +229,7 @@ fn noticed(totals: &Totals) -> wire::Noticed {
         steps,
         merged_ops,
         reads_clock,
+        corners,
         still_running,
         foreign_wakes,
         woken_first,
@@ -254,6 +256,7 @@ fn totals(noticed: wire::Noticed) -> Totals {
         steps,
         merged_ops,
         reads_clock,
+        corners,
         still_running,
         foreign_wakes,
         woken_first,
@@ -274,6 +277,7 @@ fn totals(noticed: wire::Noticed) -> Totals {
         steps,
         merged_ops,
         reads_clock,
+        corners,
         still_running,
 
         foreign_wakes,

@@ -133,6 +133,9 @@ pub struct Noticed {
     /// The program reads a clock that stops only at known deadlines.
     #[serde(default)]
     pub reads_clock: bool,
+    /// What could not be looked into, a bit each.
+    #[serde(default, skip_serializing_if = "is_none_of")]
+    pub corners: u32,
     /// The task that was running when the first execution was cut, and where it waited.
     #[serde(default)]
     pub still_running: Option<String>,
@@ -189,4 +192,9 @@ pub struct Alike {
     pub count: u32,
     /// Why they were told apart, if they were.
     pub apart: Option<String>,
+}
+
+#[expect(clippy::trivially_copy_pass_by_ref, reason = "serde's signature")]
+fn is_none_of(bits: &u32) -> bool {
+    *bits == 0
 }

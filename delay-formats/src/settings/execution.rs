@@ -22,6 +22,16 @@ pub enum End {
     Body,
 }
 
+/// What the panic of a spawned task is.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub enum Panics {
+    /// A failure.
+    #[default]
+    Fail,
+    /// A `JoinError`, as in tokio. It is a failure only if nobody has taken that by the end.
+    Joined,
+}
+
 /// Whether processes other than the body may be left waiting at the end.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Hash, Default)]
 pub enum Waiting {

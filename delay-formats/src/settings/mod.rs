@@ -11,7 +11,7 @@ mod words;
 
 pub use algorithm::{Algorithm, Mode};
 pub use error::{ConfigError, either};
-pub use execution::{Clocks, End, Fates, Granularity, Inputs, Premises, Waiting};
+pub use execution::{Clocks, End, Fates, Granularity, Inputs, Panics, Premises, Waiting};
 pub use search::{Cache, Delta, Execution, Fingerprints, Limits, Plan, Reduction, Settings};
 pub use shard::Shard;
 pub use words::{Delivery, Keeps};

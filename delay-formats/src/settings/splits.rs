@@ -71,13 +71,25 @@ pub enum Class {
     Timers,
     /// The clock may pass an `Instant` that was computed. Has no place. Not among [`Splits::ALL`].
     Deadline,
+    /// Of two timers, the one set at this place is ready when the later has fired. Not among [`Splits::ALL`].
+    Overdue,
+    /// The clock may stand just before a computed `Instant`. Has no place. Not among [`Splits::ALL`].
+    Brink,
+    /// No two readings of the clock are equal. Has no place. Not among [`Splits::ALL`].
+    Stamp,
+    /// A send to the channel made at this place takes its room in one op, and leaves its message in another. Not among [`Splits::ALL`].
+    Halves,
+    /// The atomics and std locks in the memory allocated at this place are watched. Not among [`Splits::ALL`].
+    Memory,
+    /// So are the counts of the `Arc` allocated there.
+    Share,
     /// No split: it names the steps that begin at a place, for `mover.rs`.
     Mover,
 }
 
 impl Class {
     /// All classes in order, with their names in traces.
-    pub const ALL: [(Self, &'static str); 30] = [
+    pub const ALL: [(Self, &'static str); 36] = [
         (Self::Send, "send"),
         (Self::Signal, "signal"),
         (Self::Look, "look"),
@@ -107,6 +119,12 @@ impl Class {
         (Self::Spin, "spin"),
         (Self::Timers, "timers"),
         (Self::Deadline, "deadline"),
+        (Self::Overdue, "overdue"),
+        (Self::Brink, "brink"),
+        (Self::Stamp, "stamp"),
+        (Self::Halves, "halves"),
+        (Self::Memory, "memory"),
+        (Self::Share, "share"),
         (Self::Mover, "mover"),
     ];
 
@@ -122,8 +140,14 @@ impl Class {
         self <= Self::After
     }
 
+    /// Whether it needs a test binary that `cargo delay` has built.
     #[inline]
-    const fn bit(self) -> u32 {
+    pub const fn watches_memory(self) -> bool {
+        matches!(self, Self::Memory | Self::Share)
+    }
+
+    #[inline]
+    const fn bit(self) -> u64 {
         1 << self as u32
     }
 
@@ -140,7 +164,7 @@ impl Class {
     }
 }
 
-const CLASS_BITS: u32 = 31;
+const CLASS_BITS: u32 = 63;
 
 /// A place in the code, hashed. Places that collide are split alike, which costs states and loses none.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default)]
@@ -150,7 +174,12 @@ impl Origin {
     /// The place of a site.
     #[inline]
     pub fn of(site: Site) -> Self {
-        let word = u64::from(site.line()) << 32 | u64::from(site.column()) << 16 | site.file().len() as u64;
+        Self::numbered(u64::from(site.line()) << 32 | u64::from(site.column()) << 16 | site.file().len() as u64)
+    }
+
+    /// The place that a number stands for.
+    #[inline]
+    pub const fn numbered(word: u64) -> Self {
         Self((word.wrapping_mul(0x9E37_79B9_7F4A_7C15) >> 32) as u32 & !CLASS_BITS)
     }
 
@@ -188,9 +217,9 @@ impl Key {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Splits {
     /// Classes that are split at every place, a bit each.
-    everywhere: u32,
+    everywhere: u64,
     /// Those that are split at some places.
-    somewhere: u32,
+    somewhere: u64,
     count: usize,
     /// Ascending.
     keys: [u32; KEYS_MAX],
@@ -230,6 +259,24 @@ impl Splits {
         (self.everywhere | self.somewhere) & class.bit() != 0
     }
 
+    /// Whether any memory is watched.
+    #[inline]
+    pub fn watches_memory(&self) -> bool {
+        self.has_class(Class::Memory) || self.has_class(Class::Share)
+    }
+
+    /// These, but for those that watch memory.
+    #[must_use]
+    pub fn unwatched(&self) -> Self {
+        let mut rest = Self { everywhere: self.everywhere & !(Class::Memory.bit() | Class::Share.bit()), ..Self::NONE };
+        self.keys()
+            .iter()
+            .map(|key| Key(*key))
+            .filter(|key| !key.class().watches_memory())
+            .for_each(|key| rest.insert(key));
+        rest
+    }
+
     #[inline]
     pub fn is_current_thread(&self) -> bool {
         self.everywhere & Self::CURRENT_THREAD.everywhere == Self::CURRENT_THREAD.everywhere
@@ -242,7 +289,7 @@ impl Splits {
 
     #[inline]
     pub fn contains(&self, key: Key) -> bool {
-        let bit = 1 << (key.0 & CLASS_BITS);
+        let bit = 1u64 << (key.0 & CLASS_BITS);
         self.everywhere & bit != 0 || self.somewhere & bit != 0 && self.keys().contains(&key.0)
     }
 
@@ -275,14 +322,15 @@ impl Splits {
     /// As a checkpoint holds them.
     #[inline]
     pub fn to_words(self) -> Vec<u32> {
-        [&[self.everywhere], self.keys()].concat()
+        [&[self.everywhere as u32, (self.everywhere >> 32) as u32], self.keys()].concat()
     }
 
     /// The reverse of [`Splits::to_words`].
     #[inline]
     pub fn from_words(words: &[u32]) -> Option<Self> {
-        let (everywhere, keys) = words.split_first()?;
-        keys.iter().try_fold(Self { everywhere: *everywhere, ..Self::NONE }, |mut splits, key| {
+        let ([low, high], keys) = words.split_first_chunk()?;
+        let everywhere = u64::from(*high) << 32 | u64::from(*low);
+        keys.iter().try_fold(Self { everywhere, ..Self::NONE }, |mut splits, key| {
             Class::ALL.get((key & CLASS_BITS) as usize)?;
             splits.insert(Key(*key));
             Some(splits)
@@ -296,11 +344,11 @@ mod tests {
 
     #[test]
     fn no_split_is_lost_past_the_limit_or_in_a_checkpoint() {
-        let keys = || (1..200).map(|place| Class::ALL[place as usize % Class::ALL.len()].0.at(Origin(place << 5)));
+        let keys = || (1..200).map(|place| Class::ALL[place as usize % Class::ALL.len()].0.at(Origin(place << 6)));
         let mut splits = Splits::NONE;
         keys().rev().for_each(|key| splits.insert(key));
         assert!(keys().all(|key| splits.contains(key)));
         assert_eq!(Splits::from_words(&splits.to_words()), Some(splits));
-        assert_eq!(Splits::from_words(&[0, 31]), None);
+        assert_eq!(Splits::from_words(&[0, 0, 63]), None);
     }
 }

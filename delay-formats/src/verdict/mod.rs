@@ -95,6 +95,11 @@ pub enum Violation {
         /// The process.
         process: String,
     },
+    /// A poll does not return. No failure: it may wait for what the search cannot let happen.
+    Stuck {
+        /// The process, and where it was spawned.
+        process: String,
+    },
     /// The search took something wrong for granted, and begins anew with these. No violation a user ever sees.
     Premises(Premises),
     /// The program asked for something this configuration cannot do.
@@ -131,6 +136,7 @@ impl Violation {
             Self::Waiting { .. } => "waiting",
             Self::Uncontrolled { .. } => "uncontrolled",
             Self::Spinning { .. } => "spinning",
+            Self::Stuck { .. } => "stuck",
             Self::Premises(_) => "premises",
             Self::Refused { .. } => "refused",
         }
@@ -203,6 +209,7 @@ impl fmt::Display for Violation {
                     "{process} keeps waking itself without any controlled op: use `delay::task::yield_now()` there"
                 )
             }
+            Self::Stuck { process } => write!(f, "{process} spins or blocks in code that delay does not control"),
             Self::Premises(premises) => write!(f, "the search needs {premises:?}"),
             Self::Refused { message } => f.write_str(message),
         }

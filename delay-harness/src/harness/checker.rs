@@ -8,7 +8,8 @@ use super::{
 use delay_core::explorer::Explorer;
 use delay_formats::{
     settings::{
-        Algorithm, Cache, Delta, End, Execution, Fingerprints, Granularity, Inputs, Mode, Reduction, Shard, Waiting,
+        Algorithm, Cache, Delta, End, Execution, Fingerprints, Granularity, Inputs, Mode, Panics, Reduction, Shard,
+        Waiting,
         fault::{Faults, Kind, Time},
     },
     trace::Trace,
@@ -327,6 +328,13 @@ impl Checker {
     #[must_use]
     pub const fn inputs(mut self, inputs: Inputs) -> Self {
         self.config.inputs = inputs;
+        self
+    }
+
+    /// What the panic of a spawned task is.
+    #[must_use]
+    pub const fn panics(mut self, panics: Panics) -> Self {
+        self.config.panics = panics;
         self
     }
 

@@ -12,8 +12,8 @@ use delay_formats::{
     limits, numbers,
     protocol::{INCONCLUSIVE, JOBS_MAX, MODES, Overrides, REDUCTIONS, shard},
     settings::{
-        Algorithm, Cache, Clocks, ConfigError, Delta, End, Execution, Fingerprints, Granularity, Inputs, Limits, Plan,
-        Premises, Reduction, Settings, Shard, Waiting, either,
+        Algorithm, Cache, Clocks, ConfigError, Delta, End, Execution, Fingerprints, Granularity, Inputs, Limits,
+        Panics, Plan, Premises, Reduction, Settings, Shard, Waiting, either,
         fault::{Faults, Time},
         splits::Splits,
     },
@@ -66,6 +66,7 @@ pub(super) struct Config {
     pub(super) expect: Expect,
     pub(super) inconclusive: Option<Inconclusive>,
     pub(super) waiting: Waiting,
+    pub(super) panics: Panics,
     pub(super) flavor: Flavor,
     pub(super) inputs: Inputs,
     pub(super) faults: Faults,
@@ -108,6 +109,7 @@ impl Config {
         expect: Expect::Pass,
         inconclusive: None,
         waiting: Waiting::Allow,
+        panics: Panics::Fail,
         flavor: Flavor::MultiThread,
         inputs: Inputs::Delays,
         faults: Faults::NONE,
@@ -191,6 +193,11 @@ impl Resolved {
             granularity,
             end,
             waiting,
+            panics: self.config.panics,
+            watches: true,
+            poll_seconds: self.settings().limits.time.map_or(limits::POLL_SECONDS_DEFAULT, |time| {
+                ((time.as_secs() / 3).min(1 << 20) as u32).max(limits::POLL_SECONDS_MIN)
+            }),
             inputs: self.config.inputs,
             max_steps,
             seed,

@@ -57,6 +57,12 @@ pub(super) fn report_within(columns: usize, failure: &Failure, how: &str, replay
     text.extend(["\n", &hanging("schedule: ", &size, columns)]);
     text.push_str(&Table::of(&failure.story, columns).folded());
     why(&mut text, &failure.story, columns);
+    if let Some(step) = failure.story.slow {
+        let note = format!(
+            "a task is slow: time passes in step {step} although it could move; `time = \"ordered\"` rules that out"
+        );
+        text.extend(["\n", &hanging("note: ", &note, columns)]);
+    }
     if let Some(replay) = replay {
         let _ = writeln!(text, "\nreplay it with: {replay}");
     }

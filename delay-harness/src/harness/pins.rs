@@ -63,6 +63,13 @@ impl Run<'_, '_> {
         }
         for pinned in found.pins {
             let path = self.shown(&pinned.path);
+            if !delay_core::live::is_watched() && pinned.trace.splits.iter().any(|(class, _)| class.watches_memory()) {
+                self.warn(format!(
+                    "the pin {path} is not replayed: it watches memory in `std::sync`, which needs `cargo delay test`"
+                ));
+                self.hand_to_insta(&pinned.name, &pinned.trace);
+                continue;
+            }
             match self.follow(resolved, &pinned.trace) {
                 Ok(now) => self.judge(resolved, &mut pins, &pinned, &now),
                 Err((ErrorKind::Diverged, why)) => {

@@ -13,7 +13,7 @@ use delay_explorers::{
     },
 };
 use delay_formats::{
-    coverage::Coverage,
+    coverage::{Corner, Coverage},
     settings::{Algorithm, Cache, End, Execution, Granularity, Mode, Reduction, Settings, splits::Splits},
     verdict::{Finding, Stop, Violation},
 };
@@ -160,7 +160,12 @@ impl<'s> Session<'s, '_> {
             Mode::Ss => false,
         };
 
-        if !is_due || !settings.plan.probes || !settings.shard.is_whole() || self.is_hooked() {
+        if !is_due
+            || outcome.coverage.has_met(Corner::Stuck)
+            || !settings.plan.probes
+            || !settings.shard.is_whole()
+            || self.is_hooked()
+        {
             return VecDeque::new();
         }
         self.program.options.premises_are_given = true;

@@ -16,7 +16,7 @@ use delay_explorers::{
     search::{Outcome, saved::Saved, scout},
 };
 use delay_formats::{
-    coverage::LiveOnlyReason,
+    coverage::{Corner, LiveOnlyReason},
     limits,
     settings::{
         Cache, Mode, Reduction,
@@ -144,6 +144,12 @@ impl<'s> Session<'s, '_> {
         outcome: &mut Outcome,
         run: &mut Run<'_>,
     ) -> Result<Option<Failure>, Refuted> {
+        // It would only be stuck again, and the task that it waits for may not be to blame.
+        if let Violation::Stuck { process } = finding.violation {
+            outcome.coverage.totals.corners |= Corner::Stuck.bit();
+            (outcome.stop, outcome.coverage.totals.still_running) = (Stop::Time, Some(process));
+            return Ok(None);
+        }
         let Recorded { failure, path, doubts } = match self.record(explorer, &finding) {
             Ok(recorded) => recorded,
             Err(divergence) => {
@@ -171,6 +177,10 @@ impl<'s> Session<'s, '_> {
             self.program.options.patience /= 8;
         }
         self.program.options.splits.extend(more);
+        // The reduction knows neither gates nor a clock that moves by itself.
+        if more.watches_memory() || more.has_class(Class::Deadline) || more.has_class(Class::Stamp) {
+            self.settings.reduction = Reduction::None;
+        }
     }
 
     /// Changes what the next search assumes, if there is to be one.
@@ -183,7 +193,9 @@ impl<'s> Session<'s, '_> {
                 self.split(explorer, lacks);
             }
             // While a task has both lazy and eager futures, its history may not tell which of its ops came first.
-            Stop::Nondeterministic(_) if splits.has_class(Class::Poll) && !lacks.is_empty() => {
+            Stop::Nondeterministic(_)
+                if splits.has_class(Class::Poll) && !lacks.is_empty() || lacks.watches_memory() =>
+            {
                 self.split(explorer, lacks);
             }
             // Equal states had different futures. With checkpoints it is likelier that one of them leaves something out.
@@ -195,6 +207,10 @@ impl<'s> Session<'s, '_> {
             // A `select!` of another crate that the survey did not reach.
             Stop::Nondeterministic(_) if splits.has_class(Class::Poll) && lazy != splits => {
                 self.program.options.splits = lazy;
+            }
+            // A library goes by addresses, the clock, or what earlier executions have left.
+            Stop::Nondeterministic(_) if splits.watches_memory() => {
+                (self.program.options.splits, self.program.options.watches) = (splits.unwatched(), false);
             }
             // The bound was chosen for longer steps.
             Stop::Delays if self.expect == Expect::Fail && !splits.is_empty() && self.settings.max_delays.is_some() => {

@@ -222,6 +222,7 @@ mod tests {
             subject: Subject::default(),
         };
         let story = Story {
+            slow: None,
             violation: None,
             events: vec![event],
             turns: Vec::new(),

@@ -136,6 +136,10 @@ impl<'b> Session<'_, 'b> {
             }
         }
         let silence = self.prints.silence();
+        if trace.splits.iter().any(|(class, _)| class.watches_memory()) {
+            // Lazy initialisation uses atomics of its own.
+            quiet::muted(|| replay::replay(&mut self.program.live(), explorer, trace, meter));
+        }
         let mut replayed = quiet::muted(|| replay::replay_or_repair(&mut self.program.live(), explorer, trace, meter));
         // Any failure will do for a pin, but a person has asked for these events.
         if *shown != Shown::No && replayed.trace.verdict == Verdict::Fail && replayed.trace.events != trace.events {

@@ -42,6 +42,7 @@ impl Resolved {
             inconclusive: _,
             expect,
             waiting,
+            panics,
             flavor,
             inputs,
             faults,
@@ -57,8 +58,6 @@ impl Resolved {
             #[cfg(feature = "test-hooks")]
                 wire: _,
         } = self.config;
-        let number = |number: u64| Some(number.to_string());
-        let word = |word: &str| Some(word.to_owned());
         let words = [
             ("explorer", word(&self.explorer)),
             ("mode", word(mode.name())),
@@ -78,6 +77,7 @@ impl Resolved {
             ("end", word(end_word(end))),
             ("waiting", word(waiting_word(waiting))),
             ("faults", budgets(faults)),
+            ("panics", word("joined").filter(|_| panics == delay_formats::settings::Panics::Joined)),
             ("flavor", (flavor == Flavor::CurrentThread).then(|| "current_thread".to_owned())),
             ("inputs", (inputs == Inputs::Free).then(|| "free".to_owned())),
             ("time", word(time.map_or("real", Time::name))),
@@ -89,6 +89,15 @@ impl Resolved {
         ];
         words.into_iter().filter_map(|(name, value)| Some((name.to_owned(), value?))).collect()
     }
+}
+
+#[expect(clippy::unnecessary_wraps, reason = "it stands beside settings that may have no value")]
+fn word(word: &str) -> Option<String> {
+    Some(word.to_owned())
+}
+
+fn number(number: u64) -> Option<String> {
+    word(&number.to_string())
 }
 
 fn budgets(faults: Faults) -> Option<String> {

@@ -396,6 +396,12 @@ impl Run<'_, '_> {
         // Cargo tags the directory only if it has created it.
         let target =
             exe.ancestors().find(|dir| ["CACHEDIR.TAG", ".rustc_info.json"].iter().any(|file| dir.join(file).exists()));
+        // The command builds below the directory that the user knows.
+        let target = exe
+            .ancestors()
+            .find(|dir| dir.ends_with("delay/.watched"))
+            .and_then(|dir| dir.ancestors().nth(2))
+            .or(target);
         let target = target.map_or_else(|| self.manifest_dir.join("target"), Path::to_path_buf);
         let file = format!("{}.trace", pin::file_stem(&self.name));
         target.join("delay").join(&self.name.package).join(file)

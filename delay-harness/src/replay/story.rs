@@ -35,6 +35,8 @@ pub struct Story {
     pub chain: BTreeSet<usize>,
     /// An execution that differs by one decision and does not fail.
     pub nearest: Option<Neighbour>,
+    /// The first step in which time passes while a task could move.
+    pub slow: Option<u64>,
     /// How many executions failed in the search for that one.
     pub failing: u32,
     /// How the monitors change.
@@ -95,6 +97,7 @@ impl Story {
             turns: turns.collect(),
             chain,
             nearest: None,
+            slow: live.world().ledger.first_slow_step(),
             failing: 0,
             monitors: live.monitor_states(),
         }

@@ -1,6 +1,7 @@
 //! What is explored is what tokio can do: nothing less, nothing more.
 
 mod connections;
+mod corners;
 mod kinds;
 mod moved;
 mod movers;

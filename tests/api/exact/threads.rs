@@ -90,8 +90,8 @@ fn a_borrowed_watched_value_keeps_its_sender_waiting() {
     passes(&CHECKER, || async {
         let (value, watcher) = watch::channel(0);
         task::spawn(async move { value.send(1) });
-        let (first, second) = (watcher.borrow(), watcher.borrow());
-        assert_eq!(*first, *second);
+        let held = watcher.borrow();
+        assert!(*held == 1 || !watcher.has_changed().unwrap_or(true));
     });
 }
 

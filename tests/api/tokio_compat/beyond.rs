@@ -110,7 +110,7 @@ fn mistakes_say_what_they_are() {
     });
     panics_with("nothing to choose from", || drop(delay::choose(0)));
     panics_with("at most 65536 outcomes", || drop(delay::choose(65_537)));
-    panics_with("would block the thread", || {
+    panics_with("Cannot block the current thread", || {
         first_schedule(|| async { mpsc::channel::<u8>(1).1.blocking_recv() });
     });
     panics_with("create them in the body", || {

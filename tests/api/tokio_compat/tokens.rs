@@ -234,7 +234,7 @@ fn a_cancellation_is_a_step_that_others_see() {
 
 #[test]
 fn what_a_reopened_tracker_does() {
-    // The wait is over in tokio-util, as it was closed and empty; ours goes on waiting. The guide says so.
+    // The wait is over, as it was closed and empty.
     let wait = |reopens: bool| async move {
         let tracker = delay::tokio_util::task::TaskTracker::new();
         let mut wait = Box::pin(tracker.wait());
@@ -246,11 +246,11 @@ fn what_a_reopened_tracker_does() {
         delay::time::timeout(delay::time::Duration::from_secs(1), wait).await.is_ok()
     };
     assert!(on_tokio(wait(true)), "tokio-util's own");
-    assert_eq!(every_schedule(move || wait(true)).into_keys().collect::<Vec<_>>(), [false]);
+    assert_eq!(every_schedule(move || wait(true)).into_keys().collect::<Vec<_>>(), [true]);
     assert!(every_schedule(move || wait(false)).contains_key(&true));
 }
 
-/// A guard goes with its task: in a crash, and at the end of an execution, when nobody is left to be told.
+/// A guard cancels nothing in a crash, or at the end of an execution. Returns whether the token of the node was cancelled.
 async fn guards_go_with_their_tasks() -> bool {
     use delay::{node::Node, tokio_util::sync::CancellationToken};
     let (token, left) = (CancellationToken::new(), CancellationToken::new());
@@ -271,12 +271,13 @@ async fn guards_go_with_their_tasks() -> bool {
     });
     told.recv().await;
     node.crash().await;
-    token.cancelled().await;
-    left.is_cancelled()
+    assert!(!left.is_cancelled());
+    delay::time::timeout(delay::time::Duration::from_millis(100), token.cancelled()).await.is_ok()
 }
 
 #[test]
 fn a_guard_goes_with_its_task() {
-    assert!(!on_tokio(guards_go_with_their_tasks()));
+    // A deployed node that is crashed within its process does run destructors.
+    assert!(on_tokio(guards_go_with_their_tasks()));
     assert_eq!(every_schedule(guards_go_with_their_tasks).into_keys().collect::<Vec<_>>(), [false]);
 }

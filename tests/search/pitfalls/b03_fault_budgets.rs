@@ -37,29 +37,21 @@ impl Explorer for FaultsFirst {
     }
 }
 
-/// Must not crash while it is ready.
-struct Ready;
-
-impl Drop for Ready {
-    fn drop(&mut self) {
-        panic!("crashed while it was ready");
-    }
-}
-
-/// init -> ready -> done; one that starts again is ready at once.
+/// init -> ready -> done; one that starts again is ready at once. It must not crash while it is ready, which its next start looks up.
 async fn three_stages() {
-    let was_up = Arc::new(AtomicBool::new(false));
+    let (was_up, is_ready) = (AtomicBool::new(false), Arc::new(AtomicBool::new(false)));
     Node::start("node", move || {
-        let was_up = was_up.swap(true, Ordering::Relaxed);
+        let (was_up, is_ready) = (was_up.swap(true, Ordering::Relaxed), Arc::clone(&is_ready));
         async move {
+            assert!(!is_ready.load(Ordering::Relaxed), "crashed while it was ready");
             if !was_up {
                 checkpoint(&"init");
                 task::yield_now().await;
             }
             checkpoint(&"ready");
-            let ready = Ready;
+            is_ready.store(true, Ordering::Relaxed);
             task::yield_now().await;
-            std::mem::forget(ready);
+            is_ready.store(false, Ordering::Relaxed);
             checkpoint(&"done");
             std::future::pending::<()>().await;
         }

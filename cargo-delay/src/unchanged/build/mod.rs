@@ -78,8 +78,8 @@ pub(super) fn build(
     Ok((binaries, lockfile.replaced_tokio.clone()))
 }
 
-/// Writes the simulator's sources. Returns the lock that keeps other runs out.
-fn prepare(targets: &Path, directory: &Path) -> io::Result<File> {
+/// Makes a directory for a build through a wrapper, anew if its stamp has changed. Returns the lock that keeps other runs out.
+pub(crate) fn lock_build(targets: &Path, directory: &Path, stamp: &str) -> io::Result<File> {
     if !targets.exists() {
         write(&targets.join(".gitignore"), b"*\n")?;
     }
@@ -89,12 +89,19 @@ fn prepare(targets: &Path, directory: &Path) -> io::Result<File> {
         eprintln!("    Blocking waiting for another `cargo delay` to finish its build");
         lock.lock()?;
     }
-    // Cargo does not notice that a wrapper has changed. Binaries name the simulator by its path.
-    let stamp = format!("{}\n{:?}\n{}", directory.display(), rustc::flags(directory), patch::stamp());
+    // Cargo does not notice that a wrapper has changed.
     if fs::read_to_string(directory.join("stamp")).is_ok_and(|old| old != stamp) && directory.join("build").exists() {
         fs::remove_dir_all(directory.join("build"))?;
     }
     write(&directory.join("stamp"), stamp.as_bytes())?;
+    Ok(lock)
+}
+
+/// Writes the simulator's sources, and returns that lock.
+fn prepare(targets: &Path, directory: &Path) -> io::Result<File> {
+    // Binaries name the simulator by its path.
+    let stamp = format!("{}\n{:?}\n{}", directory.display(), rustc::flags(directory), patch::stamp());
+    let lock = lock_build(targets, directory, &stamp)?;
     write(&directory.join("sim/Cargo.toml"), MANIFEST.as_bytes())?;
     for (path, text) in delay_sim::SOURCES {
         write(&directory.join("sim/src").join(path), text.as_bytes())?;
@@ -137,7 +144,7 @@ fn build_simulator(directory: &Path, target: &str, arguments: &CargoArgs) -> Res
 }
 
 /// Replaces a file at once, and leaves it alone if nothing changes: cargo goes by its time.
-pub(super) fn write(path: &Path, bytes: &[u8]) -> io::Result<()> {
+pub(crate) fn write(path: &Path, bytes: &[u8]) -> io::Result<()> {
     if fs::read(path).is_ok_and(|old| old == bytes) {
         return Ok(());
     }

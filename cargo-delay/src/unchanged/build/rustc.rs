@@ -19,7 +19,7 @@ pub(super) const FRAME_POINTERS: &str = "-Cforce-frame-pointers=yes";
 const SELF_CONTAINED_MINOR: u32 = 39;
 
 /// Names the user's own wrapper of rustc, if there is one.
-pub(super) const WRAPPER_ENV: &str = "CARGO_DELAY_RUSTC_WRAPPER";
+pub(crate) const WRAPPER_ENV: &str = "CARGO_DELAY_RUSTC_WRAPPER";
 
 /// What each crate under test is compiled with. Cargo also asks through this wrapper which `cfg`s hold.
 pub(super) fn flags(directory: &Path) -> Vec<String> {
@@ -40,7 +40,7 @@ pub(super) fn flags(directory: &Path) -> Vec<String> {
     fixed.map(str::to_owned).into_iter().chain([format!("-Clink-arg={}", directory.join(LIBRARY).display())]).collect()
 }
 
-fn value<'a>(words: &'a [OsString], flag: &str) -> Option<&'a str> {
+pub(crate) fn value<'a>(words: &'a [OsString], flag: &str) -> Option<&'a str> {
     words.windows(2).find(|pair| pair[0] == flag)?[1].to_str()
 }
 
@@ -93,8 +93,7 @@ fn instrument(words: &mut Vec<OsString>, directory: &Path) {
 
 /// The arguments of this process are the compiler, perhaps behind a wrapper for the workspace, and its own.
 pub(in crate::unchanged) fn compile(directory: &Path) -> io::Result<ExitCode> {
-    let wrapper = env::var_os(WRAPPER_ENV).filter(|wrapper| !wrapper.is_empty());
-    let mut words: Vec<OsString> = wrapper.into_iter().chain(env::args_os().skip(1)).collect();
+    let mut words = compiler_words();
     let is_under_test = value(&words, "--target").is_some();
     if value(&words, "--crate-type").is_some_and(|kind| kind != "bin") {
         add_hooks(&mut words, directory, is_under_test)?;
@@ -102,6 +101,16 @@ pub(in crate::unchanged) fn compile(directory: &Path) -> io::Result<ExitCode> {
     if is_under_test {
         instrument(&mut words, directory);
     }
+    run_compiler(&words)
+}
+
+/// The call that cargo has meant, behind the user's own wrapper.
+pub(crate) fn compiler_words() -> Vec<OsString> {
+    let wrapper = env::var_os(WRAPPER_ENV).filter(|wrapper| !wrapper.is_empty());
+    wrapper.into_iter().chain(env::args_os().skip(1)).collect()
+}
+
+pub(crate) fn run_compiler(words: &[OsString]) -> io::Result<ExitCode> {
     let (program, arguments) = words.split_first().ok_or(io::ErrorKind::InvalidInput)?;
     let status = Command::new(program).args(arguments).status();
     let status = status.map_err(|error| io::Error::other(format!("cannot run {}: {error}", program.display())))?;

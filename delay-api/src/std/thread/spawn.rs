@@ -7,7 +7,7 @@ use crate::std::{
 };
 use delay_core::{
     live::point,
-    world::op::{Op, OwnOp},
+    world::op::{Op, OwnOp, TaskOp},
 };
 use delay_formats::site::Site;
 use std::{
@@ -92,6 +92,7 @@ fn controlled<T: 'static>(name: Option<String>, f: impl FnOnce() -> T + 'static,
     });
     let thread = within(|context| {
         let process = context.world.apply(Op::Own(OwnOp::Spawn), site).process();
+        context.apply(Op::Task(process, TaskOp::MakeThread));
         context.labels.name_process(process, name.clone().map(Into::into), site);
         context.spawned.push((process, task));
         let label = context.labels.process(&context.world, process);

@@ -137,6 +137,9 @@ impl<T> Core<T> {
     #[track_caller]
     fn send(&self, value: T, site: Site) -> Result<usize, SendError<T>> {
         let _op = point::op(Class::Signal);
+        if backend::is_killed() {
+            return Ok(0);
+        }
         let content = self.payload.content(&value);
         let (Answer::Sent(message), Some((_, receivers))) =
             (self.now(BroadcastOp::Send(content).on(self.object)), self.kept())

@@ -175,12 +175,11 @@ impl<T: Clone> Receiver<T> {
     /// As [`Receiver::recv`].
     ///
     /// # Panics
-    /// In a controlled execution, and on a thread of a tokio runtime.
+    /// In an async task, outside `block_in_place`.
     #[track_caller]
     pub fn blocking_recv(&mut self) -> Result<T, RecvError> {
-        backend::refuse_blocking("blocking_recv", "recv().await");
         match &mut self.inner {
-            Side::Controlled(_) => backend::misplaced(),
+            Side::Controlled(_) => backend::block_on(self.recv()),
             Side::Tokio(receiver) => receiver.blocking_recv(),
         }
     }

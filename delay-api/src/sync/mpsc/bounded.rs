@@ -148,12 +148,11 @@ impl<T> Sender<T> {
     /// The value, if the receiver is gone.
     ///
     /// # Panics
-    /// In a controlled execution, and on a thread of a tokio runtime.
+    /// In an async task, outside `block_in_place`.
     #[track_caller]
     pub fn blocking_send(&self, value: T) -> Result<(), SendError<T>> {
-        backend::refuse_blocking("blocking_send", "send(..).await");
         match &self.inner {
-            Side::Controlled(_) => backend::misplaced(),
+            Side::Controlled(_) => backend::block_on(self.send(value)),
             Side::Tokio(sender) => sender.blocking_send(value),
         }
     }
@@ -433,6 +432,7 @@ struct Sending<'a, T, V = Payload<T>> {
     core: &'a Core<T, V>,
     leaf: Leaf,
     parcel: Parcel<T>,
+    is_halved: bool,
 }
 
 // The value is moved out, never pinned.
@@ -440,7 +440,7 @@ impl<T, V> Unpin for Sending<'_, T, V> {}
 
 impl<'a, T, V: View<T>> Sending<'a, T, V> {
     fn new(core: &'a Core<T, V>, value: T, site: Site) -> Self {
-        Self { core, leaf: Leaf::new(core.execution, site), parcel: Parcel::new(value) }
+        Self { core, leaf: Leaf::new(core.execution, site), parcel: Parcel::new(value), is_halved: false }
     }
 }
 
@@ -449,7 +449,17 @@ impl<T, V: View<T>> Future for Sending<'_, T, V> {
 
     #[inline]
     fn poll(self: Pin<&mut Self>, cx: &mut task::Context<'_>) -> Poll<Self::Output> {
-        let Self { core, leaf, parcel } = self.get_mut();
-        core.poll_send(leaf, parcel, cx)
+        let Self { core, leaf, parcel, is_halved } = self.get_mut();
+        *is_halved |= leaf.is_new() && core.is_halved();
+        if !*is_halved {
+            return core.poll_send(leaf, parcel, cx);
+        }
+        let room = task::ready!(core.poll_reserve(leaf, cx));
+        let value = parcel.value.take().unwrap_or_else(|| crate::bug!("a send without a value"));
+        if room.is_err() {
+            return Poll::Ready(Err(value));
+        }
+        core.send_reserved(value, leaf.site());
+        Poll::Ready(Ok(()))
     }
 }

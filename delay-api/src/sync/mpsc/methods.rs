@@ -31,12 +31,11 @@ macro_rules! receiver_methods {
         /// Receives in code that is not async, blocking the thread.
         ///
         /// # Panics
-        /// In a controlled execution, and on a thread of a tokio runtime.
+        /// In an async task, outside `block_in_place`.
         #[track_caller]
         pub fn blocking_recv(&mut self) -> Option<T> {
-            backend::refuse_blocking("blocking_recv", "recv().await");
             match &mut self.inner {
-                Side::Controlled(_) => backend::misplaced(),
+                Side::Controlled(_) => backend::block_on(self.recv()),
                 Side::Tokio(receiver) => receiver.blocking_recv(),
             }
         }
@@ -44,12 +43,11 @@ macro_rules! receiver_methods {
         /// Receives several values in code that is not async, blocking the thread.
         ///
         /// # Panics
-        /// In a controlled execution, and on a thread of a tokio runtime.
+        /// In an async task, outside `block_in_place`.
         #[track_caller]
         pub fn blocking_recv_many(&mut self, buffer: &mut Vec<T>, limit: usize) -> usize {
-            backend::refuse_blocking("blocking_recv_many", "recv_many(..).await");
             match &mut self.inner {
-                Side::Controlled(_) => backend::misplaced(),
+                Side::Controlled(_) => backend::block_on(self.recv_many(buffer, limit)),
                 Side::Tokio(receiver) => receiver.blocking_recv_many(buffer, limit),
             }
         }

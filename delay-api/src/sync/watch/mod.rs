@@ -9,15 +9,21 @@ use crate::{
 };
 use delay_core::{
     ids::Object,
-    live::{context::Context, leaf::Leaf, native::stack, point},
+    live::{
+        context::Context,
+        leaf::Leaf,
+        native::platform,
+        point::{self, Atomic},
+    },
     world::op::{Answer, Blueprint, Handle, Op, SendersOp, WatchOp},
 };
 use delay_formats::{settings::splits::Class, site::Site};
 use std::{
     fmt,
     future::poll_fn,
+    hint::black_box,
     panic::Location,
-    sync::{Arc, RwLock, RwLockReadGuard, RwLockWriteGuard, TryLockError},
+    sync::{Arc, LockResult, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard, TryLockError, TryLockResult},
 };
 use tokio::sync::watch as theirs;
 
@@ -104,40 +110,39 @@ impl<T> Core<T> {
         backend::within_if(self.execution, |context| context.apply(WatchOp::Senders(SendersOp::Drop).on(self.object)));
     }
 
+    /// Takes the lock of the value, which is std's as in tokio: a writer that waits keeps further readers out.
     #[track_caller]
-    fn read(&self) -> RwLockReadGuard<'_, T> {
-        match self.value.try_read() {
+    fn lock<G>(op: &Atomic, tried: TryLockResult<G>, wait: impl FnOnce() -> LockResult<G>) -> G {
+        match tried {
             Ok(value) => value,
             Err(TryLockError::Poisoned(poisoned)) => poisoned.into_inner(),
-            Err(TryLockError::WouldBlock) if stack::may_stall() => {
-                stack::stall();
-                self.read()
+            Err(TryLockError::WouldBlock) => {
+                assert!(
+                    black_box(platform::SEES_WAITS),
+                    "a watched value is changed while it is borrowed, which would block the thread: drop what borrow() returned before the next await"
+                );
+                op.with_points(wait).unwrap_or_else(PoisonError::into_inner)
             }
-            Err(TryLockError::WouldBlock) => panic!("a watched value is borrowed while it is being changed"),
         }
     }
 
-    /// Reads the value for the user.
     #[track_caller]
-    fn borrow(&self) -> RwLockReadGuard<'_, T> {
-        let value = self.read();
+    fn read(&self, op: &Atomic) -> RwLockReadGuard<'_, T> {
+        Self::lock(op, self.value.try_read(), || self.value.read())
+    }
+
+    /// Begins an op that reads the value for the user.
+    #[track_caller]
+    fn borrow(&self) -> (Atomic, RwLockReadGuard<'_, T>) {
+        let op = point::op(Class::Look);
+        let value = self.read(&op);
         backend::note(self.object, || format!("reads {} in", self.payload.text(&value)));
-        value
+        (op, value)
     }
 
     #[track_caller]
-    fn write(&self) -> RwLockWriteGuard<'_, T> {
-        match self.value.try_write() {
-            Ok(value) => value,
-            Err(TryLockError::Poisoned(poisoned)) => poisoned.into_inner(),
-            Err(TryLockError::WouldBlock) if stack::may_stall() => {
-                stack::stall();
-                self.write()
-            }
-            Err(TryLockError::WouldBlock) => panic!(
-                "a watched value is changed while it is borrowed, which would block the thread: drop what borrow() returned before the next await"
-            ),
-        }
+    fn write(&self, op: &Atomic) -> RwLockWriteGuard<'_, T> {
+        Self::lock(op, self.value.try_write(), || self.value.write())
     }
 
     #[track_caller]
@@ -150,8 +155,11 @@ impl<T> Core<T> {
     /// Changes the value; tells the receivers if `modify` says so.
     #[track_caller]
     fn modify(&self, site: Site, modify: impl FnOnce(&mut T) -> bool) -> bool {
-        let _op = point::op(Class::Signal);
-        let mut value = self.write();
+        let op = point::op(Class::Signal);
+        if backend::is_killed() {
+            return false;
+        }
+        let mut value = self.write(&op);
         self.now(WatchOp::Borrow.on(self.object));
         let changed = modify(&mut value);
         let change = self.payload.change(&value);
@@ -201,6 +209,12 @@ impl<T> Sender<T> {
         Self::made(init, payload, word, true)
     }
 
+    /// Whether there is no receiver, without a look at how many there are.
+    #[track_caller]
+    pub(crate) fn is_deserted(&self) -> bool {
+        matches!(&self.inner, Side::Controlled(core) if core.look(WatchOp::HasReceivers, core.object) == 0)
+    }
+
     /// Counts as one receiver more from here on, or no more.
     #[track_caller]
     pub(crate) fn hold(&self, is_held: bool) {
@@ -238,11 +252,14 @@ impl<T> Sender<T> {
     pub fn send(&self, value: T) -> Result<(), SendError<T>> {
         match &self.inner {
             Side::Controlled(core) => {
-                let _op = point::op(Class::Signal);
+                let op = point::op(Class::Signal);
+                if backend::is_killed() {
+                    return Ok(());
+                }
                 if core.look(WatchOp::HasReceivers, core.object) == 0 {
                     return Err(SendError(value));
                 }
-                let mut now = core.write();
+                let mut now = core.write(&op);
                 let old = std::mem::replace(&mut *now, value);
                 let change = core.payload.change(&now);
                 drop(now);
@@ -285,9 +302,9 @@ impl<T> Sender<T> {
     pub fn borrow(&self) -> Ref<'_, T> {
         match &self.inner {
             Side::Controlled(core) => {
-                let _op = point::op(Class::Look);
+                let (_op, value) = core.borrow();
                 core.now(WatchOp::Borrow.on(core.object));
-                Ref { inner: Side::Controlled((core.borrow(), false)) }
+                Ref { inner: Side::Controlled((value, false)) }
             }
             Side::Tokio(sender) => Ref { inner: Side::Tokio(sender.borrow()) },
         }

@@ -39,13 +39,13 @@ impl<T> Watcher<T> {
 
     #[track_caller]
     fn borrow(&self, mark: bool) -> (RwLockReadGuard<'_, T>, bool) {
-        let _op = point::op(Class::Look);
+        let (_op, value) = self.core.borrow();
         let has_changed = self.now(WatchOp::IsMarked).is_true();
         self.core.now(WatchOp::Borrow.on(self.core.object));
         if mark {
             self.now(WatchOp::Mark(false));
         }
-        (self.core.borrow(), has_changed)
+        (value, has_changed)
     }
 
     async fn changed(&self, site: Site) -> Result<(), RecvError> {
@@ -180,12 +180,11 @@ impl<T> Receiver<T> {
                     poll_fn(|cx| turn.poll_with(cx, || Op::Turn(Turn::Ready), |_, _| ())).await;
                     let mut closed = false;
                     loop {
-                        let found = {
+                        {
                             let (value, has_changed) = watcher.borrow(true);
-                            ((!closed || has_changed) && fits(&value)).then_some(has_changed)
-                        };
-                        if let Some(has_changed) = found {
-                            break Side::Controlled((watcher.core.read(), has_changed));
+                            if (!closed || has_changed) && fits(&value) {
+                                break Side::Controlled((value, has_changed));
+                            }
                         }
                         if closed {
                             return Err(RecvError(()));

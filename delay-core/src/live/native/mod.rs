@@ -1,9 +1,8 @@
 //! All of the engine's `unsafe`: stacks for tasks, and a few looks below the standard library.
 //!
 //! Miri can neither switch stacks nor make system calls; `CONTRIBUTING.md` has the command for AddressSanitizer.
-
 #![expect(unsafe_code, reason = "each use has its argument beside it")]
 
-#[cfg_attr(can_interrupt, path = "linux.rs")]
+#[cfg_attr(can_interrupt, path = "linux/mod.rs")]
 pub mod platform;
 pub mod stack;

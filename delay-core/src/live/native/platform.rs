@@ -1,6 +1,52 @@
-//! Where `linux.rs` does not apply. No task runs in the middle of another's poll there, so there is nothing to look at.
+//! Where `linux/` does not apply. No task runs in the middle of another's poll there, and nothing below the standard library is seen.
+
+use delay_formats::{coverage::Corner, site::Site};
+
+/// Whether a task that blocks in std is seen to.
+pub const SEES_WAITS: bool = false;
+
+/// There is none.
+pub(in crate::live) enum Seat {}
+
+impl Seat {
+    pub(in crate::live) fn new() -> Option<Self> {
+        None
+    }
+
+    pub(in crate::live) fn enter(&self, _: &mut dyn FnMut()) {
+        match *self {}
+    }
+}
 
 pub(in crate::live) fn watch_waits() {}
+
+pub(in crate::live) fn watch_memory() -> Result<(), Corner> {
+    Err(Corner::Unwatched)
+}
+
+pub(in crate::live) fn is_woken_outside(_: usize) -> bool {
+    false
+}
+
+pub(in crate::live) fn site_at(_: &str, _: u32) -> Site {
+    std::panic::Location::caller()
+}
+
+pub(in crate::live) fn state_of(_: &std::sync::Once) -> u64 {
+    0
+}
+
+pub(in crate::live) fn set_alarm() {}
+
+pub(in crate::live) fn catch_abort() -> bool {
+    false
+}
+
+pub(in crate::live) fn forget_panics() -> bool {
+    false
+}
+
+pub(in crate::live) fn seed_hashers(_: u64) {}
 
 pub(in crate::live) fn thread_locals() -> Vec<usize> {
     Vec::new()

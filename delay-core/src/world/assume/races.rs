@@ -4,7 +4,10 @@
 //! so the table is whole even where steps are looked up and states are merged.
 
 use super::{Assumption, Assumptions};
-use crate::{ids::Process, world::op::Place};
+use crate::{
+    ids::Process,
+    world::op::{Place, Usage},
+};
 use delay_formats::{
     hash::IdMap,
     settings::splits::{Class, Key},
@@ -130,6 +133,16 @@ impl Assumptions {
                 self.add_use(*place, *entry);
             }
         }
+    }
+
+    /// A task uses a word of memory that is not watched, both by their names. `key` would have it watched.
+    pub(crate) fn note_memory(&mut self, word: u64, task: u64, usage: Usage, key: Key) {
+        let how = match usage {
+            Usage::Read => Use::Read,
+            Usage::Give => Use::Give,
+            Usage::Try | Usage::Write | Usage::Take => Use::Write,
+        };
+        self.add_use(word, Entry { aspect: aspect::CONTENTS, how, joined: Some(key), by: Some(task) });
     }
 
     /// Adds a use, and refutes what was assumed of those that it races with.

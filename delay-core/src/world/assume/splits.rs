@@ -10,9 +10,11 @@ use crate::{
     world::op::Slots,
 };
 use delay_formats::settings::splits::{Applied, Class, Key, Splits};
+use std::collections::BTreeMap;
 
 /// What a search has of splits, and what it has found lacking.
 #[derive(Debug, Default)]
+#[expect(clippy::struct_excessive_bools, reason = "facts that have nothing to do with each other")]
 pub struct Splitting {
     has: Splits,
     lacks: Splits,
@@ -20,6 +22,8 @@ pub struct Splitting {
     pub(in crate::world) is_any: bool,
     /// Some split that was needed is ruled out.
     pub(in crate::world) is_refused: bool,
+    /// Some task has a thread of its own, so that it races even beside a runtime with one thread.
+    pub(in crate::world) has_threads: bool,
     /// A test runs each handler as one step, as another checker does.
     pub(in crate::world) needs_none: bool,
     /// The splits of a trace, which stand in for `has`.
@@ -30,7 +34,7 @@ pub struct Splitting {
 /// What is written down of an execution that is recorded or replayed.
 #[derive(Debug, Default)]
 struct Record {
-    occasions: [u32; Class::ALL.len()],
+    occasions: BTreeMap<Class, u32>,
     applied: Applied,
     /// Some of `applied` are more than [`Splitting::record_start`] has put there.
     has_splits: bool,
@@ -42,7 +46,7 @@ struct Record {
 impl Record {
     /// A split of this class applies at its latest occasion.
     fn apply(&mut self, class: Class) {
-        let now = self.occasions[class as usize];
+        let now = self.occasions.get(&class).copied().unwrap_or(0);
         match self.applied.iter_mut().rfind(|(other, _)| *other == class) {
             Some((_, range)) if *range.end() + 1 == now => *range = *range.start()..=now,
             _ => self.applied.push((class, now..=now)),
@@ -87,6 +91,13 @@ impl Splitting {
         self.has.is_current_thread()
     }
 
+    /// Whether any memory is watched.
+    pub(crate) fn watches_memory(&self) -> bool {
+        self.followed
+            .as_ref()
+            .map_or(self.has.watches_memory(), |followed| followed.iter().any(|(class, _)| class.watches_memory()))
+    }
+
     /// The splits without which this recorded execution may be one that tokio cannot show.
     pub fn doubts(&self) -> Splits {
         self.record.as_ref().map_or(Splits::NONE, |record| record.doubts)
@@ -126,8 +137,7 @@ impl Splitting {
     fn decide(&mut self, key: Key) -> bool {
         let (class, applies) = (key.class(), self.has.contains(key) && !self.rules_out(key));
         let Some(record) = &mut self.record else { return applies };
-        record.occasions[class as usize] += 1;
-        let now = record.occasions[class as usize];
+        let now = *record.occasions.entry(class).and_modify(|count| *count += 1).or_insert(1);
         let applies = self.followed.as_ref().map_or(applies, |followed| {
             let at = followed.partition_point(|(other, range)| (*other, *range.end()) < (class, now));
             followed.get(at).is_some_and(|(other, range)| *other == class && range.contains(&now))
@@ -153,7 +163,8 @@ impl Splitting {
             return false;
         }
         // On one thread nothing comes between the ops of a poll.
-        self.is_refused |= self.rules_out(key) && !(key.class().interrupts() && self.is_current_thread());
+        self.is_refused |=
+            self.rules_out(key) && !(key.class().interrupts() && self.is_current_thread() && !self.has_threads);
         let is_lacking = self.could_add(key);
         if is_lacking {
             self.lacks.insert(key);
@@ -189,7 +200,9 @@ impl Splitting {
     fn rules_out(&self, key: Key) -> bool {
         let (class, place) = (key.class(), key.origin());
         match class {
-            Class::Poll | Class::Select | Class::Expire => self.has.contains(Class::Shuffled.at(place)),
+            Class::Poll | Class::Select | Class::Expire | Class::Overdue => {
+                self.has.contains(Class::Shuffled.at(place))
+            }
             _ => class.interrupts() && (cfg!(not(can_interrupt)) || self.has.contains(Class::Pinned.at(place))),
         }
     }

@@ -74,6 +74,8 @@ pub(in crate::world) struct Progress {
     pub(in crate::world) has_forgotten: bool,
     /// It uses `delay::stdlib`.
     pub(in crate::world) has_threads: bool,
+    /// The first step in which time passed while a task could have moved.
+    pub(in crate::world) first_slow: Option<u64>,
     /// Which tasks made endpoints, monitors and budgets in steps, having seen what. Other tasks find these without an op, so this is part
     /// of the place of each.
     pub(in crate::world) late_set_up: Fingerprint,
@@ -125,6 +127,7 @@ impl Default for Progress {
             has_fifo_in_macro: false,
             has_forgotten: false,
             has_threads: false,
+            first_slow: None,
             late_set_up: Fingerprint::default(),
         }
     }
@@ -200,6 +203,11 @@ impl Ledger {
 
     pub(crate) fn has_threads(&self) -> bool {
         self.progress.has_threads
+    }
+
+    /// The first step in which time passed while a task could have moved.
+    pub fn first_slow_step(&self) -> Option<u64> {
+        self.progress.first_slow
     }
 
     /// What a value that the actor makes now is a function of.

@@ -10,18 +10,25 @@ use crate::{
         assume::Assumption,
         cell::{Cx, Probe, Waiter},
         op::{
-            Answer, ClockOp, Handle, Hint, InputOp, MailboxOp, NodeOp, Op, Outcomes, OwnOp, Place, SharedOp, Slots,
-            StoreOp, TaskOp, Turn,
+            Answer, Budget, ClockOp, Handle, Hint, InputOp, MailboxOp, NodeOp, Op, Outcomes, OwnOp, Place, SharedOp,
+            Slots, StoreOp, TaskOp, Turn,
         },
         record::{journal::Entry, views::ID, waiters::leave},
         rules::{
+            clock::NEVER,
             mailbox::Mailbox,
             shared::{Kind, Shared, Wait},
             task::{Manner, Pending, Queueing, Stage},
         },
     },
 };
-use delay_formats::{coverage::LiveOnlyReason, hash::Fingerprint, limits, settings::Delivery, site::Site};
+use delay_formats::{
+    coverage::LiveOnlyReason,
+    hash::Fingerprint,
+    limits,
+    settings::{Delivery, splits::Class},
+    site::Site,
+};
 
 /// In a history: a poll found its op not ready; the task is blocked; it asks for the outcome of a condition.
 const MISSED: u64 = 21 << 8;
@@ -91,7 +98,10 @@ impl World {
             | Op::Turn(_)
             | Op::Store(..)
             | Op::Node(_, NodeOp::Crash | NodeOp::Restart | NodeOp::Down) => Answer::Pending(self.wait(op, site)),
-            Op::Task(task, op) => state.tasks.apply(task, op, ledger),
+            Op::Task(task, op) => {
+                ledger.assumptions.splits.has_threads |= op == TaskOp::MakeThread;
+                state.tasks.apply(task, op, ledger)
+            }
             Op::Monitor(op) => state.specifications.apply(op, ledger),
             Op::Hint(Hint::DoubtLazy) => {
                 self.lazy().doubt(actor);
@@ -150,7 +160,7 @@ impl World {
                 }
                 self.state.specifications.apply_to_inputs(op, &mut self.ledger);
             }
-            Op::Attempt(slot) => self.attempt(slot),
+            Op::Attempt(slot, budget) => self.attempt(slot, budget),
             Op::Expire(slot) => _ = self.perform(slot, 0),
             Op::InOrder(first, then) => self.keep_order(first, then),
             Op::Interrupt => self.interrupt(),
@@ -172,7 +182,11 @@ impl World {
             Hint::DoubtLazy => crate::bug!("it is dispatched before"),
             Hint::OrdersTimers => return state.time(ledger).orders_timers(),
             Hint::IsOverdue(shown) => return state.time(ledger).is_overdue(shown),
-            Hint::Compare(shown) => state.time(ledger).compare(shown),
+            Hint::IsOvertaken(slot) => return state.time(ledger).is_overtaken(slot),
+            Hint::Compare(shown) => state.time(ledger).need_for(shown, Class::Deadline),
+            Hint::Remains(shown) => state.time(ledger).need_for(shown, Class::Brink),
+            Hint::Tie => state.time(ledger).need_for(NEVER - 1, Class::Stamp),
+            Hint::Panicked => ledger.recorder.force_live(LiveOnlyReason::Panics),
             Hint::ResumeDeadline => state.time(ledger).resume_deadline(),
             Hint::TimeOfDay => state.time(ledger).need_time_of_day(),
             Hint::TellApart(task) if class.is_some_and(|class| ledger.names.copy_of(class, task).is_some()) => {
@@ -181,7 +195,7 @@ impl World {
             Hint::AskInOrder(task) if class.is_some_and(|class| ledger.names.place_of_copy(class, task).is_some()) => {
                 ledger.refute(Assumption::Symmetric("try_join_next asks them in the order in which they were spawned"));
             }
-            // From here on polls have stacks, and are executed. That changes no step.
+            // From here on polls may be interrupted, and are executed. That changes no step.
             Hint::Threads | Hint::Inputs => {
                 (ledger.assumptions.splits.is_any, state.may_interrupt) = (true, true);
                 ledger.recorder.force_live(if hint == Hint::Threads {
@@ -520,7 +534,7 @@ impl World {
     }
 
     /// The actor polls an eager future. If its op is ready, it is granted.
-    fn attempt(&mut self, slot: Slot) {
+    fn attempt(&mut self, slot: Slot, budget: Budget) {
         let actor = self.actor();
         self.ledger.leave_inside();
         let state = &mut self.state.tasks[actor];
@@ -533,16 +547,19 @@ impl World {
         }
         self.probe(&pending.op, Probe::Polled);
         self.ledger.commit();
-        self.ledger.phase.attempts += 1;
+        self.ledger.phase.attempts += u32::from(budget != Budget::Unconstrained);
+        let is_spent = budget == Budget::Spent;
         let has_budget = self.ledger.phase.attempts <= limits::POLL_BUDGET && !self.state.environment.nodes.is_crashing;
         // A drain may run in the middle of an aborted task's destructors, which a join waits for.
         let is_early = self.ledger.is_draining && matches!(pending.op, Op::Task(..));
-        let is_ready = has_budget && !is_early && self.state.ready_eager(actor, &pending) > 0;
+        let is_ready = has_budget && !is_spent && !is_early && self.state.ready_eager(actor, &pending) > 0;
         if !is_ready || self.perform(slot, 0) == Next::Stay(actor) {
             let before = self.ledger.local(actor);
             self.ledger.observe(actor, 0, MISSED, None);
-            if let Some(to) =
-                pending.op.needs_room().filter(|_| has_budget && self.state.place_in_backlog(actor, &pending).is_none())
+            if let Some(to) = pending
+                .op
+                .needs_room()
+                .filter(|_| has_budget && !is_spent && self.state.place_in_backlog(actor, &pending).is_none())
             {
                 self.ledger.unfollowed();
                 self.wake().on_mailbox(to, |mailbox, _, cx| mailbox.queue.occupy(cx).push((actor, pending.mark())));
@@ -597,16 +614,48 @@ impl World {
             }
         }
         self.interrupt();
+        self.hold_runtime(true);
         let before = Resumption(self.ledger.local(actor));
         self.ledger.observe(actor, 0, BLOCKED, None);
         before
+    }
+
+    /// The same, or until an op of one of its futures is.
+    pub fn park(&mut self, ops: &[Op], site: Site) -> Resumption {
+        let before = self.block(ops, site);
+        self.state.tasks[self.ledger.actor()].flags.is_parked = true;
+        before
+    }
+
+    /// Where each runtime has one thread, a task that blocks keeps the others of its node from running.
+    fn hold_runtime(&mut self, is_held: bool) {
+        let actor = self.actor();
+        // Asked as a split, so that a trace says it.
+        if self.task(actor).is_thread() || is_held && !self.ledger.splits(Class::Pinned.key()) {
+            return;
+        }
+        self.ledger.recorder.wake();
+        for task in self.state.tasks.present().to_vec() {
+            let state = self.task(task);
+            if task != actor
+                && state.flags.is_held != is_held
+                && state.is_live()
+                && !state.is_thread()
+                && state.node == self.task(actor).node
+            {
+                self.state.tasks[task].flags.is_held = is_held;
+                self.wake().task(task);
+            }
+        }
     }
 
     /// The actor goes on, and its history does not say that it had to wait for an object. Returns the op that was granted; none if it was
     /// an explicit choice of one of its futures.
     pub fn unblock(&mut self, Resumption(before): Resumption) -> Option<Op> {
         let (actor, mut granted) = (self.actor(), None);
-        self.state.tasks[actor].is_interrupted = false;
+        let state = &mut self.state.tasks[actor];
+        (state.is_interrupted, state.flags.is_parked) = (false, false);
+        self.hold_runtime(false);
         for slot in self.task(actor).slots() {
             let pending = self.task(actor).pending[slot.index()];
             if pending.is_blocking() {

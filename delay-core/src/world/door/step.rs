@@ -17,7 +17,7 @@ use crate::{
             mailbox::{After, Mailbox, kind_of},
             node::Decision,
             shared::Wait,
-            task::{Manner, Pending, Queueing, Stage, Tasks},
+            task::{Flags, Manner, Pending, Queueing, Stage, Tasks},
         },
         state::{Carrier, Tick},
     },
@@ -133,6 +133,12 @@ impl World {
     fn grant_tick(&mut self, alternative: u32) -> Option<Next> {
         let Self { state, ledger, .. } = self;
         let tick = state.tick(alternative)?;
+        if state.environment.plan.time.is_none()
+            && !matches!(tick, Tick::Arrive(..))
+            && (alternative > 0 || state.enabled() > 0)
+        {
+            ledger.progress.first_slow.get_or_insert(ledger.progress.choices + 1);
+        }
         if let Tick::Fire(timer) = tick {
             state.tasks.begin_step(timer.task, ledger);
             return Some(self.grant_op(timer.slot, 0));
@@ -512,7 +518,7 @@ impl World {
         }
         let state = &mut self.state.tasks[task];
         (state.pending, state.in_use, state.unseen, state.fast_path) = (pending, in_use, 0, None);
-        (state.is_interrupted, state.lingers) = (false, false);
+        (state.is_interrupted, state.flags) = (false, Flags::default());
         if status == Status::Finished {
             // An abort that came too late leaves no trace.
             state.aborted = Aborted::default();
@@ -544,7 +550,7 @@ impl World {
         let Self { state, ledger, .. } = self;
         let task = &mut state.tasks[target];
         task.aborted.set(&mut ledger.at(Place::process(target)));
-        task.lingers = lingers;
+        task.flags.lingers = lingers;
         task.insert(Op::Turn(Turn::Cancel), site);
         // It never runs on, whatever its timers do.
         for slot in task.slots() {

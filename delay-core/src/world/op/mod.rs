@@ -39,8 +39,8 @@ pub enum Op {
     Input(InputOp),
     /// Looks at what an op was granted. That frees its slot.
     Poll(Slot),
-    /// Polls an eager future: its op is granted if it is ready.
-    Attempt(Slot),
+    /// Polls an eager future: its op is granted if it is ready, unless the poll has spent tokio's cooperative budget.
+    Attempt(Slot, Budget),
     /// The timer that was just set has run out already.
     Expire(Slot),
     /// The first of these ops were polled, then the others.
@@ -50,6 +50,14 @@ pub enum Op {
     /// Stops in the middle of a poll, until an op is granted.
     Interrupt,
     Hint(Hint),
+}
+
+/// tokio's cooperative budget of a poll.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Hash)]
+pub enum Budget {
+    Left,
+    Spent,
+    Unconstrained,
 }
 
 /// The first four wait.
@@ -135,6 +143,8 @@ pub enum TaskOp {
     DropHandle,
     /// Its result has a destructor, and will not be joined.
     AbandonResult,
+    /// It has a thread of its own, and is none of a runtime.
+    MakeThread,
     /// Its end is sent to this mailbox.
     ReportTo(Object),
     /// Tells the explorer something about it.
@@ -283,6 +293,14 @@ pub enum Hint {
     OrdersTimers,
     /// Answers whether a timer with this deadline, polled before other futures, must be ready.
     IsOverdue(u64),
+    /// Answers whether the timer in this slot must be ready, since a later one of the actor has fired.
+    IsOvertaken(Slot),
+    /// The actor asks how much is left until a time that it has computed.
+    Remains(u64),
+    /// It compares equal readings of the clock by different tasks.
+    Tie,
+    /// It has panicked, and that is kept for who joins it.
+    Panicked,
     /// The actor compares a time that it has computed.
     Compare(u64),
     /// It polls a timer whose deadline it fixed earlier.

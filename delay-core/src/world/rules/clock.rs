@@ -5,7 +5,11 @@
 //! - A task that polls two timers in order sees the first if both have run out.
 //! - Time passes without a timer, up to a deadline that the program only compares.
 
-use super::{faults::Environment, node::NodeClock, task::Tasks};
+use super::{
+    faults::Environment,
+    node::NodeClock,
+    task::{Stage, Tasks},
+};
 use crate::{
     ids::{Process, Slot},
     world::{
@@ -18,12 +22,15 @@ use crate::{
 use delay_formats::{
     coverage::LiveOnlyReason,
     hash::{Domain, Fingerprint},
-    settings::splits::Class,
+    settings::splits::{Class, Origin},
 };
 use std::collections::VecDeque;
 
 /// How far the clock goes past a deadline, so that `>` holds as well as `>=`: the resolution of tokio's timers.
 const PAST: u64 = 1_000_000;
+
+/// The deadline of a timer that does not fire.
+pub const NEVER: u64 = u64::MAX;
 
 #[derive(Debug, Default)]
 pub struct Clock {
@@ -54,7 +61,8 @@ impl Timer {
     pub(in crate::world) fn may_fire(&self, tasks: &Tasks) -> bool {
         let state = tasks.unnoted(self.task);
         let pending = &state.pending[self.slot.index()];
-        !state.is_interrupted && pending.behind == 0 || pending.is_blocking()
+        (!state.is_interrupted || state.flags.is_parked) && !state.flags.is_held && pending.behind == 0
+            || pending.is_blocking()
     }
 }
 
@@ -146,6 +154,9 @@ impl Time<'_> {
 
     /// When it shows a time.
     pub(in crate::world) fn when_shown(&self, shown: u64) -> u64 {
+        if shown == NEVER {
+            return NEVER;
+        }
         self.environment.clock_of(self.ledger.actor(), self.tasks).map_or(shown, |clock| clock.reaches(shown))
     }
 
@@ -153,7 +164,7 @@ impl Time<'_> {
     pub(in crate::world) fn for_journal(&self, op: ClockOp) -> Option<ClockOp> {
         let may_split = |class| self.reads_clock() && self.ledger.assumptions.splits.may_split(class);
         match op {
-            ClockOp::Sleep(shown) if !self.reads_clock() && shown != u64::MAX => {
+            ClockOp::Sleep(shown) if !self.reads_clock() && shown != NEVER => {
                 Some(ClockOp::SleepFor(shown.saturating_sub(self.shown())))
             }
             ClockOp::Hold(_) if !self.reads_clock() => None,
@@ -180,8 +191,12 @@ impl Time<'_> {
                 if self.lets_time_pass() {
                     self.ledger.rule_out_mover();
                 }
-                self.apply(ClockOp::See(self.shown()));
-                return Answer::Known(self.shown());
+                let shown = self.shown();
+                self.apply(ClockOp::See(shown));
+                if self.ledger.splits(Class::Stamp.key()) {
+                    self.advance(self.clock.now() + 1, true);
+                }
+                return Answer::Known(shown);
             }
             ClockOp::See(time) => {
                 self.need_time_of_day();
@@ -198,7 +213,10 @@ impl Time<'_> {
                 return self.apply(ClockOp::Compute(shown));
             }
             ClockOp::Compute(shown) if self.ledger.splits(Class::Deadline.key()) && self.reads_clock() => {
-                self.add_deadline(shown);
+                self.add_deadline(shown, shown.saturating_add(PAST));
+                if self.ledger.splits(Class::Brink.key()) {
+                    self.add_deadline(shown.saturating_sub(1), shown.saturating_sub(1));
+                }
             }
             ClockOp::Hold(_) | ClockOp::Fix(_) | ClockOp::Compute(_) => {}
             ClockOp::Sleep(_) | ClockOp::SleepFor(_) => crate::bug!("{op:?} waits"),
@@ -222,9 +240,10 @@ impl Time<'_> {
         }
     }
 
-    fn add_deadline(&mut self, shown: u64) {
-        let time = self.when_shown(shown.saturating_add(PAST));
-        if shown > self.shown()
+    /// The clock may stop when it shows `stop`, if `shown` is still to come.
+    fn add_deadline(&mut self, shown: u64, stop: u64) {
+        let time = self.when_shown(stop);
+        if (self.shown() + 1..NEVER - PAST).contains(&shown)
             && !self.environment.plan.is_past_horizon(time)
             && let Err(at) = self.clock.deadlines.binary_search(&time)
         {
@@ -248,9 +267,28 @@ impl Time<'_> {
         self.ledger.splits(Class::Timers.key())
     }
 
-    pub(in crate::world) fn compare(&mut self, shown: u64) {
-        if self.is_real() && shown >= self.shown() {
-            self.ledger.refute(Assumption::Joined(Class::Deadline.key()));
+    /// Whether a timer of the actor must be ready: a later one has fired, which the actor has yet to poll.
+    pub(in crate::world) fn is_overtaken(&mut self, slot: Slot) -> bool {
+        let state = self.tasks.unnoted(self.ledger.actor());
+        let timer = &state.pending[slot.index()];
+        let mut fired = state.pending.iter().filter(|other| matches!(other.stage, Stage::Granted(_)));
+        if !self.is_real() || state.unseen == 0 || !fired.any(|other| other.op.deadline() > timer.op.deadline()) {
+            return false;
+        }
+        let key = Class::Overdue.at(Origin::of(timer.site));
+        self.ledger.assumptions.splits.doubt(key);
+        let applies = self.ledger.splits(key);
+        if applies {
+            // Which of two timers is the later, its history may not say.
+            self.ledger.recorder.force_live(LiveOnlyReason::Time);
+        }
+        applies
+    }
+
+    /// What the actor does with a time that is still to come needs the split of this class.
+    pub(in crate::world) fn need_for(&mut self, shown: u64, class: Class) {
+        if self.is_real() && (self.shown()..NEVER).contains(&shown) {
+            self.ledger.refute(Assumption::Joined(class.key()));
         }
     }
 
@@ -289,7 +327,10 @@ impl Time<'_> {
     /// The actor begins to wait for the timer in a slot.
     pub(in crate::world) fn begin_wait(&mut self, slot: Slot, deadline: u64) {
         self.ledger.recorder.accesses.refuse("timers (sleep, timeout, interval)");
-        if !self.tasks[self.ledger.actor()].is_aborted() && !self.environment.plan.is_past_horizon(deadline) {
+        if deadline != NEVER
+            && !self.tasks[self.ledger.actor()].is_aborted()
+            && !self.environment.plan.is_past_horizon(deadline)
+        {
             self.set(slot, deadline);
         }
         self.meet_time();

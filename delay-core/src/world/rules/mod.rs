@@ -13,4 +13,5 @@ pub mod shared;
 pub(super) mod store;
 pub mod task;
 
+pub use clock::NEVER;
 pub use faults::{Plan, Wire};

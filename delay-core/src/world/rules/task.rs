@@ -54,8 +54,7 @@ pub(in crate::world) struct Totals {
 pub struct Task {
     pub(in crate::world) life: Life,
     pub(in crate::world) aborted: Aborted,
-    /// It was aborted, and may go on with lazy ops that are ready.
-    pub(in crate::world) lingers: bool,
+    pub(in crate::world) flags: Flags,
     /// It stands in the middle of a poll.
     pub(in crate::world) is_interrupted: bool,
     pub(in crate::world) pending: Vec<Pending>,
@@ -80,6 +79,20 @@ pub struct Task {
     pub(in crate::world) joiners: Vec<Process>,
     /// Cached part of the state's fingerprint.
     pub(in crate::world) print: Fingerprint,
+}
+
+/// What is seldom true of a task.
+#[derive(Clone, Copy, Debug, Default, Hash)]
+#[expect(clippy::struct_excessive_bools, reason = "facts that have nothing to do with each other")]
+pub(in crate::world) struct Flags {
+    /// It was aborted, and may go on with lazy ops that are ready.
+    pub(in crate::world) lingers: bool,
+    /// It has a thread of its own.
+    pub(in crate::world) is_thread: bool,
+    /// It waits for its futures in the middle of a poll.
+    pub(in crate::world) is_parked: bool,
+    /// Another task blocks the one thread of their runtime.
+    pub(in crate::world) is_held: bool,
 }
 
 /// An op that a task waits for.
@@ -236,8 +249,17 @@ impl Task {
         self.pending.iter().filter(|pending| pending.is_waiting())
     }
 
+    pub fn is_thread(&self) -> bool {
+        self.flags.is_thread
+    }
+
+    /// Whether it has an op, even one that only a poll can make it wait for.
+    pub(crate) fn has_ops(&self) -> bool {
+        self.in_use > 0
+    }
+
     pub(crate) fn is_blocked(&self) -> bool {
-        self.waiting().any(Pending::is_blocking)
+        self.flags.is_parked || self.waiting().any(Pending::is_blocking)
     }
 
     /// Whether the op in a slot has yet to be performed.
@@ -348,7 +370,7 @@ impl Task {
         let Self {
             life,
             aborted,
-            lingers,
+            flags,
             is_interrupted,
             pending,
             in_use,
@@ -363,7 +385,7 @@ impl Task {
             joiners,
             print: _,
         } = self;
-        let flags = (*life.peek() as u8, aborted.peek(), lingers, is_interrupted, origin, reports_to, node);
+        let flags = (*life.peek() as u8, aborted.peek(), flags, is_interrupted, origin, reports_to, node);
         let identity = Fingerprint::of_value(Domain::Part, &(task, flags, in_use, unseen, handles, joiners));
         pending.iter().map(Pending::identity).fold(identity, Fingerprint::and)
     }
@@ -490,6 +512,7 @@ impl Tasks {
                 return state.life.glance(cx).is_over().into();
             }
             TaskOp::AbandonResult => self.unnoted(task).life.forgo(cx),
+            TaskOp::MakeThread => self[task].flags.is_thread = true,
             TaskOp::ReportTo(mailbox) => self[task].reports_to = Some(mailbox),
             TaskOp::Call(value) => ledger.events.push(Event::Call { process: task, value }),
             TaskOp::Join | TaskOp::Abort | TaskOp::GiveUp(_) | TaskOp::TakeOver(_) => {

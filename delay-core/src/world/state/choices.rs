@@ -107,7 +107,11 @@ impl State {
             _ if !state.is_live() || state.in_use == 0 => 0,
             // What most tasks wait for.
             Some(only)
-                if state.in_use == 1 && only.is_waiting() && only.manner == Manner::Lazy && !state.is_aborted() =>
+                if state.in_use == 1
+                    && only.is_waiting()
+                    && only.manner == Manner::Lazy
+                    && !state.is_aborted()
+                    && !state.flags.is_held =>
             {
                 self.ready_op(task, only)
             }
@@ -129,8 +133,14 @@ impl State {
         let state = &self.tasks[task];
         match pending.manner {
             Manner::Blocking => self.ready_op(task, pending),
-            _ if state.is_interrupted => u32::from(matches!(pending.op, Op::Turn(Turn::Resume(_) | Turn::Choose(_)))),
-            _ if state.is_aborted() && !(state.lingers && self.is_deferred(pending)) => {
+            _ if state.flags.is_held || state.flags.is_parked && pending.op == Op::Turn(Turn::Cancel) => 0,
+            _ if state.is_interrupted && !state.flags.is_parked => {
+                u32::from(matches!(pending.op, Op::Turn(Turn::Resume(_) | Turn::Choose(_))))
+            }
+            _ if state.is_aborted()
+                && !state.flags.is_parked
+                && !(state.flags.lingers && self.is_deferred(pending)) =>
+            {
                 u32::from(pending.op == Op::Turn(Turn::Cancel))
             }
             Manner::Lazy => self.ready_op(task, pending),

@@ -28,7 +28,7 @@ use std::{
 };
 
 const MAGIC: [u8; 8] = *b"\xdd\x02dlysav";
-const VERSION: u32 = 7;
+const VERSION: u32 = 8;
 const HEADER_BYTES: u64 = 8 + 4 + 8 + 4;
 
 /// Bytes of head or entries are read in pieces of so many: a length that is damage must not cost memory.
@@ -82,7 +82,8 @@ struct Front {
     at_send: bool,
     reads_clock: bool,
     splits: Vec<u32>,
-    covered: Covered,
+    /// As JSON, since it leaves fields out.
+    covered: String,
     search: Search,
 }
 
@@ -133,7 +134,7 @@ pub(super) fn save(path: &Path, head: &Head, assumptions: &Assumptions, saved: &
         at_send: fates == Fates::AtSend,
         reads_clock,
         splits: splits.to_words(),
-        covered,
+        covered: serde_json::to_string(&covered)?,
         search,
     };
     out.write_part(&front)?;
@@ -266,6 +267,7 @@ fn taken_up(
     visited: Prints,
 ) -> Result<(Head, Assumptions, Saved), FormatError> {
     let Front { head, at_send, reads_clock, splits, covered, search } = front;
+    let covered: Covered = serde_json::from_str(&covered).map_err(|_| FormatError::Damaged)?;
     let premises = Premises { fates: if at_send { Fates::AtSend } else { Fates::AtReceive }, reads_clock };
     let coverage =
         |covered| Coverage::from_wire(covered).map(|(coverage, _)| coverage).map_err(|_| FormatError::Damaged);

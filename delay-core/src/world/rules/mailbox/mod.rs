@@ -331,6 +331,7 @@ impl Mailbox {
     fn try_reserve(&mut self, cx: &mut Cx<'_>) -> Answer {
         let answer = self.refusal(cx).unwrap_or_else(|| {
             self.queue.amend(cx).reserved += 1;
+            cx.ledger().commit();
             Answer::Value(1)
         });
         Self::observed(MailboxOp::TryReserve, answer, None, cx)

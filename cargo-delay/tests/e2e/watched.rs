@@ -1,0 +1,51 @@
+//! Under the command, memory in `std::sync` is searched in full.
+
+use crate::project::Project;
+use std::{fs, process::Command};
+
+#[test]
+fn everyday_bugs_are_found_and_their_fixes_pass() {
+    let project = Project::depending("everyday", include_str!("../watched/everyday.rs"), "parking_lot = '0.12'\n");
+    project
+        .delay(&["test", "--lib"])
+        .ends_with(0)
+        .says(&["8 passed, 8 failed as expected"])
+        .does_not_say("not watched:");
+    project
+        .cargo_test(&[], &["--lib", "--", "--exact", "mutex::passes", "--nocapture"])
+        .ends_with(0)
+        .says(&["not watched:"]);
+}
+
+#[test]
+fn a_finding_names_the_lines_and_its_pin_says_what_it_needs() {
+    let source = include_str!("../watched/everyday.rs").replace("expect = \"fail\", ", "");
+    let project = Project::depending("lost_update", &source, "parking_lot = '0.12'\n");
+    project
+        .delay(&["test", "--lib", "--exact", "mutex::finds"])
+        .ends_with(100)
+        .says(&["locks std lock@lib.rs:", "unlocks"]);
+    let trace = Project::trace("lost_update", "lost_update__mutex__finds");
+    project.delay(&["replay", trace.to_str().unwrap()]).ends_with(0).says(&["replayed", "unlocks"]);
+    project.delay(&["pin", trace.to_str().unwrap()]).ends_with(0);
+    project
+        .cargo_test(&[], &["--lib", "--", "--exact", "mutex::finds", "--nocapture"])
+        .ends_with(0)
+        .says(&["needs `cargo delay test`"]);
+}
+
+#[test]
+fn random_programs_have_the_outcomes_of_all_interleavings() {
+    let project = Project::new("interleavings", include_str!("../watched/random.rs"));
+    project.delay(&["list", "--lib"]).ends_with(0);
+    let builds = fs::read_dir(Project::target().join("delay/.watched/build")).unwrap();
+    let files =
+        builds.flat_map(|build| fs::read_dir(build.unwrap().path().join("debug/deps"))).flatten().map(Result::unwrap);
+    let is_binary = |file: &fs::DirEntry| {
+        file.file_name().to_str().is_some_and(|name| name.starts_with("interleavings-") && !name.contains('.'))
+    };
+    let binary = files.filter(is_binary).max_by_key(|file| file.metadata().unwrap().modified().unwrap()).unwrap();
+    let output = Command::new(binary.path()).output().unwrap();
+    let text = String::from_utf8_lossy(&output.stdout);
+    assert!(output.status.success() && text.contains("1 passed"), "{text}");
+}

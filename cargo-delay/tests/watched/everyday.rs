@@ -1,0 +1,103 @@
+//! Everyday bugs in memory that tasks share through std and its kin, each beside its fix. All are green if that memory is watched.
+
+use delay::prelude::*;
+use std::sync::{
+    Arc, Condvar, Mutex, OnceLock, RwLock,
+    atomic::{AtomicBool, AtomicU32, Ordering::SeqCst},
+};
+
+macro_rules! bugs {
+    ($($name:ident($bug:ident) $body:block)*) => {$(
+        mod $name {
+            use super::*;
+            async fn run($bug: bool) $body
+
+            #[delay_test(expect = "fail", budget = "1h")]
+            async fn finds() { run(true).await }
+
+            #[delay_test(inconclusive = "deny", budget = "1h")]
+            async fn passes() { run(false).await }
+        }
+    )*};
+}
+
+/// Runs two tasks on what they share.
+async fn twice<T: Send + Sync + 'static>(shared: T, work: impl Fn(&T, u32) + Send + Copy + 'static) -> Arc<T> {
+    let shared = Arc::new(shared);
+    let tasks = [0, 1].map(|number| {
+        let shared = Arc::clone(&shared);
+        task::spawn(async move { work(&shared, number) })
+    });
+    for task in tasks {
+        task.await.unwrap();
+    }
+    shared
+}
+
+bugs! {
+    mutex(bug) {
+        let count = twice(Mutex::new(0), move |count, _| {
+            let seen = *count.lock().unwrap();
+            let mut count = count.lock().unwrap();
+            *count = if bug { seen } else { *count } + 1;
+        });
+        assert_eq!(*count.await.lock().unwrap(), 2);
+    }
+    atomic(bug) {
+        let count = twice(AtomicU32::new(0), move |count, _| {
+            if bug { count.store(count.load(SeqCst) + 1, SeqCst) } else { count.fetch_add(1, SeqCst); }
+        });
+        assert_eq!(count.await.load(SeqCst), 2);
+    }
+    second_read(bug) {
+        twice(RwLock::new(0), move |lock, number| match number {
+            0 => drop((lock.read(), bug.then(|| lock.read()))),
+            _ => *lock.write().unwrap() += 1,
+        })
+        .await;
+    }
+    parking_lot_order(bug) {
+        twice([(); 2].map(parking_lot::Mutex::new), move |locks, number| {
+            let first = if bug { number as usize } else { 0 };
+            drop((locks[first].lock(), locks[1 - first].lock()));
+        })
+        .await;
+    }
+    once(bug) {
+        let first = twice(OnceLock::new(), |first, number| _ = first.get_or_init(|| number)).await;
+        assert!(first.get() == Some(&0) || !bug);
+    }
+    spin(bug) {
+        twice((AtomicBool::new(false), AtomicBool::new(false)), move |(is_ready, data), number| {
+            if number == 0 {
+                while !is_ready.load(SeqCst) {}
+                assert!(data.load(SeqCst));
+            } else {
+                if bug { [is_ready, data] } else { [data, is_ready] }.into_iter().for_each(|flag| flag.store(true, SeqCst));
+            }
+        })
+        .await;
+    }
+    condvar(bug) {
+        twice((Mutex::new(()), Condvar::new(), AtomicBool::new(false)), move |(lock, changed, is_set), number| {
+            if number == 0 {
+                drop(changed.wait_while(lock.lock().unwrap(), |()| !is_set.load(SeqCst)));
+            } else {
+                let _held = (!bug).then(|| lock.lock());
+                is_set.store(true, SeqCst);
+                changed.notify_one();
+            }
+        })
+        .await;
+    }
+    last_share(bug) {
+        let (sender, mut receiver) = sync::oneshot::channel::<()>();
+        let ours = Arc::new(sender);
+        let theirs = Arc::clone(&ours);
+        task::spawn(async move {
+            drop(theirs);
+            assert!(receiver.try_recv() == Err(sync::oneshot::error::TryRecvError::Closed) || !bug);
+        });
+        drop(ours);
+    }
+}

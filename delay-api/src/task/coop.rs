@@ -1,0 +1,34 @@
+//! tokio's cooperative budget. Mirrors `tokio::task::coop`.
+
+use delay_core::live::context;
+use std::{
+    pin::Pin,
+    task::{Context, Poll},
+};
+pub use tokio::task::coop::*;
+
+/// Lets a future take all that is ready, however much that is.
+pub fn unconstrained<F>(inner: F) -> Unconstrained<F> {
+    Unconstrained { inner: tokio::task::coop::unconstrained(inner) }
+}
+
+pin_project_lite::pin_project! {
+    /// Future of [`unconstrained`].
+    #[must_use = "futures do nothing unless awaited"]
+    pub struct Unconstrained<F> {
+        #[pin]
+        inner: tokio::task::coop::Unconstrained<F>,
+    }
+}
+
+impl<F: Future> Future for Unconstrained<F> {
+    type Output = F::Output;
+
+    fn poll(self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<F::Output> {
+        let set = |to| context::with(|context| std::mem::replace(&mut context.polling.is_unconstrained, to));
+        let before = set(true);
+        let polled = self.project().inner.poll(cx);
+        set(before == Some(true));
+        polled
+    }
+}

@@ -1,0 +1,277 @@
+//! Memory that tasks share through std's locks and atomics, in a test binary that `cargo delay` has built.
+//!
+//! A search assumes that no word is shared, and notes who uses which in the table of races. Once two tasks race for one, the memory that
+//! is allocated at its place is *watched*: each word in it is a gate of the World, and each use an op (`word.rs`).
+//!
+//! Invariant: this code runs in a hook, and never unwinds.
+#![cfg_attr(not(can_interrupt), expect(dead_code, reason = "no hook calls it"))]
+
+mod caller;
+mod heap;
+mod word;
+
+use super::context::{self, Context};
+use crate::{
+    ids::{Object, Process},
+    world::op::{Blueprint, Hint, Op, Usage},
+};
+use caller::{Caller, Callers, Role};
+use delay_formats::{
+    coverage::Corner,
+    hash::{Fingerprint, IdSet},
+    limits,
+    settings::splits::{Class, Key, Origin},
+    site::Site,
+};
+use heap::{Block, Heap};
+use std::collections::BTreeMap;
+pub(super) use word::{come_back, leave, unlocked};
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Kind {
+    Load,
+    Store,
+    /// It reads, and may write.
+    Update,
+}
+
+/// An atomic operation that is about to be performed.
+pub(super) struct Access<'a> {
+    pub(super) address: usize,
+    pub(super) kind: Kind,
+    /// Where it lies in the executable, if it is a static.
+    pub(super) offset: Option<usize>,
+    pub(super) is_on_stack: bool,
+    /// The hash of the calls that have led to it.
+    pub(super) path: u64,
+    pub(super) value: &'a dyn Fn() -> u64,
+}
+
+/// An atomic that this execution has used.
+#[derive(Clone, Copy, Debug)]
+struct Word {
+    /// The same in every execution, and perhaps for several words.
+    name: u64,
+    /// The split that watches it.
+    key: Key,
+    gate: Option<Object>,
+    begins_block: bool,
+    /// Its value while one task holds it as a lock; 0 if none has.
+    locked: u64,
+}
+
+/// What a search knows of memory.
+#[derive(Debug, Default)]
+pub(crate) struct Memory {
+    /// Hooks call.
+    pub(super) is_on: bool,
+    /// A bit each of [`Corner`].
+    pub(super) corners: u32,
+    callers: Callers,
+    /// The uses that the table of races has.
+    noted: IdSet<u64>,
+    /// What follows is of the present execution.
+    heap: Heap,
+    words: BTreeMap<usize, Word>,
+    /// The gates of the words that tasks block on.
+    futexes: BTreeMap<usize, Object>,
+    is_any_watched: bool,
+    /// The locks that tasks hold alone.
+    held: Vec<(Process, usize, Site)>,
+    /// The last word that was watched, who used it, and where.
+    last: Option<(Process, usize, Site)>,
+    /// The `Arc`s whose values are being dropped, each with the count of ops before.
+    dropping: Vec<(usize, u32)>,
+    /// Uses in a row that have changed nothing, and the poll that they are in.
+    idle: (u32, u64),
+    /// Values are being shown, which only some executions do.
+    is_showing: bool,
+}
+
+impl Memory {
+    /// An execution begins.
+    pub(super) fn reset(&mut self) {
+        self.heap.clear();
+        self.words.clear();
+        self.futexes.clear();
+        self.held.clear();
+        self.dropping.clear();
+        (self.is_any_watched, self.last, self.idle, self.is_showing) = (false, None, (0, 0), false);
+    }
+
+    /// Returns the caller and the word, if that is watched.
+    fn meet(&mut self, context: &mut Context, access: &Access<'_>) -> Option<(Caller, Word)> {
+        if !self.is_on || self.is_showing || context.execution == 0 || context.world.actor().is_environment() {
+            return None;
+        }
+        let known = self.words.get(&access.address).copied();
+        let block = if known.is_none() { self.heap.block_of(access.address) } else { None };
+        // The counts of our own handles.
+        let is_ours = block.is_some_and(|block| block.is_ours && access.address < block.start + 16);
+        let is_over = context.world.ledger.assumptions.is_suspended;
+        if is_ours || access.is_on_stack && known.is_none() || is_over && known.is_none_or(|word| word.gate.is_none()) {
+            return None;
+        }
+        let Some(caller) = self.callers.of(access.path) else {
+            self.corners |= Corner::Unhooked.bit();
+            return None;
+        };
+        // A static is initialised once for all executions.
+        if caller.role == Role::Hidden || caller.role == Role::Once && access.offset.is_some() {
+            return None;
+        }
+        let mut word = known.or_else(|| self.add(context, access, caller, block))?;
+        if caller.role == Role::Drop {
+            self.follow_drop(context, access, word);
+        }
+        if word.gate.is_none() && self.spins(context, access) {
+            context.hint(Hint::Demand(word.key));
+            word.gate = Some(self.watch(context, caller));
+            self.words.insert(access.address, word);
+        }
+        if word.gate.is_none() {
+            self.note(context, word, word::usage(caller.role, access));
+        }
+        word.gate.map(|_| (caller, word))
+    }
+
+    /// A word is used for the first time in this execution.
+    fn add(
+        &mut self,
+        context: &mut Context,
+        access: &Access<'_>,
+        caller: Caller,
+        block: Option<Block>,
+    ) -> Option<Word> {
+        let is_count = matches!(caller.role, Role::Clone | Role::Drop | Role::Count);
+        let (place, name) = match (access.offset, block) {
+            (Some(offset), _) => (offset as u64, Fingerprint::default().with(offset as u64)),
+            (None, Some(Block { start, by, place, .. })) => {
+                let by = if by.is_environment() { 0 } else { context.world.ledger.names.process_short(by) };
+                (place, Fingerprint::default().with(place).with(by).with((access.address - start) as u64))
+            }
+            (None, None) => {
+                if access.kind != Kind::Load && !is_count && !context.world.ledger.is_alone() {
+                    self.corners |= Corner::Lasting.bit();
+                }
+                return None;
+            }
+        };
+        let key = if is_count { Class::Share } else { Class::Memory }.at(Origin::numbered(place));
+        let gate = context.hint(Hint::Splits(key)).then(|| self.watch(context, caller));
+        let begins_block = block.is_some_and(|block| block.start == access.address);
+        let word = Word { name: name.short(), key, gate, begins_block, locked: 0 };
+        self.words.insert(access.address, word);
+        Some(word)
+    }
+
+    fn watch(&mut self, context: &mut Context, caller: Caller) -> Object {
+        self.is_any_watched = true;
+        context.labels.creation = Some(caller.site);
+        new_gate(context, word::kind(caller.role))
+    }
+
+    fn note(&mut self, context: &mut Context, word: Word, usage: Usage) {
+        let ledger = &context.world.ledger;
+        // Before the first spawn nothing races.
+        if context.world.choices() == 0 && ledger.is_alone() {
+            return;
+        }
+        let task = ledger.names.process_short(ledger.actor());
+        if self.noted.insert(Fingerprint::default().with(word.name).with(task).with(usage as u64).short()) {
+            context.world.ledger.assumptions.note_memory(word.name, task, usage, word.key);
+        }
+    }
+
+    /// Who drops the last share of an `Arc` matters only if the destructor of its value performs an op. That runs between the last drop of
+    /// the first count and a drop of the second.
+    fn follow_drop(&mut self, context: &mut Context, access: &Access<'_>, word: Word) {
+        if word.begins_block && (access.value)() == 1 {
+            self.dropping.push((access.address, context.ops));
+        } else if let Some(at) =
+            self.dropping.iter().rposition(|(address, _)| address + size_of::<usize>() == access.address)
+        {
+            let (address, ops) = self.dropping.remove(at);
+            if let Some(count) =
+                self.words.get(&address).copied().filter(|count| count.gate.is_none() && ops != context.ops)
+            {
+                self.note(context, count, Usage::Write);
+            }
+        }
+    }
+
+    /// Whether a loop seems to wait for a word that is not watched. The task that would change it has had no turn to show the race.
+    fn spins(&mut self, context: &Context, access: &Access<'_>) -> bool {
+        let goes_on = self.idle.1 == context.polling.began && context.polling.has_points;
+        self.idle = (if goes_on { self.idle.0 + 1 } else { 0 }, context.polling.began);
+        self.idle.0 >= limits::UNWATCHED_READS_MAX
+            && access.kind != Kind::Store
+            && !context.world.ledger.is_alone()
+            && {
+                self.idle.0 = 0;
+                true
+            }
+    }
+}
+
+fn new_gate(context: &mut Context, kind: &'static str) -> Object {
+    context.hint(Hint::Threads);
+    let gate = context.apply(Op::NewShared(Blueprint::Gate)).object();
+    context.labels.name_object(gate, kind, None);
+    gate
+}
+
+fn within<R>(f: impl FnOnce(&mut Memory, &mut Context) -> R) -> R {
+    let result = context::with_memory(|memory| context::with(|context| f(memory, context)));
+    result.flatten().unwrap_or_else(|| crate::bug!("a hook runs in an execution"))
+}
+
+/// Performs an atomic operation of a task.
+pub(super) fn access(access: &Access<'_>, perform: &mut dyn FnMut()) {
+    match within(|memory, context| memory.meet(context, access)) {
+        Some((caller, word)) => word::visit(access, caller, word, perform),
+        None => perform(),
+    }
+}
+
+/// Memory was allocated on this thread, by these calls.
+pub(super) fn allocated(start: usize, bytes: usize, place: impl FnOnce() -> u64) {
+    let Some((by, is_ours)) = context::allocator() else { return };
+    context::with_memory(|memory| {
+        let end = start + bytes.max(1);
+        memory.words.extract_if(start..end, |_, _| true).for_each(drop);
+        memory.futexes.extract_if(start..end, |_, _| true).for_each(drop);
+        memory.held.retain(|(_, address, _)| !(start..end).contains(address));
+        memory.heap.add(Block { start, end, by, place: place(), is_ours });
+    });
+}
+
+/// Whether this execution watches a word.
+pub(super) fn is_any_watched() -> bool {
+    within(|memory, _| memory.is_any_watched)
+}
+
+/// The gate at which tasks wait for a word.
+pub(super) fn futex(address: usize, is_made: bool) -> Option<Object> {
+    within(|memory, context| {
+        if is_made && !memory.futexes.contains_key(&address) {
+            context.labels.creation = None;
+            memory.futexes.insert(address, new_gate(context, "std wait"));
+        }
+        memory.futexes.get(&address).copied()
+    })
+}
+
+/// Nobody waits for a word any more. Unless allocations are seen, its address may be another's next time.
+pub(super) fn forget_futex(address: usize) {
+    within(|memory, _| memory.is_any_watched || memory.futexes.remove(&address).is_some());
+}
+
+/// Makes a text of the user's values. What that does to memory is no op.
+pub(super) fn unwatched(text: impl FnOnce() -> String) -> String {
+    let set = |is_showing| context::with_memory(|memory| std::mem::replace(&mut memory.is_showing, is_showing));
+    let before = set(true);
+    let text = text();
+    set(before == Some(true));
+    text
+}

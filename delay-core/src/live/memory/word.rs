@@ -1,0 +1,313 @@
+//! A use of a watched word as an op on its gate.
+//!
+//! The gate's version says what the word, and all that was published through it, is a function of; a task that reads sees that. Its bits
+//! say how it is held as a lock, so that a task waits in the World and the lock's own slow path is never taken.
+
+use super::{
+    Access, Kind, Word,
+    caller::{Caller, Role},
+    within,
+};
+use crate::{
+    ids::Object,
+    live::{context::Context, point},
+    world::{
+        cell::Look,
+        op::{GateOp, Hint, Op, OwnOp, Turn, Until, Usage},
+        rules::shared::GateState,
+    },
+};
+use delay_formats::{
+    hash::Fingerprint,
+    limits::SPINS_MAX,
+    settings::splits::{Class, Origin},
+    site::Site,
+};
+use std::{sync::Once, thread};
+
+const BUSY: u32 = 1;
+const EXCLUSIVE: u32 = 2;
+/// The bits above count the writers that wait for readers. They keep further readers out.
+const WRITER: u32 = 4;
+
+/// Reads without news after which a loop counts as waiting.
+const ROUNDS_MAX: u32 = 4 * SPINS_MAX;
+
+/// What reports call a word that is first used so.
+pub(super) fn kind(role: Role) -> &'static str {
+    match role {
+        Role::Lock | Role::Share | Role::Try | Role::Unlock | Role::Unshare => "std lock",
+        Role::Once => "once",
+        Role::Clone | Role::Drop | Role::Count => "arc",
+        Role::Hidden | Role::Plain => "atomic",
+    }
+}
+
+/// The state of a `Once` that has run.
+fn complete() -> u64 {
+    static DONE: Once = Once::new();
+    DONE.call_once(|| ());
+    crate::live::native::platform::state_of(&DONE)
+}
+
+pub(super) fn usage(role: Role, access: &Access<'_>) -> Usage {
+    match (role, access.kind) {
+        (Role::Lock | Role::Share, _) => Usage::Take,
+        (Role::Unlock | Role::Unshare | Role::Clone | Role::Drop, _) => Usage::Give,
+        (Role::Once, _) if (access.value)() != complete() => Usage::Write,
+        (_, Kind::Load) => Usage::Read,
+        (_, Kind::Store | Kind::Update) => Usage::Write,
+    }
+}
+
+fn state(context: &Context, gate: Object) -> &GateState {
+    context.world.state.shared[gate].gate().state(&mut Look::default())
+}
+
+fn see(context: &mut Context, seen: Fingerprint) {
+    context.apply(Op::Own(OwnOp::See(seen)));
+}
+
+fn set(context: &mut Context, gate: Object, bits: impl FnOnce(u32) -> u32, is_written: bool) {
+    let GateState { version, word, .. } = *state(context, gate);
+    let version = if is_written { version.and(context.world.ledger.actors_mark()) } else { version };
+    context.apply(GateOp::Set(bits(word), version).on(gate));
+}
+
+fn record(context: &mut Context, gate: Object, site: Site, what: &str) {
+    context.record(site, |context| format!("{what} {}", context.labels.object(&context.world, gate)));
+}
+
+pub(super) fn visit(access: &Access<'_>, caller: Caller, word: Word, perform: &mut dyn FnMut()) {
+    let (Caller { role, is_inside, site }, Some(gate)) = (caller, word.gate) else { return perform() };
+    let may_block = !is_inside && !thread::panicking() && within(|_, context| context.polling.has_points);
+    if may_block && repeats(access, gate, site) {
+        return perform();
+    }
+    // A reader looks before it takes its share.
+    let goes_on = role == Role::Share && access.kind != Kind::Load;
+    let class = match usage(role, access) {
+        Usage::Give if role == Role::Clone => Class::Clone,
+        Usage::Give => Class::Release,
+        Usage::Write => Class::Send,
+        Usage::Read | Usage::Try | Usage::Take => Class::Look,
+    };
+    let _op = (!is_inside && !goes_on).then(|| point::foreign(class));
+    if matches!(role, Role::Lock | Role::Share) && !goes_on {
+        within(|_, context| context.apply(GateOp::Visit(Usage::Take).on(gate)));
+        if may_block {
+            wait_for_lock(gate, role, site);
+        }
+    }
+    let (before, usage) = ((access.value)(), usage(role, access));
+    perform();
+    let after = (access.value)();
+    let is_changed = after != before || access.kind == Kind::Store || role == Role::Once && usage == Usage::Write;
+    within(|memory, context| {
+        let actor = context.world.actor();
+        memory.last = Some((actor, access.address, site));
+        let Some(word) = memory.words.get_mut(&access.address) else { return };
+        if role == Role::Lock && before == 0 {
+            word.locked = after;
+        }
+        let is_exclusive = after != 0 && after == word.locked;
+        let bits =
+            |bits| bits & !(BUSY | EXCLUSIVE) | (u32::from(after != 0) * BUSY) | (u32::from(is_exclusive) * EXCLUSIVE);
+        let seen = Seen { gate, role, kind: access.kind, usage, before, is_changed };
+        let is_written = seen.report(context);
+        let is_lock = kind(role) == kind(Role::Lock) || word.locked != 0;
+        set(context, gate, |old| if is_lock { bits(old) } else { old }, is_written);
+        if let Some(what) = seen.words() {
+            record(context, gate, site, what);
+        }
+        match role {
+            Role::Lock | Role::Share | Role::Try if is_changed => {
+                context.apply(GateOp::Hold(true).on(gate));
+                memory.held.extend(is_exclusive.then_some((actor, access.address, site)));
+            }
+            Role::Unlock | Role::Unshare if is_changed => {
+                context.apply(GateOp::Hold(false).on(gate));
+                memory.held.retain(|(_, address, _)| *address != access.address);
+            }
+            _ => {}
+        }
+        if may_block {
+            note_round(context, access, gate, site, is_changed || matches!(role, Role::Lock | Role::Share));
+        }
+    });
+}
+
+/// An operation that was performed.
+struct Seen {
+    gate: Object,
+    role: Role,
+    kind: Kind,
+    usage: Usage,
+    before: u64,
+    is_changed: bool,
+}
+
+impl Seen {
+    /// Tells the gate how it was used, and the task what it has learnt. Returns whether the version changes.
+    fn report(&self, context: &mut Context) -> bool {
+        let Self { gate, role, kind, before, is_changed, .. } = *self;
+        let usage = match self.usage {
+            Usage::Give if role == Role::Drop && before == 1 => Usage::Write,
+            Usage::Write if !is_changed => Usage::Try,
+            usage => usage,
+        };
+        if usage != Usage::Take {
+            context.apply(GateOp::Visit(usage).on(gate));
+        }
+        let found = state(context, gate);
+        match role {
+            Role::Unlock | Role::Unshare | Role::Clone | Role::Drop => {}
+            Role::Lock | Role::Share => see(context, found.version),
+            Role::Count => see(context, Fingerprint::default().with(before)),
+            _ if kind == Kind::Store => {}
+            _ => see(context, found.contents()),
+        }
+        is_changed && matches!(role, Role::Unlock | Role::Plain | Role::Once)
+    }
+
+    fn words(&self) -> Option<&'static str> {
+        Some(match (self.role, self.kind, self.is_changed) {
+            (Role::Lock | Role::Try, _, true) => "locks",
+            (Role::Share, _, true) => "locks for reading",
+            (Role::Try, Kind::Update, false) => "cannot lock",
+            (Role::Unlock | Role::Unshare, _, true) => "unlocks",
+            (Role::Drop, ..) if self.before == 1 => "drops the last share of",
+            (Role::Drop, ..) => "drops a share of",
+            (Role::Clone, ..) => "clones",
+            (Role::Plain | Role::Once | Role::Count, _, true) => "writes",
+            (Role::Plain | Role::Once | Role::Count, _, false) => "reads",
+            _ => return None,
+        })
+    }
+}
+
+fn wait_for_lock(gate: Object, role: Role, site: Site) {
+    let until = Until::Clear(if role == Role::Lock { BUSY } else { !BUSY });
+    let Some(waits_for_readers) = within(|_, context| {
+        let found = state(context, gate);
+        let waits_for_readers = role == Role::Lock && found.word & EXCLUSIVE == 0;
+        (!found.lets_through(until) && !context.threads.is_doomed).then(|| {
+            record(context, gate, site, "waits for");
+            set(context, gate, |bits| bits + u32::from(waits_for_readers) * WRITER, false);
+            waits_for_readers
+        })
+    }) else {
+        return;
+    };
+    point::block(&[GateOp::Until(until).on(gate)], site);
+    within(|_, context| set(context, gate, |bits| bits - u32::from(waits_for_readers) * WRITER, false));
+}
+
+/// What tells one read of a loop from the others.
+fn read_of(context: &Context, access: &Access<'_>, gate: Object, site: Site) -> (Object, Site, Fingerprint) {
+    (gate, site, state(context, gate).contents().with(access.path))
+}
+
+fn note_round(context: &mut Context, access: &Access<'_>, gate: Object, site: Site, is_changed: bool) {
+    if is_changed || context.spin().reads.len() >= 64 {
+        return context.forget_reads();
+    }
+    let (at, read) = ((context.polling.began, context.polling.ops), read_of(context, access, gate, site));
+    let spin = context.spin();
+    spin.at = at;
+    if !spin.reads.contains(&read) {
+        spin.reads.push(read);
+    }
+}
+
+/// Whether a loop reads again what it has read, with nothing else between. Then it runs on alone, and blocks if it goes on and on. If it
+/// ends before, orders were left out, and the search begins anew with each round an op.
+fn repeats(access: &Access<'_>, gate: Object, site: Site) -> bool {
+    let (is_alone, ops) = within(|_, context| {
+        context.forget_older_reads();
+        let read = read_of(context, access, gate, site);
+        if !context.spin().reads.contains(&read) {
+            context.stop_spinning();
+            return (false, turn(context));
+        }
+        let key = Class::Spin.at(Origin::numbered(access.path));
+        context.spin().rounds += 1;
+        if context.spin().rounds >= ROUNDS_MAX {
+            context.threads.spins.alone = None;
+            context.threads.spinning += 1;
+            context.record(site, |_| "spins".to_owned());
+            return (false, context.seat_spinner(true));
+        }
+        if context.spin().rounds == 1 && !context.hint(Hint::Splits(key)) {
+            context.threads.spins.alone = Some(key);
+        }
+        (context.threads.spins.alone.is_some(), Vec::new())
+    });
+    if !ops.is_empty() {
+        point::block(&ops, site);
+    }
+    if matches!(ops.first(), Some(Op::Shared(..))) {
+        within(|_, context| {
+            context.threads.spinning -= 1;
+            context.seat_spinner(false);
+            context.forget_reads();
+        });
+    }
+    is_alone
+}
+
+/// Lets others move now and then, so that a loop of any kind has steps that can be counted.
+fn turn(context: &mut Context) -> Vec<Op> {
+    if context.is_due_to_yield() { vec![Op::Turn(Turn::Yield)] } else { Vec::new() }
+}
+
+/// The locks of the actor that are free although no hook has said so: a condition variable has unlocked them.
+pub(in crate::live) fn unlocked(read: fn(usize) -> u64) -> Vec<(usize, Site)> {
+    within(|memory, context| {
+        let own = memory.held.iter().filter(|(task, address, _)| *task == context.world.actor() && read(*address) == 0);
+        own.map(|(_, address, site)| (*address, *site)).collect()
+    })
+}
+
+/// The actor blocks in std, and has unlocked these. Returns the word that it used last, which std may take for it when it goes on.
+pub(in crate::live) fn leave(unlocked: &[(usize, Site)]) -> Option<usize> {
+    within(|memory, context| {
+        for (address, site) in unlocked {
+            let Some(gate) = memory.words.get(address).and_then(|word| word.gate) else { continue };
+            context.apply(GateOp::Visit(Usage::Give).on(gate));
+            context.apply(GateOp::Hold(false).on(gate));
+            set(context, gate, |bits| bits & !(BUSY | EXCLUSIVE), true);
+            record(context, gate, site, "unlocks");
+            memory.held.retain(|(_, other, _)| other != address);
+        }
+        memory
+            .last
+            .take()
+            .filter(|(task, ..)| *task == context.world.actor() && unlocked.is_empty())
+            .map(|(_, address, _)| address)
+    })
+}
+
+/// It goes on, and std takes these again.
+pub(in crate::live) fn come_back(unlocked: &[(usize, Site)], last: Option<usize>) {
+    let gate_of = |address| within(|memory, _| memory.words.get(&address).and_then(|word| word.gate));
+    for (address, site) in unlocked.iter().copied() {
+        let Some(gate) = gate_of(address) else { continue };
+        within(|_, context| context.apply(GateOp::Visit(Usage::Take).on(gate)));
+        wait_for_lock(gate, Role::Lock, site);
+        within(|memory, context| {
+            see(context, state(context, gate).version);
+            context.apply(GateOp::Hold(true).on(gate));
+            set(context, gate, |bits| bits | BUSY | EXCLUSIVE, false);
+            record(context, gate, site, "locks");
+            memory.held.push((context.world.actor(), address, site));
+        });
+    }
+    if let Some(gate) = last.and_then(gate_of) {
+        within(|_, context| {
+            context.apply(GateOp::Visit(Usage::Write).on(gate));
+            see(context, state(context, gate).contents());
+            set(context, gate, |bits| bits, true);
+        });
+    }
+}

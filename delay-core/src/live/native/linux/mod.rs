@@ -1,0 +1,66 @@
+//! Linux with glibc: sees what a task does below the standard library, and gets it out of where it would stay for ever.
+
+mod calls;
+mod hooks;
+mod locals;
+mod seat;
+mod signals;
+
+pub(in crate::live) use calls::{is_woken_outside, watch_waits};
+pub(in crate::live) use hooks::{site_at, state_of, watch_memory};
+use libc::c_long;
+pub(in crate::live) use locals::{forget_panics, seed_hashers, thread_locals};
+pub(in crate::live) use seat::Seat;
+pub(in crate::live) use signals::{catch_abort, set_alarm};
+use std::{arch::asm, ptr};
+
+/// Whether a task that blocks in std is seen to.
+pub const SEES_WAITS: bool = true;
+
+fn is_debugged() -> bool {
+    let status = std::fs::read_to_string("/proc/self/status").unwrap_or_default();
+    let tracer = status.lines().find_map(|line| line.strip_prefix("TracerPid:")).unwrap_or_default().trim();
+    let name = std::fs::read_to_string(format!("/proc/{tracer}/comm")).unwrap_or_default();
+    // Other tracers, such as strace, pass a trap on, and it kills the process.
+    name.contains("gdb") || name.contains("lldb")
+}
+
+/// Stops this thread in the debugger, and returns whether one is attached.
+pub fn break_into_debugger() -> bool {
+    // SAFETY: `raise` has no preconditions.
+    is_debugged() && unsafe { libc::raise(libc::SIGTRAP) } == 0
+}
+
+/// # Safety
+/// That of the system call.
+unsafe fn raw(number: c_long, words: [c_long; 6]) -> c_long {
+    let result;
+    #[cfg(target_arch = "x86_64")]
+    // SAFETY: the kernel's calling convention, which clobbers rcx and r11.
+    unsafe {
+        asm!("syscall", inlateout("rax") number => result, in("rdi") words[0], in("rsi") words[1], in("rdx") words[2],
+            in("r10") words[3], in("r8") words[4], in("r9") words[5], lateout("rcx") _, lateout("r11") _, options(nostack));
+    }
+    #[cfg(target_arch = "aarch64")]
+    // SAFETY: the kernel's calling convention.
+    unsafe {
+        asm!("svc 0", in("x8") number, inlateout("x0") words[0] => result, in("x1") words[1], in("x2") words[2],
+            in("x3") words[3], in("x4") words[4], in("x5") words[5], options(nostack));
+    }
+    result
+}
+
+/// Whether a value is part of a static of the executable.
+pub fn is_static<T>(value: &T) -> bool {
+    executable().contains(&ptr::from_ref(value).addr())
+}
+
+/// The addresses of the executable's code and statics.
+fn executable() -> std::ops::Range<usize> {
+    // SAFETY: the linker defines both, and only their addresses are taken.
+    unsafe extern "C" {
+        static __executable_start: u8;
+        static _end: u8;
+    }
+    (&raw const __executable_start).addr()..(&raw const _end).addr()
+}

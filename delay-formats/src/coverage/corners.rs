@@ -1,0 +1,75 @@
+//! What a search has met and could not look into.
+
+use super::Coverage;
+
+/// One such thing. The numbers stand in saved reports.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Corner {
+    /// The test binary has no hooks on its atomic operations.
+    Unwatched,
+    /// It has, but they are not reached, or allocations are not seen.
+    Unhooked,
+    /// Tasks write memory that the execution has not allocated.
+    Lasting,
+    /// Watched memory made executions differ, and was given up.
+    Unsteady,
+
+    /// A task spins on memory that nobody changes.
+    Spinning,
+    /// A poll does not return, or blocks where it cannot be set aside.
+    Stuck,
+}
+
+impl Corner {
+    const ALL: [Self; 6] =
+        [Self::Unwatched, Self::Unhooked, Self::Lasting, Self::Unsteady, Self::Spinning, Self::Stuck];
+
+    /// Its bit among several.
+    #[inline]
+    pub const fn bit(self) -> u32 {
+        1 << self as u32
+    }
+
+    const fn line(self) -> &'static str {
+        match self {
+            Self::Unwatched => {
+                "not watched: memory shared through std's locks and atomics; `cargo delay test` covers it"
+            }
+            Self::Unhooked => {
+                "not watched: memory shared through std's locks and atomics; that needs LLVM as the back end, and the system's allocator"
+            }
+            Self::Lasting => {
+                "not watched: std's locks and atomics on a stack, or on the heap from before the test body"
+            }
+            Self::Unsteady => {
+                "not watched: memory shared through std's locks and atomics; the same schedule used it in different ways"
+            }
+
+            Self::Spinning => "still open: a task goes on reading memory that nobody changes, and was cut off there",
+            Self::Stuck => "still open: a task spins or blocks in code that delay does not control, and was cut off",
+        }
+    }
+}
+
+impl Coverage {
+    /// Whether the search has met this.
+    pub fn has_met(&self, corner: Corner) -> bool {
+        self.totals.corners & corner.bit() != 0
+    }
+
+    /// Whether an execution was cut off in the user's code.
+    pub(super) fn has_cut_off(&self) -> bool {
+        [Corner::Spinning, Corner::Stuck].into_iter().any(|corner| self.has_met(corner))
+    }
+
+    /// `is_claimed`: the statement says that all of something was visited, which needs its condition.
+    pub(super) fn corners(&self, is_claimed: bool, add: &mut impl FnMut(String)) {
+        for corner in Corner::ALL.into_iter().filter(|corner| self.has_met(*corner)) {
+            match (corner, &self.totals.still_running) {
+                (Corner::Stuck, Some(task)) => add(format!("{}: {task}", corner.line())),
+                (Corner::Unwatched, _) if !is_claimed => {}
+                _ => add(corner.line().to_owned()),
+            }
+        }
+    }
+}

@@ -1,0 +1,249 @@
+//! The corners of tokio: wakers, budgets, blocking, far times, destructors and panics.
+
+use super::{CHECKER, finds, passes};
+use delay::{
+    Faults, Flavor, Panics,
+    node::Node,
+    sync::{Notify, mpsc, oneshot, watch},
+    task,
+    time::{Duration, Instant, sleep, timeout},
+    tokio_util::task::TaskTracker,
+};
+use futures::{FutureExt, future};
+use std::{
+    future::poll_fn,
+    pin::pin,
+    sync::Arc,
+    task::{Context, Waker},
+};
+
+const fn ms(count: u64) -> Duration {
+    Duration::from_millis(count)
+}
+
+#[test]
+fn a_task_is_polled_only_through_the_waker_of_its_future() {
+    async fn receives(is_lost: bool) {
+        let (sender, mut receiver) = mpsc::unbounded_channel();
+        task::spawn(async move { sender.send(()) });
+        poll_fn(|cx| receiver.poll_recv(&mut Context::from_waker(if is_lost { Waker::noop() } else { cx.waker() })))
+            .await;
+    }
+    finds(&CHECKER, "deadlock", || receives(true));
+    passes(&CHECKER, || receives(false));
+}
+
+#[test]
+fn a_poll_takes_128_ready_messages_unless_it_is_unconstrained() {
+    fn drained() -> usize {
+        let (sender, mut receiver) = mpsc::unbounded_channel();
+        (0..140).for_each(|number| sender.send(number).unwrap());
+        std::iter::from_fn(|| receiver.recv().now_or_never()).count()
+    }
+    let runtime = tokio::runtime::Builder::new_current_thread().build().unwrap();
+    let on_tokio = runtime.block_on(async { drained() });
+    passes(&CHECKER, move || async move { assert_eq!(drained(), on_tokio) });
+    passes(&CHECKER, || async { assert_eq!(task::coop::unconstrained(async { drained() }).await, 140) });
+}
+
+#[test]
+fn blocking_calls_wait_on_a_thread_and_panic_in_a_task() {
+    passes(&CHECKER, || async {
+        let (sender, mut receiver) = mpsc::channel(1);
+        task::spawn_blocking(move || (0..2).for_each(|number| sender.blocking_send(number).unwrap()));
+        assert_eq!(task::block_in_place(|| receiver.blocking_recv()), Some(0));
+        assert_eq!(receiver.recv().await, Some(1));
+    });
+    finds(&CHECKER, "Cannot block", || async { _ = oneshot::channel::<()>().1.blocking_recv() });
+}
+
+#[test]
+fn a_task_that_blocks_holds_up_a_runtime_with_one_thread() {
+    async fn holds_across_an_await() {
+        let lock = Arc::new(delay::stdlib::sync::Mutex::new(()));
+        let (theirs, held) = (Arc::clone(&lock), lock.lock());
+        let other = task::spawn(async move { drop(theirs.lock()) });
+        task::yield_now().await;
+        drop(held);
+        other.await.unwrap();
+    }
+    finds(&CHECKER.flavor(Flavor::CurrentThread), "deadlock", holds_across_an_await);
+    passes(&CHECKER, holds_across_an_await);
+}
+
+#[test]
+fn the_longest_timer_never_fires_and_far_instants_exist() {
+    passes(&CHECKER, || async {
+        let far = Instant::now() + Duration::from_secs(1 << 40);
+        timeout(Duration::MAX, task::spawn(task::yield_now())).await.unwrap().unwrap();
+        assert!(far > Instant::now());
+    });
+    finds(&CHECKER, "deadlock", || sleep(Duration::MAX));
+}
+
+#[test]
+fn the_earlier_of_two_timers_is_ready_whatever_polls_them() {
+    async fn first_wins(first: u64) {
+        let (first, second) = (pin!(sleep(ms(first))), pin!(sleep(ms(20))));
+        assert!(matches!(future::select(first, second).await, future::Either::Left(_)), "the second");
+    }
+    passes(&CHECKER, || first_wins(10));
+    finds(&CHECKER, "the second", || first_wins(30));
+}
+
+#[test]
+fn the_clock_can_stand_just_before_a_deadline() {
+    finds(&CHECKER, "no limit", || async {
+        let deadline = Instant::now() + ms(3000);
+        let left = task::spawn(async move { deadline.checked_duration_since(Instant::now()) });
+        assert!(left.await.unwrap().is_none_or(|left| left.as_secs() > 0), "no limit");
+    });
+}
+
+#[test]
+fn timestamps_can_arrive_out_of_order() {
+    finds(&CHECKER, "backwards", || async {
+        let (log, mut records) = mpsc::unbounded_channel();
+        for log in [log.clone(), log] {
+            task::spawn(async move { log.send(Instant::now()) });
+        }
+        assert!(records.recv().await <= records.recv().await, "backwards");
+    });
+}
+
+#[test]
+fn a_request_can_stay_in_a_channel_whose_receiver_is_dropped() {
+    finds(&CHECKER, "deadlock", || async {
+        let (actor, inbox) = mpsc::unbounded_channel();
+        task::spawn(async move { drop(inbox) });
+        let (reply, answer) = oneshot::channel::<()>();
+        if actor.send(reply).is_ok() {
+            let _ = answer.await;
+        }
+    });
+}
+
+#[test]
+fn who_waits_for_a_tracker_goes_on_after_it_was_reopened() {
+    passes(&CHECKER, || async {
+        let tracker = TaskTracker::new();
+        let waits = tracker.wait();
+        tracker.close();
+        tracker.reopen();
+        waits.await;
+    });
+}
+
+#[test]
+fn destructors_have_no_effect_at_a_crash() {
+    struct Farewell(Arc<Notify>, watch::Sender<bool>);
+    impl Drop for Farewell {
+        fn drop(&mut self) {
+            self.0.notify_one();
+            self.1.send_replace(true);
+            assert!(std::thread::panicking(), "not shut down");
+        }
+    }
+    passes(&CHECKER.faults(Faults::default().crash(1)), || async {
+        let (notify, (sender, receiver)) = (Arc::new(Notify::new()), watch::channel(false));
+        let theirs = Arc::clone(&notify);
+        Node::start("server", move || {
+            let farewell = Farewell(Arc::clone(&theirs), sender.clone());
+            async move { future::pending::<()>().map(|()| drop(farewell)).await }
+        });
+        assert!(timeout(ms(1), notify.notified()).await.is_err() && !*receiver.borrow());
+    });
+}
+
+#[test]
+fn a_panic_is_accepted_only_if_it_is_joined() {
+    async fn supervises(joins: bool) {
+        let worker = task::spawn(async { panic!("lost its way") });
+        if joins {
+            assert!(worker.await.unwrap_err().is_panic());
+        }
+    }
+    passes(&CHECKER.panics(Panics::Joined), || supervises(true));
+    for (checker, joins) in [(CHECKER, true), (CHECKER.panics(Panics::Joined), false)] {
+        let failure = checker.check(move || supervises(joins)).failure.unwrap();
+        assert!(failure.violation.to_string().contains("lost its way"));
+    }
+}
+
+#[test]
+fn a_finding_says_whether_it_needs_a_slow_task() {
+    let slow_step = |limit| {
+        let body = move || async move { timeout(limit, task::spawn(sleep(ms(5)))).await.unwrap().unwrap() };
+        CHECKER.check(body).failure.unwrap().story.slow
+    };
+    assert!(slow_step(ms(10)).is_some() && slow_step(ms(1)).is_none());
+}
+
+#[test]
+fn a_claim_says_that_std_memory_is_not_watched() {
+    let sentences = passes(&CHECKER, task::yield_now).sentences();
+    assert!(sentences.contains("not watched:") && sentences.contains("`cargo delay test`"), "{sentences}");
+}
+
+#[cfg(all(target_os = "linux", target_env = "gnu", not(delay_portable)))]
+mod below_std {
+    use super::*;
+
+    #[test]
+    fn a_wait_in_std_is_ended_by_another_task() {
+        async fn receives(is_sent: bool) {
+            let (sender, receiver) = std::sync::mpsc::channel();
+            let worker = task::spawn_blocking(move || receiver.recv());
+            task::yield_now().await;
+            is_sent.then(|| sender.send(1));
+            assert_eq!(worker.await.unwrap(), Ok(1));
+        }
+        passes(&CHECKER, || receives(true));
+        finds(&CHECKER, "deadlock", || receives(false));
+    }
+
+    #[test]
+    fn a_thread_can_bring_its_own_executor() {
+        passes(&CHECKER, || async {
+            let (sender, receiver) = oneshot::channel();
+            let worker = task::spawn_blocking(move || futures::executor::block_on(receiver));
+            sender.send(1).unwrap();
+            assert_eq!(worker.await.unwrap(), Ok(1));
+        });
+    }
+
+    #[test]
+    fn a_writer_that_waits_keeps_a_second_borrow_out() {
+        finds(&CHECKER, "deadlock", || async {
+            let (sender, receiver) = watch::channel(0);
+            task::spawn(async move { sender.send_replace(1) });
+            drop((receiver.borrow(), receiver.borrow()));
+        });
+    }
+
+    #[test]
+    fn two_destructors_that_panic_abort_nothing() {
+        struct Bomb;
+        impl Drop for Bomb {
+            fn drop(&mut self) {
+                panic!("not defused");
+            }
+        }
+        passes(&CHECKER, || async {
+            task::spawn(async {
+                let _bombs = (Bomb, Bomb);
+                future::pending::<()>().await;
+            });
+        });
+        finds(&CHECKER, "aborts the program", || async { drop((Bomb, Bomb)) });
+    }
+
+    #[test]
+    fn a_loop_that_never_ends_is_named() {
+        let report = CHECKER.budget(Duration::from_secs(12)).check(|| async {
+            task::spawn_named("spinner", async { while std::hint::black_box(true) {} });
+        });
+        let sentences = report.sentences();
+        assert!(!report.is_failure() && sentences.contains("was cut off: spinner"), "{sentences}");
+    }
+}
