@@ -272,7 +272,9 @@ fn keys_must_fit_the_mode_written_beside_them() {
 #[test]
 fn keys_exist_and_are_given_once() {
     refuses("max_delay = 3", &["unknown key `max_delay`; did you mean `max_delays`?\nthe keys are `explorer`, `mode`"]);
-    refuses("worker_threads = 3", &["unknown key `worker_threads`\n"]);
+    refuses("workers = 3", &["unknown key `workers`\n"]);
+    refuses("worker_threads = 3", &["`flavor = \"current_thread\"`"]);
+    refuses("start_paused = true", &["`time = \"ordered\"`"]);
     refuses("seed = 1, seed = 2, seed = 3", &["`seed` is given twice", "`seed` is given twice"]);
     refuses("crate = a, crate = b", &["`crate` is given twice"]);
 }

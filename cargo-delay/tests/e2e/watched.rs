@@ -11,10 +11,8 @@ fn everyday_bugs_are_found_and_their_fixes_pass() {
         .ends_with(0)
         .says(&["8 passed, 8 failed as expected"])
         .does_not_say("not watched:");
-    project
-        .cargo_test(&[], &["--lib", "--", "--exact", "mutex::passes", "--nocapture"])
-        .ends_with(0)
-        .says(&["not watched:"]);
+    let plain = project.cargo_test(&[], &["--lib", "--", "--exact", "mutex::passes", "--nocapture"]).ends_with(0);
+    assert!(plain.stdout.contains("not watched:"), "{}", plain.stdout);
 }
 
 #[test]

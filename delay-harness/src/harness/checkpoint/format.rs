@@ -82,8 +82,7 @@ struct Front {
     at_send: bool,
     reads_clock: bool,
     splits: Vec<u32>,
-    /// As JSON, since it leaves fields out.
-    covered: String,
+    covered: Json,
     search: Search,
 }
 
@@ -106,9 +105,12 @@ enum Search {
     Sampling {
         delays: u32,
         next: u64,
-        before: Option<Box<Covered>>,
+        before: Option<Json>,
     },
 }
+
+/// A [`Covered`], which leaves fields out and so needs their names.
+type Json = String;
 
 /// An entry, or a start: its delays, and in the place of the steps where it starts.
 #[derive(Serialize, Deserialize)]
@@ -134,7 +136,7 @@ pub(super) fn save(path: &Path, head: &Head, assumptions: &Assumptions, saved: &
         at_send: fates == Fates::AtSend,
         reads_clock,
         splits: splits.to_words(),
-        covered: serde_json::to_string(&covered)?,
+        covered,
         search,
     };
     out.write_part(&front)?;
@@ -158,16 +160,17 @@ pub(super) fn save(path: &Path, head: &Head, assumptions: &Assumptions, saved: &
     Ok(())
 }
 
-fn wire(coverage: &Coverage, head: &Head) -> Covered {
+fn wire(coverage: &Coverage, head: &Head) -> Json {
     // Why it stopped is not known: it goes on.
-    coverage.to_wire(&Stop::Interrupted, head.settings.clone())
+    let covered = coverage.to_wire(&Stop::Interrupted, head.settings.clone());
+    serde_json::to_string(&covered).unwrap_or_else(|error| crate::bug!("what was covered is no JSON: {error}"))
 }
 
 fn pairs(deviations: &[Deviation]) -> Vec<(u32, u32)> {
     deviations.iter().map(|Deviation { step, delays }| (*step, *delays)).collect()
 }
 
-fn exhaustive(position: &Position, head: &Head) -> (Covered, Search, Vec<SavedEntry>) {
+fn exhaustive(position: &Position, head: &Head) -> (Json, Search, Vec<SavedEntry>) {
     let Position { coverage, bound, now, next, visited, names } = position;
     let entries = now.iter().chain(next).map(|entry| {
         let Entry { deviations, steps, executed, check } = entry;
@@ -187,7 +190,7 @@ fn exhaustive(position: &Position, head: &Head) -> (Covered, Search, Vec<SavedEn
     (wire(coverage, head), search, entries.collect())
 }
 
-fn sampling(sampled: &Sampled, head: &Head) -> (Covered, Search, Vec<SavedEntry>) {
+fn sampling(sampled: &Sampled, head: &Head) -> (Json, Search, Vec<SavedEntry>) {
     let Sampled { coverage, delays, next, starts, before } = sampled;
     let entry = |Start { deviations, from }: &Start| SavedEntry {
         deviations: pairs(deviations),
@@ -196,7 +199,7 @@ fn sampling(sampled: &Sampled, head: &Head) -> (Covered, Search, Vec<SavedEntry>
         check: 0,
     };
     let entries = starts.iter().map(entry);
-    let before = before.as_ref().map(|before| Box::new(wire(before, head)));
+    let before = before.as_ref().map(|before| wire(before, head));
     (wire(coverage, head), Search::Sampling { delays: *delays, next: *next, before }, entries.collect())
 }
 
@@ -267,10 +270,12 @@ fn taken_up(
     visited: Prints,
 ) -> Result<(Head, Assumptions, Saved), FormatError> {
     let Front { head, at_send, reads_clock, splits, covered, search } = front;
-    let covered: Covered = serde_json::from_str(&covered).map_err(|_| FormatError::Damaged)?;
+
     let premises = Premises { fates: if at_send { Fates::AtSend } else { Fates::AtReceive }, reads_clock };
-    let coverage =
-        |covered| Coverage::from_wire(covered).map(|(coverage, _)| coverage).map_err(|_| FormatError::Damaged);
+    let coverage = |text: Json| {
+        let covered: Covered = serde_json::from_str(&text).map_err(|_| FormatError::Damaged)?;
+        Coverage::from_wire(covered).map(|(coverage, _)| coverage).map_err(|_| FormatError::Damaged)
+    };
     let deviations = |deviations: Vec<(u32, u32)>| {
         deviations.into_iter().map(|(step, delays)| Deviation { step, delays }).collect::<Vec<_>>()
     };
@@ -301,7 +306,7 @@ fn taken_up(
                 delays,
                 next,
                 starts: entries.into_iter().map(start).collect(),
-                before: before.map(|before| coverage(*before).map(Box::new)).transpose()?,
+                before: before.map(|before| coverage(before).map(Box::new)).transpose()?,
             })
         }
     };
