@@ -49,6 +49,13 @@ impl TraceHeader {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_trace_of_each_older_version_is_written_back_as_it_was() {
+        for text in [include_str!("../tests/traces/crash.trace"), include_str!("../tests/traces/splits.trace")] {
+            assert_eq!(delay_formats::trace::text::print(&delay_formats::trace::text::parse(text).unwrap()), text);
+        }
+    }
     use std::fs;
 
     #[test]

@@ -11,6 +11,7 @@ use delay_core::{
     world::op::{Hint, Op, Outcomes, Slots},
 };
 use delay_formats::{
+    coverage::Corner,
     settings::splits::{Class, Key, Origin},
     site::Site,
 };
@@ -86,6 +87,9 @@ impl Round {
                 }
             } else if self.has_advanced || self.order == Order::Biased && self.asked != 0 {
                 context.hint(Hint::DoubtLazy);
+            }
+            if self.order == Order::Biased && self.left == Left::Untried {
+                context.meets(Corner::Together);
             }
         }
         if !is_ready {

@@ -14,7 +14,7 @@ use core::{
     },
 };
 
-type OnAccess = fn(usize, usize, u8, &mut dyn FnMut());
+type OnAccess = fn(usize, usize, u8, &mut dyn FnMut() -> bool);
 type OnAllocation = fn(usize, usize);
 
 static ON_ACCESS: AtomicPtr<()> = AtomicPtr::new(ptr::null_mut());
@@ -31,31 +31,38 @@ fn delay_watch(on_access: OnAccess, on_allocation: OnAllocation) {
 }
 
 fn access<W, T: Default>(word: &W, kind: u8, op: impl Fn() -> T) -> T {
+    try_access(word, kind, || Ok(op()))
+}
+
+fn try_access<W, T: Default>(word: &W, kind: u8, op: impl Fn() -> Result<T, T>) -> T {
     // SAFETY: it is null, or was such a function.
     let Some(on_access) = (unsafe { mem::transmute::<*mut (), Option<OnAccess>>(ON_ACCESS.load(Relaxed)) }) else {
-        return op();
+        return op().unwrap_or_else(|found| found);
     };
-    let mut result = T::default();
-    on_access(ptr::from_ref(word).expose_provenance(), size_of::<W>(), kind, &mut || result = op());
-    result
+    let mut result = Ok(T::default());
+    on_access(ptr::from_ref(word).expose_provenance(), size_of::<W>(), kind, &mut || {
+        result = op();
+        result.is_ok()
+    });
+    result.unwrap_or_else(|found| found)
 }
 
 // The orderings that follow the operands are not read: the strongest is always right.
 macro_rules! atomics {
     ($($bits:literal $word:ty, $value:ty;)*) => {$(const _: () = {
         #[unsafe(export_name = concat!("__tsan_atomic", $bits, "_load"))]
-        extern "C" fn __tsan_atomic_load(word: &$word) -> $value {
+        extern "C-unwind" fn __tsan_atomic_load(word: &$word) -> $value {
             access(word, LOAD, || word.load(SeqCst))
         }
 
         #[unsafe(export_name = concat!("__tsan_atomic", $bits, "_store"))]
-        extern "C" fn __tsan_atomic_store(word: &$word, value: $value) {
+        extern "C-unwind" fn __tsan_atomic_store(word: &$word, value: $value) {
             access(word, STORE, || word.store(value, SeqCst));
         }
 
         #[unsafe(export_name = concat!("__tsan_atomic", $bits, "_compare_exchange_val"))]
-        extern "C" fn __tsan_atomic_compare_exchange(word: &$word, old: $value, new: $value) -> $value {
-            access(word, UPDATE, || word.compare_exchange(old, new, SeqCst, SeqCst).unwrap_or_else(|found| found))
+        extern "C-unwind" fn __tsan_atomic_compare_exchange(word: &$word, old: $value, new: $value) -> $value {
+            try_access(word, UPDATE, || word.compare_exchange(old, new, SeqCst, SeqCst))
         }
 
         atomics!(@update $bits $word, $value; "exchange" swap, "fetch_add" fetch_add, "fetch_sub" fetch_sub, "fetch_and" fetch_and,
@@ -63,7 +70,7 @@ macro_rules! atomics {
     };)*};
     (@update $bits:literal $word:ty, $value:ty; $($name:literal $method:ident),*) => {$(const _: () = {
         #[unsafe(export_name = concat!("__tsan_atomic", $bits, "_", $name))]
-        extern "C" fn __tsan_atomic_update(word: &$word, value: $value) -> $value {
+        extern "C-unwind" fn __tsan_atomic_update(word: &$word, value: $value) -> $value {
             access(word, UPDATE, || word.$method(value, SeqCst))
         }
     };)*};

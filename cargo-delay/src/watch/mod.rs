@@ -31,6 +31,9 @@ const FLAGS: [&str; 4] = ["-Cforce-frame-pointers=yes", "-Csplit-debuginfo=off",
 const INSTRUMENTED: [&str; 3] =
     ["-Cpasses=tsan", "-Cllvm-args=-tsan-instrument-func-entry-exit=0", "-Cllvm-args=-tsan-instrument-memintrinsics=0"];
 
+/// Turns `fetch_max` and `fetch_min`, which have no hooks, into loops of compare-and-swap.
+const EXPANDED: &str = "-Cpasses=atomic-expand";
+
 const WRAPPED: &str = "-Clink-arg=-Wl,--wrap=malloc,--wrap=calloc,--wrap=realloc,--wrap=posix_memalign";
 
 /// Whether these tests are built for it.
@@ -50,7 +53,7 @@ pub(crate) fn build(
     let unusable = |error| Error::File { path: targets.to_owned(), error };
     // No package can have this name, and each has a directory beside it.
     let directory = path::absolute(targets.join("delay/.watched")).map_err(unusable)?;
-    let stamp = format!("{FLAGS:?}{INSTRUMENTED:?}{WRAPPED}\n{HOOKS}");
+    let stamp = format!("{FLAGS:?}{INSTRUMENTED:?}{EXPANDED}{WRAPPED}\n{HOOKS}");
     let _lock = unchanged::lock_build(targets, &directory, &stamp).map_err(unusable)?;
     write(&directory.join("hooks.rs"), HOOKS.as_bytes()).map_err(unusable)?;
     // With `--target` the wrapper can tell build scripts and macros from the code under test.
@@ -80,6 +83,9 @@ pub(crate) fn compile(directory: &Path) -> io::Result<ExitCode> {
         // Below this level a crate lends its generic code to others, which would then have no hooks.
         words.extend((!has(&words, "opt-level=3")).then(|| "-Copt-level=2".into()));
     } else {
+        // In optimised code, and on other machines, the pass would also hide operations that have hooks.
+        let is_optimised = has(&words, "opt-level=") && !has(&words, "opt-level=0");
+        words.extend((!is_optimised && target.starts_with("x86_64")).then(|| EXPANDED.into()));
         words.extend(INSTRUMENTED.map(Into::into));
         let has_lines = ["debuginfo=2", "debuginfo=line-tables-only"].iter().any(|level| has(&words, level));
         words.extend((!has_lines).then(|| "-Cdebuginfo=1".into()));

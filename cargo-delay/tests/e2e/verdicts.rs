@@ -63,7 +63,10 @@ fn nondeterminism_has_a_line_and_is_not_taken_for_a_bug() {
         .says(&["two runs of one schedule differ", "first: main sends", "at src/lib.rs:58", "then:  main sends"])
         .does_not_say("FINDING");
     assert!(!Project::trace("doubtful", "doubtful__mistake_static").exists());
-    PROJECT.delay(&["test", "mistake_hash"]).ends_with(100).says(&["may fail because of a static, a hash order"]);
+    let warning = "may fail because of a static, a hash order";
+    PROJECT.delay(&["test", "--unwatched", "mistake_hash"]).ends_with(100).says(&[warning]);
+    let seeded = || PROJECT.delay(&["test", "mistake_hash"]).ends_with(100).does_not_say(warning).report();
+    assert_eq!(seeded(), seeded());
 }
 
 #[test]

@@ -34,9 +34,94 @@ async fn twice<T: Send + Sync + 'static>(shared: T, work: impl Fn(&T, u32) + Sen
     shared
 }
 
+/// A node hands out a number, and keeps it on a disk that the test has made.
+mod fake_disk {
+    use super::*;
+    use delay::{
+        sync::mpsc,
+        time::{Duration, timeout},
+    };
+
+    /// The first number, and the second if there is one.
+    async fn hands_out(sends_first: bool) -> (u32, Option<u32>) {
+        let (disk, (sender, mut numbers)) = (Arc::new(Mutex::new(0)), mpsc::unbounded_channel());
+        Node::start("server", move || {
+            let (disk, sender) = (Arc::clone(&disk), sender.clone());
+            async move {
+                task::yield_now().await;
+                let next = *disk.lock().unwrap() + 1;
+                sends_first.then(|| sender.send(next));
+                *disk.lock().unwrap() = next;
+                (!sends_first).then(|| sender.send(next));
+            }
+        });
+        (numbers.recv().await.unwrap(), timeout(Duration::from_secs(1), numbers.recv()).await.ok().flatten())
+    }
+
+    #[delay_test(faults(crash = 1, restart = 1), expect = "fail", budget = "1h")]
+    async fn finds_a_number_twice() {
+        assert_ne!(hands_out(true).await, (1, Some(1)));
+    }
+
+    #[delay_test(faults(crash = 1, restart = 1), inconclusive = "deny", budget = "1h")]
+    async fn passes_without_a_gap() {
+        assert_eq!(hands_out(true).await.0, 1);
+    }
+
+    #[delay_test(faults(crash = 1, restart = 1), inconclusive = "deny", budget = "1h")]
+    async fn passes_when_it_is_kept_first() {
+        assert_ne!(hands_out(false).await, (1, Some(1)));
+    }
+}
+
+#[delay_test(inconclusive = "deny", budget = "1h")]
+async fn parking_lot_wakes_all() {
+    let shared = Arc::new((parking_lot::Mutex::new(()), parking_lot::Condvar::new(), AtomicBool::new(false)));
+    let waiters = [(); 2].map(|()| {
+        let shared = Arc::clone(&shared);
+        task::spawn_blocking(move || {
+            let mut guard = shared.0.lock();
+            while !shared.2.load(SeqCst) {
+                shared.1.wait(&mut guard);
+            }
+        })
+    });
+    let guard = shared.0.lock();
+    shared.2.store(true, SeqCst);
+    shared.1.notify_all();
+    drop(guard);
+    for waiter in waiters {
+        waiter.await.unwrap();
+    }
+}
+
 bugs! {
-    mutex(bug) {
-        let count = twice(Mutex::new(0), move |count, _| {
+    maximum(bug) {
+        let both = twice((AtomicU32::new(0), AtomicU32::new(0)), move |(term, winners), _| {
+            let before = if bug { term.load(SeqCst) } else { 0 }.max(term.fetch_max(1, SeqCst) * u32::from(!bug));
+            winners.fetch_add(u32::from(before == 0), SeqCst);
+        });
+        assert_eq!(both.await.1.load(SeqCst), 1);
+    }
+    background_lock_order(bug) {
+        task::spawn(twice([(); 2].map(Mutex::new), move |locks, number| {
+            let first = if bug { number as usize } else { 0 };
+            drop((locks[first].lock(), locks[1 - first].lock()));
+        }));
+    }
+    parking_lot_upgrade(bug) {
+        let count = twice(parking_lot::RwLock::new(0), move |lock, number| {
+            if number == 0 {
+                return *lock.write() += 1;
+            }
+            let guard = lock.upgradable_read();
+            let seen = *guard;
+            let mut count = if bug { drop(guard); lock.write() } else { parking_lot::RwLockUpgradableReadGuard::upgrade(guard) };
+            *count = seen + 1;
+        });
+        assert_eq!(*count.await.read(), 2);
+    }
+    mutex(bug) { let count = twice(Mutex::new(0), move |count, _| {
             let seen = *count.lock().unwrap();
             let mut count = count.lock().unwrap();
             *count = if bug { seen } else { *count } + 1;

@@ -83,6 +83,9 @@ impl Gate {
             Usage::Write => Class::Send,
             Usage::Give => Class::Release,
         };
+        if matches!(usage, Usage::Take | Usage::Try | Usage::Write) {
+            within(|context| point::outlives_crash(context, class));
+        }
         let op = (!is_repeated).then(|| point::op(class));
         let Some(object) = (!platform::is_static(self)).then(|| self.object(word, site)).flatten() else {
             block::refuse(&format!(

@@ -20,6 +20,7 @@ use delay_core::{
     world::op::{Answer, Hint, Letter, MailboxOp, Op, Reception},
 };
 use delay_formats::{
+    coverage::Corner,
     settings::{
         Delivery,
         splits::{Class, Key, Origin},
@@ -301,6 +302,9 @@ impl<T, V: View<T>> Core<T, V> {
         let _op = point::op(Class::Look);
         let ((received, taken), recording) = self.now(|context| {
             let received = context.apply(Op::Mailbox(self.object, MailboxOp::TryReceive));
+            if received == Answer::Closed && context.world.state.mailboxes[self.object].has_writers() {
+                context.meets(Corner::Served);
+            }
             let Answer::Received(message) = received else { return (received, None) };
             let again = self.comes_again(context, message);
             (received, Some((message, self.take(context, message), again)))

@@ -75,6 +75,7 @@ impl Semaphore {
     /// Adds permits.
     #[track_caller]
     pub fn add_permits(&self, n: usize) {
+        assert!(n <= Self::MAX_PERMITS, "cannot add more than MAX_PERMITS permits");
         match &self.inner {
             Side::Controlled(permits) => permits.add(n as u64),
             Side::Tokio(semaphore) => semaphore.add_permits(n),

@@ -52,11 +52,13 @@ impl<T> Cell<T> {
         if *self.is_set.borrow() {
             return Err(SetOnceError(value));
         }
-        if self.value.set(value).is_err() {
-            crate::bug!("a value is set twice");
-        }
-        self.is_set.send_modify(|is_set| *is_set = true);
-        Ok(())
+        // Another task may have come this far too, while both wait for a reader.
+        let mut result = Ok(());
+        self.is_set.send_if_modified(|is_set| {
+            (result, *is_set) = (self.value.set(value).map_err(SetOnceError), true);
+            result.is_ok()
+        });
+        result
     }
 }
 

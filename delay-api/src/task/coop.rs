@@ -7,6 +7,19 @@ use std::{
 };
 pub use tokio::task::coop::*;
 
+/// Spends a part of the budget, and yields if there is none left.
+#[track_caller]
+pub fn consume_budget() -> impl Future<Output = ()> {
+    let turn = super::yield_now();
+    async move {
+        match context::with(|context| context.polling.spend()) {
+            Some(true) => {}
+            Some(false) => turn.await,
+            None => tokio::task::coop::consume_budget().await,
+        }
+    }
+}
+
 /// Lets a future take all that is ready, however much that is.
 pub fn unconstrained<F>(inner: F) -> Unconstrained<F> {
     Unconstrained { inner: tokio::task::coop::unconstrained(inner) }

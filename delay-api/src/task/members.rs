@@ -62,6 +62,7 @@ impl<T> Members<T> {
     #[track_caller]
     pub(super) fn insert(&mut self, _spawning: point::Atomic, handle: JoinHandle<T>) -> AbortHandle {
         let Side::Controlled(joining) = handle.into_side() else { backend::misplaced() };
+        backend::within(self.execution, Context::keep_waker);
         if self.polled.len() == POLLED_MAX && self.ends.is_none() {
             // With a bound each receive is a step from the start. Finding that out would take an execution for each.
             self.ends = Some(backend::within(self.execution, |context| mailbox(context, u32::MAX - 1)));

@@ -24,6 +24,7 @@ use delay_core::{
     world::op::{Hint, Op, OwnOp, Turn},
 };
 use delay_formats::{
+    coverage::Corner,
     settings::splits::{Class, Origin},
     site::Site,
 };
@@ -126,6 +127,9 @@ where
         context::with(|context| *result.of(context) = Some(output));
     });
     let spawned = context::with(|context| {
+        if context.threads.of_std.contains(&context.world.actor()) {
+            context.meets(Corner::NoRuntime);
+        }
         let process = context.world.apply(Op::Own(OwnOp::Spawn), site).process();
         context.labels.name_task(process, name, std::any::type_name::<F>(), site);
         context.spawned.push((process, task));

@@ -118,7 +118,9 @@ impl Instant {
     pub(super) fn tokio(self) -> tokio::time::Instant {
         match self.0 {
             At::Real(instant) => instant,
-            At::Virtual { .. } => panic!("a virtual instant is used outside its controlled execution"),
+            At::Virtual { .. } => panic!(
+                "a virtual instant stands for no real time: it cannot become one of std, or leave its controlled execution"
+            ),
         }
     }
 

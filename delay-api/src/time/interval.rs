@@ -9,7 +9,10 @@ use delay_core::{
     live::{context::Context, leaf::Leaf},
     world::op::{ClockOp, Hint, Op, Turn},
 };
-use delay_formats::site::Site;
+use delay_formats::{
+    settings::splits::{Class, Origin},
+    site::Site,
+};
 use std::{
     fmt,
     future::Future,
@@ -104,6 +107,9 @@ struct Ticking {
 impl Ticking {
     #[track_caller]
     fn set(&mut self, due: Due) {
+        if let Next::Timer(timer) = &self.next {
+            timer.leave_waker();
+        }
         let site = self.site;
         let timer = backend::within(self.execution, |context| Timer::new(context, due, site));
         self.next = Next::Timer(timer);
@@ -121,20 +127,31 @@ impl Ticking {
         let time = match &mut self.next {
             Next::Timer(timer) => {
                 timer.repeats_after(nanos(self.period));
-                task::ready!(timer.poll(cx))
+                let Poll::Ready(time) = timer.poll(cx) else {
+                    timer.keep();
+                    return Poll::Pending;
+                };
+                time
             }
             Next::Turn { leaf, due, poll } => {
                 let site = leaf.site();
-                backend::within(self.execution, |context| {
+                let turn = backend::within(self.execution, |context| {
                     if leaf.is_new() && *poll != context.polling.began && context.hint(Hint::OrdersTimers) {
                         // Time may have passed, and no timer of the World says how much.
                         context.apply(Op::Clock(ClockOp::See(*due)));
                     }
+                    // tokio rounds a deadline up to its next millisecond, so a later branch can win.
+                    let key = Class::Tick.at(Origin::of(site));
+                    let may_lose = leaf.is_new() && context.polling.is_biased;
+                    if may_lose && context.world.state.environment.plan.time.is_none() {
+                        context.hint(Hint::Need(key));
+                    }
+                    if may_lose && context.hint(Hint::Splits(key)) { Turn::Yield } else { Turn::Ready }
                 });
 
                 task::ready!(leaf.poll_with(
                     cx,
-                    || Op::Turn(Turn::Ready),
+                    || Op::Turn(turn),
                     |context, _| {
                         context.record(site, |_| "sees its interval start".to_owned());
                         let now = context.world.actors_now();

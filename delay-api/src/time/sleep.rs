@@ -140,6 +140,11 @@ impl Timer {
         self.aside.map_or_else(|| self.time(context), |(deadline, _)| deadline)
     }
 
+    /// It is an interval's, and pending.
+    pub(super) fn keep(&self) {
+        backend::within(self.execution, |context| self.leaf.keep(context));
+    }
+
     /// Says where it is waited for, unless the wait has begun.
     pub(super) fn asked_at(&mut self, site: Site) {
         if self.leaf.is_new() {
@@ -155,8 +160,16 @@ impl Timer {
             (due, backend::within_if(self.execution, |context| due.fixed(context)).flatten(), false);
     }
 
+    /// tokio's timer keeps its waker when it is set anew, or its tick is dropped.
+    pub(super) fn leave_waker(&self) {
+        if !self.leaf.is_new() && !self.leaf.is_done() {
+            backend::within_if(self.execution, Context::keep_waker);
+        }
+    }
+
     /// Stops waiting.
     pub(super) fn give_up(&mut self) {
+        self.leave_waker();
         self.leaf = Leaf::new(self.execution, self.leaf.site());
         self.settled = None;
     }
@@ -227,6 +240,15 @@ impl Timer {
         self.is_due &= !self.leaf.is_new();
         let (fixed, deadline) = backend::within(self.execution, |context| {
             let fixed = self.fixed_time(context);
+            let is_old = self.aside.is_some_and(|(_, poll)| poll != context.polling.began);
+            if is_old
+                && context.polling.is_biased
+                && context.world.state.environment.plan.time.is_none()
+                && context.world.ledger.assumptions.splits.is_current_thread()
+            {
+                // The branches after it are eager there, and would always win.
+                context.hint(Hint::Need(Class::Expire.at(Origin::of(site))));
+            }
             self.take_up(context);
             let is_known_before = self.settled.is_some() || matches!(self.due, Due::At(_));
             if is_known_before && self.leaf.is_new() {

@@ -85,7 +85,7 @@ impl Flag {
     /// Waits for it or one of its ancestors.
     fn wait(self: &Arc<Self>, site: Site) -> Waits {
         let changes = self.line().map(|flag| Box::pin(flag.unseen.clone().into_change(site)) as Changes).collect();
-        Waits { changes, _flag: Arc::clone(self) }
+        Waits { changes, is_over: false, _flag: Arc::clone(self) }
     }
 }
 
@@ -94,6 +94,8 @@ type Changes = Pin<Box<dyn Future<Output = Result<(), RecvError>> + Send + Sync>
 /// A wait for a flag, which it keeps, or one of its ancestors.
 struct Waits {
     changes: Vec<Changes>,
+    /// Then it is ready in each poll, as tokio-util's is.
+    is_over: bool,
     _flag: Arc<Flag>,
 }
 
@@ -102,8 +104,9 @@ impl Future for Waits {
 
     fn poll(mut self: Pin<&mut Self>, cx: &mut task::Context<'_>) -> Poll<()> {
         let mut round = Round::new(Order::Alike);
-        let is_over = self.changes.iter_mut().any(|change| round.poll(|| change.as_mut().poll(cx)).is_ready());
-        if is_over { Poll::Ready(()) } else { Poll::Pending }
+        self.is_over =
+            self.is_over || self.changes.iter_mut().any(|change| round.poll(|| change.as_mut().poll(cx)).is_ready());
+        if self.is_over { Poll::Ready(()) } else { Poll::Pending }
     }
 }
 

@@ -123,7 +123,7 @@ impl TaskTracker {
             Side::Controlled(tracked) => Either::Left(tracked.wait()),
             Side::Tokio(tracker) => Either::Right(tracker.wait()),
         };
-        TaskTrackerWaitFuture { inner }
+        TaskTrackerWaitFuture { inner, is_over: false }
     }
 
     /// Closes it, so that a wait can end; whether it was open. Tasks may be added nevertheless.
@@ -297,6 +297,7 @@ pin_project_lite::pin_project! {
     pub struct TaskTrackerWaitFuture<'a> {
         #[pin]
         inner: Either<Waits<'a>, theirs::TaskTrackerWaitFuture<'a>>,
+        is_over: bool,
     }
 }
 
@@ -304,7 +305,9 @@ impl Future for TaskTrackerWaitFuture<'_> {
     type Output = ();
 
     fn poll(self: Pin<&mut Self>, cx: &mut task::Context<'_>) -> Poll<()> {
-        self.project().inner.poll(cx)
+        let this = self.project();
+        *this.is_over = *this.is_over || this.inner.poll(cx).is_ready();
+        if *this.is_over { Poll::Ready(()) } else { Poll::Pending }
     }
 }
 

@@ -28,8 +28,12 @@ pub struct Threads {
     /// A poll without thread-locals of its own has blocked in std: the execution has to be made again.
     pub(super) must_repeat: bool,
     pub(super) watches_memory: bool,
+    /// std's maps have one order.
+    pub(super) seeds_hashers: bool,
     /// The poll that runs now is cut off if it blocks.
     pub(super) is_doomed: bool,
+    /// Some task has read the clock of std.
+    pub(super) has_read_clock: bool,
     /// Some task has blocked in std.
     pub(super) has_waited: bool,
     /// Those that do now, each with the address that it waits on.
@@ -43,6 +47,8 @@ pub struct Threads {
     pub retried: Vec<Process>,
     /// The `Thread` of each process that has asked for its own, or was spawned as one.
     pub handles: BTreeMap<Process, Box<dyn Any>>,
+    /// Those that were spawned as threads, and so have no runtime.
+    pub of_std: Vec<Process>,
     pub spins: Spins,
 }
 

@@ -24,6 +24,7 @@ use crate::{
     },
 };
 use delay_formats::{
+    coverage::Corner,
     settings::{Keeps, Panics, splits::Origin},
     site::Site,
     verdict::Violation,
@@ -82,11 +83,22 @@ pub struct Polling {
     pub is_in_place: bool,
     /// It is in a branch of a `select!` that may begin with any.
     pub is_shuffled: bool,
-    /// How often it has waited in std, and whether it has yielded its thread.
+    /// How often it has waited in std, and yielded its thread.
     pub(super) stalls: u8,
-    pub(super) has_yielded: bool,
+    pub(super) yields: u8,
+
+    /// Its next atomic operation is another try of the last.
+    pub(super) retries: bool,
     /// The sum of the deadlines that it has fixed and that the World does not have.
     pub deadlines: u64,
+}
+
+impl Polling {
+    /// Takes one from the cooperative budget; false if it is spent.
+    pub fn spend(&mut self) -> bool {
+        self.spent += 1;
+        self.is_unconstrained || self.spent <= delay_formats::limits::POLL_BUDGET
+    }
 }
 
 /// What a poll has left pending so far.
@@ -114,6 +126,8 @@ pub struct Context {
     pub polling: Polling,
     /// Counts the ops that do not wait, also those of destructors and those within others.
     pub ops: u32,
+    /// Counts the locks and writes that hooks have seen.
+    pub(super) writes: u32,
     /// None while the execution is in place: allocations are noted while the context is borrowed.
     pub(super) memory: Option<Box<Memory>>,
     pub(super) known: Rc<Known>,
@@ -122,6 +136,8 @@ pub struct Context {
     pub unjoined: Vec<(Process, Violation)>,
     /// The waker of the leaf whose op was just granted, if that is not its task's.
     pub(super) due: Option<Waker>,
+    /// In a recorded execution: the tasks whose last poll has left a waker behind that tokio would keep.
+    pub(super) kept_wakers: Vec<Process>,
     pub(crate) survey: Option<Survey>,
     pub threads: Threads,
     pub inputs: InputState,
@@ -189,6 +205,9 @@ impl Context {
     /// A poll begins.
     #[inline]
     pub(super) fn begin_poll(&mut self) {
+        if !self.kept_wakers.is_empty() {
+            self.kept_wakers.retain(|task| *task != self.world.actor());
+        }
         self.polling = Polling { began: self.world.steps(), is_poll: true, has_points: true, ..Polling::default() };
     }
 
@@ -210,6 +229,14 @@ impl Context {
         }
     }
 
+    /// The actor polls a future after another was pending. Had that one been ready, plain code between them might have seen it.
+    pub fn polls_beside(&mut self) {
+        self.hint(Hint::DoubtLazy);
+        if self.polling.left == Left::Untried {
+            self.meets(Corner::Together);
+        }
+    }
+
     /// Notes what an op did, if this execution is being recorded.
     #[inline]
     pub fn record(&mut self, site: Site, text: impl FnOnce(&Self) -> String) {
@@ -227,6 +254,11 @@ impl Context {
         if let Some(events) = &mut self.recorder {
             events.push(Event { step, now, process, text, site: Some(site), subject: self.labels.take_subject() });
         }
+    }
+
+    /// The program is in a corner that the search does not look into, and its claim has to say so.
+    pub fn meets(&self, corner: Corner) {
+        self.known.corners.update(|corners| corners | corner.bit());
     }
 
     /// The first violation stands; later ones are consequences.

@@ -1,7 +1,14 @@
 //! Where an execution stands after a step: running, at its end, cut, or in violation.
 
 use super::{Context, Live, Status};
-use crate::{ids::Process, world::rules::NEVER};
+use crate::{
+    ids::Process,
+    world::{
+        World,
+        op::Op,
+        rules::{NEVER, task::Pending},
+    },
+};
 use delay_formats::{
     coverage::Corner,
     settings::{End, Waiting},
@@ -120,8 +127,10 @@ impl Live<'_> {
         }
         let waits = self.waits();
         let world = self.world();
-        let is_owed =
-            !body_ended || world.state.specifications.hot().next().is_some() || self.options.waiting == Waiting::Deny;
+        // A server may wait for ever, but not for a lock that blocks its thread.
+        let forbids_waiting = self.options.waiting == Waiting::Deny
+            || world.state.tasks.present().iter().any(|process| is_locked_out(world, *process));
+        let is_owed = !body_ended || world.state.specifications.hot().next().is_some() || forbids_waiting;
         if is_owed
             && world.state.tasks.present().iter().flat_map(|process| world.task(*process).waiting()).any(|pending| {
                 pending
@@ -137,7 +146,7 @@ impl Live<'_> {
         if !body_ended {
             return self.fail(Violation::Deadlock { waits });
         }
-        if self.options.waiting == Waiting::Deny && !waits.is_empty() {
+        if forbids_waiting && !waits.is_empty() {
             return self.fail(Violation::Waiting { waits });
         }
         self.finished_cold()
@@ -199,6 +208,17 @@ impl Live<'_> {
         })
         .collect()
     }
+}
+
+/// Whether a task blocks on a lock, unless it waits for its turn behind an idle worker that blocks with that lock held.
+fn is_locked_out(world: &World, task: Process) -> bool {
+    let is_idle = |holder: &Process| world.task(*holder).is_blocked() && !world.task(*holder).waits_for_lock();
+    let has_idle_holder = |pending: &Pending| match pending.op {
+        Op::Shared(gate, _) => world.state.shared[gate.object].holders().iter().any(is_idle),
+        _ => false,
+    };
+    world.task(task).waits_for_lock()
+        && !world.task(task).waiting().filter(|pending| pending.is_blocking()).any(has_idle_holder)
 }
 
 impl Context {

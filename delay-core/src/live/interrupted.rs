@@ -6,10 +6,7 @@
 use super::{
     Live,
     context::{self, Context, Further, TaskFuture},
-    native::{
-        platform,
-        stack::{Cut, Pause, Resume, Stacked},
-    },
+    native::stack::{Cut, Pause, Resume, Stacked},
     poll::{Polled, guarded, poll_on},
     waits::Waker,
 };
@@ -77,13 +74,12 @@ impl Live<'_> {
             let waker = self.handles[process.index()].waker.clone();
             let context = self.outside_mut();
             let (is_surveyed, due) = (context.survey.is_some(), context.due.take());
-            let seed = context.threads.watches_memory.then_some(context.seed);
+            let seed = context.threads.seeds_hashers.then_some(context.seed);
             Stacked::new(context.is_apart(), move || {
-                seed.into_iter().for_each(platform::seed_hashers);
                 if is_surveyed {
                     context::with(Context::survey_start);
                 }
-                let polled = guarded(|| poll_on(&mut task, &waker, due, further));
+                let polled = guarded(|| poll_on(&mut task, &waker, due, further, seed));
                 if is_surveyed && polled.is_ok() {
                     context::with(Context::survey_end);
                 }
@@ -118,19 +114,36 @@ impl Live<'_> {
         }
     }
 
+    /// The paused polls that can go on at once, and those in a hook whose wait is over: they may hold another lock.
+    fn drainable(&self) -> impl Iterator<Item = Process> {
+        let is_let_in = |process: &Process| {
+            let world = self.world();
+            self.paused.is_foreign(*process)
+                && world.task(*process).waits_for_lock()
+                && world.state.alternatives_of(*process) > 0
+        };
+        self.unblocked().chain(self.paused_processes().filter(is_let_in))
+    }
+
     /// Runs all paused polls to their ends, so that they hold no lock any more. That is one of the schedules: the search has the others.
     #[cold]
     fn drain(&mut self) {
         self.outside_mut().world.ledger.is_draining = true;
         let (mut retries, is_apart) = (0, self.outside().is_apart());
-        while self.unblocked().next().is_some() && retries < if is_apart { RETRIES_APART } else { RETRIES_MAX } {
-            let round: Vec<Process> = self.unblocked().collect();
+        while self.drainable().next().is_some() && retries < if is_apart { RETRIES_APART } else { RETRIES_MAX } {
+            let round: Vec<Process> = self.drainable().collect();
             for process in &round {
                 self.outside_mut().world.drain(*process);
                 self.poll(*process, Further::Nothing);
                 self.outside_mut().world.settle(*process);
             }
-            retries = if self.unblocked().count() < round.len() { 0 } else { retries + 1 };
+            retries = if self.drainable().count() < round.len()
+                || round.iter().any(|process| self.paused.position(*process).is_none())
+            {
+                0
+            } else {
+                retries + 1
+            };
         }
         if self.unblocked().next().is_some() {
             let names: Vec<String> = self.paused_processes().map(|process| self.label(process)).collect();
@@ -194,8 +207,8 @@ impl Live<'_> {
         self.outside_mut().recorder = recorder;
     }
 
-    /// Ends the poll of a crashed process that could not be cut short. One that stands in a hook cannot be unwound, and is run out; if it
-    /// is blocked there, that waits until the destructors of the others have woken it, which `is_last` says.
+    /// Ends the poll of a crashed process that could not be cut short. One that stands in a hook runs on to where it can be unwound; if
+    /// it is blocked, that waits until the destructors of the others have woken it, which `is_last` says.
     pub(super) fn unwind(&mut self, process: Process, is_last: bool) {
         if self.paused.is_foreign(process) {
             let context = self.outside_mut();

@@ -204,7 +204,7 @@ impl Labels {
             Op::Store(store, _) => format!("storage {}", self.store(store)),
             Op::Node(node, NodeOp::Down) => format!("{} to be down", self.process(world, node)),
             Op::Turn(Turn::Choose(outcomes)) => format!("a choice of {}", outcomes.count),
-            Op::Turn(Turn::Woken) => "a wake by uncontrolled code".to_owned(),
+            Op::Turn(Turn::Woken) => "a call of its waker".to_owned(),
             Op::Turn(Turn::Cancel) => "its cancellation".to_owned(),
             Op::Shared(handle, op) => self.shared(world, handle.object, op),
             op => crate::bug!("{op:?} does not wait"),

@@ -5,17 +5,50 @@
 
 use super::{Live, Status};
 use crate::{
+    ids::Process,
     live::event::{Event, Subject},
-    world::{Choice, Demand, Lacking, World},
+    world::{Choice, Demand, Lacking, World, op::Op},
 };
 use delay_formats::{
     hash::Fingerprint,
-    verdict::{Lasso, Violation},
+    verdict::{DeadEnd, Forever, Goal, Lasso, Violation, Wait},
 };
+
+/// What an execution is watched for.
+#[derive(Debug)]
+pub(super) enum Watch {
+    Loop(Circuit),
+    DeadEnd(DeadEnd),
+}
+
+/// An execution ends at a dead end if its goal is owed there. That there is no way back is for walks to show, which the searches make.
+fn before_dead_end(live: &mut Live<'_>, at: DeadEnd) -> Status {
+    if live.path.len() < at.step as usize {
+        return Status::Running;
+    }
+    if !live.world().fairness().owes(at.goal) {
+        return Status::Truncated;
+    }
+    let (monitor, waits) = match at.goal {
+        Goal::Body => (None, waits_that_matter(live)),
+        Goal::Monitor(number) => (Some((live.outside().monitors[number as usize].name)()), Vec::new()),
+    };
+    live.fail(Violation::DeadEnd { at, monitor, waits })
+}
+
+/// Those of the body, and for locks and the like. The rest of a program that goes on is only between two steps.
+fn waits_that_matter(live: &Live<'_>) -> Vec<Wait> {
+    let tasks = &live.world().state.tasks;
+    let matters = |task: &Process| {
+        *task == Process::BODY || tasks[*task].waiting().any(|pending| matches!(pending.op, Op::Shared(..)))
+    };
+    let all = tasks.present().iter().filter(|task| tasks.is_live(**task)).zip(live.waits());
+    all.filter(|(task, _)| matters(task)).map(|(_, wait)| wait).collect()
+}
 
 /// What was seen of a loop so far.
 #[derive(Debug)]
-pub(super) struct Watch {
+pub(super) struct Circuit {
     lasso: Lasso,
     /// The state in which the loop begins.
     state: Fingerprint,
@@ -29,7 +62,7 @@ pub(super) struct Watch {
     choice: (Fingerprint, u32, Option<Demand>),
 }
 
-impl Watch {
+impl Circuit {
     fn new(lasso: Lasso) -> Self {
         let choice = (Fingerprint::default(), 0, None);
         Self { lasso, state: Fingerprint::default(), is_loop: true, hot: 0, lacking: None, choice }
@@ -57,26 +90,39 @@ impl Watch {
 }
 
 impl Live<'_> {
-    /// From the next execution on, watches it go around a loop; none to stop watching.
-    pub fn watch(&mut self, lasso: Option<Lasso>) {
-        self.watch = lasso.map(Watch::new);
+    /// From the next execution on, watches it go around a loop or come to a dead end; none to stop watching.
+    pub fn watch(&mut self, forever: Option<Forever>) {
+        self.watch = forever.map(|forever| match forever {
+            Forever::Loop(lasso) => Watch::Loop(Circuit::new(lasso)),
+            Forever::DeadEnd(at) => Watch::DeadEnd(at),
+        });
     }
 
     /// An execution begins anew.
     pub(super) fn rewind_watch(&mut self) {
-        let lasso = self.watch.as_ref().map(|watch| watch.lasso);
-        self.watch(lasso);
+        if let Some(Watch::Loop(circuit)) = &mut self.watch {
+            *circuit = Circuit::new(circuit.lasso);
+        }
     }
 
     /// A choice is about to be made.
     pub(super) fn watch_choice(&mut self, choice: Choice) {
-        let Some(mut watch) = self.watch.take() else { return };
-        watch.choice = (self.fingerprint(), choice.alternative, self.world().fairness().moved_by(choice));
-        self.watch = Some(watch);
+        let Some(Watch::Loop(mut circuit)) = self.watch.take_if(|watch| matches!(watch, Watch::Loop(_))) else {
+            return;
+        };
+        circuit.choice = (self.fingerprint(), choice.alternative, self.world().fairness().moved_by(choice));
+        self.watch = Some(Watch::Loop(circuit));
     }
 
     /// The execution could go on: how far around the loop is it?
-    pub(super) fn watched(&mut self, mut watch: Watch) -> Status {
+    pub(super) fn watched(&mut self, watch: Watch) -> Status {
+        let mut watch = match watch {
+            Watch::Loop(circuit) => circuit,
+            Watch::DeadEnd(at) => {
+                self.watch = Some(watch);
+                return before_dead_end(self, at);
+            }
+        };
         let Lasso { start, length } = watch.lasso;
         let (at, start, length) = (self.path.len() as u64, u64::from(start), u64::from(length));
         let mut status = Status::Running;
@@ -91,11 +137,11 @@ impl Live<'_> {
                 status = self.came_around(&watch, at == start + 2 * length);
             }
         }
-        self.watch = Some(watch);
+        self.watch = Some(Watch::Loop(watch));
         status
     }
 
-    fn came_around(&mut self, watch: &Watch, is_last: bool) -> Status {
+    fn came_around(&mut self, watch: &Circuit, is_last: bool) -> Status {
         if watch.is_loop {
             self.tell(format!("back in the state after step {}", watch.lasso.start));
         }

@@ -191,7 +191,7 @@ impl Leaf {
             context.spent_wakers.extend(take_waker(&mut context.leaf_wakers, process, slot));
         }
         if context.polling.left != Left::Nothing {
-            context.hint(Hint::DoubtLazy);
+            context.polls_beside();
         }
         Some(seen)
     }
@@ -202,7 +202,7 @@ impl Leaf {
     fn pend(&self, context: &mut Context, cx: &task::Context<'_>, left: Left) {
         let State::Waiting(process, slot) = self.state else { return };
         if context.polling.left != Left::Nothing {
-            context.hint(Hint::DoubtLazy);
+            context.polls_beside();
         }
         context.polling.left = context.polling.left.max(left);
         // Polled twice, or with a waker that wakes nothing: its task looks, and does not wait.
@@ -223,6 +223,13 @@ impl Leaf {
             context.apply(Op::Expire(slot));
         }
         is_overtaken
+    }
+
+    /// Its timer runs on when it is dropped.
+    pub fn keep(&self, context: &mut Context) {
+        if let State::Waiting(_, slot) = self.state {
+            context.apply(Op::Keep(slot));
+        }
     }
 
     /// Whether its op is performed in the middle of a poll.
@@ -270,6 +277,9 @@ fn give_up(execution: u64, process: Process, slot: Slot) {
     let is_queued = handle::within_if(execution, |context| {
         if context.polling.has_points {
             context.acts();
+        }
+        if context.recorder.is_some() {
+            context.drop_waker(process, slot);
         }
         context.world.task(process).may_be_queued(slot)
     });

@@ -385,7 +385,7 @@ impl Learning {
         next?;
         while let Some(granted) = next {
             next = match granted {
-                Next::Poll(process, _) => {
+                Next::Poll(process, _) | Next::Cancel(process, _) => {
                     react(automata, world, process, Call::Granted, born)?;
                     let goes_on = world.further();
                     // A task that was spawned is still to be polled, at the end of the step.

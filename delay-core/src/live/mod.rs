@@ -19,6 +19,7 @@ pub mod event;
 pub mod handle;
 pub mod inputs;
 mod interrupted;
+pub mod kept;
 mod labels;
 mod lasso;
 pub mod leaf;
@@ -59,7 +60,6 @@ use context::{Context, TaskFuture};
 use delay_formats::{
     coverage::{Alike, Corner, Totals},
     hash::Fingerprint,
-    limits,
     settings::splits::{Applied, Splits},
     verdict::{Divergence, Violation},
 };
@@ -67,6 +67,7 @@ pub use interrupted::Unwound;
 use lasso::Watch;
 pub use learning::GaveUp;
 use learning::Learning;
+pub use memory::shares_statics;
 pub use options::Options;
 use qcell::QCellOwner;
 pub use reexecute::Footprint;
@@ -132,7 +133,8 @@ fn next_execution() -> u64 {
 
 impl<'b> Live<'b> {
     /// A program that has not started. Call [`Live::restart`] first.
-    pub fn new(body: &'b Body<'b>, options: Options) -> Self {
+    pub fn new(body: &'b Body<'b>, mut options: Options) -> Self {
+        options.seeds_hashers |= is_watched();
         panics::install_hook();
         monitors::listen();
         let Options { granularity, faults, premises, time, skew, clocks, .. } = options;
@@ -153,11 +155,13 @@ impl<'b> Live<'b> {
         let context = Context {
             world,
             ops: 0,
+            writes: 0,
             memory: Some(memory),
             known: waits::Known::of_thread(),
             panics: options.panics,
             unjoined: Vec::new(),
             due: None,
+            kept_wakers: Vec::new(),
             owner: QCellOwner::new(),
             nodes: Vec::new(),
             stores: Vec::new(),
@@ -275,6 +279,7 @@ impl<'b> Live<'b> {
     /// From the next execution on, splits steps as a trace says.
     pub fn follow_splits(&mut self, applied: &Applied) {
         self.outside_mut().world.ledger.assumptions.splits.follow(applied);
+        self.options.seeds_hashers = true;
     }
 
     /// Whether the search should begin anew with the splits that it lacks, after so many steps that were not made here.
@@ -319,24 +324,26 @@ impl<'b> Live<'b> {
         self.path.clear();
         self.rewind_watch();
         self.totals.executions += 1;
-        let recording = self.recording;
+        let (recording, seeds_hashers) = (self.recording, self.options.seeds_hashers);
         let context = self.outside_mut();
         context.execution = next_execution();
         context.recorder = recording.then(Vec::new);
         (context.violation, context.unheard, context.unseen, context.foreign_wakes) = (None, 0, 0, 0);
         let watches_memory = context.world.ledger.assumptions.splits.watches_memory();
-        context.threads = blocked::Threads { watches_memory, ..blocked::Threads::default() };
+        let seeds_hashers = seeds_hashers || watches_memory;
+        context.threads = blocked::Threads { watches_memory, seeds_hashers, ..blocked::Threads::default() };
         context.memory.iter_mut().for_each(|memory| memory.reset());
         context.unjoined.clear();
+        context.kept_wakers.clear();
         context.inputs.reset();
         context.world.reset();
-        // Each poll seeds its hashers, and the fast path makes several at once.
+        // Each poll has thread-locals of its own, and the fast path makes several at once.
         if mechanism::is_off("fast-path") || watches_memory {
             context.world.ledger.recorder.wake();
         }
         context.world.ledger.assumptions.splits.rewind(recording);
         context.labels.forget_execution();
-        if native::stack::abandoned() > limits::ABANDONED_MAX {
+        if native::stack::has_abandoned_too_many() {
             context.violate(Violation::Stuck { process: "a task that is left blocked in std".to_owned() });
         }
         // Pitfall B.18: no execution continues a clone of another.
@@ -410,7 +417,9 @@ impl<'b> Live<'b> {
             steps,
             merged_ops: context.world.ledger.assumptions.splits.is_refused(),
             reads_clock: self.options.time.is_none() && context.world.state.environment.plan.premises.reads_clock,
-            corners: context.memory.as_ref().map_or(0, |memory| memory.corners),
+            corners: context.memory.as_ref().map_or(0, |memory| memory.corners())
+                | context.known.corners.get()
+                | if context.world.ledger.assumptions.splits.is_coarse { Corner::Coarse.bit() } else { 0 },
             lacks: Splits::NONE,
             has_checkpoints: context.world.ledger.has_checkpoints(),
             foreign_wakes: std::mem::take(&mut context.foreign_wakes),
@@ -453,7 +462,9 @@ impl<'b> Live<'b> {
     /// Drops what is left of the execution. Destructors may perform ops; the World they act on is about to be reset.
     fn tear_down(&mut self) {
         self.run_out();
-        let Context { spent_wakers, due, .. } = self.outside_mut();
+        let Context { leaf_wakers, spent_wakers, due, .. } = self.outside_mut();
+        // A poll that was cut off has not taken its own back.
+        leaf_wakers.clear();
         spent_wakers.clear();
         *due = None;
         let context = self.outside();

@@ -138,9 +138,9 @@ impl Live<'_> {
         self.outside().labels.aliases.as_ref().map(|aliases| aliases.monitors.clone()).unwrap_or_default()
     }
 
-    /// Lowers `max_steps`.
-    pub fn cut_after(&mut self, steps: u64) {
-        self.options.max_steps = self.options.max_steps.min(steps.try_into().unwrap_or(u32::MAX));
+    /// Sets `max_steps`.
+    pub fn cut_after(&mut self, steps: u32) {
+        self.options.max_steps = steps;
     }
 
     /// What a trace calls a process.

@@ -24,6 +24,9 @@ impl Live<'_> {
             self.unwind(*process, false);
         }
         self.end_crashed(&members);
+        // Nobody is left to join them.
+        let Context { unjoined, world, .. } = self.outside_mut();
+        unjoined.retain(|(task, _)| world.state.tasks.node_of(*task) != Some(root));
         for (process, key) in members.iter().copied().zip(keys) {
             self.outside_mut().world.ledger.act_as(process);
             self.learn_at(key, process, |live| live.drop_task(process));

@@ -28,8 +28,12 @@ pub struct Options {
     pub inputs: Inputs,
     /// Most steps of one execution.
     pub max_steps: u32,
+    /// The test's own `max_steps`, while a search has lowered that.
+    pub uncut_steps: Option<u32>,
     /// Seed of `delay::rng`.
     pub seed: u64,
+    /// std's maps have one order. They always have under `cargo delay`, and when a trace is replayed.
+    pub seeds_hashers: bool,
     /// What may go wrong, and how often.
     pub faults: Faults,
     /// What is taken for granted of the program.
@@ -70,7 +74,9 @@ impl Default for Options {
             poll_seconds: limits::POLL_SECONDS_DEFAULT,
             inputs: Inputs::Delays,
             max_steps: limits::STEPS_DEFAULT,
+            uncut_steps: None,
             seed: 0,
+            seeds_hashers: false,
             faults: Faults::NONE,
             premises: Premises::default(),
             premises_are_given: false,

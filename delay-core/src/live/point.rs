@@ -11,6 +11,7 @@ use crate::{
     },
 };
 use delay_formats::{
+    coverage::Corner,
     limits,
     settings::splits::{Class, Key},
     site::Site,
@@ -28,11 +29,9 @@ pub struct Atomic(Option<Class>);
 /// Begins an op. Outside a poll of a controlled task it does nothing.
 #[cfg_attr(not(debug_assertions), inline)]
 pub fn op(class: Class) -> Atomic {
-    let Some(is_interrupted) = context::with(|context| enter(context, class)).flatten() else { return Atomic(None) };
-    if is_interrupted {
-        context::pause(Pause::Interrupted);
-    }
+    let op = foreign(class);
     match class {
+        _ if op.0.is_none() => {}
         Class::Look | Class::Clock => {
             spin(context::with(|context| class.at(context.origin())).unwrap_or_else(|| crate::bug!("it is polled")));
         }
@@ -44,10 +43,11 @@ pub fn op(class: Class) -> Atomic {
         }
         _ => {}
     }
-    Atomic(Some(class))
+    op
 }
 
-/// The same from a hook, which must not unwind.
+/// The same without unwinding, as a hook needs it.
+#[inline]
 pub(super) fn foreign(class: Class) -> Atomic {
     let Some(is_interrupted) = context::with(|context| enter(context, class)).flatten() else { return Atomic(None) };
     if is_interrupted {
@@ -64,6 +64,24 @@ impl Atomic {
         let result = f();
         set(false);
         result
+    }
+}
+
+/// Runs user code within an op. No other task comes in there, which the claim has to say if that code has ops of its own.
+pub fn coarse<R>(f: impl FnOnce() -> R) -> R {
+    let ops = || context::with(|context| (context.ops, context.writes));
+    let (before, result) = (ops(), f());
+    if ops() != before {
+        context::with(|context| context.meets(Corner::Coarse));
+    }
+    result
+}
+
+/// The actor's next op changes what stays when its node crashes, and so needs a step of its own.
+pub fn outlives_crash(context: &mut Context, class: Class) {
+    let state = &context.world.state;
+    if state.tasks.node_of(context.world.actor()).is_some_and(|root| state.environment.may_crash(root)) {
+        context.hint(Hint::Need(class.at(context.origin())));
     }
 }
 

@@ -5,8 +5,8 @@ use super::{
     context::{self, Context, Further, TaskFuture},
     interrupted::Unwound,
     leaf::take_waker,
-    native::stack::Pause,
-    panics,
+    native::{platform, stack::Pause},
+    panics, point,
 };
 use crate::{
     ids::{Process, Slot},
@@ -16,7 +16,14 @@ use crate::{
         op::{Hint, Op, Turn},
     },
 };
-use delay_formats::{coverage::LiveOnlyReason, limits, panics::text_of, site::Site, verdict::Violation};
+use delay_formats::{
+    coverage::LiveOnlyReason,
+    limits,
+    panics::text_of,
+    settings::{Panics, splits::Class},
+    site::Site,
+    verdict::Violation,
+};
 use std::{
     any::Any,
     panic::{AssertUnwindSafe, Location, catch_unwind},
@@ -52,10 +59,16 @@ pub(super) enum Polled {
     Gone,
 }
 
-/// Polls a process whose execution is in place, unless the waker that is due does not wake it.
+/// Polls a process whose execution is in place, unless the waker that is due does not wake it. `seed` is that of std's hashers.
 #[inline(always)]
 #[expect(clippy::inline_always, reason = "once in every step of every execution")]
-pub(super) fn poll_on(task: &mut TaskFuture<'_>, waker: &Waker, due: Option<Waker>, further: Further) -> Polled {
+pub(super) fn poll_on(
+    task: &mut TaskFuture<'_>,
+    waker: &Waker,
+    due: Option<Waker>,
+    further: Further,
+    seed: Option<u64>,
+) -> Polled {
     if due.is_some_and(|due| !context::wake_own(due)) {
         context::with(|context| {
             context.hint(Hint::DoubtLazy);
@@ -64,6 +77,7 @@ pub(super) fn poll_on(task: &mut TaskFuture<'_>, waker: &Waker, due: Option<Wake
         return Polled::Pending;
     }
     loop {
+        seed.into_iter().for_each(platform::seed_hashers);
         if task.as_mut().poll(&mut std::task::Context::from_waker(waker)).is_ready() {
             return Polled::Over;
         }
@@ -73,6 +87,30 @@ pub(super) fn poll_on(task: &mut TaskFuture<'_>, waker: &Waker, due: Option<Wake
             Some(After::Took) => return Polled::Took,
             Some(After::Settled) => return Polled::Settled,
             Some(After::Outside) => return Polled::Pending,
+        }
+    }
+}
+
+impl Context {
+    /// A process has woken itself. Returns whether others may move before it is polled again.
+    #[cold]
+    fn defers_wake(&mut self, process: Process) -> bool {
+        let task = self.world.task(process);
+        let (key, is_woken) =
+            (Class::Rewake.at(task.origin()), task.waiting().any(|it| it.op == Op::Turn(Turn::Woken)));
+        let defers = !self.world.ledger.is_draining && self.hint(Hint::Splits(key));
+        if defers && !is_woken {
+            self.apply(Op::Turn(Turn::Woken));
+        }
+        defers
+    }
+
+    /// It was polled again at once, where it waited at these marks. That hides nothing if it did nothing, as `FuturesUnordered` mostly does.
+    #[cold]
+    fn note_repoll(&mut self, process: Process, marks: u64, is_over: bool) {
+        let task = self.world.task(process);
+        if is_over || self.polling.ops > 0 || task.marks() != marks {
+            self.hint(Hint::Need(Class::Rewake.at(task.origin())));
         }
     }
 }
@@ -203,6 +241,15 @@ impl<'b> Live<'b> {
                 self.record_stay(process);
                 None
             }
+            Next::Cancel(process, slot) => {
+                self.record("is aborted");
+                let task = self.tasks[process.index()].take();
+                self.tasks[process.index()] = Some(Box::pin(async move {
+                    drop(task);
+                    drop(point::op(Class::End));
+                }));
+                Some((process, slot))
+            }
             Next::Drop(process) => {
                 self.record("is aborted");
                 self.learn_from(process, Call::Dropped, |live| live.drop_task(process));
@@ -233,13 +280,18 @@ impl<'b> Live<'b> {
     #[inline(always)]
     #[expect(clippy::inline_always, reason = "once in every step of every execution")]
     pub(super) fn poll(&mut self, process: Process, further: Further) -> After {
-        let mut rounds = 0;
+        let (mut rounds, mut marks) = (0, None);
         loop {
             let (polled, self_woken) = self.poll_stacked(process, further);
+            if let Some(marks) = marks {
+                self.outside_mut().note_repoll(process, marks, matches!(polled, Ok(Polled::Over)));
+            }
             match polled {
                 Ok(Polled::Settled) => return After::Settled,
                 Ok(Polled::Took) => return After::Took,
-                Ok(Polled::Pending) if self_woken => {}
+                Ok(Polled::Pending) if self_woken && !self.outside_mut().defers_wake(process) => {
+                    marks = Some(self.world().task(process).marks());
+                }
                 Ok(Polled::Pending) => {
                     self.outside_mut().world.set_aside(process);
                     return After::Outside;
@@ -288,6 +340,10 @@ impl<'b> Live<'b> {
         let context = self.outside_mut();
         let name = context.labels.process(&context.world, process);
         let place = (!place.is_empty()).then_some(place);
+        if context.panics == Panics::Joined && context.world.task(process).is_aborted() && process != Process::BODY {
+            let what = format!("a destructor of {name} panics after an abort, which its `JoinError` would tell");
+            context.violate(Violation::Unmodelled { what });
+        }
         context.violate(Violation::Panic { process: name, message, place });
         self.drop_task(process);
     }

@@ -18,9 +18,9 @@ use super::{
 };
 use crate::{
     ids::{Object, Process},
-    world::op::{ClockOp, GateOp, Op, Outcomes, Until, Usage},
+    world::op::{ClockOp, GateOp, Op, Outcomes, OwnOp, Until, Usage},
 };
-use delay_formats::{limits, settings::splits::Class};
+use delay_formats::{coverage::Corner, hash::Fingerprint, limits, settings::splits::Class};
 use std::{cell::Cell, rc::Rc, thread, time::Duration};
 
 /// How long a wait is given to turn out to be for a thread outside: at first, and later for a static such as the lock of standard output.
@@ -29,6 +29,13 @@ const SHORT_PATIENCE: Duration = Duration::from_millis(2);
 
 /// How often one poll lets the interrupted polls run to their ends, before it blocks in the World.
 const STALLS_MAX: u8 = 2;
+
+/// Yields after which a poll counts as spinning on memory that is not watched.
+const YIELDS_MAX: u8 = 32;
+
+/// How far std's clock goes with each reading, so that a loop which waits for it ends; and between executions, past `parking_lot`'s turns.
+const TICK: Duration = Duration::from_micros(1);
+const NEW_EXECUTION: Duration = Duration::from_millis(2);
 
 /// What the waits of a search have turned out to be for.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
@@ -51,6 +58,11 @@ pub(super) struct Known {
     was_in_vain: Cell<bool>,
     /// The timeouts that were not waited for.
     skipped: Cell<Duration>,
+    /// Where memory is watched, what std's clock last showed to a task. It does not run by itself then.
+    shown: Cell<Duration>,
+
+    /// What could not be looked into, a bit each of [`Corner`].
+    pub(super) corners: Cell<u32>,
 }
 
 impl Known {
@@ -88,7 +100,11 @@ pub(super) fn wait(futex: &Futex<'_>) -> Waited {
     let (waker, is_alone) = within(|context| (context.known.waker.get(), context.world.ledger.is_alone()));
     let limit = futex.timeout.unwrap_or(Duration::MAX);
     if waker == Waker::Outside || waker == Waker::Unknown && is_alone {
-        return if (futex.ends_within)(limit) { Waited::Woken } else { Waited::TimedOut };
+        if (futex.ends_within)(limit) {
+            return Waited::Woken;
+        }
+        within(|context| context.known.shown.update(|time| time.saturating_add(limit)));
+        return Waited::TimedOut;
     }
     let is_watched = memory::is_any_watched();
     let patience =
@@ -133,8 +149,12 @@ fn block(futex: &Futex<'_>) -> Waited {
         context.apply(GateOp::Visit(Usage::Write).on(gate));
         context.apply(GateOp::Seat(actor, true).on(gate));
         context.record(SITE, |_| "blocks in std".to_owned());
-        // The time that is left differs from run to run, and its order of magnitude seldom does.
-        let span = |left: Duration| (left.as_millis().min(1 << 40) as u64 + 1).next_power_of_two() * 1_000_000;
+        // By the real clock the time that is left differs from run to run, but seldom by an eighth.
+        let is_exact = context.threads.watches_memory;
+        let span = |left: Duration| {
+            let millis = left.as_micros().div_ceil(1000).min(1 << 40) as u64;
+            millis.next_multiple_of(if is_exact { 1 } else { (millis.next_power_of_two() / 16).max(4) }) * 1_000_000
+        };
         let timer = futex.timeout.map(|left| Op::Clock(ClockOp::Sleep(context.world.actors_now() + span(left))));
         (actor, [GateOp::Until(Until::Called(actor)).on(gate)].into_iter().chain(timer).collect::<Vec<_>>())
     });
@@ -142,6 +162,7 @@ fn block(futex: &Futex<'_>) -> Waited {
     // An executor of its own may have polled our futures.
     let parks = within(|context| context.leaf_wakers.iter().any(|(process, ..)| *process == actor));
     let site = within(|context| context.labels.site_of(actor)).unwrap_or(SITE);
+    let began = within(|context| context.world.actors_now());
     let granted = if parks { point::park(&ops, site) } else { point::block(&ops, site) };
     let is_left = within(|context| {
         context.threads.waiters.retain(|(process, _)| *process != actor);
@@ -154,18 +175,56 @@ fn block(futex: &Futex<'_>) -> Waited {
     memory::come_back(&unlocked, last);
     match (granted, futex.timeout) {
         (Some(Op::Clock(_)), Some(timeout)) => time_out(timeout),
+        (_, Some(_)) => {
+            // What is left of its timeout depends on it.
+            let waited = within(|context| {
+                let waited = context.world.actors_now() - began;
+                context.apply(Op::Own(OwnOp::See(Fingerprint::default().with(waited))));
+                waited
+            });
+            skip(Duration::from_nanos(waited));
+            Waited::Woken
+        }
         _ => Waited::Woken,
     }
 }
 
 fn time_out(timeout: Duration) -> Waited {
-    within(|context| context.known.skipped.update(|skipped| skipped.saturating_add(timeout)));
+    skip(timeout);
     Waited::TimedOut
 }
 
-/// How far std's clock is ahead for a task.
-pub(super) fn skipped() -> Duration {
-    if context::is_free() { within(|context| context.known.skipped.get()) } else { Duration::ZERO }
+fn skip(span: Duration) {
+    within(|Context { known, .. }| {
+        for clock in [&known.skipped, &known.shown] {
+            clock.update(|time| time.saturating_add(span));
+        }
+    });
+}
+
+/// A task is about to sleep in std.
+pub(super) fn sleeps(span: Duration) {
+    within(|context| {
+        context.meets(Corner::Sleeps);
+        context.known.shown.update(|time| time.saturating_add(span));
+    });
+    memory::hasten_spin();
+}
+
+/// What std's clock shows to a task. `parking_lot` goes by it to choose who gets a lock, so watched memory needs the same spans each time.
+pub(super) fn shown(real: Duration) -> Duration {
+    if !context::is_free() {
+        return real;
+    }
+    within(|Context { known, threads, .. }| {
+        let ahead = real.saturating_add(known.skipped.get());
+        if !threads.watches_memory || known.waker.get() == Waker::Outside {
+            return ahead;
+        }
+        let is_first = !std::mem::replace(&mut threads.has_read_clock, true);
+        known.shown.update(|last| if is_first { ahead.max(last + NEW_EXECUTION) } else { last + TICK });
+        known.shown.get()
+    })
 }
 
 /// Wakes at most so many tasks that wait for a word, and returns how many.
@@ -198,13 +257,18 @@ fn seated(gate: Object) -> Vec<Process> {
 /// A task yields its thread, as a lock does before it blocks. Returns whether that is done.
 #[expect(clippy::disallowed_methods, reason = "a thread outside may hold the lock")]
 pub(super) fn yields() -> bool {
-    if memory::is_any_watched() || !stack::may_stall() {
-        return memory::is_any_watched();
+    let is_watched = memory::is_any_watched();
+    if !stack::may_stall() {
+        return is_watched;
     }
-    let is_first = within(|context| {
-        context.known.waker.get() == Waker::Unknown && !std::mem::replace(&mut context.polling.has_yielded, true)
+    let (yields, waker, spins_on_watched) = within(|context| {
+        context.polling.yields = context.polling.yields.saturating_add(1);
+        (context.polling.yields, context.known.waker.get(), context.spin().rounds > 0)
     });
-    if is_first {
+    if is_watched && (spins_on_watched || yields < YIELDS_MAX) {
+        return true;
+    }
+    if waker == Waker::Unknown && yields == 1 {
         thread::sleep(PATIENCE);
     } else {
         within(|context| context.known.learn(Waker::Interrupted));

@@ -91,6 +91,12 @@ impl<'a> Budget<'a> {
         self.with_time(|time| time.max(self.elapsed()).saturating_add(time / 32))
     }
 
+    /// The time and half as much again, for finishing what it would be a waste to give up.
+    #[must_use]
+    pub fn extended(&self) -> Self {
+        self.with_time(|time| time.saturating_add(time / 2))
+    }
+
     /// The same with at most so many states.
     #[must_use]
     pub fn up_to(&self, states: u64) -> Self {
@@ -157,6 +163,16 @@ impl Meter<'_> {
     pub fn tick(&mut self, progress: impl FnOnce() -> Progress) -> Option<Spent> {
         self.left -= 1;
         if self.left > 0 { None } else { self.look(&progress()) }
+    }
+
+    /// The budget that it looks at.
+    pub fn budget(&self) -> &Budget<'_> {
+        self.budget
+    }
+
+    /// Whether it is time to stop.
+    pub fn is_spent(&self) -> bool {
+        self.budget.is_spent() || self.budget.interrupted.load(Ordering::Relaxed)
     }
 
     /// The program was executed, which may take far longer than the steps before.

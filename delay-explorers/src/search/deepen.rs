@@ -87,6 +87,7 @@ fn up_to(
     budget: &Budget<'_>,
 ) -> Outcome {
     let max_steps = std::mem::replace(&mut program.options.max_steps, length);
+    program.options.uncut_steps = Some(max_steps);
     let mut outcome = ses::search(program, explorer, &settings.with_movers(false), budget, &Keep::nowhere());
     outcome.coverage.cut_after =
         (length < max_steps && outcome.coverage.longest >= u64::from(length)).then_some(length);

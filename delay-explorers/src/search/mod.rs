@@ -4,7 +4,7 @@
 //! traces or terminals. What it covered leaves as [`Coverage`]; what it found as a [`Finding`].
 //!
 //! Reading order: `cursor.rs` (Choices(s) in the explorer's order), `ses.rs` (strata), `worker.rs` (Figure 5), `trail.rs`, `walk.rs`, `ss.rs` (Figure 7),
-//! `lasso/mod.rs` (what goes on for ever).
+//! `lasso/mod.rs` and `dead_end.rs` (what goes on for ever), `guided/mod.rs` (samples that learn).
 
 #![expect(clippy::large_types_passed_by_value, reason = "a `Program` is copied once for each worker")]
 
@@ -14,11 +14,15 @@ pub mod budget;
 pub mod cache;
 pub mod concolic;
 pub mod cursor;
+pub mod dead_end;
 pub mod deepen;
 mod divide;
 mod dpor;
+pub mod driven;
 mod frontier;
+mod guided;
 mod halt;
+pub mod horizon;
 mod hybrid;
 mod lasso;
 mod parallel;
@@ -30,6 +34,7 @@ mod round;
 mod run;
 pub mod saved;
 pub mod scout;
+pub mod script;
 mod ses;
 mod ss;
 mod trail;

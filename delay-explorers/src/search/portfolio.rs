@@ -22,7 +22,7 @@ use delay_formats::{
     coverage::Coverage,
     hash::IdSet,
     settings::{Algorithm, Limits, Settings},
-    verdict::{Finding, Lasso, Stop, Violation},
+    verdict::{Finding, Stop, Violation},
 };
 use std::sync::{
     Mutex,
@@ -223,7 +223,7 @@ impl Round<'_, '_> {
             return Stop::Found(finding);
         }
         let mut live = self.program.live();
-        live.watch(Lasso::of(&finding.violation));
+        live.watch(finding.violation.forever());
         run(&mut live, finder, &finding.deviations, None, &mut self.budget.with_limits(Limits::default()).meter());
         adopt(&mut live, self.lead)
             .map_or_else(Stop::Nondeterministic, |deviations| Stop::Found(Finding { deviations, ..finding }))

@@ -11,6 +11,7 @@ use delay_core::{
     world::{Choice, World},
 };
 use delay_formats::verdict::{Deviation, Divergence};
+use std::ops::Range;
 
 /// How an execution along deviations ended.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -28,9 +29,9 @@ pub enum Ran {
 /// What a run notes about where another delay could be spent.
 #[derive(Debug, Default)]
 pub struct Positions {
-    /// Steps of the last segment at which one more delay is possible.
-    pub open: Vec<u32>,
-    /// States with at least two choices on the whole path (U).
+    /// The departures that are possible in the last segment: a step, and the numbers of delays of which one is drawn.
+    pub open: Vec<(u32, Range<u32>)>,
+    /// The departures of the whole path (U): one for each state with two choices, and one more if a timer or a fault is among its later ones.
     pub choices: u32,
 }
 
@@ -72,10 +73,14 @@ pub fn run(
         };
         if let Some(positions) = &mut positions {
             let choices = world.state.choice_count();
-            positions.choices += u32::from(choices > 1);
+            let unusual =
+                if world.state.environment.is_hostile() { 2 } else { world.state.all_alternatives().max(2) }..choices;
+            let unusual = Some(unusual).filter(|unusual| !unusual.is_empty() && world.state.choosing().is_none());
+            positions.choices += u32::from(choices > 1) + u32::from(unusual.is_some());
             // Pitfall B.16: of the present segment, where another choice is left.
             if choices > spent + 1 && deviations.is_empty() {
-                positions.open.push(step);
+                positions.open.push((step, spent + 1..spent + 2));
+                positions.open.extend(unusual.filter(|_| spent == 0).map(|unusual| (step, unusual)));
             }
         }
         live.step(choice);

@@ -6,7 +6,10 @@ use super::{
     baselines::Sampler,
     budget::Budget,
     cursor::Cursor,
+    dead_end::Walks,
+    driven::Position,
     finding,
+    guided::Guided,
     parallel::{Sample, Worker},
     random::sample,
     run::again,
@@ -21,7 +24,7 @@ use delay_core::{
 use delay_formats::{
     coverage::Coverage,
     settings::{Algorithm, Settings, splits::Splits},
-    verdict::{Deviation, Finding, Violation},
+    verdict::{DeadEnd, Deviation, Finding, Forever, Goal, Violation},
 };
 
 /// Most executions and steps of a survey. A `select!` that each execution reaches hides its random order with probability 2^-32.
@@ -106,13 +109,17 @@ fn is_slow(live: &Live<'_>) -> bool {
     )
 }
 
-/// How long a probe goes on.
+/// How a probe samples, and for how long.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Probe {
     /// For a number of steps that grows with the search, each a uniform choice.
     Short,
-    /// Until the time is up. The samplers of `TIMED` take turns.
+    /// By samples that learn, for so many steps.
+    Guided(u64),
+    /// Until the time is up. Samples that learn get half of the steps, and the samplers of `TIMED` take turns in the rest.
     Timed,
+    /// The same for a program that never ends. Those samplers get a quarter, and shorter executions.
+    Endless,
 }
 
 /// Looks for what a search cannot see: orders that differ only in memory which tasks share unseen. Or for what it had no time for.
@@ -124,19 +131,42 @@ pub fn probe(
     probe: Probe,
     coverage: &mut Coverage,
 ) -> Option<Finding> {
-    let is_timed = probe == Probe::Timed;
-    let mut worker = scout_up_to(if is_timed { TIMED_STEPS_MAX } else { STEPS_MAX }, program, settings, budget);
+    let (length, share) = match probe {
+        Probe::Short | Probe::Guided(_) => (STEPS_MAX, 0),
+        Probe::Timed => (TIMED_STEPS_MAX, 1),
+        Probe::Endless => (STEPS_MAX / 4, 3),
+    };
+    let mut worker = scout_up_to(length, program, settings, budget);
     worker.live.restart();
-    let steps = (coverage.transitions + 4).saturating_mul(PROBED_FOR_EACH).min(PROBED_MAX);
-    let algorithms = if is_timed { &TIMED[..] } else { &[Algorithm::Random] };
+    let (algorithms, most) = match probe {
+        Probe::Short => {
+            (&[Algorithm::Random][..], (coverage.transitions + 4).saturating_mul(PROBED_FOR_EACH).min(PROBED_MAX))
+        }
+        Probe::Guided(steps) => (&[][..], steps),
+        Probe::Timed | Probe::Endless => (&TIMED[..], u64::MAX),
+    };
     let samplers = algorithms.iter().map(|algorithm| Sampler::new(*algorithm, explorer, settings, &mut worker));
     let samplers = match samplers.collect::<Result<Vec<_>, _>>() {
         Ok(samplers) => samplers,
         Err(Sample::Found(deviations)) => return Some(finding(&worker.live, deviations)),
         Err(_) => return None,
     };
+    let mut learner = (probe != Probe::Short).then(|| {
+        let guided = Guided::new(settings.seed, coverage.probed, program.options.temperature.is_none());
+        (guided, scout_up_to(u32::MAX, program, settings, budget))
+    });
     for number in 0.. {
-        let (turn, round) = (number as usize % samplers.len(), number / samplers.len() as u64);
+        let due = if samplers.is_empty() { most } else { share * worker.live.totals().steps };
+        while let Some((guided, learner)) = &mut learner
+            && effort(&mut learner.live) < due
+        {
+            let found = guided.sample(learner, explorer);
+            if found.is_some() || learner.meter.is_spent() {
+                return found;
+            }
+            coverage.probed += 1;
+        }
+        let (turn, round) = ((number as usize).checked_rem(samplers.len())?, number / samplers.len() as u64);
         let sampled = if algorithms[turn] == Algorithm::Ss {
             let delays = coverage.bound.min(DELAYS_MAX) + (round % 4) as u32;
             ss::sample(&mut worker, explorer, settings, &[ss::Start::default()], delays, round)
@@ -145,13 +175,19 @@ pub fn probe(
         };
         match sampled {
             Sample::Found(deviations) => return Some(finding(&worker.live, deviations)),
-            Sample::Taken if is_timed => coverage.probed += 1,
+            Sample::Taken if share > 0 => coverage.probed += 1,
             // An execution without steps never asks the meter.
-            Sample::Taken if worker.coverage.transitions + number < steps && !budget.is_spent() => {}
+            Sample::Taken if worker.coverage.transitions + number < most && !budget.is_spent() => {}
             _ => break,
         }
     }
     None
+}
+
+/// An execution without steps counts too.
+fn effort(live: &mut Live<'_>) -> u64 {
+    let totals = live.totals();
+    totals.steps + totals.executions
 }
 
 /// Looks for a violation near a path that was found with fewer splits. A search from the start might take long to come there again.
@@ -163,9 +199,30 @@ pub fn retrace(
     budget: &Budget<'_>,
 ) -> Option<Finding> {
     let mut live = program.live();
+    if let Violation::DeadEnd { at, .. } = like {
+        return retrace_dead_end(&mut live, explorer, path, at.goal, budget);
+    }
     (0..=PROBED_MAX / (path.len() as u64 + 16)).take_while(|_| !budget.is_spent()).find_map(|number| {
         let deviations = walk_near(&mut live, explorer, path, &mut generator(0, 0, number))?;
         live.violation()?.is_like(like).then(|| finding(&live, deviations))
+    })
+}
+
+fn retrace_dead_end(
+    live: &mut Live<'_>,
+    explorer: &AnyExplorer,
+    path: &[Choice],
+    goal: Goal,
+    budget: &Budget<'_>,
+) -> Option<Finding> {
+    let (meter, mut can_return) = (&mut budget.meter(), None);
+    (0..SURVEYED_MAX).find_map(|number| {
+        let steps = 2 * path.len() as u32 + 16;
+        live.watch(Some(Forever::DeadEnd(DeadEnd { step: steps, goal })));
+        let deviations = walk_near(live, explorer, path, &mut generator(0, 0, number));
+        live.watch(None);
+        let (end, mut walks) = (Position { deviations: deviations?, steps }, Walks { live, explorer, meter });
+        walks.seems_dead(&end, goal).then(|| walks.locate(&end, goal, &mut can_return))?
     })
 }
 

@@ -5,6 +5,7 @@
 //!
 //! Differs from Figure 7:
 //! - only positions where a further choice exists are drawn, so no delay is spent in vain and the bound is 1/U^d;
+//! - a timer or a fault takes one draw wherever it stands among the choices. Such a state counts twice in U, so the bound holds;
 //! - a sample that runs out of positions belongs to a lower stratum and is counted there;
 //! - the number of samples per stratum starts anew with each stratum.
 //!
@@ -144,9 +145,9 @@ pub(super) fn sample(
             return Sample::Found(deviations);
         }
         let (positions, free) = (&mut worker.positions, worker.live.free_steps());
-        positions.open.retain(|step| *step >= start.from && free.binary_search(step).is_err());
+        positions.open.retain(|(step, _)| *step >= start.from && free.binary_search(step).is_err());
         if let Some(&step) = free.iter().find(|step| **step >= undrawn && random.below(2) == 1) {
-            open.extend(positions.open.iter().filter(|open| **open < step));
+            open.extend(positions.open.iter().filter(|open| open.0 < step).cloned());
             deviations.push(Deviation { step, delays: 1 });
             undrawn = step + 1;
             continue;
@@ -156,12 +157,10 @@ pub(super) fn sample(
             worker.coverage.stratum(delays, 1, u64::from(spent == delays));
             return worker.taken(number);
         }
-        let step = positions.open[random.below(positions.open.len())];
-        deviations.retain(|deviation| deviation.step <= step);
-        match deviations.last_mut().filter(|last| last.step == step) {
-            Some(last) => last.delays += 1,
-            None => deviations.push(Deviation { step, delays: 1 }),
-        }
+        let (step, among) = positions.open[random.below(positions.open.len())].clone();
+        let drawn = if among.len() > 1 { random.below(among.len()) as u32 } else { 0 };
+        deviations.retain(|deviation| deviation.step < step);
+        deviations.push(Deviation { step, delays: among.start + drawn });
         (spent, undrawn) = (spent + 1, step + 1);
     }
 }

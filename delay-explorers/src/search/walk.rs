@@ -229,6 +229,15 @@ impl<'s, 'b> Walk<'s, 'b> {
         Ok(status)
     }
 
+    /// Whether the body has returned here.
+    #[inline]
+    pub(super) fn has_returned(&self) -> bool {
+        match self.numbers.as_deref() {
+            Some(CachedState { state, steps, .. }) => steps.has_ended(state, Process::BODY),
+            None => !self.live.world().state.tasks.is_live(Process::BODY),
+        }
+    }
+
     /// The mover that can be made here.
     #[inline]
     pub(super) fn next_mover(&self) -> Option<Process> {

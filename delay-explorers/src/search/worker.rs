@@ -56,6 +56,9 @@ pub(super) struct Worker<'s, 'b> {
     audit: Audit,
     /// States this worker was the first to reach.
     states: u64,
+    /// The body has returned in some state, and has waited all through some loop.
+    has_returned: bool,
+    has_looped: bool,
     /// Where a monitor can be hot, what to look for loops in.
     pub(super) lassos: Option<Lassos>,
     coverage: Coverage,
@@ -85,6 +88,8 @@ impl<'s, 'b> Worker<'s, 'b> {
             unfinished: Vec::new(),
             audit: Audit::default(),
             states: 0,
+            has_returned: false,
+            has_looped: false,
             lassos: None,
             coverage: Coverage::new(settings),
             told: Sums::default(),
@@ -230,6 +235,7 @@ impl<'s, 'b> Worker<'s, 'b> {
             if !self.ended(status) {
                 let trail = &self.trail;
                 self.audit.hit(|| trail.hit());
+                self.note_loop()?;
             }
             self.trail.undo();
             return self.tick(round, visited);
@@ -251,6 +257,10 @@ impl<'s, 'b> Worker<'s, 'b> {
             self.verify_if_due()?;
         }
         let ended = self.ended(status);
+        if !self.has_returned && self.trail.walk.has_returned() {
+            self.has_returned = true;
+            self.look_for_stuck(self.has_looped)?;
+        }
         #[cfg(feature = "test-hooks")]
         {
             self.coverage.end_states += u64::from(is_new && ended && self.settings.plan.small_states == 0);
@@ -261,10 +271,35 @@ impl<'s, 'b> Worker<'s, 'b> {
             if !is_new && !ended {
                 let trail = &self.trail;
                 self.audit.hit(|| trail.hit());
+                // A search enters what has no way out by first choices, until it comes back.
+                let mut first_choices = self.stack.iter().rev().take_while(|frame| frame.executed == 1);
+                if spent == 0 && !self.has_looped && first_choices.any(|frame| frame.state == state) {
+                    self.note_loop()?;
+                }
             }
             self.trail.undo();
         }
         self.tick(round, visited)
+    }
+
+    /// The trail has come back to one of its states.
+    #[inline]
+    fn note_loop(&mut self) -> Result<(), Halt> {
+        if self.has_looped || self.trail.walk.has_returned() {
+            return Ok(());
+        }
+        self.has_looped = true;
+        let is_locked_out = self.trail.walk.here().is_ok_and(|live| live.world().fairness().is_body_locked_out());
+        self.look_for_stuck(self.has_returned || is_locked_out)
+    }
+
+    /// Has the search begin anew with a graph, which shards and saved searches do without.
+    fn look_for_stuck(&mut self, may_be_stuck: bool) -> Result<(), Halt> {
+        let is_alone = self.settings.shard.is_whole() && self.keep.is_none_or(Keep::is_nowhere);
+        if may_be_stuck && is_alone && self.lassos.is_none() {
+            self.trail.walk.aside(|live| live.assumptions().refute(Assumption::NeverHot));
+        }
+        self.trail.is_current()
     }
 
     /// What the state where the trail ends counts as, of which this is the fingerprint.
@@ -452,7 +487,8 @@ impl<'s, 'b> Worker<'s, 'b> {
     /// Looks for a loop in which a monitor stays hot in what is known so far.
     pub(super) fn look_for_lassos(&mut self, explorer: &AnyExplorer) -> Result<(), Halt> {
         let Some(lassos) = &mut self.lassos else { return Ok(()) };
-        self.found = self.trail.walk.aside(|live| lassos.find(live, explorer));
+        let extended = self.budget.extended();
+        self.found = self.trail.walk.aside(|live| lassos.find(live, explorer, &mut extended.meter()));
         if self.found.is_some() { Err(Halt::Found) } else { Ok(()) }
     }
 

@@ -7,7 +7,7 @@ use super::Coverage;
 pub enum Corner {
     /// The test binary has no hooks on its atomic operations.
     Unwatched,
-    /// It has, but they are not reached, or allocations are not seen.
+    /// It cannot have any here, they are not reached, or allocations are not seen.
     Unhooked,
     /// Tasks write memory that the execution has not allocated.
     Lasting,
@@ -18,11 +18,38 @@ pub enum Corner {
     Spinning,
     /// A poll does not return, or blocks where it cannot be set aside.
     Stuck,
+    /// Tasks change a static of the user's.
+    Statics,
+    /// A task sleeps in std.
+    Sleeps,
+    /// A thread of std spawns a task.
+    NoRuntime,
+    /// A closed channel is found empty beside a sender that waits.
+    Served,
+    /// A task polls lazy futures side by side, of which one is ready in a poll at most.
+    Together,
+    /// What takes several steps on a machine is one here, and the program could tell.
+    Coarse,
+    /// The search has ended at a [`Violation::Unmodelled`](crate::verdict::Violation::Unmodelled).
+    Unmodelled,
 }
 
 impl Corner {
-    const ALL: [Self; 6] =
-        [Self::Unwatched, Self::Unhooked, Self::Lasting, Self::Unsteady, Self::Spinning, Self::Stuck];
+    const ALL: [Self; 13] = [
+        Self::Unwatched,
+        Self::Unhooked,
+        Self::Lasting,
+        Self::Unsteady,
+        Self::Spinning,
+        Self::Stuck,
+        Self::Statics,
+        Self::Sleeps,
+        Self::NoRuntime,
+        Self::Served,
+        Self::Together,
+        Self::Coarse,
+        Self::Unmodelled,
+    ];
 
     /// Its bit among several.
     #[inline]
@@ -36,7 +63,7 @@ impl Corner {
                 "not watched: memory shared through std's locks and atomics; `cargo delay test` covers it"
             }
             Self::Unhooked => {
-                "not watched: memory shared through std's locks and atomics; that needs LLVM as the back end, and the system's allocator"
+                "not watched: memory shared through std's locks and atomics; that needs Linux with glibc, LLVM as the back end, and the system's allocator"
             }
             Self::Lasting => {
                 "not watched: std's locks and atomics on a stack, or on the heap from before the test body"
@@ -46,6 +73,21 @@ impl Corner {
             }
 
             Self::Spinning => "still open: a task goes on reading memory that nobody changes, and was cut off there",
+            Self::Statics => "still open: tasks change a static, which only the first execution finds fresh",
+            Self::Sleeps => {
+                "still open: `std::thread::sleep` takes no virtual time; `delay::stdlib::thread::sleep` does"
+            }
+            Self::NoRuntime => {
+                "still open: a thread of std spawns a task, which panics on tokio unless it has entered the runtime"
+            }
+            Self::Served => {
+                "still open: after `close`, tokio's `try_recv` says `Empty` while a sender that waited has its room"
+            }
+            Self::Together => {
+                "still open: polls in which several futures of a task are ready at once were only sampled"
+            }
+            Self::Coarse => "still open: some ops are one step that are several on a machine (guide 02, \"Limits\")",
+            Self::Unmodelled => "still open: the search was cut off where delay does not follow tokio",
             Self::Stuck => "still open: a task spins or blocks in code that delay does not control, and was cut off",
         }
     }
@@ -59,15 +101,15 @@ impl Coverage {
 
     /// Whether an execution was cut off in the user's code.
     pub(super) fn has_cut_off(&self) -> bool {
-        [Corner::Spinning, Corner::Stuck].into_iter().any(|corner| self.has_met(corner))
+        [Corner::Spinning, Corner::Stuck, Corner::Unmodelled].into_iter().any(|corner| self.has_met(corner))
     }
 
     /// `is_claimed`: the statement says that all of something was visited, which needs its condition.
     pub(super) fn corners(&self, is_claimed: bool, add: &mut impl FnMut(String)) {
         for corner in Corner::ALL.into_iter().filter(|corner| self.has_met(*corner)) {
             match (corner, &self.totals.still_running) {
-                (Corner::Stuck, Some(task)) => add(format!("{}: {task}", corner.line())),
-                (Corner::Unwatched, _) if !is_claimed => {}
+                (Corner::Stuck | Corner::Unmodelled, Some(task)) => add(format!("{}: {task}", corner.line())),
+                (Corner::Unwatched | Corner::Together, _) if !is_claimed => {}
                 _ => add(corner.line().to_owned()),
             }
         }

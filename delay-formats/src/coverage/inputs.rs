@@ -11,7 +11,7 @@ const PLACES_MAX: usize = 12;
 
 impl Coverage {
     /// Whether some values of the inputs were left out.
-    pub(super) fn has_input_gaps(&self) -> bool {
+    pub fn has_input_gaps(&self) -> bool {
         self.totals.inputs.as_ref().is_some_and(|inputs| inputs.gaps.iter().any(|places| !places.is_empty()))
     }
 

@@ -14,7 +14,7 @@ mod wire;
 pub use crate::numbers::{bytes, count, grouped, parse_bytes};
 use crate::{
     settings::{Algorithm, Cache, Fingerprints, Mode, Reduction, Settings},
-    verdict::{Lasso, Stop},
+    verdict::Stop,
 };
 pub use corners::Corner;
 pub use doubt::Doubt;
@@ -66,6 +66,8 @@ pub struct Coverage {
     pub truncated: u64,
     /// The number of steps after which they were cut, if the search did not get as far as `max_steps`.
     pub cut_after: Option<u32>,
+    /// The virtual time, in nanoseconds, before which every state was visited, and how many those are.
+    pub proved: Option<(u64, u64)>,
     /// Executions that were sampled beside the search, if it did not end or one of them failed.
     pub probed: u64,
     /// Independent steps were made in one order only.
@@ -119,6 +121,7 @@ impl Coverage {
             asleep: 0,
             truncated: 0,
             cut_after: None,
+            proved: None,
             probed: 0,
             has_movers: false,
             #[cfg(feature = "test-hooks")]
@@ -219,12 +222,15 @@ impl Coverage {
     /// What was covered, in sentences with their numbers.
     pub fn sentences(&self, stop: &Stop) -> String {
         if let Stop::Found(finding) = stop {
-            return match (Lasso::of(&finding.violation), &self.lassos) {
-                (Some(_), Some(looked)) => {
+            return match (finding.violation.forever(), &self.lassos) {
+                (Some(_), Some(looked)) if self.probed == 0 => {
                     let delays = count(u64::from(self.bound), "delay");
                     let (states, transitions) =
                         (count(looked.states, "state"), count(looked.transitions, "transition"));
                     format!("found among {states} and {transitions} visited within {delays}")
+                }
+                _ if self.has_met(Corner::Statics) => {
+                    self.until_found() + ", with statics as earlier executions have left them,"
                 }
                 _ => self.until_found(),
             };
@@ -368,7 +374,7 @@ impl Coverage {
     }
 
     fn caveats(&self, stop: &Stop, text: &mut String) {
-        let is_claimed = text.starts_with("every ");
+        let is_claimed = text.starts_with("every ") || self.proved.is_some();
         let mut add = |line: String| {
             let _ = write!(text, "\n  {line}");
         };

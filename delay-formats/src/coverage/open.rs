@@ -9,6 +9,10 @@ use crate::{
 
 impl Coverage {
     pub(super) fn left_open(&self, add: &mut impl FnMut(String)) {
+        if let Some((time, states)) = self.proved {
+            let (time, states) = (std::time::Duration::from_nanos(time), count(states, "state"));
+            add(format!("nothing fails before {time:?} of virtual time: all {states} until then were visited"));
+        }
         if self.probed > 0 {
             add(format!("{} also sampled", count(self.probed, "execution")));
         }
@@ -48,7 +52,7 @@ impl Coverage {
             }
             0 => format!("no fair loop that stays hot is among the {graph} seen; nothing is claimed of others"),
             loops => format!(
-                "{} seemed to stay hot among {graph} and did not when gone around (colliding fingerprints?): nothing is claimed of loops",
+                "{} seemed to stay hot, or to keep the body from returning, among {graph} and did not when gone around (colliding fingerprints, or too low a `max_steps`?): nothing is claimed of loops",
                 count(loops, "fair loop")
             ),
         }

@@ -115,6 +115,7 @@ impl Coverage {
             unmet: covered.unmet,
             // Shards and saved searches do none of this.
             cut_after: None,
+            proved: None,
             probed: 0,
             has_movers: false,
             #[cfg(feature = "test-hooks")]

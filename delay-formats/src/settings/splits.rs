@@ -83,13 +83,21 @@ pub enum Class {
     Memory,
     /// So are the counts of the `Arc` allocated there.
     Share,
+    /// Once aborted, the task can be interrupted in its destructors, and ends after them. Not among [`Splits::ALL`].
+    Cancel,
+    /// Where time is ordered, timers with one deadline fire while tasks can move. Has no place. Not among [`Splits::ALL`].
+    Ties,
+    /// When the task wakes itself, it is polled again in a step of its own. Not among [`Splits::ALL`].
+    Rewake,
+    /// The first tick of the interval at this place is pending at first. Not among [`Splits::ALL`].
+    Tick,
     /// No split: it names the steps that begin at a place, for `mover.rs`.
     Mover,
 }
 
 impl Class {
     /// All classes in order, with their names in traces.
-    pub const ALL: [(Self, &'static str); 36] = [
+    pub const ALL: [(Self, &'static str); 40] = [
         (Self::Send, "send"),
         (Self::Signal, "signal"),
         (Self::Look, "look"),
@@ -125,6 +133,10 @@ impl Class {
         (Self::Halves, "halves"),
         (Self::Memory, "memory"),
         (Self::Share, "share"),
+        (Self::Cancel, "cancel"),
+        (Self::Ties, "ties"),
+        (Self::Rewake, "rewake"),
+        (Self::Tick, "tick"),
         (Self::Mover, "mover"),
     ];
 
@@ -137,7 +149,7 @@ impl Class {
     /// Whether it lets other tasks run in the middle of a poll.
     #[inline]
     pub fn interrupts(self) -> bool {
-        self <= Self::After
+        self <= Self::After || self == Self::Cancel
     }
 
     /// Whether it needs a test binary that `cargo delay` has built.

@@ -103,10 +103,13 @@ impl fmt::Display for TraceErrorKind {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Foreign { found } if found.is_empty() => {
-                write!(f, "not a delay trace: it is empty, a trace begins with `delay trace {VERSION}`")
+                write!(f, "not a delay trace: it is empty, a trace begins with `delay trace` and its version")
             }
             Self::Foreign { found } => {
-                write!(f, "not a delay trace: it begins with {found:?}, a trace begins with `delay trace {VERSION}`")
+                write!(
+                    f,
+                    "not a delay trace: it begins with {found:?}, a trace begins with `delay trace` and its version"
+                )
             }
             Self::Newer { version } => {
                 write!(
@@ -141,8 +144,8 @@ mod tests {
     fn the_message_says_where_what_and_what_to_do() {
         let error = TraceErrorKind::unexpected("polite", "`fail` or `pass`").hint("write it small").at(12);
         assert_eq!(error.to_string(), "line 12: expected `fail` or `pass`, found \"polite\" (write it small)");
-        let error = TraceErrorKind::Newer { version: 3 }.at(1);
-        assert!(error.to_string().starts_with("line 1: written by a newer delay: version 3; this one reads 2"));
+        let error = TraceErrorKind::Newer { version: 4 }.at(1);
+        assert!(error.to_string().starts_with("line 1: written by a newer delay: version 4; this one reads 3"));
     }
 
     #[test]

@@ -23,7 +23,7 @@ use crate::{
         fault::{Faults, Time},
         splits::Applied,
     },
-    verdict::Lasso,
+    verdict::{DeadEnd, Forever, Lasso},
 };
 pub use error::{TraceError, TraceErrorKind};
 use std::fmt;
@@ -68,6 +68,8 @@ pub struct Trace {
     pub steps: u64,
     /// Where its loop is, if it goes around one twice.
     pub lasso: Option<Lasso>,
+    /// The goal that is out of reach at its end, if that is its failure.
+    pub dead_end: Option<DeadEnd>,
     /// Where it deviates from the explorer's order. Invariant: ascending by step, no step twice, no deviation of 0 delays.
     pub schedule: Vec<Deviation>,
     /// What happened, for people and to notice a divergence.
@@ -75,6 +77,11 @@ pub struct Trace {
 }
 
 impl Trace {
+    /// What its execution has to be watched for.
+    pub fn forever(&self) -> Option<Forever> {
+        self.lasso.map(Forever::Loop).or(self.dead_end.map(Forever::DeadEnd))
+    }
+
     /// The names and values of its symbolic inputs.
     pub fn inputs(&self) -> impl Iterator<Item = (&str, &str)> {
         self.events.iter().filter_map(|line| action::input(&line.text))
@@ -190,6 +197,7 @@ pub(crate) mod samples {
             delays: 3,
             steps: 14,
             lasso: None,
+            dead_end: None,
             schedule: vec![deviation(3, 1, "p1", 2), deviation(12, 2, "coordinator", 4)],
             events: vec![
                 line(0, "main", "spawns coordinator"),
@@ -280,6 +288,7 @@ pub(crate) mod samples {
                 delays,
                 steps,
                 lasso,
+                dead_end: None,
                 schedule,
                 events,
             }

@@ -12,8 +12,8 @@ use super::{
     quote::{self, Place},
     reader::Lines,
     value::{
-        end_word, faults_text, granularity_word, read_deviation, read_event, read_faults, read_lasso, read_rest,
-        read_splits, read_test, read_u32, read_u64, read_verdict, read_violation, read_word, waiting_word,
+        end_word, faults_text, granularity_word, read_dead_end, read_deviation, read_event, read_faults, read_lasso,
+        read_rest, read_splits, read_test, read_u32, read_u64, read_verdict, read_violation, read_word, waiting_word,
         write_process, write_splits,
     },
 };
@@ -22,7 +22,7 @@ use crate::{
         Clocks, End, Fates, Granularity, Premises, Waiting,
         fault::{Faults, Time},
     },
-    verdict::Lasso,
+    verdict::{DeadEnd, Goal, Lasso},
 };
 use std::{
     fmt::{self, Write},
@@ -31,8 +31,8 @@ use std::{
 
 /// The version of the grammar.
 ///
-/// Version 2 adds the lines `drift`, `horizon` and `splits`. A trace without them is written as version 1, so that pins of that version stay as they are.
-pub const VERSION: u32 = 2;
+/// Version 2 adds the lines `drift`, `horizon` and `splits`, and version 3 `dead end`. A trace is written in the first version that has its lines, so that older pins stay as they are.
+pub const VERSION: u32 = 3;
 
 /// The value of `clock`.
 const READ: &str = "read";
@@ -76,11 +76,13 @@ fn write_trace(out: &mut impl Write, trace: &Trace) -> fmt::Result {
         delays,
         steps,
         lasso,
+        dead_end,
         schedule,
         events,
     } = trace;
     let TestName { package, krate, path } = test;
-    writeln!(out, "delay trace {}", if splits.is_empty() && *clocks == Clocks::default() { 1 } else { VERSION })?;
+    let is_first = splits.is_empty() && *clocks == Clocks::default();
+    writeln!(out, "delay trace {}", if dead_end.is_some() { 3 } else { 2 - u32::from(is_first) })?;
     writeln!(
         out,
         "test: {} {} {}",
@@ -107,6 +109,7 @@ fn write_trace(out: &mut impl Write, trace: &Trace) -> fmt::Result {
     writeln!(out, "delays: {delays}")?;
     writeln!(out, "steps: {steps}")?;
     write_lasso(out, *lasso)?;
+    write_dead_end(out, *dead_end)?;
     write_schedule(out, schedule)?;
     write_events(out, events)?;
     writeln!(out, "{CLOSING}")
@@ -133,6 +136,7 @@ fn write_decisions(out: &mut impl Write, trace: &Trace) -> fmt::Result {
         delays: _,
         steps: _,
         lasso,
+        dead_end,
         schedule,
         events: _,
     } = trace;
@@ -143,6 +147,7 @@ fn write_decisions(out: &mut impl Write, trace: &Trace) -> fmt::Result {
     write_premises(out, *premises)?;
     write_splits(out, splits)?;
     write_lasso(out, *lasso)?;
+    write_dead_end(out, *dead_end)?;
     write_schedule(out, schedule)
 }
 
@@ -181,6 +186,16 @@ fn write_premises(out: &mut impl Write, premises: Premises) -> fmt::Result {
 fn write_lasso(out: &mut impl Write, lasso: Option<Lasso>) -> fmt::Result {
     match lasso {
         Some(Lasso { start, length }) => writeln!(out, "loop: {length} after step {start}"),
+        None => Ok(()),
+    }
+}
+
+fn write_dead_end(out: &mut impl Write, dead_end: Option<DeadEnd>) -> fmt::Result {
+    match dead_end {
+        Some(DeadEnd { step, goal: Goal::Body }) => writeln!(out, "dead end: body after step {step}"),
+        Some(DeadEnd { step, goal: Goal::Monitor(number) }) => {
+            writeln!(out, "dead end: monitor {number} after step {step}")
+        }
         None => Ok(()),
     }
 }
@@ -246,6 +261,7 @@ pub fn parse(text: &str) -> Result<Trace, TraceError> {
     let delays_at = lines.last();
     let steps = lines.field("steps", read_u64)?;
     let lasso = lines.field_if("loop", read_lasso)?;
+    let dead_end = lines.field_if("dead end", read_dead_end)?;
     let schedule = check_schedule(lines.section("schedule", read_deviation)?, delays, delays_at)?;
     let events = lines.section("events", read_event)?.into_iter().map(|(_, line)| line).collect();
     lines.closing(CLOSING)?;
@@ -268,6 +284,7 @@ pub fn parse(text: &str) -> Result<Trace, TraceError> {
         delays,
         steps,
         lasso,
+        dead_end,
         schedule,
         events,
     })
@@ -360,6 +377,20 @@ end of trace
     }
 
     #[test]
+    fn a_dead_end_has_a_line_of_version_3() {
+        for (goal, words) in [(Goal::Body, "body"), (Goal::Monitor(2), "monitor 2")] {
+            let trace = Trace { dead_end: Some(DeadEnd { step: 14, goal }), ..samples::lost_vote() };
+            let text = print(&trace);
+            assert!(
+                text.starts_with("delay trace 3\n") && text.contains(&format!("dead end: {words} after step 14\n")),
+                "{text}"
+            );
+            assert_eq!(parse(&text), Ok(trace));
+            assert!(error(&text.replace(" after step 14", "")).starts_with("line 15: expected `body after step k`"));
+        }
+    }
+
+    #[test]
     fn a_trace_is_read_out_of_a_log() {
         let text = print(&samples::lost_vote());
         let befores: [fn(usize) -> String; 3] =
@@ -381,7 +412,7 @@ end of trace
             ("fn main() {}\n", "line 1: not a delay trace: it begins with \"fn main() {}\""),
             ("delay trace one\n", "line 1: not a delay trace"),
             ("delay trace 0\n", "line 1: not a delay trace"),
-            ("delay trace 3\nanything", "line 1: written by a newer delay: version 3; this one reads 2"),
+            ("delay trace 4\nanything", "line 1: written by a newer delay: version 4; this one reads 3"),
             ("---\nsource: a.rs\n", "line 1: the snapshot's header has no second line"),
             (&snapshot("fn main() {}"), "line 8: not a delay trace: it begins with"),
             (&snapshot("delay trace 7"), "line 8: written by a newer delay: version 7"),

@@ -13,7 +13,7 @@ use crate::{
         fault::{Faults, Kind},
         splits::{Applied, Class},
     },
-    verdict::Lasso,
+    verdict::{DeadEnd, Goal, Lasso},
 };
 use std::{borrow::Cow, fmt};
 
@@ -188,6 +188,17 @@ pub(super) fn read_deviation(line: &str) -> Result<Deviation, TraceErrorKind> {
         return Err(shape().hint("a choice without a delay does not stand in the schedule"));
     }
     Ok(Deviation { step: read_u32(step)?, delays, process, nth: read_u32(nth)? })
+}
+
+pub(super) fn read_dead_end(value: &str) -> Result<DeadEnd, TraceErrorKind> {
+    let shape = || TraceErrorKind::unexpected(value, "`body after step k` or `monitor n after step k`");
+    let (goal, step) = value.split_once(" after step ").ok_or_else(shape)?;
+    let goal = match goal.strip_prefix("monitor ") {
+        Some(number) => Goal::Monitor(read_u32(number)?),
+        None if goal == "body" => Goal::Body,
+        None => return Err(shape()),
+    };
+    Ok(DeadEnd { step: read_u32(step)?, goal })
 }
 
 pub(super) fn read_lasso(value: &str) -> Result<Lasso, TraceErrorKind> {

@@ -1,8 +1,10 @@
 //! What a run can conclude: data, not errors.
 
+mod forever;
 mod stop;
 
 use crate::{settings::Premises, site::Site};
+pub use forever::{DeadEnd, Forever, Goal, Lasso};
 use std::fmt;
 pub use stop::{Deviation, Finding, Stop};
 
@@ -66,6 +68,15 @@ pub enum Violation {
         /// Choices of the loop.
         length: u32,
     },
+    /// From some state on, no fair random walk reaches a goal.
+    DeadEnd {
+        /// That state, and the goal.
+        at: DeadEnd,
+        /// The monitor's type, if the goal is that it cools.
+        monitor: Option<String>,
+        /// Who waits for what there.
+        waits: Vec<Wait>,
+    },
     /// A monitor was hot for more choices than the test allows. A heuristic.
     Temperature {
         /// The monitor's type.
@@ -100,6 +111,11 @@ pub enum Violation {
         /// The process, and where it was spawned.
         process: String,
     },
+    /// tokio would go on in a way that the model does not have. No failure.
+    Unmodelled {
+        /// What the program does.
+        what: String,
+    },
     /// The search took something wrong for granted, and begins anew with these. No violation a user ever sees.
     Premises(Premises),
     /// The program asked for something this configuration cannot do.
@@ -131,14 +147,25 @@ impl Violation {
             Self::Unhandled { .. } => "unhandled",
             Self::Hot { .. } => "hot",
             Self::Lasso { .. } => "lasso",
+            Self::DeadEnd { .. } => "dead-end",
             Self::Temperature { .. } => "temperature",
             Self::Deadlock { .. } => "deadlock",
             Self::Waiting { .. } => "waiting",
             Self::Uncontrolled { .. } => "uncontrolled",
             Self::Spinning { .. } => "spinning",
             Self::Stuck { .. } => "stuck",
+            Self::Unmodelled { .. } => "unmodelled",
             Self::Premises(_) => "premises",
             Self::Refused { .. } => "refused",
+        }
+    }
+
+    /// What an execution has to be watched for to show it.
+    pub fn forever(&self) -> Option<Forever> {
+        match self {
+            Self::Lasso { monitor: _, start, length } => Some(Forever::Loop(Lasso { start: *start, length: *length })),
+            Self::DeadEnd { at, .. } => Some(Forever::DeadEnd(*at)),
+            _ => None,
         }
     }
 
@@ -150,7 +177,8 @@ impl Violation {
     /// Whether a minimised execution shows the same failure: same kind, and same place or speaker.
     pub fn is_like(&self, other: &Self) -> bool {
         match (self, other) {
-            (Self::Panic { place: a, .. }, Self::Panic { place: b, .. }) => a == b,
+            (Self::Panic { place: a, .. }, Self::Panic { place: b, .. })
+            | (Self::DeadEnd { monitor: a, .. }, Self::DeadEnd { monitor: b, .. }) => a == b,
             (Self::Error { message: a }, Self::Error { message: b })
             | (Self::Monitor { monitor: a, .. }, Self::Monitor { monitor: b, .. })
             | (Self::Invariant { name: a, .. }, Self::Invariant { name: b, .. })
@@ -158,6 +186,7 @@ impl Violation {
             | (Self::Hot { monitor: a, .. }, Self::Hot { monitor: b, .. })
             | (Self::Temperature { monitor: a, .. }, Self::Temperature { monitor: b, .. })
             | (Self::Lasso { monitor: a, .. }, Self::Lasso { monitor: b, .. }) => a == b,
+
             _ => self.kind() == other.kind(),
         }
     }
@@ -187,6 +216,18 @@ impl fmt::Display for Violation {
                     "monitor {monitor} can stay hot for ever: after step {start}, {steps} back to the same state, and to go around like that is fair"
                 )
             }
+            Self::DeadEnd { at, monitor, waits } => {
+                let what = monitor.as_ref().map_or_else(
+                    || "the test body never returns".to_owned(),
+                    |name| format!("monitor {name} stays hot"),
+                );
+                write!(
+                    f,
+                    "dead end: after step {} there is no way back: {what}, in every fair random walk from there",
+                    at.step
+                )?;
+                write_waits(f, waits)
+            }
             Self::Temperature { monitor, since, most } => write!(
                 f,
                 "monitor {monitor} has been hot since step {since}, for more than {most} choices (temperature): a heuristic, which holds if the program needs fewer choices than that"
@@ -211,7 +252,7 @@ impl fmt::Display for Violation {
             }
             Self::Stuck { process } => write!(f, "{process} spins or blocks in code that delay does not control"),
             Self::Premises(premises) => write!(f, "the search needs {premises:?}"),
-            Self::Refused { message } => f.write_str(message),
+            Self::Refused { message } | Self::Unmodelled { what: message } => f.write_str(message),
         }
     }
 }
@@ -247,23 +288,4 @@ impl fmt::Display for Divergence {
 /// `file:line` of a place in the user's code.
 pub fn place(site: Site) -> String {
     format!("{}:{}", site.file(), site.line())
-}
-
-/// Where the loop of a lasso lies in an execution that goes around it twice and ends there.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct Lasso {
-    /// Choices before the loop.
-    pub start: u32,
-    /// Choices of the loop, at least 1.
-    pub length: u32,
-}
-
-impl Lasso {
-    /// The one that a violation tells of.
-    pub fn of(violation: &Violation) -> Option<Self> {
-        if let Violation::Lasso { monitor: _, start, length } = violation {
-            return Some(Self { start: *start, length: *length });
-        }
-        None
-    }
 }

@@ -190,6 +190,8 @@ impl Resolved {
         let Config { granularity, end, waiting, max_steps, seed, faults, time, skew, temperature, .. } = self.config;
         let nanos = |time: Duration| u64::try_from(time.as_nanos()).unwrap_or(u64::MAX);
         Options {
+            seeds_hashers: false,
+            uncut_steps: None,
             granularity,
             end,
             waiting,

@@ -31,7 +31,7 @@ pub fn report(failure: &Failure, how: &str, replay: Option<&str>) -> String {
 pub(super) fn report_within(columns: usize, failure: &Failure, how: &str, replay: Option<&str>) -> String {
     let mut text = String::new();
     match violation(failure) {
-        Violation::Deadlock { waits } | Violation::Waiting { waits } => {
+        Violation::Deadlock { waits } | Violation::Waiting { waits } | Violation::DeadEnd { waits, .. } => {
             let _ = writeln!(text, "{}", title(failure));
             text.extend(self::waits(waits).lines().map(|line| hanging("  ", line.trim_start(), columns)));
         }

@@ -39,6 +39,13 @@ struct Run<'s> {
     probes: Option<Probes<'s>>,
 }
 
+/// The search ends without a failure, and says why.
+fn cut_off(outcome: &mut Outcome, corner: Corner, what: String) -> Option<Failure> {
+    outcome.coverage.totals.corners |= corner.bit();
+    (outcome.stop, outcome.coverage.totals.still_running) = (Stop::Time, Some(what));
+    None
+}
+
 impl<'s> Session<'s, '_> {
     /// The last search, and what it has found, recorded.
     pub(super) fn refine(&mut self, explorer: &AnyExplorer, size: Size) -> (Outcome, Option<Failure>) {
@@ -72,6 +79,10 @@ impl<'s> Session<'s, '_> {
 
     /// Searches, or goes on with the probes after the last search.
     fn attempt(&mut self, explorer: &AnyExplorer, run: &mut Run<'s>) -> Result<(Outcome, Option<Failure>), Refuted> {
+        // Watched memory includes the statics of std, such as the lock of standard output.
+        if delay_core::live::shares_statics() || self.program.options.splits.watches_memory() {
+            self.settings.jobs = 1;
+        }
         // A finding that was in doubt is looked for again near its path, before anything else.
         let retrace = |(path, violation): (Vec<Choice>, Violation)| {
             scout::retrace(self.program, explorer, &path, &violation, &self.budget.part(16))
@@ -145,18 +156,24 @@ impl<'s> Session<'s, '_> {
         run: &mut Run<'_>,
     ) -> Result<Option<Failure>, Refuted> {
         // It would only be stuck again, and the task that it waits for may not be to blame.
-        if let Violation::Stuck { process } = finding.violation {
-            outcome.coverage.totals.corners |= Corner::Stuck.bit();
-            (outcome.stop, outcome.coverage.totals.still_running) = (Stop::Time, Some(process));
-            return Ok(None);
+        match finding.violation {
+            Violation::Stuck { process } => return Ok(cut_off(outcome, Corner::Stuck, process)),
+            Violation::Unmodelled { what } => return Ok(cut_off(outcome, Corner::Unmodelled, what)),
+            _ => {}
         }
-        let Recorded { failure, path, doubts } = match self.record(explorer, &finding) {
+        let Recorded { failure, path, doubts, relies_on_waker } = match self.record(explorer, &finding) {
             Ok(recorded) => recorded,
             Err(divergence) => {
                 outcome.stop = Stop::Nondeterministic(divergence);
                 return Ok(None);
             }
         };
+        if let Some(task) = relies_on_waker {
+            let what = format!(
+                "{task} relies on a waker that tokio keeps after a future is dropped or reset; poll a kept future last"
+            );
+            return Ok(cut_off(outcome, Corner::Unmodelled, what));
+        }
         let before = self.program.options.splits;
         if !doubts.is_empty() {
             self.split(explorer, &doubts);
@@ -177,8 +194,12 @@ impl<'s> Session<'s, '_> {
             self.program.options.patience /= 8;
         }
         self.program.options.splits.extend(more);
-        // The reduction knows neither gates nor a clock that moves by itself.
-        if more.watches_memory() || more.has_class(Class::Deadline) || more.has_class(Class::Stamp) {
+        // The reduction knows neither gates, nor a clock that moves by itself, nor a poll that races with the drop of a sender.
+        if more.watches_memory()
+            || more.has_class(Class::Poll)
+            || more.has_class(Class::Deadline)
+            || more.has_class(Class::Stamp)
+        {
             self.settings.reduction = Reduction::None;
         }
     }

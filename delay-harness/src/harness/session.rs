@@ -10,7 +10,7 @@ use super::{
 };
 use crate::replay::{self, Replayed, minimise, repair, story::Story};
 use delay_core::{
-    live::{Live, Status, traced},
+    live::{Live, Status, kept, traced},
     world::Choice,
 };
 use delay_explorers::{
@@ -26,7 +26,7 @@ use delay_formats::{
     limits,
     settings::{Limits, Settings, fault::Kind, splits::Splits},
     trace::{TestName, Trace, Verdict},
-    verdict::{Divergence, Finding, Lasso, Stop, Violation},
+    verdict::{Divergence, Finding, Forever, Stop, Violation},
 };
 
 /// What is asked for.
@@ -78,6 +78,8 @@ pub(super) struct Recorded {
     pub(super) path: Vec<Choice>,
     /// For want of these splits it may be an execution that tokio cannot show.
     pub(super) doubts: Splits,
+    /// A task that waits at its end, and would not on tokio.
+    pub(super) relies_on_waker: Option<String>,
 }
 
 /// What came of it.
@@ -227,10 +229,13 @@ impl<'b> Session<'_, 'b> {
     fn warm_up(&self, explorer: &AnyExplorer) -> Size {
         let mut program = self.program;
         program.options.max_steps = program.options.max_steps.min(limits::WARM_UP_STEPS_MAX);
+        program.options.premises_are_given = true;
         let mut live = program.live();
         run(&mut live, explorer, &[], None, &mut self.budget.meter());
         Size {
             has_long_executions: live.path().len() >= limits::LONG_STEPS as usize,
+            is_endless: live.world().steps() >= u64::from(limits::WARM_UP_STEPS_MAX)
+                && !live.world().ledger.has_checkpoints(),
             has_many_states: false,
             is_live: false,
             is_probed: false,
@@ -242,7 +247,7 @@ impl<'b> Session<'_, 'b> {
         let mut live = self.program.live();
         live.narrate();
         live.tell_inputs(trace);
-        live.watch(trace.lasso);
+        live.watch(trace.forever());
         // A search knows its splits by their places, which also holds for other executions than this one.
         if matches!(self.work, Work::Replay(..)) {
             live.follow_splits(&trace.splits);
@@ -267,7 +272,9 @@ impl<'b> Session<'_, 'b> {
         // In a program that never ends, each candidate that passes would run up to `max_steps`.
         let mut program = self.program;
         let enough = u32::try_from(2 * first.events.len().max(finding.steps as usize)).unwrap_or(u32::MAX);
-        program.options.max_steps = program.options.max_steps.min(enough.saturating_add(256));
+        if finding.violation.forever().is_none() {
+            program.options.max_steps = program.options.max_steps.min(enough.saturating_add(256));
+        }
         let smallest = minimise::minimise(
             program,
             explorer,
@@ -278,7 +285,7 @@ impl<'b> Session<'_, 'b> {
             return first;
         }
         match self.record(explorer, &smallest) {
-            Ok(Recorded { failure, doubts, .. }) if doubts.is_empty() => {
+            Ok(Recorded { failure, doubts, relies_on_waker: None, .. }) if doubts.is_empty() => {
                 (self.on_failure)(&failure);
                 failure
             }
@@ -291,7 +298,7 @@ impl<'b> Session<'_, 'b> {
         let mut live = self.program.live();
         let unlimited = self.unlimited();
         live.set_recording(true);
-        live.watch(Lasso::of(&finding.violation));
+        live.watch(finding.violation.forever());
         let ran = quiet::muted(|| run(&mut live, explorer, &finding.deviations, None, &mut unlimited.meter()));
         let violation = live.violation().filter(|_| ran == Ran::Through(Status::Violated)).cloned();
         let Some(violation) = violation.filter(|violation| violation.is_like(&finding.violation)) else {
@@ -319,13 +326,24 @@ impl<'b> Session<'_, 'b> {
             violation: violation.lines(),
             delays: u64::from(finding.delays()),
             steps: live.path().len() as u64,
-            lasso: Lasso::of(&violation),
+            lasso: if let Some(Forever::Loop(lasso)) = violation.forever() { Some(lasso) } else { None },
+            dead_end: if let Some(Forever::DeadEnd(at)) = violation.forever() { Some(at) } else { None },
             schedule,
             events: live.events().iter().map(Into::into).collect(),
         };
         let failure =
             Failure { trace, events: live.events().to_vec(), violation, story: Story::of(&live, &finding.deviations) };
-        Ok(Recorded { failure, path: live.path().to_vec(), doubts: live.world().ledger.assumptions.splits.doubts() })
+        let (path, doubts) = (live.path().to_vec(), live.world().ledger.assumptions.splits.doubts());
+        let is_waiting = matches!(
+            failure.violation,
+            Violation::Deadlock { .. }
+                | Violation::Uncontrolled { .. }
+                | Violation::Hot { .. }
+                | Violation::Waiting { .. }
+                | Violation::DeadEnd { .. }
+        );
+        let relies_on_waker = is_waiting.then(|| quiet::muted(|| kept::relies_on_waker(&mut live))).flatten();
+        Ok(Recorded { failure, path, doubts, relies_on_waker })
     }
 }
 

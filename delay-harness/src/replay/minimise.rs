@@ -3,7 +3,7 @@
 //! Source: delta debugging over the deviations, after a search that is exact where it fits its bound: SES below the
 //! finding's number of delays.
 
-use super::confirm;
+use super::{confirm, reorder::reorder};
 use delay_core::live::Options;
 use delay_explorers::{
     any::AnyExplorer,
@@ -21,6 +21,8 @@ use delay_formats::{
 
 /// States the exact search for fewer delays may visit; a count, so that the result is the same on every machine that has the time.
 const STATES_MAX: u64 = 20_000;
+/// With more deviations than these, taking out one upsets the others.
+const FEW_DEVIATIONS: usize = 3;
 /// Candidates tried for fewer steps.
 const SHIFTS_MAX: u32 = 400;
 
@@ -32,6 +34,11 @@ pub fn minimise(program: Program<'_>, explorer: &AnyExplorer, finding: Finding, 
         return finding;
     }
     let program = Program { options: Options { temperature: None, ..program.options }, ..program };
+    if matches!(finding.violation, Violation::DeadEnd { .. }) {
+        return reorder(&mut program.live(), explorer, finding, budget);
+    }
+    let is_tangled = finding.deviations.len() > FEW_DEVIATIONS;
+    let finding = if is_tangled { reorder(&mut program.live(), explorer, finding, budget) } else { finding };
     let finding = fewer_delays(&program, explorer, finding, budget);
     let mut smaller = Smaller { live: program.live(), explorer, budget, meter: budget.meter(), best: finding };
     smaller.drop_deviations();

@@ -3,17 +3,18 @@
 mod align;
 mod causes;
 pub mod minimise;
+mod reorder;
 pub mod repair;
 pub mod story;
 
 use delay_core::live::{Live, Status};
 use delay_explorers::{
     any::AnyExplorer,
-    search::{Ran, budget::Meter, finding, run},
+    search::{Ran, budget::Meter, dead_end::Walks, driven::Position, finding, run},
 };
 use delay_formats::{
     trace::{self, Line, Trace, Verdict},
-    verdict::{Deviation, Finding, Violation},
+    verdict::{DeadEnd, Deviation, Finding, Violation},
 };
 use story::Story;
 
@@ -47,24 +48,30 @@ pub fn deviations(trace: &Trace) -> Vec<Deviation> {
 /// Follows a trace and writes down what happens now. The result's verdict is `Diverged` if the program cannot follow.
 pub fn replay(live: &mut Live<'_>, explorer: &AnyExplorer, trace: &Trace, meter: &mut Meter<'_>) -> Replayed {
     let deviations = deviations(trace);
-    live.set_recording(true);
-    live.watch(trace.lasso);
     live.follow_splits(&trace.splits);
+    live.watch(None);
+    let has_way_back = trace.dead_end.is_some_and(|DeadEnd { step, goal }| {
+        live.set_recording(false);
+        !Walks { live, explorer, meter }.is_dead(&Position { deviations: deviations.clone(), steps: step }, goal)
+    });
+    live.set_recording(true);
+    live.watch(trace.forever());
     let ran = run(live, explorer, &deviations, None, meter);
     live.set_recording(false);
     let schedule = name(live, &deviations);
     let diverged = match ran {
+        Ran::Through(_) if has_way_back && meter.is_spent() => Some(cut(live, "the replay took too long")),
         Ran::Through(_) => first_difference(trace, &schedule),
         Ran::Missing(step) => Some(missing(live, trace, step)),
         Ran::Spent(_) => Some(cut(live, "the replay took too long")),
         Ran::Unsound(_) => Some(cut(live, "the explorer named a process that cannot run")),
     };
+    let violation = live.violation().filter(|it| !(has_way_back && matches!(it, Violation::DeadEnd { .. }))).cloned();
     let verdict = match diverged {
         Some(diverged) => diverged,
-        None if live.status() == Status::Violated => Verdict::Fail,
+        None if violation.is_some() && live.status() == Status::Violated => Verdict::Fail,
         None => Verdict::Pass,
     };
-    let violation = live.violation().cloned();
     let mut now = Trace { verdict, schedule, events: live.events().iter().map(Line::from).collect(), ..trace.clone() };
     if let Verdict::Diverged { .. } = now.verdict {
         // What it does after it has left the trace says nothing; the schedule stays the one that was asked for.
@@ -73,13 +80,8 @@ pub fn replay(live: &mut Live<'_>, explorer: &AnyExplorer, trace: &Trace, meter:
     now.violation = violation.as_ref().map(Violation::lines).unwrap_or_default();
     now.steps = live.path().len() as u64;
     now.delays = now.schedule.iter().map(|deviation| u64::from(deviation.delays)).sum();
-    Replayed {
-        trace: now,
-        events: live.events().to_vec(),
-        violation,
-        repaired: None,
-        story: Story::of(live, &deviations),
-    }
+    let story = Story { violation: violation.clone(), ..Story::of(live, &deviations) };
+    Replayed { trace: now, events: live.events().to_vec(), violation, repaired: None, story }
 }
 
 /// Follows a trace by its decisions, and also by its events unless the decisions still lead to those events or to a failure.

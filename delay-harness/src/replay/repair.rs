@@ -21,7 +21,7 @@ use delay_formats::{
         Line, Trace, Verdict,
         action::{self, Action, LOOP},
     },
-    verdict::{Deviation, Lasso},
+    verdict::{DeadEnd, Deviation, Lasso},
 };
 use std::{cmp::Reverse, collections::BTreeMap};
 
@@ -67,7 +67,7 @@ fn follow(live: &mut Live<'_>, explorer: &AnyExplorer, trace: &Trace, meter: &mu
     let mut lines: Vec<Line> = trace.events.iter().filter(|line| is_followed(line)).cloned().collect();
     let events = lines.len();
     // Opaque messages read alike, so only the outcome may tell two orders apart.
-    lines.extend(trace.violation.first().filter(|_| trace.lasso.is_none()).map(|text| outcome(text)));
+    lines.extend(trace.violation.first().filter(|_| trace.forever().is_none()).map(|text| outcome(text)));
     live.set_recording(true);
     live.watch(None);
     live.follow_splits(&trace.splits);
@@ -75,7 +75,8 @@ fn follow(live: &mut Live<'_>, explorer: &AnyExplorer, trace: &Trace, meter: &mu
     let mut walker = Walker { live, explorer, cursor: Cursor::before(explorer.clone()), at: None, steps: 0 };
     let (prefix, Alignment { next, unmatched, .. }) = walker.closest(&Wanted::new(&lines), meter)?;
     walker.go_to(&prefix)?;
-    let found = Trace { schedule: name(live, &prefix.deviations), ..trace.clone() };
+    let dead_end = trace.dead_end.map(|at| DeadEnd { step: prefix.steps, ..at });
+    let found = Trace { schedule: name(live, &prefix.deviations), dead_end, ..trace.clone() };
     let mut replayed = if let Some(lasso) = trace.lasso {
         close_loop(live, explorer, &found, (lasso, prefix.steps), meter)
     } else {

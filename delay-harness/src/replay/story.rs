@@ -136,7 +136,8 @@ impl Story {
         );
         live.watch(None);
         // A program that never ends would run to `max_steps` each time.
-        live.cut_after(live.world().steps().saturating_mul(4).saturating_add(500));
+        let enough = live.world().steps().saturating_mul(4).saturating_add(500);
+        live.cut_after(enough.min(live.options().max_steps.into()) as u32);
         let mut trials = Trials { live, explorer, meter, violation, faults, doubts, runs: 0, failures: 0, steps: 0 };
         self.nearest = trials.nearest(&deviations, length, &self.events);
         self.failing = trials.failures;
@@ -212,6 +213,9 @@ impl Trials<'_, '_, '_> {
         }
         match self.live.status() {
             Status::Finished => Some(Ending::Passes),
+            Status::Truncated if matches!(self.violation, Violation::DeadEnd { at, .. } if world.fairness().owes(at.goal)) => {
+                None
+            }
             Status::Truncated => {
                 world.state.specifications.hot().next().is_none().then_some(Ending::Cut(self.live.path().len()))
             }

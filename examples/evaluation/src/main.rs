@@ -35,6 +35,9 @@ struct Options {
     /// Only measure this part.
     #[arg(long, value_enum)]
     only: Option<Part>,
+    /// Only the column with this name, or `correct`; can be given several times.
+    #[arg(long)]
+    search: Vec<String>,
     /// Runs of each random search on each bug.
     #[arg(long, default_value_t = 20, value_parser = clap::value_parser!(u64).range(1..))]
     seeds: u64,

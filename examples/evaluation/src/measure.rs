@@ -27,6 +27,7 @@ pub(crate) fn bugs(rows: &[Row], journal: &mut Journal, options: &Options) -> Re
             );
         }
     }
+    jobs.retain(|(key, ..)| options.search.is_empty() || options.search.contains(&key.search));
     let progress = ProgressBar::new(jobs.len() as u64)
         .with_style(ProgressStyle::with_template("{pos}/{len} {elapsed} {wide_msg}")?);
     jobs.retain(|(key, ..)| journal.get(key).is_none());

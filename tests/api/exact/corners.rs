@@ -156,6 +156,162 @@ fn destructors_have_no_effect_at_a_crash() {
 }
 
 #[test]
+fn an_aborted_task_ends_after_its_destructors() {
+    async fn is_finished(joins: bool) {
+        let (sender, receiver) = oneshot::channel::<()>();
+        let mut task = task::spawn(future::pending::<()>().map(|()| drop(sender)));
+        task.abort();
+        receiver.await.unwrap_err();
+        if joins {
+            assert!((&mut task).await.unwrap_err().is_cancelled());
+        }
+        assert!(task.is_finished(), "not yet");
+    }
+    finds(&CHECKER, "not yet", || is_finished(false));
+    passes(&CHECKER, || is_finished(true));
+    passes(&CHECKER.flavor(Flavor::CurrentThread), || is_finished(false));
+}
+
+#[test]
+fn tasks_whose_timers_have_one_deadline_interleave() {
+    async fn take_turns(second: u64) {
+        let lock = Arc::new(delay::sync::Mutex::new(()));
+        let uses = |after, lock: Arc<delay::sync::Mutex<()>>| async move {
+            sleep(ms(after)).await;
+            let _guard = lock.try_lock().expect("at once");
+            task::yield_now().await;
+        };
+        task::spawn(uses(10, Arc::clone(&lock)));
+        uses(second, lock).await;
+    }
+    let ordered = CHECKER.time(delay::Time::Ordered);
+    finds(&ordered, "at once", || take_turns(10));
+    passes(&ordered, || take_turns(11));
+}
+
+#[test]
+fn a_future_that_wakes_itself_lets_others_move() {
+    async fn increments(lock: Arc<delay::sync::Mutex<u32>>, yields: bool) {
+        let (seen, mut is_pending) = (*lock.lock().await, yields);
+        poll_fn(|cx| {
+            cx.waker().wake_by_ref();
+            if std::mem::take(&mut is_pending) { std::task::Poll::Pending } else { std::task::Poll::Ready(()) }
+        })
+        .await;
+        *lock.lock().await = seen + 1;
+    }
+    async fn twice(yields: bool) {
+        let lock = Arc::default();
+        let other = task::spawn(increments(Arc::clone(&lock), yields));
+        increments(Arc::clone(&lock), yields).await;
+        other.await.unwrap();
+        assert!(*lock.lock().await == 2, "lost");
+    }
+    finds(&CHECKER.flavor(Flavor::CurrentThread), "lost", || twice(true));
+    passes(&CHECKER.flavor(Flavor::CurrentThread), || twice(false));
+}
+
+#[test]
+fn who_relies_on_a_waker_that_tokio_keeps_is_not_red() {
+    let resets = CHECKER.check(|| async {
+        let (mut idle, mut is_first) = (pin!(sleep(ms(5))), true);
+        poll_fn(|cx| {
+            let polled = idle.as_mut().poll(cx);
+            if std::mem::take(&mut is_first) {
+                idle.as_mut().reset(Instant::now() + ms(5));
+            }
+            polled
+        })
+        .await;
+    });
+    let receives = CHECKER.check(|| async {
+        let (sender, mut receiver) = mpsc::unbounded_channel();
+        task::spawn(async move { sleep(ms(1)).map(|()| sender.send(())).await });
+        poll_fn(|cx| pin!(receiver.recv()).poll(cx)).await;
+    });
+    for report in [resets, receives] {
+        assert!(!report.is_failure() && report.sentences().contains("relies on a waker"), "{}", report.sentences());
+    }
+    finds(&CHECKER, "deadlock", || async {
+        let (_sender, mut receiver) = mpsc::unbounded_channel::<()>();
+        timeout(ms(1), receiver.recv()).await.unwrap_err();
+        Notify::new().notified().await;
+    });
+}
+
+#[test]
+fn a_request_can_come_before_the_first_tick() {
+    finds(&CHECKER, "too early", || async {
+        let ((sender, mut receiver), mut ticks) = (mpsc::unbounded_channel(), delay::time::interval(ms(50)));
+        sender.send(()).unwrap();
+        delay::select! { biased; _ = ticks.tick() => {} _ = receiver.recv() => panic!("too early") }
+    });
+}
+
+#[test]
+fn on_one_thread_an_old_timer_wins_a_biased_select() {
+    finds(&CHECKER.flavor(Flavor::CurrentThread), "run out", || async {
+        let ((sender, mut receiver), old) = (mpsc::unbounded_channel(), sleep(ms(1)));
+        sleep(ms(3)).await;
+        sender.send(()).unwrap();
+        delay::select! { biased; () = old => panic!("run out"), _ = receiver.recv() => {} }
+    });
+}
+
+#[test]
+fn a_batch_is_no_larger_than_its_channel() {
+    passes(&CHECKER, || async {
+        let (sender, mut receiver) = mpsc::channel(2);
+        task::spawn(async move { while sender.send(()).await.is_ok() {} });
+        assert!(receiver.recv_many(&mut Vec::new(), 10).await <= 2);
+    });
+}
+
+#[test]
+fn a_cancellation_is_ready_again() {
+    passes(&CHECKER, || async {
+        let token = delay::tokio_util::sync::CancellationToken::new();
+        let mut cancelled = pin!(token.cancelled());
+        token.cancel();
+        cancelled.as_mut().await;
+        cancelled.await;
+    });
+}
+
+#[test]
+fn a_claim_names_the_corners_that_the_program_is_in() {
+    let says = |report: delay::Report, what| assert!(report.sentences().contains(what), "{}", report.sentences());
+    let spawns = || async { delay::stdlib::thread::spawn(|| drop(task::spawn(async {}))).join().unwrap() };
+    says(passes(&CHECKER, spawns), "a thread of std spawns a task");
+    let closes = || async {
+        let (sender, mut receiver) = mpsc::channel(1);
+        task::spawn(async move { while sender.send(()).await.is_ok() {} });
+        receiver.recv().await;
+        receiver.close();
+        while receiver.try_recv().is_ok() {}
+    };
+    says(passes(&CHECKER, closes), "after `close`");
+}
+
+#[test]
+fn a_thread_that_is_left_waiting_for_a_lock_fails_unless_it_is_an_idle_worker() {
+    use delay::stdlib::sync::{Mutex, mpsc};
+    fn pool(locks_twice: bool) {
+        let (sender, jobs) = mpsc::channel::<()>();
+        let jobs = Arc::new(Mutex::new(jobs));
+        for jobs in [Arc::clone(&jobs), jobs] {
+            task::spawn_blocking(move || {
+                let _first = locks_twice.then(|| jobs.lock());
+                jobs.lock().unwrap().recv()
+            });
+        }
+        task::spawn(future::pending::<()>().map(|()| drop(sender)));
+    }
+    passes(&CHECKER, || async { pool(false) });
+    finds(&CHECKER, "left waiting", || async { pool(true) });
+}
+
+#[test]
 fn a_panic_is_accepted_only_if_it_is_joined() {
     async fn supervises(joins: bool) {
         let worker = task::spawn(async { panic!("lost its way") });
@@ -209,6 +365,29 @@ mod below_std {
             let worker = task::spawn_blocking(move || futures::executor::block_on(receiver));
             sender.send(1).unwrap();
             assert_eq!(worker.await.unwrap(), Ok(1));
+        });
+    }
+
+    #[test]
+    fn an_executor_that_stays_blocked_leaves_no_waker_behind() {
+        passes(&CHECKER, || async {
+            let notify = Arc::new(Notify::new());
+            for _ in 0..2 {
+                let notify = Arc::clone(&notify);
+                task::spawn(async move { futures::executor::block_on(notify.notified()) });
+            }
+            task::spawn(async move { notify.notify_one() });
+        });
+    }
+
+    #[test]
+    fn a_timeout_of_std_keeps_its_length() {
+        passes(&CHECKER.time(delay::Time::Ordered), || async {
+            let (sender, receiver) = std::sync::mpsc::channel();
+            let waiter = task::spawn_blocking(move || receiver.recv_timeout(Duration::from_mins(50)));
+            sleep(Duration::from_mins(58)).await;
+            sender.send(()).ok();
+            assert!(waiter.await.unwrap().is_err());
         });
     }
 

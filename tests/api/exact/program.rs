@@ -41,6 +41,10 @@ pub(crate) enum Wait {
     Notified,
     Changed,
     Ready,
+    /// For so many hours.
+    Sleep(u8),
+    /// For `Duration::MAX`.
+    Forever,
 }
 
 /// How futures are polled.
@@ -51,6 +55,12 @@ pub(crate) enum By {
     Join,
     Select,
     Biased,
+    /// With a waker that wakes nothing.
+    Deaf,
+    /// Blocking the thread.
+    Blocking,
+    /// Once, when the cooperative budget is spent. The task yields after that.
+    Spent,
 }
 
 #[derive(Clone, Debug)]
@@ -85,6 +95,29 @@ pub(crate) fn program(seed: u64) -> Program {
         }
         lines
     })
+}
+
+/// The same, and every other one with some of tokio's corners in it.
+pub(crate) fn with_corners(seed: u64) -> Program {
+    let (mut program, mut random) = (program(seed), fastrand::Rng::with_seed(!seed));
+    let corner = random.u8(..32);
+    for lines in &mut program {
+        for line in lines.iter_mut().filter(|_| random.bool()) {
+            let Line::Poll(by, waits) = line else { continue };
+            match (corner, *by) {
+                (0..4, _) => waits[0] = [Wait::Sleep(1), Wait::Sleep(2), Wait::Forever][seed as usize % 3],
+                (8..12, By::Await | By::Once) => *by = By::Deaf,
+                (12..15, By::Await | By::Once) if delay_core::live::native::platform::SEES_WAITS => *by = By::Blocking,
+                // What a semaphore does then depends on the version of tokio.
+                (15, By::Once | By::Await) if !matches!(waits[0], Wait::Send(_) | Wait::Acquire) => *by = By::Spent,
+                _ => {}
+            }
+        }
+        if corner < 8 && random.u8(..3) > 0 {
+            lines.insert(random.usize(..2), Line::Poll(By::Await, vec![Wait::Sleep(1)]));
+        }
+    }
+    program
 }
 
 /// What a task can do after what it has done.

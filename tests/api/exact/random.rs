@@ -1,12 +1,12 @@
 //! Random programs under delay, under the reference, and on tokio. `EXACT_SEEDS=0..20000` says which.
 
 use super::{
-    program::{Logs, Program, program},
-    reference::outcomes,
+    program::{By, Line, Logs, Program, program, with_corners},
+    reference::{blocked, outcomes},
     run::Run,
 };
 use delay::{Checker, Execution, Flavor, Reduction, Report, Time, time};
-use delay_formats::settings::splits::Splits;
+use delay_formats::{settings::splits::Splits, verdict::Stop};
 use std::{collections::BTreeSet, env, ops::Range, sync::Mutex, time::Duration};
 
 /// The search alone: a probe could hide what it misses.
@@ -26,7 +26,7 @@ fn seeds(quick: u64) -> Range<u64> {
 fn each(quick: u64, judge: impl Fn(&Program) -> Result<(), String>) {
     let wrong: Vec<String> = seeds(quick)
         .filter_map(|seed| {
-            let program = program(seed);
+            let program = with_corners(seed);
             judge(&program).err().map(|what| format!("seed {seed}: {what}\n  {program:?}"))
         })
         .collect();
@@ -37,7 +37,7 @@ fn check(checker: &Checker, program: &Program, at_end: impl Fn(Logs) + Sync) -> 
     checker.check(|| async {
         let (run, _tasks) = Run::start(program, || ());
         // With ordered time, until nothing else can happen.
-        time::sleep(Duration::from_secs(1)).await;
+        time::sleep(Duration::from_hours(100)).await;
         at_end(run.logs());
         // What is left goes with the execution, in no step.
         delay::task::spawn(async move {
@@ -50,6 +50,11 @@ fn check(checker: &Checker, program: &Program, at_end: impl Fn(Logs) + Sync) -> 
 /// Each outcome of the reference is met, and no other is reported.
 fn compare(checker: &Checker, program: &Program, is_one_thread: bool) -> Result<(), String> {
     let (possible, met) = (outcomes(program, is_one_thread), Mutex::new(BTreeSet::new()));
+    if possible.contains(&blocked()) {
+        let stop = check(checker, program, |_| ()).stop;
+        let is_deadlock = matches!(&stop, Stop::Found(finding) if finding.violation.kind() == "deadlock");
+        return if is_deadlock { Ok(()) } else { Err(format!("its thread can be blocked for good: {stop:?}")) };
+    }
     let report = check(checker, program, |logs| _ = met.lock().expect("not poisoned").insert(logs));
     let met = met.into_inner().expect("not poisoned");
     if !report.is_complete() || report.coverage.cache != delay::Cache::State {
@@ -116,16 +121,41 @@ fn movers_lead_to_the_same_ends() {
     });
 }
 
+/// Such a program may keep a thread of tokio for good.
+fn blocks(program: &Program) -> bool {
+    program.iter().flatten().any(|line| matches!(line, Line::Poll(By::Blocking, _)))
+}
+
+#[test]
+fn where_tokio_ends_with_a_paused_clock_the_reference_does() {
+    each(200, |program| {
+        if blocks(program) {
+            return Ok(());
+        }
+        let runtime = tokio::runtime::Builder::new_current_thread().enable_time().start_paused(true).build();
+        let logs = runtime.expect("it needs no threads").block_on(async {
+            let (run, _tasks) = Run::start(program, || ());
+            time::sleep(Duration::from_hours(100)).await;
+            run.logs()
+        });
+        if outcomes(program, true).contains(&logs) { Ok(()) } else { Err(format!("tokio shows {logs:?}")) }
+    });
+}
+
 /// However far the tasks have come when they are looked at, that is the beginning of an outcome.
 #[test]
 fn what_tokio_shows_the_reference_has() {
-    let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(3).build().expect("threads can start");
+    let runtime =
+        tokio::runtime::Builder::new_multi_thread().worker_threads(3).enable_time().build().expect("threads can start");
     let _entered = runtime.enter();
     let dawdle = || match fastrand::u32(..400) {
         ..150 => std::thread::yield_now(),
         spins => (150..spins).for_each(|_| std::hint::spin_loop()),
     };
     each(30, |program| {
+        if blocks(program) {
+            return Ok(());
+        }
         let possible = outcomes(program, false);
         (0..20).try_for_each(|_| {
             let (run, tasks) = Run::start(program, dawdle);

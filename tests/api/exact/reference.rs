@@ -48,6 +48,8 @@ enum At {
     Polling(usize, usize),
     Dropping,
     Parked,
+    /// It was aborted, and its futures are dropped.
+    Ending,
     Over,
 }
 
@@ -59,6 +61,14 @@ struct Task {
     listeners: [Listener; 2],
     has_news: bool,
     is_aborted: bool,
+    /// The hours until its timer fires, once it is set.
+    timer: Option<Timer>,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Hash)]
+enum Timer {
+    In(u8),
+    Fired,
 }
 
 #[derive(Clone, Default, PartialEq, Eq, Hash)]
@@ -75,19 +85,31 @@ struct State {
     value: u8,
 }
 
+/// The outcome in which a task blocks the only thread for good.
+pub(crate) fn blocked() -> Logs {
+    std::array::from_fn(|_| vec![u8::MAX])
+}
+
 /// What the tasks have seen once nothing can happen any more.
 pub(crate) fn outcomes(program: &Program, is_one_thread: bool) -> BTreeSet<Logs> {
     let one = Permits { free: 1, queue: Vec::new() };
     let mut open = vec![State { senders: [TASKS; 2], room: one.clone(), permits: one, ..State::default() }];
     let (mut seen, mut outcomes) = (FxHashSet::default(), BTreeSet::new());
     while let Some(state) = open.pop() {
-        let is_polled = |task: &Task| matches!(task.at, At::Line | At::Polling(..) | At::Dropping);
-        let running = state.tasks.iter().position(is_polled).filter(|_| is_one_thread);
+        let is_polled = |task: &usize| match state.tasks[*task].at {
+            At::Scheduled | At::Over => false,
+            At::Parked => state.by(program, *task) == Some(By::Blocking),
+            At::Line | At::Polling(..) | At::Dropping | At::Ending => true,
+        };
+        let running = (0..TASKS).find(is_polled).filter(|_| is_one_thread);
         let moves = (0..TASKS).filter(|task| running.is_none_or(|running| running == *task));
-        let next: Vec<State> =
+        let mut next: Vec<State> =
             moves.flat_map(|task| [0, 1].map(|first| state.clone().step(program, task, first))).flatten().collect();
+        let is_idle = next.is_empty();
+        // A thread that is blocked drives no timers.
+        next.extend((0..TASKS).filter(|_| running.is_none()).filter_map(|task| state.clone().fire(task, is_idle)));
         if next.is_empty() {
-            outcomes.insert(state.logs);
+            outcomes.insert(if running.is_some() { blocked() } else { state.logs });
         }
         open.extend(next.into_iter().filter(|next| seen.insert(next.clone())));
     }
@@ -95,17 +117,36 @@ pub(crate) fn outcomes(program: &Program, is_one_thread: bool) -> BTreeSet<Logs>
 }
 
 impl State {
+    fn by(&self, program: &Program, task: usize) -> Option<By> {
+        if let Line::Poll(by, _) = program[task].get(self.tasks[task].line)? { Some(*by) } else { None }
+    }
+
+    /// Time passes only while no task can move, up to the first timer.
+    fn fire(mut self, me: usize, is_idle: bool) -> Option<Self> {
+        let Some(Timer::In(passed)) = self.tasks[me].timer else { return None };
+        for task in &mut self.tasks {
+            if let Some(Timer::In(hours)) = &mut task.timer {
+                *hours = hours.checked_sub(passed)?;
+            }
+        }
+        self.tasks[me].timer = Some(Timer::Fired);
+        (is_idle || passed == 0).then_some(self)
+    }
+
     fn step(mut self, program: &Program, me: usize, first: usize) -> Option<Self> {
         let Task { line, at, results, is_aborted, .. } = self.tasks[me];
+        let by = self.by(program, me);
+        let is_blocked = at == At::Parked && by == Some(By::Blocking);
         self.tasks[me].at = match (at, program[me].get(line)) {
             (At::Line, Some(Line::Poll(By::Select, _))) => At::Polling(first, 0),
             _ if first > 0 || at == At::Over => return None,
-            (At::Scheduled | At::Parked, _) if is_aborted => {
+            (At::Scheduled | At::Parked, _) if is_aborted && !is_blocked => {
                 self.leave_line(me);
-                At::Over
+                At::Ending
             }
+            (At::Parked, _) if by == Some(By::Deaf) => return None,
             (At::Scheduled, _) => At::Line,
-            (_, None) => At::Over,
+            (At::Ending, _) | (_, None) => At::Over,
             (_, Some(Line::Yield)) => {
                 self.leave_line(me);
                 At::Scheduled
@@ -124,7 +165,7 @@ impl State {
             (At::Dropping, _) => {
                 self.logs[me].extend(results.map(|result| result.unwrap_or(NOT_NOW)));
                 self.leave_line(me);
-                At::Line
+                if by == Some(By::Spent) { At::Scheduled } else { At::Line }
             }
             (At::Line | At::Over, _) => At::Polling(0, 0),
         };
@@ -133,7 +174,8 @@ impl State {
 
     fn poll_next(&mut self, me: usize, by: By, waits: &[Wait], first: usize, count: usize) -> At {
         let at = (first + count) % waits.len();
-        if self.tasks[me].results[at].is_none() {
+        let has_budget = by != By::Spent || matches!(waits[at], Wait::Ready | Wait::Notified);
+        if has_budget && self.tasks[me].results[at].is_none() {
             if waits[at] == Wait::Notified && self.tasks[me].listeners[at] == Listener::None {
                 self.tasks[me].listeners[at] = Listener::Made;
                 return At::Polling(first, count);
@@ -142,7 +184,7 @@ impl State {
         }
         let done = self.tasks[me].results.iter().flatten().count();
         match by {
-            By::Once => At::Dropping,
+            By::Once | By::Spent => At::Dropping,
             _ if done > usize::from(by == By::Join) => At::Dropping,
             _ if count + 1 == waits.len() => At::Parked,
             _ => At::Polling(first, count + 1),
@@ -156,7 +198,7 @@ impl State {
         if std::mem::take(&mut self.tasks[me].listeners).contains(&Listener::Chosen) {
             self.now(me, Now::NotifyOne);
         }
-        self.tasks[me].results = [None; 2];
+        (self.tasks[me].results, self.tasks[me].timer) = ([None; 2], None);
         self.tasks[me].line += 1;
     }
 
@@ -173,6 +215,10 @@ impl State {
     fn poll(&mut self, who: Who, wait: Wait) -> Option<u8> {
         match wait {
             Wait::Ready => Some(DONE),
+            Wait::Forever => None,
+            Wait::Sleep(hours) => {
+                (*self.tasks[who.0].timer.get_or_insert(Timer::In(hours)) == Timer::Fired).then_some(DONE)
+            }
             Wait::Send(value) => self.send(1, value, Some(who)),
             Wait::Recv => {
                 let message = self.queues[who.0 - 1].pop_front();

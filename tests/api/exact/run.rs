@@ -12,12 +12,16 @@ use delay::{
         watch,
     },
     task::{self, AbortHandle},
+    time::{Duration, sleep},
 };
 use futures::{
     FutureExt,
     future::{self, BoxFuture},
 };
-use std::sync::{Arc, Mutex};
+use std::{
+    sync::{Arc, Mutex},
+    task::{Context, Waker},
+};
 
 /// What outlives the tasks, so that a handle goes only where a line says so.
 pub(crate) struct Run {
@@ -89,6 +93,9 @@ impl Run {
                 Line::Yield => task::yield_now().map(|()| Vec::new()).await,
             };
             self.logs.lock().expect("no task panics")[me].extend(seen);
+            if matches!(line, Line::Poll(By::Spent, _)) {
+                task::yield_now().await;
+            }
         }
     }
 
@@ -97,6 +104,8 @@ impl Run {
             (Some(&mut handles.inbox), Some(&mut handles.watcher), handles.bounded.as_ref());
         let future = |wait: &Wait| match *wait {
             Wait::Ready => future::ready(DONE).boxed(),
+            Wait::Sleep(hours) => sleep(Duration::from_hours(hours.into())).map(|()| DONE).boxed(),
+            Wait::Forever => sleep(Duration::MAX).map(|()| DONE).boxed(),
             Wait::Send(value) => {
                 bounded.expect("it is there").send(value).map(|sent| sent.map_or(CLOSED, |()| DONE)).boxed()
             }
@@ -153,10 +162,18 @@ impl Run {
 }
 
 async fn poll(by: By, mut futures: Vec<BoxFuture<'_, u8>>) -> [u8; 2] {
-    let first = futures.remove(0);
+    let mut first = futures.remove(0);
     match by {
         By::Await => [first.await, NOT_NOW],
         By::Once => [first.now_or_never().unwrap_or(NOT_NOW), NOT_NOW],
+        By::Deaf => [future::poll_fn(|_| first.poll_unpin(&mut Context::from_waker(Waker::noop()))).await, NOT_NOW],
+        // What the `blocking_` calls do, for any future and on any runtime.
+        By::Blocking => [delay_core::live::point::block_on(first, std::panic::Location::caller()), NOT_NOW],
+        By::Spent => {
+            let plenty = Semaphore::new(1);
+            while plenty.acquire().now_or_never().is_some() {}
+            [first.now_or_never().unwrap_or(NOT_NOW), NOT_NOW]
+        }
         By::Join => future::join(first, futures.remove(0)).await.into(),
         By::Select => select! { seen = first => [seen, NOT_NOW], seen = futures.remove(0) => [NOT_NOW, seen] },
         By::Biased => select! { biased; seen = first => [seen, NOT_NOW], seen = futures.remove(0) => [NOT_NOW, seen] },

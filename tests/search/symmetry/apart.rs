@@ -180,7 +180,7 @@ impl Monitor for Waits {
 
 #[test]
 fn loops_that_are_looked_for() {
-    is_told_apart("a monitor can be hot", |spawned| async move {
+    is_told_apart("something can be owed for ever", |spawned| async move {
         monitor::register(Waits(0));
         spawned
             .spawn(3, || async {

@@ -58,6 +58,7 @@ impl Session<'_> {
             delays: deviations.iter().map(|deviation| u64::from(deviation.delays)).sum(),
             steps: story.execution.totals.steps.into(),
             lasso: None,
+            dead_end: None,
             schedule: deviations,
             events: story.notes(TRACE_LINES).into_iter().map(line).collect(),
         }

@@ -93,6 +93,7 @@ fn controlled<T: 'static>(name: Option<String>, f: impl FnOnce() -> T + 'static,
     let thread = within(|context| {
         let process = context.world.apply(Op::Own(OwnOp::Spawn), site).process();
         context.apply(Op::Task(process, TaskOp::MakeThread));
+        context.threads.of_std.push(process);
         context.labels.name_process(process, name.clone().map(Into::into), site);
         context.spawned.push((process, task));
         let label = context.labels.process(&context.world, process);

@@ -58,6 +58,7 @@ pub fn channel<T>(buffer: usize) -> (Sender<T>, Receiver<T>) {
 #[track_caller]
 pub fn channel_with<T>(buffer: usize, payload: Payload<T>) -> (Sender<T>, Receiver<T>) {
     assert!(buffer > 0, "mpsc bounded channel requires buffer > 0");
+    assert!(buffer <= tokio::sync::Semaphore::MAX_PERMITS, "a semaphore may not have more than MAX_PERMITS permits");
     // u32::MAX means unbounded; nobody fills a channel of four billion.
     let capacity = u32::try_from(buffer).unwrap_or(u32::MAX).min(u32::MAX - 1);
     match backend::choose(|context| create(context, capacity, payload), || theirs::channel(buffer)) {

@@ -179,7 +179,8 @@ fn take_more<T>(core: &Core<T>, first: Option<T>, buffer: &mut Vec<T>, limit: us
         return 0;
     };
     buffer.push(first);
-    let mut taken = 1;
+    // tokio gives the room back only after the last.
+    let (mut taken, limit) = (1, limit.min(core.capacity()));
     while taken < limit {
         let Ok(value) = core.receive_now(site) else {
             break;

@@ -161,7 +161,7 @@ impl<T> Core<T> {
         }
         let mut value = self.write(&op);
         self.now(WatchOp::Borrow.on(self.object));
-        let changed = modify(&mut value);
+        let changed = point::coarse(|| modify(&mut value));
         let change = self.payload.change(&value);
         drop(value);
         self.now(if changed { WatchOp::Send(change) } else { WatchOp::Modify(change) }.on(self.object));

@@ -17,6 +17,8 @@ use std::{
 pub(super) enum Role {
     /// It is `delay`'s own, or bookkeeping that decides nothing that the program can see.
     Hidden,
+    /// The flag that says whether a lock is poisoned.
+    Poison,
     Plain,
     /// It takes a lock alone, and waits until it can.
     Lock,
@@ -36,17 +38,31 @@ pub(super) enum Role {
 }
 
 #[derive(Clone, Copy, Debug)]
+#[expect(clippy::struct_excessive_bools, reason = "facts that have nothing to do with each other")]
 pub(super) struct Caller {
     pub(super) role: Role,
     /// `parking_lot` holds a lock on its table of waiters, which other tasks must not find taken.
     pub(super) is_inside: bool,
+    /// The user's own code performs it, or calls the part of std that does.
+    pub(super) is_users: bool,
+    /// It is one try of the loop that `fetch_max` and the like were turned into.
+    pub(super) is_retried: bool,
+    /// It sets a `OnceLock`, and can fail.
+    pub(super) sets_once: bool,
+    /// It is a lock's, and these bits of the word only say that somebody is parked.
+    pub(super) parked: Option<u64>,
+    /// `parking_lot` is about to look up the queue of a condition variable.
+    pub(super) begins_wait: bool,
+    /// It asks for what std changes without a hook: whether a lock is poisoned, or a `Once` has run.
+    pub(super) is_curious: bool,
+    /// The task can be unwound from here: see [`may_unwind`].
+    pub(super) may_unwind: bool,
     /// The nearest line of the user's.
     pub(super) site: Site,
 }
 
 /// Parts of paths. These keep caches, lists of threads and counters for the whole process, or hand a wake to one thread.
-const HIDDEN: [&str; 14] = [
-    "/sync/poison.rs",
+const HIDDEN: [&str; 13] = [
     "/sync/mpmc/context.rs",
     "/sync/thread_parking/",
     "/src/panicking.rs",
@@ -62,20 +78,25 @@ const HIDDEN: [&str; 14] = [
     "/foldhash-",
 ];
 
-/// The files of raw locks: std's, `parking_lot`'s and `dashmap`'s.
-const LOCKS: [(&str, &str); 5] = [
-    ("/library/std/", "/sync/mutex/futex.rs"),
-    ("/library/std/", "/sync/rwlock/futex.rs"),
-    ("/parking_lot", "/src/raw_mutex.rs"),
-    ("/parking_lot", "/src/raw_rwlock.rs"),
-    ("/dashmap", "/src/lock.rs"),
+/// The files of raw locks: std's, `parking_lot`'s and `dashmap`'s. Each has the bits that stay set in a free lock while others are parked.
+const LOCKS: [(&str, &str, u64); 5] = [
+    ("/library/std/", "/sync/mutex/futex.rs", 0),
+    ("/library/std/", "/sync/rwlock/futex.rs", 0),
+    ("/parking_lot", "/src/raw_mutex.rs", 0b10),
+    ("/parking_lot", "/src/raw_rwlock.rs", 0b11),
+    ("/dashmap", "/src/lock.rs", 0b11),
 ];
+
+/// LLVM has no hook for the first four, so the command has it expand all that x86 has no instruction for.
+const RETRIED: [&str; 8] = ["max", "min", "umax", "umin", "and", "nand", "or", "xor"];
 
 /// How many frames beyond the hook tell the role.
 const NEAR: usize = 14;
 
 #[derive(Debug, Default)]
 struct Frame<'t> {
+    /// The same for the functions that were inlined into one.
+    address: &'t str,
     function: &'t str,
     file: &'t str,
     line: u32,
@@ -85,6 +106,18 @@ impl Frame<'_> {
     fn is_stds(&self) -> bool {
         self.file.is_empty()
             || ["core", "alloc", "std"].iter().any(|name| self.file.contains(&format!("/library/{name}/src/")))
+    }
+
+    fn parked(&self) -> Option<u64> {
+        LOCKS
+            .iter()
+            .find(|(package, file, _)| self.file.contains(package) && self.file.ends_with(file))
+            .map(|lock| lock.2)
+    }
+
+    fn is_users(&self) -> bool {
+        let is_dependency = self.file.contains("/registry/src/") || self.file.contains("/git/checkouts/");
+        !self.is_stds() && !is_dependency && !is_our_file(self.file)
     }
 
     /// The name of the function, without its path, its generic arguments and its hash.
@@ -109,7 +142,9 @@ fn frames(text: &str) -> Vec<Frame<'_>> {
             frame.file = parts.pop().unwrap_or_default();
             frame.line = parts.pop().and_then(|line| line.parse().ok()).unwrap_or(0);
         } else {
-            frames.push(Frame { function: line.split_once("- ").map_or(line, |(_, name)| name), ..Frame::default() });
+            let (head, function) = line.split_once("- ").unwrap_or(("", line));
+            let address = head.split_whitespace().nth(1).unwrap_or_default();
+            frames.push(Frame { address, function, ..Frame::default() });
         }
     }
     let hook = frames.iter().position(|frame| frame.function.contains("__tsan_atomic"));
@@ -140,11 +175,14 @@ fn role(frames: &[Frame<'_>]) -> Role {
     {
         return Role::Hidden;
     }
-    let is_lock = |frame: &&&Frame<'_>| {
-        LOCKS.iter().any(|(package, file)| frame.file.contains(package) && frame.file.ends_with(file))
-    };
-    // The outermost: a call that waits first tries.
-    match near.iter().take_while(is_lock).last().map(|frame| frame.name()).as_deref() {
+    if first.file.ends_with("/sync/poison.rs") {
+        return Role::Poison;
+    }
+    let of_lock: Vec<String> =
+        near.iter().take_while(|frame| frame.parked().is_some()).map(|frame| frame.name()).collect();
+    // A slow path may hold a part of the lock already. Else the outermost tells: a call that waits first tries.
+    let is_slow = of_lock.iter().any(|name| name.ends_with("_slow") && !name.starts_with("unlock"));
+    match of_lock.last().filter(|_| !is_slow).map(String::as_str) {
         Some("lock" | "write" | "lock_exclusive") => Role::Lock,
         Some("read" | "lock_shared") => Role::Share,
         Some("try_lock" | "try_write" | "try_read" | "try_lock_exclusive" | "try_lock_shared") => Role::Try,
@@ -162,11 +200,28 @@ fn role(frames: &[Frame<'_>]) -> Role {
     }
 }
 
+/// The compiler takes a hook for a call that never unwinds. Unoptimised it stands in a function of its own, which has nothing to drop and
+/// of which its callers assume nothing. A lock must not be taken yet, and a library's data may be half changed.
+fn may_unwind(frames: &[Frame<'_>], role: Role) -> bool {
+    let stds = || frames.iter().take_while(|frame| frame.is_stds());
+    let is_between_changes = match role {
+        Role::Lock | Role::Share | Role::Try => true,
+        Role::Plain => stds().all(|frame| frame.file.ends_with("/sync/atomic.rs")) && is_users(frames),
+        Role::Poison => stds().any(|frame| frame.file.ends_with("/condvar.rs")),
+        _ => false,
+    };
+    is_between_changes
+        && matches!(frames, [first, second, ..] if first.address != second.address && !second.address.is_empty())
+}
+
+fn is_users(frames: &[Frame<'_>]) -> bool {
+    frames.iter().find(|frame| !frame.is_stds()).is_some_and(Frame::is_users)
+}
+
 fn site(frames: &[Frame<'_>]) -> Site {
-    let is_dependency = |file: &str| file.contains("/registry/src/") || file.contains("/git/checkouts/");
     let outside =
         frames.iter().filter(|frame| !frame.is_stds()).take_while(|frame| !frame.file.contains("/corosensei"));
-    let Some(frame) = outside.into_iter().find(|frame| !is_dependency(frame.file) && !is_our_file(frame.file)) else {
+    let Some(frame) = outside.into_iter().find(|frame| frame.is_users()) else {
         return SITE;
     };
     // As the compiler has it, from the top of the workspace.
@@ -193,9 +248,27 @@ fn look_up(path: u64) -> Option<Caller> {
         let text = format!("{:#}", Backtrace::force_capture());
         let frames = frames(&text);
         let is_inside = frames.iter().take(NEAR).any(|frame| frame.file.contains("/parking_lot_core"));
-        frames.first().filter(|frame| !frame.file.is_empty()).map(|_| Caller {
-            role: role(&frames),
+        // Optimised code can have calls without a line.
+        let role = if frames.first()?.file.is_empty() { Role::Plain } else { role(&frames) };
+        let first = frames.iter().find(|frame| !frame.file.is_empty())?.name();
+        let inner = frames.iter().find(|frame| !frame.file.ends_with("/sync/atomic.rs"));
+        let is_in_condvar =
+            frames.iter().any(|frame| frame.file.contains("/parking_lot-") && frame.name() == "wait_until_internal");
+        let outermost = frames.iter().take_while(|frame| frame.is_stds()).last();
+        Some(Caller {
+            role,
             is_inside,
+            is_users: is_users(&frames),
+            is_retried: first.strip_prefix("atomic_").is_some_and(|name| RETRIED.contains(&name)),
+            sets_once: role == Role::Once && outermost.is_some_and(|frame| frame.name() == "set"),
+            parked: inner.and_then(Frame::parked),
+            begins_wait: is_in_condvar
+                && inner.is_some_and(|frame| frame.name() == "get_hashtable")
+                && frames.iter().take(5).any(|frame| frame.name() == "lock_bucket"),
+            is_curious: is_users(&frames)
+                && outermost
+                    .is_some_and(|frame| ["is_poisoned", "is_completed", "get"].contains(&frame.name().as_str())),
+            may_unwind: !is_inside && may_unwind(&frames, role),
             site: site(&frames),
         })
     })

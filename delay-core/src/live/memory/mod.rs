@@ -3,14 +3,17 @@
 //! A search assumes that no word is shared, and notes who uses which in the table of races. Once two tasks race for one, the memory that
 //! is allocated at its place is *watched*: each word in it is a gate of the World, and each use an op (`word.rs`).
 //!
-//! Invariant: this code runs in a hook, and never unwinds.
+//! Invariant: this code runs in a hook, and unwinds only where its caller can.
 #![cfg_attr(not(can_interrupt), expect(dead_code, reason = "no hook calls it"))]
 
 mod caller;
 mod heap;
 mod word;
 
-use super::context::{self, Context};
+use super::{
+    context::{self, Context},
+    point,
+};
 use crate::{
     ids::{Object, Process},
     world::op::{Blueprint, Hint, Op, Usage},
@@ -24,8 +27,23 @@ use delay_formats::{
     site::Site,
 };
 use heap::{Block, Heap};
-use std::collections::BTreeMap;
+use std::{
+    collections::BTreeMap,
+    sync::atomic::{AtomicBool, Ordering},
+    thread,
+};
 pub(super) use word::{come_back, leave, unlocked};
+
+/// A task has changed a static of the user's. That may happen in the very first execution of the process alone.
+static HAS_CHANGED_STATIC: AtomicBool = AtomicBool::new(false);
+
+/// The same, or the body has before it spawned any.
+static SHARES_STATICS: AtomicBool = AtomicBool::new(false);
+
+/// Whether executions that run side by side would meet in a static.
+pub fn shares_statics() -> bool {
+    SHARES_STATICS.load(Ordering::Relaxed)
+}
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Kind {
@@ -56,12 +74,26 @@ struct Word {
     key: Key,
     gate: Option<Object>,
     begins_block: bool,
+    /// The node that has allocated it.
+    host: Option<Process>,
     /// Its value while one task holds it as a lock; 0 if none has.
     locked: u64,
 }
 
+impl Word {
+    /// Whether this is a change that stays when the actor's node crashes, and so can come too late for that.
+    fn outlives_crash(&self, context: &Context, caller: Caller, access: &Access<'_>) -> bool {
+        let state = &context.world.state;
+        let may_crash = |root| self.host != Some(root) && state.environment.may_crash(root);
+        matches!(caller.role, Role::Plain | Role::Lock | Role::Try)
+            && access.kind != Kind::Load
+            && state.tasks.node_of(context.world.actor()).is_some_and(may_crash)
+    }
+}
+
 /// What a search knows of memory.
 #[derive(Debug, Default)]
+#[expect(clippy::struct_excessive_bools, reason = "facts that have nothing to do with each other")]
 pub(crate) struct Memory {
     /// Hooks call.
     pub(super) is_on: bool,
@@ -86,9 +118,16 @@ pub(crate) struct Memory {
     idle: (u32, u64),
     /// Values are being shown, which only some executions do.
     is_showing: bool,
+    /// The access under way begins a wait of `parking_lot`.
+    begins_wait: bool,
 }
 
 impl Memory {
+    /// What could not be watched, a bit each.
+    pub(super) fn corners(&self) -> u32 {
+        self.corners | if HAS_CHANGED_STATIC.load(Ordering::Relaxed) { Corner::Statics.bit() } else { 0 }
+    }
+
     /// An execution begins.
     pub(super) fn reset(&mut self) {
         self.heap.clear();
@@ -116,13 +155,28 @@ impl Memory {
             self.corners |= Corner::Unhooked.bit();
             return None;
         };
+        let changes = caller.sets_once || matches!(caller.role, Role::Plain | Role::Lock) && access.kind != Kind::Load;
+        if changes && caller.is_users && access.offset.is_some() {
+            SHARES_STATICS.store(true, Ordering::Relaxed);
+            HAS_CHANGED_STATIC.fetch_or(!context.world.ledger.is_alone(), Ordering::Relaxed);
+        }
+        let is_unsettled =
+            caller.role == Role::Poison || caller.role == Role::Once && known.is_some_and(|word| word.gate.is_some());
+        if caller.is_curious && is_unsettled && !context.world.ledger.is_alone() {
+            self.corners |= Corner::Coarse.bit();
+        }
+        context.writes = context.writes.wrapping_add(changes.into());
+        self.begins_wait = caller.begins_wait;
         // A static is initialised once for all executions.
-        if caller.role == Role::Hidden || caller.role == Role::Once && access.offset.is_some() {
+        if matches!(caller.role, Role::Hidden | Role::Poison) || caller.role == Role::Once && access.offset.is_some() {
             return None;
         }
         let mut word = known.or_else(|| self.add(context, access, caller, block))?;
         if caller.role == Role::Drop {
             self.follow_drop(context, access, word);
+        }
+        if word.gate.is_none() && word.outlives_crash(context, caller, access) {
+            context.hint(Hint::Need(word.key));
         }
         if word.gate.is_none() && self.spins(context, access) {
             context.hint(Hint::Demand(word.key));
@@ -160,7 +214,8 @@ impl Memory {
         let key = if is_count { Class::Share } else { Class::Memory }.at(Origin::numbered(place));
         let gate = context.hint(Hint::Splits(key)).then(|| self.watch(context, caller));
         let begins_block = block.is_some_and(|block| block.start == access.address);
-        let word = Word { name: name.short(), key, gate, begins_block, locked: 0 };
+        let host = block.and_then(|block| context.world.state.tasks.node_of(block.by));
+        let word = Word { name: name.short(), key, gate, begins_block, host, locked: 0 };
         self.words.insert(access.address, word);
         Some(word)
     }
@@ -183,17 +238,20 @@ impl Memory {
         }
     }
 
-    /// Who drops the last share of an `Arc` matters only if the destructor of its value performs an op. That runs between the last drop of
+    /// Who drops the last share of an `Arc` matters only if the destructor of its value performs an op or a write. That runs between the last drop of
     /// the first count and a drop of the second.
     fn follow_drop(&mut self, context: &mut Context, access: &Access<'_>, word: Word) {
         if word.begins_block && (access.value)() == 1 {
-            self.dropping.push((access.address, context.ops));
+            self.dropping.push((access.address, context.ops.wrapping_add(context.writes)));
         } else if let Some(at) =
             self.dropping.iter().rposition(|(address, _)| address + size_of::<usize>() == access.address)
         {
             let (address, ops) = self.dropping.remove(at);
-            if let Some(count) =
-                self.words.get(&address).copied().filter(|count| count.gate.is_none() && ops != context.ops)
+            if let Some(count) = self
+                .words
+                .get(&address)
+                .copied()
+                .filter(|count| count.gate.is_none() && ops != context.ops.wrapping_add(context.writes))
             {
                 self.note(context, count, Usage::Write);
             }
@@ -203,7 +261,7 @@ impl Memory {
     /// Whether a loop seems to wait for a word that is not watched. The task that would change it has had no turn to show the race.
     fn spins(&mut self, context: &Context, access: &Access<'_>) -> bool {
         let goes_on = self.idle.1 == context.polling.began && context.polling.has_points;
-        self.idle = (if goes_on { self.idle.0 + 1 } else { 0 }, context.polling.began);
+        self.idle = (if goes_on { self.idle.0.saturating_add(1) } else { 0 }, context.polling.began);
         self.idle.0 >= limits::UNWATCHED_READS_MAX
             && access.kind != Kind::Store
             && !context.world.ledger.is_alone()
@@ -226,11 +284,41 @@ fn within<R>(f: impl FnOnce(&mut Memory, &mut Context) -> R) -> R {
     result.flatten().unwrap_or_else(|| crate::bug!("a hook runs in an execution"))
 }
 
-/// Performs an atomic operation of a task.
-pub(super) fn access(access: &Access<'_>, perform: &mut dyn FnMut()) {
-    match within(|memory, context| memory.meet(context, access)) {
-        Some((caller, word)) => word::visit(access, caller, word, perform),
-        None => perform(),
+/// Performs an atomic operation of a task. `perform` returns false for a compare-and-swap that fails.
+pub(super) fn access(access: &Access<'_>, perform: &mut dyn FnMut() -> bool) {
+    let is_killed = |context: &Context| context.is_killed() || context.threads.is_doomed;
+    if let Some(caller) = within(|memory, context| is_killed(context).then(|| memory.callers.of(access.path))).flatten()
+    {
+        // It unwinds without a panic of its own.
+        if caller.role == Role::Poison && access.kind == Kind::Store {
+            return;
+        }
+        if caller.role != Role::Share || access.kind == Kind::Load {
+            unwind_if_doomed(caller);
+        }
+    }
+    if let Some((caller, word)) = within(|memory, context| memory.meet(context, access)) {
+        return word::visit(access, caller, word, perform);
+    }
+    // Until its task is in the queue, a notification is lost.
+    let begins_wait = within(|memory, context| {
+        let begins_wait = std::mem::take(&mut memory.begins_wait);
+        if begins_wait {
+            context.hint(Hint::Need(Class::Send.at(context.origin())));
+        }
+        begins_wait
+    });
+    let _op = begins_wait.then(|| point::foreign(Class::Send));
+    perform();
+}
+
+/// A poll that is not to go on ends here, before it has any further effect.
+fn unwind_if_doomed(caller: Caller) {
+    if caller.may_unwind
+        && !thread::panicking()
+        && within(|_, context| context.threads.is_doomed && context.polling.is_poll)
+    {
+        context::unwind();
     }
 }
 
@@ -243,6 +331,16 @@ pub(super) fn allocated(start: usize, bytes: usize, place: impl FnOnce() -> u64)
         memory.futexes.extract_if(start..end, |_, _| true).for_each(drop);
         memory.held.retain(|(_, address, _)| !(start..end).contains(address));
         memory.heap.add(Block { start, end, by, place: place(), is_ours });
+    });
+}
+
+/// A round of a loop that sleeps counts for many: it would take minutes to be seen to wait.
+pub(super) fn hasten_spin() {
+    const SLEEPS_MAX: u32 = 8;
+    within(|memory, context| {
+        memory.idle.0 = memory.idle.0.saturating_add(limits::UNWATCHED_READS_MAX / SLEEPS_MAX);
+        let spin = context.spin();
+        spin.rounds += if spin.rounds > 0 { word::ROUNDS_MAX / SLEEPS_MAX } else { 0 };
     });
 }
 

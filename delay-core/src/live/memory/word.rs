@@ -6,7 +6,7 @@
 use super::{
     Access, Kind, Word,
     caller::{Caller, Role},
-    within,
+    unwind_if_doomed, within,
 };
 use crate::{
     ids::Object,
@@ -18,6 +18,7 @@ use crate::{
     },
 };
 use delay_formats::{
+    coverage::Corner,
     hash::Fingerprint,
     limits::SPINS_MAX,
     settings::splits::{Class, Origin},
@@ -31,7 +32,7 @@ const EXCLUSIVE: u32 = 2;
 const WRITER: u32 = 4;
 
 /// Reads without news after which a loop counts as waiting.
-const ROUNDS_MAX: u32 = 4 * SPINS_MAX;
+pub(super) const ROUNDS_MAX: u32 = 4 * SPINS_MAX;
 
 /// What reports call a word that is first used so.
 pub(super) fn kind(role: Role) -> &'static str {
@@ -39,7 +40,7 @@ pub(super) fn kind(role: Role) -> &'static str {
         Role::Lock | Role::Share | Role::Try | Role::Unlock | Role::Unshare => "std lock",
         Role::Once => "once",
         Role::Clone | Role::Drop | Role::Count => "arc",
-        Role::Hidden | Role::Plain => "atomic",
+        Role::Hidden | Role::Poison | Role::Plain => "atomic",
     }
 }
 
@@ -78,44 +79,73 @@ fn record(context: &mut Context, gate: Object, site: Site, what: &str) {
     context.record(site, |context| format!("{what} {}", context.labels.object(&context.world, gate)));
 }
 
-pub(super) fn visit(access: &Access<'_>, caller: Caller, word: Word, perform: &mut dyn FnMut()) {
-    let (Caller { role, is_inside, site }, Some(gate)) = (caller, word.gate) else { return perform() };
+pub(super) fn visit(access: &Access<'_>, caller: Caller, word: Word, perform: &mut dyn FnMut() -> bool) {
+    let (Caller { role, is_inside, site, .. }, Some(gate)) = (caller, word.gate) else {
+        perform();
+        return;
+    };
+    let is_retry = within(|_, context| std::mem::take(&mut context.polling.retries));
     let may_block = !is_inside && !thread::panicking() && within(|_, context| context.polling.has_points);
-    if may_block && repeats(access, gate, site) {
-        return perform();
+    if may_block && !is_retry && repeats(access, gate, site) {
+        perform();
+        return;
     }
     // A reader looks before it takes its share.
-    let goes_on = role == Role::Share && access.kind != Kind::Load;
+    let goes_on = is_retry || role == Role::Share && access.kind != Kind::Load;
     let class = match usage(role, access) {
         Usage::Give if role == Role::Clone => Class::Clone,
         Usage::Give => Class::Release,
         Usage::Write => Class::Send,
         Usage::Read | Usage::Try | Usage::Take => Class::Look,
     };
-    let _op = (!is_inside && !goes_on).then(|| point::foreign(class));
+    let _op = (!is_inside && !goes_on).then(|| {
+        within(|_, context| {
+            if word.outlives_crash(context, caller, access) {
+                point::outlives_crash(context, class);
+            }
+        });
+        point::foreign(class)
+    });
     if matches!(role, Role::Lock | Role::Share) && !goes_on {
         within(|_, context| context.apply(GateOp::Visit(Usage::Take).on(gate)));
         if may_block {
             wait_for_lock(gate, role, site);
         }
     }
+    if !goes_on {
+        unwind_if_doomed(caller);
+    }
     let (before, usage) = ((access.value)(), usage(role, access));
-    perform();
-    let after = (access.value)();
+    if !perform() && caller.is_retried {
+        // It has read the word before other tasks came in.
+        return within(|_, context| context.polling.retries = true);
+    }
+    report(access, caller, gate, (before, usage), may_block);
+}
+
+/// An operation was performed on a word that had this value.
+fn report(access: &Access<'_>, caller: Caller, gate: Object, (before, usage): (u64, Usage), may_block: bool) {
+    let (Caller { role, site, .. }, after) = (caller, (access.value)());
+    let held = |value| value & !caller.parked.unwrap_or(0);
     let is_changed = after != before || access.kind == Kind::Store || role == Role::Once && usage == Usage::Write;
     within(|memory, context| {
         let actor = context.world.actor();
         memory.last = Some((actor, access.address, site));
         let Some(word) = memory.words.get_mut(&access.address) else { return };
-        if role == Role::Lock && before == 0 {
-            word.locked = after;
+        if role == Role::Lock && held(before) == 0 && is_changed {
+            word.locked = held(after);
         }
-        let is_exclusive = after != 0 && after == word.locked;
-        let bits =
-            |bits| bits & !(BUSY | EXCLUSIVE) | (u32::from(after != 0) * BUSY) | (u32::from(is_exclusive) * EXCLUSIVE);
+        let is_exclusive = held(after) != 0 && held(after) == word.locked;
+        if role == Role::Try && state(context, gate).word >= WRITER {
+            // A writer that waits would keep it out.
+            memory.corners |= Corner::Coarse.bit();
+        }
+        let bits = |bits| {
+            bits & !(BUSY | EXCLUSIVE) | (u32::from(held(after) != 0) * BUSY) | (u32::from(is_exclusive) * EXCLUSIVE)
+        };
         let seen = Seen { gate, role, kind: access.kind, usage, before, is_changed };
         let is_written = seen.report(context);
-        let is_lock = kind(role) == kind(Role::Lock) || word.locked != 0;
+        let is_lock = caller.parked.is_some() || word.locked != 0;
         set(context, gate, |old| if is_lock { bits(old) } else { old }, is_written);
         if let Some(what) = seen.words() {
             record(context, gate, site, what);

@@ -21,7 +21,7 @@ impl Seat {
 pub(in crate::live) fn watch_waits() {}
 
 pub(in crate::live) fn watch_memory() -> Result<(), Corner> {
-    Err(Corner::Unwatched)
+    Err(Corner::Unhooked)
 }
 
 pub(in crate::live) fn is_woken_outside(_: usize) -> bool {

@@ -13,6 +13,7 @@ use std::{
     cell::{Cell, RefCell},
     marker::PhantomData,
     mem, ptr,
+    sync::atomic::{AtomicU32, Ordering},
 };
 
 /// Why a call pauses.
@@ -51,7 +52,7 @@ struct Running {
     yielder: Cell<*const Yielder<Resume, Pause>>,
     top: Cell<usize>,
     is_beside: Cell<bool>,
-    /// It is in a hook, which must not unwind.
+    /// It is in a hook, which only the hook can unwind.
     is_foreign: Cell<bool>,
     seconds: Cell<i32>,
 }
@@ -167,6 +168,7 @@ impl<R> Drop for Stacked<'_, R> {
             } else {
                 mem::forget((coroutine, seat));
                 pool.abandoned += 1;
+                ABANDONED.fetch_add(1, Ordering::Relaxed);
             }
         });
     }
@@ -179,9 +181,14 @@ fn new_stack() -> DefaultStack {
     DefaultStack::new(limits::STACK_BYTES).expect("no memory for the stack of one more interrupted task")
 }
 
-/// How many calls this thread has left where they stood.
-pub(in crate::live) fn abandoned() -> u32 {
+/// The calls that all threads have left where they stood.
+static ABANDONED: AtomicU32 = AtomicU32::new(0);
+
+/// Whether this thread has left too many calls where they stood. The kernel limits the stacks of the whole process.
+pub(in crate::live) fn has_abandoned_too_many() -> bool {
+    let is_crowded = ABANDONED.load(Ordering::Relaxed) > 4 * limits::ABANDONED_MAX;
     POOL.with_borrow(|pool| pool.abandoned)
+        > if is_crowded { limits::ABANDONED_MAX / 16 } else { limits::ABANDONED_MAX }
 }
 
 /// Pauses the running call.
@@ -239,10 +246,15 @@ pub(super) fn count_second() -> Option<i32> {
 #[cfg(can_interrupt)]
 #[inline]
 pub(super) fn from_foreign<R>(hook: impl FnOnce() -> R) -> Option<R> {
+    struct Leave;
+    impl Drop for Leave {
+        fn drop(&mut self) {
+            RUNNING.with(|running| running.is_foreign.set(false));
+        }
+    }
     if !is_running() || !context::is_free() || RUNNING.with(|running| running.is_foreign.replace(true)) {
         return None;
     }
-    let result = hook();
-    RUNNING.with(|running| running.is_foreign.set(false));
-    Some(result)
+    let _leave = Leave;
+    Some(hook())
 }

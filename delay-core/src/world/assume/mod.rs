@@ -29,7 +29,7 @@ pub enum Assumption {
     ArrivalUnseen(Object),
     /// No node binds a name for the first time after a restart, with mail waiting.
     NoOldMail,
-    /// No monitor is ever hot.
+    /// No monitor is ever hot, and nothing goes round while the body could be stuck.
     NeverHot,
     /// No tasks are spawned as copies of one another, as these are.
     NoCopies(Class),
@@ -107,7 +107,8 @@ pub enum Copies {
     Apart(Class, &'static str),
 }
 
-const HEAT: &str = "a monitor can be hot: a loop may lead from a state to one in which they have changed places";
+const HEAT: &str =
+    "something can be owed for ever: a loop may lead from a state to one in which they have changed places";
 
 /// What the present execution has broken. It is taken back with a step.
 #[derive(Clone, Copy, Debug, Default)]
@@ -279,6 +280,7 @@ impl Assumptions {
     }
 
     /// Whether loops in which a monitor stays hot have to be looked for.
+    #[inline]
     pub fn sees_heat(&self) -> bool {
         self.sees_heat
     }

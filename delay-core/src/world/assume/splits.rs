@@ -22,6 +22,8 @@ pub struct Splitting {
     pub(in crate::world) is_any: bool,
     /// Some split that was needed is ruled out.
     pub(in crate::world) is_refused: bool,
+    /// A crash could come between two ops of a poll that is never interrupted.
+    pub(crate) is_coarse: bool,
     /// Some task has a thread of its own, so that it races even beside a runtime with one thread.
     pub(in crate::world) has_threads: bool,
     /// A test runs each handler as one step, as another checker does.

@@ -50,6 +50,8 @@ pub struct Ledger {
     pub(crate) happened: Vec<EnvironmentEvent>,
     /// The messages that it took.
     pub(in crate::world) taken: Vec<(Object, Fingerprint)>,
+    /// Where loops are looked for: the waits that it has ended, and whether by a grant.
+    pub(in crate::world) ended: Vec<(Waiter, bool)>,
     /// The waiters that the running op has served.
     pub(in crate::world) handed: Vec<Waiter>,
     /// What it has told the actor beside its answer.
@@ -149,6 +151,7 @@ impl Ledger {
             events: Vec::new(),
             happened: Vec::new(),
             taken: Vec::new(),
+            ended: Vec::new(),
             handed: Vec::new(),
             told: None,
         }
@@ -221,8 +224,16 @@ impl Ledger {
         self.events.clear();
         self.happened.clear();
         self.taken.clear();
+        self.ended.clear();
         self.recorder.accesses.begin_step();
         (self.phase, self.inside) = (Phase::default(), None);
+    }
+
+    #[inline(always)]
+    pub(in crate::world) fn end_wait(&mut self, waiter: Waiter, is_granted: bool) {
+        if self.assumptions.sees_heat() {
+            self.ended.push((waiter, is_granted));
+        }
     }
 
     /// A further op is granted inside the step, or a task that it spawned is polled.

@@ -18,7 +18,7 @@ use crate::{
             clock::NEVER,
             mailbox::Mailbox,
             shared::{Kind, Shared, Wait},
-            task::{Manner, Pending, Queueing, Stage},
+            task::{Claim, Manner, Pending, Queueing, Stage},
         },
     },
 };
@@ -162,6 +162,7 @@ impl World {
             }
             Op::Attempt(slot, budget) => self.attempt(slot, budget),
             Op::Expire(slot) => _ = self.perform(slot, 0),
+            Op::Keep(slot) => state.tasks[actor].pending[slot.index()].claim = Claim::Kept,
             Op::InOrder(first, then) => self.keep_order(first, then),
             Op::Interrupt => self.interrupt(),
             Op::Hint(hint) => return Answer::Known(self.hint(hint).into()),
@@ -439,6 +440,7 @@ impl World {
         (pending.stage, pending.taken, pending.behind) = (Stage::Free, None, 0);
         (state.fast_path, state.in_use) = (None, state.in_use - 1);
         state.unseen -= u32::from(matches!(was.stage, Stage::Granted(_)));
+        self.ledger.end_wait(was.waiter(task, slot), false);
         self.withdraw(task, slot, &was);
         if !is_own && self.state.tasks[task].is_live() {
             self.wake().task(task);
@@ -578,6 +580,13 @@ impl World {
         self.state.time(&mut self.ledger).order_timers(first, then);
         // One of the others may have got the slot of one that is over.
         let (actor, first) = (self.actor(), first & !then);
+        let is_local =
+            |world: &Self, slot: Slot| world.task(actor).op_in(slot).is_some_and(|op| world.state.is_local(&op));
+        for slot in Slot::each(then) {
+            if is_local(self, slot) && Slot::each(first).any(|slot| is_local(self, slot)) {
+                self.state.tasks[actor].pending[slot.index()].claim = Claim::Outranked;
+            }
+        }
         let ahead = if first == 0 { 0 } else { self.state.ready_at_once(actor, first) };
         if ahead == 0 {
             return;

@@ -43,6 +43,8 @@ pub enum Next {
     Poll(Process, Slot),
     /// Drop the task: it was aborted.
     Drop(Process),
+    /// The same in a poll, which other tasks can interrupt.
+    Cancel(Process, Slot),
     /// Nothing: no task was told anything.
     Stay(Process),
     /// Drop all tasks of a node; then poll the task that asked for it.
@@ -228,6 +230,7 @@ impl World {
     pub(super) fn perform(&mut self, slot: Slot, alternative: u32) -> Next {
         self.ledger.progress.steps += 1;
         self.pass_over_others(slot);
+        self.ledger.end_wait(self.task(self.actor()).pending[slot.index()].waiter(self.actor(), slot), true);
         match self.task(self.actor()).pending[slot.index()].op {
             Op::Mailbox(from, MailboxOp::Receive) => self.perform_receive(slot, from, alternative),
             _ => self.perform_other(slot, alternative),
@@ -299,10 +302,7 @@ impl World {
             }
             Op::Store(store, op) => state.stores[store].grant(op, ledger),
             Op::Node(root, op) => return self.perform_on_node(slot, root, op),
-            Op::Turn(Turn::Cancel) => {
-                self.end(task, Status::Cancelled);
-                return Next::Drop(task);
-            }
+            Op::Turn(Turn::Cancel) => return self.cancel(slot),
             Op::Turn(Turn::Start | Turn::Woken) => {
                 // No future stands for these.
                 let next = self.conclude(slot, Answer::Done, None);
@@ -320,6 +320,20 @@ impl World {
             }
         };
         self.conclude(slot, answer, seen)
+    }
+
+    /// The actor was aborted. tokio runs its destructors one by one, and ends it after them.
+    fn cancel(&mut self, slot: Slot) -> Next {
+        let task = self.actor();
+        let key = Class::Cancel.at(self.task(task).origin);
+        if self.ledger.splits(key) {
+            self.conclude(slot, Answer::Done, None);
+            self.state.tasks[task].collect(slot);
+            return Next::Cancel(task, slot);
+        }
+        self.ledger.phase.joined = Some(key);
+        self.end(task, Status::Cancelled);
+        Next::Drop(task)
     }
 
     fn perform_on_node(&mut self, slot: Slot, root: Process, op: NodeOp) -> Next {
@@ -491,13 +505,15 @@ impl World {
         }
     }
 
-    /// A task has returned.
+    /// A task has returned, or the poll in which it was cancelled.
     pub(crate) fn finish(&mut self, task: Process) {
         if self.ledger.is_first_poll && self.task(task).handles > 0 {
             // An abort could have come first.
             self.state.tasks[task].aborted.notice(&mut self.ledger.at(Place::process(task)));
         }
-        self.end(task, Status::Finished);
+        let state = self.task(task);
+        let is_cancelled = state.is_aborted() && state.waiting().all(|pending| pending.op != Op::Turn(Turn::Cancel));
+        self.end(task, if is_cancelled { Status::Cancelled } else { Status::Finished });
     }
 
     fn end(&mut self, task: Process, status: Status) {

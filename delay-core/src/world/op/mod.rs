@@ -43,6 +43,8 @@ pub enum Op {
     Attempt(Slot, Budget),
     /// The timer that was just set has run out already.
     Expire(Slot),
+    /// This timer runs on when its future is dropped.
+    Keep(Slot),
     /// The first of these ops were polled, then the others.
     InOrder(Slots, Slots),
     /// An op that does not wait comes next. Answers whether the task is interrupted first.

@@ -42,6 +42,8 @@ pub struct Clock {
     sums: (Fingerprint, Fingerprint),
     /// Times still to come that the program compares, ascending.
     pub(in crate::world) deadlines: Vec<u64>,
+    /// Time is ordered, a timer has fired, and that of another task is due with it.
+    is_tied: bool,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -53,7 +55,7 @@ pub(in crate::world) struct Timer {
     name: Fingerprint,
 }
 
-clone_in_place!(Clock: now, timers, sums, deadlines);
+clone_in_place!(Clock: now, timers, sums, deadlines, is_tied);
 
 impl Timer {
     /// Whether it may fire before what else its task waits for. The timers of a blocked task's futures wait for it.
@@ -89,7 +91,8 @@ impl Clock {
 
     /// Pitfall B.11: deadlines count from now, since absolute time would make every state different.
     pub(in crate::world) fn timers_print(&self) -> Fingerprint {
-        self.sums.0.and(self.sums.1.minus(self.sums.0.times(self.now())))
+        let print = self.sums.0.and(self.sums.1.minus(self.sums.0.times(self.now())));
+        if self.is_tied { print.with(1) } else { print }
     }
 
     /// The timers that may fire next, in order. Where time is ordered, each is the first of its node, and none is before it for certain.
@@ -106,6 +109,15 @@ impl Clock {
             first.is_none()
                 || all().take_while(|other| other.deadline < timer.deadline).all(|other| node(other) != node(timer))
         })
+    }
+
+    /// How many of these may fire while a task can move, where time is ordered.
+    #[inline]
+    pub(in crate::world) fn ties(&self, tasks: &Tasks, environment: &Environment) -> u32 {
+        if !self.is_tied {
+            return 0;
+        }
+        self.due(tasks, environment).take_while(|timer| timer.deadline <= self.now()).count() as u32
     }
 
     /// The next time that the clock may reach without a timer firing, if a task could still notice.
@@ -368,6 +380,7 @@ impl Time<'_> {
         if let Some(Timer { name, deadline, .. }) = found.and_then(|at| self.clock.timers.remove(first + at)) {
             self.clock.sums = (self.clock.sums.0.minus(name), self.clock.sums.1.minus(name.times(deadline)));
             self.tasks[task].timers &= !slot.bit();
+            self.clock.is_tied &= self.clock.timers.front().is_some_and(|next| next.deadline <= self.clock.now());
         }
         if self.tasks.totals.has_order {
             self.tasks.keep_ahead(task, !slot.bit(), self.ledger);
@@ -385,6 +398,11 @@ impl Time<'_> {
             self.environment.nodes[root].clock.slow = self.clock.now() - deadline;
         }
         self.remove(task, slot, deadline);
+        let mut due = self.clock.timers.iter().take_while(|other| other.deadline <= self.clock.now());
+        if !self.lets_time_pass() && due.any(|other| other.task != task) {
+            self.ledger.refute(Assumption::Joined(Class::Ties.key()));
+            self.clock.is_tied = self.ledger.splits(Class::Ties.key());
+        }
         let splits = &mut self.ledger.assumptions.splits;
         if splits.was_polled_later(task, slot) && self.tasks[task].timers != 0 {
             splits.doubt(Class::Timers.key());

@@ -163,6 +163,11 @@ impl Environment {
         self.budgets.is_hostile
     }
 
+    /// Whether some budget has anything left.
+    pub fn has_faults_left(&self) -> bool {
+        self.budgets.left.iter().any(|(_, faults)| faults.is_any())
+    }
+
     /// Faults so far.
     pub fn faults(&self) -> u32 {
         self.budgets.spent
@@ -223,7 +228,7 @@ impl Environment {
 
     /// Whether a node can crash now: by a handle, or within its budget.
     #[inline]
-    pub(in crate::world) fn may_crash(&self, root: Process) -> bool {
+    pub(crate) fn may_crash(&self, root: Process) -> bool {
         let node = &self.nodes[root];
         node.handles > 0 || self.has_left(node.budget, Kind::Crash)
     }

@@ -90,6 +90,8 @@ impl Points<'_> {
         let outlives = matches!(class, Class::Signal | Class::Send | Class::Announce | Class::Observe)
             && self.environment.nodes.is_any();
         if hides_values || outlives && self.tasks.node_of(actor).is_some_and(|root| self.environment.may_crash(root)) {
+            let Ledger { assumptions, phase, .. } = &mut *self.ledger;
+            assumptions.splits.is_coarse |= assumptions.splits.is_current_thread() && phase.joined.is_some();
             self.ledger.need_own_step();
         }
         false

@@ -9,7 +9,7 @@ use crate::{
     world::{
         assume::Assumption,
         cell::{Aborted, Ledger, Life, Status, Waiter},
-        op::{Answer, ClockOp, MailboxOp, Op, Outcomes, OwnOp, Place, Slots, TaskOp, Turn},
+        op::{Answer, ClockOp, GateOp, MailboxOp, Op, Outcomes, OwnOp, Place, SharedOp, Slots, TaskOp, Turn, Until},
         record::{
             history::History,
             read_set::{Part, Queued, ReadSet},
@@ -110,6 +110,17 @@ pub struct Pending {
     pub(in crate::world) behind: Slots,
     pub(in crate::world) manner: Manner,
     pub(in crate::world) queueing: Queueing,
+    pub(in crate::world) claim: Claim,
+}
+
+/// What fairness owes an op.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(in crate::world) enum Claim {
+    Usual,
+    /// A timer that runs on when its future is dropped.
+    Kept,
+    /// Nothing: it is a later branch of a biased `select!`.
+    Outranked,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -168,7 +179,7 @@ impl Pending {
         matches!(self.stage, Stage::Waiting)
     }
 
-    pub(in crate::world) fn is_blocking(&self) -> bool {
+    pub(crate) fn is_blocking(&self) -> bool {
         self.manner == Manner::Blocking && self.is_in_use()
     }
 
@@ -188,7 +199,7 @@ impl Pending {
 
     /// All that steps can tell. Where an op is behind another, no step is known.
     pub(in crate::world) fn identity(&self) -> Fingerprint {
-        let Self { op, site, stage: _, taken, number, behind: _, manner: _, queueing } = self;
+        let Self { op, site, stage: _, taken, number, behind: _, manner: _, queueing, claim: _ } = self;
         if !self.is_in_use() {
             return Fingerprint::of(Domain::Part);
         }
@@ -262,6 +273,25 @@ impl Task {
         self.flags.is_parked || self.waiting().any(Pending::is_blocking)
     }
 
+    /// The op in a slot.
+    pub(crate) fn op_in(&self, slot: Slot) -> Option<Op> {
+        self.pending.get(slot.index()).map(|pending| pending.op)
+    }
+
+    /// Where it waits, as one number.
+    pub fn marks(&self) -> u64 {
+        self.waiting().fold(0, |sum, pending| sum.wrapping_add(Fingerprint::default().with(pending.mark()).short()))
+    }
+
+    /// Whether it blocks its thread until a lock is free.
+    pub(crate) fn waits_for_lock(&self) -> bool {
+        self.waiting().any(|pending| match pending.op {
+            // With all bits it is the end of a scope.
+            Op::Shared(_, SharedOp::Gate(GateOp::Until(Until::Clear(bits)))) => bits != u32::MAX,
+            _ => false,
+        })
+    }
+
     /// Whether the op in a slot has yet to be performed.
     pub(crate) fn awaits(&self, slot: Slot) -> bool {
         matches!(self.pending[slot.index()].stage, Stage::Waiting | Stage::Dormant)
@@ -311,9 +341,19 @@ impl Task {
         let (stage, manner, queueing) = (Stage::Waiting, Manner::Lazy, Queueing::No);
         if let Some(place) = self.pending.get_mut(free) {
             (place.op, place.site, place.stage, place.taken) = (op, site, stage, None);
-            (place.number, place.manner, place.queueing) = (number, manner, queueing);
+            (place.number, place.manner, place.queueing, place.claim) = (number, manner, queueing, Claim::Usual);
         } else {
-            self.pending.push(Pending { op, site, stage, taken: None, number, behind: 0, manner, queueing });
+            self.pending.push(Pending {
+                op,
+                site,
+                stage,
+                taken: None,
+                number,
+                behind: 0,
+                manner,
+                queueing,
+                claim: Claim::Usual,
+            });
         }
         Slot(free as u32)
     }

@@ -274,8 +274,10 @@ impl State {
 
     #[inline]
     fn timer_choices(&self) -> u32 {
-        if self.clock.timers.is_empty() || !self.environment.plan.lets_time_pass() && self.enabled() > 0 {
+        if self.clock.timers.is_empty() {
             0
+        } else if !self.environment.plan.lets_time_pass() && self.enabled() > 0 {
+            self.clock.ties(&self.tasks, &self.environment)
         } else if self.environment.plan.lets_time_pass() && !self.tasks.totals.has_order && !self.may_interrupt {
             self.clock.timers.len() as u32
         } else {

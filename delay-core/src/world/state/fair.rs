@@ -1,8 +1,10 @@
 //! Fairness: what must not be put off for ever in an execution that goes on for ever.
 //!
-//! - Weak: a task that can run in every state of a loop runs in it; a timer that is pending in every state fires.
-//! - Strong: a message that a waiting receiver could take in some state of a loop is taken in it, and an explicit fair choice
-//!   that a loop comes to takes each of its outcomes in it.
+//! - Weak: a task that can run in every state of a loop runs in it; a timer that is pending in every state fires, or is dropped.
+//! - Strong: an op that is ready in some state of a loop is performed in it, and a message that a waiting receiver could take is taken. A
+//!   timer that is kept or overdue fires. An explicit fair choice that a loop comes to takes each of its outcomes in it.
+//!
+//! That is what tokio gives: a queue serves its oldest waiter, and a `select!` takes each ready branch in the end, unless it is biased.
 //!
 //! Of faults nothing is demanded: no environment has to do its worst. That it recovers, as far as its budget goes, is demanded
 //! weakly, and so is that a message that was held back arrives.
@@ -11,20 +13,27 @@ use super::{State, choices::Tick};
 use crate::{
     ids::{Object, Process},
     world::{
-        cell::Ledger,
-        op::Choice,
-        rules::{clock::Timer, faults::Move},
+        cell::{Ledger, Waiter},
+        op::{Choice, MailboxOp, Op},
+        rules::{
+            clock::Timer,
+            faults::Move,
+            shared::Wait,
+            task::{Claim, Manner, Pending},
+        },
     },
 };
-use delay_formats::hash::Fingerprint;
+use delay_formats::{hash::Fingerprint, verdict::Goal};
 
 /// Something that must not stay open for ever without being met.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum Demand {
     /// A task that can run is run.
     Process(Process),
-    /// A pending timer fires: which of its task's it is.
+    /// A pending timer fires, or is dropped: which of its task's it is.
     Timer(Process, u64),
+    /// An op that is ready is performed, or a timer that is kept or overdue fires.
+    Op(Process, u64),
     /// A message that was held back arrives.
     Late(Object, Fingerprint),
     /// A node that is down and may restart does.
@@ -39,7 +48,7 @@ impl Demand {
     /// Whether it is enough that it is open in some state of a loop. A receiver does not wait in every one: it comes back
     /// to a message that stays.
     pub fn is_strong(self) -> bool {
-        matches!(self, Self::Message(..))
+        matches!(self, Self::Message(..) | Self::Op(..))
     }
 }
 
@@ -118,18 +127,74 @@ impl Fairness<'_> {
         let State { tasks, mailboxes, clock, environment, .. } = self.state;
         let enabled = tasks.present().iter().filter(|task| tasks[**task].alternatives > 0);
         let mut demands: Vec<Demand> = enabled.map(|task| Demand::Process(*task)).collect();
-        demands.extend(clock.timers.iter().filter(|timer| timer.may_fire(tasks)).map(|timer| self.of_timer(timer)));
+        for timer in clock.timers.iter().filter(|timer| timer.may_fire(tasks)) {
+            let pending = &tasks[timer.task].pending[timer.slot.index()];
+            let is_due = pending.claim == Claim::Kept || timer.deadline <= clock.now();
+            demands.push(self.of_timer(timer));
+            demands.extend(is_due.then(|| Demand::Op(timer.task, pending.mark())));
+        }
+        for task in tasks.present().iter().filter(|task| tasks[**task].alternatives > 0) {
+            let owed = tasks[*task].waiting().filter(|pending| self.is_owed(*task, pending));
+            demands.extend(owed.map(|pending| Demand::Op(*task, pending.mark())));
+        }
         demands.extend(environment.transit.late.iter().map(|(to, queued)| Demand::Late(*to, queued.id)));
         let down = environment.nodes.all.iter().filter(|node| environment.can_restart(node));
         demands.extend(down.map(|node| Demand::Restart(node.root)));
         demands.extend(environment.nodes.is_cut.then_some(Demand::Heal));
         for object in mailboxes.present() {
-            if mailboxes[*object].readers.all().iter().any(|reader| !tasks[*reader].is_aborted()) {
+            let receives = |pending: &Pending| {
+                pending.op == Op::Mailbox(*object, MailboxOp::Receive)
+                    && pending.behind == 0
+                    && pending.claim != Claim::Outranked
+            };
+            if mailboxes[*object]
+                .readers
+                .all()
+                .iter()
+                .any(|reader| !tasks[*reader].is_aborted() && tasks[*reader].waiting().any(receives))
+            {
                 let buffer = mailboxes[*object].queue.peek();
                 demands.extend(buffer.heads().map(|place| Demand::Message(*object, buffer.messages[place].id)));
             }
         }
         sorted(demands)
+    }
+
+    /// An eager future needs no demand: it has its place in a queue, and its `select!` makes a fair choice. Messages have their own.
+    fn is_owed(self, task: Process, pending: &Pending) -> bool {
+        let has_own_demand = match pending.op {
+            Op::Mailbox(from, MailboxOp::Receive) => !self.state.mailboxes[from].queue.peek().messages.is_empty(),
+            op => matches!(op, Op::Turn(_)),
+        };
+        pending.manner == Manner::Lazy
+            && pending.claim != Claim::Outranked
+            && !has_own_demand
+            && self.state.ready(task, pending) > 0
+    }
+
+    /// Whether a goal is still to be reached.
+    pub fn owes(self, goal: Goal) -> bool {
+        match goal {
+            Goal::Body => self.state.tasks.is_live(Process::BODY),
+            Goal::Monitor(number) => self.state.specifications.hot().any(|(monitor, _)| monitor == number as usize),
+        }
+    }
+
+    /// Whether the body waits for nothing but locks, itself or through the tasks that it joins. No test means to do that for ever.
+    pub fn is_body_locked_out(self) -> bool {
+        let mut task = Process::BODY;
+        for _ in self.state.tasks.present() {
+            let mut ops = self.state.tasks[task].waiting().map(|pending| pending.op);
+            match (ops.next(), ops.next()) {
+                (Some(Op::Task(child, _)), None) => task = child,
+                (Some(Op::Shared(_, op)), None) => {
+                    let state = &self.state.tasks[task];
+                    return state.alternatives == 0 && (op.waits() == Some(Wait::Queue) || state.waits_for_lock());
+                }
+                _ => break,
+            }
+        }
+        false
     }
 
     fn of_timer(self, timer: &Timer) -> Demand {
@@ -158,7 +223,15 @@ impl Fairness<'_> {
     /// What the last step met, given what its choice moved; ascending.
     pub fn met(self, moved: Option<Demand>) -> Vec<Demand> {
         let taken = self.ledger.taken.iter().map(|(object, message)| Demand::Message(*object, *message));
-        sorted(moved.into_iter().chain(taken).collect())
+        let ended = self.ledger.ended.iter().flat_map(|(Waiter { task, mark, .. }, is_granted)| {
+            [Some(Demand::Timer(*task, *mark)), is_granted.then_some(Demand::Op(*task, *mark))]
+        });
+        sorted(moved.into_iter().chain(taken).chain(ended.flatten()).collect())
+    }
+
+    /// The messages that the last step took, as one number; 0 for none.
+    pub fn taken(self) -> u64 {
+        self.ledger.taken.iter().fold(0, |all, (_, message)| all ^ message.short())
     }
 
     /// The number of outcomes of the fair choice that is being resolved; 0 if none is.

@@ -114,10 +114,10 @@ pub struct Rest {
     pub(super) choosing: Vec<(Process, Slot, Outcomes)>,
     /// The slots of the timers, if there are any, and which of them may fire.
     sleepers: Option<Fingerprint>,
-    /// What the timers add to the fingerprint, and how many of them may fire: where time is ordered, only when nothing else can happen.
+    /// What the timers add to the fingerprint, and how many of them may fire: if nothing else can happen, and if something can.
     timers: Fingerprint,
     due: u32,
-    is_ordered: bool,
+    due_beside_tasks: u32,
     /// What the environment adds to the fingerprint.
     environment: Option<(Fingerprint, u64)>,
 }
@@ -130,7 +130,7 @@ impl Rest {
 
     /// All that steps can tell.
     pub fn identity(&self) -> Fingerprint {
-        let Self { choosing, sleepers, timers, due: _, is_ordered: _, environment } = self;
+        let Self { choosing, sleepers, timers, due: _, due_beside_tasks: _, environment } = self;
         let choosing = choosing.iter().fold(Fingerprint::of(Domain::Part), |print, (process, slot, outcomes)| {
             print.and(Fingerprint::of_value(Domain::Part, &(process.number(), slot.0, outcomes)))
         });
@@ -141,7 +141,7 @@ impl Rest {
     /// How many timers may fire where so many processes can run.
     #[inline]
     pub fn timer_choices(&self, enabled: u32) -> u32 {
-        if self.is_ordered && enabled > 0 { 0 } else { self.due }
+        if enabled > 0 { self.due_beside_tasks } else { self.due }
     }
 
     /// Whose explicit choice is being resolved, and among how many outcomes.
@@ -332,19 +332,20 @@ impl<'w> Parts<'w> {
         let add = |print: Fingerprint, timer: &Timer| {
             print.with(u64::from(timer.slot.0) << 1 | u64::from(timer.may_fire(tasks)))
         };
+        let due = clock.due(tasks, environment).count() as u32;
         Rest {
             choosing: tasks.choosing.clone(),
             sleepers: (!clock.timers.is_empty()).then(|| clock.timers.iter().fold(Fingerprint::of(Domain::Clock), add)),
             timers: clock.timers_print(),
-            due: clock.due(tasks, environment).count() as u32,
-            is_ordered: !environment.plan.lets_time_pass(),
+            due,
+            due_beside_tasks: if environment.plan.lets_time_pass() { due } else { clock.ties(tasks, environment) },
             environment: self.state.environment_print(self.ledger),
         }
     }
 
     /// The fingerprint of a state with this sum of the prints of its parts, and this rest, where nothing else can be told of it.
     pub fn print_with_rest(self, sum: Fingerprint, rest: &Rest) -> Fingerprint {
-        let Rest { choosing, sleepers, timers, due: _, is_ordered: _, environment } = rest;
+        let Rest { choosing, sleepers, timers, due: _, due_beside_tasks: _, environment } = rest;
         let print = with_choosing(sum, choosing, |task| self.ledger.names.process_print(task));
         let print = if sleepers.is_some() { with_timers(print, *timers) } else { print };
         environment.map_or(print, |environment| with_environment(print, environment))

@@ -8,17 +8,17 @@ use super::{
 };
 use crate::{
     any::AnyExplorer,
-    search::{cursor::Cursor, finding},
+    search::{cursor::Cursor, driven::Position, finding},
 };
 use delay_core::{
     live::{Live, Status},
     world::Choice,
 };
-use delay_formats::verdict::{Deviation, Finding, Lasso};
+use delay_formats::verdict::{Deviation, Finding, Forever, Lasso};
 
 /// Goes along a walk. None if the program does not do what the graph says: two states shared a fingerprint.
 pub(super) fn confirm(live: &mut Live<'_>, explorer: &AnyExplorer, graph: &Graph, walk: &Walk) -> Option<Finding> {
-    live.watch(Some(Lasso { start: walk.stem.len() as u32, length: walk.around.len() as u32 }));
+    live.watch(Some(Forever::Loop(Lasso { start: walk.stem.len() as u32, length: walk.around.len() as u32 })));
     live.restart();
     let mut explorer = explorer.clone();
     explorer.tell(live.world().events());
@@ -26,10 +26,20 @@ pub(super) fn confirm(live: &mut Live<'_>, explorer: &AnyExplorer, graph: &Graph
     let edges = walk.stem.iter().chain(&walk.around).chain(&walk.around);
     let arrived = edges.into_iter().try_for_each(|edge| way.follow(edge));
     let deviations = way.deviations;
-    let confirmed = arrived.is_some() && live.violation().is_some_and(|violation| Lasso::of(violation).is_some());
+    let confirmed = arrived.is_some() && live.violation().is_some_and(|violation| violation.forever().is_some());
     let found = confirmed.then(|| finding(live, deviations));
     live.watch(None);
     found
+}
+
+/// Goes along edges from the initial state.
+pub(super) fn position(live: &mut Live<'_>, explorer: &AnyExplorer, graph: &Graph, edges: &[Edge]) -> Option<Position> {
+    live.restart();
+    let mut explorer = explorer.clone();
+    explorer.tell(live.world().events());
+    let mut way = Way { live, graph, explorer, path: Vec::new(), deviations: Vec::new() };
+    edges.iter().try_for_each(|edge| way.follow(edge))?;
+    Some(Position { deviations: way.deviations, steps: edges.len() as u32 })
 }
 
 struct Way<'x, 'b> {

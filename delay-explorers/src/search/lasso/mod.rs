@@ -7,27 +7,35 @@
 //! Source: Emerson and Lei, "Modalities for model checking" (1987), for fairness; Desai, Qadeer and Seshia leave liveness to
 //! P, whose hot and cold states these are.
 //!
-//! Reading order: `graph.rs`, `scc.rs`, `walk.rs` (pure), `concrete.rs` (live).
+//! Reading order: `graph.rs`, `scc.rs`, `walk.rs`, `stuck.rs` (pure), `concrete.rs` (live).
 
 mod concrete;
 mod graph;
 mod scc;
+mod stuck;
 #[cfg(test)]
 mod tests;
 mod walk;
 
+use super::{budget::Meter, dead_end::Walks};
 use crate::any::AnyExplorer;
 use delay_core::{
-    live::Live,
+    live::{Live, Options},
     world::{Choice, Demand, World},
 };
-use delay_formats::{coverage::CycleSearchStats, hash::Fingerprint, verdict::Finding};
+use delay_formats::{
+    coverage::CycleSearchStats,
+    hash::Fingerprint,
+    verdict::{Finding, Goal},
+};
 use graph::{Edge, Graph, Number};
 
 /// What a search has explored, and what was looked for in it.
 #[derive(Debug, Default)]
 pub(super) struct Lassos {
     graph: Graph,
+    /// By state.
+    bodies: Vec<stuck::Body>,
     /// Edges of the graph when it was last searched.
     searched: u64,
     /// Loops of the graph that were none when they were gone around.
@@ -46,6 +54,9 @@ impl Lassos {
 
     fn come_to(&mut self, state: Fingerprint, world: &World) -> Number {
         self.graph.number(state).unwrap_or_else(|| {
+            let (has_returned, is_locked_out) =
+                (!world.fairness().owes(Goal::Body), world.fairness().is_body_locked_out());
+            self.bodies.push(stuck::Body { has_returned, is_locked_out, choices: world.state.choice_count() });
             let open = self.graph.set(world.fairness().demands());
             self.graph.add_state(state, open, world.fairness().fair_outcomes())
         })
@@ -68,7 +79,12 @@ impl Lassos {
     }
 
     /// Searches what is known, if there is more than the last time.
-    pub(super) fn find(&mut self, live: &mut Live<'_>, explorer: &AnyExplorer) -> Option<Finding> {
+    pub(super) fn find(
+        &mut self,
+        live: &mut Live<'_>,
+        explorer: &AnyExplorer,
+        meter: &mut Meter<'_>,
+    ) -> Option<Finding> {
         if std::mem::replace(&mut self.searched, self.graph.edges()) == self.graph.edges() {
             return None;
         }
@@ -84,7 +100,15 @@ impl Lassos {
                 self.unconfirmed += 1;
             }
         }
-        None
+        let way = stuck::way(&self.graph, &self.bodies)?;
+        let at = concrete::position(live, explorer, &self.graph, &way);
+        // A replay has no graph, so walks have to agree.
+        let Options { max_steps, uncut_steps, .. } = *live.options();
+        live.cut_after(uncut_steps.unwrap_or(max_steps));
+        let found = at.and_then(|at| Walks { live, explorer, meter }.confirm(&at, Goal::Body));
+        live.cut_after(max_steps);
+        self.unconfirmed += u64::from(found.is_none());
+        found
     }
 
     /// What was looked at.

@@ -85,7 +85,7 @@ fn is_fair(graph: &Graph, edges: &[(Number, Edge)]) -> bool {
     let is_met = |demand: Demand| edges.iter().any(|(_, edge)| graph.demands(edge.met).contains(&demand));
     let keeps = |demand: Demand| {
         let put_off = match demand {
-            Demand::Message(..) => edges.iter().any(|(from, _)| open(*from).contains(&demand)),
+            Demand::Message(..) | Demand::Op(..) => edges.iter().any(|(from, _)| open(*from).contains(&demand)),
             Demand::Process(_) | Demand::Timer(..) | Demand::Late(..) | Demand::Restart(_) | Demand::Heal => {
                 edges.iter().all(|(from, _)| open(*from).contains(&demand))
             }

@@ -85,7 +85,7 @@ impl<'c, 'g> Loop<'c, 'g> {
 }
 
 /// The shortest way from a state whose last edge is a goal.
-fn nearest<'g, I: Iterator<Item = &'g Edge>>(
+pub(super) fn nearest<'g, I: Iterator<Item = &'g Edge>>(
     from: Number,
     edges: impl Fn(Number) -> I,
     is_goal: impl Fn(Number, &Edge) -> bool,

@@ -12,6 +12,8 @@ use delay_explorers::any::AnyExplorer;
 use delay_formats::{protocol::Reach, settings::Limits, verdict::Stop};
 use sampler::Sampler;
 
+const HASH_ORDER: &str = "the cause is the order of a std HashMap or HashSet: use `delay::collections`, or `cargo delay test`, which seeds them";
+
 /// Whether to count what a test reaches.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Counting {
@@ -47,9 +49,16 @@ impl Session<'_, '_> {
         let looks_passed = self.expect == Expect::Pass && report.coverage.doubt(&report.stop).is_none();
         let is_nondeterministic = matches!(report.stop, Stop::Nondeterministic(_));
         let counts = counting == Counting::Yes && !keeps_state && super::problem(&report.stop).is_none();
+        let mut seeded = self.program;
+        seeded.options.seeds_hashers = true;
+        let with_cause = |difference: String| {
+            let is_hash_order =
+                repeat::difference(Sampler::new(&seeded, explorer, &self.settings, budget.meter())).is_none();
+            if is_hash_order { format!("{difference}\n  {HASH_ORDER}") } else { difference }
+        };
         quiet::muted(|| Inspected {
             only_failures: looks_passed.then(sampler).and_then(reach::only_failures),
-            difference: is_nondeterministic.then(sampler).and_then(repeat::difference),
+            difference: is_nondeterministic.then(sampler).and_then(repeat::difference).map(with_cause),
             reach: counts.then(sampler).map(reach::count_lines),
             keeps_state,
             report,

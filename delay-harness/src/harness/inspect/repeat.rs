@@ -35,7 +35,8 @@ impl Session<'_, '_> {
 impl Run<'_, '_> {
     /// Replays a failure several times and returns whether it ever passes. Warns if it only fails in other ways.
     pub(in crate::harness) fn is_flaky(&self, resolved: &Resolved, failure: &Failure) -> bool {
-        if is_setup_mistake(&failure.violation) {
+        // Walks have repeated a dead end a hundred times.
+        if is_setup_mistake(&failure.violation) || failure.trace.dead_end.is_some() {
             return false;
         }
         let (trace, mut difference) = (&failure.trace, None);

@@ -1,6 +1,6 @@
-//! Three calls of libc, whose definitions in the executable come before libc's own. They do the same, unless a task is the caller.
+//! Calls of libc, whose definitions in the executable come before libc's own. They do the same, unless a task is the caller.
 //!
-//! std and `parking_lot` wait by `futex`, through `syscall`; spin locks call `sched_yield`; and a wait that has timed out reads the clock.
+//! std and `parking_lot` wait by `futex`, through `syscall`; spin locks call `sched_yield`; threads sleep; and a wait that has timed out reads the clock.
 
 use super::{executable, raw};
 use crate::live::{
@@ -18,6 +18,7 @@ use std::{
 /// Has the linker keep the definitions below.
 pub(in crate::live) fn watch_waits() {
     black_box((syscall as *const (), sched_yield as *const (), clock_gettime as *const ()));
+    black_box((nanosleep as *const (), clock_nanosleep as *const ()));
 }
 
 /// The last word that was woken by other code than a task's, of those with one hash.
@@ -122,6 +123,40 @@ extern "C" fn sched_yield() -> c_int {
     0
 }
 
+/// libc's `clock_nanosleep`, which returns its error.
+///
+/// # Safety
+/// That of the system call.
+#[unsafe(no_mangle)]
+unsafe extern "C" fn clock_nanosleep(
+    clock: libc::clockid_t,
+    flags: c_int,
+    span: *const timespec,
+    left: *mut timespec,
+) -> c_int {
+    // SAFETY: the caller's time is null or valid.
+    if let Some(span) = unsafe { span.as_ref() }.filter(|_| flags == 0) {
+        stack::from_foreign(|| waits::sleeps(duration(*span)));
+    }
+    // SAFETY: the caller's call, unchanged.
+    -unsafe { raw(libc::SYS_clock_nanosleep, [clock.into(), flags.into(), span as c_long, left as c_long, 0, 0]) }
+        as c_int
+}
+
+/// # Safety
+/// That of the system call.
+#[unsafe(no_mangle)]
+unsafe extern "C" fn nanosleep(span: *const timespec, left: *mut timespec) -> c_int {
+    // SAFETY: the caller's arguments, and errno is this thread's.
+    unsafe {
+        let error = clock_nanosleep(libc::CLOCK_MONOTONIC, 0, span, left);
+        if error != 0 {
+            *libc::__errno_location() = error;
+        }
+        -c_int::from(error != 0)
+    }
+}
+
 /// libc's `clock_gettime`. For a task, the monotonic clock is ahead by the timeouts that it did not have to wait for.
 ///
 /// # Safety
@@ -143,7 +178,7 @@ unsafe extern "C" fn clock_gettime(clock: libc::clockid_t, now: *mut timespec) -
             None => syscall(libc::SYS_clock_gettime, clock.into(), now as c_long, 0, 0, 0, 0) as c_int,
         };
         if result == 0 && clock == libc::CLOCK_MONOTONIC && stack::is_running() {
-            *now = time(duration(*now).saturating_add(waits::skipped()));
+            *now = time(waits::shown(duration(*now)));
         }
         result
     }

@@ -23,7 +23,7 @@ use std::{
 const ACCESS_FRAMES: usize = 12;
 const ALLOCATION_FRAMES: usize = 20;
 
-type OnAccess = fn(usize, usize, u8, &mut dyn FnMut());
+type OnAccess = fn(usize, usize, u8, &mut dyn FnMut() -> bool);
 type OnAllocation = fn(usize, usize);
 
 thread_local! {
@@ -58,7 +58,7 @@ pub(in crate::live) fn watch_memory() -> Result<(), Corner> {
     })
 }
 
-fn on_access(address: usize, bytes: usize, kind: u8, perform: &mut dyn FnMut()) {
+fn on_access(address: usize, bytes: usize, kind: u8, perform: &mut dyn FnMut() -> bool) {
     let kind = [Kind::Load, Kind::Store, Kind::Update][usize::from(kind)];
     let watched = stack::from_foreign(|| {
         let executable = executable();

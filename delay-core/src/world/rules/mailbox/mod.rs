@@ -120,6 +120,11 @@ impl Mailbox {
         self.queue.peek().capacity
     }
 
+    /// Whether it has a bound, and a sender waits.
+    pub fn has_writers(&self) -> bool {
+        self.queue.peek().is_bounded() && !self.writers.all().is_empty()
+    }
+
     /// The node that it was bound on.
     #[inline]
     pub fn node(&self) -> Option<Process> {
