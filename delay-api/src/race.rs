@@ -16,6 +16,7 @@ use delay_formats::{
     site::Site,
 };
 use std::{
+    any::type_name,
     future::{Future, IntoFuture},
     panic::Location,
     pin::Pin,
@@ -50,12 +51,25 @@ pub(crate) struct Round {
     has_advanced: bool,
     /// No earlier round has left anything pending.
     is_first: bool,
+    /// Some branch that was polled, and the one that is, may have run plain code of the user's.
+    had_code: bool,
+    has_code: bool,
 }
 
 impl Round {
     pub(crate) fn new(order: Order) -> Self {
         let outside = context::with(|context| context.polling.left).unwrap_or_default();
-        Self { order, outside, left: outside, asked: 0, has_acted: false, has_advanced: false, is_first: true }
+        Self {
+            order,
+            outside,
+            left: outside,
+            asked: 0,
+            has_acted: false,
+            has_advanced: false,
+            is_first: true,
+            had_code: false,
+            has_code: false,
+        }
     }
 
     /// Polls the next branch.
@@ -88,9 +102,15 @@ impl Round {
             } else if self.has_advanced || self.order == Order::Biased && self.asked != 0 {
                 context.hint(Hint::DoubtLazy);
             }
-            if self.order == Order::Biased && self.left == Left::Untried {
+            // Had an untried branch been ready, those after it would not have begun. Unless it is biased, any can come after it.
+            let may_be_skipped = match self.order {
+                Order::Biased => self.left == Left::Untried,
+                _ => self.has_code && self.left == Left::Untried || self.had_code && polling.left == Left::Untried,
+            };
+            if may_be_skipped {
                 context.meets(Corner::Together);
             }
+            self.had_code |= self.has_code;
         }
         if !is_ready {
             if matches!(self.order, Order::Biased | Order::Timeout) && self.asked != 0 && polling.asked != 0 {
@@ -178,6 +198,24 @@ impl<F: Future> Future for Racing<'_, F> {
 
     fn poll(self: Pin<&mut Self>, cx: &mut task::Context<'_>) -> Poll<F::Output> {
         let this = self.project();
-        this.select.round().poll(|| this.future.poll(cx))
+        let mut round = this.select.round();
+        round.has_code = round.is_first && !only_waits(type_name::<F>());
+        round.poll(|| this.future.poll(cx))
+    }
+}
+
+/// Whether a future of this type runs no code of the user's when it is polled. One that is not recognised costs a further search.
+fn only_waits(name: &str) -> bool {
+    let pointee =
+        ["&mut ", "core::pin::Pin<", "alloc::boxed::Box<"].iter().find_map(|pointer| name.strip_prefix(pointer));
+    match (pointee, name.strip_prefix("delay_api::")) {
+        (Some(pointee), _) => only_waits(pointee),
+        (None, Some(ours)) => {
+            ["sync::", "net::", "time::sleep::", "time::interval::", "task::handle::", "task::join_set::"]
+                .iter()
+                .any(|room| ours.starts_with(room))
+                || ours.starts_with("tokio_util::cancellation::WaitFor")
+        }
+        (None, None) => false,
     }
 }

@@ -43,6 +43,8 @@ pub const POINTS_MAX: usize = 1 << 20;
 pub const CACHE_BYTES_DEFAULT: u64 = 4 << 30;
 /// Most bytes of a line of a recording. Past it the file is refused: it is no recording, or damaged.
 pub const RECORDED_LINE_BYTES_MAX: u64 = 1 << 28;
+/// Most points of choice among which stratified sampling always draws uniformly. Past it half of the draws are, and its bound says so.
+pub const UNIFORM_DRAWS_MAX: u32 = 32;
 /// Steps of one execution, unless the test says otherwise.
 pub const STEPS_DEFAULT: u32 = 100_000;
 /// Steps from which an execution counts as long: the search then tries shorter limits on the length first.

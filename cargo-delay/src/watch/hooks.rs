@@ -78,6 +78,29 @@ macro_rules! atomics {
 
 atomics!(8 AtomicU8, u8; 16 AtomicU16, u16; 32 AtomicU32, u32; 64 AtomicU64, u64;);
 
+// std's `Debug` for atomics is compiled already, and reads without a hook. Only the compiler knows its symbol.
+macro_rules! shown {
+    ($($word:ident)*) => {$(
+        #[expect(non_snake_case, reason = "named after its type")]
+        mod $word {
+            use super::{LOAD, SeqCst, access, atomic::$word};
+            use core::fmt::{self, Debug};
+
+            fn __tsan_atomic_show(word: &$word, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+                access(word, LOAD, || word.load(SeqCst)).fmt(f)
+            }
+
+            core::arch::global_asm!(".globl __wrap_{0}", ".set __wrap_{0}, {1}", sym <$word as Debug>::fmt, sym __tsan_atomic_show);
+        }
+    )*};
+}
+
+mod shown {
+    use super::{LOAD, SeqCst, access, atomic};
+
+    shown!(AtomicBool AtomicU8 AtomicU16 AtomicU32 AtomicU64 AtomicUsize AtomicI8 AtomicI16 AtomicI32 AtomicI64 AtomicIsize);
+}
+
 #[unsafe(no_mangle)]
 extern "C" fn __tsan_atomic_thread_fence() {
     atomic::fence(SeqCst);

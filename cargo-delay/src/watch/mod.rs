@@ -11,6 +11,7 @@ use crate::{
     workspace::Workspace,
 };
 use delay_formats::profile::{ENGINE, SOLVER};
+use object::{Object, ObjectSymbol};
 use std::{
     env,
     ffi::OsString,
@@ -28,13 +29,12 @@ const HOOKS: &str = include_str!("hooks.rs");
 const FLAGS: [&str; 4] = ["-Cforce-frame-pointers=yes", "-Csplit-debuginfo=off", "-Cstrip=none", "--cfg=delay_watched"];
 
 /// For those but the engine. Without `-Zsanitizer` the pass leaves plain memory accesses alone.
-const INSTRUMENTED: [&str; 3] =
-    ["-Cpasses=tsan", "-Cllvm-args=-tsan-instrument-func-entry-exit=0", "-Cllvm-args=-tsan-instrument-memintrinsics=0"];
-
-/// Turns `fetch_max` and `fetch_min`, which have no hooks, into loops of compare-and-swap.
-const EXPANDED: &str = "-Cpasses=atomic-expand";
-
-const WRAPPED: &str = "-Clink-arg=-Wl,--wrap=malloc,--wrap=calloc,--wrap=realloc,--wrap=posix_memalign";
+/// It has no hooks for `fetch_max` and `fetch_min`. So it runs again, once these have been turned into loops of compare-and-swap.
+const INSTRUMENTED: [&str; 3] = [
+    "-Cpasses=tsan atomic-expand tsan",
+    "-Cllvm-args=-tsan-instrument-func-entry-exit=0",
+    "-Cllvm-args=-tsan-instrument-memintrinsics=0",
+];
 
 /// Whether these tests are built for it.
 pub(crate) fn applies(workspace: &Workspace, arguments: &CargoArgs) -> bool {
@@ -53,7 +53,7 @@ pub(crate) fn build(
     let unusable = |error| Error::File { path: targets.to_owned(), error };
     // No package can have this name, and each has a directory beside it.
     let directory = path::absolute(targets.join("delay/.watched")).map_err(unusable)?;
-    let stamp = format!("{FLAGS:?}{INSTRUMENTED:?}{EXPANDED}{WRAPPED}\n{HOOKS}");
+    let stamp = format!("{FLAGS:?}{INSTRUMENTED:?}\n{HOOKS}");
     let _lock = unchanged::lock_build(targets, &directory, &stamp).map_err(unusable)?;
     write(&directory.join("hooks.rs"), HOOKS.as_bytes()).map_err(unusable)?;
     // With `--target` the wrapper can tell build scripts and macros from the code under test.
@@ -83,19 +83,24 @@ pub(crate) fn compile(directory: &Path) -> io::Result<ExitCode> {
         // Below this level a crate lends its generic code to others, which would then have no hooks.
         words.extend((!has(&words, "opt-level=3")).then(|| "-Copt-level=2".into()));
     } else {
-        // In optimised code, and on other machines, the pass would also hide operations that have hooks.
-        let is_optimised = has(&words, "opt-level=") && !has(&words, "opt-level=0");
-        words.extend((!is_optimised && target.starts_with("x86_64")).then(|| EXPANDED.into()));
         words.extend(INSTRUMENTED.map(Into::into));
         let has_lines = ["debuginfo=2", "debuginfo=line-tables-only"].iter().any(|level| has(&words, level));
         words.extend((!has_lines).then(|| "-Cdebuginfo=1".into()));
     }
     if let Some(hooks) = &hooks {
-        words.extend([WRAPPED.into(), format!("-Clink-arg={}", hooks.display()).into()]);
+        words.extend([wrapped(hooks)?.into(), format!("-Clink-arg={}", hooks.display()).into()]);
     }
     let code = unchanged::run_compiler(&words);
     hooks.map(fs::remove_file);
     code
+}
+
+/// Has the linker put each `__wrap_` function of the hooks in the place of the one that it is named after.
+fn wrapped(hooks: &Path) -> io::Result<String> {
+    let bytes = fs::read(hooks)?;
+    let object = object::File::parse(&*bytes).map_err(io::Error::other)?;
+    let names = object.symbols().filter_map(|symbol| symbol.name().ok()?.strip_prefix("__wrap_"));
+    Ok(names.fold("-Clink-arg=-Wl".to_owned(), |flag, name| flag + ",--wrap=" + name))
 }
 
 /// Makes an object of the hooks with the compiler of this call, which alone can be linked with what it compiles.

@@ -9,7 +9,7 @@ fn everyday_bugs_are_found_and_their_fixes_pass() {
     project
         .delay(&["test", "--lib"])
         .ends_with(0)
-        .says(&["14 passed, 12 failed as expected"])
+        .says(&["18 passed, 16 failed as expected"])
         .does_not_say("not watched:");
     let plain = project.cargo_test(&[], &["--lib", "--", "--exact", "mutex::passes", "--nocapture"]).ends_with(0);
     assert!(plain.stdout.contains("not watched:"), "{}", plain.stdout);

@@ -175,6 +175,42 @@ bugs! {
         })
         .await;
     }
+    told_to_notify(bug) {
+        let (shared, (sender, receiver)) = (Arc::new((Mutex::new(()), Condvar::new())), sync::oneshot::channel());
+        let theirs = Arc::clone(&shared);
+        let waiter = task::spawn_blocking(move || {
+            let held = theirs.0.lock().unwrap();
+            sender.send(()).unwrap();
+            drop(theirs.1.wait(held));
+        });
+        receiver.await.unwrap();
+        let held = (!bug).then(|| shared.0.lock());
+        shared.1.notify_one();
+        drop(held);
+        waiter.await.unwrap();
+    }
+    locked_twice(bug) {
+        let locks = Arc::new([(); 2].map(Mutex::new));
+        task::spawn(async move { drop((locks[0].lock(), locks[usize::from(!bug)].lock())) });
+        task::yield_now().await;
+    }
+    shown(bug) {
+        let count = twice(AtomicU32::new(0), move |count, _| {
+            let before = count.fetch_add(1, SeqCst);
+            assert!(format!("{count:?}") == (before + 1).to_string() || !bug);
+        });
+        count.await;
+    }
+    overwritten(bug) {
+        let slot = Arc::new(RwLock::new(Box::new(Mutex::new(()))));
+        let slot = twice(slot, |slot, _| drop(slot.read().unwrap().lock())).await;
+        let mut lock = slot.write().unwrap();
+        std::mem::forget(lock.lock());
+        if !bug {
+            **lock = Mutex::new(());
+        }
+        drop(lock.lock());
+    }
     last_share(bug) {
         let (sender, mut receiver) = sync::oneshot::channel::<()>();
         let ours = Arc::new(sender);

@@ -219,7 +219,7 @@ macro_rules! listens {
             type Output = ();
 
             fn poll(self: Pin<&mut Self>, cx: &mut task::Context<'_>) -> Poll<()> {
-                self.get_mut().inner.poll(cx)
+                crate::task::coop::without_budget(|| self.get_mut().inner.poll(cx))
             }
         }
 

@@ -9,10 +9,17 @@ use super::watch;
 use crate::{
     backend::{self, Side},
     payload::Payload,
+    task::coop::without_budget,
 };
 use delay_core::live::point;
 use delay_formats::settings::splits::Class;
-use std::{fmt, future::Future, panic::Location, sync::OnceLock};
+use std::{
+    fmt,
+    future::{Future, poll_fn},
+    panic::Location,
+    pin::pin,
+    sync::OnceLock,
+};
 use tokio::sync as theirs;
 pub use tokio::sync::SetOnceError;
 
@@ -125,7 +132,8 @@ impl<T> SetOnce<T> {
         async move {
             match &self.inner {
                 Side::Controlled(cell) => {
-                    if cell.unseen.clone().into_change(site).await.is_err() {
+                    let mut change = pin!(cell.unseen.clone().into_change(site));
+                    if poll_fn(|cx| without_budget(|| change.as_mut().poll(cx))).await.is_err() {
                         crate::bug!("a cell is gone while somebody waits for it");
                     }
                     cell.get().unwrap_or_else(|| crate::bug!("it was set"))

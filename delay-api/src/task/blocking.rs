@@ -10,8 +10,7 @@ use std::panic::Location;
 
 /// Runs code that may block, outside of the threads that run tasks.
 ///
-/// Inside a controlled execution it is a task of one step: nothing happens while it runs. It must not wait for other
-/// tasks there; what would block panics.
+/// Inside a controlled execution it is a task with thread-locals of its own, which may block until other tasks wake it.
 ///
 /// # Panics
 /// Outside a controlled execution, as tokio's: if there is no runtime.
@@ -49,7 +48,7 @@ where
 
 /// Runs code that may block, within a task.
 ///
-/// Inside a controlled execution it is part of the step it stands in, and must not wait for other tasks.
+/// Inside a controlled execution the other tasks go on while it blocks.
 ///
 /// # Panics
 /// Outside a controlled execution, as tokio's: in a runtime with one thread.

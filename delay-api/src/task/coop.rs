@@ -38,10 +38,15 @@ impl<F: Future> Future for Unconstrained<F> {
     type Output = F::Output;
 
     fn poll(self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<F::Output> {
-        let set = |to| context::with(|context| std::mem::replace(&mut context.polling.is_unconstrained, to));
-        let before = set(true);
-        let polled = self.project().inner.poll(cx);
-        set(before == Some(true));
-        polled
+        without_budget(|| self.project().inner.poll(cx))
     }
+}
+
+/// Polls futures that neither spend the budget nor wait for it. In tokio these are `Notified` and all that is built on it alone.
+pub(crate) fn without_budget<R>(poll: impl FnOnce() -> R) -> R {
+    let set = |to| context::with(|context| std::mem::replace(&mut context.polling.is_unconstrained, to));
+    let before = set(true);
+    let polled = poll();
+    set(before == Some(true));
+    polled
 }

@@ -37,6 +37,7 @@ use std::{
     future::{Future, poll_fn},
     panic::Location,
     sync::Arc,
+    task::Poll,
 };
 pub use tokio::task::LocalKey;
 
@@ -182,9 +183,21 @@ pub fn yield_now() -> impl Future<Output = ()> + Send + Sync + use<> {
                 let goes_on = |context: &mut Context, _| {
                     // What was ready beside it would have come first.
                     context.hint(Hint::DoubtLazy);
+                    context.polling.has_yielded = true;
                     context.record(site, |_| "goes on".to_owned());
                 };
-                poll_fn(|cx| leaf.poll_with(cx, || Op::Turn(Turn::Yield), goes_on)).await;
+                // Once a task has had its turn, all the yields that it polls again are over.
+                let had_turn = |context: &mut Context| {
+                    context.polling.has_yielded || context.world.task(context.world.actor()).ends_yield()
+                };
+                poll_fn(|cx| {
+                    let is_over = !leaf.is_new() && context::with(had_turn) == Some(true);
+                    if is_over && !leaf.is_granted() {
+                        return Poll::Ready(());
+                    }
+                    leaf.poll_with(cx, || Op::Turn(Turn::Yield), goes_on)
+                })
+                .await;
             }
             Side::Tokio(()) => tokio::task::yield_now().await,
         }

@@ -9,6 +9,7 @@ use crate::{
     payload::Payload,
     race::{Order, Round},
     sync::watch::{self, error::RecvError},
+    task::coop::without_budget,
 };
 use delay_core::live::point;
 use delay_formats::{settings::splits::Class, site::Site};
@@ -104,8 +105,10 @@ impl Future for Waits {
 
     fn poll(mut self: Pin<&mut Self>, cx: &mut task::Context<'_>) -> Poll<()> {
         let mut round = Round::new(Order::Alike);
-        self.is_over =
-            self.is_over || self.changes.iter_mut().any(|change| round.poll(|| change.as_mut().poll(cx)).is_ready());
+        self.is_over = self.is_over
+            || without_budget(|| {
+                self.changes.iter_mut().any(|change| round.poll(|| change.as_mut().poll(cx)).is_ready())
+            });
         if self.is_over { Poll::Ready(()) } else { Poll::Pending }
     }
 }

@@ -306,7 +306,7 @@ impl Future for TaskTrackerWaitFuture<'_> {
 
     fn poll(self: Pin<&mut Self>, cx: &mut task::Context<'_>) -> Poll<()> {
         let this = self.project();
-        *this.is_over = *this.is_over || this.inner.poll(cx).is_ready();
+        *this.is_over = *this.is_over || crate::task::coop::without_budget(|| this.inner.poll(cx).is_ready());
         if *this.is_over { Poll::Ready(()) } else { Poll::Pending }
     }
 }

@@ -32,6 +32,8 @@ pub struct Threads {
     pub(super) seeds_hashers: bool,
     /// The poll that runs now is cut off if it blocks.
     pub(super) is_doomed: bool,
+    /// Its first wait in std ends at once, since it can be unwound after that of a condition variable.
+    pub(super) wakes_doomed: bool,
     /// Some task has read the clock of std.
     pub(super) has_read_clock: bool,
     /// Some task has blocked in std.

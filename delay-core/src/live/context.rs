@@ -83,6 +83,8 @@ pub struct Polling {
     pub is_in_place: bool,
     /// It is in a branch of a `select!` that may begin with any.
     pub is_shuffled: bool,
+    /// A `yield_now` has returned in it.
+    pub has_yielded: bool,
     /// How often it has waited in std, and yielded its thread.
     pub(super) stalls: u8,
     pub(super) yields: u8,
@@ -96,7 +98,7 @@ pub struct Polling {
 impl Polling {
     /// Takes one from the cooperative budget; false if it is spent.
     pub fn spend(&mut self) -> bool {
-        self.spent += 1;
+        self.spent += u32::from(!self.is_unconstrained);
         self.is_unconstrained || self.spent <= delay_formats::limits::POLL_BUDGET
     }
 }

@@ -34,6 +34,10 @@ impl Event {
         Action::of(&self.text)
     }
 
+    pub fn is_wait(&self) -> bool {
+        self.action() == Action::Waits
+    }
+
     pub fn is_fault(&self) -> bool {
         self.process == FAULTS || self.action().node().is_some()
     }

@@ -75,7 +75,9 @@ impl Live<'_> {
             let context = self.outside_mut();
             let (is_surveyed, due) = (context.survey.is_some(), context.due.take());
             let seed = context.threads.seeds_hashers.then_some(context.seed);
-            Stacked::new(context.is_apart(), move || {
+            // The closure of `spawn_blocking` keeps its thread while it waits.
+            let keeps_thread = context.world.task(process).is_thread() && !context.threads.of_std.contains(&process);
+            Stacked::new(context.is_apart() || keeps_thread, move || {
                 if is_surveyed {
                     context::with(Context::survey_start);
                 }
@@ -185,8 +187,8 @@ impl Live<'_> {
 
     /// Ends the interrupted polls of a node that crashes. What they send or announce is lost, and a panic counts for nothing.
     pub(super) fn cut_short(&mut self, root: Process) {
-        // The poll of a thread may never end.
-        if self.paused.is_empty() || self.world().ledger.has_threads() {
+        // The poll of a thread may never end, and what a poll writes to watched memory would be seen.
+        if self.paused.is_empty() || self.world().ledger.has_threads() || self.outside().threads.watches_memory {
             return;
         }
         let recorder = self.outside_mut().recorder.take();
@@ -217,7 +219,7 @@ impl Live<'_> {
             }
             context.world.ledger.act_as(process);
             let before = (mem::replace(&mut context.world.ledger.is_draining, true), context.recorder.take());
-            context.threads.is_doomed = true;
+            (context.threads.is_doomed, context.threads.wakes_doomed) = (true, true);
             drop(self.resume(process, Further::Nothing, Some(Resume::Alone)));
             let context = self.outside_mut();
             context.threads.is_doomed = false;

@@ -52,6 +52,12 @@ impl Leaf {
         self.state == State::Done
     }
 
+    /// Whether its next poll is ready.
+    pub fn is_granted(&self) -> bool {
+        let State::Waiting(process, slot) = self.state else { return false };
+        handle::within(self.execution, |context| !context.world.task(process).awaits(slot))
+    }
+
     /// Asks for `op` at the first poll; ready once it was granted, with what `then` makes of the observation.
     #[inline]
     pub fn poll_with<R>(
@@ -78,7 +84,7 @@ impl Leaf {
                 return Poll::Pending;
             };
             context.polling.grants += u32::from(!is_attempted);
-            context.polling.spent += 1;
+            context.polling.spend();
             Poll::Ready(then(context, seen))
         })
     }

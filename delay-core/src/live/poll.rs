@@ -17,7 +17,7 @@ use crate::{
     },
 };
 use delay_formats::{
-    coverage::LiveOnlyReason,
+    coverage::{Corner, LiveOnlyReason},
     limits,
     panics::text_of,
     settings::{Panics, splits::Class},
@@ -77,8 +77,12 @@ pub(super) fn poll_on(
         return Polled::Pending;
     }
     loop {
-        seed.into_iter().for_each(platform::seed_hashers);
-        if task.as_mut().poll(&mut std::task::Context::from_waker(waker)).is_ready() {
+        seed.map(platform::seed_hashers);
+        let polled = task.as_mut().poll(&mut std::task::Context::from_waker(waker));
+        if seed.is_some_and(platform::seed_hashers) {
+            context::with(|context| context.meets(Corner::Hashed));
+        }
+        if polled.is_ready() {
             return Polled::Over;
         }
         match context::after_pending(further) {

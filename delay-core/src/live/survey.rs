@@ -20,6 +20,8 @@ pub(crate) struct Survey {
     /// Of each task, its futures in the order of their first polls.
     polled: BTreeMap<Process, Vec<(Op, Site)>>,
     found: Splits,
+    /// A task that may move to another thread has left thread-locals changed.
+    changes_locals: bool,
 }
 
 impl Context {
@@ -54,12 +56,16 @@ impl Context {
     /// The poll has returned.
     #[cold]
     pub fn survey_end(&mut self) {
+        let is_apart = self.is_apart();
+        let Some(Survey { before, changed, changes_locals, .. }) = &mut self.survey else { return };
+        let (after, actor, splits) = (thread_locals(), self.world.actor(), &self.world.ledger.assumptions.splits);
+        let may_move = actor != Process::BODY && !splits.is_current_thread() && !self.world.task(actor).is_thread();
+        *changes_locals |= may_move && *before != after;
         // A poll with thread-locals of its own shows them to nobody.
-        if self.is_apart() || self.world.ledger.assumptions.splits.lacking().watches_memory() {
+        if is_apart || splits.lacking().watches_memory() {
             return;
         }
-        let Some(Survey { before, changed, .. }) = &self.survey else { return };
-        if changed.iter().zip(before).zip(thread_locals()).any(|((changed, before), now)| *changed && *before == now) {
+        if changed.iter().zip(before).zip(after).any(|((changed, before), now)| *changed && *before == now) {
             self.pin(self.origin());
         }
     }
@@ -84,16 +90,26 @@ impl Context {
     }
 }
 
+impl Survey {
+    /// Executes the present path once more.
+    fn of(live: &mut Live<'_>) -> Self {
+        let path = live.path.clone();
+        live.outside_mut().survey = Some(Self::default());
+        // A program that does not repeat itself is reported by the search.
+        let _ = live.go_to(&path, 0, &[]);
+        live.outside_mut().survey.take().unwrap_or_default()
+    }
+}
+
 impl Live<'_> {
+    /// Whether polls of tasks on the present path leave thread-locals changed.
+    pub fn changes_locals(&mut self) -> bool {
+        Survey::of(self).changes_locals
+    }
+
     /// Executes the present path twice more. Returns the splits that rule others out.
     pub fn survey(&mut self) -> Splits {
-        let path = self.path.clone();
-        let [mut first, second] = [(); 2].map(|()| {
-            self.outside_mut().survey = Some(Survey::default());
-            // A program that does not repeat itself is reported by the search.
-            let _ = self.go_to(&path, 0, &[]);
-            self.outside_mut().survey.take().unwrap_or_default()
-        });
+        let (mut first, second) = (Survey::of(self), Survey::of(self));
         for (process, polled) in &first.polled {
             let again = second.polled.get(process).map_or(&[][..], Vec::as_slice);
             for at in (0..polled.len().max(again.len())).filter(|at| polled.get(*at) != again.get(*at)) {

@@ -98,6 +98,9 @@ fn within<R>(f: impl FnOnce(&mut Context) -> R) -> R {
 
 pub(super) fn wait(futex: &Futex<'_>) -> Waited {
     let (waker, is_alone) = within(|context| (context.known.waker.get(), context.world.ledger.is_alone()));
+    if within(|Context { threads, .. }| threads.is_doomed && std::mem::take(&mut threads.wakes_doomed)) {
+        return Waited::Woken;
+    }
     let limit = futex.timeout.unwrap_or(Duration::MAX);
     if waker == Waker::Outside || waker == Waker::Unknown && is_alone {
         if (futex.ends_within)(limit) {

@@ -26,6 +26,8 @@ pub struct Progress {
 /// A started budget, shared by all workers of a search.
 pub struct Budget<'a> {
     started: Instant,
+    /// The time before it was divided.
+    whole: Option<Duration>,
     limits: Limits,
     interrupted: &'a AtomicBool,
     report: &'a (dyn Fn(Duration, &Progress) + Sync),
@@ -63,7 +65,7 @@ impl<'a> Budget<'a> {
         interrupted: &'a AtomicBool,
         report: &'a (dyn Fn(Duration, &Progress) + Sync),
     ) -> Self {
-        Self { started: Instant::now(), limits, interrupted, report }
+        Self { started: Instant::now(), whole: limits.time, limits, interrupted, report }
     }
 
     /// The same clock under other limits.
@@ -91,10 +93,10 @@ impl<'a> Budget<'a> {
         self.with_time(|time| time.max(self.elapsed()).saturating_add(time / 32))
     }
 
-    /// The time and half as much again, for finishing what it would be a waste to give up.
+    /// Twice the time that the test has in all, for finishing what it would be a waste to give up.
     #[must_use]
     pub fn extended(&self) -> Self {
-        self.with_time(|time| time.saturating_add(time / 2))
+        self.with_time(|time| self.whole.unwrap_or(time).saturating_mul(2))
     }
 
     /// The same with at most so many states.

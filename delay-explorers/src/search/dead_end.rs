@@ -85,8 +85,14 @@ impl Walks<'_, '_, '_> {
         let is_locked_out = world.fairness().is_body_locked_out();
         if let Goal::Monitor(number) = goal {
             from = world.state.specifications.hot().find(|(monitor, _)| *monitor == number as usize)?.1 as u32;
-        } else if !*can_return.get_or_insert_with(|| !self.is_dead(&Position::default(), goal)) {
-            return is_locked_out.then(|| self.confirm(end, goal))?;
+        } else {
+            if can_return.is_none() {
+                // A walk that the meter has ended has not returned.
+                *can_return = Some(!self.is_dead(&Position::default(), goal)).filter(|_| !self.meter.is_spent());
+            }
+            if !(*can_return)? {
+                return is_locked_out.then(|| self.confirm(end, goal))?;
+            }
         }
         if !self.all_stay(end, goal, SCREEN) {
             return None;

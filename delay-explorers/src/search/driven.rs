@@ -59,6 +59,13 @@ impl<'l, 'b> Driven<'l, 'b> {
         (self.live.status() == Status::Running).then(|| self.cursor.first(self.live.world()).ok())?
     }
 
+    /// The choices after that one, each a delay further.
+    pub(super) fn others(&self) -> impl Iterator<Item = Choice> {
+        let (mut cursor, world) = (self.cursor.clone(), self.live.world());
+        let has_any = cursor.come_to(world).is_ok();
+        std::iter::from_fn(move || (has_any && cursor.delay(world) == Ok(true)).then(|| cursor.choice()))
+    }
+
     /// Makes a choice; none if there is no such.
     pub fn step(&mut self, choice: Choice) -> Option<()> {
         if self.first()? == choice {

@@ -34,12 +34,13 @@ pub fn search(
     budget: &Budget<'_>,
 ) -> Outcome {
     let mut bounded = program;
-    (bounded.options.clocks.horizon, bounded.options.premises_are_given) = (Some(time - 1), false);
+    bounded.options.clocks.horizon = Some(time - 1);
     bounded.options.max_steps = program.options.max_steps.min(LONG_STEPS);
     let mut outcome = ses::search(bounded, explorer, settings, budget, &Keep::nowhere());
     outcome.stop = match outcome.stop {
-        Stop::Found(Finding { violation: Violation::Premises(_), .. }) => Stop::States,
-        Stop::Found(found) => unbounded(&found, bounded, program, explorer).map_or(Stop::States, Stop::Found),
+        Stop::Found(found) if !matches!(found.violation, Violation::Premises(_)) => {
+            unbounded(&found, bounded, program, explorer).map_or(Stop::States, Stop::Found)
+        }
         // Some loop needs no time.
         Stop::Exhausted if outcome.coverage.longest >= bounded.options.max_steps.into() => Stop::States,
         stop => stop,
@@ -48,8 +49,14 @@ pub fn search(
 }
 
 /// With more timers to choose from, the same steps take other delays.
-fn unbounded(found: &Finding, bounded: Program<'_>, program: Program<'_>, explorer: &AnyExplorer) -> Option<Finding> {
+fn unbounded(
+    found: &Finding,
+    bounded: Program<'_>,
+    mut program: Program<'_>,
+    explorer: &AnyExplorer,
+) -> Option<Finding> {
     let cues = script::write(&mut Driven::begin(&mut bounded.live(), explorer), &Position::of(found))?;
+    program.options.premises_are_given = true;
     let mut live = program.live();
     live.watch(found.violation.forever());
     let mut driven = Driven::begin(&mut live, explorer);

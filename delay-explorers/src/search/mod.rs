@@ -30,6 +30,7 @@ mod paths;
 pub mod portfolio;
 mod random;
 mod resume;
+pub mod retrace;
 mod round;
 mod run;
 pub mod saved;

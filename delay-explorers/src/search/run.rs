@@ -26,11 +26,33 @@ pub enum Ran {
     Unsound(Unsound),
 }
 
+/// One way to depart from the explorer's order.
+#[derive(Clone, Debug)]
+pub struct Departure {
+    /// At which choice of the execution.
+    pub step: u32,
+    /// The numbers of delays, of which one is drawn.
+    pub delays: Range<u32>,
+    /// What happens in the place of the explorer's choice.
+    pub kind: Kind,
+}
+
+/// The kinds of departures.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Kind {
+    /// The next task or message.
+    Order,
+    /// The next outcome of `choose` or `flip`.
+    Outcome,
+    /// A timer or a fault.
+    Environment,
+}
+
 /// What a run notes about where another delay could be spent.
 #[derive(Debug, Default)]
 pub struct Positions {
-    /// The departures that are possible in the last segment: a step, and the numbers of delays of which one is drawn.
-    pub open: Vec<(u32, Range<u32>)>,
+    /// The departures that are possible in the last segment.
+    pub open: Vec<Departure>,
     /// The departures of the whole path (U): one for each state with two choices, and one more if a timer or a fault is among its later ones.
     pub choices: u32,
 }
@@ -79,8 +101,10 @@ pub fn run(
             positions.choices += u32::from(choices > 1) + u32::from(unusual.is_some());
             // Pitfall B.16: of the present segment, where another choice is left.
             if choices > spent + 1 && deviations.is_empty() {
-                positions.open.push((step, spent + 1..spent + 2));
-                positions.open.extend(unusual.filter(|_| spent == 0).map(|unusual| (step, unusual)));
+                let kind = if world.state.choosing().is_some() { Kind::Outcome } else { Kind::Order };
+                positions.open.push(Departure { step, delays: spent + 1..spent + 2, kind });
+                let unusual = unusual.filter(|_| spent == 0);
+                positions.open.extend(unusual.map(|delays| Departure { step, delays, kind: Kind::Environment }));
             }
         }
         live.step(choice);

@@ -78,6 +78,12 @@ pub fn survey(mut program: Program<'_>, explorer: &AnyExplorer, settings: &Setti
     found
 }
 
+/// Whether polls of tasks leave thread-locals changed, as one execution shows.
+pub fn changes_locals(program: Program<'_>, explorer: &AnyExplorer, settings: &Settings, budget: &Budget<'_>) -> bool {
+    let mut worker = scout(program, settings, budget);
+    matches!(sample(&mut worker, explorer, settings, 0), Sample::Taken) && worker.live.changes_locals()
+}
+
 /// Whether the program does the same when it is given the same choices.
 pub fn repeats(program: Program<'_>, explorer: &AnyExplorer, settings: &Settings, budget: &Budget<'_>) -> bool {
     let mut worker = scout(program, settings, budget);
@@ -152,8 +158,12 @@ pub fn probe(
         Err(_) => return None,
     };
     let mut learner = (probe != Probe::Short).then(|| {
-        let guided = Guided::new(settings.seed, coverage.probed, program.options.temperature.is_none());
-        (guided, scout_up_to(u32::MAX, program, settings, budget))
+        let mut guided = Guided::new(settings.seed, coverage.probed, program.options.temperature.is_none());
+        let mut learner = scout_up_to(u32::MAX, program, settings, budget);
+        if matches!(probe, Probe::Guided(_)) {
+            guided.sweep(&mut learner, explorer);
+        }
+        (guided, learner)
     });
     for number in 0.. {
         let due = if samplers.is_empty() { most } else { share * worker.live.totals().steps };
@@ -190,8 +200,8 @@ fn effort(live: &mut Live<'_>) -> u64 {
     totals.steps + totals.executions
 }
 
-/// Looks for a violation near a path that was found with fewer splits. A search from the start might take long to come there again.
-pub fn retrace(
+/// Looks for a violation near a path that was found with fewer splits, and cannot be followed with these.
+pub fn look_near(
     program: Program<'_>,
     explorer: &AnyExplorer,
     path: &[Choice],
@@ -200,7 +210,7 @@ pub fn retrace(
 ) -> Option<Finding> {
     let mut live = program.live();
     if let Violation::DeadEnd { at, .. } = like {
-        return retrace_dead_end(&mut live, explorer, path, at.goal, budget);
+        return dead_end_near(&mut live, explorer, path, at.goal, budget);
     }
     (0..=PROBED_MAX / (path.len() as u64 + 16)).take_while(|_| !budget.is_spent()).find_map(|number| {
         let deviations = walk_near(&mut live, explorer, path, &mut generator(0, 0, number))?;
@@ -208,7 +218,7 @@ pub fn retrace(
     })
 }
 
-fn retrace_dead_end(
+fn dead_end_near(
     live: &mut Live<'_>,
     explorer: &AnyExplorer,
     path: &[Choice],

@@ -9,9 +9,9 @@ use delay_core::{
 /// One step.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Cue {
-    choice: Choice,
+    pub(super) choice: Choice,
     /// It is the outcome of an explicit choice.
-    is_outcome: bool,
+    pub(super) is_outcome: bool,
     /// Which timer fires or what recovers, whose number changes with all others.
     meets: Option<Demand>,
 }
@@ -29,7 +29,12 @@ impl Cue {
         (self.choice.process, self.is_outcome, self.meets) == (other.choice.process, other.is_outcome, other.meets)
     }
 
-    fn choice_in(self, world: &World) -> Option<Choice> {
+    /// The task whose timer fires.
+    pub(super) fn timed(self) -> Option<Process> {
+        if let Some(Demand::Timer(task, _) | Demand::Op(task, _)) = self.meets { Some(task) } else { None }
+    }
+
+    pub(super) fn choice_in(self, world: &World) -> Option<Choice> {
         let Choice { process, alternative } = self.choice;
         let count = match (world.state.choosing(), self.meets) {
             (Some((chooser, outcomes)), _) if chooser == process && self.is_outcome => outcomes,

@@ -32,10 +32,14 @@ pub enum Corner {
     Coarse,
     /// The search has ended at a [`Violation::Unmodelled`](crate::verdict::Violation::Unmodelled).
     Unmodelled,
+    /// A task makes one of std's maps, whose keys follow the seed.
+    Hashed,
+    /// A poll of a task leaves a thread-local changed.
+    Locals,
 }
 
 impl Corner {
-    const ALL: [Self; 13] = [
+    const ALL: [Self; 15] = [
         Self::Unwatched,
         Self::Unhooked,
         Self::Lasting,
@@ -49,6 +53,8 @@ impl Corner {
         Self::Together,
         Self::Coarse,
         Self::Unmodelled,
+        Self::Hashed,
+        Self::Locals,
     ];
 
     /// Its bit among several.
@@ -88,6 +94,8 @@ impl Corner {
             }
             Self::Coarse => "still open: some ops are one step that are several on a machine (guide 02, \"Limits\")",
             Self::Unmodelled => "still open: the search was cut off where delay does not follow tokio",
+            Self::Hashed => "still open: other orders of std's `HashMap` than that of this seed",
+            Self::Locals => "still open: tasks change thread-locals, and none was moved to another thread",
             Self::Stuck => "still open: a task spins or blocks in code that delay does not control, and was cut off",
         }
     }
@@ -101,7 +109,12 @@ impl Coverage {
 
     /// Whether an execution was cut off in the user's code.
     pub(super) fn has_cut_off(&self) -> bool {
-        [Corner::Spinning, Corner::Stuck, Corner::Unmodelled].into_iter().any(|corner| self.has_met(corner))
+        self.has_met(Corner::Spinning) || self.is_cut_off()
+    }
+
+    /// Whether the search has ended in the user's code.
+    pub fn is_cut_off(&self) -> bool {
+        self.has_met(Corner::Stuck) || self.has_met(Corner::Unmodelled)
     }
 
     /// `is_claimed`: the statement says that all of something was visited, which needs its condition.
@@ -109,7 +122,7 @@ impl Coverage {
         for corner in Corner::ALL.into_iter().filter(|corner| self.has_met(*corner)) {
             match (corner, &self.totals.still_running) {
                 (Corner::Stuck | Corner::Unmodelled, Some(task)) => add(format!("{}: {task}", corner.line())),
-                (Corner::Unwatched | Corner::Together, _) if !is_claimed => {}
+                (Corner::Unwatched | Corner::Together | Corner::Hashed | Corner::Locals, _) if !is_claimed => {}
                 _ => add(corner.line().to_owned()),
             }
         }

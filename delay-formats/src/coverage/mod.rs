@@ -13,6 +13,7 @@ mod wire;
 
 pub use crate::numbers::{bytes, count, grouped, parse_bytes};
 use crate::{
+    limits::UNIFORM_DRAWS_MAX,
     settings::{Algorithm, Cache, Fingerprints, Mode, Reduction, Settings},
     verdict::Stop,
 };
@@ -196,7 +197,8 @@ impl Coverage {
     /// The chance, at least, that one sample of a stratum meets a violation that needs just its delays.
     fn hit_chance(&self, stratum: &Stratum) -> f64 {
         let starts = (self.sampled_frontier.max(1) as f64).recip();
-        starts * f64::from(self.choices.max(1)).powf(f64::from(stratum.delays)).recip()
+        let one_in = f64::from(self.choices.max(1)) * if self.choices > UNIFORM_DRAWS_MAX { 2.0 } else { 1.0 };
+        starts * one_in.powf(f64::from(stratum.delays)).recip()
     }
 
     /// The chance, at most, that all samples of a stratum missed a violation that needs just its delays.
@@ -211,7 +213,12 @@ impl Coverage {
 
     /// Pitfall B.5: what was cut may have hidden a shallower way from the cache, or two steps that depend on each other.
     fn leaves_nothing_out(&self) -> bool {
-        self.truncated == 0 && self.totals.foreign_wakes == 0 && !self.has_input_gaps()
+        self.truncated == 0 && self.has_no_gaps()
+    }
+
+    /// Whether all is known of executions up to where a limit has cut them.
+    pub fn has_no_gaps(&self) -> bool {
+        self.totals.foreign_wakes == 0 && !self.has_input_gaps() && !self.has_cut_off()
     }
 
     /// Whether there were executions and none came to its end: nothing can be said of the program.
@@ -231,6 +238,9 @@ impl Coverage {
                 }
                 _ if self.has_met(Corner::Statics) => {
                     self.until_found() + ", with statics as earlier executions have left them,"
+                }
+                _ if self.has_met(Corner::Sleeps) => {
+                    self.until_found() + ", with `std::thread::sleep` taking no virtual time,"
                 }
                 _ => self.until_found(),
             };
@@ -379,6 +389,7 @@ impl Coverage {
             let _ = write!(text, "\n  {line}");
         };
         match stop {
+            Stop::Time if self.is_cut_off() => {}
             Stop::Time => add("stopped by its time budget: nothing found yet".to_owned()),
             Stop::States => add("stopped by its state budget: nothing found yet".to_owned()),
             Stop::Memory => {

@@ -45,7 +45,8 @@ impl Run<'_, '_> {
     pub(super) fn found_nothing(&self, report: &Report, config: &Config, only_failures: Option<&str>) -> Ended {
         let (name, mut coverage) = (&self.name.path, report.sentences());
         let is_interrupted = report.stop == Stop::Interrupted;
-        if report.stop == Stop::Time && !delay_core::IS_OPTIMISED && !self.emitter.is_heard() {
+        let is_out_of_time = report.stop == Stop::Time && !report.coverage.is_cut_off();
+        if is_out_of_time && !delay_core::IS_OPTIMISED && !self.emitter.is_heard() {
             let advice =
                 "delay's engine is not optimised; `cargo delay test` searches further in the same time, and so does";
             warn::hint(&format!(

@@ -66,6 +66,8 @@ pub(super) enum After {
     Horizons,
     /// The search once more, with futures that take what is ready.
     Eager,
+    /// A look at the thread-locals, which a claim has to speak of.
+    Locals,
 }
 
 impl<'s> Session<'s, '_> {
@@ -146,16 +148,16 @@ impl<'s> Session<'s, '_> {
         let mut probe = |probe, budget: &Budget<'_>| {
             scout::probe(self.program, explorer, &self.settings, budget, probe, &mut small.coverage)
         };
-        let (steps, percent) = if size.is_endless {
-            (ENDLESS_STEPS, ENDLESS_PERCENT[0])
+        // The small search may have taken any part of the time.
+        let (steps, time) = if size.is_endless {
+            (ENDLESS_STEPS, self.budget.until(ENDLESS_PERCENT[0]))
         } else if self.program.options.faults.is_any() {
-            (ENDLESS_STEPS / 2, ENDLESS_PERCENT[0] / 2)
+            (ENDLESS_STEPS / 2, self.budget.part(4))
         } else {
-            (LONG_PROGRAM_STEPS, ENDLESS_PERCENT[0] / 4)
+            (LONG_PROGRAM_STEPS, self.budget.part(6))
         };
-        let finding = probe(Probe::Short, budget).or_else(|| {
-            size.has_long_executions.then(|| probe(Probe::Guided(steps), &self.budget.until(percent)))?
-        })?;
+        let finding = probe(Probe::Short, budget)
+            .or_else(|| size.has_long_executions.then(|| probe(Probe::Guided(steps), &time))?)?;
         small.coverage.probed += 1;
         Some(Outcome { stop: Stop::Found(finding), ..small.clone() })
     }
@@ -227,8 +229,7 @@ impl<'s> Session<'s, '_> {
             };
 
         if !is_due
-            || outcome.coverage.has_met(Corner::Stuck)
-            || outcome.coverage.has_met(Corner::Unmodelled)
+            || outcome.coverage.is_cut_off()
             || !settings.plan.probes
             || !settings.shard.is_whole()
             || self.is_hooked()
@@ -261,6 +262,7 @@ impl<'s> Session<'s, '_> {
             (is_lazy && outcome.coverage.states <= EAGER_STATES / 16).then(|| (After::Eager, self.budget.part(4)));
         eager
             .into_iter()
+            .chain((outcome.stop == Stop::Exhausted).then(|| (After::Locals, self.budget.overtime())))
             .chain(horizons)
             .chain(rounds.map(|(splits, budget)| (After::Samples(probe, Box::new(splits)), budget)))
             .collect()
@@ -282,6 +284,11 @@ impl<'s> Session<'s, '_> {
                     scout::probe(self.program, explorer, &self.settings, budget, *probe, coverage)
                 }
                 After::Eager => self.search_eagerly(explorer, budget, coverage),
+                After::Locals => {
+                    let changes = scout::changes_locals(self.program, explorer, &self.settings, budget);
+                    coverage.totals.corners |= if changes { Corner::Locals.bit() } else { 0 };
+                    None
+                }
                 After::Horizons => self.raise_horizon(explorer, budget, coverage),
             };
             if found.is_some() {
@@ -292,12 +299,15 @@ impl<'s> Session<'s, '_> {
         None
     }
 
-    /// Searches again until no split is lacking.
+    /// Searches again until no split is lacking. One that breaks the premises of the main search proves nothing.
     fn with_splits(&mut self, explorer: &AnyExplorer, search: impl Fn(Program<'_>) -> Outcome) -> Outcome {
         loop {
             let mut program = self.program;
-            program.options.patience = u64::MAX;
+            (program.options.patience, program.options.premises_are_given) = (u64::MAX, false);
             let outcome = search(program);
+            if matches!(outcome.stop, Stop::Found(Finding { violation: Violation::Premises(_), .. })) {
+                return Outcome { stop: Stop::States, ..outcome };
+            }
             if outcome.stop != Stop::Exhausted || outcome.coverage.totals.lacks.is_empty() {
                 return outcome;
             }
@@ -349,7 +359,7 @@ impl<'s> Session<'s, '_> {
             coverage.totals.corners |= totals.corners;
             match stop {
                 Stop::Found(finding) => return Some(finding),
-                Stop::Exhausted if !totals.merged_ops && totals.foreign_wakes == 0 && !covered.has_input_gaps() => {
+                Stop::Exhausted if !totals.merged_ops && covered.has_no_gaps() => {
                     coverage.proved = Some((time, covered.states));
                 }
                 _ => break,

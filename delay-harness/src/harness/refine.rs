@@ -5,15 +5,13 @@
 use super::{
     Checkpoint, Expect, Failure,
     plan::{Probes, Size},
+    quiet,
     session::{Recorded, Session},
 };
-use delay_core::world::{
-    Choice,
-    assume::{Refuted, refine},
-};
+use delay_core::world::assume::{Refuted, refine};
 use delay_explorers::{
     any::AnyExplorer,
-    search::{Outcome, saved::Saved, scout},
+    search::{Outcome, Program, retrace::Lead, saved::Saved, scout},
 };
 use delay_formats::{
     coverage::{Corner, LiveOnlyReason},
@@ -32,9 +30,9 @@ struct Run<'s> {
     size: Size,
     /// The cache that the test asked for.
     cache: Cache,
-    /// The last search, while a finding of it or of a probe is in doubt; and the path and violation of that.
+    /// The last search, while a finding of it or of a probe is in doubt; and that finding.
     searched: Option<Outcome>,
-    doubted: Option<(Vec<Choice>, Violation)>,
+    doubted: Option<Lead>,
     /// Those that are left, once a search has broken no assumption.
     probes: Option<Probes<'s>>,
 }
@@ -83,11 +81,7 @@ impl<'s> Session<'s, '_> {
         if delay_core::live::shares_statics() || self.program.options.splits.watches_memory() {
             self.settings.jobs = 1;
         }
-        // A finding that was in doubt is looked for again near its path, before anything else.
-        let retrace = |(path, violation): (Vec<Choice>, Violation)| {
-            scout::retrace(self.program, explorer, &path, &violation, &self.budget.part(16))
-        };
-        let mut near = run.doubted.take().and_then(retrace);
+        let mut near = run.doubted.take().and_then(|lead| self.retrace(explorer, &lead));
         let mut outcome = match run.searched.take() {
             Some(outcome) if run.probes.is_some() || near.is_some() => outcome,
             doubted => {
@@ -113,6 +107,22 @@ impl<'s> Session<'s, '_> {
         let failure = self.confirm(explorer, finding, &mut outcome, run)?;
         outcome.coverage.probed += u64::from(failure.is_some());
         Ok((outcome, failure))
+    }
+
+    /// A finding that was in doubt, again. A search from the start might take long to come there.
+    fn retrace(&mut self, explorer: &AnyExplorer, lead: &Lead) -> Option<Finding> {
+        let follow = |program: Program<'_>| quiet::muted(|| lead.follow(program, explorer, &self.budget.extended()));
+        // An eager future takes what is ready at once. Only a step before its poll keeps the order that lazy ones had.
+        let (splits, mut stepwise) = (self.program.options.splits, self.program);
+        stepwise.options.splits = splits.everywhere(Class::Attempt);
+        let is_other = splits.has_class(Class::Poll) && stepwise.options.splits != splits;
+        follow(self.program)
+            .or_else(|| {
+                let found = is_other.then(|| follow(stepwise))??;
+                self.program = stepwise;
+                Some(found)
+            })
+            .or_else(|| scout::look_near(self.program, explorer, &lead.path, &lead.violation, &self.budget.part(16)))
     }
 
     /// What a search has found, unless it has broken an assumption.
@@ -174,14 +184,15 @@ impl<'s> Session<'s, '_> {
             );
             return Ok(cut_off(outcome, Corner::Unmodelled, what));
         }
-        let before = self.program.options.splits;
+        let before = self.program;
         if !doubts.is_empty() {
             self.split(explorer, &doubts);
         } else if !failure.trace.splits.is_empty() {
             self.split(explorer, &scout::survey_near(self.program, explorer, &path, &self.budget.overtime()));
         }
-        if self.program.options.splits != before {
-            (run.searched, run.doubted) = (Some(outcome.clone()), Some((path, finding.violation)));
+        if self.program.options.splits != before.options.splits {
+            (run.searched, run.doubted) =
+                (Some(outcome.clone()), quiet::muted(|| Lead::of(before, explorer, &finding)));
             return Err(Refuted);
         }
         outcome.stop = Stop::Found(finding);

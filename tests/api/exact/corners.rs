@@ -2,12 +2,12 @@
 
 use super::{CHECKER, finds, passes};
 use delay::{
-    Faults, Flavor, Panics,
+    Checker, Faults, Flavor, Panics,
     node::Node,
     sync::{Notify, mpsc, oneshot, watch},
     task,
     time::{Duration, Instant, sleep, timeout},
-    tokio_util::task::TaskTracker,
+    tokio_util::{sync::CancellationToken, task::TaskTracker},
 };
 use futures::{FutureExt, future};
 use std::{
@@ -270,7 +270,7 @@ fn a_batch_is_no_larger_than_its_channel() {
 #[test]
 fn a_cancellation_is_ready_again() {
     passes(&CHECKER, || async {
-        let token = delay::tokio_util::sync::CancellationToken::new();
+        let token = CancellationToken::new();
         let mut cancelled = pin!(token.cancelled());
         token.cancel();
         cancelled.as_mut().await;
@@ -424,5 +424,148 @@ mod below_std {
         });
         let sentences = report.sentences();
         assert!(!report.is_failure() && sentences.contains("was cut off: spinner"), "{sentences}");
+    }
+}
+
+/// Only the exhaustive search gets past it: samples would hide what that misses.
+async fn is_rare() -> bool {
+    for _ in 0..3 {
+        if delay::choose(40).await != 39 {
+            return false;
+        }
+    }
+    true
+}
+
+/// The same body passes on tokio and under every schedule.
+fn agrees<F: Future<Output = ()>>(body: impl Fn() -> F + Send + Sync) {
+    tokio::runtime::Builder::new_current_thread().build().unwrap().block_on(body());
+    passes(&CHECKER, body);
+}
+
+#[test]
+fn what_is_built_on_notify_alone_needs_no_budget() {
+    agrees(|| async {
+        let (notify, token, tracker) = (Notify::new(), CancellationToken::new(), TaskTracker::new());
+        let once = delay::sync::SetOnce::new_with(Some(1));
+        let (sender, mut receiver) = mpsc::unbounded_channel();
+        (0..140).for_each(|number| sender.send(number).unwrap());
+        token.cancel();
+        tracker.close();
+        let all_are_ready = || {
+            notify.notify_one();
+            let ready =
+                [notify.notified().now_or_never(), token.cancelled().now_or_never(), tracker.wait().now_or_never()];
+            assert_eq!((ready, once.wait().now_or_never()), ([Some(()); 3], Some(&1)));
+        };
+        all_are_ready();
+        assert_eq!(std::iter::from_fn(|| receiver.recv().now_or_never()).count(), 128);
+        all_are_ready();
+    });
+}
+
+#[test]
+fn the_yields_of_one_task_end_together() {
+    agrees(|| async {
+        let (sender, mut receiver) = mpsc::unbounded_channel();
+        let after_a_yield = |number| task::yield_now().map(move |()| number).map(|number| sender.send(number).unwrap());
+        future::join(after_a_yield(1), after_a_yield(2)).await;
+        assert_eq!(receiver.recv().await, Some(1));
+    });
+}
+
+#[test]
+fn a_branch_of_a_select_may_never_be_polled() {
+    finds(&CHECKER, "has not begun", || async {
+        if is_rare().await {
+            let ((sender, mut receiver), mut has_begun) = (mpsc::unbounded_channel(), false);
+            sender.send(()).unwrap();
+            let slow = async {
+                has_begun = true;
+                sleep(Duration::MAX).await;
+            };
+            delay::select! { () = slow => {}, _ = receiver.recv() => {} }
+            assert!(has_begun, "has not begun");
+        }
+    });
+}
+
+#[test]
+fn several_futures_are_ready_in_one_poll() {
+    finds(&CHECKER, "both", || async {
+        if is_rare().await {
+            let [mut first, mut second] = [(); 2].map(|()| {
+                let (sender, receiver) = oneshot::channel();
+                sender.send(()).unwrap();
+                receiver
+            });
+            let ready = poll_fn(|cx| match [first.poll_unpin(cx), second.poll_unpin(cx)].map(|it| it.is_ready()) {
+                [false, false] => std::task::Poll::Pending,
+                ready => std::task::Poll::Ready(ready),
+            });
+            assert!(ready.await != [true; 2], "both");
+        }
+    });
+}
+
+#[test]
+fn a_receive_after_a_close_does_not_wait_for_the_sender_in_a_reduction() {
+    finds(&CHECKER.reduction(delay::Reduction::Dpor), "in between", || async {
+        let (permits, (sender, mut receiver)) = (Arc::new(delay::sync::Semaphore::new(2)), oneshot::channel::<()>());
+        let theirs = Arc::clone(&permits);
+        task::spawn(async move {
+            receiver.close();
+            let _permit = theirs.acquire().await;
+            _ = (&mut receiver).await;
+        });
+        let _permit = permits.acquire().await;
+        let seen = (permits.try_acquire().is_err(), permits.available_permits());
+        drop(sender);
+        assert!(seen != (true, 1), "in between");
+    });
+}
+
+#[cfg(all(target_os = "linux", not(delay_portable)))]
+mod thread_locals {
+    use super::*;
+    use std::cell::Cell;
+
+    thread_local!(static NUMBER: Cell<u32> = const { Cell::new(0) });
+
+    #[test]
+    fn a_closure_that_blocks_keeps_its_own() {
+        passes(&CHECKER, || async {
+            let lock = Arc::new(delay::sync::Mutex::new(()));
+            let held = lock.lock().await;
+            for number in 1..=2 {
+                let lock = Arc::clone(&lock);
+                task::spawn_blocking(move || {
+                    NUMBER.set(number);
+                    drop(lock.blocking_lock());
+                    assert_eq!(NUMBER.get(), number);
+                });
+            }
+            task::yield_now().await;
+            drop(held);
+        });
+    }
+
+    #[test]
+    fn a_claim_says_if_a_task_keeps_one_over_an_await() {
+        let says = |checker: &Checker, number: u32| {
+            let report = passes(checker, || async move {
+                task::spawn(async move {
+                    NUMBER.set(number);
+                    drop(std::collections::HashSet::from([number]));
+                    task::yield_now().await;
+                    assert_eq!(NUMBER.take(), number);
+                });
+            });
+            report.sentences().contains("still open: tasks change thread-locals")
+        };
+        assert_eq!(
+            [says(&CHECKER, 1), says(&CHECKER, 0), says(&CHECKER.flavor(Flavor::CurrentThread), 1)],
+            [true, false, false]
+        );
     }
 }

@@ -10,6 +10,7 @@ mod random;
 mod real_time;
 mod reference;
 mod replays;
+mod retraced;
 mod run;
 mod std_cases;
 mod std_ends;

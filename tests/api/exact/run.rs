@@ -170,8 +170,8 @@ async fn poll(by: By, mut futures: Vec<BoxFuture<'_, u8>>) -> [u8; 2] {
         // What the `blocking_` calls do, for any future and on any runtime.
         By::Blocking => [delay_core::live::point::block_on(first, std::panic::Location::caller()), NOT_NOW],
         By::Spent => {
-            let plenty = Semaphore::new(1);
-            while plenty.acquire().now_or_never().is_some() {}
+            // With ops, each of the 128 would be a step, and three tasks would have millions of orders.
+            while task::coop::consume_budget().now_or_never().is_some() {}
             [first.now_or_never().unwrap_or(NOT_NOW), NOT_NOW]
         }
         By::Join => future::join(first, futures.remove(0)).await.into(),

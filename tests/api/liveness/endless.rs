@@ -213,3 +213,27 @@ fn the_claim_up_to_a_time_has_the_states_of_a_search_with_that_horizon() {
     assert!(bounded.is_complete() && time.is_multiple_of(100_000_000), "{time} {}", bounded.sentences());
     assert_eq!(bounded.coverage.states, states);
 }
+
+/// Only the loss of one message in 60 matters, and there are too few states for the search to come to it.
+#[test]
+fn each_single_loss_is_tried_before_long() {
+    let report = CHECKER.faults(Faults::default().drop(1)).time(Time::Ordered).check(|| async {
+        let net = Network::new(Delivery::PerSender);
+        let (client, mut server) = (net.endpoint("client"), net.endpoint("server"));
+        let address = server.address();
+        tick(false);
+        task::spawn(async move {
+            let mut last = 0;
+            loop {
+                let number = server.recv().await.message;
+                assert_ne!((std::mem::replace(&mut last, number), number), (39, 41));
+            }
+        });
+        for number in 0..60 {
+            client.send(address, number).await.expect("it is there");
+        }
+        std::future::pending::<()>().await;
+    });
+    assert_eq!(kind(&report), Some("panic"), "{:?} {}", report.stop, report.sentences());
+    assert!((1..1_000).contains(&report.coverage.probed), "{}", report.sentences());
+}

@@ -87,8 +87,8 @@ const LOCKS: [(&str, &str, u64); 5] = [
     ("/dashmap", "/src/lock.rs", 0b11),
 ];
 
-/// LLVM has no hook for the first four, so the command has it expand all that x86 has no instruction for.
-const RETRIED: [&str; 8] = ["max", "min", "umax", "umin", "and", "nand", "or", "xor"];
+/// LLVM has no hook for these, so the command has it expand them.
+const RETRIED: [&str; 4] = ["max", "min", "umax", "umin"];
 
 /// How many frames beyond the hook tell the role.
 const NEAR: usize = 14;

@@ -110,8 +110,12 @@ pub(crate) struct Memory {
     is_any_watched: bool,
     /// The locks that tasks hold alone.
     held: Vec<(Process, usize, Site)>,
+    /// Those of them that a condition variable has unlocked, while other tasks move before its wait begins.
+    leaving: Vec<usize>,
     /// The last word that was watched, who used it, and where.
     last: Option<(Process, usize, Site)>,
+    /// The last lock that was taken unwatched: by whom, where, and the count of ops then.
+    taken: Option<(Process, usize, u32)>,
     /// The `Arc`s whose values are being dropped, each with the count of ops before.
     dropping: Vec<(usize, u32)>,
     /// Uses in a row that have changed nothing, and the poll that they are in.
@@ -134,7 +138,9 @@ impl Memory {
         self.words.clear();
         self.futexes.clear();
         self.held.clear();
+        self.leaving.clear();
         self.dropping.clear();
+        self.taken = None;
         (self.is_any_watched, self.last, self.idle, self.is_showing) = (false, None, (0, 0), false);
     }
 
@@ -175,7 +181,9 @@ impl Memory {
         if caller.role == Role::Drop {
             self.follow_drop(context, access, word);
         }
-        if word.gate.is_none() && word.outlives_crash(context, caller, access) {
+        // A task that waits for a lock of its own races with nobody.
+        let is_taken = || caller.role == Role::Lock && (access.value)() != 0;
+        if word.gate.is_none() && (word.outlives_crash(context, caller, access) || is_taken()) {
             context.hint(Hint::Need(word.key));
         }
         if word.gate.is_none() && self.spins(context, access) {
@@ -185,6 +193,11 @@ impl Memory {
         }
         if word.gate.is_none() {
             self.note(context, word, word::usage(caller.role, access));
+            match caller.role {
+                Role::Lock => self.taken = Some((context.world.actor(), access.address, context.ops)),
+                Role::Unlock => self.taken = self.taken.filter(|(_, address, _)| *address != access.address),
+                _ => {}
+            }
         }
         word.gate.map(|_| (caller, word))
     }
@@ -330,6 +343,7 @@ pub(super) fn allocated(start: usize, bytes: usize, place: impl FnOnce() -> u64)
         memory.words.extract_if(start..end, |_, _| true).for_each(drop);
         memory.futexes.extract_if(start..end, |_, _| true).for_each(drop);
         memory.held.retain(|(_, address, _)| !(start..end).contains(address));
+        memory.taken = memory.taken.filter(|(_, address, _)| !(start..end).contains(address));
         memory.heap.add(Block { start, end, by, place: place(), is_ours });
     });
 }

@@ -107,7 +107,16 @@ pub(super) fn visit(access: &Access<'_>, caller: Caller, word: Word, perform: &m
         point::foreign(class)
     });
     if matches!(role, Role::Lock | Role::Share) && !goes_on {
-        within(|_, context| context.apply(GateOp::Visit(Usage::Take).on(gate)));
+        within(|memory, context| {
+            context.apply(GateOp::Visit(Usage::Take).on(gate));
+            // A lock whose guard was forgotten is free again once a new one is written in its place.
+            let is_held = state(context, gate).word & BUSY != 0 && !memory.leaving.contains(&access.address);
+            if is_held && (access.value)() == 0 {
+                context.apply(GateOp::Hold(false).on(gate));
+                set(context, gate, |bits| bits & !(BUSY | EXCLUSIVE), true);
+                memory.held.retain(|(_, address, _)| *address != access.address);
+            }
+        });
         if may_block {
             wait_for_lock(gate, role, site);
         }
@@ -294,8 +303,17 @@ fn turn(context: &mut Context) -> Vec<Op> {
 /// The locks of the actor that are free although no hook has said so: a condition variable has unlocked them.
 pub(in crate::live) fn unlocked(read: fn(usize) -> u64) -> Vec<(usize, Site)> {
     within(|memory, context| {
+        // An op under the lock may have told another task to notify, which has to be tried before the wait.
+        let taken = memory.taken.take_if(|(task, ..)| *task == context.world.actor());
+        let told =
+            taken.filter(|(_, _, ops)| *ops != context.ops).and_then(|(_, address, _)| memory.words.get(&address));
+        if let Some(word) = told {
+            context.hint(Hint::Need(word.key));
+        }
         let own = memory.held.iter().filter(|(task, address, _)| *task == context.world.actor() && read(*address) == 0);
-        own.map(|(_, address, site)| (*address, *site)).collect()
+        let own: Vec<_> = own.map(|(_, address, site)| (*address, *site)).collect();
+        memory.leaving.extend(own.iter().map(|(address, _)| address));
+        own
     })
 }
 
@@ -303,6 +321,7 @@ pub(in crate::live) fn unlocked(read: fn(usize) -> u64) -> Vec<(usize, Site)> {
 pub(in crate::live) fn leave(unlocked: &[(usize, Site)]) -> Option<usize> {
     within(|memory, context| {
         for (address, site) in unlocked {
+            memory.leaving.retain(|other| other != address);
             let Some(gate) = memory.words.get(address).and_then(|word| word.gate) else { continue };
             context.apply(GateOp::Visit(Usage::Give).on(gate));
             context.apply(GateOp::Hold(false).on(gate));

@@ -46,7 +46,9 @@ pub(in crate::live) fn forget_panics() -> bool {
     false
 }
 
-pub(in crate::live) fn seed_hashers(_: u64) {}
+pub(in crate::live) fn seed_hashers(_: u64) -> bool {
+    false
+}
 
 pub(in crate::live) fn thread_locals() -> Vec<usize> {
     Vec::new()

@@ -551,7 +551,8 @@ impl World {
         self.ledger.commit();
         self.ledger.phase.attempts += u32::from(budget != Budget::Unconstrained);
         let is_spent = budget == Budget::Spent;
-        let has_budget = self.ledger.phase.attempts <= limits::POLL_BUDGET && !self.state.environment.nodes.is_crashing;
+        let has_budget = (budget == Budget::Unconstrained || self.ledger.phase.attempts <= limits::POLL_BUDGET)
+            && !self.state.environment.nodes.is_crashing;
         // A drain may run in the middle of an aborted task's destructors, which a join waits for.
         let is_early = self.ledger.is_draining && matches!(pending.op, Op::Task(..));
         let is_ready = has_budget && !is_spent && !is_early && self.state.ready_eager(actor, &pending) > 0;

@@ -260,6 +260,11 @@ impl Task {
         self.pending.iter().filter(|pending| pending.is_waiting())
     }
 
+    /// Whether a yield of it was granted, and not polled yet.
+    pub fn ends_yield(&self) -> bool {
+        self.pending.iter().any(|it| it.op == Op::Turn(Turn::Yield) && matches!(it.stage, Stage::Granted(_)))
+    }
+
     pub fn is_thread(&self) -> bool {
         self.flags.is_thread
     }

@@ -1,14 +1,15 @@
 //! Samples that learn. Each runs at a natural pace with a few departures (`pace.rs`). One that reaches something new (`novelty.rs`) is kept (`archive.rs`),
 //! and later ones go on from there: a bug behind an election, a crash and a second election is three small steps.
 //!
-//! There are several ways to sample, and each gets steps by what it has yielded of late.
+//! There are several ways to sample, and each gets steps by what it has yielded of late. At first a sweep (`sweep.rs`) runs beside them.
 
 mod archive;
 mod novelty;
 mod pace;
+mod sweep;
 
 use super::{
-    budget::Progress,
+    budget::{Meter, Progress},
     dead_end::{self, Walks},
     driven::{Driven, Position},
     parallel::Worker,
@@ -20,6 +21,8 @@ use delay_core::random::SplitMix64;
 use delay_formats::verdict::{Finding, Goal};
 use novelty::Novelty;
 use pace::Pace;
+use std::ops::Range;
+use sweep::Sweep;
 
 /// How many steps a sample makes of its own.
 const LENGTHS: [u32; 3] = [32, 128, 512];
@@ -48,6 +51,9 @@ pub(super) struct Guided {
     ways: Vec<Way>,
     novelty: Novelty,
     archive: Archive,
+    sweep: Sweep,
+    /// How many steps the sweep has had more than the ways.
+    sweep_ahead: i64,
     random: SplitMix64,
     /// None if goals are not looked at.
     patience: Option<u32>,
@@ -63,48 +69,39 @@ impl Guided {
             ways: LENGTHS.into_iter().flat_map(way).collect(),
             novelty: Novelty::default(),
             archive: Archive::default(),
+            sweep: Sweep::default(),
+            sweep_ahead: 0,
             random: generator(seed, u32::MAX - 3, round),
             patience: looks_for_dead_ends.then_some(PATIENCE_MIN),
             can_return: None,
         }
     }
 
+    /// Has half of the steps go to the executions with one departure, until none is left.
+    pub(super) fn sweep(&mut self, worker: &mut Worker<'_, '_>, explorer: &AnyExplorer) {
+        self.sweep = Sweep::of(Driven::begin(&mut worker.live, explorer), &mut worker.meter);
+    }
+
     /// Takes one sample.
     pub(super) fn sample(&mut self, worker: &mut Worker<'_, '_>, explorer: &AnyExplorer) -> Option<Finding> {
-        let at = self.next_way();
-        let Way { builds_on, shuffles, length, .. } = self.ways[at];
-        let start = if builds_on { self.archive.draw(&mut self.random) } else { Position::default() };
-        let mut pace = Pace::new(start.steps, length, shuffles, &mut self.random);
-        let (mut driven, mut has_news, mut stage) = (Driven::begin(&mut worker.live, explorer), false, 0);
-        self.novelty.begin();
-        while let Some(first) = driven.first().filter(|_| driven.at.steps < start.steps + length) {
-            if driven.at.steps < start.steps {
-                driven.follow(&start)?;
-            } else {
-                driven.step(pace.choose(driven.live.world(), first, &mut self.random))?;
-            }
-            let world = driven.live.world();
-            let is_new = self.novelty.is_new(world, *driven.live.path().last()?);
-            let has_entered = std::mem::replace(&mut stage, self.novelty.stage(world)) != stage;
-            has_news |= is_new;
-            if (is_new || has_entered) && (start.steps + 1..KEPT_STEPS_MAX).contains(&driven.at.steps) {
-                self.archive.offer(stage, &driven.at, world.state.environment.has_faults_left(), &mut self.random);
-            }
-            if worker.meter.tick(Progress::default).is_some() {
-                return None;
-            }
+        let mut driven = Driven::begin(&mut worker.live, explorer);
+        let swept = (self.sweep_ahead <= 0).then(|| self.sweep.next()).flatten();
+        if let Some(whole) = &swept {
+            let from = whole.deviations[0].step;
+            self.run(&mut driven, from..whole.steps, &mut worker.meter, |driven, _| driven.follow(whole))?;
+            self.sweep_ahead += i64::from(driven.at.steps);
+        } else {
+            self.run_next_way(&mut driven, &mut worker.meter)?;
+            self.sweep_ahead -= i64::from(driven.at.steps);
         }
-        let way = &mut self.ways[at];
-        way.steps = way.steps * 0.99 + f64::from(driven.at.steps + 1);
-        way.news = way.news * 0.99 + f64::from(u8::from(has_news));
-
         if driven.first().is_none() {
             return driven.finding();
         }
         let (goals, end) = (dead_end::owed(driven.live.world()), driven.at.clone());
         let (goal, patience) = (*goals.get(self.random.below(goals.len()))?, self.patience?);
         // The body is owed for most of an execution, and a walk takes as long as a sample.
-        let one_in = patience / PATIENCE_MIN * if goal == Goal::Body { 8 } else { 1 };
+        let is_usual = goal == Goal::Body && !(swept.is_some() && self.sweep.returns);
+        let one_in = patience / PATIENCE_MIN * if is_usual { 8 } else { 1 };
         let is_meant = goal == Goal::Body
             && self.can_return == Some(false)
             && !driven.live.world().fairness().is_body_locked_out();
@@ -122,6 +119,50 @@ impl Guided {
         let found = walks.locate(&end, goal, &mut self.can_return);
         self.patience = Some(patience.saturating_mul(2));
         found
+    }
+
+    /// None if the time is up.
+    fn run_next_way(&mut self, driven: &mut Driven<'_, '_>, meter: &mut Meter<'_>) -> Option<()> {
+        let at = self.next_way();
+        let Way { builds_on, shuffles, length, .. } = self.ways[at];
+        let start = if builds_on { self.archive.draw(&mut self.random) } else { Position::default() };
+        let mut pace = Pace::new(start.steps, length, shuffles, &mut self.random);
+        let has_news = self.run(driven, start.steps..start.steps + length, meter, |driven, random| {
+            if driven.at.steps < start.steps {
+                return driven.follow(&start);
+            }
+            driven.step(pace.choose(driven.live.world(), driven.first()?, random))
+        })?;
+        let way = &mut self.ways[at];
+        way.steps = way.steps * 0.99 + f64::from(driven.at.steps + 1);
+        way.news = way.news * 0.99 + f64::from(u8::from(has_news));
+        Some(())
+    }
+
+    /// Makes steps up to the end of `own`, and keeps what those within it reach. Returns whether anything was new.
+    fn run(
+        &mut self,
+        driven: &mut Driven<'_, '_>,
+        own: Range<u32>,
+        meter: &mut Meter<'_>,
+        mut step: impl FnMut(&mut Driven<'_, '_>, &mut SplitMix64) -> Option<()>,
+    ) -> Option<bool> {
+        let (mut has_news, mut stage) = (false, 0);
+        self.novelty.begin();
+        while driven.first().is_some() && driven.at.steps < own.end {
+            step(driven, &mut self.random)?;
+            let world = driven.live.world();
+            let is_new = self.novelty.is_new(world, *driven.live.path().last()?);
+            let has_entered = std::mem::replace(&mut stage, self.novelty.stage(world)) != stage;
+            has_news |= is_new;
+            if (is_new || has_entered) && (own.start + 1..KEPT_STEPS_MAX).contains(&driven.at.steps) {
+                self.archive.offer(stage, &driven.at, world.state.environment.has_faults_left(), &mut self.random);
+            }
+            if meter.tick(Progress::default).is_some() {
+                return None;
+            }
+        }
+        Some(has_news)
     }
 
     /// Without news all ways get the same steps.

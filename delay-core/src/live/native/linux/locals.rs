@@ -28,8 +28,16 @@ fn block() -> (*mut usize, usize) {
     if block.0.is_null() { (block.0, 0) } else { block }
 }
 
-/// A copy of them.
+/// A copy of them, but for the keys of std's hashers, which change with each map.
 pub(in crate::live) fn thread_locals() -> Vec<usize> {
+    let (keys, mut words) = (hasher_keys(), all_words());
+    if let Some(at) = keys.map(Local::index) {
+        words[at..at + 2].fill(0);
+    }
+    words
+}
+
+fn all_words() -> Vec<usize> {
     let (start, count) = block();
     let mut words = vec![0; count];
     // By an opaque foreign call: the block has padding and borrowed parts, which Rust code may not read.
@@ -59,6 +67,10 @@ impl Local {
         all.next().is_none().then(|| Self(address.wrapping_sub(Self::anchor())))
     }
 
+    fn index(self) -> usize {
+        Self::anchor().wrapping_add(self.0).wrapping_sub(block().0.addr()) / size_of::<usize>()
+    }
+
     /// # Safety
     /// The words from here on are in a `Cell` of integers.
     unsafe fn set(self, words: &[usize]) {
@@ -76,7 +88,7 @@ fn panic_count() -> Option<Local> {
     struct Look<'a>(&'a std::sync::Mutex<Vec<usize>>);
     impl Drop for Look<'_> {
         fn drop(&mut self) {
-            *self.0.lock().unwrap_or_else(std::sync::PoisonError::into_inner) = thread_locals();
+            *self.0.lock().unwrap_or_else(std::sync::PoisonError::into_inner) = all_words();
         }
     }
     static FOUND: OnceLock<Option<Local>> = OnceLock::new();
@@ -86,7 +98,7 @@ fn panic_count() -> Option<Local> {
             let _look = Look(&during);
             resume_unwind(Box::new(()))
         });
-        let (during, after) = (during.into_inner().ok()?, thread_locals());
+        let (during, after) = (during.into_inner().ok()?, all_words());
         Local::only(|at| (during[at], after[at]) == (1, 0))
     };
     *FOUND.get_or_init(|| cfg!(panic = "unwind").then(|| std::thread::spawn(find).join().ok().flatten()).flatten())
@@ -103,17 +115,24 @@ pub(super) fn knows_panics() -> bool {
     panic_count().is_some()
 }
 
-/// From here on, the maps that std makes on this thread have the same keys in every execution.
-pub(in crate::live) fn seed_hashers(seed: u64) {
+/// The keys of the next map that std makes. It draws those of a thread when they are first used, and adds 1 to the first for each map.
+fn next_keys() -> [usize; 2] {
+    // SAFETY: it is two integers.
+    unsafe { std::mem::transmute(RandomState::new()) }
+}
+
+fn hasher_keys() -> Option<Local> {
     static FOUND: OnceLock<Option<Local>> = OnceLock::new();
-    // std draws the keys of a thread when they are first used, and adds 1 to the first for each map.
-    let state = RandomState::new();
-    let keys = FOUND.get_or_init(|| {
-        // SAFETY: it is two integers.
-        let [first, second]: [usize; 2] = unsafe { std::mem::transmute(state) };
-        let words = thread_locals();
+    *FOUND.get_or_init(|| {
+        let ([first, second], words) = (next_keys(), all_words());
         Local::only(|at| words.get(at..at + 2) == Some(&[first.wrapping_add(1), second]))
-    });
+    })
+}
+
+/// From here on, the maps that std makes on this thread have the same keys in every execution. Returns whether one was made since the last call.
+pub(in crate::live) fn seed_hashers(seed: u64) -> bool {
+    let ([first, _], Some(keys)) = (next_keys(), hasher_keys()) else { return false };
     // SAFETY: std keeps the two in a `Cell`.
-    keys.inspect(|keys| unsafe { keys.set(&[seed as usize, 0]) });
+    unsafe { keys.set(&[seed as usize, 0]) };
+    first != seed as usize
 }

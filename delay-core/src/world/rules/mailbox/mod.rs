@@ -201,7 +201,12 @@ impl Mailbox {
     pub(in crate::world) fn receive(&mut self, alternative: u32, cx: &mut Cx<'_>) -> (Answer, Option<Queued>) {
         self.readers.forget(cx.actor());
         let Some(taken) = self.queue.receive(alternative, cx) else {
-            self.senders.see_over(cx);
+            // Once it is closed, the receive has not waited for any sender to go.
+            if self.closed.peek() {
+                self.closed.awaited(cx)
+            } else {
+                self.senders.see_over(cx)
+            }
             return (Answer::Closed, None);
         };
         let object = cx.object();
