@@ -8,6 +8,7 @@
 pub mod coverage;
 pub mod hash;
 pub mod limits;
+pub mod memory;
 pub mod numbers;
 #[macro_use]
 pub mod panics;

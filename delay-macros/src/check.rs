@@ -89,6 +89,7 @@ const KEYS: &[(&str, Takes)] = &[
     ("budget", Takes::Duration),
     ("max_states", COUNT),
     ("max_cache", Takes::Size),
+    ("max_memory", Takes::Size),
     ("samples", COUNT),
     ("expect", Takes::Word(&EXPECTATIONS)),
     ("inconclusive", Takes::Word(&LEVELS)),

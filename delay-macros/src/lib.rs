@@ -50,6 +50,7 @@ use proc_macro::TokenStream;
 /// | `budget` | `"500ms"`, `"10s"`, `"5m"`, `"1h"` | time after which the search stops |
 /// | `max_states` | number, at least 1 | states after which the search stops; `ses`, `ses+ss`, `pb`, `portfolio` and `concolic` only |
 /// | `max_cache` | `"512MiB"`, `"2GiB"` | memory for the states that were seen, after which the search stops; `ses`, `ses+ss`, `pb` and `portfolio` only |
+/// | `max_memory` | `"512MiB"`, `"2GiB"` | memory that the test may add to its process, after which the search stops |
 /// | `samples` | number, at least 1 | executions to sample; not with `ses`, `pb`, `portfolio` or `concolic` |
 /// | `expect` | `"pass"`, `"fail"` | `"fail"`: the test passes when it finds a violation |
 /// | `inputs` | `"delays"`, `"free"` | whether a branch on symbolic inputs costs a delay; `ses`, `ss` and `ses+ss` only |

@@ -211,6 +211,7 @@ fn budgets_have_a_unit() {
 fn sizes_have_a_unit() {
     expands_to(r#"max_cache = "64KiB""#, ".max_cache(65536)");
     expands_to(r#"max_cache = "512MiB""#, ".max_cache(536870912)");
+    expands_to(r#"mode = "random", max_memory = "512MiB""#, ".max_memory(536870912)");
     for wrong in ["512", "512MB", "512 MiB", "", "1.5GiB", "-1MiB", "512mib"] {
         refuses(&format!("max_cache = \"{wrong}\""), &["is not a size\n`max_cache` takes a whole number and a unit"]);
     }

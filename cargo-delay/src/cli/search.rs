@@ -39,6 +39,9 @@ pub(crate) struct SearchArgs {
     /// How much memory what was visited may take, such as 512MiB, 2GiB.
     #[arg(long, value_name = "SIZE", value_parser = parse_size)]
     pub(crate) max_cache: Option<u64>,
+    /// How much memory the tests that run at a time may take together [default: half of the machine's, and 4GiB a test].
+    #[arg(long, value_name = "SIZE", value_parser = parse_size)]
+    pub(crate) max_memory: Option<u64>,
     /// How many bits of a fingerprint are kept of what was visited: 64, 128.
     #[arg(long, value_name = "BITS", value_parser = parse_bits)]
     pub(crate) fingerprints: Option<u32>,
@@ -69,7 +72,7 @@ impl SearchArgs {
     /// The settings as the protocol carries them.
     pub(crate) fn overrides(&self) -> Overrides {
         let Self { explorer, mode, reduction, max_delays, seed, budget, samples, .. } = self;
-        let Self { max_states, max_cache, fingerprints, max_steps, jobs, .. } = self;
+        let Self { max_states, max_cache, max_memory, fingerprints, max_steps, jobs, .. } = self;
         let Self { shard, checkpoint, checkpoint_every, resume, inconclusive, .. } = self;
         let absolute = |directory: &PathBuf| std::path::absolute(directory).unwrap_or_else(|_| directory.clone());
         Overrides {
@@ -82,6 +85,8 @@ impl SearchArgs {
             samples: *samples,
             max_states: *max_states,
             max_cache: *max_cache,
+            max_memory: *max_memory,
+            processes: None,
             fingerprints: *fingerprints,
             max_steps: *max_steps,
             jobs: *jobs,

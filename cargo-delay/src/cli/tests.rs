@@ -39,7 +39,7 @@ fn help_is_whole() {
 
 #[test]
 fn overrides_reach_the_request() {
-    let line = "--explorer rr --mode ses+ss --reduction dpor --max-delays 2 --seed 7 --budget 5m --samples 9 --max-states 8 --max-cache 2GiB --fingerprints 128 --max-steps 6 -j 4 --shard 2/4 --checkpoint /c --checkpoint-every 2s --resume --inconclusive deny";
+    let line = "--explorer rr --mode ses+ss --reduction dpor --max-delays 2 --seed 7 --budget 5m --samples 9 --max-states 8 --max-cache 2GiB --max-memory 3GiB --fingerprints 128 --max-steps 6 -j 4 --shard 2/4 --checkpoint /c --checkpoint-every 2s --resume --inconclusive deny";
     let words: Vec<&str> = line.split(' ').collect();
     let expected = Overrides {
         explorer: Some("rr".to_owned()),
@@ -51,6 +51,8 @@ fn overrides_reach_the_request() {
         samples: Some(9),
         max_states: Some(8),
         max_cache: Some(2 << 30),
+        max_memory: Some(3 << 30),
+        processes: None,
         fingerprints: Some(128),
         max_steps: Some(6),
         jobs: Some(4),
@@ -76,7 +78,8 @@ fn budgets_have_units() {
 
 #[test]
 fn sizes_and_widths_are_checked() {
-    for wrong in ["--max-cache 512", "--max-cache 0MiB", "--fingerprints 32", "--fingerprints many"] {
+    for wrong in ["--max-cache 512", "--max-cache 0MiB", "--max-memory 512", "--fingerprints 32", "--fingerprints many"]
+    {
         let words: Vec<&str> = ["test"].into_iter().chain(wrong.split(' ')).collect();
         let text = parse(&words).unwrap_err().to_string();
         assert!(text.contains("such as 512MiB") || text.contains("expected 64 or 128"), "{text}");

@@ -180,9 +180,10 @@ fn without_tests(action: NoTests, found: &Found, filter: &Filter) -> Result<Code
     Ok(Code::Ok)
 }
 
-/// The overrides, with the cores shared between `tests_at_a_time` unless somebody has said how many to use.
+/// The overrides, with the memory shared between `tests_at_a_time`, and the cores too unless somebody has said how many to use.
 fn overrides(search: &SearchArgs, config: &CargoConfig, tests_at_a_time: usize) -> protocol::Overrides {
     let mut overrides = search.overrides();
+    overrides.processes = u32::try_from(tests_at_a_time.max(1)).ok();
     if overrides.jobs.is_none() && config.variable(JOBS_ENV).is_none() {
         overrides.jobs = u32::try_from((cores() / tests_at_a_time.max(1)).max(1)).ok();
     }

@@ -124,6 +124,12 @@ pub struct Overrides {
     /// How many bytes what was visited may take.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub max_cache: Option<u64>,
+    /// How many resident bytes the test processes of the run may have together.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub max_memory: Option<u64>,
+    /// How many of them run side by side.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub processes: Option<u32>,
     /// How many bits of a fingerprint are kept of it: 64 or 128.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub fingerprints: Option<u32>,
@@ -249,6 +255,8 @@ mod tests {
             samples: Some(5),
             max_states: Some(6),
             max_cache: Some(1 << 20),
+            max_memory: Some(1 << 30),
+            processes: Some(2),
             fingerprints: Some(128),
             max_steps: Some(7),
             jobs: Some(8),

@@ -1,6 +1,7 @@
 //! The words for how executions are searched.
 
 use super::{Algorithm, Mode, Shard};
+use crate::memory;
 use std::time::Duration;
 
 /// What counts as visited.
@@ -156,6 +157,12 @@ pub struct Limits {
     pub states: Option<u64>,
     /// Most bytes of the cache.
     pub cache: Option<u64>,
+    /// Most bytes that this one test adds to its process.
+    pub memory: Option<u64>,
+    /// Most resident bytes of all test processes of the run together. It wins over `memory`.
+    pub run_memory: Option<u64>,
+    /// How many test processes run side by side and share the run's memory; none for one.
+    pub processes: Option<u32>,
 }
 
 impl Limits {
@@ -163,6 +170,28 @@ impl Limits {
     #[inline]
     pub fn cache_max(&self) -> u64 {
         self.cache.unwrap_or(crate::limits::CACHE_BYTES_DEFAULT)
+    }
+
+    /// Most resident bytes of this process: its share of the run's. It may read files, so keep the answer.
+    pub fn process_memory(&self) -> u64 {
+        let share = |bytes: u64| bytes / u64::from(self.processes.unwrap_or(1).max(1));
+        match self.run_memory {
+            Some(bytes) => share(bytes),
+            None => share(memory::run_default()).max(self.memory.unwrap_or(0)).max(self.room_for_cache()),
+        }
+    }
+
+    /// Most bytes that the test adds to its process; `u64::MAX` if only the run has a limit.
+    pub fn test_memory(&self) -> u64 {
+        match self.run_memory {
+            Some(_) => u64::MAX,
+            None => self.memory.unwrap_or(memory::TEST_DEFAULT.max(self.room_for_cache())),
+        }
+    }
+
+    /// What a search needs to fill a cache whose size the user has set.
+    fn room_for_cache(&self) -> u64 {
+        self.cache.unwrap_or(0).saturating_mul(2)
     }
 }
 
@@ -242,5 +271,24 @@ impl Default for Settings {
             plan: Plan { movers: false, ..Plan::DEFAULT },
             limits: Limits::default(),
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_run_shares_its_memory_and_only_defaults_are_raised() {
+        let both = |limits: Limits| (limits.process_memory(), limits.test_memory());
+        let four = Limits { processes: Some(4), ..Limits::default() };
+        let (share, huge) = (memory::run_default() / 4, 1 << 62);
+        assert_eq!(both(four), (share, memory::TEST_DEFAULT));
+        assert_eq!(both(Limits { memory: Some(9), ..four }), (share, 9));
+        assert_eq!(both(Limits { memory: Some(huge), ..four }), (huge, huge));
+        let cached = Limits { cache: Some(huge), ..four };
+        assert_eq!(both(cached), (2 * huge, 2 * huge));
+        assert_eq!(both(Limits { memory: Some(9), ..cached }), (2 * huge, 9));
+        assert_eq!(both(Limits { memory: Some(huge), run_memory: Some(400), ..cached }), (100, u64::MAX));
     }
 }

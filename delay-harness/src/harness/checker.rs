@@ -174,6 +174,18 @@ impl Checker {
         self
     }
 
+    /// Most bytes that the test adds to the resident memory of its process, whoever allocates them; 4 GiB by default. A search that
+    /// reaches them stops and is inconclusive. `DELAY_MAX_MEMORY`, the limit of a whole run, wins over it. On Linux only.
+    ///
+    /// # Panics
+    /// If 0.
+    #[must_use]
+    pub const fn max_memory(mut self, bytes: u64) -> Self {
+        assert!(bytes > 0, "max_memory must be at least 1");
+        self.config.max_memory = Some(bytes);
+        self
+    }
+
     /// Samples per stratum, or in all for the samplers that have no strata.
     #[must_use]
     pub const fn samples(mut self, samples: u64) -> Self {

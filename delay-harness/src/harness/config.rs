@@ -18,7 +18,7 @@ use delay_formats::{
         splits::Splits,
     },
 };
-use std::{env, str::FromStr, time::Duration};
+use std::{env, str::FromStr, thread, time::Duration};
 
 /// What a test expects of itself.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Hash, Default)]
@@ -59,6 +59,10 @@ pub(super) struct Config {
     pub(super) budget: Duration,
     pub(super) max_states: Option<u64>,
     pub(super) max_cache: Option<u64>,
+    pub(super) max_memory: Option<u64>,
+    /// Set by a flag or a variable only, like `processes`.
+    pub(super) run_memory: Option<u64>,
+    pub(super) processes: Option<u32>,
     pub(super) samples: Option<u64>,
     pub(super) jobs: u32,
     pub(super) deterministic: bool,
@@ -102,6 +106,9 @@ impl Config {
         budget: Duration::from_secs(limits::BUDGET_DEFAULT_SECONDS),
         max_states: None,
         max_cache: None,
+        max_memory: None,
+        run_memory: None,
+        processes: None,
         samples: None,
         jobs: 1,
         deterministic: false,
@@ -156,7 +163,7 @@ impl Resolved {
     fn apply(&mut self, overrides: &Overrides) -> Result<(), ConfigError> {
         let Overrides { explorer, mode, reduction, .. } = overrides;
         let Overrides { max_delays, seed, budget_ms, samples, max_states, .. } = overrides;
-        let Overrides { max_cache, fingerprints, max_steps, jobs, shard, .. } = overrides;
+        let Overrides { max_cache, max_memory, processes, fingerprints, max_steps, jobs, shard, .. } = overrides;
         let config = &mut self.config;
         if let Some(explorer) = explorer {
             self.explorer.clone_from(explorer);
@@ -173,6 +180,8 @@ impl Resolved {
         config.samples = samples.or(config.samples);
         config.max_states = max_states.or(config.max_states);
         config.max_cache = max_cache.or(config.max_cache);
+        config.run_memory = max_memory.or(config.run_memory);
+        config.processes = processes.or(config.processes);
         if let Some(bits) = fingerprints {
             config.fingerprints = parse_fingerprints(*bits)?;
         }
@@ -228,7 +237,8 @@ impl Resolved {
         let Config { mode, max_delays, delta, cache, fingerprints, reduction, execution, samples, seed, .. } =
             self.config;
         let Config { budget, max_states, max_cache, jobs, deterministic, shard, .. } = self.config;
-        let limits = Limits { time: Some(budget), states: max_states, cache: max_cache };
+        let Config { max_memory: memory, run_memory, processes, .. } = self.config;
+        let limits = Limits { time: Some(budget), states: max_states, cache: max_cache, memory, run_memory, processes };
         Settings {
             divides: true,
             depth_max: u32::MAX,
@@ -281,7 +291,7 @@ fn parse_reduction(text: &str) -> Result<Reduction, ConfigError> {
 }
 
 /// The variables that work without the command line tool.
-const VARIABLES: [&str; 19] = [
+const VARIABLES: [&str; 20] = [
     "DELAY_EXPLORER",
     "DELAY_MODE",
     "DELAY_REDUCTION",
@@ -291,6 +301,7 @@ const VARIABLES: [&str; 19] = [
     "DELAY_SAMPLES",
     "DELAY_MAX_STATES",
     "DELAY_MAX_CACHE",
+    "DELAY_MAX_MEMORY",
     "DELAY_FINGERPRINTS",
     "DELAY_MAX_STEPS",
     "DELAY_JOBS",
@@ -331,10 +342,11 @@ fn from_env() -> Result<Overrides, ConfigError> {
         "0" => Ok(false),
         _ => Err(ConfigError::new("DELAY_RESUME", &text, "1 to go on from a checkpoint, or 0")),
     });
-    let max_cache = variable("DELAY_MAX_CACHE").map(|text| {
+    let size = |name: &str| {
         let wanted = "a size such as \"64KiB\", \"512MiB\" or \"2GiB\"";
-        numbers::parse_bytes(&text).ok_or_else(|| ConfigError::new("DELAY_MAX_CACHE", &text, wanted))
-    });
+        let read = |text: String| numbers::parse_bytes(&text).ok_or_else(|| ConfigError::new(name, &text, wanted));
+        variable(name).map(read).transpose()
+    };
     let shard = variable("DELAY_SHARD")
         .map(|text| text.parse().map_err(|_| ConfigError::new("DELAY_SHARD", &text, shard::EXPECTED)));
     Ok(Overrides {
@@ -346,7 +358,9 @@ fn from_env() -> Result<Overrides, ConfigError> {
         budget_ms: time("DELAY_BUDGET")?,
         samples: number("DELAY_SAMPLES", 1, u64::MAX)?,
         max_states: number("DELAY_MAX_STATES", 1, u64::MAX)?,
-        max_cache: max_cache.transpose()?,
+        max_cache: size("DELAY_MAX_CACHE")?,
+        max_memory: size("DELAY_MAX_MEMORY")?,
+        processes: variable("NEXTEST").map(|_| nextest_processes(variable("NEXTEST_TEST_THREADS").as_deref())),
         fingerprints: number("DELAY_FINGERPRINTS", 0, u64::from(u32::MAX))?,
         max_steps: number("DELAY_MAX_STEPS", 1, u64::from(u32::MAX))?,
         jobs: number("DELAY_JOBS", 1, u64::from(JOBS_MAX))?,
@@ -356,6 +370,13 @@ fn from_env() -> Result<Overrides, ConfigError> {
         resume: resume.transpose()?,
         inconclusive: word("DELAY_INCONCLUSIVE", &INCONCLUSIVE)?,
     })
+}
+
+/// How many tests nextest runs at a time. A negative number counts back from the number of cores, which is its default.
+fn nextest_processes(test_threads: Option<&str>) -> u32 {
+    let cores = thread::available_parallelism().map_or(1, |cores| cores.get() as u32);
+    let threads: i32 = test_threads.and_then(|text| text.parse().ok()).unwrap_or(0);
+    if threads > 0 { threads.unsigned_abs() } else { cores.saturating_add_signed(threads).max(1) }
 }
 
 fn word(name: &str, words: &[&str]) -> Result<Option<String>, ConfigError> {
@@ -443,5 +464,15 @@ mod tests {
             let text = format!("DELAY_JOBS is \"{bad}\", expected a whole number, 1 to 1024");
             assert_eq!(jobs(bad), Err(text));
         }
+    }
+
+    #[test]
+    fn limits_on_memory_reach_the_search_and_leave_it_the_same_search() {
+        let overrides = Overrides { max_memory: Some(800), processes: Some(4), ..Overrides::default() };
+        let resolved = Resolved::new(Config { max_memory: Some(7), ..Config::DEFAULT }, &overrides).unwrap();
+        let Limits { memory, run_memory, processes, .. } = resolved.settings().limits;
+        assert_eq!((memory, run_memory, processes), (Some(7), Some(800), Some(4)));
+        assert_eq!(resolved.words(), Resolved::new(Config::DEFAULT, &Overrides::default()).unwrap().words());
+        assert_eq!(["3", "-99999", "num-cpus"].map(Some).map(nextest_processes), [3, 1, nextest_processes(None)]);
     }
 }

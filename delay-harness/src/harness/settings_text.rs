@@ -1,6 +1,6 @@
 //! The settings of a test in words: what shards of one search must agree on, and a search with what it goes on from.
 //!
-//! Invariant: whatever decides which executions are visited is in it. What only decides how fast, or which of several findings is told, is not.
+//! Invariant: whatever decides which executions are visited is in it. What only decides how fast, in how much memory, or which of several findings is told, is not.
 
 use super::{
     Flavor,
@@ -35,6 +35,9 @@ impl Resolved {
             budget,
             max_states,
             max_cache,
+            max_memory: _,
+            run_memory: _,
+            processes: _,
             samples,
             jobs: _,
             deterministic: _,
