@@ -5,14 +5,26 @@
 use crate::project::{Outcome, Project};
 use std::{
     io::{BufRead as _, BufReader, Read as _},
+    path::Path,
     process::{Command, Stdio},
 };
+
+/// Whether a file of events below `path` says that this test has visited states.
+fn is_searching(path: &Path, test: &str) -> bool {
+    if let Ok(entries) = path.read_dir() {
+        return entries.flatten().any(|entry| is_searching(&entry.path(), test));
+    }
+    let events = std::fs::read_to_string(path).unwrap_or_default();
+    let mut parsed = events.lines().flat_map(serde_json::from_str::<serde_json::Value>);
+    events.contains(test) && parsed.any(|event| event["states"].as_u64() > Some(1))
+}
 
 #[test]
 fn an_interrupted_search_says_what_it_covered() {
     let project = Project::votes();
     let mut command = project.command(&["test", "--lib", "--exact", "passes", "takes_long", "floods"]);
-    command.env("CI", "1").stdout(Stdio::null()).stderr(Stdio::piped());
+    let directory = tempfile::tempdir().unwrap();
+    command.env("TMPDIR", directory.path()).env("CI", "1").stdout(Stdio::null()).stderr(Stdio::piped());
     let mut child = command.spawn().unwrap();
     let mut stderr = BufReader::new(child.stderr.take().unwrap());
     let mut text = String::new();
@@ -21,7 +33,10 @@ fn an_interrupted_search_says_what_it_covered() {
         assert_ne!(stderr.read_line(&mut text).unwrap(), 0, "{text}");
     }
     stderr.read_line(&mut text).unwrap();
-    std::thread::sleep(std::time::Duration::from_millis(500));
+    while !is_searching(directory.path(), "takes_long") {
+        assert!(child.try_wait().unwrap().is_none(), "{text}");
+        std::thread::sleep(std::time::Duration::from_millis(10));
+    }
     let sent = Command::new("kill").args(["-INT", &child.id().to_string()]).status().unwrap();
     assert!(sent.success());
     stderr.read_to_string(&mut text).unwrap();

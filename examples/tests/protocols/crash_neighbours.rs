@@ -6,7 +6,8 @@
 #[path = "../explorers/once_stable.rs"]
 mod once_stable;
 
-use delay::{Checker, Faults, Report, delay_test, explorer::check_soundness};
+use crate::limits::{PATIENT, SEEK};
+use delay::{Faults, Report, delay_test, explorer::check_soundness};
 use delay_examples::chain_replication::{Bug, driver::outlasts_crashes};
 use once_stable::OnceStable;
 
@@ -20,14 +21,14 @@ fn it_is_sound() {
     check_soundness(OnceStable::default).expect("iterated delay brings up every enabled process");
 }
 
-#[delay_test(explorer = OnceStable::default(), faults(crash = 2), expect = "fail")]
+#[delay_test(config = SEEK, explorer = OnceStable::default(), faults(crash = 2), expect = "fail")]
 async fn two_neighbours_crash_at_once() {
     two_may_crash().await;
 }
 
 #[test]
 fn it_needs_fewer_states_than_the_explorers_that_do_not_know_the_scenario() {
-    let checker = Checker::new().faults(Faults::NONE.crash(2)).max_states(200_000);
+    let checker = PATIENT.faults(Faults::NONE.crash(2)).max_states(200_000);
     let states = |report: Report| {
         println!("{}", report.sentences());
         report.coverage.states

@@ -3,6 +3,7 @@
 #[path = "../explorers/newest_first.rs"]
 mod newest_first;
 
+use crate::limits::{SEEK, WHOLE};
 use delay::{
     Payload, delay_test,
     explorer::check_soundness,
@@ -17,7 +18,7 @@ fn it_is_sound() {
     check_soundness(NewestFirst::default).expect("iterated delay brings up every enabled process");
 }
 
-#[delay_test(explorer = NewestFirst::default(), mode = "ses", expect = "fail")]
+#[delay_test(config = SEEK, explorer = NewestFirst::default(), mode = "ses", expect = "fail")]
 async fn it_finds_two_leaders() {
     register(OneLeader::default());
     let net = Network::with_payload(Delivery::Unordered, Payload::visible());
@@ -26,7 +27,7 @@ async fn it_finds_two_leaders() {
     }
 }
 
-#[delay_test(explorer = NewestFirst::default(), mode = "ses")]
+#[delay_test(config = WHOLE, explorer = NewestFirst::default(), mode = "ses")]
 async fn it_visits_what_every_explorer_visits() {
     register(OneLeader::default());
     let net = Network::with_payload(Delivery::PerSender, Payload::visible());

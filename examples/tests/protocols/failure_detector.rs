@@ -1,7 +1,8 @@
 //! A failure detector: the correct protocol by exhaustion, with fast messages and with slow ones; its conformance to a
 //! detector that is never wrong; the seeded bugs.
 
-use delay::{Checker, Faults, Time, conformance::Traces, delay_test, monitor::register, task};
+use crate::limits::{PATIENT, SEEK, WHOLE};
+use delay::{Faults, Time, conformance::Traces, delay_test, monitor::register, task};
 use delay_examples::failure_detector::{
     Accuracy, Bug, Membership,
     abstraction::watch,
@@ -9,13 +10,13 @@ use delay_examples::failure_detector::{
 };
 
 /// The detector may be wrong about nodes that are alive; of those that are dead it misses none.
-#[delay_test(explorer = "rtc", mode = "ses", granularity = "macro", faults(crash = 1))]
+#[delay_test(config = WHOLE, explorer = "rtc", mode = "ses", granularity = "macro", faults(crash = 1))]
 async fn who_is_dead_is_found_out() {
     detects(&["n1"], Bug::None);
 }
 
 /// Messages are faster than the detector's patience, and one may be lost: nobody is taken for dead who is not.
-#[delay_test(explorer = "rtc", mode = "ses", time = "ordered", faults(crash = 1, drop = 1))]
+#[delay_test(config = WHOLE, explorer = "rtc", mode = "ses", time = "ordered", faults(crash = 1, drop = 1))]
 async fn who_is_alive_is_left_alone() {
     register(Accuracy::default());
     detects(&["n1", "n2"], Bug::None);
@@ -24,7 +25,7 @@ async fn who_is_alive_is_left_alone() {
 /// So clients can be tested with a detector that sees what is.
 #[test]
 fn with_fast_messages_it_does_nothing_its_abstraction_does_not() {
-    let checker = Checker::new().time(Time::Ordered).faults(Faults::NONE.crash(1));
+    let checker = PATIENT.time(Time::Ordered).faults(Faults::NONE.crash(1));
     let allowed = Traces::<Membership>::of(&checker, || async {
         let (net, nodes) = nodes(&["n1", "n2"]);
         for (node, address) in nodes {
@@ -44,17 +45,17 @@ fn with_fast_messages_it_does_nothing_its_abstraction_does_not() {
     assert!(conforms(Time::Any).is_failure(), "with slow messages it may be wrong");
 }
 
-#[delay_test(explorer = "rtc", mode = "ses", granularity = "macro", faults(crash = 1), expect = "fail")]
+#[delay_test(config = SEEK, explorer = "rtc", mode = "ses", granularity = "macro", faults(crash = 1), expect = "fail")]
 async fn f1_a_late_pong_keeps_the_dead_alive() {
     detects(&["n1", "n2"], Bug::CountsStalePongs);
 }
 
-#[delay_test(explorer = "rr", mode = "ses", faults(crash = 1), expect = "fail")]
+#[delay_test(config = SEEK, explorer = "rr", mode = "ses", faults(crash = 1), expect = "fail")]
 async fn f3_nobody_is_told() {
     detects(&["n1", "n2"], Bug::KeepsItToItself);
 }
 
-#[delay_test(explorer = "rtc", mode = "ses", time = "ordered", faults(drop = 1), expect = "fail")]
+#[delay_test(config = SEEK, explorer = "rtc", mode = "ses", time = "ordered", faults(drop = 1), expect = "fail")]
 async fn a_lost_message_is_taken_for_a_death() {
     register(Accuracy::default());
     detects(&["n1", "n2"], Bug::AsksOnce);

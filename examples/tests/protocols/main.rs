@@ -6,6 +6,7 @@ mod custom_explorer;
 mod dispatcher;
 mod durable_paxos;
 mod failure_detector;
+mod limits;
 mod paxos;
 mod raft;
 mod reliable_channel;

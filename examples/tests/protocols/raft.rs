@@ -1,27 +1,18 @@
 //! Raft: the correct protocol, by exhaustion where it is small; its conformance to a single log; the seeded bugs.
 
+use crate::limits::{PART, PATIENT, SEEK, WHOLE};
 use delay::{
-    Checker, Inconclusive, Mode, Time,
+    Checker, Time,
     conformance::Traces,
     delay_test,
     monitor::{Monitor, register},
     net::{Delivery, Network},
-    time::Duration,
 };
 use delay_examples::raft::{
     Bug, Entry, Progress, Request,
     driver::{Seen, clients_of_a_cluster, clients_of_one_log, elections, membership, on_clocks, replication},
     spec::{LeaderAppendOnly, LogMatching, StateMachineSafety},
 };
-
-/// No verdict may depend on the speed of the machine.
-const PATIENT: Checker = Checker::new().budget(Duration::from_hours(1));
-
-/// Must visit every reachable state.
-const WHOLE: Checker = PATIENT.inconclusive(Inconclusive::Deny);
-
-/// For what is too large for that.
-const PART: Checker = PATIENT.mode(Mode::Ses).max_states(4_000).inconclusive(Inconclusive::Allow);
 
 #[delay_test(config = WHOLE)]
 async fn two_elections_may_overlap() {
@@ -118,17 +109,17 @@ fn objects_to_the_last(mut monitor: impl Monitor<Event = Progress>, events: [Pro
     assert_eq!(events.map(|event| monitor.on(&event).is_ok()), [true, true, false]);
 }
 
-#[delay_test(config = PATIENT, faults(duplicate = 1), expect = "fail")]
+#[delay_test(config = SEEK, faults(duplicate = 1), expect = "fail")]
 async fn r1_a_vote_counts_twice() {
     elections(5, 2, Bug::CountsVotesTwice).await;
 }
 
-#[delay_test(config = PATIENT, expect = "fail")]
+#[delay_test(config = SEEK, expect = "fail")]
 async fn r2_a_vote_counts_in_a_later_term() {
     elections(3, 3, Bug::CountsStaleVotes).await;
 }
 
-#[delay_test(config = PATIENT, expect = "fail")]
+#[delay_test(config = SEEK, expect = "fail")]
 async fn r3_a_follower_votes_again() {
     elections(3, 2, Bug::ForgetsVote).await;
 }
@@ -144,12 +135,12 @@ async fn r4_is_found_by_the_default_search() {
     replication(3, 4, 2, Bug::CommitsOldTerms).await;
 }
 
-#[delay_test(config = PATIENT, expect = "fail")]
+#[delay_test(config = SEEK, expect = "fail")]
 async fn r6_a_server_that_is_behind_is_elected() {
     replication(3, 2, 1, Bug::VotesForAnyLog).await;
 }
 
-#[delay_test(config = PATIENT, faults(crash = 1, restart = 1), expect = "fail")]
+#[delay_test(config = SEEK, faults(crash = 1, restart = 1), expect = "fail")]
 async fn r7_a_vote_is_lost_in_a_crash() {
     elections(3, 2, Bug::VoteNotStored).await;
 }

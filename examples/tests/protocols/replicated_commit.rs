@@ -1,8 +1,9 @@
 //! Two-phase commit with replicated participants: over the abstraction of what replicates, by exhaustion; that abstraction
 //! against its implementation; both together; the seeded bugs.
 
+use crate::limits::{PATIENT, SEEK, WHOLE};
 use delay::{
-    Checker, Faults, Payload, announce,
+    Faults, Payload, announce,
     conformance::Traces,
     delay_test,
     monitor::register,
@@ -15,12 +16,12 @@ use delay_examples::replicated_commit::{
     single_node,
 };
 
-#[delay_test(explorer = "rtc", mode = "ses")]
+#[delay_test(config = WHOLE, explorer = "rtc", mode = "ses")]
 async fn transactions_are_atomic_over_single_nodes() {
     over_single_nodes(2, Bug::None).await;
 }
 
-#[delay_test(explorer = "rtc", mode = "ses", granularity = "macro", faults(crash = 1))]
+#[delay_test(config = WHOLE, explorer = "rtc", mode = "ses", granularity = "macro", faults(crash = 1))]
 async fn a_transaction_is_atomic_over_primaries_and_backups() {
     over_primaries_and_backups(1, Bug::None).await;
 }
@@ -62,7 +63,7 @@ fn count<C: Replicated<Counter> + 'static>(clients: Vec<C>) {
 /// So two-phase commit is atomic over primary and backup, because it is over single nodes.
 #[test]
 fn primary_and_backup_do_nothing_a_single_node_does_not() {
-    let allowed = Traces::<Event>::of(&Checker::new(), || async {
+    let allowed = Traces::<Event>::of(&PATIENT, || async {
         let net = Network::with_payload(Delivery::Unordered, Payload::visible());
         task::spawn_named("node", single_node::serve(net.endpoint("node"), Counter(0)));
         count(
@@ -72,7 +73,7 @@ fn primary_and_backup_do_nothing_a_single_node_does_not() {
         );
     });
     let conforms = |bug| {
-        Checker::new().faults(Faults::NONE.crash(1)).check(|| async {
+        PATIENT.faults(Faults::NONE.crash(1)).check(|| async {
             register(allowed.monitor());
             let net = Network::with_payload(Delivery::Unordered, Payload::visible());
             count(replicate(&net, "counter", Counter(0), 2, bug));
@@ -86,17 +87,17 @@ fn primary_and_backup_do_nothing_a_single_node_does_not() {
     }
 }
 
-#[delay_test(explorer = "rtc", mode = "ses", expect = "fail")]
+#[delay_test(config = SEEK, explorer = "rtc", mode = "ses", expect = "fail")]
 async fn t3_the_last_participant_is_not_asked() {
     over_single_nodes(2, Bug::SkipsLast).await;
 }
 
-#[delay_test(explorer = "rr", mode = "ses", expect = "fail")]
+#[delay_test(config = SEEK, explorer = "rr", mode = "ses", expect = "fail")]
 async fn those_who_agreed_are_not_told_of_the_abort() {
     over_single_nodes(2, Bug::LeavesOthersWaiting).await;
 }
 
-#[delay_test(explorer = "rtc", mode = "ses", faults(crash = 1), expect = "fail")]
+#[delay_test(config = SEEK, explorer = "rtc", mode = "ses", faults(crash = 1), expect = "fail")]
 async fn s1_an_operation_is_carried_out_again_after_a_crash() {
     over_primaries_and_backups(1, Bug::AppliesAgain).await;
 }

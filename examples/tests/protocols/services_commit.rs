@@ -1,5 +1,6 @@
 //! What uses the replicated machines, over the abstraction of what replicates; and that this is one.
 
+use crate::limits::{PATIENT, SEEK, WHOLE};
 use delay::{
     Checker, Faults, Granularity, Payload, Time, announce,
     conformance::Traces,
@@ -23,47 +24,47 @@ use delay_examples::services::{
     single_node,
 };
 
-#[delay_test(explorer = "rtc", mode = "ses", time = "ordered")]
+#[delay_test(config = WHOLE, explorer = "rtc", mode = "ses", time = "ordered")]
 async fn a_transfer_is_done_at_both_or_at_none() {
     contested_transfers(Replication::SingleNode, 1, Bug::None).await;
 }
 
-#[delay_test(time = "ordered", faults(drop = 1), budget = "10m")]
+#[delay_test(config = WHOLE, time = "ordered", faults(drop = 1))]
 async fn so_it_is_although_a_message_is_lost() {
     contested_transfers(Replication::SingleNode, 1, Bug::None).await;
 }
 
-#[delay_test(time = "ordered", max_delays = 1, budget = "10m")]
+#[delay_test(config = WHOLE, time = "ordered", max_delays = 1)]
 async fn so_it_is_over_chains() {
     contested_transfers(Replication::Chain, 1, Bug::None).await;
 }
 
-#[delay_test(time = "ordered", max_delays = 1, budget = "10m")]
+#[delay_test(config = WHOLE, time = "ordered", max_delays = 1)]
 async fn so_it_is_over_multi_paxos() {
     contested_transfers(Replication::MultiPaxos, 1, Bug::None).await;
 }
 
-#[delay_test(time = "ordered", expect = "fail")]
+#[delay_test(config = SEEK, time = "ordered", expect = "fail")]
 async fn t3_the_last_participant_is_not_asked() {
     contested_transfers(Replication::SingleNode, 1, Bug::SkipsLast).await;
 }
 
-#[delay_test(time = "ordered", expect = "fail")]
+#[delay_test(config = SEEK, time = "ordered", expect = "fail")]
 async fn a_coordinator_is_sure_of_its_own_decision() {
     contested_transfers(Replication::SingleNode, 1, Bug::TrustsItself).await;
 }
 
-#[delay_test(time = "ordered", faults(drop = 1), budget = "10m", expect = "fail")]
+#[delay_test(config = SEEK, time = "ordered", faults(drop = 1), expect = "fail")]
 async fn a_lost_answer_is_taken_for_an_abort() {
     contested_transfers(Replication::SingleNode, 1, Bug::TakesSilenceForAbort).await;
 }
 
-#[delay_test(time = "ordered", expect = "fail")]
+#[delay_test(config = SEEK, time = "ordered", expect = "fail")]
 async fn a_committed_transfer_is_aborted_at_the_other_participant() {
     contested_transfers(Replication::SingleNode, 1, Bug::FinishesBlindly).await;
 }
 
-#[delay_test(time = "ordered", expect = "fail")]
+#[delay_test(config = SEEK, time = "ordered", expect = "fail")]
 async fn each_participant_hears_another_decision_first() {
     contested_transfers(Replication::SingleNode, 1, Bug::FinishesBackwards).await;
 }
@@ -108,7 +109,7 @@ fn group(net: &Net, replicas: &[&str]) -> Group {
 }
 
 fn allowed() -> Traces<Event> {
-    let checker = Checker::new().time(Time::Ordered);
+    let checker = PATIENT.time(Time::Ordered);
     Traces::of(&checker, || async {
         let net = two_clients();
         task::spawn_named("node", single_node::serve::<HashTable>(net.endpoint("dispatcher")));
@@ -119,7 +120,7 @@ fn allowed() -> Traces<Event> {
 #[test]
 fn a_chain_does_nothing_a_single_node_does_not() {
     let allowed = allowed();
-    let checker = Checker::new().time(Time::Ordered);
+    let checker = PATIENT.time(Time::Ordered);
     let conforms = |checker: Checker, bug| {
         checker.faults(Faults::NONE.crash(1)).check(|| async {
             register(allowed.monitor());
@@ -147,7 +148,7 @@ fn a_chain_does_nothing_a_single_node_does_not() {
 #[test]
 fn multi_paxos_does_nothing_a_single_node_does_not() {
     let allowed = allowed();
-    let checker = Checker::new().time(Time::Ordered).granularity(Granularity::Macro).max_delays(1);
+    let checker = PATIENT.time(Time::Ordered).granularity(Granularity::Macro).max_delays(1);
     let report = checker.check(|| async {
         register(allowed.monitor());
         let net = Net::with_payload(Delivery::PerSender, Payload::visible());

@@ -1,5 +1,6 @@
 //! The protocols with symbolic inputs. Their larger sizes are in `docs/evaluation.md`.
 
+use crate::limits::{PATIENT, SEEK, WHOLE};
 use delay::{Algorithm, Checker, End, Granularity, Reduction, Report, Waiting, delay_test, net::Delivery};
 use delay_examples::symbolic::{
     commit::{Bug, transaction},
@@ -10,7 +11,7 @@ use delay_examples::symbolic::{
 };
 
 const EFFICIENT: Checker =
-    Checker::new().algorithm(Algorithm::Concolic).granularity(Granularity::Macro).waiting(Waiting::Deny);
+    PATIENT.algorithm(Algorithm::Concolic).granularity(Granularity::Macro).waiting(Waiting::Deny);
 const SIMPLE: Checker = EFFICIENT.reduction(Reduction::None);
 const DPOR: Checker = EFFICIENT.reduction(Reduction::Dpor);
 
@@ -30,12 +31,12 @@ fn figure_5_takes_the_executions_of_the_paper() {
     assert_eq!(failure.trace.inputs().collect::<Vec<_>>(), [("x", "1"), ("y", "0")]);
 }
 
-#[delay_test(mode = "concolic", granularity = "macro", end = "body", expect = "fail")]
+#[delay_test(config = SEEK, mode = "concolic", granularity = "macro", end = "body", expect = "fail")]
 async fn figure_5_comes_to_its_error() {
     assert!(!reaches_error().await, "ERROR");
 }
 
-#[delay_test(mode = "concolic", waiting = "deny")]
+#[delay_test(config = WHOLE, mode = "concolic", waiting = "deny")]
 async fn any_ring_of_three_elects_its_greatest() {
     ring(3, Delivery::PerSender);
 }
@@ -63,7 +64,7 @@ fn the_efficient_algorithm_takes_the_same_branches_in_a_tenth_of_the_executions(
     assert_eq!(simple.coverage.totals.inputs, efficient.coverage.totals.inputs);
 }
 
-#[delay_test(mode = "concolic", reduction = "dpor", granularity = "macro", waiting = "deny")]
+#[delay_test(config = WHOLE, mode = "concolic", reduction = "dpor", granularity = "macro", waiting = "deny")]
 async fn four_nodes_find_their_shortest_paths() {
     graph(4).await;
 }
@@ -71,15 +72,15 @@ async fn four_nodes_find_their_shortest_paths() {
 #[test]
 #[ignore = "it takes a minute"]
 fn five_nodes_find_their_shortest_paths() {
-    println!("{} executions", executions(&DPOR.budget(std::time::Duration::from_mins(10)).check(|| graph(5))));
+    println!("{} executions", executions(&DPOR.check(|| graph(5))));
 }
 
-#[delay_test(mode = "ses")]
+#[delay_test(config = WHOLE, mode = "ses")]
 async fn all_agree_whatever_the_votes_and_times() {
     transaction(2, Bug::None).await;
 }
 
-#[delay_test(expect = "fail")]
+#[delay_test(config = SEEK, expect = "fail")]
 async fn a_vote_at_the_very_deadline_splits_the_decision() {
     transaction(2, Bug::GivesUpAtTheDeadline).await;
 }

@@ -1,8 +1,9 @@
 //! A client with a timer: the correct protocol by exhaustion, over the timer and over its abstraction; the timer's
 //! conformance; the seeded bugs.
 
+use crate::limits::{PATIENT, SEEK, WHOLE};
 use delay::{
-    Checker, Payload, announce,
+    Payload, announce,
     conformance::Traces,
     delay_test, flip,
     monitor::register,
@@ -14,12 +15,12 @@ use delay_examples::timer_client::{
     driver::{ask, on_clock},
 };
 
-#[delay_test(explorer = "rtc", mode = "ses")]
+#[delay_test(config = WHOLE, explorer = "rtc", mode = "ses")]
 async fn the_client_waits_for_each_answer_or_timeout() {
     ask(3, abstraction::timer, Bug::None).await;
 }
 
-#[delay_test(explorer = "rtc", mode = "ses")]
+#[delay_test(config = WHOLE, explorer = "rtc", mode = "ses")]
 async fn so_it_does_with_a_timer_on_a_clock() {
     ask(3, on_clock, Bug::None).await;
 }
@@ -63,7 +64,7 @@ fn is_at_rest(cancels: bool, heard: &[Message]) -> bool {
 
 #[test]
 fn the_timer_does_nothing_its_abstraction_does_not() {
-    let checker = Checker::new();
+    let checker = PATIENT;
     let allowed = Traces::<Event>::of(&checker, || async { use_timer(abstraction::timer) });
     let report = checker.check(|| async {
         register(allowed.monitor());
@@ -80,17 +81,17 @@ fn the_timer_does_nothing_its_abstraction_does_not() {
     assert!(report.is_failure(), "{}", report.sentences());
 }
 
-#[delay_test(explorer = "rtc", mode = "ses", expect = "fail")]
+#[delay_test(config = SEEK, explorer = "rtc", mode = "ses", expect = "fail")]
 async fn t10_a_timeout_is_taken_for_that_of_the_next_request() {
     ask(2, abstraction::timer, Bug::LeavesTimeout).await;
 }
 
-#[delay_test(explorer = "rr", mode = "ses", expect = "fail")]
+#[delay_test(config = SEEK, explorer = "rr", mode = "ses", expect = "fail")]
 async fn a_timeout_is_not_expected_while_cancelling() {
     ask(1, on_clock, Bug::CannotFireNow).await;
 }
 
-#[delay_test(explorer = "ordered", mode = "ses", expect = "fail")]
+#[delay_test(config = SEEK, explorer = "ordered", mode = "ses", expect = "fail")]
 async fn a_timeout_is_dropped_and_waited_for() {
     ask(1, on_clock, Bug::DropsTimeout).await;
 }

@@ -1,19 +1,11 @@
 //! The driver of a USB board: the correct one by exhaustion, and its seeded bugs.
 
-use delay::{Checker, Inconclusive, Mode, delay_test, time::Duration};
+use crate::limits::{PART, SEEK, WHOLE};
+use delay::delay_test;
 use delay_examples::usb_driver::{
     Bug,
     driver::{removal, requests, switches},
 };
-
-/// No verdict may depend on the speed of the machine.
-const PATIENT: Checker = Checker::new().budget(Duration::from_hours(1));
-
-/// Must visit every reachable state.
-const WHOLE: Checker = PATIENT.inconclusive(Inconclusive::Deny);
-
-/// For what is too large for that.
-const PART: Checker = PATIENT.mode(Mode::Ses).max_states(4_000).inconclusive(Inconclusive::Allow);
 
 #[delay_test(config = WHOLE)]
 async fn the_switches_are_shown_across_a_power_cycle() {
@@ -40,32 +32,32 @@ async fn all_may_happen_at_once() {
     removal(2, 2, 1, Bug::None).await;
 }
 
-#[delay_test(config = PATIENT, expect = "fail")]
+#[delay_test(config = SEEK, expect = "fail")]
 async fn o2_the_switches_move_while_the_timer_is_stopped() {
     switches(2, 1, Bug::NoChangeWhileStopping).await;
 }
 
-#[delay_test(config = PATIENT, expect = "fail")]
+#[delay_test(config = SEEK, expect = "fail")]
 async fn o3_a_later_state_meets_the_expiry() {
     switches(2, 1, Bug::LeavesExpiry).await;
 }
 
-#[delay_test(config = PATIENT, expect = "fail")]
+#[delay_test(config = SEEK, expect = "fail")]
 async fn o4_stop_and_expiry_cross() {
     switches(2, 1, Bug::NoExpiryWhileStopping).await;
 }
 
-#[delay_test(config = PATIENT, expect = "fail")]
+#[delay_test(config = SEEK, expect = "fail")]
 async fn a_cancelled_request_is_completed_twice() {
     requests(1, 1, Bug::CompletesOnCancel).await;
 }
 
-#[delay_test(config = PATIENT, expect = "fail")]
+#[delay_test(config = SEEK, expect = "fail")]
 async fn a_transfer_outlasts_the_power() {
     requests(1, 1, Bug::PowersDownEarly).await;
 }
 
-#[delay_test(config = PATIENT, expect = "fail")]
+#[delay_test(config = SEEK, expect = "fail")]
 async fn a_request_is_left_behind_by_a_removal() {
     removal(1, 0, 0, Bug::PurgesEarly).await;
 }

@@ -166,7 +166,7 @@ fn outcomes(program: &Program, checker: Checker, somebody_looks: bool) -> Option
 
 fn search(program: &Program, checker: Checker, somebody_looks: bool) -> (Report, BTreeSet<String>) {
     let all = Outcomes::default();
-    let checker = checker.faults(program.faults).time(program.time).budget(Duration::from_secs(20)).max_steps(400);
+    let checker = checker.faults(program.faults).time(program.time).budget(Duration::from_hours(1)).max_steps(400);
     // The search alone: a probe could hide what it misses.
     let report = checker.search_from(&Splits::NONE).check(|| {
         let all = all.clone();

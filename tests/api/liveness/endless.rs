@@ -208,7 +208,7 @@ fn a_monitor_needs_no_checkpoint_and_a_far_timer_is_a_way_back() {
 fn the_claim_up_to_a_time_has_the_states_of_a_search_with_that_horizon() {
     let body = || async { drop([tick(false), tick(false)]) };
     let claim = |doublings: u32| Checker::new().budget(ms(500 << doublings)).check(body).coverage.proved;
-    let (time, states) = (0..12).find_map(claim).expect("some budget is enough");
+    let (time, states) = (0..8).find_map(claim).expect("some budget is enough");
     let bounded = Checker::new().budget(Duration::from_hours(1)).horizon(Duration::from_nanos(time - 1)).check(body);
     assert!(bounded.is_complete() && time.is_multiple_of(100_000_000), "{time} {}", bounded.sentences());
     assert_eq!(bounded.coverage.states, states);
