@@ -3,8 +3,10 @@
 use std::{
     fs,
     path::{Path, PathBuf},
+    sync::LazyLock,
 };
 
+#[derive(Clone)]
 pub(crate) struct Source {
     /// From the workspace's root, with `/`.
     pub(crate) path: String,
@@ -49,6 +51,11 @@ pub(crate) fn read(path: &str) -> String {
 
 /// Every Rust file that people edit, in order of path. The compile-fail cases of `tests/ui` have rules of their own.
 pub(crate) fn sources() -> Vec<Source> {
+    static SOURCES: LazyLock<Vec<Source>> = LazyLock::new(read_sources);
+    SOURCES.clone()
+}
+
+fn read_sources() -> Vec<Source> {
     let mut paths = Vec::new();
     collect(&root(), &mut paths);
     paths.sort();
