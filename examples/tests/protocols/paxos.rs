@@ -45,6 +45,7 @@ async fn x5_what_was_accepted_is_forgotten() {
 }
 
 #[test]
+#[ignore = "long tier"]
 fn every_saved_trace_replays_a_thousand_times() {
     let ses = SEEK;
     let sampled = ses.granularity(Granularity::Macro);

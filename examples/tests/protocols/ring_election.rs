@@ -63,6 +63,7 @@ async fn l2_is_no_bug_where_links_keep_order() {
 }
 
 #[test]
+#[ignore = "long tier"]
 fn every_saved_trace_replays_a_thousand_times() {
     let ses = SEEK;
     replays::a_thousand_times(ses, || election(Delivery::PerSender, &[1, 2, 3], Bug::ForwardsSmaller));

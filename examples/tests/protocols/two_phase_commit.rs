@@ -50,6 +50,7 @@ async fn t6_a_transaction_overtakes_the_last_decision() {
 }
 
 #[test]
+#[ignore = "long tier"]
 fn every_saved_trace_replays_a_thousand_times() {
     use Delivery::{PerSender, Unordered};
     let ses = SEEK;

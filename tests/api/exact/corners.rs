@@ -418,6 +418,7 @@ mod below_std {
     }
 
     #[test]
+    #[ignore = "long tier"]
     fn a_loop_that_never_ends_is_named() {
         let report = CHECKER.budget(Duration::from_secs(12)).check(|| async {
             task::spawn_named("spinner", async { while std::hint::black_box(true) {} });

@@ -16,15 +16,15 @@ const SEARCH: Checker = Checker::new()
     .execution(Execution::Live)
     .search_from(&Splits::NONE);
 
-fn seeds(quick: u64) -> Range<u64> {
-    let Ok(range) = env::var("EXACT_SEEDS") else { return 0..quick };
+fn seeds(usual: Range<u64>) -> Range<u64> {
+    let Ok(range) = env::var("EXACT_SEEDS") else { return usual };
     let range = range.split_once("..").and_then(|(from, to)| Some(from.parse().ok()?..to.parse().ok()?));
     range.expect("EXACT_SEEDS is a range such as 0..20000")
 }
 
 /// Says of all programs what is wrong with them.
-fn each(quick: u64, judge: impl Fn(&Program) -> Result<(), String>) {
-    let wrong: Vec<String> = seeds(quick)
+fn each(usual: Range<u64>, judge: impl Fn(&Program) -> Result<(), String>) {
+    let wrong: Vec<String> = seeds(usual)
         .filter_map(|seed| {
             let program = with_corners(seed);
             judge(&program).err().map(|what| format!("seed {seed}: {what}\n  {program:?}"))
@@ -72,7 +72,7 @@ fn compare(checker: &Checker, program: &Program, is_one_thread: bool) -> Result<
 
 #[test]
 fn a_search_has_the_outcomes_of_the_reference() {
-    each(100, |program| compare(&SEARCH, program, false));
+    each(0..10, |program| compare(&SEARCH, program, false));
 }
 
 /// A receive granted beside an eager send; an abort before a start.
@@ -85,17 +85,24 @@ fn so_it_has_in_rare_cases() {
 
 #[test]
 fn so_it_has_on_one_thread() {
-    each(100, |program| compare(&SEARCH.flavor(Flavor::CurrentThread), program, true));
+    each(0..10, |program| compare(&SEARCH.flavor(Flavor::CurrentThread), program, true));
+}
+
+#[test]
+#[ignore = "long tier"]
+fn so_it_has_for_more_seeds() {
+    each(10..100, |program| compare(&SEARCH, program, false));
+    each(10..100, |program| compare(&SEARCH.flavor(Flavor::CurrentThread), program, true));
 }
 
 #[test]
 fn so_it_has_with_every_op_a_step() {
-    each(5, |program| compare(&SEARCH.search_from(&Splits::ALL), program, false));
+    each(0..5, |program| compare(&SEARCH.search_from(&Splits::ALL), program, false));
 }
 
 #[test]
 fn learned_execution_visits_the_same() {
-    each(40, |program| {
+    each(0..40, |program| {
         let [live, learned] = [Execution::Live, Execution::Learned].map(|execution| {
             let report = check(&SEARCH.execution(execution), program, |_| ());
             (
@@ -111,7 +118,7 @@ fn learned_execution_visits_the_same() {
 
 #[test]
 fn movers_lead_to_the_same_ends() {
-    each(40, |program| {
+    each(0..40, |program| {
         let search = SEARCH.execution(Execution::Learned).as_if_large();
         let [all, some] = [search.reduction(Reduction::None), search].map(|search| {
             let report = check(&search, program, |_| ());
@@ -128,7 +135,7 @@ fn blocks(program: &Program) -> bool {
 
 #[test]
 fn where_tokio_ends_with_a_paused_clock_the_reference_does() {
-    each(200, |program| {
+    each(0..200, |program| {
         if blocks(program) {
             return Ok(());
         }
@@ -152,7 +159,7 @@ fn what_tokio_shows_the_reference_has() {
         ..150 => std::thread::yield_now(),
         spins => (150..spins).for_each(|_| std::hint::spin_loop()),
     };
-    each(30, |program| {
+    each(0..30, |program| {
         if blocks(program) {
             return Ok(());
         }

@@ -11,7 +11,7 @@ use delay::{
     task, time,
 };
 use delay_formats::settings::splits::Splits;
-use std::{collections::BTreeSet, sync::Arc, time::Duration};
+use std::{collections::BTreeSet, ops::Range, sync::Arc, time::Duration};
 
 #[derive(Clone, Copy, Debug)]
 enum Op {
@@ -204,15 +204,22 @@ fn search(program: &Program, checker: Checker, somebody_looks: bool) -> (Report,
     (report, all.set())
 }
 
-/// How many programs are drawn.
-const NUMBER: u32 = 400;
-
 #[test]
 fn what_can_happen_does_not_depend_on_how_it_is_searched() {
+    compare_programs(0..40);
+}
+
+#[test]
+#[ignore = "long tier"]
+fn nor_does_it_in_more_programs() {
+    compare_programs(40..400);
+}
+
+/// Compares the programs that are drawn at these places.
+fn compare_programs(places: Range<usize>) {
     let mut random = Random(0x9E37_79B9_7F4A_7C15);
     let (mut compared, mut looked_at) = (0, 0);
-    for number in 0..NUMBER {
-        let program = program(&mut random);
+    for (number, program) in (0..places.end).map(|number| (number, program(&mut random))).skip(places.start) {
         // The measure must fit, and the faults have something to happen to: mostly so.
         let measure = Checker::new().granularity(Granularity::Op).cache(Cache::Off);
         let Some(expected) = outcomes(&program, measure, false) else { continue };
@@ -234,8 +241,8 @@ fn what_can_happen_does_not_depend_on_how_it_is_searched() {
         }
     }
     println!("{compared} programs compared, of which {looked_at} when somebody looks");
-    assert!(looked_at * 2 >= NUMBER, "{looked_at} programs were small enough when somebody looks");
-    assert!(compared * 4 >= NUMBER * 3, "{compared} programs were small enough and had something to happen to");
+    assert!(looked_at * 2 >= places.len(), "{looked_at} programs were small enough when somebody looks");
+    assert!(compared * 4 >= places.len() * 3, "{compared} programs were small enough and had something to happen to");
 }
 
 /// `FAULT_PROGRAMS=5000` makes it long.

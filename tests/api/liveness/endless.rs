@@ -190,6 +190,7 @@ async fn asks(again_after: Duration) {
 }
 
 #[test]
+#[ignore = "long tier"]
 fn a_monitor_needs_no_checkpoint_and_a_far_timer_is_a_way_back() {
     for checker in [CHECKER, CHECKER.time(Time::Ordered)] {
         let checker = checker.faults(Faults::default().drop(1));

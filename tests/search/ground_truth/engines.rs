@@ -131,6 +131,7 @@ impl Checked {
 
 /// Schedules, steps and outcomes, with nothing merged.
 #[test]
+#[ignore = "long tier"]
 fn every_schedule_is_visited_once() {
     for row in table("totals") {
         let subject = Subject::of(&row);
@@ -195,6 +196,7 @@ fn opaque_values_are_told_apart_by_their_origin() {
 
 /// Executions by their delays, and states by the bound under which they were met.
 #[test]
+#[ignore = "long tier"]
 fn every_stratum_has_its_executions_and_states() {
     for row in table("strata") {
         let Some((explorer, kind)) = EXPLORERS.into_iter().find(|(name, _)| *name == row.cell("explorer")) else {

@@ -120,6 +120,7 @@ fn compare(count: usize, seed: u64) {
 }
 
 #[test]
+#[ignore = "long tier"]
 fn random_programs_come_to_what_brute_force_does() {
     compare(25, 0);
 }

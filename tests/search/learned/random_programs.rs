@@ -6,7 +6,7 @@ use super::{
 };
 use delay::{Checker, Execution, Report, Stop};
 use delay_formats::settings::splits::Splits;
-use std::{fmt::Debug, time::Duration};
+use std::{fmt::Debug, ops::Range, time::Duration};
 
 /// What a search comes to: states, transitions, executions, states for each bound, and the longest execution.
 type Numbers = (u64, u64, u64, Vec<u64>, u64);
@@ -46,36 +46,55 @@ fn numbers_of(report: &Report, program: &impl Debug, execution: Execution) -> Op
     report.is_complete().then_some(numbers)
 }
 
-/// Compares so many programs.
+/// Compares the programs that are drawn at these places.
 fn compare<P: Debug>(
+    places: Range<usize>,
     mut random: Random,
     draw: impl Fn(&mut Random) -> P,
     numbers: impl Fn(&P, Execution) -> Option<Numbers>,
 ) {
     let mut compared = 0;
-    for number in 0..NUMBER {
-        let program = draw(&mut random);
+    for (number, program) in (0..places.end).map(|number| (number, draw(&mut random))).skip(places.start) {
         let live = numbers(&program, Execution::Live);
         assert_eq!(numbers(&program, Execution::Learned), live, "{number}: {program:?}");
-        compared += u32::from(live.is_some_and(|(states, ..)| states > 20));
+        compared += usize::from(live.is_some_and(|(states, ..)| states > 20));
     }
-    assert!(compared * 4 >= NUMBER, "{compared} programs were small enough and had something to choose");
+    assert!(compared * 4 >= places.len(), "{compared} programs were small enough and had something to choose");
 }
 
-/// How many programs are drawn.
-const NUMBER: u32 = 300;
+/// The programs of each tier.
+const QUICK: Range<usize> = 0..30;
+const LONG: Range<usize> = QUICK.end..300;
 
 #[test]
 fn what_was_learnt_comes_to_what_live_execution_comes_to() {
-    compare(Random(11), program, numbers);
+    compare(QUICK, Random(11), program, numbers);
 }
 
 #[test]
 fn time_and_faults_are_learnt_as_they_are() {
-    compare(Random(12), hostile, numbers);
+    compare(QUICK, Random(12), hostile, numbers);
 }
 
 #[test]
 fn what_tasks_share_is_learnt_as_it_is() {
-    compare(Random(13), shared_programs::program, numbers_of_shared);
+    compare(QUICK, Random(13), shared_programs::program, numbers_of_shared);
+}
+
+#[test]
+#[ignore = "long tier"]
+fn more_programs_are_learnt() {
+    compare(LONG, Random(11), program, numbers);
+}
+
+#[test]
+#[ignore = "long tier"]
+fn more_programs_with_time_and_faults_are_learnt() {
+    compare(LONG, Random(12), hostile, numbers);
+}
+
+#[test]
+#[ignore = "long tier"]
+fn more_programs_that_share_are_learnt() {
+    compare(LONG, Random(13), shared_programs::program, numbers_of_shared);
 }

@@ -76,6 +76,7 @@ fn the_totals_are_those_of_one_thread() {
 }
 
 #[test]
+#[ignore = "long tier"]
 fn so_they_are_for_programs_that_nobody_has_thought_of() {
     let totals = |program: &Program, jobs| {
         let checker = checker(jobs).granularity(program.granularity).explorer(program.explorer).max_states(3_000);

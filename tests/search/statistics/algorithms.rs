@@ -192,6 +192,7 @@ fn a_measurement_counts_every_execution_and_step() {
 
 /// The one message that must not be lost is the 300th. A uniform walk spends the loss on one of the first.
 #[test]
+#[ignore = "long tier"]
 fn sparse_samples_reach_a_late_fault() {
     let body = || async {
         let net = Network::new(Delivery::Fifo);

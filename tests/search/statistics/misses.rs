@@ -38,6 +38,7 @@ async fn by_turns() {
 
 /// Of many searches with few samples each, at most the printed share misses a bug that needs the stratum's delays.
 #[test]
+#[ignore = "long tier"]
 fn bugs_are_missed_at_most_as_often_as_printed() {
     check("last_comes_first", |checker| checker.check(last_comes_first));
     check("backwards", |checker| checker.check(backwards));

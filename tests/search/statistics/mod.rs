@@ -153,6 +153,7 @@ const SAMPLED: [(&str, u32); 10] = [
 /// Each delay uniform over the places of the last segment where it can be spent; a sample that finds none is short. So
 /// every execution of the stratum is drawn, none with less than 1/U^d.
 #[test]
+#[ignore = "long tier"]
 fn stratified_sampling_draws_each_execution_as_computed() {
     for (name, delays) in SAMPLED {
         let what = format!("{name}, {delays} delays");

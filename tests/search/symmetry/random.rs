@@ -11,6 +11,7 @@ use delay::{
 use delay_formats::settings::splits::Splits;
 use std::{
     collections::BTreeSet,
+    ops::Range,
     sync::{Arc, Mutex},
 };
 
@@ -203,11 +204,21 @@ fn program(random: &mut Random) -> Program {
 
 #[test]
 fn random_programs_come_to_the_same_outcomes() {
+    compare_programs(0..15);
+}
+
+#[test]
+#[ignore = "long tier"]
+fn more_programs_come_to_the_same_outcomes() {
+    compare_programs(15..150);
+}
+
+/// Compares the programs that are drawn at these places.
+fn compare_programs(places: Range<usize>) {
     const STATES_MAX: u64 = 4_000;
     let mut random = Random(11);
     let (mut compared, mut exchanged, mut fewer) = (0, 0, 0);
-    for _ in 0..150 {
-        let program = program(&mut random);
+    for program in (0..places.end).map(|_| program(&mut random)).skip(places.start) {
         let search = |spawned, explorer, execution| {
             let outcomes = Outcomes::default();
             let checker =
@@ -226,12 +237,12 @@ fn random_programs_come_to_the_same_outcomes() {
         assert_eq!(visited(&learned), visited(&identical), "{program:?}");
         compared += 1;
         let is_exchanged = identical.coverage.totals.copies.as_ref().is_some_and(|copies| copies.apart.is_none());
-        exchanged += u32::from(is_exchanged);
-        fewer += u32::from(visited(&identical).0 < visited(&each).0);
+        exchanged += usize::from(is_exchanged);
+        fewer += usize::from(visited(&identical).0 < visited(&each).0);
         assert!(is_exchanged || visited(&identical) == visited(&each), "{program:?}");
     }
     assert!(
-        compared > 100 && exchanged > 80 && fewer > 80,
+        compared * 3 > places.len() * 2 && exchanged.min(fewer) * 15 > places.len() * 8,
         "{compared} compared, {exchanged} exchanged, {fewer} fewer"
     );
 }

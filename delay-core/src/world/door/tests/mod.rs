@@ -143,6 +143,14 @@ fn check_order(x_first: &Ran, y_first: &Ran, y_later: &Ran, has_movers: bool) ->
 }
 
 #[test]
+fn rules_touch_what_they_report() {
+    for seed in 0..2_000 {
+        assert_eq!(check(seed), Ok(()), "a verb promises too much, or a field is no cell; try `read` and `write`");
+    }
+}
+
+#[test]
+#[ignore = "long tier"]
 fn rules_touch_what_they_report_and_no_report_can_be_spared() {
     let mut sources = BTreeSet::new();
     let (mut problems, no_handle) = (BTreeSet::new(), format!(", ticket: {:?}", Ticket::NONE));
