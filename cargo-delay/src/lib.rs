@@ -5,6 +5,7 @@
 //! One run: `cli` -> `workspace` -> `build` -> `discover` -> `filter` -> `run` -> `report` -> `exit_code`; where a run is divided,
 //! `saved_report` -> `merge`.
 
+mod backstop;
 mod build;
 mod cargo_args;
 mod cargo_config;
@@ -15,6 +16,7 @@ mod discover;
 mod error;
 mod exit_code;
 mod export;
+mod family;
 mod filter;
 mod interrupt;
 mod optimise;

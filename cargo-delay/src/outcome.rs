@@ -4,10 +4,10 @@
 //! counts as passed only if it said so itself and its process agrees.
 
 use delay_formats::protocol::{
-    Envelope, ErrorKind, Event, Finding, Finished, Pin, Progress, Reach, Replayed, VERSION, Verdict,
+    Envelope, ErrorKind, Event, Finding, Finished, Pin, Progress, Reach, Replayed, Terms, VERSION, Verdict,
 };
 use serde::{Deserialize, Serialize};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 /// How many findings, pins, warnings and notes are kept of one test.
 const KEPT_MAX: usize = 100;
@@ -15,11 +15,17 @@ const KEPT_MAX: usize = 100;
 /// How the statement of such a test begins.
 pub(crate) const NO_CHOICE: &str = "its first schedule offers no choice";
 
+/// What is said of a process that got SIGKILL, and not from us.
+pub(crate) const KILLED: &str =
+    "the system killed it, most likely for want of memory: set --max-memory below what is free";
+
 /// What a test has told so far.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Story {
     /// The number the next event must have.
     next: u64,
+    /// The latest, and when they were read.
+    pub(crate) terms: Option<(Terms, Instant)>,
     /// The latest.
     pub(crate) progress: Option<Progress>,
     /// One a title and a file; a smaller form replaces the first.
@@ -73,6 +79,7 @@ impl Story {
     fn add(&mut self, event: Event) -> Option<Progress> {
         match event {
             Event::Started(_) => {}
+            Event::Terms(terms) => self.terms = Some((terms, Instant::now())),
             Event::Progress(progress) => self.progress = Some(progress),
             Event::Finding(finding) => self.found(finding),
             Event::Pin(pin) => push_bounded(&mut self.pins, pin),
@@ -126,6 +133,8 @@ pub(crate) enum Leave {
     Undisturbed,
     /// It was asked to stop.
     Stopped,
+    /// It was ended far past a limit.
+    Cut,
 }
 
 /// One test, run.
@@ -189,7 +198,7 @@ impl TestRun {
         match (&story.finished, leave) {
             (Some(finished), _) => agreed(&finished.verdict, end, *leave),
             (None, Leave::Stopped) => Status::Stopped,
-            (None, Leave::Undisturbed) => Status::Error(died(story, end)),
+            (None, Leave::Undisturbed | Leave::Cut) => Status::Error(died(story, end)),
         }
     }
 }
@@ -238,13 +247,14 @@ fn died(story: &Story, end: &End) -> String {
         End::Success => "exit status: 0",
         End::Failure(how) => how,
     };
-    match (story.next, story.progress) {
+    let place = match (story.next, story.progress) {
         (0, _) => format!("the test process ended before the test began ({how})"),
         (_, None) => format!("the test process died ({how}) in its first executions"),
         (_, Some(Progress { executions, .. })) => {
             format!("the test process died ({how}) at or after execution {executions}")
         }
-    }
+    };
+    if how.starts_with("signal: 9 ") { format!("{place}\n  {KILLED}") } else { place }
 }
 
 #[cfg(test)]
@@ -348,10 +358,10 @@ pub(crate) mod tests {
             }
             story.broken.unwrap_or_default()
         };
-        let started = r#"{"seq":0,"type":"started","version":6,"test":"t","file":"f","line":1}"#;
+        let started = r#"{"seq":0,"type":"started","version":7,"test":"t","file":"f","line":1}"#;
         let warning = r#"{"seq":2,"type":"warning","text":"w"}"#;
         assert_eq!(broken(&[started, warning]), "event 1 of the test is missing: 2 came instead");
-        assert!(broken(&[started, "oops"]).starts_with("not an event of protocol version 6"));
+        assert!(broken(&[started, "oops"]).starts_with("not an event of protocol version 7"));
         assert!(broken(&[started, &started.replace(":0", ":1")]).starts_with("event 1 of the test is not what"));
         assert!(broken(&[&warning.replace(":2", ":0")]).starts_with("event 0 of the test is not what"));
     }

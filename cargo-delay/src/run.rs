@@ -1,11 +1,13 @@
 //! Runs tests, each in a process of its own, and tells what happens.
 //!
 //! Invariants: a child's output can fill neither a pipe nor our memory; its events are read while it runs; no child outlives
-//! the run; a stop asks each child first and kills it only after [`GRACE`] or when asked twice.
+//! the run; a stop asks each child first and kills it only after [`GRACE`] or when asked twice; a child is held to the terms that it tells.
 
 use crate::{
+    backstop::Excess,
     discover::Test,
     error::Error,
+    family::Family,
     interrupt::{Interrupt, Wish},
     outcome::{End, Leave, Story, TestRun},
     output::Output,
@@ -226,21 +228,30 @@ fn execute(
     let (mut child, output, watchdog) = start(test, files).map_err(failed)?;
     let mut story = Story::default();
     let mut stop = Stop::default();
-    let status = loop {
+    let mut family = Family::of(child.id());
+    let (status, excess) = loop {
         output.wait(POLL);
         if let Some(progress) = events.read(&mut story).map_err(unusable)? {
             on_progress(progress);
         }
         if let Some(status) = child.try_wait().map_err(failed)? {
-            break status;
+            break (status, None);
+        }
+        if let Some(excess) = Excess::of(&story, &mut family) {
+            family.kill();
+            break (child.kill().and_then(|()| child.wait()).map_err(failed)?, Some(excess));
         }
         stop.enact(control.wish(), &mut child, files).map_err(failed)?;
     };
     drop(watchdog);
     output.wait(LEAK);
     events.read(&mut story).map_err(unusable)?;
-    let leave = if stop.since.is_some() { Leave::Stopped } else { Leave::Undisturbed };
-    Ok(TestRun { story, end: end(status), leave, elapsed: started.elapsed(), output: output.text() })
+    let (end, leave) = match (stop.since, excess) {
+        (Some(_), _) => (end(status), Leave::Stopped),
+        (None, Some(excess)) => (excess.conclude(&mut story, started.elapsed()), Leave::Cut),
+        (None, None) => (end(status), Leave::Undisturbed),
+    };
+    Ok(TestRun { story, end, leave, elapsed: started.elapsed(), output: output.text() })
 }
 
 fn end(status: ExitStatus) -> End {
@@ -337,7 +348,7 @@ mod tests {
     use crate::{discover::tests::test, outcome::Status};
     use std::{os::unix::fs::PermissionsExt as _, sync::Arc};
 
-    const STARTED: &str = r#"{"seq":0,"type":"started","version":6,"test":"t","file":"f","line":1}"#;
+    const STARTED: &str = r#"{"seq":0,"type":"started","version":7,"test":"t","file":"f","line":1}"#;
     const FINISHED: &str = r#"{"seq":1,"type":"finished","verdict":"passed","coverage":"all","executions":1,"steps":2,"states":3,"elapsed_ms":4}"#;
 
     /// A test whose process is the shell script `body`, in `directory`.
@@ -376,7 +387,7 @@ mod tests {
         assert_eq!(good.status(), Status::Passed);
         let place = directory.path().canonicalize().unwrap();
         let printed = format!(
-            "{{\"version\":6,\"command\":\"test\",\"overrides\":{{}}}}\n--exact good --nocapture\n{}\n",
+            "{{\"version\":7,\"command\":\"test\",\"overrides\":{{}}}}\n--exact good --nocapture\n{}\n",
             place.display()
         );
         assert_eq!(good.output, printed);
@@ -445,5 +456,44 @@ mod tests {
         let files = Files::new(directory.path(), 0);
         let run = execute(&tests[0], &files, &control, &|_| {}).unwrap();
         assert_eq!(run.status(), Status::Stopped);
+    }
+
+    /// The lines of a script that starts and tells these terms.
+    fn agreeing(deadline_ms: &str, memory_bytes: u64) -> String {
+        let terms = format!(r#""deadline_ms":{deadline_ms},"memory_bytes":{memory_bytes},"expects_failure":false"#);
+        format!(r#"say '{STARTED}'; say '{{"seq":1,"type":"terms",{terms}}}'"#)
+    }
+
+    #[test]
+    fn a_test_past_its_deadline_is_open_and_the_next_one_runs() {
+        let directory = tempfile::tempdir().unwrap();
+        let stuck = script(directory.path(), "stuck", &format!("{}; exec sleep 1000", agreeing("1", u64::MAX)));
+        let next = script(directory.path(), "next", &format!("say '{STARTED}'; say '{FINISHED}'"));
+        let runs = run_all(&[stuck, next], 1, OnFailure::Stop, &Interrupt::default());
+        assert_eq!(runs.iter().map(|(_, run)| run.status()).collect::<Vec<_>>(), [Status::Unfinished, Status::Passed]);
+    }
+
+    #[test]
+    #[cfg(all(target_os = "linux", not(delay_portable)))]
+    fn the_memory_of_what_a_test_has_started_counts_and_is_given_back() {
+        let directory = tempfile::tempdir().unwrap();
+        // `dd` holds its block for as long as nobody reads it.
+        let holds = "sh -c 'echo $$ >&2; exec dd if=/dev/zero bs=65536k count=1' | sleep 1000";
+        let tests = [script(directory.path(), "large", &format!("{}; {holds}", agreeing("null", 32 << 20)))];
+        let (_, run) = run_all(&tests, 1, OnFailure::Stop, &Interrupt::default()).remove(0);
+        assert_eq!(run.status(), Status::Unfinished);
+        assert!(run.story.finished.unwrap().coverage.contains("far past its limit on memory"));
+        let holder = run.output.lines().next().unwrap().parse().unwrap();
+        while delay_formats::memory::resident_of(holder).is_some_and(|bytes| bytes > 0) {
+            thread::yield_now();
+        }
+    }
+
+    #[test]
+    fn a_test_that_the_system_killed_is_named_as_such() {
+        let directory = tempfile::tempdir().unwrap();
+        let tests = [script(directory.path(), "killed", &format!("say '{STARTED}'; kill -s KILL $$"))];
+        let status = run_all(&tests, 1, OnFailure::Stop, &Interrupt::default())[0].1.status();
+        assert!(matches!(&status, Status::Error(why) if why.contains("the system killed it")), "{status:?}");
     }
 }

@@ -18,6 +18,11 @@ pub fn resident() -> Option<u64> {
     resident_in("/proc/self/statm")
 }
 
+/// The resident bytes of another process.
+pub fn resident_of(process: u32) -> Option<u64> {
+    resident_in(&format!("/proc/{process}/statm"))
+}
+
 /// The bytes that a run may take unless somebody sets a limit: half of what the machine or its cgroup has, or `u64::MAX` if that is unknown.
 pub fn run_default() -> u64 {
     let total = if IS_KNOWN { total(&|path| fs::read_to_string(path).ok()) } else { None };

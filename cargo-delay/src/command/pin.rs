@@ -183,7 +183,7 @@ impl Pinner<'_> {
         let to = scratch.path().join("followed.trace");
         let request = Command::Follow { trace: trace.display().to_string(), to: to.display().to_string() };
         let run = run::one(test, request, &self.interrupt)?;
-        if run.leave != Leave::Undisturbed {
+        if run.leave == Leave::Stopped {
             return Err(Error::Interrupted);
         }
         match (run.status(), run.story.finished.map(|finished| finished.verdict)) {

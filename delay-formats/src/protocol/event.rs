@@ -6,7 +6,14 @@
 
 use super::{Covered, Reach, VERSION};
 use serde::{Deserialize, Serialize};
-use std::fmt;
+use std::{fmt, time::Duration};
+
+/// A deadline is so many budgets and this long: a search may take two, and minimising and replays come on top.
+const DEADLINE_BUDGETS: u32 = 3;
+const DEADLINE_MARGIN: Duration = Duration::from_mins(1);
+
+/// A test may pass its limit on memory by half, and at least by this, before it is ended: it needs time to notice, and room to report.
+const MEMORY_MARGIN_MIN: u64 = 256 << 20;
 
 /// An event and its place in the test's stream.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -24,6 +31,8 @@ pub struct Envelope {
 pub enum Event {
     /// The test began; always the first.
     Started(Started),
+    /// When to end the test by force; the last counts.
+    Terms(Terms),
     /// Where the search is.
     Progress(Progress),
     /// An execution that breaks the property; sent again, with the same title, if a smaller one is found.
@@ -61,6 +70,32 @@ pub struct Started {
     pub file: String,
     /// Its line.
     pub line: u32,
+}
+
+/// When cargo-delay is to end a test that does not stop by itself, and what the test then comes to.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Terms {
+    /// From this event on; none for no limit.
+    pub deadline_ms: Option<u64>,
+    /// Resident, of its process and all that this has started.
+    pub memory_bytes: u64,
+    /// Whether a finding is an expected failure.
+    pub expects_failure: bool,
+    /// The error that it is to be ended without a finding; none if it is only unfinished then.
+    pub error_if_open: Option<ErrorKind>,
+}
+
+impl Terms {
+    /// Well beyond the limits that a test keeps to by itself. A budget of `Duration::MAX` has no deadline.
+    pub fn new(budget: Duration, memory: u64) -> Self {
+        let deadline = budget.saturating_mul(DEADLINE_BUDGETS).saturating_add(DEADLINE_MARGIN);
+        Self {
+            deadline_ms: deadline.as_millis().try_into().ok(),
+            memory_bytes: memory.saturating_add((memory / 2).max(MEMORY_MARGIN_MIN)),
+            expects_failure: false,
+            error_if_open: None,
+        }
+    }
 }
 
 /// How far the search is.
@@ -334,6 +369,7 @@ mod tests {
                     failed: [("closed".into(), 1)].into(),
                 }],
             }),
+            Event::Terms(Terms::new(Duration::from_secs(10), 1 << 30)),
             Event::Finished(Finished {
                 verdict: Verdict::Error { kind: ErrorKind::NotFound, message: "no bug".into() },
                 coverage: "every execution".into(),
@@ -367,8 +403,14 @@ mod tests {
 
     #[test]
     fn another_version_is_named() {
-        let error = Envelope::from_line(r#"{"seq":0,"type":"started","version":7,"who":"x"}"#).unwrap_err();
-        assert!(error.to_string().starts_with("the test speaks protocol version 7, this cargo-delay 6"), "{error}");
+        let error = Envelope::from_line(r#"{"seq":0,"type":"started","version":8,"who":"x"}"#).unwrap_err();
+        assert!(error.to_string().starts_with("the test speaks protocol version 8, this cargo-delay 7"), "{error}");
         assert!(matches!(Envelope::from_line("{\"seq\":0,\"ty"), Err(EventError::Json(_))));
+    }
+
+    #[test]
+    fn without_limits_there_is_no_backstop() {
+        let terms = Terms::new(Duration::MAX, u64::MAX);
+        assert_eq!((terms.deadline_ms, terms.memory_bytes), (None, u64::MAX));
     }
 }

@@ -10,7 +10,7 @@ use super::{
 use delay_core::live::Options;
 use delay_formats::{
     limits, numbers,
-    protocol::{INCONCLUSIVE, JOBS_MAX, MODES, Overrides, REDUCTIONS, shard},
+    protocol::{ErrorKind, INCONCLUSIVE, JOBS_MAX, MODES, Overrides, REDUCTIONS, shard},
     settings::{
         Algorithm, Cache, Clocks, ConfigError, Delta, End, Execution, Fingerprints, Granularity, Inputs, Limits,
         Panics, Plan, Premises, Reduction, Settings, Shard, Waiting, either,
@@ -132,6 +132,14 @@ impl Config {
         #[cfg(feature = "test-hooks")]
         wire: None,
     };
+
+    /// The error that it is to end early without a finding.
+    pub(super) fn error_if_open(&self) -> Option<ErrorKind> {
+        match self.expect {
+            Expect::Fail => Some(ErrorKind::NotFound),
+            Expect::Pass => (self.inconclusive == Some(Inconclusive::Deny)).then_some(ErrorKind::Inconclusive),
+        }
+    }
 }
 
 /// A configuration after all overrides.

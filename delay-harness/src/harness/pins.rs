@@ -31,6 +31,11 @@ pub(super) struct Pins {
 }
 
 impl Pins {
+    /// The error that it is if the test is ended from outside before it has a finding.
+    pub(super) fn error_if_open(&self, resolved: &Resolved) -> Option<ErrorKind> {
+        self.problem.as_ref().map(|_| ErrorKind::Invalid).or(resolved.config.error_if_open())
+    }
+
     /// Whether a failure is worth a pin and has none.
     pub(super) fn lack(&self, violation: &Violation) -> bool {
         !is_setup_mistake(violation) && !self.lead_to(violation)
@@ -62,6 +67,7 @@ impl Run<'_, '_> {
             self.complain(&mut pins, error.to_string());
         }
         for pinned in found.pins {
+            self.tell_terms(resolved, pins.error_if_open(resolved));
             let path = self.shown(&pinned.path);
             if !delay_core::live::is_watched() && pinned.trace.splits.iter().any(|(class, _)| class.watches_memory()) {
                 self.warn(format!(

@@ -20,9 +20,10 @@ use delay_explorers::{
     search::budget::{Budget, Progress},
 };
 use delay_formats::{
+    memory,
     protocol::{
         Command, Emitter, ErrorKind, Event, Finding, Finished, Overrides, Progress as ProgressEvent, REQUEST_ENV,
-        Request, Started, TestRecord, Verdict as VerdictEvent, quoted, suggested,
+        Request, Started, Terms, TestRecord, Verdict as VerdictEvent, quoted, suggested,
     },
     settings::{Algorithm, Limits},
     trace::{TestName, Trace, pin, text},
@@ -172,6 +173,7 @@ impl Run<'_, '_> {
             Ok(resolved) => resolved,
             Err(ended) => return ended,
         };
+        self.tell_terms(&resolved, Some(ErrorKind::Invalid));
         let counting = match request.map(|request| request.command) {
             Some(Command::Replay { trace }) => return self.replay_file(&resolved, Path::new(&trace)),
             Some(Command::Follow { trace, to }) => return self.follow_file(&resolved, trace.as_ref(), to.as_ref()),
@@ -187,12 +189,14 @@ impl Run<'_, '_> {
             let name = &self.name.path;
             self.warn(format!("{name}: mode \"random\" ignores `max_delays`; mode \"ss\" samples within a bound"));
         }
+        self.tell_terms(&resolved, resolved.config.error_if_open());
         let checkpoint = match self.checkpoint(&resolved) {
             Ok(checkpoint) => checkpoint,
             Err(ended) => return ended,
         };
         self.warn_of_unused_pins();
         let pins = self.replay_pins(&resolved);
+        self.tell_terms(&resolved, pins.error_if_open(&resolved));
         let ended = self.explore(&resolved, &pins, checkpoint.as_ref(), counting);
         match pins.problem {
             Some((verdict, message)) if ended.panics_with.is_none() => {
@@ -211,6 +215,17 @@ impl Run<'_, '_> {
             return Err(invalid(unknown_explorer(&resolved.explorer).to_string()));
         }
         Ok(resolved)
+    }
+
+    /// Tells cargo-delay when to end this process, counting from now.
+    pub(super) fn tell_terms(&self, resolved: &Resolved, error_if_open: Option<ErrorKind>) {
+        if !self.emitter.is_heard() {
+            return;
+        }
+        let (limits, Config { budget, expect, .. }) = (resolved.settings().limits, resolved.config);
+        let own = limits.test_memory().saturating_add(memory::resident().unwrap_or(0));
+        let terms = Terms::new(budget, limits.process_memory().min(own));
+        self.emitter.send(Event::Terms(Terms { expects_failure: expect == Expect::Fail, error_if_open, ..terms }));
     }
 
     pub(super) fn warn(&self, text: String) {

@@ -229,6 +229,10 @@ fn all(shards: &[(Shard, &SavedTest)]) -> Result<(Verdict, String), String> {
     let (mut expects_failure, mut denies) = (false, false);
     for (shard, test) in shards {
         let Some(covered) = covered(test) else {
+            if let (Some(Status::Unfinished), Some(finished)) = (&test.end, &test.finished) {
+                // It was ended far past a limit, and has words but no numbers.
+                return Ok((Verdict::Unfinished, by(*shard, &finished.coverage)));
+            }
             // Stopped before it could say anything: there is nothing to put together.
             let is_stopped = test.end == Some(Status::Stopped);
             let says_nothing = || by(*shard, "it does not say what it covered");
@@ -440,6 +444,8 @@ mod tests {
         let stopped =
             TestRun { leave: Leave::Stopped, ..run(vec![finished(Verdict::Unfinished, timed)], End::Success) };
         assert_eq!(with_second(stopped), Status::Stopped);
+        let cut = run(vec![crate::outcome::tests::finished(Verdict::Unfinished)], End::Success);
+        assert_eq!(with_second(cut), Status::Unfinished);
         let [one, mut two] = two(|part| passed(part, &[]));
         two.tests[0].end = None;
         assert_eq!(
