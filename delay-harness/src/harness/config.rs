@@ -133,6 +133,11 @@ impl Config {
         wire: None,
     };
 
+    /// With the run's limit on memory, which holds also for a check that no other variable overrides.
+    pub(super) fn within_run(self) -> Result<Self, ConfigError> {
+        Ok(Self { run_memory: size("DELAY_MAX_MEMORY")?, processes: processes(), ..self })
+    }
+
     /// The error that it is to end early without a finding.
     pub(super) fn error_if_open(&self) -> Option<ErrorKind> {
         match self.expect {
@@ -350,11 +355,6 @@ fn from_env() -> Result<Overrides, ConfigError> {
         "0" => Ok(false),
         _ => Err(ConfigError::new("DELAY_RESUME", &text, "1 to go on from a checkpoint, or 0")),
     });
-    let size = |name: &str| {
-        let wanted = "a size such as \"64KiB\", \"512MiB\" or \"2GiB\"";
-        let read = |text: String| numbers::parse_bytes(&text).ok_or_else(|| ConfigError::new(name, &text, wanted));
-        variable(name).map(read).transpose()
-    };
     let shard = variable("DELAY_SHARD")
         .map(|text| text.parse().map_err(|_| ConfigError::new("DELAY_SHARD", &text, shard::EXPECTED)));
     Ok(Overrides {
@@ -368,7 +368,7 @@ fn from_env() -> Result<Overrides, ConfigError> {
         max_states: number("DELAY_MAX_STATES", 1, u64::MAX)?,
         max_cache: size("DELAY_MAX_CACHE")?,
         max_memory: size("DELAY_MAX_MEMORY")?,
-        processes: variable("NEXTEST").map(|_| nextest_processes(variable("NEXTEST_TEST_THREADS").as_deref())),
+        processes: processes(),
         fingerprints: number("DELAY_FINGERPRINTS", 0, u64::from(u32::MAX))?,
         max_steps: number("DELAY_MAX_STEPS", 1, u64::from(u32::MAX))?,
         jobs: number("DELAY_JOBS", 1, u64::from(JOBS_MAX))?,
@@ -378,6 +378,16 @@ fn from_env() -> Result<Overrides, ConfigError> {
         resume: resume.transpose()?,
         inconclusive: word("DELAY_INCONCLUSIVE", &INCONCLUSIVE)?,
     })
+}
+
+fn size(name: &str) -> Result<Option<u64>, ConfigError> {
+    let wanted = "a size such as \"64KiB\", \"512MiB\" or \"2GiB\"";
+    let read = |text: String| numbers::parse_bytes(&text).ok_or_else(|| ConfigError::new(name, &text, wanted));
+    variable(name).map(read).transpose()
+}
+
+fn processes() -> Option<u32> {
+    variable("NEXTEST").map(|_| nextest_processes(variable("NEXTEST_TEST_THREADS").as_deref()))
 }
 
 /// How many tests nextest runs at a time. A negative number counts back from the number of cores, which is its default.

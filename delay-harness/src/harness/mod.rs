@@ -277,7 +277,8 @@ fn by_itself<'b>(
     body: &'b Body<'b>,
     todo: Work,
 ) -> Option<Done> {
-    let resolved = Resolved { explorer: explorer.to_owned(), config: checker.config, place: None };
+    let config = checker.config.within_run().unwrap_or_else(|error| panic!("{error}"));
+    let resolved = Resolved { explorer: explorer.to_owned(), config, place: None };
     resolved.fits().unwrap_or_else(|error| panic!("{error}"));
     let setup = Setup {
         body,
