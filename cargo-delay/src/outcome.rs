@@ -241,6 +241,11 @@ fn words(kind: ErrorKind) -> &'static str {
     }
 }
 
+/// Whether these are std's words for the status of a process that got SIGKILL. Unlike its number, they exist on every system.
+pub(crate) fn is_sigkill(status: &str) -> bool {
+    status.starts_with("signal: 9 ")
+}
+
 /// Where a test without `finished` died.
 fn died(story: &Story, end: &End) -> String {
     let how = match end {
@@ -254,7 +259,7 @@ fn died(story: &Story, end: &End) -> String {
             format!("the test process died ({how}) at or after execution {executions}")
         }
     };
-    if how.starts_with("signal: 9 ") { format!("{place}\n  {KILLED}") } else { place }
+    if is_sigkill(how) { format!("{place}\n  {KILLED}") } else { place }
 }
 
 #[cfg(test)]

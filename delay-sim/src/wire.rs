@@ -198,6 +198,8 @@ named! {
         Overflow = "overflow",
         /// It has had its real time.
         TimedOut = "timed-out",
+        /// It has passed its limit on memory.
+        OutOfMemory = "out-of-memory",
         /// With the caller of the panic.
         UnjoinedPanic = "unjoined-panic",
         /// It ended at something that cannot be simulated, in words.
@@ -394,6 +396,8 @@ record! {
         steps: u32,
         /// Of real time.
         milliseconds: u32,
+        /// Resident bytes.
+        memory: u64,
         /// The step before which a debugger is to stop, or 0.
         stop: u32,
         /// Events instead of candidates.

@@ -9,7 +9,7 @@ mod search;
 use crate::cargo_args::CargoArgs;
 use anstyle::{AnsiColor, Effects};
 use clap::{ArgAction, Args, Parser, ValueEnum, builder::Styles};
-pub(crate) use search::{SearchArgs, parse_budget};
+pub(crate) use search::{SearchArgs, parse_budget, parse_size};
 use std::path::PathBuf;
 
 /// The styles of cargo's own help.

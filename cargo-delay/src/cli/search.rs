@@ -116,7 +116,7 @@ pub(crate) fn parse_budget(text: &str) -> Result<u64, String> {
 }
 
 /// The bytes of `512MiB` and the like.
-fn parse_size(text: &str) -> Result<u64, String> {
+pub(crate) fn parse_size(text: &str) -> Result<u64, String> {
     delay_formats::coverage::parse_bytes(text)
         .ok_or_else(|| "expected a number and a unit, KiB, MiB or GiB, such as 512MiB".to_owned())
 }

@@ -68,6 +68,7 @@ pub(super) struct Policy {
     pub(super) accepted: BTreeSet<Risk>,
     pub(super) budget_ms: Option<u64>,
     pub(super) samples: Option<u64>,
+    pub(super) max_memory: Option<u64>,
     pub(super) expects_failure: bool,
 }
 
@@ -88,6 +89,7 @@ impl UnchangedArgs {
             accepted,
             budget_ms: entries.iter().find_map(|entry| entry.budget).map(|budget| budget.0),
             samples: entries.iter().find_map(|entry| entry.samples).map(Into::into),
+            max_memory: entries.iter().find_map(|entry| entry.max_memory).map(|bytes| bytes.0),
             expects_failure: entries.iter().find_map(|entry| entry.expect).is_some_and(|it| it == Expect::Fail),
         }
     }

@@ -5,7 +5,12 @@ use super::{
     options::Flavor,
     risk::Named,
 };
-use crate::{cli::parse_budget, discover::Test, error::Error, workspace::Workspace};
+use crate::{
+    cli::{parse_budget, parse_size},
+    discover::Test,
+    error::Error,
+    workspace::Workspace,
+};
 use serde::Deserialize;
 use std::{fs, io, num::NonZeroU64};
 
@@ -20,12 +25,13 @@ struct File {
 }
 
 #[derive(Debug, Deserialize)]
-#[serde(deny_unknown_fields)]
+#[serde(deny_unknown_fields, rename_all = "kebab-case")]
 pub(super) struct Entry {
     filter: Filterset,
     pub(super) skip: Option<bool>,
     pub(super) budget: Option<Milliseconds>,
     pub(super) samples: Option<NonZeroU64>,
+    pub(super) max_memory: Option<Bytes>,
     pub(super) flavor: Option<Flavor>,
     #[serde(default)]
     pub(super) accept: Vec<Named>,
@@ -50,6 +56,18 @@ impl TryFrom<String> for Milliseconds {
 
     fn try_from(text: String) -> Result<Self, String> {
         parse_budget(&text).map(Self)
+    }
+}
+
+#[derive(Debug, Clone, Copy, Deserialize)]
+#[serde(try_from = "String")]
+pub(super) struct Bytes(pub(super) u64);
+
+impl TryFrom<String> for Bytes {
+    type Error = String;
+
+    fn try_from(text: String) -> Result<Self, String> {
+        parse_size(&text).map(Self)
     }
 }
 

@@ -256,3 +256,18 @@ fn a_killed_build_leaves_no_lockfile() {
     fs::remove_file(waiting).unwrap();
     assert!(is_gone);
 }
+
+#[test]
+fn a_test_that_takes_too_much_memory_is_open() {
+    let library = "#[test] fn sums() {}\n\
+        #[test] fn hoards() { let all = vec![1_u8; 96 << 20]; loop { std::hint::black_box(&all); } }";
+    let project = Project::without_delay("hoarding", library, "");
+    project.write(".config/delay.toml", "[[overrides]]\nfilter = 'all()'\nmax-memory = '48MiB'");
+    explore(&project, "--samples 5").ends_with(0).says(&[
+        "OPEN",
+        "more than 48 MiB",
+        "the same outside",
+        "2 tests run",
+    ]);
+    explore(&project, "hoards --max-memory 64MiB --inconclusive deny").ends_with(100).says(&["more than 64 MiB"]);
+}

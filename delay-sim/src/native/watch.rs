@@ -1,4 +1,4 @@
-//! Ends that an execution cannot tell of by itself: it waits in the real kernel, runs out of time, or gets a deadly signal.
+//! Ends that an execution cannot tell of by itself: it waits in the real kernel, runs out of time or memory, or gets a deadly signal.
 
 use super::{frames, repeatable, server, turns::Sim};
 use crate::wire::{Fact, Limits};
@@ -55,6 +55,7 @@ pub(super) unsafe fn child(child: i32, limits: Limits) -> i32 {
             Some(call) => {
                 (Fact::Unsupported, format!("it waits in the system call `{call}`, which is not simulated there"))
             }
+            None if resident(child).is_some_and(|bytes| bytes > limits.memory) => (Fact::OutOfMemory, String::new()),
             None if started.elapsed().as_millis() > limits.milliseconds.into() => (Fact::TimedOut, String::new()),
             None => continue,
         };
@@ -64,6 +65,11 @@ pub(super) unsafe fn child(child: i32, limits: Limits) -> i32 {
         break;
     }
     status
+}
+
+unsafe fn resident(process: i32) -> Option<u64> {
+    let pages: u64 = fs::read_to_string(format!("/proc/{process}/statm")).ok()?.split(' ').nth(1)?.parse().ok()?;
+    Some(pages * u64::try_from(libc::sysconf(libc::_SC_PAGESIZE)).ok()?)
 }
 
 unsafe fn processor_time(process: i32) -> Option<(i64, i64)> {

@@ -1,16 +1,22 @@
 //! How long and how deep an unchanged test is searched: by flag, then `DELAY_*` variable, then settings file, then default.
 
 use super::Job;
-use crate::cli::parse_budget;
-use delay_formats::protocol::{INCONCLUSIVE, Overrides};
+use crate::cli::{parse_budget, parse_size};
+use delay_formats::{
+    protocol::{ErrorKind, INCONCLUSIVE, Overrides, Terms},
+    settings,
+};
 use delay_sim::wire::{Explorer, Limits, mix, mix_bytes};
-use std::{env, fmt::Display, io, num::NonZeroU64, time::Duration};
+use std::{env, fmt::Display, fs, io, num::NonZeroU64, time::Duration};
 
 const TIME: Duration = Duration::from_secs(10);
 
 /// The real time of one execution: at least this even if the budget is spent, and at most this unless the budget is larger.
 const EXECUTION_MIN: Duration = Duration::from_secs(2);
 const EXECUTION_MAX: Duration = Duration::from_secs(30);
+
+/// Executions that confirm a finding do not heed the budget. For the runner's deadline, so many count as a part of it.
+const LATE_EXECUTIONS: u32 = 10;
 
 /// The steps of the first schedule, and of the others unless it is long. They are about ten seconds, and a few.
 const STEPS_MAX: u32 = 20_000_000;
@@ -28,6 +34,10 @@ pub(super) struct Budget {
     pub(super) max_delays: Option<u32>,
     pub(super) max_steps: u32,
     has_default_steps: bool,
+    /// The resident bytes of one execution.
+    pub(super) memory: u64,
+    /// The test's share of the run's memory.
+    share_of_memory: u64,
     /// Of the first schedule. It differs from test to test, or two would draw the same names for their files.
     pub(super) seed: u64,
     pub(super) explorer: Option<Explorer>,
@@ -48,6 +58,13 @@ impl Budget {
     pub(super) fn new(flags: &Overrides, job: &Job) -> io::Result<Self> {
         let max_steps = setting(flags.max_steps, "DELAY_MAX_STEPS", str::parse)?;
         let name = mix_bytes(0, format!("{} {}", job.binary_id, job.path));
+        let limits = settings::Limits {
+            memory: job.policy.max_memory,
+            run_memory: setting(flags.max_memory, "DELAY_MAX_MEMORY", parse_size)?,
+            processes: flags.processes,
+            ..settings::Limits::default()
+        };
+        let share_of_memory = limits.process_memory();
         Ok(Self {
             time: setting(flags.budget_ms, "DELAY_BUDGET", parse_budget)?
                 .or(job.policy.budget_ms)
@@ -60,6 +77,8 @@ impl Budget {
             max_delays: setting(flags.max_delays, "DELAY_MAX_DELAYS", str::parse)?,
             max_steps: max_steps.map_or(STEPS_MAX, |steps: u64| steps.min(1 << 31) as u32),
             has_default_steps: max_steps.is_none(),
+            memory: share_of_memory.min(limits.test_memory()),
+            share_of_memory,
             seed: mix(name, setting(flags.seed, "DELAY_SEED", str::parse)?.unwrap_or(0)) >> 28,
             explorer: setting(
                 flags.explorer.as_ref().and_then(|name| name.parse().ok()),
@@ -110,6 +129,18 @@ impl Budget {
 
     pub(super) fn limits(&self, left: Duration) -> Limits {
         let milliseconds = self.patience(left).as_millis().try_into().unwrap_or(u32::MAX);
-        Limits { steps: self.max_steps, milliseconds, stop: 0, is_narrated: false }
+        Limits { steps: self.max_steps, milliseconds, memory: self.memory, stop: 0, is_narrated: false }
+    }
+
+    /// When the runner is to end this process and the test's.
+    pub(super) fn terms(&self, job: &Job) -> Terms {
+        let time = self.time().saturating_add(self.patience(Duration::MAX).saturating_mul(LATE_EXECUTIONS));
+        // To report a finding, this process reads the binary's debug information.
+        let names = fs::metadata(&job.binary).map_or(0, |file| 2 * file.len());
+        Terms {
+            expects_failure: job.policy.expects_failure,
+            error_if_open: self.denies_inconclusive.then_some(ErrorKind::Inconclusive),
+            ..Terms::new(time, self.share_of_memory.saturating_add(names))
+        }
     }
 }

@@ -1,7 +1,8 @@
 //! What came of one schedule.
 
 use super::Job;
-use delay_formats::trace;
+use crate::outcome::KILLED;
+use delay_formats::{numbers, trace};
 use delay_sim::wire::{Addresses, Candidate, Event, Fact, Kind, Limits, Schedule, Swept, Totals};
 use std::{
     collections::BTreeMap,
@@ -10,6 +11,8 @@ use std::{
 };
 
 const MINUTE: u64 = 60_000_000_000;
+
+const SIGKILL: i32 = 9;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Failure {
@@ -110,7 +113,11 @@ impl Execution {
         if self.has(Fact::TimedOut) {
             return Outcome::Unknown(format!("a schedule takes over {} s (see --budget)", limits.milliseconds / 1000));
         }
+        if self.has(Fact::OutOfMemory) {
+            return Outcome::Unknown(too_large(limits.memory));
+        }
         Outcome::Failed(match status & 0x7f {
+            SIGKILL => return Outcome::Unknown(KILLED.to_owned()),
             signal @ 1.. => Failure::Signal(signal),
             _ if status != 0 => Failure::Test,
             _ if self.has(Fact::UnjoinedPanic) => Failure::UnjoinedPanic,
@@ -120,4 +127,11 @@ impl Execution {
             _ => return Outcome::Unknown("it takes more steps than --max-steps allows".to_owned()),
         })
     }
+}
+
+/// What is said of an execution that has passed this `limit`.
+pub(super) fn too_large(limit: u64) -> String {
+    // A share of the run's memory is seldom a round number.
+    let limit = if limit < 1 << 20 { limit } else { limit >> 20 << 20 };
+    format!("it takes more than {} of memory (see --max-memory)", numbers::bytes(limit))
 }

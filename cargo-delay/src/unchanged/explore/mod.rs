@@ -129,6 +129,11 @@ fn serve(job: &Job, emitter: &Emitter) -> io::Result<(Ended, Progress)> {
     let Request { command, overrides, version: _ } = Request::load(&request).map_err(io::Error::other)?;
     let mut session = Session::start(job, emitter, &overrides, &request.with_file_name(""))?;
     session.request = Some(request);
+    let mut terms = session.budget.terms(job);
+    if matches!(command, Command::Replay { .. } | Command::Follow { .. }) {
+        terms.error_if_open = Some(ErrorKind::Invalid);
+    }
+    emitter.send(Event::Terms(terms));
     let ended = match command {
         Command::Replay { trace } => session.replay(trace.as_ref()),
         Command::Follow { trace, to } => session.follow(trace.as_ref(), to.as_ref()),

@@ -1,6 +1,13 @@
 //! Has the test binary run one schedule after another.
 
-use super::{JOB_ENV, Job, execution::Execution};
+use super::{
+    JOB_ENV, Job,
+    execution::{Execution, too_large},
+};
+use crate::{
+    family::Family,
+    outcome::{KILLED, is_sigkill},
+};
 use delay_formats::protocol::{EVENTS_ENV, REQUEST_ENV};
 use delay_sim::wire::{Fact, Limits, MAP_ENV, OUTPUT_ENV, Reply, Schedule, Totals};
 use std::{
@@ -25,6 +32,17 @@ pub(super) struct Server {
     /// The test's `TMPDIR`, emptied before each execution.
     temporary: TempDir,
     runner: Option<String>,
+}
+
+/// How the test ends outside the simulator.
+#[derive(PartialEq, Eq)]
+pub(super) enum Plain {
+    Passes,
+    Fails,
+    /// It had not ended when we gave up.
+    GoesOn,
+    /// With the words for it.
+    OutOfMemory(String),
 }
 
 /// The test alone, started by the program and words in `through`, if there are any.
@@ -122,16 +140,33 @@ impl Drop for Server {
     }
 }
 
-/// Runs the test once as `cargo test` would. Returns whether it passed, if it ended before `gives_up` said so.
-pub(super) fn run_plainly(job: &Job, is_shown: bool, gives_up: impl Fn(Duration) -> bool) -> io::Result<Option<bool>> {
+/// Runs the test once as `cargo test` would, until it has more than `memory` bytes or `gives_up` says so.
+pub(super) fn run_plainly(
+    job: &Job,
+    is_shown: bool,
+    memory: u64,
+    gives_up: impl Fn(Duration) -> bool,
+) -> io::Result<Plain> {
     let output = if is_shown { Stdio::inherit } else { Stdio::null };
     let (started, mut child) =
         (Instant::now(), command(job, &job.runner).stdin(Stdio::null()).stdout(output()).stderr(output()).spawn()?);
-    while !gives_up(started.elapsed()) {
+    let mut family = Family::of(child.id());
+    let end = loop {
         if let Some(status) = child.try_wait()? {
-            return Ok(Some(status.success()));
+            return Ok(match status.success() {
+                true => Plain::Passes,
+                false if is_sigkill(&status.to_string()) => Plain::OutOfMemory(KILLED.to_owned()),
+                false => Plain::Fails,
+            });
+        }
+        if family.resident() > memory {
+            break Plain::OutOfMemory(too_large(memory));
+        }
+        if gives_up(started.elapsed()) {
+            break Plain::GoesOn;
         }
         thread::sleep(Duration::from_millis(5));
-    }
-    child.kill().and_then(|()| child.wait()).map(|_| None)
+    };
+    family.kill();
+    child.kill().and_then(|()| child.wait()).map(|_| end)
 }

@@ -129,6 +129,7 @@ impl Session<'_> {
             return Err(io::Error::other(error));
         }
         for pin::Pin { name, path, trace } in pins.pins {
+            self.emitter.send(Event::Terms(self.budget.terms(self.job)));
             let schedule = schedule_of(&trace)?;
             let execution = self.narrate(&schedule)?;
             let verdict = match execution.outcome {
@@ -139,7 +140,11 @@ impl Session<'_> {
                 }
                 Outcome::Passed if trace.verdict == trace::Verdict::Fail => PinVerdict::Fixed,
                 Outcome::Passed => PinVerdict::Passes,
-                Outcome::Unknown(_) => PinVerdict::Diverged,
+                Outcome::Unknown(ref why) => {
+                    let text = format!("the pin {} has no verdict: {why}", self.job.shown(&path));
+                    self.emitter.send(Event::Warning { text });
+                    PinVerdict::Diverged
+                }
             };
             self.emitter.send(Event::Pin(protocol::Pin { name, verdict, path: path.display().to_string() }));
             if verdict == PinVerdict::Fails {

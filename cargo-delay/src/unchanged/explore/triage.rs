@@ -3,7 +3,7 @@
 use super::{
     Ended, Session,
     execution::{Execution, Failure, Outcome},
-    server,
+    server::{self, Plain},
 };
 use delay_sim::wire::{Fact, Schedule};
 use std::{io, time::Duration};
@@ -37,14 +37,19 @@ impl Session<'_> {
             Some(Failure::Deadlock) => HANGS_AFTER,
             _ => Duration::MAX,
         });
-        let passed = server::run_plainly(self.job, !is_finding, |time| time > patience || self.is_interrupted())?;
-        let plainly = match passed {
-            Some(true) => "it passes outside the simulator".to_owned(),
-            Some(false) => "it fails outside the simulator too".to_owned(),
-            None => format!("outside the simulator it does not end within {patience:.0?}"),
+        let gives_up = |time| time > patience || self.is_interrupted();
+        let plain = server::run_plainly(self.job, !is_finding, self.budget.memory, gives_up)?;
+        let plainly = match &plain {
+            Plain::Passes => "it passes outside the simulator".to_owned(),
+            Plain::Fails => "it fails outside the simulator too".to_owned(),
+            Plain::OutOfMemory(why) if first.outcome == Outcome::Unknown(why.clone()) => {
+                "it is the same outside the simulator".to_owned()
+            }
+            Plain::OutOfMemory(why) => format!("outside the simulator {why}"),
+            Plain::GoesOn => format!("outside the simulator it does not end within {patience:.0?}"),
         };
-        let hangs_too = passed.is_none() && !self.is_interrupted() && patience == HANGS_AFTER && is_finding;
-        let fails_too = passed == Some(false) || hangs_too;
+        let hangs_too = plain == Plain::GoesOn && !self.is_interrupted() && patience == HANGS_AFTER && is_finding;
+        let fails_too = plain == Plain::Fails || hangs_too;
         if let Some(version) = self.job.replaced_tokio.as_ref().filter(|_| fails_too && first.has(Fact::HasRuntime)) {
             // The binary is all that we have, so nothing shows that it fails with the tokio that its authors use.
             let title = self.title(default)?;
@@ -62,10 +67,10 @@ impl Session<'_> {
         };
         let statement = format!("not explored: {why}; {plainly}");
         // The simulator has ended the first run before it could tidy up.
-        if passed == Some(false) && self.repeat(default)?.outcome != first.outcome {
+        if plain == Plain::Fails && self.repeat(default)?.outcome != first.outcome {
             return Ok(self.inconclusive(&format!("{statement}, but perhaps for files that the first run has left")));
         }
-        if passed == Some(false) {
+        if plain == Plain::Fails {
             return Ok((self.failure_verdict(), statement));
         }
         Ok(self.inconclusive(&format!(
