@@ -4,12 +4,13 @@ use crate::{
     Options,
     bugs::Body,
     cell::{Cost, short},
+    child::{self, Answer},
     journal::{End, Journal, Key, Run},
     tables::table,
 };
 use delay::{Algorithm, Checker, Granularity, Mode, Reduction, Waiting, net::Delivery};
 use delay_examples::symbolic::{commit, election, shortest_paths, sorting};
-use std::{error::Error, thread};
+use std::error::Error;
 
 /// A run gets so many times the budget of a search for a bug.
 const BUDGETS: u32 = 3;
@@ -49,21 +50,28 @@ fn key(name: &str, size: usize, search: &str) -> Key {
 }
 
 pub(crate) fn measure(journal: &mut Journal, options: &Options) -> Result<(), Box<dyn Error>> {
-    for (name, size, body) in rows(&options.filter) {
-        for (search, checker) in SEARCHES {
+    for (name, size, _) in rows(&options.filter) {
+        for (search, _) in SEARCHES {
             let key = key(name, size, search);
-            if journal.get(&key).is_none() {
+            if journal.get(&key).is_none() && options.has_time() {
                 eprintln!("exhausting {name}: {}", key.search);
-                // The solver's answers are kept by thread, and no run may have those of another.
-                let run = || checker.budget(BUDGETS * options.budget).measure(|| body(size));
-                let measured = thread::scope(|scope| scope.spawn(run).join()).expect("a search does not panic");
-                let coverage = &measured.report.coverage;
-                let branches = coverage.totals.inputs.as_ref().map_or((0, 0), |inputs| inputs.taken());
-                journal.add(key, Run { schedules: coverage.executions, branches, ..Run::of(&measured)? })?;
+                let run = child::run(&key, BUDGETS * options.budget, 1, options)?;
+                journal.add(key, run)?;
             }
         }
     }
     Ok(())
+}
+
+/// Makes the run in this process, if it is one of these.
+pub(crate) fn study(wanted: &Key, options: &Options) -> Option<Answer> {
+    let mut all = rows("").flat_map(|row| SEARCHES.map(|search| (row, search)));
+    let ((_, size, body), (_, checker)) =
+        all.find(|((name, size, _), (search, _))| key(name, *size, search) == *wanted)?;
+    let measured = checker.budget(BUDGETS * options.budget).measure(|| body(size));
+    let coverage = &measured.report.coverage;
+    let branches = coverage.totals.inputs.as_ref().map_or((0, 0), |inputs| inputs.taken());
+    Some(Run::of(&measured).map(|run| Run { schedules: coverage.executions, branches, ..run }))
 }
 
 pub(crate) fn is_whole(journal: &Journal, options: &Options) -> bool {
@@ -75,8 +83,9 @@ pub(crate) fn results(journal: &Journal, options: &Options) -> String {
     let line = |(name, size, _): (&str, usize, _)| {
         let runs = SEARCHES.map(|(search, _)| journal.get(&key(name, size, search)));
         let cell = |run: Run| {
-            let more = if matches!(run.end, End::Time | End::Memory) { "> " } else { "" };
-            format!("{more}{}, {}", short(Cost::Tries, run.schedules as f64), short(Cost::Seconds, run.seconds))
+            let more = if matches!(run.end, End::Time | End::Memory | End::Died) { "> " } else { "" };
+            let mishap = run.mishap().map(|words| format!(", {words}")).unwrap_or_default();
+            format!("{more}{}, {}{mishap}", short(Cost::Tries, run.schedules as f64), short(Cost::Seconds, run.seconds))
         };
         let mut branches: Vec<_> =
             runs.iter().flatten().map(|run| format!("{}/{}", run.branches.0, run.branches.1)).collect();

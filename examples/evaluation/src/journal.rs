@@ -7,6 +7,7 @@ use std::{
     fs::{self, File},
     io::{self, Write},
     path::Path,
+    time::Duration,
 };
 
 /// Names a run.
@@ -31,6 +32,8 @@ pub(crate) enum End {
     Exhausted,
     Time,
     Memory,
+    /// Its process ended without an answer.
+    Died,
 }
 
 /// What a run took.
@@ -49,9 +52,37 @@ pub(crate) struct Run {
     /// Outcomes of comparisons on symbolic inputs: those taken, and all.
     #[serde(default)]
     pub(crate) branches: (usize, usize),
+    /// The bytes that it was allowed, if the journal says so.
+    pub(crate) memory_max: Option<u64>,
 }
 
 impl Run {
+    /// One whose process has told nothing.
+    pub(crate) fn without_counts(end: End, time: Duration) -> Self {
+        Self {
+            end,
+            schedules: 0,
+            states: 0,
+            last_states: 0,
+            steps: 0,
+            seconds: time.as_secs_f64(),
+            delays: 0,
+            length: 0,
+            branches: (0, 0),
+            memory_max: None,
+        }
+    }
+
+    /// What has cut it short, other than time.
+    pub(crate) fn mishap(&self) -> Option<String> {
+        match (self.end, self.memory_max) {
+            (End::Memory, Some(bytes)) => Some(format!("out of memory ({} MiB)", bytes >> 20)),
+            (End::Memory, None) => Some("out of memory".to_owned()),
+            (End::Died, _) => Some("died".to_owned()),
+            (End::Found | End::Exhausted | End::Time, _) => None,
+        }
+    }
+
     /// Fails if the search has no verdict, as for a program that is not deterministic.
     pub(crate) fn of(Measured { report, executions, steps, states, time, .. }: &Measured) -> Result<Self, String> {
         let end = match &report.stop {
@@ -75,6 +106,7 @@ impl Run {
             delays,
             length,
             branches: (0, 0),
+            memory_max: None,
         })
     }
 }

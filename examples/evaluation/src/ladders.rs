@@ -27,7 +27,7 @@ pub(crate) struct Ladder {
     pub(crate) room: &'static str,
     /// The configuration, with `#` for the size.
     what: &'static str,
-    sizes: &'static [u32],
+    pub(crate) sizes: &'static [u32],
     pub(crate) environment: Checker,
     pub(crate) body: fn(u32) -> Body,
 }
@@ -60,9 +60,11 @@ impl Ladder {
                     continue;
                 }
                 (Some(run), _) => {
-                    let lack = if run.end == End::Time { "time" } else { "memory" };
-                    climbed.beyond =
-                        format!("{size}: out of {lack} after {} states", short(Cost::Steps, run.last_states as f64));
+                    let why = run.mishap().unwrap_or_else(|| "out of time".to_owned());
+                    climbed.beyond = match run.last_states {
+                        0 => format!("{size}: {why} after {}", short(Cost::Seconds, run.seconds)),
+                        states => format!("{size}: {why} after {} states", short(Cost::Steps, states as f64)),
+                    };
                 }
                 (None, seconds) if seconds > HOPELESS * limit.as_secs_f64() => {
                     climbed.beyond = format!("{size}: not tried, about {:.0} min", seconds / 60.0);

@@ -5,6 +5,7 @@
 
 mod bugs;
 mod cell;
+mod child;
 mod columns;
 mod curves;
 mod inputs;
@@ -18,13 +19,17 @@ mod tables;
 use clap::{Parser, ValueEnum};
 use journal::Journal;
 use std::{
+    env,
     error::Error,
     path::PathBuf,
     process::{Command, ExitCode},
-    time::Duration,
+    time::{Duration, Instant},
 };
 
 const TARGET: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../target/evaluation");
+
+/// A short evaluation starts no run after this long. The last one has its deadline 150 s later, so it ends within 30 minutes.
+const SHORT_TIME: Duration = Duration::from_mins(27);
 
 /// Measures which search finds which bug, and writes the tables. If it is stopped, the same command goes on.
 #[derive(Parser, Debug)]
@@ -38,24 +43,46 @@ struct Options {
     /// Only the column with this name, or `correct`; can be given several times.
     #[arg(long)]
     search: Vec<String>,
+    /// The evaluation for the docs, which takes hours: 20 seeds, a budget of 10 and a limit of 1800, unless they are given.
+    ///
+    /// Without it and without more than the defaults of those three, the evaluation stops within 30 minutes.
+    #[arg(long)]
+    long: bool,
     /// Runs of each random search on each bug.
-    #[arg(long, default_value_t = 20, value_parser = clap::value_parser!(u64).range(1..))]
+    #[arg(long, default_value_t = 2, default_value_if("long", "true", "20"), value_parser = clap::value_parser!(u64).range(1..))]
     seeds: u64,
     /// Seconds for each search for a bug.
-    #[arg(long, default_value = "10", value_parser = seconds)]
+    #[arg(long, default_value = "1", default_value_if("long", "true", "10"), value_parser = seconds)]
     budget: Duration,
     /// Seconds for each exhaustive run.
-    #[arg(long, default_value = "1800", value_parser = seconds)]
+    #[arg(long, default_value = "10", default_value_if("long", "true", "1800"), value_parser = seconds)]
     limit: Duration,
     /// Cores to use.
     #[arg(long, default_value_t = 2, value_parser = clap::value_parser!(u32).range(1..))]
     cores: u32,
+    /// Memory for the searches that run at a time, such as 512MiB [default: DELAY_MAX_MEMORY, or half of the machine's and 4GiB a search].
+    #[arg(long, value_parser = size)]
+    max_memory: Option<u64>,
     /// Where the runs are kept. Delete it to measure anew.
     #[arg(long, default_value = TARGET, hide_default_value = true)]
     runs: PathBuf,
-    /// Where the pages go [default: docs; with a filter or while runs are missing, beside the runs].
+    /// Where the pages go [default: beside the runs; docs with --long, if there is no filter and no run is missing].
     #[arg(long)]
     out: Option<PathBuf>,
+    #[arg(skip = Instant::now())]
+    started: Instant,
+}
+
+impl Options {
+    fn is_short(&self) -> bool {
+        let usual = Self::parse_from([""]);
+        !self.long && self.seeds <= usual.seeds && self.budget <= usual.budget && self.limit <= usual.limit
+    }
+
+    /// Whether another run may start.
+    fn has_time(&self) -> bool {
+        self.started.elapsed() < SHORT_TIME || !self.is_short()
+    }
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, ValueEnum)]
@@ -75,14 +102,29 @@ fn seconds(text: &str) -> Result<Duration, String> {
     duration.filter(|duration| !duration.is_zero()).ok_or_else(|| "a positive number of seconds is expected".to_owned())
 }
 
+fn size(text: &str) -> Result<u64, String> {
+    delay_formats::numbers::parse_bytes(text).ok_or_else(|| "a size such as 512MiB or 2GiB is expected".to_owned())
+}
+
 fn main() -> ExitCode {
-    evaluate(&Options::parse()).map_or_else(
+    start(Options::parse()).map_or_else(
         |error| {
             eprintln!("error: {error}");
             ExitCode::FAILURE
         },
         |()| ExitCode::SUCCESS,
     )
+}
+
+fn start(mut options: Options) -> Result<(), Box<dyn Error>> {
+    if let Ok(key) = env::var(child::KEY_ENV) {
+        return child::serve(&key, &options);
+    }
+    if let Some(text) = env::var(child::MEMORY_ENV).ok().filter(|text| options.max_memory.is_none() && !text.is_empty())
+    {
+        options.max_memory = Some(size(&text).map_err(|why| format!("{}: {why}", child::MEMORY_ENV))?);
+    }
+    evaluate(&options)
 }
 
 fn evaluate(options: &Options) -> Result<(), Box<dyn Error>> {
@@ -117,7 +159,11 @@ fn evaluate(options: &Options) -> Result<(), Box<dyn Error>> {
     if !is_whole {
         eprintln!("warning: some runs are not made yet, and show as misses");
     }
-    let usual = if is_whole && options.filter.is_empty() { pages::DOCS.into() } else { options.runs.clone() };
+    if !is_whole && !options.has_time() {
+        eprintln!("note: the time of a short evaluation is over; the same command goes on");
+    }
+    let usual =
+        if options.long && is_whole && options.filter.is_empty() { pages::DOCS.into() } else { options.runs.clone() };
     let out = options.out.clone().unwrap_or(usual);
     pages::write(&results, &out)?;
     eprintln!("wrote {}", out.join("evaluation.md").canonicalize()?.display());
@@ -130,4 +176,29 @@ fn commit() -> String {
     let name =
         git.ok().filter(|output| output.status.success()).and_then(|output| String::from_utf8(output.stdout).ok());
     name.map_or_else(|| "unknown".to_owned(), |name| name.trim().to_owned())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_who_asks_for_more_gets_a_long_evaluation() {
+        let of = |line: &str| {
+            let options = Options::parse_from(line.split(' '));
+            (options.seeds, options.budget.as_secs(), options.limit.as_secs(), options.is_short())
+        };
+        assert_eq!(of("x"), (2, 1, 10, true));
+        assert_eq!(of("x --limit 1800"), (2, 1, 1800, false));
+        assert_eq!(of("x --long"), (20, 10, 1800, false));
+        assert_eq!(of("x --long --seeds 4"), (4, 10, 1800, false));
+    }
+
+    #[test]
+    fn the_last_run_of_a_short_evaluation_ends_within_half_an_hour() {
+        let Options { budget, limit, .. } = Options::parse_from([""]);
+        let longest = columns::Column::all().into_iter().map(|column| column.budget(budget)).fold(limit, Ord::max);
+        let deadline = delay_formats::protocol::Terms::new(longest, 0).deadline_ms.unwrap();
+        assert!(SHORT_TIME + Duration::from_millis(deadline) < Duration::from_mins(30));
+    }
 }

@@ -2,10 +2,11 @@
 
 use crate::{
     Options,
-    bugs::{Row, Version},
+    bugs::{self, Row, Version},
+    child::{self, Answer},
     columns::Column,
     journal::{End, Journal, Key, Run},
-    ladders::Ladder,
+    ladders::{self, Ladder},
 };
 use indicatif::{ProgressBar, ProgressStyle};
 use std::{error::Error, sync::Mutex, thread};
@@ -19,12 +20,8 @@ pub(crate) fn bugs(rows: &[Row], journal: &mut Journal, options: &Options) -> Re
     for seed in 0..options.seeds {
         for row in rows {
             let columns = Column::all().into_iter().filter(|column| seed < column.seeds(options.seeds));
-            jobs.extend(
-                columns.map(|column| (Key::new(&row.name(), &column.name(), seed), row, column, Version::Buggy)),
-            );
-            jobs.extend(
-                (seed == 0).then(|| (Key::new(&row.name(), CORRECT, 0), row, Column::Default, Version::Correct)),
-            );
+            jobs.extend(columns.map(|column| (Key::new(&row.name(), &column.name(), seed), column, Version::Buggy)));
+            jobs.extend((seed == 0).then(|| (Key::new(&row.name(), CORRECT, 0), Column::Default, Version::Correct)));
         }
     }
     jobs.retain(|(key, ..)| options.search.is_empty() || options.search.contains(&key.search));
@@ -36,10 +33,10 @@ pub(crate) fn bugs(rows: &[Row], journal: &mut Journal, options: &Options) -> Re
     let shared = Mutex::new((jobs.into_iter(), journal));
     let locked = || shared.lock().expect("nobody panics with the lock");
     let work = || loop {
-        let Some((key, row, column, version)) = locked().0.next() else { return Ok(()) };
+        let Some((key, column, version)) = locked().0.next().filter(|_| options.has_time()) else { return Ok(()) };
         let name = format!("{}, {}, seed {}", key.program, key.search, key.seed);
         progress.set_message(name.clone());
-        let added = Run::of(&column.measure(row, version, key.seed, options.budget))
+        let added = child::run(&key, column.budget(options.budget), options.cores, options)
             .and_then(|run| agrees(column, version, run))
             .and_then(|run| locked().1.add(key, run).map_err(|error| error.to_string()));
         if let Err(problem) = added {
@@ -59,6 +56,16 @@ pub(crate) fn bugs(rows: &[Row], journal: &mut Journal, options: &Options) -> Re
     Ok(())
 }
 
+/// Makes the run in this process, if it is a search for a bug.
+pub(crate) fn bug(key: &Key, options: &Options) -> Option<Answer> {
+    let row = bugs::all().into_iter().find(|row| row.name() == key.program)?;
+    let (column, version) = match key.search.as_str() {
+        CORRECT => (Column::Default, Version::Correct),
+        name => (Column::all().into_iter().find(|column| column.name() == name)?, Version::Buggy),
+    };
+    Some(Run::of(&column.measure(&row, version, key.seed, options.budget)))
+}
+
 /// A wrong verdict must not become a number in a table.
 fn agrees(column: Column, version: Version, run: Run) -> Result<Run, String> {
     match (version, run.end) {
@@ -73,14 +80,26 @@ fn agrees(column: Column, version: Version, run: Run) -> Result<Run, String> {
 /// Exhausts ever larger configurations, each on all cores.
 pub(crate) fn ladders(ladders: &[Ladder], journal: &mut Journal, options: &Options) -> Result<(), Box<dyn Error>> {
     for ladder in ladders {
-        while let Some(size) = ladder.climbed(journal, options.limit).next {
+        while let Some(size) = ladder.climbed(journal, options.limit).next
+            && options.has_time()
+        {
             let key = ladder.key(size);
             eprintln!("exhausting {}: {}", key.program, key.search);
-            let checker = ladder.environment.mode(delay::Mode::Ses).jobs(options.cores).budget(options.limit);
-            let measured = checker.measure(|| (ladder.body)(size));
-            measured.report.assert_passed();
-            journal.add(key, Run::of(&measured)?)?;
+            let run = child::run(&key, options.limit, 1, options)?;
+            journal.add(key, run)?;
         }
     }
     Ok(())
+}
+
+/// Makes the run in this process, if it is one size of a ladder.
+pub(crate) fn rung(key: &Key, options: &Options) -> Option<Answer> {
+    let with_size = |ladder: Ladder| Some((*ladder.sizes.iter().find(|size| ladder.key(**size) == *key)?, ladder));
+    let (size, ladder) = ladders::protocols().into_iter().chain(ladders::compositions()).find_map(with_size)?;
+    let checker = ladder.environment.mode(delay::Mode::Ses).jobs(options.cores).budget(options.limit);
+    let measured = checker.measure(|| (ladder.body)(size));
+    Some(match &measured.report.failure {
+        Some(failure) => Err(format!("the correct version fails: {}", failure.violation)),
+        None => Run::of(&measured),
+    })
 }

@@ -5,13 +5,13 @@ use crate::{
     bugs::Row,
     cell::{Cell, Cost, short},
     columns::{BUILT_IN, Column, DEPTH_MAX},
-    journal::{End, Journal, Key},
+    journal::{End, Journal, Key, Run},
     ladders::Ladder,
     lines,
     measure::CORRECT,
 };
 use delay::Algorithm;
-use std::{io, iter::once};
+use std::{collections::BTreeMap, io, iter::once};
 
 /// A bug is long if no search found it in an execution of fewer steps.
 const LONG: u64 = 1_500;
@@ -61,7 +61,8 @@ impl Results<'_> {
 
     fn by_bug(&self, columns: &[Column], text: impl Fn(&Row, &Cell) -> String) -> String {
         let line = |row: &Row| {
-            once(row.name()).chain(columns.iter().map(|column| text(row, &self.cell(row, *column)))).collect()
+            let cells = columns.iter().map(|column| self.cell(row, *column));
+            once(row.name()).chain(cells.map(|cell| text(row, &cell) + &mishaps(&cell.runs))).collect()
         };
         table(once("bug".to_owned()).chain(columns.iter().map(|column| column.name())), self.rows.iter().map(line))
     }
@@ -142,7 +143,7 @@ impl Results<'_> {
             let delays = depths.map(|run| match run {
                 Some(run) if run.end == End::Found => run.delays.to_string(),
                 Some(run) if run.end == End::Exhausted => format!("over {DEPTH_MAX}"),
-                _ => "not known".to_owned(),
+                _ => run.and_then(|run| run.mishap()).unwrap_or_else(|| "not known".to_owned()),
             });
             (is_deep || length > LONG).then(|| [row.name(), length.to_string()].into_iter().chain(delays).collect())
         };
@@ -172,8 +173,9 @@ impl Results<'_> {
             self.rows.iter().filter_map(|row| self.journal.get(&Key::new(&row.name(), CORRECT, 0))).collect();
         let exhausted = runs.iter().filter(|run| run.end == End::Exhausted).count();
         format!(
-            "Without their bugs, {} rows have no finding in the default search, which exhausts {exhausted} of them.\n",
-            runs.len()
+            "Without their bugs, {} rows have no finding in the default search, which exhausts {exhausted} of them{}.\n",
+            runs.len(),
+            mishaps(&runs)
         )
     }
 
@@ -198,6 +200,15 @@ impl Results<'_> {
             ladders.iter().map(line),
         )
     }
+}
+
+/// How many of the runs were out of memory or died, to stand behind their result.
+fn mishaps(runs: &[Run]) -> String {
+    let mut counts = BTreeMap::new();
+    for words in runs.iter().filter_map(Run::mishap) {
+        *counts.entry(words).or_insert(0_u64) += 1;
+    }
+    counts.iter().map(|(words, count)| ["; ", &count.to_string(), " ", words].concat()).collect()
 }
 
 pub(crate) fn sizes(ladders: &[Ladder]) -> io::Result<String> {
