@@ -47,7 +47,16 @@ impl Excess {
             };
             let Progress { executions, steps, states, .. } = story.progress.unwrap_or_default();
             let elapsed_ms = elapsed.as_millis() as u64;
-            story.finished = Some(Finished { verdict, coverage, executions, steps, states, elapsed_ms, covered: None });
+            story.finished = Some(Finished {
+                summary: None,
+                verdict,
+                coverage,
+                executions,
+                steps,
+                states,
+                elapsed_ms,
+                covered: None,
+            });
         }
         let is_success = story.finished.as_ref().is_some_and(|finished| finished.verdict.is_success());
         if is_success { End::Success } else { End::Failure(cause) }

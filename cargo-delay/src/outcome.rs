@@ -288,6 +288,7 @@ pub(crate) mod tests {
             steps: 99,
             states: 40,
             elapsed_ms: 1_200,
+            summary: None,
             covered: None,
         })
     }

@@ -39,6 +39,7 @@ pub(crate) enum Order {
 
 /// One poll of all branches.
 #[derive(Clone, Copy, Debug)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub(crate) struct Round {
     order: Order,
     /// What was pending before it, and since.

@@ -29,6 +29,8 @@ pub const CLOCK_READS_MAX: u32 = 1 << 18;
 /// Rounds without news after which a loop that calls `spin_loop` or `yield_now` counts as waiting; and ops on what threads share
 /// after which any poll lets others move.
 pub const SPINS_MAX: u32 = 1_000;
+/// Sends, signals and looks of one poll after which the other tasks get a turn, which is a step.
+pub const STREAK_MAX: u16 = 1 << 10;
 /// Bytes of the stack of a task that can be interrupted; only what is used takes memory. Past it the test dies of a segmentation fault.
 pub const STACK_BYTES: usize = 8 << 20;
 /// Steps that a search goes on for although it lacks splits: most bugs need none, and are found sooner without.
@@ -38,8 +40,11 @@ pub const UNSPLIT_STEPS: u64 = 1 << 21;
 pub const ACTS_MAX: usize = 1 << 24;
 /// Most points in the trees of known steps, about 200 bytes each with what they lead to. Past it a search makes each step on the World again.
 pub const POINTS_MAX: usize = 1 << 20;
-/// Most bytes that the cache of a search takes unless the test says otherwise: some 400 million states. Past it the search stops and says
-/// so, or goes over to sampling.
+/// What a search may keep beside its cache (the frontier, the graph for loops, learnt steps, symbolic terms), in times `max_cache`.
+pub const KEPT_PER_CACHE: u64 = 4;
+/// It may keep this much however small `max_cache` is.
+pub const KEPT_BYTES_MIN: u64 = 64 << 20;
+/// Most bytes of the cache where no limit on memory is known. Past it the search stops and says so, or goes over to sampling.
 pub const CACHE_BYTES_DEFAULT: u64 = 4 << 30;
 /// Most bytes of a line of a recording. Past it the file is refused: it is no recording, or damaged.
 pub const RECORDED_LINE_BYTES_MAX: u64 = 1 << 28;

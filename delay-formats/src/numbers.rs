@@ -35,6 +35,13 @@ pub fn grouped(n: u64) -> String {
     text
 }
 
+/// A measured size, rounded: `2.9 MiB`.
+pub fn about_bytes(n: u64) -> String {
+    let Some((name, unit)) = UNITS.into_iter().find(|(_, unit)| n >= *unit) else { return count(n, "byte") };
+    let digits = usize::from(n < 10 * unit && !n.is_multiple_of(unit));
+    format!("{:.digits$} {name}", n as f64 / unit as f64)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

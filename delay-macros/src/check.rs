@@ -94,6 +94,7 @@ const KEYS: &[(&str, Takes)] = &[
     ("expect", Takes::Word(&EXPECTATIONS)),
     ("inconclusive", Takes::Word(&LEVELS)),
     ("waiting", Takes::Word(&WAITINGS)),
+    ("endless", Takes::Flag),
     ("panics", Takes::Word(&PANICS)),
     ("flavor", Takes::Word(&FLAVORS)),
     ("inputs", Takes::Word(&INPUTS)),

@@ -61,6 +61,7 @@ use proc_macro::TokenStream;
 /// | `drift` | number | by how many parts per million the clock of a node may run fast |
 /// | `horizon` | `"2s"` | the virtual time after which no timer fires |
 /// | `inconclusive` | `"allow"`, `"warn"`, `"deny"` | what happens if a search finds nothing but proves little |
+/// | `endless` | `true`, `false` | whether the body is meant never to return |
 /// | `panics` | `"fail"`, `"joined"` | whether a spawned task may panic if its `JoinError` is taken |
 /// | `waiting` | `"allow"`, `"deny"` | whether a task may be left waiting at the end |
 /// | `temperature` | number, at least 1 | for how many choices a monitor may be hot without a break; a heuristic, `random` only |

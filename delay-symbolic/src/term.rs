@@ -67,6 +67,11 @@ impl Term {
         inputs.dedup();
     }
 
+    /// About what all terms of this thread take.
+    pub fn bytes_of_all() -> usize {
+        TERMS.with(|terms| terms.borrow().capacity() * (size_of::<Node>() + size_of::<((Kind, Sort), Self)>()))
+    }
+
     /// A known value.
     pub fn constant(sort: Sort, value: u128) -> Self {
         Self::new(Kind::Constant(sort.wrap(value)), sort)

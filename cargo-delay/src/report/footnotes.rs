@@ -37,7 +37,6 @@ impl Footnotes {
 
 /// A remark with a number is about one search, and one in brackets qualifies the line above it.
 fn is_general(remark: &str) -> bool {
-    let remark = remark.split_once(" (guide ").map_or(remark, |(without_page, _)| without_page);
     !remark.contains(|c: char| c.is_ascii_digit()) && !remark.trim_start().starts_with('(')
 }
 
@@ -45,12 +44,4 @@ fn is_general(remark: &str) -> bool {
 fn mark(index: usize, remark: &str) -> String {
     let number = index + 1;
     if remark.starts_with(WARNS) { format!("{WARNING}[warning {number}]{WARNING:#}") } else { format!("[{number}]") }
-}
-
-#[cfg(test)]
-mod tests {
-    #[test]
-    fn a_page_of_the_guide_is_no_number_of_the_search() {
-        assert_eq!(super::Footnotes::default().shorten("9 states\n  still open (guide 02)"), "9 states [1]");
-    }
 }

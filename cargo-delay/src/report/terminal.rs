@@ -16,7 +16,7 @@ use crate::{
 use anstyle::Style;
 use console::{Term, measure_text_width, truncate_str};
 use delay_formats::{
-    protocol::{Finding, Pin, PinVerdict, ReplayOutcome, Replayed, TestRecord},
+    protocol::{Finding, Finished, Pin, PinVerdict, ReplayOutcome, Replayed, TestRecord},
     trace::wrap::wrap,
 };
 use std::{
@@ -129,8 +129,11 @@ impl<W: Write> Terminal<W> {
             writeln!(self.out, "{head}: {}", truncate_str(&printable(&finding.title), TITLE_COLUMNS_MAX, ".."))?;
             return self.notes(run, "");
         }
-        let coverage = run.story.finished.as_ref().map_or("", |finished| &finished.coverage);
-        let coverage = if self.tests > 1 { self.footnotes.shorten(coverage) } else { coverage.to_owned() };
+        let coverage = match &run.story.finished {
+            Some(Finished { summary: Some(summary), .. }) => summary.clone(),
+            Some(finished) if self.tests > 1 => self.footnotes.shorten(&finished.coverage),
+            finished => finished.as_ref().map(|finished| finished.coverage.clone()).unwrap_or_default(),
+        };
         if self.tests > ROOMY_TESTS_MAX {
             let (first, rest) = coverage.split_once('\n').unwrap_or((&coverage, ""));
             writeln!(self.out, "{head}: {first}")?;
@@ -150,6 +153,11 @@ impl<W: Write> Terminal<W> {
     fn coverage(&mut self, run: &TestRun, said: &str) -> io::Result<()> {
         let story = &run.story;
         match (&story.finished, &story.progress) {
+            (Some(Finished { summary: Some(summary), .. }), _) if self.verbosity != Verbosity::Verbose => {
+                if !said.contains(summary.lines().next().unwrap_or_default()) {
+                    self.details(summary)?;
+                }
+            }
             (Some(finished), _) if said.contains(&finished.coverage) => {}
             (Some(finished), _) => self.details(&finished.coverage)?,
             (None, Some(progress)) => self.details(&format!("until then: {}", super::progress::words(progress)))?,

@@ -173,6 +173,8 @@ impl Instant {
             (At::Virtual { nanos: to, is_computed, .. }, At::Virtual { nanos: from, reading, .. }) => {
                 if is_computed && reading.is_some() {
                     context::with(|context| context.hint(Hint::Remains(on_clock(to))));
+                } else {
+                    context::with(|context| context.measures_time());
                 }
                 u128::try_from(to - from).ok().map(Duration::from_nanos_u128)
             }

@@ -130,7 +130,10 @@ impl<F: Future> Future for Timeout<F> {
                 let mut round = Round::new(Order::Timeout);
                 match round.poll(|| future.poll(cx)) {
                     Poll::Ready(output) => Poll::Ready(Ok(output)),
-                    Poll::Pending => round.poll(|| timer.poll(cx)).map(|()| Err(Elapsed(()))),
+                    Poll::Pending => round.poll(|| timer.poll(cx)).map(|()| {
+                        context::with(|context| context.polling.has_timed_out = true);
+                        Err(Elapsed(()))
+                    }),
                 }
             }
             InnerPinned::Real { timeout } => timeout.poll(cx).map_err(|_| Elapsed(())),

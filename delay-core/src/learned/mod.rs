@@ -84,6 +84,11 @@ impl Automata {
         Self { stretches: IdMap::default(), acts: Vec::new(), acts_max }
     }
 
+    /// About what it takes.
+    pub fn bytes(&self) -> usize {
+        size_of_val(&*self.acts) + self.stretches.capacity() * size_of::<(u64, ReactionSegment)>()
+    }
+
     /// Where the reaction begins that a process is about to show.
     #[inline]
     pub fn key(world: &World, process: Process, call: Call) -> u64 {

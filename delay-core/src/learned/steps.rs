@@ -134,6 +134,12 @@ impl TransitionCache {
         Self { points_max, ..Self::default() }
     }
 
+    /// About what it takes. Each part and point has an entry in a table, and some lists of its own.
+    pub fn bytes(&self) -> usize {
+        let lists = size_of_val(&*self.parts) + size_of_val(&*self.rests) + size_of_val(&*self.points);
+        2 * lists + size_of_val(&*self.effects) + size_of_val(&*self.deeds)
+    }
+
     /// Forgets all steps, for what decides them has changed.
     pub fn forget(&mut self) {
         (self.starts, self.ways) = (IndexTable::default(), IndexTable::default());

@@ -75,6 +75,10 @@ pub struct Polling {
     pub grants: u32,
     /// Looks and rounds of `select!` since it was last interrupted.
     pub(crate) spins: u32,
+    /// Sends, signals and looks since it last gave the others a turn.
+    pub(crate) streak: u16,
+    /// A `timeout` has run out in it.
+    pub has_timed_out: bool,
     /// Futures that were ready in it, which tokio counts against its cooperative budget.
     pub(crate) spent: u32,
     /// It has no such budget now.
@@ -261,6 +265,11 @@ impl Context {
     /// The program is in a corner that the search does not look into, and its claim has to say so.
     pub fn meets(&self, corner: Corner) {
         self.known.corners.update(|corners| corners | corner.bit());
+    }
+
+    /// The program asks how much time lies between two readings of the clock.
+    pub fn measures_time(&self) {
+        self.known.measures_time.set(true);
     }
 
     /// The first violation stands; later ones are consequences.

@@ -33,6 +33,11 @@ pub(super) struct Learning {
     units: Vec<Unit>,
 }
 
+/// About what was kept from execution to execution: reactions, and the symbolic terms of this thread.
+pub fn learnt_bytes(live: &Live<'_>) -> usize {
+    live.learning.as_ref().map_or(0, |learning| learning.automata.bytes()) + super::inputs::term_bytes()
+}
+
 /// Why nothing is learnt any more.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum GaveUp {

@@ -65,8 +65,8 @@ use delay_formats::{
 };
 pub use interrupted::Unwound;
 use lasso::Watch;
-pub use learning::GaveUp;
 use learning::Learning;
+pub use learning::{GaveUp, learnt_bytes};
 pub use memory::shares_statics;
 pub use options::Options;
 use qcell::QCellOwner;
@@ -124,6 +124,11 @@ impl std::fmt::Debug for Live<'_> {
 /// Whether this test binary was built so that memory can be watched.
 pub fn is_watched() -> bool {
     native::platform::watch_memory().is_ok()
+}
+
+/// Whether the test body has returned in any execution on this thread.
+pub fn has_ever_returned() -> bool {
+    waits::Known::of_thread().has_returned.get()
 }
 
 fn next_execution() -> u64 {
@@ -416,7 +421,7 @@ impl<'b> Live<'b> {
             executions: 0,
             steps,
             merged_ops: context.world.ledger.assumptions.splits.is_refused(),
-            reads_clock: self.options.time.is_none() && context.world.state.environment.plan.premises.reads_clock,
+            reads_clock: self.options.time.is_none() && context.known.measures_time.get(),
             corners: context.memory.as_ref().map_or(0, |memory| memory.corners())
                 | context.known.corners.get()
                 | if context.world.ledger.assumptions.splits.is_coarse { Corner::Coarse.bit() } else { 0 },

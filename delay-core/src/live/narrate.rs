@@ -173,3 +173,8 @@ impl Live<'_> {
         events
     }
 }
+
+/// Whether the last poll was the body's, and has seen a `timeout` run out.
+pub fn has_body_timed_out(live: &Live<'_>) -> bool {
+    live.outside().polling.has_timed_out && live.world().actor() == Process::BODY
+}

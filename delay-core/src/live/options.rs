@@ -11,6 +11,7 @@ use delay_formats::{
 
 /// How an execution is run.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[expect(clippy::struct_excessive_bools, reason = "independent settings")]
 pub struct Options {
     /// Where scheduling points stand.
     pub granularity: Granularity,
@@ -20,6 +21,8 @@ pub struct Options {
     pub waiting: Waiting,
     /// What the panic of a spawned task is.
     pub panics: Panics,
+    /// The body is not meant to return.
+    pub is_endless: bool,
     /// Memory is watched where the test binary has the hooks.
     pub watches: bool,
     /// After how many seconds a poll is cut off.
@@ -55,7 +58,7 @@ pub struct Options {
     /// What a test leaves out of the fingerprint.
     #[cfg(feature = "test-hooks")]
     pub masked: Option<crate::world::Mask>,
-    /// The splits that a test has the search begin with; no probe follows then.
+    /// The splits that a test has the search begin with.
     #[cfg(feature = "test-hooks")]
     pub first_splits: Option<&'static Splits>,
     /// How a test has messages carried.
@@ -70,6 +73,7 @@ impl Default for Options {
             end: End::Quiescent,
             waiting: Waiting::Allow,
             panics: Panics::Fail,
+            is_endless: false,
             watches: true,
             poll_seconds: limits::POLL_SECONDS_DEFAULT,
             inputs: Inputs::Delays,

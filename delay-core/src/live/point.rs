@@ -29,6 +29,9 @@ pub struct Atomic(Option<Class>);
 /// Begins an op. Outside a poll of a controlled task it does nothing.
 #[cfg_attr(not(debug_assertions), inline)]
 pub fn op(class: Class) -> Atomic {
+    if matches!(class, Class::Send | Class::Signal | Class::Look) && context::with(extend_streak) == Some(true) {
+        give_turn();
+    }
     let op = foreign(class);
     match class {
         _ if op.0.is_none() => {}
@@ -46,7 +49,29 @@ pub fn op(class: Class) -> Atomic {
     op
 }
 
-/// The same without unwinding, as a hook needs it.
+/// Counts an op. Returns whether it is time for the others to move.
+#[inline]
+fn extend_streak(context: &mut Context) -> bool {
+    context.polling.streak = (context.polling.streak + u16::from(context.polling.has_points)) % limits::STREAK_MAX;
+    context.polling.streak == 0 && context.polling.has_points
+}
+
+/// A loop that never waits is preempted, as on a machine. So it has steps that can be counted, and what it waits for can happen.
+#[cold]
+fn give_turn() {
+    let site = context::with(|Context { world, labels, .. }| {
+        let has_own_thread =
+            !world.ledger.assumptions.splits.is_current_thread() || world.task(world.actor()).is_thread();
+        let can = cfg!(can_interrupt) && has_own_thread && !world.ledger.is_alone() && !thread::panicking();
+        can.then(|| labels.site_of(world.actor()).unwrap_or(super::poll::SITE))
+    });
+    if let Some(site) = site.flatten() {
+        context::with(|context| context.hint(Hint::Threads));
+        block(&[Op::Turn(Turn::Yield)], site);
+    }
+}
+
+/// Begins an op without unwinding, as a hook needs it.
 #[inline]
 pub(super) fn foreign(class: Class) -> Atomic {
     let Some(is_interrupted) = context::with(|context| enter(context, class)).flatten() else { return Atomic(None) };
@@ -118,6 +143,7 @@ pub fn park(ops: &[Op], site: Site) -> Option<Op> {
 
 fn resume(before: Resumption) -> Option<Op> {
     let is_doomed = context::with(|context| {
+        context.polling.streak = 0;
         context.threads.blocked.push(context.world.actor());
         context.threads.is_doomed
     });

@@ -324,6 +324,7 @@ impl<'b> Live<'b> {
         self.outside_mut().acts();
         self.drop_task(process);
         self.record("ends");
+        self.outside().known.has_returned.update(|has| has || process == Process::BODY);
         self.outside_mut().world.finish(process);
     }
 

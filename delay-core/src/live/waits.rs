@@ -60,7 +60,10 @@ pub(super) struct Known {
     skipped: Cell<Duration>,
     /// Where memory is watched, what std's clock last showed to a task. It does not run by itself then.
     shown: Cell<Duration>,
-
+    /// The program has asked how much time has passed since a reading of the clock.
+    pub(super) measures_time: Cell<bool>,
+    /// The test body has returned.
+    pub(super) has_returned: Cell<bool>,
     /// What could not be looked into, a bit each of [`Corner`].
     pub(super) corners: Cell<u32>,
 }

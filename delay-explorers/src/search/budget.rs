@@ -2,7 +2,12 @@
 //!
 //! The loop calls [`Meter::tick`] once a step; the clock itself is looked at rarely, more often where steps are slow.
 
-use delay_formats::settings::Limits;
+use super::room::Room;
+use delay_formats::{
+    limits,
+    settings::Limits,
+    verdict::{Conclusion, Stop},
+};
 use std::{
     sync::atomic::{AtomicBool, Ordering},
     time::{Duration, Instant},
@@ -24,11 +29,15 @@ pub struct Progress {
 }
 
 /// A started budget, shared by all workers of a search.
+#[derive(Clone, Copy)]
 pub struct Budget<'a> {
     started: Instant,
     /// The time before it was divided.
     whole: Option<Duration>,
     limits: Limits,
+    room: Room,
+    /// How many quarters of the room may be taken.
+    quarters: u64,
     interrupted: &'a AtomicBool,
     report: &'a (dyn Fn(Duration, &Progress) + Sync),
 }
@@ -44,16 +53,19 @@ impl std::fmt::Debug for Budget<'_> {
 pub enum Spent {
     /// The time is up.
     Time,
+    /// The limit on memory is reached.
+    Memory,
     /// Ctrl-C, or another worker found something.
     Interrupted,
 }
 
-impl From<Spent> for delay_formats::verdict::Stop {
+impl From<Spent> for Conclusion {
     fn from(spent: Spent) -> Self {
-        match spent {
-            Spent::Time => Self::Time,
-            Spent::Interrupted => Self::Interrupted,
-        }
+        Self::Finished(match spent {
+            Spent::Time => Stop::Time,
+            Spent::Memory => Stop::Memory,
+            Spent::Interrupted => Stop::Interrupted,
+        })
     }
 }
 
@@ -65,7 +77,32 @@ impl<'a> Budget<'a> {
         interrupted: &'a AtomicBool,
         report: &'a (dyn Fn(Duration, &Progress) + Sync),
     ) -> Self {
-        Self { started: Instant::now(), whole: limits.time, limits, interrupted, report }
+        Self { started: Instant::now(), whole: limits.time, limits, room: Room::ANY, quarters: 4, interrupted, report }
+    }
+
+    /// The same with a limit on memory.
+    #[must_use]
+    pub fn within(&self, room: Room) -> Self {
+        Self { room, ..*self }
+    }
+
+    /// The same clock without any limit, for executions that have to be made to their ends.
+    #[must_use]
+    pub fn unlimited(&self) -> Self {
+        self.with_limits(Limits::default()).within(Room::ANY)
+    }
+
+    /// For a search that keeps states. It leaves memory to save them, and for samples after it.
+    #[must_use]
+    pub(super) fn for_states(&self) -> Self {
+        Self { quarters: 3, ..*self }
+    }
+
+    /// For minimising or explaining a failure: what is left of the time and an eighth more, which is a second at least.
+    #[must_use]
+    pub fn allowance(&self) -> Self {
+        let more = |time: Duration| time.max(self.elapsed()).saturating_add((time / 8).max(Duration::from_secs(1)));
+        self.with_limits(Limits { time: self.limits.time.map(more), ..Limits::default() })
     }
 
     /// The same clock under other limits.
@@ -96,7 +133,7 @@ impl<'a> Budget<'a> {
     /// Twice the time that the test has in all, for finishing what it would be a waste to give up.
     #[must_use]
     pub fn extended(&self) -> Self {
-        self.with_time(|time| self.whole.unwrap_or(time).saturating_mul(2))
+        Self { quarters: 4, ..self.with_time(|time| self.whole.unwrap_or(time).saturating_mul(2)) }
     }
 
     /// The same with at most so many states.
@@ -121,7 +158,18 @@ impl<'a> Budget<'a> {
 
     /// Most bytes of the cache.
     pub fn cache_max(&self) -> u64 {
-        self.limits.cache_max()
+        self.limits.cache.or(self.room.bytes().map(|bytes| bytes / 2)).unwrap_or(limits::CACHE_BYTES_DEFAULT)
+    }
+
+    /// Most bytes of what a search keeps beside the cache.
+    pub(super) fn kept_max(&self) -> u64 {
+        let allowance = self.cache_max().saturating_mul(limits::KEPT_PER_CACHE).max(limits::KEPT_BYTES_MIN);
+        allowance.min(self.room.bytes().unwrap_or(u64::MAX) / 2)
+    }
+
+    /// The limit on memory.
+    pub fn room(&self) -> &Room {
+        &self.room
     }
 
     /// The bounds.
@@ -136,7 +184,15 @@ impl<'a> Budget<'a> {
 
     /// A meter for one worker.
     pub fn meter(&self) -> Meter<'_> {
-        Meter { budget: self, left: 1, interval: 1, looked: Duration::ZERO, told: Duration::ZERO }
+        Meter {
+            budget: self,
+            left: 1,
+            interval: 1,
+            looked: Duration::ZERO,
+            told: Duration::ZERO,
+            weighed: Duration::ZERO,
+            is_full: false,
+        }
     }
 }
 
@@ -147,6 +203,9 @@ pub struct Meter<'a> {
     interval: u32,
     looked: Duration,
     told: Duration,
+    /// When memory was last looked at, and whether there was too much.
+    weighed: Duration,
+    is_full: bool,
 }
 
 impl std::fmt::Debug for Meter<'_> {
@@ -155,8 +214,9 @@ impl std::fmt::Debug for Meter<'_> {
     }
 }
 
-/// How long the loop may go without looking at the clock, and how often progress is told.
+/// How long the loop may go without looking at the clock and at memory, and how often progress is told.
 const LOOK: Duration = Duration::from_millis(2);
+const WEIGH: Duration = Duration::from_millis(5);
 const TELL: Duration = Duration::from_millis(100);
 
 impl Meter<'_> {
@@ -174,7 +234,7 @@ impl Meter<'_> {
 
     /// Whether it is time to stop.
     pub fn is_spent(&self) -> bool {
-        self.budget.is_spent() || self.budget.interrupted.load(Ordering::Relaxed)
+        self.is_full || self.budget.is_spent() || self.budget.interrupted.load(Ordering::Relaxed)
     }
 
     /// The program was executed, which may take far longer than the steps before.
@@ -196,7 +256,7 @@ impl Meter<'_> {
         self.looked = now;
         // Steps that ask a solver can be slower than those before by any factor.
         let fitting = u128::from(self.interval) * LOOK.as_nanos() / passed.as_nanos().max(1);
-        self.interval = fitting.clamp(1, (self.interval * 2).min(delay_formats::limits::TICK_STEPS).into()) as u32;
+        self.interval = fitting.clamp(1, (self.interval * 2).min(limits::TICK_STEPS).into()) as u32;
         self.left = self.interval;
         if now.saturating_sub(self.told) >= TELL {
             self.told = now;
@@ -204,6 +264,12 @@ impl Meter<'_> {
         }
         if self.budget.interrupted.load(Ordering::Relaxed) {
             return Some(Spent::Interrupted);
+        }
+        if now.saturating_sub(self.weighed) >= WEIGH {
+            (self.weighed, self.is_full) = (now, self.budget.room.is_beyond(self.budget.quarters));
+        }
+        if self.is_full {
+            return Some(Spent::Memory);
         }
         self.budget.limits.time.is_some_and(|limit| now >= limit).then_some(Spent::Time)
     }

@@ -23,7 +23,7 @@ use delay_core::{
 use delay_formats::{
     coverage::Coverage,
     settings::Settings,
-    verdict::{Deviation, Stop},
+    verdict::{Conclusion, Deviation, Stop},
 };
 
 /// Runs the efficient algorithm if `settings.plan.movers` allows a reduction and the program has one, else the simple one.
@@ -40,8 +40,10 @@ pub fn search(program: Program<'_>, explorer: &AnyExplorer, settings: &Settings,
         races: Vec::new(),
     };
     search.live.note_accesses();
-    match search.run(explorer.clone()).err().unwrap_or(Stop::Exhausted) {
-        Stop::Irreducible(_) => self::search(program, explorer, &settings.with_movers(false), budget),
+    match search.run(explorer.clone()).err().unwrap_or(Stop::Exhausted.into()) {
+        Conclusion::Finished(Stop::Irreducible(_)) => {
+            self::search(program, explorer, &settings.with_movers(false), budget)
+        }
         stop => {
             search.coverage.absorb(&search.live.totals());
             Outcome { coverage: search.coverage, stop }
@@ -75,13 +77,13 @@ struct Search<'b, 'm> {
 }
 
 impl Search<'_, '_> {
-    fn run(&mut self, mut explorer: AnyExplorer) -> Result<(), Stop> {
+    fn run(&mut self, mut explorer: AnyExplorer) -> Result<(), Conclusion> {
         self.live.restart();
         self.trace.begin(self.live.world().reduction().accesses());
         loop {
             let world = self.live.world();
             if let Some(what) = world.reduction().irreducible().filter(|_| self.is_efficient) {
-                return Err(Stop::Irreducible(what.to_owned()));
+                return Err(Stop::Irreducible(what.to_owned()).into());
             }
             self.coverage.states += 1;
             if self.live.status() == Status::Running {
@@ -109,9 +111,9 @@ impl Search<'_, '_> {
     }
 
     /// Makes the choice of the top state. Returns its explorer.
-    fn step(&mut self) -> Result<AnyExplorer, Stop> {
+    fn step(&mut self) -> Result<AnyExplorer, Conclusion> {
         if self.coverage.states >= self.states_max {
-            return Err(Stop::States);
+            return Err(Stop::States.into());
         }
         let Some(top) = self.stack.last_mut() else { crate::bug!("there is a state") };
         let (choice, explorer) = (top.cursor.choice(), top.cursor.explorer().clone());
@@ -119,7 +121,7 @@ impl Search<'_, '_> {
             if top.is_choosing { top.choices } else { self.live.world().state.alternatives_of(choice.process) };
         let stands = if top.is_choosing { Stands::Chosen } else { Stands::Alone };
         if self.live.step(choice) == Status::Diverged {
-            return Err(Stop::Nondeterministic(self.live.divergence_here("a choice", "no such choice")));
+            return Err(Stop::Nondeterministic(self.live.divergence_here("a choice", "no such choice")).into());
         }
         if self.is_efficient && self.live.world().reduction().irreducible().is_none() {
             self.find_races(choice, stands);
@@ -128,7 +130,7 @@ impl Search<'_, '_> {
         self.coverage.transitions += 1;
         let Coverage { states, transitions, executions, .. } = self.coverage;
         if self.live.status() != Status::Violated && self.live.wants_splits(0) {
-            return Err(Stop::Found(lack_of_splits(&self.live)));
+            return Err(lack_of_splits(&self.live));
         }
         let spent = self.meter.tick(|| Progress { executions, steps: transitions, states, ..Progress::default() });
         spent.map_or(Ok(explorer), |spent| Err(spent.into()))
@@ -161,13 +163,13 @@ impl Search<'_, '_> {
     }
 
     /// An execution is over.
-    fn end(&mut self) -> Result<(), Stop> {
+    fn end(&mut self) -> Result<(), Conclusion> {
         let (status, world) = (self.live.status(), self.live.world());
         self.coverage.longest = self.coverage.longest.max(world.steps());
         *if status == Status::Truncated { &mut self.coverage.truncated } else { &mut self.coverage.executions } += 1;
         if status == Status::Violated {
             let deviations = Deviation::along(self.stack.iter().map(|frame| frame.cursor.spent()));
-            return Err(Stop::Found(finding(&self.live, deviations)));
+            return Err(finding(&self.live, deviations).into());
         }
         // A send that never finds room is in no race, though any earlier step may have taken its room.
         if world.reduction().crowded_out().next().is_some() {
@@ -179,7 +181,7 @@ impl Search<'_, '_> {
     }
 
     /// Goes back to the last state with a choice left, and turns to that. Returns false if there is none.
-    fn turn_back(&mut self) -> Result<bool, Stop> {
+    fn turn_back(&mut self) -> Result<bool, Conclusion> {
         let is_simple = !self.is_efficient;
         let stays = |frame: &Frame| frame.cursor.choice().alternative + 1 < frame.alternatives;
         let has_more = |frame: &Frame| {
@@ -194,6 +196,6 @@ impl Search<'_, '_> {
         let status = self.live.come_back_to(&self.path).map_err(Stop::Nondeterministic)?;
         self.live.check_seen(status, top.seen).map_err(Stop::Nondeterministic)?;
         top.needs_delay &= stays(top);
-        top.cursor.delay(self.live.world()).map_err(|unsound| Stop::Unsound(self.live.label(unsound.0)))
+        top.cursor.delay(self.live.world()).map_err(|unsound| Stop::Unsound(self.live.label(unsound.0)).into())
     }
 }

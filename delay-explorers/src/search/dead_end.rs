@@ -69,7 +69,7 @@ impl Walks<'_, '_, '_> {
         self.is_dead(at, goal).then(|| self.finding(at, goal))?
     }
 
-    fn finding(&mut self, at: &Position, goal: Goal) -> Option<Finding> {
+    pub(super) fn finding(&mut self, at: &Position, goal: Goal) -> Option<Finding> {
         self.live.watch(Some(Forever::DeadEnd(DeadEnd { step: at.steps, goal })));
         let mut driven = Driven::begin(self.live, self.explorer);
         let found = driven.go_to(at).and_then(|()| driven.finding());
@@ -77,7 +77,7 @@ impl Walks<'_, '_, '_> {
         found
     }
 
-    /// The first dead end on the way to a position. A body that never returns may be meant not to, unless it waits for a lock.
+    /// The first dead end on the way to a position. `hang.rs` judges a body that returns from nowhere.
     pub fn locate(&mut self, end: &Position, goal: Goal, can_return: &mut Option<bool>) -> Option<Finding> {
         let mut driven = Driven::begin(self.live, self.explorer);
         driven.go_to(end)?;
@@ -91,7 +91,7 @@ impl Walks<'_, '_, '_> {
                 *can_return = Some(!self.is_dead(&Position::default(), goal)).filter(|_| !self.meter.is_spent());
             }
             if !(*can_return)? {
-                return is_locked_out.then(|| self.confirm(end, goal))?;
+                return if is_locked_out { self.confirm(end, goal) } else { self.hang(end) };
             }
         }
         if !self.all_stay(end, goal, SCREEN) {
@@ -157,7 +157,7 @@ fn timers(world: &World) -> Vec<(Process, u64)> {
 }
 
 /// A calm walk lets time pass in order. A wild one also takes what is unlikely, and a body may wait for a fault.
-fn fair_choice(world: &World, goal: Goal, is_wild: bool, random: &mut SplitMix64) -> Option<Choice> {
+pub(super) fn fair_choice(world: &World, goal: Goal, is_wild: bool, random: &mut SplitMix64) -> Option<Choice> {
     if let Some((process, _)) = world.state.choosing() {
         return any_of(world, process, random);
     }

@@ -10,7 +10,7 @@ use delay_formats::{
     coverage::Coverage,
     limits::LONG_STEPS,
     settings::Settings,
-    verdict::{Finding, Stop},
+    verdict::{Conclusion::Finished, Finding, Stop},
 };
 use std::iter::successors;
 
@@ -18,7 +18,8 @@ const LENGTH_MIN: u32 = 128;
 const QUOTA_MIN: u64 = 4_096;
 const GROWTH: u32 = 4;
 
-/// Runs SES. `is_long` says whether a long execution has been seen, by this search or before it.
+/// Runs SES. `is_long` says whether a long execution has been seen, by this search or before it. With a `depth_max` of
+/// [`LONG_STEPS`] it stops at the first.
 pub fn search(
     program: Program<'_>,
     explorer: &AnyExplorer,
@@ -27,13 +28,19 @@ pub fn search(
     is_long: &mut bool,
 ) -> Outcome {
     if program.options.max_steps <= LONG_STEPS || settings.max_delays == Some(0) {
-        return ses::search(program, explorer, settings, budget, &Keep::nowhere());
+        return ses::search(
+            program,
+            explorer,
+            &Settings { depth_max: u32::MAX, ..*settings },
+            budget,
+            &Keep::nowhere(),
+        );
     }
     if !*is_long {
         let until_long = Settings { depth_max: LONG_STEPS, ..*settings };
         let outcome = ses::search(program, explorer, &until_long, budget, &Keep::nowhere());
         *is_long = outcome.stop == Stop::States && outcome.coverage.longest >= u64::from(LONG_STEPS);
-        if !*is_long {
+        if !*is_long || settings.depth_max == LONG_STEPS {
             return outcome;
         }
     }
@@ -46,20 +53,21 @@ pub fn search(
         let length = open[at];
         let states = if open.len() == 1 { u64::MAX } else { quota }.min(budget.states_max());
 
-        let mut outcome = up_to(length, program, explorer, settings, &budget.up_to(states));
+        let mut outcome = up_to(length, program, explorer, settings, &budget.up_to(states), &Keep::nowhere());
         visited += outcome.coverage.states;
         let was_cut = outcome.coverage.cut_after.is_some();
         let is_over = outcome.stop != Stop::States || states == budget.states_max();
         let wants_splits = !outcome.coverage.totals.lacks.is_empty() && visited >= program.options.patience / 8;
         match &outcome.stop {
-            Stop::Found(_) => {
+            Finished(Stop::Found(_)) => {
                 outcome.coverage.states = visited;
                 return outcome;
             }
-            Stop::Time | Stop::Interrupted => {
+            Finished(Stop::Time | Stop::Interrupted) => {
                 return Outcome { stop: outcome.stop.clone(), ..larger(largest, outcome) };
             }
             stop if !stop.is_open() || is_over && !was_cut || wants_splits => return outcome,
+            Finished(Stop::Memory) if budget.room().stays_full() => return outcome,
             _ if is_over => _ = open.remove(at),
             _ => at += 1,
         }
@@ -67,11 +75,11 @@ pub fn search(
         // A higher limit needs room for several executions, and changes nothing if this one was not reached.
         if !was_cut || open.get(at).is_none_or(|next| u64::from(*next) > quota / u64::from(GROWTH)) {
             if quota == QUOTA_MIN
-                && let Some(finding) = without_delays(program, explorer, budget)
+                && let Some(finding) = without_delays(program, explorer, &budget.part(8))
             {
                 return Outcome {
                     coverage: Coverage { states: visited, ..Coverage::new(settings) },
-                    stop: Stop::Found(finding),
+                    stop: finding.into(),
                 };
             }
             (at, quota) = (0, quota.saturating_mul(u64::from(GROWTH)));
@@ -79,25 +87,27 @@ pub fn search(
     }
 }
 
-fn up_to(
+/// SES on executions of at most this length.
+pub(super) fn up_to(
     length: u32,
     mut program: Program<'_>,
     explorer: &AnyExplorer,
     settings: &Settings,
     budget: &Budget<'_>,
+    keep: &Keep<'_>,
 ) -> Outcome {
     let max_steps = std::mem::replace(&mut program.options.max_steps, length);
     program.options.uncut_steps = Some(max_steps);
-    let mut outcome = ses::search(program, explorer, &settings.with_movers(false), budget, &Keep::nowhere());
+    let mut outcome = ses::search(program, explorer, &settings.with_movers(false), budget, keep);
     outcome.coverage.cut_after =
         (length < max_steps && outcome.coverage.longest >= u64::from(length)).then_some(length);
     outcome
 }
 
 /// A failure at the end of every execution need not wait for the longest limit.
-fn without_delays(program: Program<'_>, explorer: &AnyExplorer, budget: &Budget<'_>) -> Option<Finding> {
+pub fn without_delays(program: Program<'_>, explorer: &AnyExplorer, budget: &Budget<'_>) -> Option<Finding> {
     let mut live = program.live();
-    run(&mut live, explorer, &[], None, &mut budget.part(8).meter());
+    run(&mut live, explorer, &[], None, &mut budget.meter());
     live.violation().map(|_| finding(&live, Vec::new()))
 }
 

@@ -11,7 +11,10 @@ use crate::any::AnyExplorer;
 use delay_formats::{
     limits::LONG_STEPS,
     settings::Settings,
-    verdict::{Finding, Stop, Violation},
+    verdict::{
+        Conclusion::{self, Finished},
+        Finding, Stop,
+    },
 };
 
 /// The times that the explorer's own execution passes, each a quarter later than the last at least.
@@ -38,11 +41,13 @@ pub fn search(
     bounded.options.max_steps = program.options.max_steps.min(LONG_STEPS);
     let mut outcome = ses::search(bounded, explorer, settings, budget, &Keep::nowhere());
     outcome.stop = match outcome.stop {
-        Stop::Found(found) if !matches!(found.violation, Violation::Premises(_)) => {
-            unbounded(&found, bounded, program, explorer).map_or(Stop::States, Stop::Found)
+        Finished(Stop::Found(found)) => {
+            unbounded(&found, bounded, program, explorer).map_or(Stop::States.into(), Conclusion::from)
         }
         // Some loop needs no time.
-        Stop::Exhausted if outcome.coverage.longest >= bounded.options.max_steps.into() => Stop::States,
+        Finished(Stop::Exhausted) if outcome.coverage.longest >= bounded.options.max_steps.into() => {
+            Stop::States.into()
+        }
         stop => stop,
     };
     outcome

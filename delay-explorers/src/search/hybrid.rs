@@ -9,11 +9,15 @@ use super::{
     Outcome, Program,
     budget::Budget,
     frontier::Frontier,
+    room,
     saved::{Keep, Sampled},
     ses, ss,
 };
 use crate::any::AnyExplorer;
-use delay_formats::{settings::Settings, verdict::Stop};
+use delay_formats::{
+    settings::Settings,
+    verdict::{Conclusion::Finished, Stop},
+};
 
 /// Runs SES, then SS.
 pub(super) fn search(
@@ -55,7 +59,7 @@ fn exhaustive(
     // Half of the time each, unless a budget of states or memory ends the first part earlier.
     let half = budget.until(50);
     let (Outcome { mut coverage, stop }, frontiers) = ses::explore(program, explorer, settings, &half, keep);
-    if !matches!(stop, Stop::Time | Stop::States | Stop::Memory) {
+    if !matches!(stop, Finished(Stop::Time | Stop::States | Stop::Memory)) {
         return Err(Outcome { coverage, stop });
     }
     let waiting = frontiers.iter().flat_map(Frontier::deviations);
@@ -64,6 +68,7 @@ fn exhaustive(
         return Err(Outcome { coverage, stop });
     }
     drop(frontiers);
+    room::give_back();
     coverage.sampled_frontier = starts.len() as u64;
     let before = Some(Box::new(coverage.clone()));
     Ok(Sampled { before, ..Sampled::from_starts(coverage, starts) })

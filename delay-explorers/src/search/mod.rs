@@ -10,6 +10,7 @@
 
 mod audit;
 mod baselines;
+pub mod bounded;
 pub mod budget;
 pub mod cache;
 pub mod concolic;
@@ -22,15 +23,18 @@ pub mod driven;
 mod frontier;
 mod guided;
 mod halt;
+pub mod hang;
 pub mod horizon;
 mod hybrid;
 mod lasso;
+pub mod mix;
 mod parallel;
 mod paths;
 pub mod portfolio;
 mod random;
 mod resume;
 pub mod retrace;
+pub mod room;
 mod round;
 mod run;
 pub mod saved;
@@ -49,7 +53,7 @@ use delay_core::live::{Body, Live, Options};
 use delay_formats::{
     coverage::Coverage,
     settings::{Algorithm, Mode, Reduction, Settings},
-    verdict::{Deviation, Finding, Stop, Violation},
+    verdict::{Conclusion, Deviation, Finding},
 };
 pub use run::{Ran, run};
 use saved::Keep;
@@ -60,7 +64,7 @@ pub struct Outcome {
     /// What was covered.
     pub coverage: Coverage,
     /// Why it stopped.
-    pub stop: Stop,
+    pub stop: Conclusion,
 }
 
 /// The program and how to run it, from which each worker makes its own [`Live`].
@@ -111,7 +115,7 @@ pub fn finding(live: &Live<'_>, deviations: Vec<Deviation>) -> Finding {
     Finding { deviations, violation, faults: live.world().state.environment.faults(), steps: live.path().len() as u64 }
 }
 
-/// No finding: the search ends so that it can begin anew with the splits that it lacks.
-pub(crate) fn lack_of_splits(live: &Live<'_>) -> Finding {
-    Finding { deviations: Vec::new(), violation: Violation::Premises(live.options().premises), faults: 0, steps: 0 }
+/// The search ends so that it can begin anew with the splits that it lacks.
+pub(crate) fn lack_of_splits(live: &Live<'_>) -> Conclusion {
+    Conclusion::Refuted(live.options().premises)
 }

@@ -16,7 +16,10 @@ use delay_core::{
 use delay_formats::{
     coverage::Coverage,
     settings::{Settings, Shard},
-    verdict::{Deviation, Divergence, Stop},
+    verdict::{
+        Conclusion::{self, Finished},
+        Deviation, Divergence, Stop,
+    },
 };
 use std::sync::{
     Mutex, PoisonError,
@@ -55,14 +58,14 @@ impl<'b, 'm> Worker<'b, 'm> {
     }
 
     /// Why the search stops after this sample, if it does.
-    fn stop(&self, sample: Sample) -> Option<Stop> {
+    fn stop(&self, sample: Sample) -> Option<Conclusion> {
         Some(match sample {
-            Sample::Taken if self.live.wants_splits(0) => Stop::Found(lack_of_splits(&self.live)),
+            Sample::Taken if self.live.wants_splits(0) => lack_of_splits(&self.live),
             Sample::Taken => return None,
-            Sample::Found(deviations) => Stop::Found(finding(&self.live, deviations)),
-            Sample::Diverged(step) => Stop::Nondeterministic(diverged(&self.live, step)),
-            Sample::Uncontrolled(divergence) => Stop::Nondeterministic(divergence),
-            Sample::Unsound(Unsound(process)) => Stop::Unsound(self.live.label(process)),
+            Sample::Found(deviations) => finding(&self.live, deviations).into(),
+            Sample::Diverged(step) => Stop::Nondeterministic(diverged(&self.live, step)).into(),
+            Sample::Uncontrolled(divergence) => Stop::Nondeterministic(divergence).into(),
+            Sample::Unsound(Unsound(process)) => Stop::Unsound(self.live.label(process)).into(),
             Sample::Spent(spent) => spent.into(),
         })
     }
@@ -70,7 +73,7 @@ impl<'b, 'm> Worker<'b, 'm> {
     /// The result of a worker that sampled alone.
     pub(super) fn outcome(mut self, last: Sample) -> Outcome {
         self.coverage.absorb(&self.live.totals());
-        Outcome { stop: self.stop(last).unwrap_or(Stop::Samples), coverage: self.coverage }
+        Outcome { stop: self.stop(last).unwrap_or(Stop::Samples.into()), coverage: self.coverage }
     }
 
     /// Counts an execution.
@@ -107,7 +110,7 @@ pub(crate) enum Sample {
 /// What ended a worker, by sample number.
 struct Ended {
     number: u64,
-    stop: Stop,
+    stop: Conclusion,
 }
 
 /// Which samples are to be taken.
@@ -127,7 +130,7 @@ pub(super) fn sample(
     budget: &Budget<'_>,
     numbers: Numbers,
     sampler: &(impl Fn(&mut Worker<'_, '_>, u64) -> Sample + Sync),
-) -> (Coverage, Option<Stop>) {
+) -> (Coverage, Option<Conclusion>) {
     let shared = Shared {
         next: AtomicU64::new(numbers.shard.first_from(numbers.from)),
         stride: u64::from(numbers.shard.of()),
@@ -185,7 +188,7 @@ impl Shared {
             }
             let sample = sampler(&mut worker, number);
             let Some(stop) = worker.stop(sample) else { continue };
-            if matches!(stop, Stop::Time | Stop::Interrupted) {
+            if matches!(stop, Finished(Stop::Time | Stop::Memory | Stop::Interrupted)) {
                 self.spent.store(true, Ordering::Relaxed);
                 // Findings come before running out, whatever their number.
                 self.end(u64::MAX, stop);
@@ -198,7 +201,7 @@ impl Shared {
         self.coverage.lock().unwrap_or_else(PoisonError::into_inner).merge(&worker.coverage);
     }
 
-    fn end(&self, number: u64, stop: Stop) {
+    fn end(&self, number: u64, stop: Conclusion) {
         self.ended.lock().unwrap_or_else(PoisonError::into_inner).push(Ended { number, stop });
     }
 }

@@ -47,6 +47,10 @@ impl Paths {
         self.entries.get(node.0 as usize).map(|entry| (entry.parent, entry.delays >> 1))
     }
 
+    pub(super) fn bytes(&self) -> usize {
+        size_of_val(&*self.entries)
+    }
+
     /// A frontier entry stands here.
     #[inline]
     pub(super) fn keep(&mut self, node: Node) {

@@ -21,8 +21,11 @@ use delay_core::name::Histories;
 use delay_formats::{
     coverage::Coverage,
     hash::IdSet,
-    settings::{Algorithm, Limits, Settings},
-    verdict::{Finding, Stop, Violation},
+    settings::{Algorithm, Settings},
+    verdict::{
+        Conclusion::{self, Finished},
+        Finding, Stop,
+    },
 };
 use std::sync::{
     Mutex,
@@ -61,7 +64,7 @@ pub fn search(
     let mut round = Round { program, lead, settings: alone, budget, states: STATES_MIN.min(budget.states_max()) };
     let mut outcome = round.exhaust(lead, 1.0);
     let mut ends = IdSet::default();
-    while matches!(outcome.stop, Stop::States | Stop::Memory) {
+    while matches!(outcome.stop, Finished(Stop::States | Stop::Memory)) {
         round.play(&mut arms, &outcome.coverage, settings.jobs);
         for arm in &mut arms {
             if arm.settle(&mut outcome, &mut ends) {
@@ -74,6 +77,9 @@ pub fn search(
             break;
         }
         if outcome.stop == Stop::Memory {
+            if budget.room().stays_full() {
+                break;
+            }
             arms.retain(|arm| arm.algorithm != Algorithm::Ses);
             ends.clear();
             continue;
@@ -81,7 +87,9 @@ pub fn search(
         round.states = round.states.saturating_mul(GROWTH).min(budget.states_max());
         round.settings.plan.movers = settings.plan.movers && outcome.coverage.totals.beyond_learning == 0;
         let mut next = round.exhaust(lead, 1.0);
-        if matches!(next.stop, Stop::Time | Stop::Interrupted) && next.coverage.states < outcome.coverage.states {
+        if matches!(next.stop, Finished(Stop::Time | Stop::Interrupted))
+            && next.coverage.states < outcome.coverage.states
+        {
             next.coverage = outcome.coverage;
         } else if next.stop.is_open() {
             next.coverage.probed = outcome.coverage.probed;
@@ -121,7 +129,7 @@ impl<'a> Arm<'a> {
         self.share = novelty.clamp(SHARE_MIN, 2.0);
         lead.coverage.probed += coverage.probed;
         lead.coverage.totals.lacks.extend(&coverage.totals.lacks);
-        if self.algorithm == Algorithm::Ses && matches!(stop, Stop::Found(_)) {
+        if self.algorithm == Algorithm::Ses && stop.finding().is_some() {
             lead.coverage = coverage;
         }
         if !ends_all(&stop) {
@@ -133,8 +141,8 @@ impl<'a> Arm<'a> {
     }
 }
 
-fn ends_all(stop: &Stop) -> bool {
-    !stop.is_end() && !matches!(stop, Stop::States | Stop::Memory)
+fn ends_all(stop: &Conclusion) -> bool {
+    !stop.is_end() && !matches!(stop, Finished(Stop::States | Stop::Memory))
 }
 
 /// Estimates the work of an exhaustive search, in live steps.
@@ -166,8 +174,8 @@ impl Round<'_, '_> {
                     Algorithm::Ses => self.exhaust(arm.explorer, part),
                     _ => self.sample(arm, scaled(cost(lead).max(self.states), part)),
                 };
-                if let Stop::Found(finding) = turn.stop {
-                    turn.stop = self.adopt(arm.explorer, finding);
+                if let Finished(Stop::Found(finding)) = turn.stop {
+                    turn.stop = self.adopt(arm.explorer, finding).into();
                 }
                 is_over.fetch_or(ends_all(&turn.stop), Ordering::Relaxed);
                 arm.turn = Some(turn);
@@ -219,12 +227,9 @@ impl Round<'_, '_> {
 
     /// Rewrites an arm's finding as deviations from the lead.
     fn adopt(&self, finder: &AnyExplorer, finding: Finding) -> Stop {
-        if matches!(finding.violation, Violation::Premises(_)) {
-            return Stop::Found(finding);
-        }
         let mut live = self.program.live();
         live.watch(finding.violation.forever());
-        run(&mut live, finder, &finding.deviations, None, &mut self.budget.with_limits(Limits::default()).meter());
+        run(&mut live, finder, &finding.deviations, None, &mut self.budget.unlimited().meter());
         adopt(&mut live, self.lead)
             .map_or_else(Stop::Nondeterministic, |deviations| Stop::Found(Finding { deviations, ..finding }))
     }

@@ -52,7 +52,7 @@ pub(super) fn search(
     let samples = settings.samples.unwrap_or(u64::MAX);
     let stop = sampled.take(samples, settings, budget, keep, take).unwrap_or_else(|| {
         keep.save(budget, || Saved::Sampling(sampled.clone()));
-        Stop::Samples
+        Stop::Samples.into()
     });
     Outcome { coverage: sampled.coverage, stop }
 }

@@ -15,7 +15,7 @@ use delay_core::{
     world::Choice,
 };
 use delay_formats::verdict::{Finding, Violation};
-use std::collections::HashMap;
+use std::collections::BTreeMap;
 
 /// Most executions in all, and for one turn.
 const TRIES_MAX: u32 = 64;
@@ -25,7 +25,7 @@ const TRIES_OF_A_TURN: u32 = 8;
 const STEPS_MAX: u32 = 1 << 10;
 
 /// The events of each task, by its name.
-type Deeds = HashMap<String, Vec<String>>;
+type Deeds = BTreeMap<String, Vec<String>>;
 
 /// A step with the explicit choices in it.
 #[derive(Debug)]
@@ -45,7 +45,7 @@ pub struct Lead {
     turns: Vec<Turn>,
     deeds: Deeds,
     /// The alternative that a process took after so many events.
-    alternatives: HashMap<(String, usize), u32>,
+    alternatives: BTreeMap<(String, usize), u32>,
 }
 
 impl Lead {
@@ -53,7 +53,7 @@ impl Lead {
     pub fn of(program: Program<'_>, explorer: &AnyExplorer, finding: &Finding) -> Option<Self> {
         let mut live = recorded(program);
         let cues = script::write(&mut Driven::begin(&mut live, explorer), &Position::of(finding))?;
-        let (mut turns, mut deeds, mut alternatives) = (Vec::<Turn>::new(), Deeds::new(), HashMap::new());
+        let (mut turns, mut deeds, mut alternatives) = (Vec::<Turn>::new(), Deeds::new(), BTreeMap::new());
         let mut events = live.events().iter().filter(|event| is_deed(event)).peekable();
         for (step, cue) in (0..).zip(std::iter::once(None).chain(cues.into_iter().map(Some))) {
             if let Some(cue) = cue {
@@ -94,7 +94,7 @@ impl Lead {
         let (mut decisions, mut settled, mut tries) = (Vec::new(), 0, 0);
         for left in (0..TRIES_MAX).rev() {
             let driven = Driven::begin(live, explorer);
-            let mut run = Run { lead: self, driven, done: HashMap::new(), seen: 0, decisions, made: 0, strays: false };
+            let mut run = Run { lead: self, driven, done: BTreeMap::new(), seen: 0, decisions, made: 0, strays: false };
             // The set-up may end in explicit choices.
             run.settle()?;
             let strayed = self.turns.iter().enumerate().find_map(|(number, turn)| {
@@ -158,7 +158,7 @@ struct Run<'r, 'l, 'b> {
     lead: &'r Lead,
     driven: Driven<'l, 'b>,
     /// How many events each task has had, among the first `seen` of all.
-    done: HashMap<String, usize>,
+    done: BTreeMap<String, usize>,
     seen: usize,
     /// The first `made` are those of this execution.
     decisions: Vec<Decision>,

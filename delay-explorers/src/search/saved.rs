@@ -9,12 +9,12 @@
 //! and it is checked as it is learnt. Nor the sample of executions that the audit walks on: one that goes on audits what it visits itself.
 
 pub use super::ss::Start;
-use super::{budget::Budget, parallel::Numbers, visited::Prints};
+use super::{budget::Budget, driven, parallel::Numbers, visited::Prints};
 use delay_core::name::Order;
 use delay_formats::{
     coverage::Coverage,
     settings::Settings,
-    verdict::{Deviation, Stop},
+    verdict::{Conclusion, Deviation},
 };
 use std::{
     cell::{Cell, RefCell},
@@ -93,8 +93,8 @@ impl Sampled {
         settings: &Settings,
         budget: &Budget<'_>,
         keep: &Keep<'_>,
-        take: impl Fn(Numbers) -> (Coverage, Option<Stop>),
-    ) -> Option<Stop> {
+        take: impl Fn(Numbers) -> (Coverage, Option<Conclusion>),
+    ) -> Option<Conclusion> {
         while self.next < to {
             let end = if keep.is_nowhere() { to } else { self.next.saturating_add(BLOCK).min(to) };
             let whole = self.coverage.clone();
@@ -122,6 +122,8 @@ pub struct Keep<'k> {
     every: Duration,
     /// When the next time is.
     due: Cell<Duration>,
+    /// The executions that an exhaustive search on one thread has cut, if they are wanted.
+    pub(super) cuts: Option<RefCell<Vec<driven::Position>>>,
 }
 
 impl std::fmt::Debug for Keep<'_> {
@@ -136,12 +138,17 @@ const SHARE: u32 = 20;
 impl<'k> Keep<'k> {
     /// Nothing is saved, and nothing gone on from.
     pub fn nowhere() -> Self {
-        Self { from: RefCell::new(None), save: None, every: Duration::MAX, due: Cell::new(Duration::MAX) }
+        Self { from: RefCell::new(None), save: None, every: Duration::MAX, due: Cell::new(Duration::MAX), cuts: None }
+    }
+
+    /// Nothing is saved, and the executions that are cut are noted.
+    pub(super) fn only_cuts() -> Self {
+        Self { cuts: Some(RefCell::default()), ..Self::nowhere() }
     }
 
     /// Saved by `save` about this often, and at its end. Goes on from what there is.
     pub fn by(save: &'k dyn Fn(&Saved), every: Duration, from: Option<Saved>) -> Self {
-        Self { from: RefCell::new(from), save: Some(save), every, due: Cell::new(every) }
+        Self { from: RefCell::new(from), save: Some(save), every, due: Cell::new(every), cuts: None }
     }
 
     /// Whether nothing is saved.

@@ -1,19 +1,16 @@
-//! A few executions at random beside a search: before it splits steps or grows large, and after it has ended. All but a timed probe are bounded by
-//! counts, so they are the same on every machine.
+//! A few executions at random that tell a search what to assume. They are bounded by counts, so they are the same on every machine.
 
 use super::{
     Program,
-    baselines::Sampler,
     budget::Budget,
     cursor::Cursor,
     dead_end::Walks,
     driven::Position,
     finding,
-    guided::Guided,
     parallel::{Sample, Worker},
     random::sample,
     run::again,
-    ss::{self, generator},
+    ss::generator,
 };
 use crate::any::AnyExplorer;
 use delay_core::{
@@ -22,8 +19,7 @@ use delay_core::{
     world::Choice,
 };
 use delay_formats::{
-    coverage::Coverage,
-    settings::{Algorithm, Settings, splits::Splits},
+    settings::{Settings, splits::Splits},
     verdict::{DeadEnd, Deviation, Finding, Forever, Goal, Violation},
 };
 
@@ -31,25 +27,17 @@ use delay_formats::{
 const SURVEYED_MAX: u64 = 32;
 const SURVEYED_STEPS_MAX: u64 = 1 << 13;
 
-/// Steps of a probe for each transition of the search, and at most.
-const PROBED_FOR_EACH: u64 = 128;
-const PROBED_MAX: u64 = 1 << 14;
+/// Most steps of all walks near a path.
+const NEAR_STEPS_MAX: u64 = 1 << 14;
 
 /// Most steps of one execution, so that one that never ends leaves some to others.
 const STEPS_MAX: u32 = 1 << 10;
-const TIMED_STEPS_MAX: u32 = 1 << 12;
-
-/// A stratified sample takes an execution for each of its delays.
-const DELAYS_MAX: u32 = 16;
-
-/// Stratified samples have a few more delays than the search got to. The others do well in `docs/evaluation.md`, each on other bugs.
-const TIMED: [Algorithm; 5] = [Algorithm::Random, Algorithm::Ss, Algorithm::Sparse, Algorithm::Pct, Algorithm::Pos];
 
 fn scout<'b, 'm>(program: Program<'b>, settings: &Settings, budget: &'m Budget<'_>) -> Worker<'b, 'm> {
     scout_up_to(STEPS_MAX, program, settings, budget)
 }
 
-fn scout_up_to<'b, 'm>(
+pub(super) fn scout_up_to<'b, 'm>(
     steps: u32,
     mut program: Program<'b>,
     settings: &Settings,
@@ -115,91 +103,6 @@ fn is_slow(live: &Live<'_>) -> bool {
     )
 }
 
-/// How a probe samples, and for how long.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Probe {
-    /// For a number of steps that grows with the search, each a uniform choice.
-    Short,
-    /// By samples that learn, for so many steps.
-    Guided(u64),
-    /// Until the time is up. Samples that learn get half of the steps, and the samplers of `TIMED` take turns in the rest.
-    Timed,
-    /// The same for a program that never ends. Those samplers get a quarter, and shorter executions.
-    Endless,
-}
-
-/// Looks for what a search cannot see: orders that differ only in memory which tasks share unseen. Or for what it had no time for.
-pub fn probe(
-    program: Program<'_>,
-    explorer: &AnyExplorer,
-    settings: &Settings,
-    budget: &Budget<'_>,
-    probe: Probe,
-    coverage: &mut Coverage,
-) -> Option<Finding> {
-    let (length, share) = match probe {
-        Probe::Short | Probe::Guided(_) => (STEPS_MAX, 0),
-        Probe::Timed => (TIMED_STEPS_MAX, 1),
-        Probe::Endless => (STEPS_MAX / 4, 3),
-    };
-    let mut worker = scout_up_to(length, program, settings, budget);
-    worker.live.restart();
-    let (algorithms, most) = match probe {
-        Probe::Short => {
-            (&[Algorithm::Random][..], (coverage.transitions + 4).saturating_mul(PROBED_FOR_EACH).min(PROBED_MAX))
-        }
-        Probe::Guided(steps) => (&[][..], steps),
-        Probe::Timed | Probe::Endless => (&TIMED[..], u64::MAX),
-    };
-    let samplers = algorithms.iter().map(|algorithm| Sampler::new(*algorithm, explorer, settings, &mut worker));
-    let samplers = match samplers.collect::<Result<Vec<_>, _>>() {
-        Ok(samplers) => samplers,
-        Err(Sample::Found(deviations)) => return Some(finding(&worker.live, deviations)),
-        Err(_) => return None,
-    };
-    let mut learner = (probe != Probe::Short).then(|| {
-        let mut guided = Guided::new(settings.seed, coverage.probed, program.options.temperature.is_none());
-        let mut learner = scout_up_to(u32::MAX, program, settings, budget);
-        if matches!(probe, Probe::Guided(_)) {
-            guided.sweep(&mut learner, explorer);
-        }
-        (guided, learner)
-    });
-    for number in 0.. {
-        let due = if samplers.is_empty() { most } else { share * worker.live.totals().steps };
-        while let Some((guided, learner)) = &mut learner
-            && effort(&mut learner.live) < due
-        {
-            let found = guided.sample(learner, explorer);
-            if found.is_some() || learner.meter.is_spent() {
-                return found;
-            }
-            coverage.probed += 1;
-        }
-        let (turn, round) = ((number as usize).checked_rem(samplers.len())?, number / samplers.len() as u64);
-        let sampled = if algorithms[turn] == Algorithm::Ss {
-            let delays = coverage.bound.min(DELAYS_MAX) + (round % 4) as u32;
-            ss::sample(&mut worker, explorer, settings, &[ss::Start::default()], delays, round)
-        } else {
-            samplers[turn].sample(&mut worker, round)
-        };
-        match sampled {
-            Sample::Found(deviations) => return Some(finding(&worker.live, deviations)),
-            Sample::Taken if share > 0 => coverage.probed += 1,
-            // An execution without steps never asks the meter.
-            Sample::Taken if worker.coverage.transitions + number < most && !budget.is_spent() => {}
-            _ => break,
-        }
-    }
-    None
-}
-
-/// An execution without steps counts too.
-fn effort(live: &mut Live<'_>) -> u64 {
-    let totals = live.totals();
-    totals.steps + totals.executions
-}
-
 /// Looks for a violation near a path that was found with fewer splits, and cannot be followed with these.
 pub fn look_near(
     program: Program<'_>,
@@ -212,7 +115,7 @@ pub fn look_near(
     if let Violation::DeadEnd { at, .. } = like {
         return dead_end_near(&mut live, explorer, path, at.goal, budget);
     }
-    (0..=PROBED_MAX / (path.len() as u64 + 16)).take_while(|_| !budget.is_spent()).find_map(|number| {
+    (0..=NEAR_STEPS_MAX / (path.len() as u64 + 16)).take_while(|_| !budget.is_spent()).find_map(|number| {
         let deviations = walk_near(&mut live, explorer, path, &mut generator(0, 0, number))?;
         live.violation()?.is_like(like).then(|| finding(&live, deviations))
     })

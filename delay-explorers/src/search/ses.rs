@@ -13,7 +13,7 @@
 
 use super::{
     Outcome, Program,
-    budget::{Budget, Spent},
+    budget::Budget,
     cursor::Unsound,
     divide::divide,
     frontier::Frontier,
@@ -32,7 +32,10 @@ use delay_core::{
 use delay_formats::{
     coverage::Coverage,
     settings::{Cache, Execution, Mode, Settings, splits::Key},
-    verdict::Stop,
+    verdict::{
+        Conclusion::{self, Finished},
+        Stop,
+    },
 };
 use std::{
     any::Any,
@@ -59,6 +62,7 @@ pub(super) fn explore(
     budget: &Budget<'_>,
     keep: &Keep<'_>,
 ) -> (Outcome, Vec<Frontier>) {
+    let budget = &budget.for_states();
     match settings.cache {
         Cache::State => sweep::<States>(program, explorer, settings, budget, keep),
         Cache::StateExplorer => sweep::<Pairs>(program, explorer, settings, budget, keep),
@@ -90,10 +94,15 @@ fn sweep<V: Visited>(
         let stop = match keep.position().map_or(Ok(()), |saved| search.take_up(saved)) {
             Ok(()) => search.run(&mut live, explorer, keep),
             // What was saved stays as it is.
-            Err(coverage) => return Ok((Outcome { coverage: *coverage, stop: Stop::Memory }, Vec::new())),
+            Err(coverage) => return Ok((Outcome { coverage: *coverage, stop: Stop::Memory.into() }, Vec::new())),
         };
         program.body.count(Effort { states: V::of(&search.visited).count(), ..Effort::default() });
-        let is_found = matches!(stop, Ok(Stop::Found(_) | Stop::Nondeterministic(_)));
+        let is_found = matches!(
+            stop,
+            Ok(Finished(Stop::Found(_) | Stop::Nondeterministic(_))
+                | Conclusion::Refuted(_)
+                | Conclusion::Unsupported(_))
+        );
         let seen_apart = locked(&search.seen_apart).take();
         racy = locked(&search.seen_racy).take();
         match stop {
@@ -173,7 +182,7 @@ pub(super) struct Search<'a, 'b, V: Visited> {
     /// What the workers beside the first have covered, once a round is over.
     others: Mutex<Vec<Coverage>>,
     /// Why workers cannot go on.
-    ended: Mutex<Vec<(Halt, Option<Stop>)>>,
+    ended: Mutex<Vec<(Halt, Option<Conclusion>)>>,
     /// What is left of the present bound, once it was stopped.
     pub(super) unfinished: Mutex<Vec<Frontier>>,
     /// What waits for the next bound, or for ever.
@@ -217,7 +226,7 @@ impl<'a, 'b, V: Visited> Search<'a, 'b, V> {
         }
     }
 
-    fn run(&self, live: &mut Live<'b>, explorer: &AnyExplorer, keep: &Keep<'_>) -> Result<Stop, Halt> {
+    fn run(&self, live: &mut Live<'b>, explorer: &AnyExplorer, keep: &Keep<'_>) -> Result<Conclusion, Halt> {
         self.prepare(live);
         let mut worker = Worker::new(live, explorer, self.settings, self.budget);
         worker.keep = Some(keep);
@@ -233,10 +242,10 @@ impl<'a, 'b, V: Visited> Search<'a, 'b, V> {
         let stop = self.stop();
         // One that its budget has stopped looks once more at what it knows.
         let stop = match stop {
-            Ok(Stop::Time | Stop::Interrupted | Stop::States | Stop::Memory) => {
+            Ok(Finished(Stop::Time | Stop::Interrupted | Stop::States | Stop::Memory)) => {
                 match worker.look_for_lassos(explorer) {
                     Ok(()) => stop,
-                    Err(_) => worker.take_found().map_or(stop, |finding| Ok(Stop::Found(finding))),
+                    Err(_) => worker.take_found().map_or(stop, Ok),
                 }
             }
             stop => stop,
@@ -350,13 +359,12 @@ impl<'a, 'b, V: Visited> Search<'a, 'b, V> {
     /// A worker cannot go on.
     fn end(&self, halt: Halt, worker: &mut Worker<'_, '_>) {
         let stop = match &halt {
-            Halt::Spent(Spent::Time) => Some(Stop::Time),
-            Halt::Spent(Spent::Interrupted) => Some(Stop::Interrupted),
-            Halt::States => Some(Stop::States),
-            Halt::Memory => Some(Stop::Memory),
-            Halt::Found => worker.take_found().map(Stop::Found),
-            Halt::Diverged(divergence) => Some(Stop::Nondeterministic(divergence.clone())),
-            Halt::Unsound(Unsound(process)) => Some(Stop::Unsound(worker.live().label(*process))),
+            Halt::Spent(spent) => Some((*spent).into()),
+            Halt::States => Some(Stop::States.into()),
+            Halt::Memory => Some(Stop::Memory.into()),
+            Halt::Found => worker.take_found(),
+            Halt::Diverged(divergence) => Some(Stop::Nondeterministic(divergence.clone()).into()),
+            Halt::Unsound(Unsound(process)) => Some(Stop::Unsound(worker.live().label(*process)).into()),
             Halt::Refuted => {
                 let mut seen = locked(&self.seen_racy);
                 *seen = seen.take().zip(worker.live().world().ledger.assumptions.racy_places()).map(|(known, own)| {
@@ -461,7 +469,7 @@ impl<'a, 'b, V: Visited> Search<'a, 'b, V> {
     }
 
     /// Why it stops. Of several reasons the one that says most.
-    fn stop(&self) -> Result<Stop, Halt> {
+    fn stop(&self) -> Result<Conclusion, Halt> {
         let ended = std::mem::take(&mut *locked(&self.ended));
         let rank = |halt: &Halt| match halt {
             Halt::Found => 0,
@@ -473,21 +481,21 @@ impl<'a, 'b, V: Visited> Search<'a, 'b, V> {
             Halt::States => 6,
             Halt::Save | Halt::Other => 7,
         };
-        let least = |stop: &Option<Stop>| match stop {
-            Some(Stop::Found(finding)) => (finding.delays(), finding.steps),
+        let least = |stop: &Option<Conclusion>| match stop {
+            Some(Finished(Stop::Found(finding))) => (finding.delays(), finding.steps),
             _ => (0, 0),
         };
         match ended.into_iter().min_by_key(|(halt, stop)| (rank(halt), least(stop))) {
             Some((halt, None)) => Err(halt),
             Some((_, Some(stop))) => Ok(stop),
             None => match std::mem::take(&mut *locked(&self.then)) {
-                Then::Check(stop) | Then::End(stop) => Ok(stop),
+                Then::Check(stop) | Then::End(stop) => Ok(stop.into()),
                 then => crate::bug!("a search ends with {then:?}"),
             },
         }
     }
 
-    fn outcome(self, stop: Stop) -> (Outcome, Vec<Frontier>) {
+    fn outcome(self, stop: Conclusion) -> (Outcome, Vec<Frontier>) {
         let mut frontiers = self.unfinished.into_inner().unwrap_or_else(PoisonError::into_inner);
         frontiers.extend(self.frontiers.into_inner().unwrap_or_else(PoisonError::into_inner));
         let mut coverage = self.coverage.into_inner().unwrap_or_else(PoisonError::into_inner);

@@ -28,7 +28,7 @@ use delay_formats::{
     hash::Fingerprint,
     limits::UNIFORM_DRAWS_MAX,
     settings::{Inputs, Settings, Shard},
-    verdict::{Deviation, Stop},
+    verdict::{Conclusion, Deviation, Stop},
 };
 use std::sync::OnceLock;
 
@@ -68,7 +68,7 @@ pub(super) fn strata(
     budget: &Budget<'_>,
     keep: &Keep<'_>,
     sampled: &mut Sampled,
-) -> Stop {
+) -> Conclusion {
     let starts = sampled.starts.clone();
     let has_root = starts.len() == 1 && program.options.inputs == Inputs::Delays;
     // The departures from the one execution without a delay.
@@ -81,7 +81,7 @@ pub(super) fn strata(
     let stop = loop {
         let delays = sampled.delays;
         if settings.max_delays.is_some_and(|max| delays > max) {
-            break Stop::Samples;
+            break Stop::Samples.into();
         }
         sampled.coverage.bound = delays;
         // Another shard has executed it, or the search that was saved.
@@ -109,7 +109,9 @@ pub(super) fn strata(
         match goes_on(&mut sampled.coverage, samples, settings, delays, take) {
             Ok(true) => (sampled.delays, sampled.next) = (delays + 1, 0),
             // Every sample ran out of choices before it had spent so many delays: larger strata are as empty.
-            Ok(false) => break if sampled.coverage.met_choice { Stop::Samples } else { Stop::Exhausted },
+            Ok(false) => {
+                break Conclusion::Finished(if sampled.coverage.met_choice { Stop::Samples } else { Stop::Exhausted });
+            }
             Err(stop) => break stop,
         }
     };
@@ -128,8 +130,8 @@ fn goes_on(
     samples: u64,
     settings: &Settings,
     delays: u32,
-    take: impl Fn(Numbers) -> (Coverage, Option<Stop>),
-) -> Result<bool, Stop> {
+    take: impl Fn(Numbers) -> (Coverage, Option<Conclusion>),
+) -> Result<bool, Conclusion> {
     let mut goes_on = coverage.exact(delays) > 0;
     let mut others = settings.shard.others();
     while !goes_on && let Some(shard) = others.next() {

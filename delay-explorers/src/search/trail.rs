@@ -42,7 +42,7 @@ pub(super) struct Trail<'s, 'b> {
     /// Delays spent on the path.
     spent: Vec<Deviation>,
     /// The paths of the next frontier.
-    paths: Paths,
+    pub(super) paths: Paths,
     /// A way from one state to another.
     way: Vec<(Node, u32)>,
     /// Steps are made by what was learnt.

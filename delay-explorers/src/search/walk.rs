@@ -229,6 +229,11 @@ impl<'s, 'b> Walk<'s, 'b> {
         Ok(status)
     }
 
+    /// About what the learnt steps and the symbolic terms take.
+    pub(super) fn learnt_bytes(&self) -> usize {
+        delay_core::live::learnt_bytes(self.live) + self.numbers.as_ref().map_or(0, |numbers| numbers.steps.bytes())
+    }
+
     /// Whether the body has returned here.
     #[inline]
     pub(super) fn has_returned(&self) -> bool {

@@ -13,6 +13,7 @@
 use super::{
     audit::Audit,
     budget::{Budget, Meter, Progress},
+    driven::Position,
     frontier::{Entry, Frame, Frontier},
     halt::Halt,
     lack_of_splits,
@@ -28,10 +29,15 @@ use delay_core::{
     name::Order,
     world::assume::Assumption,
 };
-use delay_formats::{coverage::Coverage, hash::Fingerprint, settings::Settings, verdict::Finding};
+use delay_formats::{
+    coverage::Coverage,
+    hash::Fingerprint,
+    settings::{Mode, Settings},
+    verdict::Conclusion,
+};
 use std::sync::Arc;
 
-/// Steps between two looks at whether it is time to save.
+/// Steps between two looks at memory, and at whether it is time to save.
 const LOOK: u64 = 1 << 10;
 
 /// Why copies are told apart that were exchanged and should not have been.
@@ -64,7 +70,7 @@ pub(super) struct Worker<'s, 'b> {
     coverage: Coverage,
     /// What of the coverage was told already.
     told: Sums,
-    found: Option<Finding>,
+    found: Option<Conclusion>,
 }
 
 impl<'s, 'b> Worker<'s, 'b> {
@@ -102,6 +108,9 @@ impl<'s, 'b> Worker<'s, 'b> {
     /// # Errors
     /// The initial state violates something.
     pub(super) fn first<V: Visited>(&mut self, visited: &mut V) -> Result<Frontier, Halt> {
+        if let Some(cuts) = self.keep.and_then(|keep| keep.cuts.as_ref()) {
+            cuts.borrow_mut().clear();
+        }
         let state = self.trail.walk.fingerprint();
         self.lassos = Lassos::begin(state, self.trail.walk.live().world());
         let key = self.key(state)?;
@@ -257,13 +266,16 @@ impl<'s, 'b> Worker<'s, 'b> {
             self.verify_if_due()?;
         }
         let ended = self.ended(status);
+        if status == Status::Truncated && is_new {
+            self.note_cut();
+        }
         if !self.has_returned && self.trail.walk.has_returned() {
             self.has_returned = true;
             self.look_for_stuck(self.has_looped)?;
         }
         #[cfg(feature = "test-hooks")]
         {
-            self.coverage.end_states += u64::from(is_new && ended && self.settings.plan.small_states == 0);
+            self.coverage.end_states += u64::from(is_new && ended && self.settings.plan.is_large);
         }
         if is_new && !ended {
             self.arrive(state, spent, delays);
@@ -280,6 +292,14 @@ impl<'s, 'b> Worker<'s, 'b> {
             self.trail.undo();
         }
         self.tick(round, visited)
+    }
+
+    #[cold]
+    fn note_cut(&self) {
+        if let Some(cuts) = self.keep.and_then(|keep| keep.cuts.as_ref()) {
+            let (deviations, steps) = (self.trail.spent().to_vec(), self.trail.walk.path().len() as u32);
+            cuts.borrow_mut().push(Position { deviations, steps });
+        }
     }
 
     /// The trail has come back to one of its states.
@@ -376,16 +396,36 @@ impl<'s, 'b> Worker<'s, 'b> {
         };
         match meter.tick(progress) {
             Some(spent) => Err(Halt::Spent(spent)),
+            None if !self.coverage.transitions.is_multiple_of(LOOK) => Ok(()),
+            None if self.kept_bytes(round) > self.budget.kept_max() => Err(Halt::Memory),
             None if self.is_save_due() => Err(Halt::Save),
             None => Ok(()),
         }
+    }
+
+    /// About what the search keeps beside its cache, if the other workers keep as much. It follows from counts, so it is the same on every machine.
+    #[cold]
+    fn kept_bytes(&self, round: &Round) -> u64 {
+        // Samples start from a copy of each entry with its whole path, and saving makes a copy too.
+        let path = if self.settings.mode == Mode::SesSs { 64 + 8 * self.bound as usize } else { 0 };
+        let copies = if self.keep.is_none_or(Keep::is_nowhere) { 1 } else { 3 };
+        let frontier = |entries: usize, paths: usize| copies * (entries * (size_of::<Entry>() + path) + paths);
+        let shared: usize = round.frontiers.iter().map(|it| frontier(it.entries.len(), it.paths.bytes())).sum();
+        let own = frontier(self.waiting.len(), self.trail.paths.bytes()) + self.trail.walk.learnt_bytes();
+        let all = self
+            .lassos
+            .as_ref()
+            .map_or(own * round.frontiers.len().clamp(1, self.settings.jobs.max(1) as usize), |lassos| {
+                own + lassos.bytes()
+            });
+        (shared + all) as u64
     }
 
     /// Whether the search is to be saved before it goes on.
     #[inline]
     fn is_save_due(&self) -> bool {
         // Where loops are looked for, the graph of all that was visited would have to be saved too.
-        let keep = self.keep.filter(|_| self.lassos.is_none() && self.coverage.transitions.is_multiple_of(LOOK));
+        let keep = self.keep.filter(|_| self.lassos.is_none());
         keep.is_some_and(|keep| keep.is_due(self.budget))
     }
 
@@ -416,7 +456,7 @@ impl<'s, 'b> Worker<'s, 'b> {
         }
         match self.trail.walk.aside(|live| Trail::finding(live, &self.trail.blank, spent)) {
             Ok(finding) => {
-                self.found = Some(finding);
+                self.found = Some(finding.into());
                 Halt::Found
             }
             Err(halt) => halt,
@@ -472,7 +512,7 @@ impl<'s, 'b> Worker<'s, 'b> {
                     .transpose()
             });
             self.trail.is_current()?;
-            self.found = found?;
+            self.found = found?.map(Conclusion::from);
             if self.found.is_some() {
                 return Err(Halt::Found);
             }
@@ -488,7 +528,8 @@ impl<'s, 'b> Worker<'s, 'b> {
     pub(super) fn look_for_lassos(&mut self, explorer: &AnyExplorer) -> Result<(), Halt> {
         let Some(lassos) = &mut self.lassos else { return Ok(()) };
         let extended = self.budget.extended();
-        self.found = self.trail.walk.aside(|live| lassos.find(live, explorer, &mut extended.meter()));
+        self.found =
+            self.trail.walk.aside(|live| lassos.find(live, explorer, &mut extended.meter())).map(Conclusion::from);
         if self.found.is_some() { Err(Halt::Found) } else { Ok(()) }
     }
 
@@ -503,7 +544,7 @@ impl<'s, 'b> Worker<'s, 'b> {
     }
 
     /// What it found, if it did.
-    pub(super) fn take_found(&mut self) -> Option<Finding> {
+    pub(super) fn take_found(&mut self) -> Option<Conclusion> {
         self.found.take()
     }
 

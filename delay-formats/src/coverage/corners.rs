@@ -36,10 +36,14 @@ pub enum Corner {
     Hashed,
     /// A poll of a task leaves a thread-local changed.
     Locals,
+    /// The body has returned in no execution.
+    NoReturn,
+    /// It takes more steps in the first schedule than a bound can cover.
+    LongBody,
 }
 
 impl Corner {
-    const ALL: [Self; 15] = [
+    const ALL: [Self; 17] = [
         Self::Unwatched,
         Self::Unhooked,
         Self::Lasting,
@@ -55,6 +59,8 @@ impl Corner {
         Self::Unmodelled,
         Self::Hashed,
         Self::Locals,
+        Self::NoReturn,
+        Self::LongBody,
     ];
 
     /// Its bit among several.
@@ -63,7 +69,7 @@ impl Corner {
         1 << self as u32
     }
 
-    const fn line(self) -> &'static str {
+    pub(super) const fn line(self) -> &'static str {
         match self {
             Self::Unwatched => {
                 "not watched: memory shared through std's locks and atomics; `cargo delay test` covers it"
@@ -92,10 +98,12 @@ impl Corner {
             Self::Together => {
                 "still open: polls in which several futures of a task are ready at once were only sampled"
             }
-            Self::Coarse => "still open: some ops are one step that are several on a machine (guide 02, \"Limits\")",
+            Self::Coarse => "still open: some ops are one step that are several on a machine",
             Self::Unmodelled => "still open: the search was cut off where delay does not follow tokio",
             Self::Hashed => "still open: other orders of std's `HashMap` than that of this seed",
             Self::Locals => "still open: tasks change thread-locals, and none was moved to another thread",
+            Self::NoReturn => "the body never returned",
+            Self::LongBody => "the body takes very many steps",
             Self::Stuck => "still open: a task spins or blocks in code that delay does not control, and was cut off",
         }
     }
@@ -123,6 +131,7 @@ impl Coverage {
             match (corner, &self.totals.still_running) {
                 (Corner::Stuck | Corner::Unmodelled, Some(task)) => add(format!("{}: {task}", corner.line())),
                 (Corner::Unwatched | Corner::Together | Corner::Hashed | Corner::Locals, _) if !is_claimed => {}
+                (Corner::LongBody, _) if self.has_met(Corner::NoReturn) => {}
                 _ => add(corner.line().to_owned()),
             }
         }

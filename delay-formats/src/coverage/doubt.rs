@@ -1,6 +1,6 @@
 //! Why a search that found nothing is inconclusive.
 
-use super::Coverage;
+use super::{Bounded, Coverage};
 use crate::verdict::Stop;
 
 /// A reason not to take a green test for a pass.
@@ -26,16 +26,21 @@ pub enum Doubt {
 
 impl Doubt {
     /// The start of the headline.
-    pub fn label(self) -> &'static str {
+    pub fn label(self) -> String {
+        format!("inconclusive ({})", self.reason())
+    }
+
+    /// The doubt in a few words.
+    pub fn reason(self) -> &'static str {
         match self {
-            Self::Unfinished => "inconclusive (the search did not finish)",
-            Self::CutOff => "inconclusive (a task was cut off)",
-            Self::AllCut => "inconclusive (no execution ended)",
-            Self::Uncontrolled => "inconclusive (partly uncontrolled)",
-            Self::Races => "inconclusive (some races were not explored)",
-            Self::Inputs => "inconclusive (some inputs were not tried)",
-            Self::NoChoice => "inconclusive (there was nothing to schedule)",
-            Self::OnlyFailures => "inconclusive (a task's sends and receives all failed)",
+            Self::Unfinished => "the search did not finish",
+            Self::CutOff => "a task was cut off",
+            Self::AllCut => "no execution ended",
+            Self::Uncontrolled => "partly uncontrolled",
+            Self::Races => "some races were not explored",
+            Self::Inputs => "some inputs were not tried",
+            Self::NoChoice => "there was nothing to schedule",
+            Self::OnlyFailures => "a task's sends and receives all failed",
         }
     }
 
@@ -48,10 +53,22 @@ impl Doubt {
 impl Coverage {
     /// Returns the first doubt that follows from the numbers of a search that found nothing.
     pub fn doubt(&self, stop: &Stop) -> Option<Doubt> {
+        self.doubt_beside(stop, self.passing_bound(stop))
+    }
+
+    /// The same for `inconclusive = "deny"`, which asks for a search that finished: only a bound that the test has set is an answer.
+    pub fn strict_doubt(&self, stop: &Stop) -> Option<Doubt> {
+        self.doubt_beside(stop, self.passing_bound(stop).filter(|_| self.max_delays.is_some()))
+    }
+
+    fn doubt_beside(&self, stop: &Stop, answer: Option<Bounded>) -> Option<Doubt> {
         let doubts = [
             (self.has_cut_off(), Doubt::CutOff),
-            (!stop.is_end(), Doubt::Unfinished),
-            (self.is_all_cut() || self.vain_assumptions().is_some() && !self.is_partial(), Doubt::AllCut),
+            (!stop.is_end() && answer.is_none(), Doubt::Unfinished),
+            (
+                self.is_all_cut() && answer.is_none() || self.vain_assumptions().is_some() && !self.is_partial(),
+                Doubt::AllCut,
+            ),
             (self.totals.foreign_wakes > 0, Doubt::Uncontrolled),
             (self.totals.merged_ops && *stop == Stop::Exhausted, Doubt::Races),
             (self.has_input_gaps(), Doubt::Inputs),

@@ -1,9 +1,20 @@
 //! What a statement says about a search that found a violation.
 
-use super::{Coverage, count};
+use super::{Corner, Coverage, count};
 use crate::settings::{Algorithm, Cache, Mode, Reduction};
 
 impl Coverage {
+    /// What a failure may be due to, beside the program.
+    pub(super) fn condition_of_finding(&self) -> &'static str {
+        if self.has_met(Corner::Statics) {
+            ", with statics as earlier executions have left them"
+        } else if self.has_met(Corner::Sleeps) {
+            ", with `std::thread::sleep` taking no virtual time"
+        } else {
+            ""
+        }
+    }
+
     /// What it took to find a violation.
     pub(super) fn until_found(&self) -> String {
         let visited = match (self.mode, self.cache) {

@@ -37,7 +37,7 @@ impl Coverage {
 
     pub(super) fn of_inputs(&self, stop: &Stop, add: &mut impl FnMut(String)) {
         let Some(inputs) = &self.totals.inputs else { return };
-        let InputTotals { branches, gaps, .. } = &**inputs;
+        let InputTotals { branches, .. } = &**inputs;
         let (taken, all) = inputs.taken();
         let values =
             if self.is_complete(stop) { "for all values of the inputs" } else { "for some values of the inputs" };
@@ -52,6 +52,11 @@ impl Coverage {
                 add(format!("never {outcome}: {places}"));
             }
         }
+        self.gaps_of_inputs(add);
+    }
+
+    pub(super) fn gaps_of_inputs(&self, add: &mut impl FnMut(String)) {
+        let Some(InputTotals { gaps, .. }) = self.totals.inputs.as_deref() else { return };
         for gap in Gap::ALL {
             let Some(places) = places(gaps[gap as usize].iter()) else {
                 continue;

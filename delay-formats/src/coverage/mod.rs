@@ -1,6 +1,7 @@
 //! The numbers behind every printed promise, and the only place that builds such a sentence.
 
 mod baselines;
+mod bounded;
 mod corners;
 mod doubt;
 mod found;
@@ -8,15 +9,20 @@ mod inputs;
 mod live_only;
 mod open;
 mod shards;
+mod summary;
 mod totals;
 mod wire;
 
-pub use crate::numbers::{bytes, count, grouped, parse_bytes};
 use crate::{
     limits::UNIFORM_DRAWS_MAX,
     settings::{Algorithm, Cache, Fingerprints, Mode, Reduction, Settings},
     verdict::Stop,
 };
+pub use crate::{
+    numbers::{bytes, count, grouped, parse_bytes},
+    protocol::covered::OutOfMemory,
+};
+pub use bounded::Bounded;
 pub use corners::Corner;
 pub use doubt::Doubt;
 pub use live_only::LiveOnlyReason;
@@ -69,6 +75,12 @@ pub struct Coverage {
     pub cut_after: Option<u32>,
     /// The virtual time, in nanoseconds, before which every state was visited, and how many those are.
     pub proved: Option<(u64, u64)>,
+    /// The highest bound that is covered, where states are left.
+    pub bounded: Option<Bounded>,
+    /// The bound that makes a pass, if one does.
+    pub passing_delays: Option<u32>,
+    /// Where the memory has gone, if its limit was reached.
+    pub out_of_memory: Option<OutOfMemory>,
     /// Executions that were sampled beside the search, if it did not end or one of them failed.
     pub probed: u64,
     /// Independent steps were made in one order only.
@@ -123,6 +135,9 @@ impl Coverage {
             truncated: 0,
             cut_after: None,
             proved: None,
+            bounded: None,
+            passing_delays: None,
+            out_of_memory: None,
             probed: 0,
             has_movers: false,
             #[cfg(feature = "test-hooks")]
@@ -236,13 +251,7 @@ impl Coverage {
                         (count(looked.states, "state"), count(looked.transitions, "transition"));
                     format!("found among {states} and {transitions} visited within {delays}")
                 }
-                _ if self.has_met(Corner::Statics) => {
-                    self.until_found() + ", with statics as earlier executions have left them,"
-                }
-                _ if self.has_met(Corner::Sleeps) => {
-                    self.until_found() + ", with `std::thread::sleep` taking no virtual time,"
-                }
-                _ => self.until_found(),
+                _ => self.until_found() + self.condition_of_finding(),
             };
         }
         let mut text = match self.mode {
@@ -384,7 +393,7 @@ impl Coverage {
     }
 
     fn caveats(&self, stop: &Stop, text: &mut String) {
-        let is_claimed = text.starts_with("every ") || self.proved.is_some();
+        let is_claimed = text.starts_with("every ") || self.proved.is_some() || self.bounded.is_some();
         let mut add = |line: String| {
             let _ = write!(text, "\n  {line}");
         };
@@ -392,6 +401,7 @@ impl Coverage {
             Stop::Time if self.is_cut_off() => {}
             Stop::Time => add("stopped by its time budget: nothing found yet".to_owned()),
             Stop::States => add("stopped by its state budget: nothing found yet".to_owned()),
+            Stop::Memory if self.out_of_memory.is_some() => add(format!("stopped by {}", self.memory_limit())),
             Stop::Memory => {
                 let most = bytes(self.cache_max);
                 add(format!("stopped by its memory budget, {most} for what was visited: nothing found yet"));
@@ -431,19 +441,21 @@ impl Coverage {
                 probability(self.collision_chance())
             ));
         }
-        self.remarks(stop, &mut add);
+        self.remarks(&mut add);
+        // What was refused was not looked at.
+        if !self.met_choice && self.totals.inputs.is_none() && !matches!(stop, Stop::Irreducible(_)) {
+            add("warning: no choice was met, one execution is all there is: either the test is sequential, or its channels, tasks and timers are not those of delay".to_owned());
+        }
         self.corners(is_claimed, &mut add);
     }
 
     /// What was noticed of the program.
-    fn remarks(&self, stop: &Stop, mut add: impl FnMut(String)) {
+    fn remarks(&self, mut add: impl FnMut(String)) {
         if self.totals.merged_ops {
-            add("still open: other tasks were not tried between some ops that do not wait (guide 02, \"Limits\")"
-                .to_owned());
+            add("still open: other tasks were not tried between some ops that do not wait".to_owned());
         }
         if self.totals.reads_clock {
-            add("still open: limits on `elapsed()`, as the clock stopped only at known deadlines (guide 02, \"Time\")"
-                .to_owned());
+            add("still open: limits on `elapsed()`, as the clock stopped only at known deadlines".to_owned());
         }
         if self.totals.foreign_wakes > 0 {
             let who = self.totals.woken_first.as_deref().unwrap_or("a task");
@@ -462,10 +474,6 @@ impl Coverage {
         }
         if self.totals.unseen > 0 {
             add(format!("{} observed and looked at by no invariant", count(self.totals.unseen, "value")));
-        }
-        // What was refused was not looked at.
-        if !self.met_choice && self.totals.inputs.is_none() && !matches!(stop, Stop::Irreducible(_)) {
-            add("warning: no choice was met, one execution is all there is: either the test is sequential, or its channels, tasks and timers are not those of delay".to_owned());
         }
     }
 }

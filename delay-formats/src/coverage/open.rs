@@ -9,6 +9,9 @@ use crate::{
 
 impl Coverage {
     pub(super) fn left_open(&self, add: &mut impl FnMut(String)) {
+        if let Some(bounded) = self.bounded {
+            add(bounded.words());
+        }
         if let Some((time, states)) = self.proved {
             let (time, states) = (std::time::Duration::from_nanos(time), count(states, "state"));
             add(format!("nothing fails before {time:?} of virtual time: all {states} until then were visited"));

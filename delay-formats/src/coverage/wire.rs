@@ -57,7 +57,7 @@ impl Coverage {
         wire::Covered {
             settings,
             shard,
-            stop: word(stop),
+            stop: if *stop == Stop::Time && self.is_cut_off() { wire::Stop::CutOff } else { word(stop) },
             unmet: self.unmet.clone(),
             executions: self.executions,
             asleep: self.asleep,
@@ -76,6 +76,9 @@ impl Coverage {
             choices: self.choices,
             met_choice: self.met_choice,
             noticed: noticed(&self.totals),
+            bounded: self.bounded,
+            passing_delays: self.passing_delays,
+            out_of_memory: self.out_of_memory,
         }
     }
 
@@ -113,6 +116,9 @@ impl Coverage {
             part,
             shared,
             unmet: covered.unmet,
+            bounded: covered.bounded,
+            passing_delays: covered.passing_delays,
+            out_of_memory: covered.out_of_memory,
             // Shards and saved searches do none of this.
             cut_after: None,
             proved: None,
@@ -192,7 +198,7 @@ fn stop(word: wire::Stop) -> Option<Stop> {
         wire::Stop::Exhausted => Stop::Exhausted,
         wire::Stop::Delays => Stop::Delays,
         wire::Stop::Samples => Stop::Samples,
-        wire::Stop::Time => Stop::Time,
+        wire::Stop::Time | wire::Stop::CutOff => Stop::Time,
         wire::Stop::States => Stop::States,
         wire::Stop::Memory => Stop::Memory,
         wire::Stop::Interrupted => Stop::Interrupted,

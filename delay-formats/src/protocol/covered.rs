@@ -53,6 +53,39 @@ pub struct Covered {
     pub met_choice: bool,
     /// What was noticed on the way.
     pub noticed: Noticed,
+    /// The highest bound that is covered, where states are left.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub bounded: Option<Bounded>,
+    /// The bound that makes a pass, if one does.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub passing_delays: Option<u32>,
+    /// Where the memory has gone, if its limit was reached.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub out_of_memory: Option<OutOfMemory>,
+}
+
+/// A bound on delays that a search has completed.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Bounded {
+    /// The bound.
+    pub delays: u32,
+    /// The states within it.
+    pub states: u64,
+    /// Most steps of an execution.
+    pub steps: u64,
+    /// If executions were cut there: for how many steps nothing new had happened in them.
+    pub idle: Option<u32>,
+}
+
+/// A test has reached its limit on memory.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct OutOfMemory {
+    /// The bytes that it could add to its process.
+    pub limit: u64,
+    /// The bytes that an execution leaves behind; none if it was the search that grew.
+    pub leaked: Option<u64>,
 }
 
 /// Why a search stopped.
@@ -69,8 +102,10 @@ pub enum Stop {
     Time,
     /// The state budget was used up.
     States,
-    /// The memory for what was visited was used up.
+    /// `max_cache` or the limit on memory was reached.
     Memory,
+    /// A task did what no search can follow.
+    CutOff,
     /// Ctrl-C.
     Interrupted,
     /// A finding, or an error: the verdict says which.

@@ -187,6 +187,9 @@ pub struct Finished {
     pub verdict: Verdict,
     /// What was covered and why the search stopped, in one or several lines; all a person is promised.
     pub coverage: String,
+    /// The same in one plain line and at most two of advice; none if `coverage` is that already.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub summary: Option<String>,
     /// Executions finished.
     pub executions: u64,
     /// Steps taken.
@@ -377,6 +380,7 @@ mod tests {
                 steps: 2,
                 states: 3,
                 elapsed_ms: 4,
+                summary: None,
                 covered: Some(Box::new(covered())),
             }),
         ]

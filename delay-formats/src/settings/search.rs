@@ -1,7 +1,7 @@
 //! The words for how executions are searched.
 
 use super::{Algorithm, Mode, Shard};
-use crate::memory;
+use crate::{limits::KEPT_PER_CACHE, memory};
 use std::time::Duration;
 
 /// What counts as visited.
@@ -130,11 +130,12 @@ impl Delta {
     }
 }
 
-/// What a large exhaustive search does unless a test says otherwise (`harness/plan.rs`).
+/// What a large exhaustive search does unless a test says otherwise (`harness/plan/`).
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[expect(clippy::struct_excessive_bools, reason = "independent settings")]
 pub struct Plan {
-    /// A search with more states than this is large.
-    pub small_states: u64,
+    /// It counts as large from the start, as tests of the engine want.
+    pub is_large: bool,
     /// It shares its budget with sampling. Asking for a mode turns that off.
     pub samples: bool,
     /// It makes independent steps at once, in one order. Asking for a reduction turns that off.
@@ -145,7 +146,7 @@ pub struct Plan {
 
 impl Plan {
     /// That of a test without settings.
-    pub const DEFAULT: Self = Self { small_states: 4_096, samples: true, movers: true, probes: true };
+    pub const DEFAULT: Self = Self { is_large: false, samples: true, movers: true, probes: true };
 }
 
 /// The bounds of a search.
@@ -185,7 +186,9 @@ impl Limits {
     pub fn test_memory(&self) -> u64 {
         match self.run_memory {
             Some(_) => u64::MAX,
-            None => self.memory.unwrap_or(memory::TEST_DEFAULT.max(self.room_for_cache())),
+            None => {
+                self.memory.unwrap_or(memory::TEST_DEFAULT.max(self.room_for_cache().saturating_mul(KEPT_PER_CACHE)))
+            }
         }
     }
 
@@ -287,7 +290,7 @@ mod tests {
         assert_eq!(both(Limits { memory: Some(9), ..four }), (share, 9));
         assert_eq!(both(Limits { memory: Some(huge), ..four }), (huge, huge));
         let cached = Limits { cache: Some(huge), ..four };
-        assert_eq!(both(cached), (2 * huge, 2 * huge));
+        assert_eq!(both(cached), (2 * huge, u64::MAX));
         assert_eq!(both(Limits { memory: Some(9), ..cached }), (2 * huge, 9));
         assert_eq!(both(Limits { memory: Some(huge), run_memory: Some(400), ..cached }), (100, u64::MAX));
     }

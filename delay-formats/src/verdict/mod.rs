@@ -1,9 +1,11 @@
 //! What a run can conclude: data, not errors.
 
+mod conclusion;
 mod forever;
 mod stop;
 
 use crate::{settings::Premises, site::Site};
+pub use conclusion::{Conclusion, Unsupported};
 pub use forever::{DeadEnd, Forever, Goal, Lasso};
 use std::fmt;
 pub use stop::{Deviation, Finding, Stop};

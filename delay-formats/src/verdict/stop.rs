@@ -55,11 +55,11 @@ pub enum Stop {
     Delays,
     /// The samples asked for were taken.
     Samples,
-    /// The time was up.
+    /// The time was up. Also where a task was cut off, which `Coverage::is_cut_off` tells: a further variant would break matches.
     Time,
     /// The state budget was used up.
     States,
-    /// The memory for what was visited was used up.
+    /// `max_cache` or the limit on memory was reached.
     Memory,
     /// Ctrl-C.
     Interrupted,

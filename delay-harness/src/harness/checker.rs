@@ -152,6 +152,7 @@ impl Checker {
     #[must_use]
     pub const fn budget(mut self, budget: Duration) -> Self {
         self.config.budget = budget;
+        self.config.has_own_budget = true;
         self
     }
 
@@ -291,6 +292,7 @@ impl Checker {
     #[must_use]
     pub const fn mask(mut self, part: delay_core::world::Mask) -> Self {
         self.config.masked = Some(part);
+        self.config.phases = super::plan::table::SEARCH_ALONE;
         self
     }
 
@@ -300,6 +302,16 @@ impl Checker {
     #[must_use]
     pub const fn search_from(mut self, splits: &'static delay_formats::settings::splits::Splits) -> Self {
         self.config.first_splits = Some(splits);
+        self.config.phases = super::plan::table::SEARCH_ALONE;
+        self
+    }
+
+    /// Lets the search end early as it does without a budget, so that our own tests of that need not depend on the clock.
+    #[doc(hidden)]
+    #[cfg(feature = "test-hooks")]
+    #[must_use]
+    pub const fn as_if_without_budget(mut self) -> Self {
+        self.config.has_own_budget = false;
         self
     }
 
@@ -308,7 +320,7 @@ impl Checker {
     #[cfg(feature = "test-hooks")]
     #[must_use]
     pub const fn as_if_large(mut self) -> Self {
-        self.config.plan.small_states = 0;
+        self.config.plan.is_large = true;
         self
     }
 
@@ -317,6 +329,14 @@ impl Checker {
     #[must_use]
     pub const fn wire(mut self, wire: delay_core::world::rules::Wire) -> Self {
         self.config.wire = Some(wire);
+        self.config.phases = super::plan::table::SEARCH_ALONE;
+        self
+    }
+
+    /// Whether the body is meant never to return, as one that joins a server is. Otherwise a body that waits for ever fails the test.
+    #[must_use]
+    pub const fn endless(mut self, endless: bool) -> Self {
+        self.config.endless = endless;
         self
     }
 

@@ -6,6 +6,7 @@
 use super::{
     Inconclusive,
     checkpoint::{self, Found, Place},
+    plan::table::{PHASES, Phase},
 };
 use delay_core::live::Options;
 use delay_formats::{
@@ -47,22 +48,22 @@ pub(super) struct Config {
     pub(super) seed: u64,
     pub(super) mode: Algorithm,
     pub(super) plan: Plan,
+    pub(super) phases: &'static [Phase],
     pub(super) max_delays: Option<u32>,
     pub(super) delta: Delta,
     pub(super) max_steps: u32,
     pub(super) granularity: Granularity,
     pub(super) end: End,
+    pub(super) endless: bool,
     pub(super) cache: Cache,
     pub(super) fingerprints: Fingerprints,
     pub(super) reduction: Reduction,
     pub(super) execution: Execution,
     pub(super) budget: Duration,
+    pub(super) has_own_budget: bool,
     pub(super) max_states: Option<u64>,
     pub(super) max_cache: Option<u64>,
     pub(super) max_memory: Option<u64>,
-    /// Set by a flag or a variable only, like `processes`.
-    pub(super) run_memory: Option<u64>,
-    pub(super) processes: Option<u32>,
     pub(super) samples: Option<u64>,
     pub(super) jobs: u32,
     pub(super) deterministic: bool,
@@ -94,21 +95,22 @@ impl Config {
         seed: 0,
         mode: Algorithm::Ses,
         plan: Plan::DEFAULT,
+        phases: PHASES,
         max_delays: None,
         delta: Delta::Rising,
         max_steps: limits::STEPS_DEFAULT,
         granularity: Granularity::Send,
         end: End::Quiescent,
+        endless: false,
         cache: Cache::State,
         fingerprints: Fingerprints::Bits64,
         reduction: Reduction::None,
         execution: Execution::Learned,
         budget: Duration::from_secs(limits::BUDGET_DEFAULT_SECONDS),
+        has_own_budget: false,
         max_states: None,
         max_cache: None,
         max_memory: None,
-        run_memory: None,
-        processes: None,
         samples: None,
         jobs: 1,
         deterministic: false,
@@ -133,17 +135,18 @@ impl Config {
         wire: None,
     };
 
-    /// With the run's limit on memory, which holds also for a check that no other variable overrides.
-    pub(super) fn within_run(self) -> Result<Self, ConfigError> {
-        Ok(Self { run_memory: size("DELAY_MAX_MEMORY")?, processes: processes(), ..self })
-    }
-
     /// The error that it is to end early without a finding.
     pub(super) fn error_if_open(&self) -> Option<ErrorKind> {
         match self.expect {
             Expect::Fail => Some(ErrorKind::NotFound),
             Expect::Pass => (self.inconclusive == Some(Inconclusive::Deny)).then_some(ErrorKind::Inconclusive),
         }
+    }
+
+    /// Whether a search may end as soon as it has an answer. Who sets a limit wants it used, and `deny` asks for a search that finished.
+    pub(super) fn is_hurried(&self) -> bool {
+        let has_limit = self.has_own_budget || self.max_states.is_some() || self.max_steps != limits::STEPS_DEFAULT;
+        !has_limit && (self.inconclusive != Some(Inconclusive::Deny) || self.max_delays.is_some())
     }
 }
 
@@ -154,15 +157,24 @@ pub(super) struct Resolved {
     pub(super) config: Config,
     /// Where the search is saved, if it is.
     pub(super) place: Option<Place>,
+    /// The limit of the whole run, and how many processes share it. No attribute sets these.
+    run_memory: Option<u64>,
+    processes: Option<u32>,
 }
 
 impl Resolved {
+    /// Without overrides but for the run's limit on memory, which holds for every check.
+    pub(super) fn as_written(explorer: &str, config: Config) -> Result<Self, ConfigError> {
+        let (run_memory, processes) = (size("DELAY_MAX_MEMORY")?, processes());
+        Ok(Self { explorer: explorer.to_owned(), config, place: None, run_memory, processes })
+    }
+
     /// Applies what the environment and the request override.
     ///
     /// # Errors
     /// A variable or flag with a value that cannot be, with what is allowed.
     pub(super) fn new(config: Config, overrides: &Overrides) -> Result<Self, ConfigError> {
-        let mut resolved = Self { explorer: config.explorer.to_owned(), config, place: None };
+        let mut resolved = Self::as_written(config.explorer, config)?;
         let variables = from_env()?;
         resolved.apply(&variables)?;
         resolved.apply(overrides)?;
@@ -190,11 +202,12 @@ impl Resolved {
         config.max_delays = max_delays.or(config.max_delays);
         config.seed = seed.unwrap_or(config.seed);
         config.budget = budget_ms.map_or(config.budget, Duration::from_millis);
+        config.has_own_budget |= budget_ms.is_some();
         config.samples = samples.or(config.samples);
         config.max_states = max_states.or(config.max_states);
         config.max_cache = max_cache.or(config.max_cache);
-        config.run_memory = max_memory.or(config.run_memory);
-        config.processes = processes.or(config.processes);
+        self.run_memory = max_memory.or(self.run_memory);
+        self.processes = processes.or(self.processes);
         if let Some(bits) = fingerprints {
             config.fingerprints = parse_fingerprints(*bits)?;
         }
@@ -218,6 +231,7 @@ impl Resolved {
             end,
             waiting,
             panics: self.config.panics,
+            is_endless: self.config.endless,
             watches: true,
             poll_seconds: self.settings().limits.time.map_or(limits::POLL_SECONDS_DEFAULT, |time| {
                 ((time.as_secs() / 3).min(1 << 20) as u32).max(limits::POLL_SECONDS_MIN)
@@ -250,7 +264,7 @@ impl Resolved {
         let Config { mode, max_delays, delta, cache, fingerprints, reduction, execution, samples, seed, .. } =
             self.config;
         let Config { budget, max_states, max_cache, jobs, deterministic, shard, .. } = self.config;
-        let Config { max_memory: memory, run_memory, processes, .. } = self.config;
+        let (memory, run_memory, processes) = (self.config.max_memory, self.run_memory, self.processes);
         let limits = Limits { time: Some(budget), states: max_states, cache: max_cache, memory, run_memory, processes };
         Settings {
             divides: true,

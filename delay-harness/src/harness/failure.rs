@@ -8,6 +8,7 @@ use crate::replay::story::{Ending, Neighbour, Story};
 use delay_core::live::event::Event;
 use delay_formats::{
     coverage::count,
+    site::is_our_file,
     verdict::{Violation, Wait, place},
 };
 use std::fmt::Write as _;
@@ -57,10 +58,11 @@ pub(super) fn report_within(columns: usize, failure: &Failure, how: &str, replay
     text.extend(["\n", &hanging("schedule: ", &size, columns)]);
     text.push_str(&Table::of(&failure.story, columns).folded());
     why(&mut text, &failure.story, columns);
-    if let Some(step) = failure.story.slow {
-        let note = format!(
-            "a task is slow: time passes in step {step} although it could move; `time = \"ordered\"` rules that out"
-        );
+    if !failure.story.round.is_empty() {
+        text.push_str("\nthen this goes on for ever:\n");
+        text.extend(failure.story.round.iter().map(|event| hanging("  ", &sentence(event), columns)));
+    }
+    if let Some(note) = note(failure) {
         text.extend(["\n", &hanging("note: ", &note, columns)]);
     }
     if let Some(replay) = replay {
@@ -69,11 +71,33 @@ pub(super) fn report_within(columns: usize, failure: &Failure, how: &str, replay
     text
 }
 
+/// What the failure may be due to, if the program is right.
+fn note(Failure { story, violation, trace, .. }: &Failure) -> Option<String> {
+    const GUARD: &str = "if it only guards against a hang, remove it: delay finds hangs without it";
+    Some(match (story.slow, violation) {
+        (Some(step), _) if story.is_timed_out => {
+            format!("a `timeout` in the body ran out, as a task is slow in step {step}; {GUARD}")
+        }
+        (None, _) if story.is_timed_out => format!("a `timeout` in the body ran out; {GUARD}, and shows who waits"),
+        (Some(step), _) => format!(
+            "a task is slow: time passes in step {step} although it could move; `time = \"ordered\"` rules that out"
+        ),
+        (None, Violation::DeadEnd { monitor: None, .. }) if trace.delays == 0 => {
+            "if the body is meant to wait for ever, set `endless = true`".to_owned()
+        }
+        (None, _) => return None,
+    })
+}
+
 /// Who waits for what and where, a line each.
 pub(super) fn waits(waits: &[Wait]) -> String {
     let mut text = String::new();
     for wait in waits {
-        let places = wait.ops.iter().zip(&wait.sites).map(|(op, site)| format!("{op}, at {site}"));
+        let places = wait
+            .ops
+            .iter()
+            .zip(&wait.sites)
+            .map(|(op, site)| if is_our_file(site) { op.clone() } else { format!("{op}, at {site}") });
         let what = if wait.ops.is_empty() { "ever".to_owned() } else { places.collect::<Vec<_>>().join(" or for ") };
         let _ = writeln!(text, "  {} waits for {what}", wait.process);
     }

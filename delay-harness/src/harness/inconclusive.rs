@@ -7,7 +7,7 @@ use super::{
     warn,
 };
 use delay_formats::{
-    coverage::Doubt,
+    coverage::{Corner, Doubt},
     profile,
     protocol::{ErrorKind, INCONCLUSIVE, Verdict},
     settings::{ConfigError, either},
@@ -43,7 +43,7 @@ impl FromStr for Inconclusive {
 impl Run<'_, '_> {
     /// `only_failures` describes a task that never got a message through.
     pub(super) fn found_nothing(&self, report: &Report, config: &Config, only_failures: Option<&str>) -> Ended {
-        let (name, mut coverage) = (&self.name.path, report.sentences());
+        let (name, mut coverage, mut summary) = (&self.name.path, report.sentences(), report.summary());
         let is_interrupted = report.stop == Stop::Interrupted;
         let is_out_of_time = report.stop == Stop::Time && !report.coverage.is_cut_off();
         if is_out_of_time && !delay_core::IS_OPTIMISED && !self.emitter.is_heard() {
@@ -56,31 +56,46 @@ impl Run<'_, '_> {
         }
         // One shard of several need not find the failure.
         if config.expect == Expect::Fail && !is_interrupted && config.shard.is_whole() {
-            let message = format!("expected to find a failure, found none: {coverage}");
+            let message = format!("expected to find a failure, found none: {summary}");
             return self.error(ErrorKind::NotFound, message, Some(report));
         }
-        let doubt = report.coverage.doubt(&report.stop).or(only_failures.map(|_| Doubt::OnlyFailures));
+        let level = config.inconclusive.unwrap_or_default();
+        let mut doubt = report.coverage.doubt(&report.stop);
+        if let Some(task) = only_failures.filter(|_| doubt.is_none()) {
+            (doubt, summary) =
+                (Some(Doubt::OnlyFailures), format!("inconclusive: {}\n  {task}", Doubt::OnlyFailures.reason()));
+        }
+        if let (None, Inconclusive::Deny, Some(strict)) = (doubt, level, report.coverage.strict_doubt(&report.stop)) {
+            let claim = summary.lines().next().unwrap_or_default();
+            summary = format!("inconclusive: {}; {claim}\n  set `max_delays` to accept a bound", strict.reason());
+            doubt = Some(strict);
+        }
         if let Some(doubt) = doubt {
             let detail = only_failures.map(|text| format!("\n  {text}")).unwrap_or_default();
             coverage = doubt.qualify(&coverage) + &detail;
-            match config.inconclusive.unwrap_or_default() {
+            match level {
                 Inconclusive::Deny if !is_interrupted && config.expect == Expect::Pass => {
-                    let message = format!("{coverage}\n  this is an error because `inconclusive` is \"deny\"");
+                    let message = format!("{summary}\n  this is an error because `inconclusive` is \"deny\"");
                     return self.error(ErrorKind::Inconclusive, message, Some(report));
                 }
                 Inconclusive::Warn if !self.emitter.is_heard() => {
-                    warn::once(&format!("warning: {name} is {}{detail}", doubt.label()));
+                    warn::once(&format!("warning: {name} is {summary}"));
                     warn::hint("set `inconclusive = \"allow\"` or `\"deny\"` to accept or fail such a test");
                 }
                 Inconclusive::Allow | Inconclusive::Warn | Inconclusive::Deny => {}
             }
         }
         if !self.emitter.is_heard() {
-            println!("{name}: {coverage}");
+            println!("{name}: {summary}");
+            if report.coverage.has_met(Corner::Unwatched) {
+                warn::hint(
+                    "`cargo test` does not watch memory shared through std's locks and atomics; `cargo delay test` does",
+                );
+            }
         }
         let is_open = doubt.is_some() || config.expect == Expect::Fail;
         let mut finished = finished(if is_open { Verdict::Unfinished } else { Verdict::Passed }, Some(report));
-        finished.coverage = coverage;
+        (finished.coverage, finished.summary) = (coverage, Some(summary));
         Ended { finished, panics_with: None }
     }
 }

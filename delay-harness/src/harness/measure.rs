@@ -54,16 +54,27 @@ impl Checker {
 }
 
 fn measure<'b>(checker: &Checker, own: Option<&dyn OwnExplorer>, body: &'b Body<'b>) -> Measured {
-    let (counted, interrupted) = (Counted { body, effort: Mutex::default() }, AtomicBool::new(false));
+    let (counted, interrupted) = (Counted::new(body), AtomicBool::new(false));
     let clock = Budget::start(Limits::default(), &interrupted, &|_, _| {});
     let report = check(checker, own, &counted, Work::Find);
-    let Effort { executions, steps, states } = counted.effort.into_inner().unwrap_or_else(PoisonError::into_inner);
+    let Effort { executions, steps, states } = counted.effort();
     Measured { report, executions, steps, states, time: clock.elapsed() }
 }
 
-struct Counted<'b> {
+/// A body that sums the work spent on it.
+pub(super) struct Counted<'b> {
     body: &'b Body<'b>,
     effort: Mutex<Effort>,
+}
+
+impl<'b> Counted<'b> {
+    pub(super) fn new(body: &'b Body<'b>) -> Self {
+        Self { body, effort: Mutex::default() }
+    }
+
+    pub(super) fn effort(&self) -> Effort {
+        *self.effort.lock().unwrap_or_else(PoisonError::into_inner)
+    }
 }
 
 impl<'a, 'b: 'a> Make<'a> for Counted<'b> {
@@ -72,6 +83,7 @@ impl<'a, 'b: 'a> Make<'a> for Counted<'b> {
     }
 
     fn count(&self, Effort { executions, steps, states }: Effort) {
+        self.body.count(Effort { executions, steps, states });
         let mut sum = self.effort.lock().unwrap_or_else(PoisonError::into_inner);
         sum.executions += executions;
         sum.steps += steps;

@@ -22,7 +22,6 @@ mod outcome;
 mod pins;
 mod plan;
 mod quiet;
-mod refine;
 mod replaying;
 mod schedule;
 mod session;
@@ -50,6 +49,7 @@ use delay_explorers::{
     search::{
         Program,
         budget::{Budget, Progress},
+        room::Room,
     },
 };
 use delay_formats::{
@@ -59,6 +59,7 @@ use delay_formats::{
     verdict::Stop,
 };
 pub use inconclusive::Inconclusive;
+use measure::Counted;
 pub use measure::Measured;
 pub use observe::observe;
 pub use outcome::Outcome;
@@ -89,6 +90,11 @@ impl Report {
     /// What was covered, in sentences with their numbers.
     pub fn sentences(&self) -> String {
         self.coverage.sentences(&self.stop)
+    }
+
+    /// The same in one plain line, and at most two of advice.
+    pub fn summary(&self) -> String {
+        self.coverage.summary(&self.stop)
     }
 
     /// Whether a violation was found.
@@ -226,11 +232,15 @@ fn work(setup: &Setup<'_, '_>, own: Option<&dyn OwnExplorer>, explorer: &str, wo
     }
     quiet::install_hook();
     on_own_thread(|| {
-        let budget = Budget::start(settings.limits, setup.interrupted, setup.progress);
+        let budget = Budget::start(settings.limits, setup.interrupted, setup.progress).within(Room::new(&settings));
+        let body = Counted::new(setup.body);
         let is_portfolio = settings.variant == Some(Algorithm::Portfolio);
         let others = PORTFOLIO.into_iter().filter(|other| is_portfolio && *other != explorer);
         let mut session = Session {
-            program: Program { body: setup.body, options },
+            program: Program { body: &body, options },
+            executions: &|| body.effort().executions,
+            phases: resolved.config.phases,
+            is_hurried: resolved.config.is_hurried(),
             settings,
             test: setup.test.clone(),
             explorer: explorer.to_owned(),
@@ -277,8 +287,7 @@ fn by_itself<'b>(
     body: &'b Body<'b>,
     todo: Work,
 ) -> Option<Done> {
-    let config = checker.config.within_run().unwrap_or_else(|error| panic!("{error}"));
-    let resolved = Resolved { explorer: explorer.to_owned(), config, place: None };
+    let resolved = Resolved::as_written(explorer, checker.config).unwrap_or_else(|error| panic!("{error}"));
     resolved.fits().unwrap_or_else(|error| panic!("{error}"));
     let setup = Setup {
         body,

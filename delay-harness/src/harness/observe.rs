@@ -42,6 +42,7 @@ pub fn observe(record: &str, make: fn() -> Observer) {
         steps: 0,
         states: 0,
         elapsed_ms,
+        summary: None,
         covered: None,
     }));
     if let Some(message) = message {

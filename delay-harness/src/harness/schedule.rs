@@ -223,6 +223,8 @@ mod tests {
         };
         let story = Story {
             slow: None,
+            is_timed_out: false,
+            round: Vec::new(),
             violation: None,
             events: vec![event],
             turns: Vec::new(),

@@ -4,13 +4,13 @@ use super::{
     Checkpoint, Expect, Report,
     checkpoint::Assumptions,
     inspect::{Counting, Inspected},
-    plan::Size,
+    plan::{self, table::Phase},
     quiet::{self, Prints},
     stepper,
 };
 use crate::replay::{self, Replayed, minimise, repair, story::Story};
 use delay_core::{
-    live::{Live, Status, kept, traced},
+    live::{Live, Status, inputs, kept, traced},
     world::Choice,
 };
 use delay_explorers::{
@@ -18,13 +18,14 @@ use delay_explorers::{
     search::{
         self, Outcome, Program, Ran,
         budget::Budget,
-        run,
+        room, run,
         saved::{Keep, Saved},
     },
 };
 use delay_formats::{
+    coverage::OutOfMemory,
     limits,
-    settings::{Limits, Settings, fault::Kind, splits::Splits},
+    settings::{Settings, fault::Kind, splits::Splits},
     trace::{TestName, Trace, Verdict},
     verdict::{Divergence, Finding, Forever, Stop, Violation},
 };
@@ -94,6 +95,11 @@ pub(super) enum Done {
 pub(super) struct Session<'s, 'b> {
     pub(super) program: Program<'b>,
     pub(super) settings: Settings,
+    pub(super) phases: &'static [Phase],
+    /// The search may end as soon as it has an answer.
+    pub(super) is_hurried: bool,
+    /// How often the phases that are over have started the body.
+    pub(super) executions: &'s dyn Fn() -> u64,
     pub(super) test: TestName,
     pub(super) explorer: String,
     /// The other explorers of the portfolio.
@@ -123,13 +129,8 @@ impl<'b> Session<'_, 'b> {
         }
     }
 
-    /// Confirming and showing an execution costs no budget.
-    fn unlimited(&self) -> Budget<'_> {
-        self.budget.with_limits(Limits::default())
-    }
-
     fn replay(&self, explorer: &AnyExplorer, trace: &Trace, shown: &Shown) -> Replayed {
-        let unlimited = self.unlimited();
+        let unlimited = self.budget.unlimited();
         let meter = &mut unlimited.meter();
         if *shown == Shown::Once {
             let once = traced::aloud(|| replay::replay(&mut self.narrator(trace), explorer, trace, meter));
@@ -167,20 +168,20 @@ impl<'b> Session<'_, 'b> {
 
     pub(super) fn explore(&mut self, explorer: &AnyExplorer) -> Report {
         let silence = self.prints.silence();
-        let size = self.warm_up(explorer);
-        let (mut outcome, first) = self.refine(explorer, size);
-        let (Stop::Found(finding), Some(first)) = (outcome.stop.clone(), first) else {
-            let impossible = self.impossible(&outcome);
+        let mut report = plan::run(self, explorer);
+        let (Stop::Found(finding), Some(first)) = (report.stop.clone(), report.failure.clone()) else {
+            report.coverage.out_of_memory = (report.stop == Stop::Memory).then(|| self.out_of_memory()).flatten();
+            let impossible = self.impossible(&report);
             if self.settings.shard.is_whole() {
-                outcome.stop = impossible.map_or(outcome.stop, Stop::Impossible);
+                report.stop = impossible.map_or(report.stop, Stop::Impossible);
             } else {
                 // What this shard did not meet the others may have met.
-                outcome.coverage.unmet = impossible;
+                report.coverage.unmet = impossible;
             }
-            return Report { coverage: outcome.coverage, stop: outcome.stop, failure: None };
+            return report;
         };
         if matches!(self.work, Work::Find) {
-            return Report { coverage: outcome.coverage, stop: outcome.stop, failure: Some(first) };
+            return report;
         }
         // From here on it is about this execution, which a replay must find under the same.
         (self.program.options.premises_are_given, self.program.options.patience) = (true, u64::MAX);
@@ -189,7 +190,18 @@ impl<'b> Session<'_, 'b> {
         let path = self.narrate(explorer, &failure.trace, &mut failure.story);
         drop(silence);
         self.prints.show(&mut self.narrator(&failure.trace), &path, "the failing execution once more");
-        Report { coverage: outcome.coverage, stop: outcome.stop, failure: Some(failure) }
+        Report { failure: Some(failure), ..report }
+    }
+
+    /// Where the memory has gone; none if it was `max_cache` that stopped the search. The search is freed by now, so what stays is the program's.
+    fn out_of_memory(&self) -> Option<OutOfMemory> {
+        room::give_back();
+        let (room, executions) = (self.budget.room(), (self.executions)().max(1));
+        let (limit, left) = (room.bytes()?, room.taken().saturating_sub(inputs::term_bytes() as u64));
+        let leaked = (left > limit / 2).then_some(left / executions);
+        let has_room_for = |cache: u64| cache.saturating_mul(2 * limits::KEPT_PER_CACHE) <= limit;
+        (leaked.is_some() || !self.settings.limits.cache.is_some_and(has_room_for))
+            .then_some(OutOfMemory { limit, leaked })
     }
 
     pub(super) fn search(&self, explorer: &AnyExplorer, from: Option<Saved>) -> Outcome {
@@ -207,8 +219,11 @@ impl<'b> Session<'_, 'b> {
     }
 
     /// What was asked for though there is nothing it could happen to: the test does not test what it seems to.
-    fn impossible(&self, outcome: &Outcome) -> Option<String> {
-        if matches!(outcome.stop, Stop::Nondeterministic(_) | Stop::Unsound(_) | Stop::Interrupted) {
+    fn impossible(&self, outcome: &Report) -> Option<String> {
+        if matches!(outcome.stop, Stop::Nondeterministic(_) | Stop::Unsound(_) | Stop::Interrupted)
+            || outcome.coverage.out_of_memory.is_some()
+            || outcome.coverage.is_cut_off()
+        {
             return None;
         }
         if let Some(places) = outcome.coverage.vain_assumptions().filter(|_| outcome.stop == Stop::Exhausted) {
@@ -223,23 +238,6 @@ impl<'b> Session<'_, 'b> {
         }
         let (link, _) = totals.links.iter().find(|(_, matched)| !matched)?;
         Some(format!("the faults of a {link} can never happen: no message matched it; are its names right?"))
-    }
-
-    /// One execution that counts for nothing: lazy initialisation differs in the first execution only.
-    fn warm_up(&self, explorer: &AnyExplorer) -> Size {
-        let mut program = self.program;
-        program.options.max_steps = program.options.max_steps.min(limits::WARM_UP_STEPS_MAX);
-        program.options.premises_are_given = true;
-        let mut live = program.live();
-        run(&mut live, explorer, &[], None, &mut self.budget.meter());
-        Size {
-            has_long_executions: live.path().len() >= limits::LONG_STEPS as usize,
-            is_endless: live.world().steps() >= u64::from(limits::WARM_UP_STEPS_MAX)
-                && !live.world().ledger.has_checkpoints(),
-            has_many_states: false,
-            is_live: false,
-            is_probed: false,
-        }
     }
 
     /// A narrated program that watches the trace's loop.
@@ -257,13 +255,14 @@ impl<'b> Session<'_, 'b> {
 
     /// Replaces the story of a trace by a narrated and explained one. Returns the execution's choices.
     fn narrate(&self, explorer: &AnyExplorer, trace: &Trace, story: &mut Story) -> Vec<Choice> {
-        let (mut live, unlimited, deviations) = (self.narrator(trace), self.unlimited(), replay::deviations(trace));
+        let (mut live, unlimited, deviations) =
+            (self.narrator(trace), self.budget.unlimited(), replay::deviations(trace));
         quiet::muted(|| run(&mut live, explorer, &deviations, None, &mut unlimited.meter()));
         let path = live.path().to_vec();
         // Otherwise the program is not deterministic, and the report keeps what was recorded.
         if live.violation().map(Violation::kind) == story.violation.as_ref().map(Violation::kind) {
             *story = Story::of(&live, &deviations);
-            quiet::muted(|| story.explain(&mut live, explorer, &mut unlimited.meter()));
+            quiet::muted(|| story.explain(&mut live, explorer, &mut self.budget.allowance().meter()));
         }
         path
     }
@@ -275,12 +274,7 @@ impl<'b> Session<'_, 'b> {
         if finding.violation.forever().is_none() {
             program.options.max_steps = program.options.max_steps.min(enough.saturating_add(256));
         }
-        let smallest = minimise::minimise(
-            program,
-            explorer,
-            finding.clone(),
-            &self.budget.with_limits(Limits { time: self.budget.overtime().limits().time, ..Limits::default() }),
-        );
+        let smallest = minimise::minimise(program, explorer, finding.clone(), &self.budget.allowance());
         if smallest == *finding {
             return first;
         }
@@ -296,7 +290,7 @@ impl<'b> Session<'_, 'b> {
     /// Runs a finding once more, with its events in words. A finding that does not show again is nondeterminism.
     pub(super) fn record(&self, explorer: &AnyExplorer, finding: &Finding) -> Result<Recorded, Divergence> {
         let mut live = self.program.live();
-        let unlimited = self.unlimited();
+        let unlimited = self.budget.unlimited();
         live.set_recording(true);
         live.watch(finding.violation.forever());
         let ran = quiet::muted(|| run(&mut live, explorer, &finding.deviations, None, &mut unlimited.meter()));

@@ -131,6 +131,7 @@ pub(super) fn finished(verdict: VerdictEvent, report: Option<&Report>) -> Finish
     Finished {
         verdict,
         coverage: report.map(Report::sentences).unwrap_or_default(),
+        summary: report.map(|report| if problem(&report.stop).is_some() { String::new() } else { report.summary() }),
         executions: coverage.map_or(0, |coverage| coverage.totals.executions),
         steps: coverage.map_or(0, |coverage| coverage.totals.steps),
         states: coverage.map_or(0, |coverage| coverage.states),
@@ -171,7 +172,7 @@ impl Run<'_, '_> {
         let overrides = request.as_ref().map(|request| request.overrides.clone()).unwrap_or_default();
         let resolved = match self.resolve(config, &overrides) {
             Ok(resolved) => resolved,
-            Err(ended) => return ended,
+            Err(message) => return self.error(ErrorKind::Invalid, message, None),
         };
         self.tell_terms(&resolved, Some(ErrorKind::Invalid));
         let counting = match request.map(|request| request.command) {
@@ -192,7 +193,7 @@ impl Run<'_, '_> {
         self.tell_terms(&resolved, resolved.config.error_if_open());
         let checkpoint = match self.checkpoint(&resolved) {
             Ok(checkpoint) => checkpoint,
-            Err(ended) => return ended,
+            Err(message) => return self.error(ErrorKind::Invalid, message, None),
         };
         self.warn_of_unused_pins();
         let pins = self.replay_pins(&resolved);
@@ -206,13 +207,12 @@ impl Run<'_, '_> {
         }
     }
 
-    fn resolve(&self, config: Config, overrides: &Overrides) -> Result<Resolved, Ended> {
-        let invalid = |message: String| self.error(ErrorKind::Invalid, message, None);
-        let mut resolved = Resolved::new(config, overrides).map_err(|error| invalid(error.to_string()))?;
+    fn resolve(&self, config: Config, overrides: &Overrides) -> Result<Resolved, String> {
+        let mut resolved = Resolved::new(config, overrides).map_err(|error| error.to_string())?;
         if let (Some(own), "") = (self.own_explorer, resolved.explorer.as_str()) {
             own.name().clone_into(&mut resolved.explorer);
         } else if !registry::NAMES.contains(&resolved.explorer.as_str()) {
-            return Err(invalid(unknown_explorer(&resolved.explorer).to_string()));
+            return Err(unknown_explorer(&resolved.explorer).to_string());
         }
         Ok(resolved)
     }
@@ -236,12 +236,12 @@ impl Run<'_, '_> {
     }
 
     /// Where the search is saved, if it is.
-    fn checkpoint(&self, resolved: &Resolved) -> Result<Option<Checkpoint>, Ended> {
+    fn checkpoint(&self, resolved: &Resolved) -> Result<Option<Checkpoint>, String> {
         let Some(place) = &resolved.place else { return Ok(None) };
         let shard = resolved.config.shard.into();
         let subject = Subject { test: self.name.clone(), settings: resolved.words(), shard };
         let opened = Checkpoint::open(place, &subject);
-        let checkpoint = opened.map_err(|error| self.error(ErrorKind::Invalid, error.to_string(), None))?;
+        let checkpoint = opened.map_err(|error| error.to_string())?;
         if let Some(text) = checkpoint.greeting(place) {
             self.say(&format!("note: {text}"));
             self.emitter.send(Event::Note { text });
@@ -344,7 +344,7 @@ impl Run<'_, '_> {
             let what = format!("one schedule both passes and fails: {}", failure.violation);
             return self.nondeterministic(&what, place.map(|place| format!("at {place}")), None);
         }
-        let how = format!("{} by {}", report.sentences(), report.coverage.algorithm.name());
+        let how = report.summary();
         self.save_notes(&failure.trace, &failure.story);
         let text = self.tell(failure, &how, path, pins);
         // A pin that fails in this way has shown its schedule already.

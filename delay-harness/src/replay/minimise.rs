@@ -10,13 +10,14 @@ use delay_explorers::{
     search::{
         Program,
         budget::{Budget, Meter},
+        dead_end::Walks,
         saved::Keep,
         search,
     },
 };
 use delay_formats::{
     settings::{Cache, Limits, Mode, Settings},
-    verdict::{Deviation, Finding, Stop, Violation},
+    verdict::{Conclusion, Deviation, Finding, Stop, Violation},
 };
 
 /// States the exact search for fewer delays may visit; a count, so that the result is the same on every machine that has the time.
@@ -35,12 +36,17 @@ pub fn minimise(program: Program<'_>, explorer: &AnyExplorer, finding: Finding, 
     }
     let program = Program { options: Options { temperature: None, ..program.options }, ..program };
     if matches!(finding.violation, Violation::DeadEnd { .. }) {
-        return reorder(&mut program.live(), explorer, finding, budget);
+        let live = &mut program.live();
+        let finding = if finding.deviations.is_empty() { finding } else { reorder(live, explorer, finding, budget) };
+        let unlimited = budget.unlimited();
+        return Walks { live, explorer, meter: &mut unlimited.meter() }
+            .until_the_body_waits(&finding)
+            .unwrap_or(finding);
     }
     let is_tangled = finding.deviations.len() > FEW_DEVIATIONS;
     let finding = if is_tangled { reorder(&mut program.live(), explorer, finding, budget) } else { finding };
     let finding = fewer_delays(&program, explorer, finding, budget);
-    let mut smaller = Smaller { live: program.live(), explorer, budget, meter: budget.meter(), best: finding };
+    let mut smaller = Smaller { live: program.live(), explorer, meter: budget.meter(), best: finding };
     smaller.drop_deviations();
     smaller.spend_less();
     smaller.shift();
@@ -53,7 +59,7 @@ fn fewer_delays(program: &Program<'_>, explorer: &AnyExplorer, finding: Finding,
     let settings = Settings { mode: Mode::Ses, cache: Cache::State, max_delays: Some(below), ..Settings::default() };
     let limits = Limits { states: Some(STATES_MAX), ..budget.limits() };
     match search(*program, explorer, &settings, &budget.with_limits(limits), &Keep::nowhere()).stop {
-        Stop::Found(found) if found.violation.is_like(&finding.violation) => found,
+        Conclusion::Finished(Stop::Found(found)) if found.violation.is_like(&finding.violation) => found,
         _ => finding,
     }
 }
@@ -61,14 +67,13 @@ fn fewer_delays(program: &Program<'_>, explorer: &AnyExplorer, finding: Finding,
 struct Smaller<'x, 'b> {
     live: delay_core::live::Live<'b>,
     explorer: &'x AnyExplorer,
-    budget: &'x Budget<'x>,
     meter: Meter<'x>,
     best: Finding,
 }
 
 impl Smaller<'_, '_> {
     fn attempt(&mut self, deviations: &[Deviation]) -> Option<Finding> {
-        if self.budget.is_spent() {
+        if self.meter.is_spent() {
             return None;
         }
         confirm(&mut self.live, self.explorer, deviations, &self.best, &mut self.meter)

@@ -1,9 +1,9 @@
 //! An execution as a report tells it, and the neighbouring executions that explain its failure.
 //!
-//! Invariant: every outcome here is that of an execution that was run. All bounds are counts.
+//! Invariant: every outcome here is that of an execution that was run. All bounds are counts, but for the allowance of time.
 
 use super::causes;
-use delay_core::live::{Live, Status, event::Event};
+use delay_core::live::{Live, Status, event::Event, narrate::has_body_timed_out};
 use delay_explorers::{
     any::AnyExplorer,
     search::{Ran, budget::Meter, run},
@@ -19,6 +19,8 @@ use std::collections::BTreeSet;
 const RUNS_MAX: u32 = 200;
 /// No neighbour is started after this many steps.
 const STEPS_MAX: u64 = 20_000;
+/// Most events that are shown of what goes on for ever.
+const ROUND_MAX: usize = 12;
 /// Most deviations that are left out in turn, from the last.
 const DEVIATIONS_MAX: usize = 12;
 
@@ -37,6 +39,10 @@ pub struct Story {
     pub nearest: Option<Neighbour>,
     /// The first step in which time passes while a task could move.
     pub slow: Option<u64>,
+    /// The body fails as soon as one of its `timeout`s has run out.
+    pub is_timed_out: bool,
+    /// After a dead end: one round of what goes on for ever.
+    pub round: Vec<Event>,
     /// How many executions failed in the search for that one.
     pub failing: u32,
     /// How the monitors change.
@@ -92,6 +98,9 @@ impl Story {
             .map(|violation| causes::chain(&events, violation))
             .unwrap_or_default();
         Self {
+            is_timed_out: matches!(violation, Some(Violation::Panic { .. } | Violation::Error { .. }))
+                && has_body_timed_out(live),
+            round: Vec::new(),
             violation,
             events,
             turns: turns.collect(),
@@ -138,6 +147,10 @@ impl Story {
         // A program that never ends would run to `max_steps` each time.
         let enough = live.world().steps().saturating_mul(4).saturating_add(500);
         live.cut_after(enough.min(live.options().max_steps.into()) as u32);
+        if let Violation::DeadEnd { .. } = violation {
+            run(live, explorer, &deviations, None, meter);
+            self.round = last_round(&live.events_of_all_steps(), length.into());
+        }
         let mut trials = Trials { live, explorer, meter, violation, faults, doubts, runs: 0, failures: 0, steps: 0 };
         self.nearest = trials.nearest(&deviations, length, &self.events);
         self.failing = trials.failures;
@@ -160,6 +173,19 @@ impl Story {
             }
         }
     }
+}
+
+/// What repeats long after a step: each place in the code once, from a moment at which time passes.
+fn last_round(events: &[Event], step: u64) -> Vec<Event> {
+    let later = &events[events.partition_point(|event| event.step <= step).midpoint(events.len())..];
+    let start = later.windows(2).position(|pair| pair[0].now != pair[1].now).map_or(0, |before| before + 1);
+    let mut seen = BTreeSet::new();
+    let is_new = |event: &&Event| {
+        event
+            .user_site()
+            .is_some_and(|site| seen.insert((place(site), event.text.split(' ').next().map(str::to_owned))))
+    };
+    later[start..].iter().filter(is_new).take(ROUND_MAX).cloned().collect()
 }
 
 /// The first events from `step` on that a reader can tell apart. Messages that read alike are told by when they were sent.
@@ -193,7 +219,7 @@ struct Trials<'t, 'b, 'm> {
 
 impl Trials<'_, '_, '_> {
     fn run(&mut self, deviations: &[Deviation]) -> Option<Ran> {
-        if self.runs >= RUNS_MAX || self.steps >= STEPS_MAX {
+        if self.runs >= RUNS_MAX || self.steps >= STEPS_MAX || self.meter.is_spent() {
             return None;
         }
         let ran = run(self.live, self.explorer, deviations, None, self.meter);

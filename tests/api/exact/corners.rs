@@ -440,7 +440,7 @@ async fn is_rare() -> bool {
 
 /// The same body passes on tokio and under every schedule.
 fn agrees<F: Future<Output = ()>>(body: impl Fn() -> F + Send + Sync) {
-    tokio::runtime::Builder::new_current_thread().build().unwrap().block_on(body());
+    tokio::runtime::Builder::new_current_thread().build().expect("it does not panic").block_on(body());
     passes(&CHECKER, body);
 }
 

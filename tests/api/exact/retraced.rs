@@ -12,7 +12,7 @@ use delay_formats::{
         Limits, Mode, Settings,
         splits::{Class, Splits},
     },
-    verdict::Stop,
+    verdict::{Conclusion, Stop},
 };
 use std::sync::atomic::AtomicBool;
 
@@ -46,7 +46,9 @@ fn a_random_execution_is_followed_to_the_same_end() {
     let budget = Budget::start(Limits::default(), &never, &|_, _| ());
     for seed in 0..10 {
         let settings = Settings { mode: Mode::Random, seed, ..Settings::default() };
-        let Stop::Found(found) = search(lazy, &explorer, &settings, &budget, &Keep::nowhere()).stop else {
+        let Conclusion::Finished(Stop::Found(found)) =
+            search(lazy, &explorer, &settings, &budget, &Keep::nowhere()).stop
+        else {
             panic!("every execution fails");
         };
         let again = Lead::of(lazy, &explorer, &found).and_then(|lead| lead.follow(eager, &explorer, &budget));

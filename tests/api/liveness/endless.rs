@@ -160,10 +160,10 @@ fn a_deadlock_beside_a_ticker_is_a_dead_end_whose_trace_passes_after_the_fix() {
 }
 
 #[test]
-fn a_body_that_never_returns_fails_only_if_it_waits_for_a_lock() {
+fn an_endless_body_fails_only_if_it_waits_for_a_lock() {
     for repeats in [true, false] {
-        assert_eq!(kind(&CHECKER.check(move || async move { tick(repeats).await.unwrap() })), None);
-        let locked_out = CHECKER.check(move || async move {
+        assert_eq!(kind(&CHECKER.endless(true).check(move || async move { tick(repeats).await.unwrap() })), None);
+        let locked_out = CHECKER.endless(true).check(move || async move {
             let (_ticker, lock) = (tick(repeats), Mutex::new(()));
             drop((lock.lock().await, lock.lock().await));
         });

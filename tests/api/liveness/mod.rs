@@ -1,5 +1,6 @@
 //! Liveness: what must happen at last. At an end, in a loop that is fair, and, as a heuristic, for too long.
 
+mod answers;
 mod ending;
 mod endless;
 mod events;

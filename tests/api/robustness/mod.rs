@@ -6,6 +6,8 @@ mod beginning;
 mod edited;
 mod endless;
 mod ends;
+#[cfg(target_os = "linux")]
+mod limits;
 mod many;
 mod memory;
 mod orders;

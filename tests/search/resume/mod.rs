@@ -24,7 +24,7 @@ use delay_explorers::{
 use delay_formats::{
     coverage::{Coverage, Totals},
     settings::{Limits, Premises, Settings},
-    verdict::Violation,
+    verdict::Conclusion,
 };
 use std::{cell::RefCell, sync::atomic::AtomicBool, time::Duration};
 
@@ -72,9 +72,7 @@ impl<'b> Subject<'b> {
             let keep = Keep::by(&save, every, from.take());
             let program = Program { body: self.body, options };
             let outcome = search::search(program, explorer, &self.settings, &budget, &keep);
-            if let Stop::Found(finding) = &outcome.stop
-                && let Violation::Premises(premises) = finding.violation
-            {
+            if let Conclusion::Refuted(premises) = outcome.stop {
                 options.premises = premises;
                 continue;
             }
@@ -95,10 +93,15 @@ struct Searched {
 }
 
 impl Searched {
+    fn stop(&self) -> &Stop {
+        let Conclusion::Finished(stop) = &self.outcome.stop else { panic!("{:?}", self.outcome.stop) };
+        stop
+    }
+
     /// What it came to, but for what is counted of re-execution: for comparison.
     fn end(&self) -> (Stop, Saved) {
         let (_, saved) = self.saved.last().expect("it is saved at its end");
-        (self.outcome.stop.clone(), comparable(saved.clone()))
+        (self.stop().clone(), comparable(saved.clone()))
     }
 }
 

@@ -238,7 +238,7 @@ fn what_a_stopped_search_had_not_found_yet_is_found_when_it_goes_on() {
     let subject = Subject::new(&body);
     let whole = subject.whole();
     assert!(
-        matches!(whole.outcome.stop, Stop::Found(_)) && whole.saved.is_empty(),
+        matches!(whole.stop(), Stop::Found(_)) && whole.saved.is_empty(),
         "what was found is not to be passed over"
     );
     let states = whole.outcome.coverage.states;
@@ -277,6 +277,6 @@ fn a_program_that_is_another_now_is_noticed() {
     let first = subject.search(Some(50), Duration::MAX, None);
     IS_ANOTHER.store(true, Ordering::Relaxed);
     let second = subject.search(None, Duration::MAX, first.saved.last().cloned());
-    let Stop::Nondeterministic(divergence) = second.outcome.stop else { panic!("{:?}", second.outcome.stop) };
+    let Stop::Nondeterministic(divergence) = second.stop() else { panic!("{:?}", second.outcome.stop) };
     assert!(second.saved.is_empty() && !divergence.expected.is_empty(), "nothing is saved over what there was");
 }

@@ -282,7 +282,7 @@ fn a_search_that_is_saved() {
     let ended = search(None, &Keep::by(&save, Duration::MAX, from));
     let each = visited(&checker().check(|| answers_mention_others(2, Spawned::Each)));
     assert_eq!((ended.coverage.states, ended.coverage.transitions), each);
-    assert!(ended.coverage.sentences(&ended.stop).contains("(checkpoint)"));
+    assert!(ended.stop == Stop::Exhausted && ended.coverage.sentences(&Stop::Exhausted).contains("(checkpoint)"));
     // Without that they are exchanged.
     assert!(search(None, &Keep::nowhere()).coverage.states < each.0);
 }

@@ -173,6 +173,7 @@ fn together(shards: &[(Shard, &SavedTest)]) -> TestRun {
         steps: sum(|finished| finished.steps),
         states: sum(|finished| finished.states),
         elapsed_ms,
+        summary: None,
         covered: None,
     });
     TestRun { story, end, leave, elapsed: Duration::from_millis(elapsed_ms), output: String::new() }
@@ -257,8 +258,9 @@ fn all(shards: &[(Shard, &SavedTest)]) -> Result<(Verdict, String), String> {
     }
     // This doubt does not follow from the numbers.
     let mut statements = shards.iter().filter_map(|(_, test)| test.finished.as_ref());
-    let only_failures = statements.any(|finished| finished.coverage.starts_with(Doubt::OnlyFailures.label()));
-    Ok(match coverage.doubt(&stop).or(only_failures.then_some(Doubt::OnlyFailures)) {
+    let only_failures = statements.any(|finished| finished.coverage.starts_with(&Doubt::OnlyFailures.label()));
+    let doubt = if denies { coverage.strict_doubt(&stop) } else { coverage.doubt(&stop) };
+    Ok(match doubt.or(only_failures.then_some(Doubt::OnlyFailures)) {
         Some(doubt) if denies => {
             let message = format!("{}\n  this is an error because `inconclusive` is \"deny\"", doubt.qualify(&text));
             (Verdict::Error { kind: ErrorKind::Inconclusive, message }, text)
@@ -304,7 +306,16 @@ mod tests {
 
     fn finished(verdict: Verdict, covered: Covered) -> Event {
         let (coverage, covered) = ("what it covered".to_owned(), Some(Box::new(covered)));
-        Event::Finished(Finished { verdict, coverage, executions: 50, steps: 9, states: 0, elapsed_ms: 7, covered })
+        Event::Finished(Finished {
+            verdict,
+            coverage,
+            summary: None,
+            executions: 50,
+            steps: 9,
+            states: 0,
+            elapsed_ms: 7,
+            covered,
+        })
     }
 
     fn passed(part: Shard, settings: &[(&str, &str)]) -> TestRun {

@@ -44,7 +44,8 @@ pub(super) fn as_it_ran(test: &SavedTest) -> TestRun {
     let end = if verdict.is_success() { End::Success } else { End::Failure("as its partition said".to_owned()) };
     let leave = if test.end == Some(Status::Stopped) { Leave::Stopped } else { Leave::Undisturbed };
     let (coverage, executions, steps, states, elapsed_ms, covered) = Default::default();
-    let silent = Finished { verdict: verdict.clone(), coverage, executions, steps, states, elapsed_ms, covered };
+    let silent =
+        Finished { verdict: verdict.clone(), coverage, summary: None, executions, steps, states, elapsed_ms, covered };
     let mut story = Story::default();
     story.finished = Some(Finished { verdict, ..test.finished.clone().unwrap_or(silent) });
     story.findings.clone_from(&test.findings);

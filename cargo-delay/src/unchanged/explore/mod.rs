@@ -120,7 +120,16 @@ pub(super) fn run(job: &str) -> io::Result<ExitCode> {
         serve(&job, &emitter).unwrap_or_else(|error| (invalid(error), Progress::default()));
     let (code, elapsed_ms) = (u8::from(!verdict.is_success()), started.elapsed().as_millis() as u64);
     let (states, covered) = (0, None);
-    emitter.send(Event::Finished(Finished { verdict, coverage, executions, steps, states, elapsed_ms, covered }));
+    emitter.send(Event::Finished(Finished {
+        verdict,
+        coverage,
+        summary: None,
+        executions,
+        steps,
+        states,
+        elapsed_ms,
+        covered,
+    }));
     Ok(code.into())
 }
 

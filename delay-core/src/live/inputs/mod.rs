@@ -44,6 +44,14 @@ pub struct InputState {
     pub(super) noticed: InputTotals,
 }
 
+/// About what the symbolic terms of this thread take. They are never freed.
+pub fn term_bytes() -> usize {
+    #[cfg(feature = "inputs")]
+    return delay_symbolic::Term::bytes_of_all();
+    #[cfg(not(feature = "inputs"))]
+    0
+}
+
 impl InputState {
     /// An execution begins.
     #[inline]

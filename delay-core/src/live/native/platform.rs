@@ -13,6 +13,10 @@ impl Seat {
         None
     }
 
+    pub(in crate::live) fn abandon(self) {
+        match self {}
+    }
+
     pub(in crate::live) fn enter(&self, _: &mut dyn FnMut()) {
         match *self {}
     }
@@ -61,3 +65,7 @@ pub fn is_static<T>(_: &T) -> bool {
 pub fn break_into_debugger() -> bool {
     false
 }
+
+pub fn trim_heap() {}
+
+pub fn limit_polls(_: u64) {}

@@ -55,6 +55,8 @@ struct Running {
     /// It is in a hook, which only the hook can unwind.
     is_foreign: Cell<bool>,
     seconds: Cell<i32>,
+    /// The alarm has come since it was resumed.
+    has_ticked: Cell<bool>,
 }
 
 /// What calls are made of.
@@ -73,6 +75,7 @@ thread_local! {
             is_beside: Cell::new(false),
             is_foreign: Cell::new(false),
             seconds: Cell::new(0),
+            has_ticked: Cell::new(false),
         }
     };
     static POOL: RefCell<Pool> = RefCell::default();
@@ -131,6 +134,7 @@ impl<'b, R> Stacked<'b, R> {
             running.is_beside.set(how == Resume::Beside);
             running.is_foreign.set(self.is_foreign);
             running.seconds.set(seconds.cast_signed());
+            running.has_ticked.set(false);
         });
         let Some(coroutine) = &mut self.coroutine else { crate::bug!("it is not being dropped") };
         let result = coroutine.resume(how);
@@ -166,7 +170,8 @@ impl<R> Drop for Stacked<'_, R> {
                 pool.stacks.push(coroutine.into_stack());
                 pool.seats.extend(seat);
             } else {
-                mem::forget((coroutine, seat));
+                mem::forget(coroutine);
+                seat.into_iter().for_each(Seat::abandon);
                 pool.abandoned += 1;
                 ABANDONED.fetch_add(1, Ordering::Relaxed);
             }
@@ -232,11 +237,12 @@ pub(super) fn bounds() -> std::ops::Range<usize> {
 
 /// A second has passed. Returns how many the running call has left, if this code is on its stack.
 #[cfg(can_interrupt)]
-pub(super) fn count_second() -> Option<i32> {
+pub(super) fn count_second(is_out_of_memory: fn() -> bool) -> Option<i32> {
     let here = 0u8;
     bounds().contains(&ptr::from_ref(std::hint::black_box(&here)).addr()).then(|| {
         RUNNING.with(|running| {
-            running.seconds.update(|left| left - 1);
+            let is_over = running.has_ticked.replace(true) && is_out_of_memory();
+            running.seconds.update(|left| if is_over { left.min(0) - 1 } else { left - 1 });
             running.seconds.get()
         })
     })

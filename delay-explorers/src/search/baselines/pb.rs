@@ -28,7 +28,7 @@ use delay_core::{
 use delay_formats::{
     coverage::Coverage,
     settings::{Cache, Execution, Settings},
-    verdict::Stop,
+    verdict::{Conclusion, Stop},
 };
 use std::iter::successors;
 
@@ -93,7 +93,7 @@ struct Search<'a, 'b> {
 
 impl Search<'_, '_> {
     /// Returns `Ok` if an assumption was refuted.
-    fn run(&mut self) -> Result<(), Stop> {
+    fn run(&mut self) -> Result<(), Conclusion> {
         self.live.go_to(&[], 0, &[]).map_err(Stop::Nondeterministic)?;
         let (refutations, mut meter) = (self.live.world().ledger.assumptions.refutations(), self.budget.meter());
         while self.live.world().ledger.assumptions.refutations() == refutations {
@@ -121,7 +121,7 @@ impl Search<'_, '_> {
         self.now.pop()
     }
 
-    fn take(&mut self, edge: usize) -> Result<(), Stop> {
+    fn take(&mut self, edge: usize) -> Result<(), Conclusion> {
         let Edge { parent, choice, .. } = self.tree[edge];
         if parent != self.at {
             self.path.clear();
@@ -141,13 +141,13 @@ impl Search<'_, '_> {
         Ok(())
     }
 
-    fn visit(&mut self) -> Result<(), Stop> {
+    fn visit(&mut self) -> Result<(), Conclusion> {
         match self.live.status() {
             Status::Violated => {
                 let found = self
                     .live
                     .without_learning(|live| adopt(live, self.explorer).map(|deviations| finding(live, deviations)));
-                return Err(found.map_or_else(Stop::Nondeterministic, Stop::Found));
+                return Err(found.map_err(Stop::Nondeterministic)?.into());
             }
             Status::Diverged => return Err(self.diverged()),
             Status::Truncated => self.coverage.truncated += 1,
@@ -155,13 +155,13 @@ impl Search<'_, '_> {
             Status::Running => {}
         }
         if self.live.wants_splits(0) {
-            return Err(Stop::Found(lack_of_splits(self.live)));
+            return Err(lack_of_splits(self.live));
         }
         if self.visited.count() >= self.budget.states_max() {
-            return Err(Stop::States);
+            return Err(Stop::States.into());
         }
         if !self.visited.has_room() || size_of_val(&*self.tree) as u64 > self.budget.cache_max() / 2 {
-            return Err(Stop::Memory);
+            return Err(Stop::Memory.into());
         }
         let world = self.live.world();
         let can_move = |task: &Process| {
@@ -194,7 +194,7 @@ impl Search<'_, '_> {
         }
     }
 
-    fn diverged(&self) -> Stop {
-        Stop::Nondeterministic(self.live.divergence_here("a choice that it had before", "no such choice"))
+    fn diverged(&self) -> Conclusion {
+        Stop::Nondeterministic(self.live.divergence_here("a choice that it had before", "no such choice")).into()
     }
 }

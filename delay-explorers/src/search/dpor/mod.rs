@@ -24,7 +24,7 @@ mod wants;
 
 use super::{
     Outcome, Program,
-    budget::{Budget, Meter, Progress, Spent},
+    budget::{Budget, Meter, Progress},
     cursor::{Cursor, Unsound},
 };
 use crate::{
@@ -43,7 +43,10 @@ use delay_core::{
 use delay_formats::{
     coverage::Coverage,
     settings::Settings,
-    verdict::{Deviation, Stop},
+    verdict::{
+        Conclusion::{self, Finished},
+        Deviation, Stop,
+    },
 };
 use trace::{Race, Stands, Trace};
 use tree::{NEVER, Node, Tree, What};
@@ -59,11 +62,11 @@ pub(super) fn search(
     let mut live = program.live();
     live.note_accesses();
     let mut dpor = Dpor::new(&mut live, explorer, settings, budget);
-    let (Ok(stop) | Err(Halt(stop))) = dpor.strata();
+    let (Ok(stop) | Err(Halt(stop))) = dpor.strata().map(Finished);
     // What is found is real. But classes can be left out there, so nothing is claimed.
     let stop = match (stop, dpor.doubtful) {
-        (Stop::Exhausted | Stop::Delays, Some(what)) => {
-            Stop::Irreducible(format!("{what} (it looks for violations, and cannot say that there are none)"))
+        (Finished(Stop::Exhausted | Stop::Delays), Some(what)) => {
+            Stop::Irreducible(format!("{what} (it looks for violations, and cannot say that there are none)")).into()
         }
         (stop, _) => stop,
     };
@@ -74,7 +77,7 @@ pub(super) fn search(
 const CROWDS: &str = "sends that may wait for room for ever";
 
 /// Why the search cannot go on.
-struct Halt(Stop);
+struct Halt(Conclusion);
 
 struct Dpor<'s, 'b> {
     live: &'s mut Live<'b>,
@@ -207,7 +210,7 @@ impl<'s, 'b> Dpor<'s, 'b> {
     /// Makes a step that was not made from the top state. False if there is none within the bound.
     fn begin(&mut self, top: Node) -> Result<bool, Halt> {
         if self.coverage.states >= self.states_max {
-            return Err(Halt(Stop::States));
+            return Err(Halt(Stop::States.into()));
         }
         self.come_back()?;
         let Some((cursor, key)) = self.choose(top)? else { return Ok(false) };
@@ -335,7 +338,7 @@ impl<'s, 'b> Dpor<'s, 'b> {
         let status = self.live.step(choice);
         if status == Status::Diverged {
             let divergence = self.live.divergence_here("a choice", "no such choice");
-            return Err(Halt(Stop::Nondeterministic(divergence)));
+            return Err(Halt(Stop::Nondeterministic(divergence).into()));
         }
         self.check_reducible()?;
         self.races.clear();
@@ -357,7 +360,7 @@ impl<'s, 'b> Dpor<'s, 'b> {
         self.spent.truncate(depth);
         self.trace.back_to_step(depth as u32);
         let came_to = self.live.come_back_to(&self.path);
-        let status = came_to.map_err(|divergence| Halt(Stop::Nondeterministic(divergence)))?;
+        let status = came_to.map_err(|divergence| Halt(Stop::Nondeterministic(divergence).into()))?;
         self.check_state(status, self.stack[depth])
     }
 
@@ -372,7 +375,7 @@ impl<'s, 'b> Dpor<'s, 'b> {
     fn check_state(&self, status: Status, node: Node) -> Result<(), Halt> {
         self.live
             .check_seen(status, self.tree.at(node).seen)
-            .map_err(|divergence| Halt(Stop::Nondeterministic(divergence)))
+            .map_err(|divergence| Halt(Stop::Nondeterministic(divergence).into()))
     }
 
     /// Wants a step where one has kept a process from making it: in the other order it may be made.
@@ -454,29 +457,26 @@ impl<'s, 'b> Dpor<'s, 'b> {
 
     fn check_reducible(&self) -> Result<(), Halt> {
         let Some(what) = self.live.world().reduction().irreducible() else { return Ok(()) };
-        Err(Halt(Stop::Irreducible(what.to_owned())))
+        Err(Halt(Stop::Irreducible(what.to_owned()).into()))
     }
 
     fn violated(&self) -> Halt {
-        Halt(Stop::Found(finding(self.live, Deviation::along(self.spent.iter().copied()))))
+        Halt(finding(self.live, Deviation::along(self.spent.iter().copied())).into())
     }
 
     #[cold]
     fn unsound(&self, Unsound(process): Unsound) -> Halt {
-        Halt(Stop::Unsound(self.live.label(process)))
+        Halt(Stop::Unsound(self.live.label(process)).into())
     }
 
-    fn tick(&mut self) -> Option<Stop> {
+    fn tick(&mut self) -> Option<Conclusion> {
         let Coverage { states, transitions, executions, .. } = self.coverage;
         if self.live.wants_splits(transitions) {
-            return Some(Stop::Found(lack_of_splits(self.live)));
+            return Some(lack_of_splits(self.live));
         }
         let delays = self.bound;
         let progress = || Progress { executions, steps: transitions, states, frontier: 0, delays };
-        self.meter.tick(progress).map(|spent| match spent {
-            Spent::Time => Stop::Time,
-            Spent::Interrupted => Stop::Interrupted,
-        })
+        self.meter.tick(progress).map(Conclusion::from)
     }
 
     fn finish(mut self) -> Coverage {

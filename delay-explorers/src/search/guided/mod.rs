@@ -20,6 +20,7 @@ use archive::Archive;
 use delay_core::random::SplitMix64;
 use delay_formats::verdict::{Finding, Goal};
 use novelty::Novelty;
+pub(super) use novelty::who;
 use pace::Pace;
 use std::ops::Range;
 use sweep::Sweep;
@@ -58,6 +59,9 @@ pub(super) struct Guided {
     /// None if goals are not looked at.
     patience: Option<u32>,
     can_return: Option<bool>,
+    /// The steps of all samples, and those up to the last that was new.
+    steps: u64,
+    steps_to_news: u64,
 }
 
 impl Guided {
@@ -74,12 +78,19 @@ impl Guided {
             random: generator(seed, u32::MAX - 3, round),
             patience: looks_for_dead_ends.then_some(PATIENCE_MIN),
             can_return: None,
+            steps: 0,
+            steps_to_news: 0,
         }
     }
 
     /// Has half of the steps go to the executions with one departure, until none is left.
     pub(super) fn sweep(&mut self, worker: &mut Worker<'_, '_>, explorer: &AnyExplorer) {
         self.sweep = Sweep::of(Driven::begin(&mut worker.live, explorer), &mut worker.meter);
+    }
+
+    /// Whether nothing was new for so many steps, and for as many again as it took to see the rest.
+    pub(super) fn is_dry(&self, steps: u64) -> bool {
+        self.steps > 2 * self.steps_to_news + steps
     }
 
     /// Takes one sample.
@@ -161,6 +172,10 @@ impl Guided {
             if meter.tick(Progress::default).is_some() {
                 return None;
             }
+        }
+        self.steps += u64::from(driven.at.steps);
+        if has_news {
+            self.steps_to_news = self.steps;
         }
         Some(has_news)
     }

@@ -89,7 +89,7 @@ impl Novelty {
 }
 
 /// Tasks of one node that were spawned in one place count as one.
-fn who(world: &World, process: Process) -> Fingerprint {
+pub(in crate::search) fn who(world: &World, process: Process) -> Fingerprint {
     if process.is_environment() {
         return Fingerprint::default().with(process.number().into());
     }

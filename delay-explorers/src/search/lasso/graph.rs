@@ -59,6 +59,13 @@ impl Graph {
         &self.states[number as usize]
     }
 
+    /// About what it takes. Maps and lists are taken to be half full, and a set to have eight demands.
+    pub(super) fn bytes(&self) -> usize {
+        let state = size_of::<State>() + 2 * size_of::<(Fingerprint, Number)>();
+        self.states.len() * state
+            + 2 * (self.edges as usize * size_of::<Edge>() + self.sets.len() * 8 * size_of::<Demand>())
+    }
+
     /// How many edges there are.
     pub(super) fn edges(&self) -> u64 {
         self.edges

@@ -111,6 +111,11 @@ impl Lassos {
         found
     }
 
+    /// About what the graph takes, and a search of it.
+    pub(super) fn bytes(&self) -> usize {
+        self.graph.bytes() / 2 * 3
+    }
+
     /// What was looked at.
     pub(super) fn looked(&self) -> CycleSearchStats {
         let states = self.graph.states().len() as u64;

@@ -5,12 +5,12 @@ use crate::harness::{Expect, Failure, Resolved, Session, Shown, pins::is_setup_m
 use delay_core::live::{Status, event::Event};
 use delay_explorers::{
     any::AnyExplorer,
-    search::{Program, Ran, run},
+    search::{Program, Ran, finding, run},
 };
 use delay_formats::{
     limits,
     trace::Verdict,
-    verdict::{Violation, place},
+    verdict::{Conclusion, place},
 };
 
 /// A failure that depends on a coin toss repeats this often with probability 2^-16.
@@ -24,9 +24,9 @@ impl Session<'_, '_> {
         let mut program = *program;
         program.options.max_steps = program.options.max_steps.min(limits::WARM_UP_STEPS_MAX);
         let mut live = program.live();
-        match (run(&mut live, explorer, &[], None, &mut self.budget.meter()), live.violation()) {
-            (_, Some(Violation::Premises(_))) => None,
-            (Ran::Through(status), _) => Some(status != Status::Violated),
+        match run(&mut live, explorer, &[], None, &mut self.budget.meter()) {
+            Ran::Through(Status::Violated) => Conclusion::from(finding(&live, Vec::new())).finding().map(|_| false),
+            Ran::Through(_) => Some(true),
             _ => None,
         }
     }

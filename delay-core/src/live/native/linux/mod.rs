@@ -11,6 +11,7 @@ pub(in crate::live) use hooks::{site_at, state_of, watch_memory};
 use libc::c_long;
 pub(in crate::live) use locals::{forget_panics, seed_hashers, thread_locals};
 pub(in crate::live) use seat::Seat;
+pub use signals::limit_polls;
 pub(in crate::live) use signals::{catch_abort, set_alarm};
 use std::{arch::asm, ptr};
 
@@ -29,6 +30,12 @@ fn is_debugged() -> bool {
 pub fn break_into_debugger() -> bool {
     // SAFETY: `raise` has no preconditions.
     is_debugged() && unsafe { libc::raise(libc::SIGTRAP) } == 0
+}
+
+/// Has the system's allocator hand back what was freed, which counts as resident until then.
+pub fn trim_heap() {
+    // SAFETY: it has no preconditions.
+    unsafe { libc::malloc_trim(0) };
 }
 
 /// # Safety

@@ -17,10 +17,15 @@ use std::{
     },
 };
 
+/// The states of a loan.
+const LENT: u32 = 0;
+const RETURNED: u32 = 1;
+const ABANDONED: u32 = 2;
+
 #[derive(Default)]
 struct Loan {
     register: AtomicUsize,
-    is_over: AtomicU32,
+    state: AtomicU32,
 }
 
 /// See the module.
@@ -43,6 +48,11 @@ impl Seat {
         Some(Self(loan))
     }
 
+    /// Its call is never resumed. The lender ends, and its storage stays: the queue of a lock may still point there.
+    pub(in crate::live) fn abandon(self) {
+        self.0.state.store(ABANDONED, Ordering::Release);
+    }
+
     /// Runs `f` with the lender's thread-locals.
     #[inline(never)]
     pub(in crate::live) fn enter(&self, f: &mut dyn FnMut()) {
@@ -62,8 +72,8 @@ impl Seat {
 
 impl Drop for Seat {
     fn drop(&mut self) {
-        self.0.is_over.store(1, Ordering::Release);
-        futex(&self.0.is_over, libc::FUTEX_WAKE, 1);
+        self.0.state.fetch_max(RETURNED, Ordering::Release);
+        futex(&self.0.state, libc::FUTEX_WAKE, 1);
     }
 }
 
@@ -75,8 +85,12 @@ fn lend(loan: &Loan) {
         libc::pthread_sigmask(libc::SIG_BLOCK, all.as_ptr(), ptr::null_mut());
     }
     loan.register.store(register(), Ordering::Release);
-    while loan.is_over.load(Ordering::Acquire) == 0 {
-        futex(&loan.is_over, libc::FUTEX_WAIT, 0);
+    while loan.state.load(Ordering::Acquire) == LENT {
+        futex(&loan.state, libc::FUTEX_WAIT, LENT.into());
+    }
+    if loan.state.load(Ordering::Acquire) == ABANDONED {
+        // SAFETY: it ends this thread alone, which holds no lock. libc never learns of that, so it frees neither the stack nor the storage.
+        unsafe { raw(libc::SYS_exit, [0; 6]) };
     }
 }
 

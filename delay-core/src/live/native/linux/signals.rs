@@ -8,11 +8,15 @@ use crate::live::{
     native::stack::{self, Cut},
     streams::Redirected,
 };
+use delay_formats::memory;
 use libc::{c_int, c_void};
 use std::{
     cell::{Cell, OnceCell},
     mem, ptr,
-    sync::OnceLock,
+    sync::{
+        OnceLock,
+        atomic::{AtomicU64, Ordering},
+    },
 };
 
 /// Ticks that a call is given to come back from a library, where it may hold a lock of the allocator.
@@ -70,8 +74,20 @@ pub(in crate::live) fn set_alarm() {
     }
 }
 
+/// The highest limit of all tests in this process; 0 for none. Not a thread-local, since a poll may run with those of another thread.
+static RESIDENT_MAX: AtomicU64 = AtomicU64::new(0);
+
+/// A poll that has run for a second is cut off if the process holds more bytes than this. No search can look while it runs.
+pub fn limit_polls(resident: u64) {
+    RESIDENT_MAX.fetch_max(resident, Ordering::Relaxed);
+}
+
+fn is_out_of_memory() -> bool {
+    memory::resident().is_some_and(|bytes| (1..bytes).contains(&RESIDENT_MAX.load(Ordering::Relaxed)))
+}
+
 extern "C" fn tick(_: c_int, _: *mut libc::siginfo_t, interrupted: *mut c_void) {
-    let Some(left) = stack::count_second() else { return };
+    let Some(left) = stack::count_second(is_out_of_memory) else { return };
     // SAFETY: the kernel passes the registers of the code that it has interrupted.
     let registers = unsafe { &(*interrupted.cast::<libc::ucontext_t>()).uc_mcontext };
     #[cfg(target_arch = "x86_64")]

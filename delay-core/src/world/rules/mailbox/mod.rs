@@ -203,9 +203,9 @@ impl Mailbox {
         let Some(taken) = self.queue.receive(alternative, cx) else {
             // Once it is closed, the receive has not waited for any sender to go.
             if self.closed.peek() {
-                self.closed.awaited(cx)
+                self.closed.awaited(cx);
             } else {
-                self.senders.see_over(cx)
+                self.senders.see_over(cx);
             }
             return (Answer::Closed, None);
         };

@@ -1,0 +1,75 @@
+//! The memory that a test may take, as the system counts it, whoever allocates it.
+//!
+//! Under `cargo test` several tests share a process, and what one has leaked stays. So a test answers for how far the process has
+//! grown since it began, by its share of the page faults, and never gets all that is left.
+
+use delay_core::live::native::platform;
+use delay_formats::{memory, settings::Settings};
+
+/// One test's limit.
+#[derive(Clone, Copy, Debug)]
+pub struct Room {
+    /// What the test may add to its process.
+    bytes: u64,
+    /// What the process may hold.
+    ceiling: u64,
+    /// The resident bytes and the page faults of the process when the test began.
+    before: (u64, u64),
+    /// The threads of its search.
+    jobs: u32,
+}
+
+impl Room {
+    /// No limit.
+    pub const ANY: Self = Self { bytes: u64::MAX, ceiling: u64::MAX, before: (0, 0), jobs: 1 };
+
+    /// For a test that begins now, on a new thread.
+    pub fn new(settings: &Settings) -> Self {
+        let (resident, ceiling) = (memory::resident().unwrap_or(0), settings.limits.process_memory());
+        let bytes = settings.limits.test_memory().min(ceiling.saturating_sub(resident) / 8 * 7);
+        platform::limit_polls(resident + bytes);
+        Self { bytes, ceiling, before: (resident, page_faults("self")), jobs: settings.jobs.max(1) }
+    }
+
+    /// What the test may add to its process; none if there is no limit.
+    pub fn bytes(&self) -> Option<u64> {
+        (self.bytes != u64::MAX).then_some(self.bytes)
+    }
+
+    /// What it has added.
+    pub fn taken(&self) -> u64 {
+        let grown = memory::resident().unwrap_or(0).saturating_sub(self.before.0);
+        let all = page_faults("self").saturating_sub(self.before.1);
+        let own = page_faults("thread-self").saturating_mul(self.jobs.into());
+        if own >= all { grown } else { (u128::from(grown) * u128::from(own) / u128::from(all)) as u64 }
+    }
+
+    /// Whether it has taken more than so many quarters of what it may.
+    pub(super) fn is_beyond(&self, quarters: u64) -> bool {
+        let most = self.bytes / 4 * quarters;
+        let is_too_much = |resident: u64| {
+            resident > self.ceiling || resident.saturating_sub(self.before.0) > most && self.taken() > most
+        };
+        self.bytes().and_then(|_| memory::resident()).is_some_and(is_too_much)
+    }
+
+    /// Whether no further search has room, although the last one has been freed.
+    pub fn stays_full(&self) -> bool {
+        if self.is_beyond(2) {
+            give_back();
+        }
+        self.is_beyond(3)
+    }
+}
+
+/// Hands freed memory back to the system.
+pub fn give_back() {
+    platform::trim_heap();
+}
+
+/// The minor page faults of this process or thread; 0 where they are unknown.
+fn page_faults(of: &str) -> u64 {
+    let stat = std::fs::read_to_string(format!("/proc/{of}/stat")).unwrap_or_default();
+    // The name in brackets may hold spaces.
+    stat.rsplit(')').next().and_then(|fields| fields.split_whitespace().nth(7)?.parse().ok()).unwrap_or(0)
+}

@@ -1,0 +1,186 @@
+//! A result as its author reads it: one plain line, and at most two of advice. [`Coverage::sentences`] has the details.
+
+use super::{Corner, Coverage, Doubt, OutOfMemory, Part, bytes, count};
+use crate::{
+    numbers::about_bytes,
+    settings::{Algorithm, Cache, Mode, Reduction},
+    verdict::Stop,
+};
+
+impl Coverage {
+    /// What was covered, what that rests on, and what to do if it is too little.
+    pub fn summary(&self, stop: &Stop) -> String {
+        if let Stop::Found(_) = stop {
+            return self.how_found() + self.condition_of_finding();
+        }
+        let doubt = self.doubt(stop);
+        let mut conditions = self.conditions(doubt);
+        let mut headline = match doubt {
+            Some(doubt) => format!("inconclusive: {}", self.cause(doubt, stop)),
+            None => self.claim(stop, if conditions.is_empty() { "" } else { ", except as noted" }),
+        };
+        if let Part::Of(shard) = self.part
+            && !shard.is_whole()
+        {
+            headline =
+                format!("{headline} (shard {} of {}; `cargo delay merge` joins them)", shard.number(), shard.of());
+        }
+        if self.has_met(Corner::NoReturn) {
+            headline.extend(["; ", Corner::NoReturn.line()]);
+        }
+        let advice = doubt.and_then(|doubt| self.advice(doubt, stop));
+        let first = (advice.is_none() && !conditions.is_empty()).then(|| conditions.remove(0));
+        let rest = (!conditions.is_empty()).then(|| conditions.join("; "));
+        [Some(headline), advice, first, rest].into_iter().flatten().collect::<Vec<_>>().join("\n  ")
+    }
+
+    /// It names no number of delays: the schedule has its own, once it is minimised.
+    fn how_found(&self) -> String {
+        match self.mode {
+            Mode::Ses | Mode::SesSs if self.probed == 0 && self.strata.is_empty() => match self.states {
+                0 => "found in the first schedule".to_owned(),
+                _ => format!("found after {}", self.size()),
+            },
+            _ => "found in a sample".to_owned(),
+        }
+    }
+
+    fn claim(&self, stop: &Stop, except: &str) -> String {
+        let sampled = match self.probed {
+            0 => String::new(),
+            samples => format!("; {} also sampled", count(samples, "execution")),
+        };
+        if let Some(bounded) = self.passing_bound(stop) {
+            return bounded.words() + &sampled;
+        }
+        let (size, by) = (self.size(), self.by_whom());
+        let is_ses = self.mode != Mode::Random && self.strata.is_empty();
+        if is_ses && self.is_complete(stop) {
+            let what = match (self.counts_states(), self.reduction == Reduction::Dpor || self.has_movers) {
+                (true, _) => "reachable state visited",
+                (false, true) => "execution visited up to the order of independent steps",
+                (false, false) => "execution visited",
+            };
+            let inputs = if self.totals.inputs.is_some() { ", for all values of the inputs" } else { "" };
+            return format!("every {what}{by}{except}: {size}{inputs}");
+        }
+        let length = match self.truncated {
+            0 => format!("in executions of up to {}", count(self.longest, "step")),
+            cut => format!("with {} cut short by `max_steps` or the `horizon`", count(cut, "execution")),
+        };
+        match self.algorithm {
+            Algorithm::Pb => format!("no failure found within {}: {size}, {length}", self.preemptions()),
+            Algorithm::Concolic => format!("no failure found in {size}, {length}"),
+            _ if is_ses => format!("no failure found within {}{by}: {size}, {length}", self.delays()),
+            _ if self.truncated == 0 => format!("no failure found in {size}"),
+            _ => format!("no failure found in {size}, {length}"),
+        }
+    }
+
+    fn counts_states(&self) -> bool {
+        self.cache != Cache::Off && self.reduction == Reduction::None
+    }
+
+    /// How much was looked at.
+    fn size(&self) -> String {
+        let visited = if self.counts_states() {
+            format!("{}{}", self.at_most(), count(self.states, "state"))
+        } else {
+            count(self.executions, "execution")
+        };
+        let samples = count(self.strata.iter().map(|stratum| stratum.samples).sum(), "sampled execution");
+        match self.mode {
+            Mode::Random => count(self.executions + self.truncated, "sampled execution"),
+            Mode::Ss => samples,
+            Mode::SesSs if !self.strata.is_empty() => format!("{visited} and {samples}"),
+            Mode::Ses | Mode::SesSs => visited,
+        }
+    }
+
+    /// Why it is no pass, and how far it got.
+    fn cause(&self, doubt: Doubt, stop: &Stop) -> String {
+        let why = match (doubt, stop) {
+            (Doubt::Unfinished, Stop::Time) => "stopped by its time budget".to_owned(),
+            (Doubt::Unfinished, Stop::States) => "stopped by its state budget".to_owned(),
+            (Doubt::Unfinished, Stop::Memory) => format!("stopped by {}", self.memory_limit()),
+            (Doubt::Unfinished, Stop::Interrupted) => "interrupted".to_owned(),
+            _ => doubt.reason().to_owned(),
+        };
+        let sampled = if self.probed == 0 { String::new() } else { format!(" and {}", count(self.probed, "sample")) };
+        let bound = match (self.bounded, self.passing_delays) {
+            (Some(bounded), Some(least)) if bounded.delays < least => {
+                format!(", which cover {} of the {least} delays that a pass needs", bounded.delays)
+            }
+            _ => String::new(),
+        };
+        format!("{why}; no failure found in {}{sampled}{bound}", self.size())
+    }
+
+    /// Which limit on memory was reached, and by what.
+    pub(super) fn memory_limit(&self) -> String {
+        let Some(OutOfMemory { limit, leaked }) = self.out_of_memory else {
+            return format!("its memory budget, a `max_cache` of {}", bytes(self.cache_max));
+        };
+        match leaked.map(about_bytes) {
+            Some(leaked) => {
+                format!("its memory limit of {}, as the program leaks about {leaked} an execution", about_bytes(limit))
+            }
+            None => format!("its memory limit of {}, as the search has grown", about_bytes(limit)),
+        }
+    }
+
+    /// The one thing that is most likely to help; none where a condition says it.
+    fn advice(&self, doubt: Doubt, stop: &Stop) -> Option<String> {
+        let advice = match (doubt, stop) {
+            (Doubt::NoChoice, _) => {
+                "either the test is sequential, or its tasks, channels and timers are not those of `delay`"
+            }
+            (Doubt::CutOff | Doubt::Uncontrolled | Doubt::Races | Doubt::Inputs | Doubt::OnlyFailures, _)
+            | (_, Stop::Interrupted) => return None,
+            (_, Stop::Memory) => match self.out_of_memory {
+                Some(OutOfMemory { leaked: Some(_), .. }) => {
+                    "look for a cycle of `Arc`s, a static that grows, or prints that `cargo test` captures"
+                }
+                Some(_) => "raise `max_memory` (--max-memory for the whole run)",
+                None => "raise `max_cache`",
+            },
+            _ if self.has_met(Corner::NoReturn) && self.bounded.is_none() => {
+                "if it is meant to run for ever, set `endless = true`"
+            }
+            _ if self.has_met(Corner::LongBody) && self.bounded.is_none() => {
+                "the body takes very many steps: shorten its waits, or let timers tick less often in the test"
+            }
+            (_, Stop::States) => "raise `max_states`",
+            (Doubt::AllCut, _) if self.truncated == 0 => "an `assume` ends every execution",
+            (Doubt::AllCut, _) => {
+                let task = self.totals.still_running.as_deref().unwrap_or("a task");
+                return Some(format!(
+                    "{task} goes on and on: set `end = \"body\"` if the test is over when its body returns"
+                ));
+            }
+            _ if matches!(self.mode, Mode::Ss | Mode::Random) => "set `samples` to say how many are enough",
+            _ if self.passing_delays.is_none() && self.max_delays.is_none() => {
+                "set `max_delays` to say how far is enough"
+            }
+            _ => "raise `budget` (--budget for the whole run)",
+        };
+        Some(advice.to_owned())
+    }
+
+    /// The limits of the claim that the program has met.
+    fn conditions(&self, doubt: Option<Doubt>) -> Vec<String> {
+        let mut lines = Vec::new();
+        let mut add = |line| lines.push(line);
+        self.corners(doubt.is_none(), &mut add);
+        self.remarks(&mut add);
+        self.gaps_of_inputs(&mut add);
+        if self.lassos.is_some_and(|looked| looked.unconfirmed > 0) {
+            add("still open: a loop seemed to go on for ever, and did not when it was run".to_owned());
+        }
+        // The headline and the advice say these.
+        lines.retain(|line| ![Corner::NoReturn.line(), Corner::LongBody.line()].contains(&line.as_str()));
+        // A search that has not finished claims nothing that they could limit.
+        lines.retain(|line| doubt != Some(Doubt::Unfinished) || !line.starts_with("still open"));
+        lines
+    }
+}

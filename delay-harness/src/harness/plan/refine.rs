@@ -1,0 +1,245 @@
+//! Assume, notice, begin anew: a phase has the cheapest assumptions first, until it has broken none of its own.
+//!
+//! Invariants: only [`Run::assume`] changes an assumption; a phase that begins anew has given one up, and a program has finitely many.
+
+use super::{
+    Run,
+    facts::Fact,
+    table::{GLANCE_SHARE, Stage},
+};
+use crate::harness::{Checkpoint, Expect, quiet, session::Recorded};
+use delay_core::{live::shares_statics, world::assume::Refuted};
+use delay_explorers::search::{Outcome, Program, retrace::Lead, scout};
+use delay_formats::{
+    coverage::Coverage,
+    limits,
+    settings::{
+        Cache, Mode, Premises, Reduction,
+        splits::{Class, Splits},
+    },
+    verdict::{Conclusion, Finding, Stop, Unsupported},
+};
+
+/// A change of what searches assume.
+#[derive(Clone, Copy, Debug)]
+pub(super) enum Change {
+    /// The first assumptions, or those of the saved search.
+    Begin,
+    Premises(Premises),
+    /// The premises stay from now on, right or wrong.
+    Claim,
+    Split(Splits),
+    /// Back to these splits and this patience.
+    GiveBack(Splits, u64),
+    /// States are no longer merged.
+    NoCache,
+    /// Memory is no longer watched.
+    Unwatched,
+    /// `max_delays` no longer holds.
+    Unbounded,
+}
+
+/// A finding that tokio may not be able to show, until it is found again with more splits.
+pub(super) struct Doubted {
+    lead: Option<Lead>,
+    coverage: Coverage,
+}
+
+impl Run<'_, '_, '_> {
+    pub(super) fn assume(&mut self, change: &Change) {
+        let survey = |run: &Self| {
+            scout::survey(run.session.program, run.explorer, &run.session.settings, &run.session.budget.overtime())
+        };
+        let (mut options, mut settings) = (self.session.program.options, self.session.settings);
+        match *change {
+            Change::Begin => {
+                options.patience = self.patience();
+                #[cfg(feature = "test-hooks")]
+                options.splits.extend(options.first_splits.unwrap_or(&Splits::NONE));
+                if !options.splits.is_empty() {
+                    options.splits.extend(&survey(self));
+                }
+                if let Some((assumed, saved)) = self.session.checkpoint.and_then(Checkpoint::take) {
+                    (options.premises, options.splits, self.from) = (assumed.premises, assumed.splits, Some(saved));
+                }
+            }
+            Change::Premises(premises) => options.premises = premises,
+            Change::Claim => options.premises_are_given = true,
+            Change::Split(more) => {
+                if options.splits.is_empty() {
+                    (options.splits, options.patience) = (survey(self), options.patience / 8);
+                }
+                options.splits.extend(&more);
+                // The reduction knows neither gates, nor a clock that moves by itself, nor a poll that races with the drop of a sender.
+                if more.watches_memory()
+                    || [Class::Poll, Class::Deadline, Class::Stamp].into_iter().any(|class| more.has_class(class))
+                {
+                    settings.reduction = Reduction::None;
+                }
+            }
+            Change::GiveBack(splits, patience) => {
+                (options.splits, options.patience) =
+                    (if options.watches { splits } else { splits.unwatched() }, patience);
+            }
+            Change::NoCache => settings.cache = Cache::Off,
+            Change::Unwatched => (options.splits, options.watches) = (options.splits.unwatched(), false),
+            Change::Unbounded => settings.max_delays = None,
+        }
+        // Watched memory includes the statics of std, such as the lock of standard output.
+        if shares_statics() || options.splits.watches_memory() {
+            settings.jobs = 1;
+        }
+        (self.session.program.options, self.session.settings) = (options, settings);
+    }
+
+    /// For how many steps a search goes on although it lacks splits.
+    fn patience(&self) -> u64 {
+        let (settings, passes) = (&self.session.settings, self.session.expect == Expect::Pass);
+        match settings.mode {
+            // What is lacking is neither saved nor told to other shards.
+            _ if self.session.checkpoint.is_some() || !settings.shard.is_whole() => 0,
+            // Samples are as good with splits, unless a seed was chosen that finds a known bug.
+            Mode::Ss | Mode::Random if passes => 0,
+            // It executes every class, so a search without splits would cost as much again.
+            Mode::Ses if settings.reduction != Reduction::None && passes => 0,
+            // Without a bound on delays no bug gets out of reach.
+            Mode::Ses if settings.max_delays.is_none() => limits::UNSPLIT_STEPS / 16,
+            _ => limits::UNSPLIT_STEPS,
+        }
+    }
+
+    fn begin_anew(&mut self, change: &Change) -> Refuted {
+        self.assume(change);
+        self.facts.set(Fact::Sampled, false);
+        // Other settings may ask for other phases.
+        let stage = self.session.phases[self.row].stage;
+        if stage == Stage::Early
+            || stage == Stage::Main && !self.facts.has(Fact::Outgrown) && !self.facts.has(Fact::Long)
+        {
+            (self.row, self.time) = (0, None);
+        }
+        Refuted
+    }
+
+    /// The outcome of a phase, unless it has broken an assumption. A finding that stands is recorded.
+    pub(super) fn judge(&mut self, mut outcome: Outcome) -> Result<Outcome, Refuted> {
+        // If there is another attempt, the other shards have divided another search.
+        self.session.settings.divides &= outcome.coverage.shared.is_none();
+        if let Conclusion::Finished(Stop::Found(finding)) = outcome.stop {
+            outcome.stop = self.confirm(finding, &outcome.coverage)?;
+        }
+        let change = match outcome.stop {
+            // A search that ended for its premises has not had its time without splits.
+            Conclusion::Refuted(premises) if premises != self.session.program.options.premises => {
+                Some(Change::Premises(premises))
+            }
+            Conclusion::Refuted(_) => Some(Change::Split(outcome.coverage.totals.lacks)),
+            Conclusion::Finished(Stop::Nondeterministic(_)) if !self.is_late() => {
+                self.explain_difference(&outcome.coverage)
+            }
+            _ => None,
+        };
+        change.map_or(Ok(outcome), |change| Err(self.begin_anew(&change)))
+    }
+
+    /// Has a search that found nothing begin anew, if it has lacked splits or was too short for those that it had.
+    pub(super) fn check_splits(&mut self, outcome: &Outcome, is_main: bool) -> Result<(), Refuted> {
+        let (lacks, splits) = (outcome.coverage.totals.lacks, self.session.program.options.splits);
+        let is_full =
+            outcome.stop == Stop::States || outcome.stop == Stop::Memory && !self.session.budget.room().stays_full();
+        let mut all = splits;
+        all.extend(&lacks);
+        if all != splits && (outcome.stop.is_end() || is_main && is_full) {
+            return Err(self.begin_anew(&Change::Split(lacks)));
+        }
+        // The bound was chosen for longer steps.
+        let is_missed = is_main && outcome.stop == Stop::Delays && self.session.expect == Expect::Fail;
+        if is_missed && !splits.is_empty() && self.session.settings.max_delays.is_some() {
+            (self.row, self.time) = (0, None);
+            return Err(self.begin_anew(&Change::Unbounded));
+        }
+        Ok(())
+    }
+
+    /// The assumption that may have made two executions of one schedule differ.
+    fn explain_difference(&self, Coverage { totals, .. }: &Coverage) -> Option<Change> {
+        let (session, lacks) = (&*self.session, totals.lacks);
+        let (settings, splits) = (&session.settings, session.program.options.splits);
+        // While a task has both lazy and eager futures, its history may not tell which of its ops came first.
+        if splits.has_class(Class::Poll) && !lacks.is_empty() || lacks.watches_memory() {
+            return Some(Change::Split(lacks));
+        }
+        // Equal states had different futures. With checkpoints it is likelier that one of them leaves something out.
+        let merges = matches!(settings.mode, Mode::Ses | Mode::SesSs)
+            && settings.cache != Cache::Off
+            && settings.reduction == Reduction::None;
+        let may_unmerge = merges && session.checkpoint.is_none() && !totals.has_checkpoints;
+        if may_unmerge && scout::repeats(session.program, self.explorer, settings, &session.budget.overtime()) {
+            return Some(Change::NoCache);
+        }
+        // A `select!` of another crate that the survey did not reach.
+        if splits.has_class(Class::Poll) && splits.everywhere(Class::Shuffled) != splits {
+            return Some(Change::Split(Splits::NONE.everywhere(Class::Shuffled)));
+        }
+        // A library goes by addresses, the clock, or what earlier executions have left.
+        splits.watches_memory().then_some(Change::Unwatched)
+    }
+
+    /// Makes sure that tokio can show a finding. If it may not, the splits that tell are added.
+    fn confirm(&mut self, finding: Finding, coverage: &Coverage) -> Result<Conclusion, Refuted> {
+        let (before, explorer) = (self.session.program, self.explorer);
+        let Recorded { failure, path, doubts, relies_on_waker } = match self.session.record(explorer, &finding) {
+            Ok(recorded) => recorded,
+            Err(divergence) => return Ok(Stop::Nondeterministic(divergence).into()),
+        };
+        if let Some(task) = relies_on_waker {
+            let what = format!(
+                "{task} relies on a waker that tokio keeps after a future is dropped or reset; poll a kept future last"
+            );
+            return Ok(Conclusion::Unsupported(Unsupported::Unmodelled(what)));
+        }
+        if !doubts.is_empty() {
+            self.assume(&Change::Split(doubts));
+        } else if !failure.trace.splits.is_empty() {
+            self.assume(&Change::Split(scout::survey_near(before, explorer, &path, &self.session.budget.overtime())));
+        }
+        if self.session.program.options.splits != before.options.splits {
+            let lead = quiet::muted(|| Lead::of(before, explorer, &finding));
+            self.doubted = Some(Doubted { lead, coverage: coverage.clone() });
+            return Err(Refuted);
+        }
+        self.failure = Some(failure);
+        Ok(finding.into())
+    }
+
+    /// The finding that was in doubt, again: a search from the start might take long to come there. If it is gone, its phase begins anew.
+    pub(super) fn retrace(&mut self) -> Option<Outcome> {
+        let Doubted { lead, coverage } = self.doubted.take()?;
+        let found = lead.and_then(|lead| self.follow(&lead));
+        if found.is_none() && !self.is_late() {
+            self.begin_anew(&Change::Split(coverage.totals.lacks));
+        }
+        self.facts.set(Fact::Sampled, false);
+        found.map(|finding| Outcome { coverage, stop: finding.into() })
+    }
+
+    fn follow(&mut self, lead: &Lead) -> Option<Finding> {
+        let (program, explorer, extended) = (self.session.program, self.explorer, self.session.budget.extended());
+        let follow = |program: Program<'_>| quiet::muted(|| lead.follow(program, explorer, &extended));
+        // An eager future takes what is ready at once. Only a step before its poll keeps the order that lazy ones had.
+        let (splits, mut stepwise) = (program.options.splits, program);
+        stepwise.options.splits = splits.everywhere(Class::Attempt);
+        let is_other = splits.has_class(Class::Poll) && stepwise.options.splits != splits;
+        follow(program)
+            .or_else(|| {
+                let found = is_other.then(|| follow(stepwise))??;
+                self.assume(&Change::Split(Splits::NONE.everywhere(Class::Attempt)));
+                Some(found)
+            })
+            .or_else(|| scout::look_near(program, explorer, &lead.path, &lead.violation, &self.budget(GLANCE_SHARE)))
+    }
+
+    fn is_late(&self) -> bool {
+        matches!(self.session.phases[self.row].stage, Stage::Late(_))
+    }
+}
