@@ -74,41 +74,41 @@ pub mod prelude {
 /// The guide, from the first test to moving a code base.
 #[cfg(feature = "controlled")]
 pub mod guide {
-    #[doc = include_str!("../docs/guide/01-first-test.md")]
+    #[doc = include_str!("../docs/guide/first-test.md")]
     pub mod first_test {}
-    #[doc = include_str!("../docs/guide/02-what-is-controlled.md")]
+    #[doc = include_str!("../docs/guide/what-is-controlled.md")]
     pub mod what_is_controlled {}
-    #[doc = include_str!("../docs/guide/03-explorers-and-searches.md")]
+    #[doc = include_str!("../docs/guide/explorers-and-searches.md")]
     pub mod explorers_and_searches {}
-    #[doc = include_str!("../docs/guide/04-traces-and-pins.md")]
+    #[doc = include_str!("../docs/guide/traces-and-pins.md")]
     pub mod traces_and_pins {}
-    #[doc = include_str!("../docs/guide/05-state-caching.md")]
+    #[doc = include_str!("../docs/guide/state-caching.md")]
     pub mod state_caching {}
-    #[doc = include_str!("../docs/guide/06-from-tokio.md")]
+    #[doc = include_str!("../docs/guide/from-tokio.md")]
     pub mod from_tokio {}
-    #[doc = include_str!("../docs/guide/07-specifications.md")]
+    #[doc = include_str!("../docs/guide/specifications.md")]
     pub mod specifications {}
-    #[doc = include_str!("../docs/guide/08-faults.md")]
+    #[doc = include_str!("../docs/guide/faults.md")]
     pub mod faults {}
-    #[doc = include_str!("../docs/guide/09-from-p.md")]
+    #[doc = include_str!("../docs/guide/from-p.md")]
     pub mod from_p {}
     #[cfg(feature = "tcp")]
-    #[doc = include_str!("../docs/guide/10-deploy.md")]
+    #[doc = include_str!("../docs/guide/deploy.md")]
     pub mod deploy {}
-    #[doc = include_str!("../docs/guide/11-observe.md")]
+    #[doc = include_str!("../docs/guide/observe.md")]
     pub mod observe {}
-    #[doc = include_str!("../docs/guide/12-migrations.md")]
+    #[doc = include_str!("../docs/guide/migrations.md")]
     pub mod migrations {}
-    #[doc = include_str!("../docs/guide/13-long-searches.md")]
+    #[doc = include_str!("../docs/guide/long-searches.md")]
     pub mod long_searches {}
-    #[doc = include_str!("../docs/guide/14-threads.md")]
+    #[doc = include_str!("../docs/guide/threads.md")]
     pub mod threads {}
-    #[doc = include_str!("../docs/guide/15-unchanged-tests.md")]
+    #[doc = include_str!("../docs/guide/unchanged-tests.md")]
     pub mod tokio_tests {}
-    #[doc = include_str!("../docs/guide/16-consensus-libraries.md")]
+    #[doc = include_str!("../docs/guide/consensus-libraries.md")]
     pub mod consensus_libraries {}
     #[cfg(feature = "inputs")]
-    #[doc = include_str!("../docs/guide/17-symbolic-inputs.md")]
+    #[doc = include_str!("../docs/guide/symbolic-inputs.md")]
     pub mod symbolic_inputs {}
 }
 

@@ -40,7 +40,7 @@ fn listed(of: &str) -> (String, Vec<&'static str>) {
 
 /// What the guide says is not there: the code spans in the first column of its table.
 fn differences() -> Vec<String> {
-    let guide = include_str!("../../../../docs/guide/06-from-tokio.md");
+    let guide = include_str!("../../../../docs/guide/from-tokio.md");
     let (_, rest) = guide.split_once("<!-- not there -->").expect("the list begins");
     let (table, _) = rest.split_once("<!-- /not there -->").expect("the list ends");
     let first_columns = table.lines().filter_map(|line| line.strip_prefix("| ")?.split(" |").next());
