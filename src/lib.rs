@@ -2,9 +2,27 @@
 //!
 //! Protocol code uses the modules here in place of tokio's: names and signatures are the same. Inside a
 //! `#[delay_test]` every task, message, choice and timer is controlled, and schedules are searched; outside one the
-//! same code runs on tokio. [`guide`] starts from the first test.
+//! same code runs on tokio.
 //!
-//! Without the default feature `controlled` nothing but that is left: tokio's own types, and ours on tokio.
+//! This test usually passes on tokio. `delay` finds the schedule in which the worker reads before the value is sent:
+//!
+//! ```rust,test_harness
+//! use delay::{delay_test, sync::watch, task};
+//!
+//! // Without `expect`, the test fails and prints that schedule.
+//! #[delay_test(expect = "fail")]
+//! async fn configures_too_late() {
+//!     let (config, current) = watch::channel(0);
+//!     let worker = task::spawn(async move { *current.borrow() });
+//!     config.send(1).ok();
+//!     assert_eq!(worker.await.unwrap(), 1);
+//! }
+//! ```
+//!
+//! Run it with `cargo test` or `cargo delay test`. The [`guide`] goes on from there, and shows how to explore
+//! [the tests you have](guide::tokio_tests) without changing them.
+//!
+//! Without the default feature `controlled` the search is left out, and channels, locks and timers are tokio's own.
 #![warn(missing_docs)]
 
 // Not `std`: beside `use delay::*` that name would make each `use std::..` ambiguous.
@@ -71,46 +89,8 @@ pub mod prelude {
     };
 }
 
-/// The guide, from the first test to moving a code base.
 #[cfg(feature = "controlled")]
-pub mod guide {
-    #[doc = include_str!("../docs/guide/first-test.md")]
-    pub mod first_test {}
-    #[doc = include_str!("../docs/guide/what-is-controlled.md")]
-    pub mod what_is_controlled {}
-    #[doc = include_str!("../docs/guide/explorers-and-searches.md")]
-    pub mod explorers_and_searches {}
-    #[doc = include_str!("../docs/guide/traces-and-pins.md")]
-    pub mod traces_and_pins {}
-    #[doc = include_str!("../docs/guide/state-caching.md")]
-    pub mod state_caching {}
-    #[doc = include_str!("../docs/guide/from-tokio.md")]
-    pub mod from_tokio {}
-    #[doc = include_str!("../docs/guide/specifications.md")]
-    pub mod specifications {}
-    #[doc = include_str!("../docs/guide/faults.md")]
-    pub mod faults {}
-    #[doc = include_str!("../docs/guide/from-p.md")]
-    pub mod from_p {}
-    #[cfg(feature = "tcp")]
-    #[doc = include_str!("../docs/guide/deploy.md")]
-    pub mod deploy {}
-    #[doc = include_str!("../docs/guide/observe.md")]
-    pub mod observe {}
-    #[doc = include_str!("../docs/guide/migrations.md")]
-    pub mod migrations {}
-    #[doc = include_str!("../docs/guide/long-searches.md")]
-    pub mod long_searches {}
-    #[doc = include_str!("../docs/guide/threads.md")]
-    pub mod threads {}
-    #[doc = include_str!("../docs/guide/unchanged-tests.md")]
-    pub mod tokio_tests {}
-    #[doc = include_str!("../docs/guide/consensus-libraries.md")]
-    pub mod consensus_libraries {}
-    #[cfg(feature = "inputs")]
-    #[doc = include_str!("../docs/guide/symbolic-inputs.md")]
-    pub mod symbolic_inputs {}
-}
+pub mod guide;
 
 /// Compiles the README's programs.
 #[cfg(all(doctest, feature = "controlled"))]

@@ -1,0 +1,54 @@
+//! The book's guide and reference.
+//!
+//! 1. Start with [the tests you have](tokio_tests), or with [a first test](first_test) and [moving from tokio](from_tokio).
+//! 2. [Read a failure](failures) and [keep it](traces_and_pins).
+//! 3. Add [faults] and [specifications].
+//! 4. [Run in CI](running_in_ci), [tune the search](explorers_and_searches) and [deploy].
+//!
+//! Look things up in [messages], the [glossary] and the [options](mod@reference).
+//!
+//! # Other pages
+//!
+//! Diagrams, file formats, measurements and design notes are only in the book. It is the directory `docs` of this
+//! package's source, and `mdbook serve docs` shows it.
+
+/// A page as a module. The first definition of a link's label wins, so rustdoc's stand before the book's.
+macro_rules! page {
+    ($name:ident, $path:literal) => {
+        #[cfg_attr(not(doctest), doc = concat!(include_str!("guide-links.md"), "\n"))]
+        #[doc = include_str!($path)]
+        pub mod $name {}
+    };
+}
+
+page!(tokio_tests, "../docs/guide/unchanged-tests.md");
+page!(first_test, "../docs/guide/first-test.md");
+page!(from_tokio, "../docs/guide/from-tokio.md");
+page!(failures, "../docs/guide/failures.md");
+page!(traces_and_pins, "../docs/guide/traces-and-pins.md");
+page!(faults, "../docs/guide/faults.md");
+page!(specifications, "../docs/guide/specifications.md");
+page!(running_in_ci, "../docs/guide/running-in-ci.md");
+page!(explorers_and_searches, "../docs/guide/explorers-and-searches.md");
+page!(state_caching, "../docs/guide/state-caching.md");
+page!(long_searches, "../docs/guide/long-searches.md");
+page!(custom_explorers, "../docs/guide/custom-explorers.md");
+#[cfg(any(feature = "tcp", not(doctest)))]
+page!(deploy, "../docs/guide/deploy.md");
+page!(observe, "../docs/guide/observe.md");
+page!(threads, "../docs/guide/threads.md");
+page!(consensus_libraries, "../docs/guide/consensus-libraries.md");
+#[cfg(any(feature = "inputs", not(doctest)))]
+page!(symbolic_inputs, "../docs/guide/symbolic-inputs.md");
+page!(from_p, "../docs/guide/from-p.md");
+page!(what_is_controlled, "../docs/guide/what-is-controlled.md");
+page!(results, "../docs/results.md");
+page!(messages, "../docs/messages.md");
+page!(glossary, "../docs/glossary.md");
+page!(reference, "../docs/reference.md");
+page!(caches, "../docs/caches.md");
+page!(limits, "../docs/limits.md");
+page!(ci, "../docs/ci.md");
+
+/// See [Moving a crate](from_tokio#moving-a-crate).
+pub mod migrations {}
