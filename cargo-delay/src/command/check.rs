@@ -65,7 +65,7 @@ fn name(test: &Test) -> &str {
 fn chosen(observers: Vec<Test>, wanted: Option<&str>) -> Result<Vec<Test>, Error> {
     if observers.is_empty() {
         return Err(Error::NoTests(
-            "no observer to check with: write a function with `#[delay::observer]` in the tests of the package that has the monitors (see the guide, 11)"
+            "no observer to check with: write a function with `#[delay::observer]` in the tests of the package that has the monitors (see \"Monitors in production\" in the guide)"
                 .to_owned(),
         ));
     }

@@ -74,7 +74,7 @@ impl Session<'_> {
             return Ok((self.failure_verdict(), statement));
         }
         Ok(self.inconclusive(&format!(
-            "{statement}\n  `skip` in the settings file leaves such a test to `cargo test` (guide 15)"
+            "{statement}\n  `skip` in the settings file leaves such a test to `cargo test` (see \"The tests you have\" in the guide)"
         )))
     }
 }
