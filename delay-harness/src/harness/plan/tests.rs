@@ -57,7 +57,7 @@ fn the_guide_has_the_phases_of_each_kind_of_program() {
         ),
     ];
     let table = rows.map(|(program, phases)| format!("| {program} | {phases} |")).join("\n");
-    let guide = std::fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/guide/GUIDE")).unwrap();
+    let guide = std::fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/guide/explorers-and-searches.md")).unwrap();
     assert!(guide.contains(&table), "the guide lacks:\n{table}");
     for Phase { name, .. } in PHASES {
         assert!(guide.contains(&format!("| {name} |")), "the guide does not explain {name}");
