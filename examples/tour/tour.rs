@@ -7,8 +7,6 @@
 pub mod chain_replication;
 #[path = "../src/dispatcher/mod.rs"]
 pub mod dispatcher;
-#[path = "../src/durable_paxos/mod.rs"]
-pub mod durable_paxos;
 #[path = "../src/failure_detector/mod.rs"]
 pub mod failure_detector;
 #[path = "../src/paxos/mod.rs"]
@@ -61,16 +59,6 @@ async fn dispatcher_serves_each_request_once() {
 #[delay_test(config = WHOLE, expect = "fail")]
 async fn dispatcher_serves_a_request_twice() {
     dispatcher::driver::dispatches(2, dispatcher::Bug::SendsAllAgain);
-}
-
-#[delay_test(config = WHOLE, granularity = "macro", max_delays = 3)]
-async fn durable_paxos_outlasts_a_crash() {
-    durable_paxos::driver::consensus(1, durable_paxos::Bug::None);
-}
-
-#[delay_test(config = WHOLE, granularity = "macro", expect = "fail")]
-async fn durable_paxos_loses_a_value() {
-    durable_paxos::driver::consensus(1, durable_paxos::Bug::StoresPromisesOnly);
 }
 
 #[delay_test(config = WHOLE, granularity = "macro", faults(crash = 1))]
