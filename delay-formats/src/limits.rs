@@ -31,6 +31,8 @@ pub const CLOCK_READS_MAX: u32 = 1 << 18;
 pub const SPINS_MAX: u32 = 1_000;
 /// Sends, signals and looks of one poll after which the other tasks get a turn, which is a step.
 pub const STREAK_MAX: u16 = 1 << 10;
+/// The virtual time that they take, where tasks may be slow.
+pub const STREAK_NANOS: u64 = 1_000_000;
 /// Bytes of the stack of a task that can be interrupted; only what is used takes memory. Past it the test dies of a segmentation fault.
 pub const STACK_BYTES: usize = 8 << 20;
 /// Steps that a search goes on for although it lacks splits: most bugs need none, and are found sooner without.
@@ -77,7 +79,7 @@ pub const POLL_SECONDS_DEFAULT: u32 = 60;
 pub const ABANDONED_MAX: u32 = 2_048;
 
 /// Reads without a change after which memory that was not watched is, since a loop may wait for it.
-pub const UNWATCHED_READS_MAX: u32 = 1 << 18;
+pub const UNWATCHED_READS_MAX: u32 = 1 << 15;
 
 /// Nanoseconds from which a timer never fires: 30 years, which tokio puts in the place of what it cannot represent.
 pub const NEVER_NANOS: u64 = 30 * 365 * 86_400 * 1_000_000_000;

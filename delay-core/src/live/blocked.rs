@@ -28,6 +28,7 @@ pub struct Threads {
     /// A poll without thread-locals of its own has blocked in std: the execution has to be made again.
     pub(super) must_repeat: bool,
     pub(super) watches_memory: bool,
+    pub(super) preempts: bool,
     /// std's maps have one order.
     pub(super) seeds_hashers: bool,
     /// The poll that runs now is cut off if it blocks.

@@ -329,14 +329,14 @@ impl<'b> Live<'b> {
         self.path.clear();
         self.rewind_watch();
         self.totals.executions += 1;
-        let (recording, seeds_hashers) = (self.recording, self.options.seeds_hashers);
+        let (recording, Options { seeds_hashers, preempts, .. }) = (self.recording, self.options);
         let context = self.outside_mut();
         context.execution = next_execution();
         context.recorder = recording.then(Vec::new);
         (context.violation, context.unheard, context.unseen, context.foreign_wakes) = (None, 0, 0, 0);
         let watches_memory = context.world.ledger.assumptions.splits.watches_memory();
         let seeds_hashers = seeds_hashers || watches_memory;
-        context.threads = blocked::Threads { watches_memory, seeds_hashers, ..blocked::Threads::default() };
+        context.threads = blocked::Threads { watches_memory, preempts, seeds_hashers, ..blocked::Threads::default() };
         context.memory.iter_mut().for_each(|memory| memory.reset());
         context.unjoined.clear();
         context.kept_wakers.clear();

@@ -23,6 +23,8 @@ pub struct Options {
     pub panics: Panics,
     /// The body is not meant to return.
     pub is_endless: bool,
+    /// A loop that never waits gives the others a turn. Partial-order reduction has no place for that.
+    pub preempts: bool,
     /// Memory is watched where the test binary has the hooks.
     pub watches: bool,
     /// After how many seconds a poll is cut off.
@@ -74,6 +76,7 @@ impl Default for Options {
             waiting: Waiting::Allow,
             panics: Panics::Fail,
             is_endless: false,
+            preempts: true,
             watches: true,
             poll_seconds: limits::POLL_SECONDS_DEFAULT,
             inputs: Inputs::Delays,

@@ -7,7 +7,7 @@ use crate::{
     },
     world::{
         Resumption,
-        op::{Answer, Hint, Op, Outcomes, TaskOp, Turn},
+        op::{Answer, ClockOp, Hint, Op, Outcomes, TaskOp, Turn},
     },
 };
 use delay_formats::{
@@ -59,15 +59,21 @@ fn extend_streak(context: &mut Context) -> bool {
 /// A loop that never waits is preempted, as on a machine. So it has steps that can be counted, and what it waits for can happen.
 #[cold]
 fn give_turn() {
-    let site = context::with(|Context { world, labels, .. }| {
-        let has_own_thread =
-            !world.ledger.assumptions.splits.is_current_thread() || world.task(world.actor()).is_thread();
-        let can = cfg!(can_interrupt) && has_own_thread && !world.ledger.is_alone() && !thread::panicking();
-        can.then(|| labels.site_of(world.actor()).unwrap_or(super::poll::SITE))
+    let turn = context::with(|Context { world, labels, threads, .. }| {
+        let (ledger, plan) = (&world.ledger, &world.state.environment.plan);
+        let has_own_thread = !ledger.assumptions.splits.is_current_thread() || world.task(world.actor()).is_thread();
+        let can = cfg!(can_interrupt) && has_own_thread && !ledger.is_alone() && threads.preempts;
+        // An explorer may run a task that yields again at once. It takes a timer last, and time passes for those that sleep.
+        let op = if plan.lets_time_pass() && plan.clocks.horizon.is_none() {
+            Op::Clock(ClockOp::Sleep(world.actors_now() + limits::STREAK_NANOS))
+        } else {
+            Op::Turn(Turn::Yield)
+        };
+        can.then(|| (op, labels.site_of(world.actor()).unwrap_or(super::poll::SITE)))
     });
-    if let Some(site) = site.flatten() {
+    if let Some((op, site)) = turn.flatten().filter(|_| !thread::panicking()) {
         context::with(|context| context.hint(Hint::Threads));
-        block(&[Op::Turn(Turn::Yield)], site);
+        block(&[op], site);
     }
 }
 

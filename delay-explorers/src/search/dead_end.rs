@@ -14,7 +14,7 @@ use super::{
 use crate::any::AnyExplorer;
 use delay_core::{
     ids::Process,
-    live::{Live, Status},
+    live::{Live, Status, has_ever_returned},
     random::SplitMix64,
     world::{Choice, World, rules::NEVER},
 };
@@ -87,8 +87,9 @@ impl Walks<'_, '_, '_> {
             from = world.state.specifications.hot().find(|(monitor, _)| *monitor == number as usize)?.1 as u32;
         } else {
             if can_return.is_none() {
-                // A walk that the meter has ended has not returned.
-                *can_return = Some(!self.is_dead(&Position::default(), goal)).filter(|_| !self.meter.is_spent());
+                // A walk that was cut short speaks against a dead end, but it has not returned.
+                let has_returned = !self.is_dead(&Position::default(), goal) && has_ever_returned();
+                *can_return = Some(has_returned).filter(|_| !self.meter.is_spent());
             }
             if !(*can_return)? {
                 return if is_locked_out { self.confirm(end, goal) } else { self.hang(end) };

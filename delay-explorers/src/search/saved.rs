@@ -124,6 +124,8 @@ pub struct Keep<'k> {
     due: Cell<Duration>,
     /// The executions that an exhaustive search on one thread has cut, if they are wanted.
     pub(super) cuts: Option<RefCell<Vec<driven::Position>>>,
+    /// It also cuts them so many steps after the body has returned.
+    pub(super) tail: Option<u32>,
 }
 
 impl std::fmt::Debug for Keep<'_> {
@@ -138,17 +140,24 @@ const SHARE: u32 = 20;
 impl<'k> Keep<'k> {
     /// Nothing is saved, and nothing gone on from.
     pub fn nowhere() -> Self {
-        Self { from: RefCell::new(None), save: None, every: Duration::MAX, due: Cell::new(Duration::MAX), cuts: None }
+        Self {
+            from: RefCell::new(None),
+            save: None,
+            every: Duration::MAX,
+            due: Cell::new(Duration::MAX),
+            cuts: None,
+            tail: None,
+        }
     }
 
     /// Nothing is saved, and the executions that are cut are noted.
-    pub(super) fn only_cuts() -> Self {
-        Self { cuts: Some(RefCell::default()), ..Self::nowhere() }
+    pub(super) fn only_cuts(tail: u32) -> Self {
+        Self { cuts: Some(RefCell::default()), tail: Some(tail), ..Self::nowhere() }
     }
 
     /// Saved by `save` about this often, and at its end. Goes on from what there is.
     pub fn by(save: &'k dyn Fn(&Saved), every: Duration, from: Option<Saved>) -> Self {
-        Self { from: RefCell::new(from), save: Some(save), every, due: Cell::new(every), cuts: None }
+        Self { from: RefCell::new(from), save: Some(save), every, due: Cell::new(every), cuts: None, tail: None }
     }
 
     /// Whether nothing is saved.

@@ -67,7 +67,17 @@ pub fn survey(mut program: Program<'_>, explorer: &AnyExplorer, settings: &Setti
 }
 
 /// Whether polls of tasks leave thread-locals changed, as one execution shows.
-pub fn changes_locals(program: Program<'_>, explorer: &AnyExplorer, settings: &Settings, budget: &Budget<'_>) -> bool {
+pub fn changes_locals(
+    mut program: Program<'_>,
+    explorer: &AnyExplorer,
+    settings: &Settings,
+    budget: &Budget<'_>,
+) -> bool {
+    if program.options.splits.is_current_thread() {
+        return false;
+    }
+    // A poll that is interrupted would be compared with the start of another.
+    program.options.splits = Splits::NONE;
     let mut worker = scout(program, settings, budget);
     matches!(sample(&mut worker, explorer, settings, 0), Sample::Taken) && worker.live.changes_locals()
 }

@@ -42,6 +42,10 @@ pub(super) struct Walk<'s, 'b> {
     steps: u64,
     /// Copies of a task are exchanged.
     exchanges: bool,
+    /// Executions are cut so many steps after the body has returned.
+    pub(super) tail: Option<u32>,
+    /// Then: the choices and the steps up to where it has.
+    returned: Option<(usize, u64)>,
 }
 
 /// A state by numbers, and what is known of steps.
@@ -66,6 +70,8 @@ impl<'s, 'b> Walk<'s, 'b> {
             numbers: None,
             steps: 0,
             exchanges: false,
+            tail: None,
+            returned: None,
         };
         let live = &mut *walk.live;
         // The first execution may show that nothing can be learnt.
@@ -157,6 +163,19 @@ impl<'s, 'b> Walk<'s, 'b> {
     /// The program does not come here any more.
     #[inline]
     pub(super) fn step(&mut self, choice: Choice) -> Result<Status, Divergence> {
+        let status = self.make(choice)?;
+        let Some(tail) = self.tail.filter(|_| status == Status::Running) else { return Ok(status) };
+        Ok(if self.steps_since_return() >= u64::from(tail) { Status::Truncated } else { status })
+    }
+
+    fn steps_since_return(&mut self) -> u64 {
+        let here = (self.path.len(), self.ops());
+        self.returned = self.returned.filter(|(choices, _)| *choices < here.0).or(self.has_returned().then_some(here));
+        self.returned.map_or(0, |(_, steps)| here.1 - steps)
+    }
+
+    #[inline]
+    fn make(&mut self, choice: Choice) -> Result<Status, Divergence> {
         if let Some(numbers) = &mut self.numbers {
             let before = numbers.state.steps();
             numbers.was_known = numbers.steps.make(&mut numbers.state, choice, self.live.world());

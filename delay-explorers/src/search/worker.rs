@@ -111,6 +111,7 @@ impl<'s, 'b> Worker<'s, 'b> {
         if let Some(cuts) = self.keep.and_then(|keep| keep.cuts.as_ref()) {
             cuts.borrow_mut().clear();
         }
+        self.trail.walk.tail = self.keep.and_then(|keep| keep.tail);
         let state = self.trail.walk.fingerprint();
         self.lassos = Lassos::begin(state, self.trail.walk.live().world());
         let key = self.key(state)?;

@@ -8,7 +8,7 @@ impl Coverage {
     /// This search as a claim up to a bound that it has completed.
     pub fn up_to(&self, delays: u32) -> Bounded {
         let states = self.states_per_bound.last().copied().unwrap_or(self.states);
-        Bounded { delays, states, steps: self.cut_after.map_or(self.longest, u64::from), idle: None }
+        Bounded { delays, states, steps: self.longest, idle: None }
     }
 
     /// The bound by which the test passes although states are left.
@@ -22,7 +22,7 @@ impl Bounded {
     pub(super) fn words(&self) -> String {
         let Self { delays, states, steps, idle } = *self;
         let length = match idle {
-            Some(idle) => format!("of {}, the last {idle} with nothing new", count(steps, "step")),
+            Some(idle) => format!("of up to {}, the last {idle} with nothing new", count(steps, "step")),
             None => format!("of up to {}", count(steps, "step")),
         };
         format!(

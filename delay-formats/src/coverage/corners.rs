@@ -131,7 +131,7 @@ impl Coverage {
             match (corner, &self.totals.still_running) {
                 (Corner::Stuck | Corner::Unmodelled, Some(task)) => add(format!("{}: {task}", corner.line())),
                 (Corner::Unwatched | Corner::Together | Corner::Hashed | Corner::Locals, _) if !is_claimed => {}
-                (Corner::LongBody, _) if self.has_met(Corner::NoReturn) => {}
+                (Corner::LongBody, _) if self.has_met(Corner::NoReturn) || self.bounded.is_some() => {}
                 _ => add(corner.line().to_owned()),
             }
         }

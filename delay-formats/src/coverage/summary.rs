@@ -109,7 +109,7 @@ impl Coverage {
         let sampled = if self.probed == 0 { String::new() } else { format!(" and {}", count(self.probed, "sample")) };
         let bound = match (self.bounded, self.passing_delays) {
             (Some(bounded), Some(least)) if bounded.delays < least => {
-                format!(", which cover {} of the {least} delays that a pass needs", bounded.delays)
+                format!("; covered {} of the {least} delays that a pass needs", bounded.delays)
             }
             _ => String::new(),
         };
@@ -152,6 +152,9 @@ impl Coverage {
             }
             (_, Stop::States) => "raise `max_states`",
             (Doubt::AllCut, _) if self.truncated == 0 => "an `assume` ends every execution",
+            (Doubt::AllCut, _) if self.totals.still_running.as_ref().is_some_and(|task| task.starts_with("main ")) => {
+                "raise `max_steps`"
+            }
             (Doubt::AllCut, _) => {
                 let task = self.totals.still_running.as_deref().unwrap_or("a task");
                 return Some(format!(

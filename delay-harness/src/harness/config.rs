@@ -232,6 +232,7 @@ impl Resolved {
             waiting,
             panics: self.config.panics,
             is_endless: self.config.endless,
+            preempts: self.config.reduction == Reduction::None,
             watches: true,
             poll_seconds: self.settings().limits.time.map_or(limits::POLL_SECONDS_DEFAULT, |time| {
                 ((time.as_secs() / 3).min(1 << 20) as u32).max(limits::POLL_SECONDS_MIN)

@@ -192,6 +192,7 @@ async fn tower_charges_twice() {
 }
 
 #[delay_test(config = WHOLE)]
+#[ignore = "long tier"]
 async fn tower_charges_once_if_the_bank_is_idempotent() {
     reported::tower_double_charge::scenario(Version::Fixed).await;
 }

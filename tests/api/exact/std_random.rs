@@ -168,6 +168,7 @@ fn run(
 }
 
 #[test]
+#[ignore = "long tier"]
 fn outcomes_are_those_of_all_orders() {
     let count = std::env::var("EXACT_THREAD_PROGRAMS").map_or(40, |count| count.parse().expect("a number"));
     for seed in 0..count {

@@ -370,6 +370,7 @@ fn three_for(faults: Faults, delivery: Delivery, looks: bool) -> Vec<String> {
 
 /// When it is decided what becomes of a message makes no difference to what can be seen.
 #[test]
+#[ignore = "long tier"]
 fn one_who_looks_sees_what_one_who_waits_does() {
     let none = Faults::NONE;
     for delivery in [Delivery::Fifo, Delivery::PerSender, Delivery::Unordered] {

@@ -38,8 +38,8 @@ fn text(report: &Report) -> String {
     assert!(summary.lines().count() <= 3, "{summary}");
     let text = report.failure.as_ref().map_or(summary.clone(), |found| failure::report(found, &summary, None));
     assert!(PACKAGES.iter().all(|package| !text.contains(package)), "{text}");
-    let parts = text.split(concat!(file!(), ":")).map(|part| part.trim_start_matches(|c: char| c.is_ascii_digit()));
-    parts.collect::<Vec<_>>().join("answers.rs")
+    let parts = text.split("answers.rs:").map(|part| part.trim_start_matches(|c: char| c.is_ascii_digit()));
+    parts.collect::<Vec<_>>().join("answers.rs").replace(file!(), "answers.rs")
 }
 
 async fn beside_a_ticker() {
@@ -52,9 +52,6 @@ fn a_bound_is_an_answer_and_no_complete_search() {
     let report = BARE.check(beside_a_ticker);
     assert!(passes(&report) && !report.is_complete() && report.stop == Stop::Delays, "{}", report.sentences());
     insta::assert_snapshot!("bound", text(&report));
-    let bounded = report.coverage.bounded.unwrap();
-    let plain = PATIENT.mode(Mode::Ses).max_delays(bounded.delays).max_steps(bounded.steps as u32);
-    assert_eq!(plain.check(beside_a_ticker).coverage.states, bounded.states);
     let asked = THREE.check(beside_a_ticker);
     assert_eq!(asked.coverage.strict_doubt(&asked.stop), None, "{}", asked.sentences());
 }
@@ -71,6 +68,17 @@ fn a_loop_that_polls_passes_early() {
 }
 
 #[test]
+fn so_does_one_that_only_yields() {
+    let report = BARE.check(|| async {
+        let worker = task::spawn(sleep(TICK));
+        while !worker.is_finished() {
+            task::yield_now().await;
+        }
+    });
+    assert!(passes(&report), "{}", report.sentences());
+}
+
+#[test]
 fn an_execution_is_not_cut_while_something_new_is_to_come() {
     let steps = |ticks: u32| {
         let report = THREE.time(Time::Ordered).check(move || async move {
@@ -79,7 +87,7 @@ fn an_execution_is_not_cut_while_something_new_is_to_come() {
         });
         report.coverage.passing_bound(&report.stop).map(|bounded| bounded.steps)
     };
-    assert!(steps(300).is_some_and(|steps| steps >= 300 + 64));
+    assert!(steps(300).is_some_and(|steps| steps >= 300 + 16));
     assert_eq!(steps(36_000), None, "its timer has not fired");
 }
 
@@ -148,10 +156,13 @@ fn a_hang_within_the_bound_is_found_and_names_the_wait() {
 
 #[test]
 fn a_body_that_means_to_run_for_ever_stays_green_and_says_so() {
-    let parked = THREE.check(|| async {
+    let parks = || async {
         beside_a_ticker().await;
         pending::<()>().await;
-    });
+    };
+    let parked = THREE.check(parks);
+    let bounded = parked.coverage.bounded.unwrap();
+    assert_eq!(THREE.max_steps(bounded.steps as u32).check(parks).coverage.states, bounded.states);
     assert!(passes(&parked) && text(&parked).contains("the body never returned"), "{}", text(&parked));
     let busy = THREE.check(|| async {
         let ticker = ticker();

@@ -146,10 +146,10 @@ fn a_deadlock_beside_a_ticker_is_a_dead_end_whose_trace_passes_after_the_fix() {
     for repeats in [true, false] {
         let failure = CHECKER.check(|| two_locks(true, repeats)).failure.expect("it is found");
         let trace = text::parse(&text::print(&failure.trace)).unwrap();
-        // Each has taken its first lock.
+        // Each has taken its first lock, and the body waits for its second.
         assert_eq!(
             (failure.violation.kind(), trace.steps, trace.delays),
-            ("dead-end", 2, 1),
+            ("dead-end", 3, 1),
             "{}",
             text::print(&trace)
         );
@@ -160,6 +160,7 @@ fn a_deadlock_beside_a_ticker_is_a_dead_end_whose_trace_passes_after_the_fix() {
 }
 
 #[test]
+#[ignore = "long tier"]
 fn an_endless_body_fails_only_if_it_waits_for_a_lock() {
     for repeats in [true, false] {
         assert_eq!(kind(&CHECKER.endless(true).check(move || async move { tick(repeats).await.unwrap() })), None);

@@ -155,7 +155,7 @@ async fn token_without_request() {
 
 #[test]
 fn nothing_is_said_of_loops_where_nothing_is_ever_owed() {
-    let report = exhaustive().check(token_without_request);
+    let report = exhaustive().endless(true).check(token_without_request);
     passes(&report);
     assert!(!report.sentences().contains("loop"), "{}", report.sentences());
 }
@@ -189,7 +189,7 @@ fn a_stopped_search_looks_at_what_it_knows() {
 
 #[test]
 fn a_stopped_search_claims_nothing_of_what_it_does_not_know() {
-    let report = exhaustive().max_states(3).check(|| token(false));
+    let report = exhaustive().endless(true).max_states(3).check(|| token(false));
     assert_eq!(report.stop, Stop::States);
     assert!(report.sentences().contains("nothing is claimed of others"), "{}", report.sentences());
     assert!(!report.sentences().contains("no fair loop stays hot:"), "{}", report.sentences());

@@ -158,6 +158,7 @@ fn every_schedule_is_visited_once() {
 
 /// States, transitions and outcomes of an exhausted search, whatever the explorer, its seed, the delta and the cache.
 #[test]
+#[ignore = "long tier"]
 fn exhaustion_visits_every_state_and_choice() {
     for row in table("totals") {
         let subject = Subject::of(&row);

@@ -114,6 +114,7 @@ fn a_program_that_is_set_up_again_is_seldom_executed() {
 
 /// Messages that are lost or come twice, and time that passes, are nothing that a program has to be executed for.
 #[test]
+#[ignore = "long tier"]
 fn a_program_with_timeouts_and_faults_is_seldom_executed() {
     let lossy = Faults::NONE.drop(1);
     for (faults, states) in [(lossy, 400), (lossy.duplicate(1), 4_000)] {

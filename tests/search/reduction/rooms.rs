@@ -77,6 +77,7 @@ fn compare_random(count: usize) {
 }
 
 #[test]
+#[ignore = "long tier"]
 fn every_task_sees_all_that_it_can() {
     compare_random(200);
 }

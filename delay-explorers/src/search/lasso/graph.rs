@@ -116,6 +116,8 @@ impl Graph {
     pub(super) fn add_edge(&mut self, from: Number, edge: Edge) {
         let edges = &mut self.states[from as usize].edges;
         if !edges.contains(&edge) {
+            // Most states have few, and there are millions.
+            edges.reserve_exact(1);
             edges.push(edge);
             self.edges += 1;
             self.hot |= edge.hot;

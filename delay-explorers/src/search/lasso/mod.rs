@@ -113,7 +113,7 @@ impl Lassos {
 
     /// About what the graph takes, and a search of it.
     pub(super) fn bytes(&self) -> usize {
-        self.graph.bytes() / 2 * 3
+        2 * self.graph.bytes()
     }
 
     /// What was looked at.

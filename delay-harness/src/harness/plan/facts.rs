@@ -21,6 +21,8 @@ pub(super) enum Fact {
     Default,
     /// It names one of them, and its search is SES that may begin anew.
     Asked,
+    /// It sets `max_delays`.
+    Capped,
     /// It allows executions beside its search.
     Probes,
     /// It sets no limit, so it wants an answer and not a search of some size.
@@ -35,13 +37,17 @@ pub(super) enum Fact {
     Long,
     /// The first schedule of a default search does not end, and no `checkpoint` makes its states repeat.
     Endless,
+    /// It calls `checkpoint`.
+    Repeats,
     /// The body does not return in the first schedule.
     Unreturned,
+    /// The first schedule has not failed up to `max_steps`.
+    Tried,
     /// The small search was too small.
     Outgrown,
     /// It could not learn the program, whose steps may so depend on each other in ways that the World does not see.
     Live,
-    /// Timers keep the program going for ever.
+    /// A ticker or a loop that polls can keep the program going for ever.
     Ticks,
     /// Short samples were taken under the present assumptions.
     Sampled,
@@ -81,9 +87,11 @@ impl Facts {
 
 /// What the first schedule has shown.
 #[derive(Clone, Copy, Debug, Default)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub(super) struct WarmUp {
     pub(super) is_long: bool,
     is_endless: bool,
+    repeats: bool,
     is_unreturned: bool,
     /// Faults are the last choices of a state, so it takes this many delays to try each at every step.
     delays_for_faults: u32,
@@ -107,6 +115,7 @@ impl Session<'_, '_> {
         let (world, is_long) = (live.world(), live.path().len() >= limits::LONG_STEPS as usize);
         WarmUp {
             is_long,
+            repeats: world.ledger.has_checkpoints(),
             is_endless: world.steps() >= u64::from(limits::WARM_UP_STEPS_MAX) && !world.ledger.has_checkpoints(),
             is_unreturned: is_long && live.violation().is_none() && world.fairness().owes(Goal::Body),
             delays_for_faults,
@@ -132,12 +141,14 @@ impl Session<'_, '_> {
         let has_stages = self.may_begin_anew() && (is_default || self.takes_movers()) && !settings.plan.is_large;
         facts.set(Fact::Default, is_default);
         facts.set(Fact::Asked, is_plain && !is_default);
+        facts.set(Fact::Capped, settings.max_delays.is_some());
         facts.set(Fact::Probes, probes);
         facts.set(Fact::Hurried, self.is_hurried);
         facts.set(Fact::Staged, has_stages && self.budget.states_max() > SMALL_STATES);
         facts.set(Fact::Faults, options.faults.is_any());
         facts.set(Fact::Horizon, options.clocks.horizon.is_some());
         facts.set(Fact::Endless, is_default && first.is_endless);
+        facts.set(Fact::Repeats, first.repeats);
         facts.set(Fact::Unreturned, first.is_unreturned);
     }
 

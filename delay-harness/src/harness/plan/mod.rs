@@ -54,6 +54,7 @@ struct Run<'r, 's, 'b> {
     /// The highest bound that any phase has covered, and what those phases could not look into.
     bounded: Option<Bounded>,
     corners: u32,
+    merged_ops: bool,
 }
 
 /// Runs the phases. A failure is recorded, and not yet minimised.
@@ -74,6 +75,7 @@ pub(super) fn run(session: &mut Session<'_, '_>, explorer: &AnyExplorer) -> Repo
         failure: None,
         bounded: None,
         corners: 0,
+        merged_ops: false,
     };
     run.facts.set(Fact::Long, run.first.is_long);
     run.assume(&Change::Begin);
@@ -162,6 +164,7 @@ impl<'s> Run<'_, 's, '_> {
             Share::Until(percent) if self.facts.has(Fact::Default) => whole.until(percent),
             Share::Until(_) => *whole,
             Share::Part(parts) => whole.part(parts),
+            Share::Most => whole.until(table::MOST_PERCENT),
             Share::Overtime => whole.overtime(),
             Share::Extended => whole.extended(),
         }
@@ -176,7 +179,9 @@ impl<'s> Run<'_, 's, '_> {
             .filter(|_| is_exact && self.facts.has(Fact::Default))
             .map(|delays| coverage.up_to(delays));
         self.note_bound(coverage);
-        coverage.totals.merged_ops |= !coverage.totals.lacks.is_empty();
+        // The phase that has covered a bound had the splits for it.
+        let is_covered = self.facts.has(Fact::Passed) && !outcome.stop.is_end();
+        coverage.totals.merged_ops |= !coverage.totals.lacks.is_empty() && !is_covered;
         if self.session.settings.cache != self.cache {
             coverage.totals.beyond_learning |= LiveOnlyReason::Differences.bit();
         }
@@ -187,10 +192,12 @@ impl<'s> Run<'_, 's, '_> {
     fn note_bound(&mut self, coverage: &Coverage) {
         // Who names a mode and no bound asks for all states.
         let counts = self.facts.has(Fact::Default) || self.session.settings.max_delays.is_some();
-        if let Some(bounded) =
-            coverage.bounded.filter(|new| counts && self.bounded.is_none_or(|old| new.delays > old.delays))
+        if let Some(bounded) = coverage
+            .bounded
+            .filter(|new| counts && self.bounded.is_none_or(|old| (new.delays, new.idle) > (old.delays, old.idle)))
         {
-            (self.bounded, self.corners) = (Some(bounded), coverage.totals.corners);
+            (self.bounded, self.corners, self.merged_ops) =
+                (Some(bounded), coverage.totals.corners, coverage.totals.merged_ops);
             self.facts.set(Fact::Passed, bounded.delays >= self.session.passing_delays(self.first));
         }
     }
@@ -214,6 +221,7 @@ impl<'s> Run<'_, 's, '_> {
         coverage.bounded = self.bounded.filter(|_| is_open);
         let has_aim = self.facts.has(Fact::Default) || self.bounded.is_some();
         coverage.passing_delays = (is_open && has_aim).then(|| self.session.passing_delays(self.first));
+        coverage.totals.merged_ops |= is_open && self.merged_ops;
         coverage.totals.corners |= if is_open { self.corners } else { 0 };
         if self.facts.has(Fact::Unreturned) && stop.is_open() && !self.facts.has(Fact::Exhausted) {
             coverage.totals.corners |= Corner::LongBody.bit();

@@ -5,7 +5,7 @@
 use super::{
     Run,
     facts::Fact,
-    table::{GLANCE_SHARE, Stage},
+    table::{GLANCE_SHARE, SURVEY_SHARE, Stage},
 };
 use crate::harness::{Checkpoint, Expect, quiet, session::Recorded};
 use delay_core::{live::shares_statics, world::assume::Refuted};
@@ -48,7 +48,7 @@ pub(super) struct Doubted {
 impl Run<'_, '_, '_> {
     pub(super) fn assume(&mut self, change: &Change) {
         let survey = |run: &Self| {
-            scout::survey(run.session.program, run.explorer, &run.session.settings, &run.session.budget.overtime())
+            scout::survey(run.session.program, run.explorer, &run.session.settings, &run.budget(SURVEY_SHARE))
         };
         let (mut options, mut settings) = (self.session.program.options, self.session.settings);
         match *change {
@@ -117,6 +117,7 @@ impl Run<'_, '_, '_> {
             || stage == Stage::Main && !self.facts.has(Fact::Outgrown) && !self.facts.has(Fact::Long)
         {
             (self.row, self.time) = (0, None);
+            self.facts.set(Fact::Ticks, false);
         }
         Refuted
     }

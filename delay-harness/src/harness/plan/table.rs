@@ -4,10 +4,10 @@
 
 use super::facts::{Fact, Facts};
 use Fact::{
-    Asked, Cut, Default, Dry, Endless, Exhausted, Faults, Horizon, Hurried, Lazy, Long, Outgrown, Passed, Probes,
-    Quiet, Sampled, Searched, Staged, Stopped, Ticks, Unreturned, WantsSamples,
+    Asked, Capped, Cut, Default, Dry, Endless, Exhausted, Faults, Horizon, Hurried, Lazy, Long, Outgrown, Passed,
+    Probes, Quiet, Repeats, Sampled, Searched, Staged, Stopped, Ticks, Tried, Unreturned, WantsSamples,
 };
-use Share::{Extended, Overtime, Part, Until};
+use Share::{Extended, Most, Overtime, Part, Until};
 use Stage::{Aside, Early, Late, Main};
 use delay_explorers::search::mix::Mix;
 use delay_formats::settings::Algorithm;
@@ -47,6 +47,7 @@ pub(super) enum Work {
     /// The same executions with so many delays, if they have no more states than these.
     Deep {
         delays: u32,
+        idle: u32,
         states: u64,
     },
     /// Samples that learn, for so many steps.
@@ -92,11 +93,15 @@ pub(super) enum Share {
     Until(u32),
     /// One in so many parts of the budget.
     Part(u32),
+    /// Until four fifths of it are spent, whatever follows.
+    Most,
     /// What is left, and a little more.
     Overtime,
     /// Until twice the budget is spent.
     Extended,
 }
+
+pub(super) const MOST_PERCENT: u32 = 80;
 
 /// The least bound that makes a pass.
 pub(super) const PASSING_DELAYS: u32 = 3;
@@ -115,6 +120,9 @@ pub(super) const SIMPLER_SHARE: Share = Until(80);
 /// For finding a failure again that was in doubt, and for telling whether a program ticks.
 pub(super) const GLANCE_SHARE: Share = Part(16);
 
+/// For the look at a program that comes before its first split.
+pub(super) const SURVEY_SHARE: Share = Part(8);
+
 /// Steps without news after which samples are dry.
 pub(super) const DRY_STEPS: u64 = 1 << 15;
 
@@ -132,43 +140,50 @@ const TIMED: Mix = Mix {
 const ENDLESS: Mix = Mix { length: 1 << 8, guided: 3, ..TIMED };
 
 const ONE_DELAY: Work = Work::Bound { delays: Some(1), idle: 256 };
-const BOUND: Work = Work::Bound { delays: None, idle: 64 };
-const DEEP: Work = Work::Deep { delays: 32, states: 1 << 16 };
+const BOUND: Work = Work::Bound { delays: None, idle: 16 };
+const LONGER_BOUND: Work = Work::Bound { delays: None, idle: 64 };
+const DEEP: Work = Work::Deep { delays: 32, idle: 16, states: 1 << 16 };
 
 /// What every test does. Cheap phases come first.
 #[rustfmt::skip]
 pub(in crate::harness) const PHASES: &[Phase] = &[
-    row("first schedule", Early, Work::FirstSchedule,   Part(8),   &[Default, Long],                  &[]),
-    row("hang",           Early, Work::Hang,            Extended,  &[Probes, Unreturned],             &[]),
-    row("small search",   Early, Work::Small(SMALL_STATES), Until(80), &[Staged],                     &[Endless]),
-    // Each state of an endless program takes a long execution.
-    row("small search",   Early, Work::Small(256),      Until(80), &[Staged, Endless],                &[]),
-    row("short samples",  Early, Work::Samples(&SHORT), Until(80), &[Default, Outgrown],              &[]),
-    row("one delay",      Early, ONE_DELAY,             Part(10),  &[Default, Outgrown, Long],        &[]),
-    row("guided samples", Early, Work::Guided(1 << 21), Until(65), &[Outgrown, Endless, Faults],      &[]),
-    row("guided samples", Early, Work::Guided(1 << 21), Until(40), &[Outgrown, Endless],              &[Faults]),
-    row("guided samples", Early, Work::Guided(1 << 20), Part(4),   &[Default, Outgrown, Long, Faults], &[Endless]),
-    row("guided samples", Early, Work::Guided(1 << 18), Part(6),   &[Default, Outgrown, Long],        &[Endless, Faults]),
-    row("guided samples", Early, Work::Guided(1 << 18), Part(6),   &[Ticks, Hurried],                 &[Long]),
-    row("bound",          Aside, BOUND,                 Until(72), &[Outgrown, Endless],              &[]),
-    row("bound",          Aside, BOUND,                 Part(4),   &[Ticks, Dry],                     &[Endless]),
-    row("deep search",    Aside, DEEP,                  Part(5),   &[Ticks, Dry, Passed],             &[]),
+    row("first schedule", Early, Work::FirstSchedule,       Part(16),  &[Default, Long],                   &[Tried]),
+    row("hang",           Early, Work::Hang,                Extended,  &[Probes, Unreturned],              &[Repeats]),
+    // Each state of a program that ticks takes a long execution.
+    row("small search",   Early, Work::Small(256),          Until(80), &[Staged, Endless],                 &[]),
+    row("small search",   Early, Work::Small(256),          Until(80), &[Staged, Default, Hurried],        &[Endless]),
+    row("small search",   Early, Work::Small(SMALL_STATES), Until(80), &[Staged],                          &[Endless, Ticks, Searched]),
+    row("short samples",  Early, Work::Samples(&SHORT),     Until(80), &[Default, Outgrown],               &[]),
+    row("one delay",      Early, ONE_DELAY,                 Part(10),  &[Default, Outgrown, Long],         &[]),
+    row("guided samples", Early, Work::Guided(1 << 21),     Until(65), &[Outgrown, Endless, Faults],       &[]),
+    row("guided samples", Early, Work::Guided(1 << 21),     Until(40), &[Outgrown, Endless],               &[Faults]),
+    row("guided samples", Early, Work::Guided(1 << 20),     Part(4),   &[Default, Outgrown, Long, Faults], &[Endless]),
+    row("guided samples", Early, Work::Guided(1 << 18),     Part(6),   &[Default, Outgrown, Long],         &[Endless, Faults]),
+    row("guided samples", Early, Work::Guided(1 << 18),     Part(6),   &[Ticks],                           &[Long]),
+    row("bound",          Aside, BOUND,                     Until(92), &[Endless, Dry],                    &[Unreturned]),
+    row("bound",          Aside, BOUND,                     Until(72), &[Outgrown, Endless],               &[Passed]),
+    row("bound",          Aside, BOUND,                     Part(4),   &[Ticks, Dry],                      &[Endless]),
+    row("longer bound",   Aside, LONGER_BOUND,              Until(60), &[Passed, Long],                    &[]),
+    row("deep search",    Aside, DEEP,                      Until(70), &[Ticks, Dry, Passed],              &[]),
 
     // A test that names its mode or its bound.
-    row("search",         Main,  Work::UntilLong,       Until(80), &[Asked],                          &[Staged, Long]),
-    row("bound",          Aside, BOUND,                 Part(2),   &[Asked, Long],                    &[Searched]),
-    row("search",         Main,  Work::Search,          Part(5),   &[Asked, Passed, Hurried],         &[Searched]),
+    row("search",         Main,  Work::UntilLong,           Until(80), &[Asked],                           &[Staged, Long]),
+    row("bound",          Aside, BOUND,                     Most,      &[Asked, Long, Capped],             &[Searched]),
+    row("one delay",      Aside, ONE_DELAY,                 Part(10),  &[Asked, Long],                     &[Capped, Searched]),
+    row("search",         Main,  Work::Search,              Part(4),   &[Asked, Passed, Hurried],          &[Searched]),
 
-    row("search",         Main,  Work::Search,          Until(78), &[Endless, Staged],                &[Searched]),
-    row("search",         Main,  Work::Search,          Until(80), &[],                               &[Searched]),
-    row("bound",          Aside, BOUND,                 Part(10),  &[Default, Outgrown, Long],        &[Endless, Exhausted, Passed]),
+    row("search",         Main,  Work::Search,              Until(78), &[Endless, Staged],                 &[Searched]),
+    row("search",         Main,  Work::Search,              Until(80), &[],                                &[Searched]),
+    row("bound",          Aside, BOUND,                     Part(10),  &[Default, Outgrown, Long],         &[Endless, Exhausted, Passed]),
 
+    // Where states repeat, the search may have found a fair loop, which is a proof.
+    row("hang",           Late(More::None),    Work::Hang,              Extended,   &[Probes, Unreturned, Repeats], &[]),
     // What is cut may be a dead end.
     row("guided samples", Late(More::None),    Work::Guided(1 << 18),   Overtime,   &[Cut],                     &[]),
     row("guided samples", Late(More::All),     Work::Guided(1 << 17),   Part(6),    &[Quiet],                   &[]),
     row("eager search",   Late(More::Eager),   Work::Eager,             Part(4),    &[WantsSamples, Lazy],      &[]),
     row("thread-locals",  Late(More::None),    Work::Locals,            Overtime,   &[WantsSamples, Exhausted], &[]),
-    row("horizons",       Late(More::None),    Work::Horizons,          Until(83),  &[Stopped, Endless],        &[Horizon, Passed]),
+    row("horizons",       Late(More::None),    Work::Horizons,          Until(83),  &[Stopped, Endless],        &[Horizon]),
     // Long steps first: each order of them is likelier.
     row("mixed samples",  Late(More::Lacking), Work::Samples(&ENDLESS), Until(95),  &[Stopped, Endless],        &[]),
     row("mixed samples",  Late(More::All),     Work::Samples(&ENDLESS), Until(100), &[Stopped, Endless],        &[]),

@@ -2,17 +2,18 @@
 
 use super::{
     facts::{Fact, Facts},
-    table::{PHASES, Phase, Share},
+    table::{MOST_PERCENT, PHASES, Phase, Share},
 };
 use Fact::{
-    Asked, Default, Dry, Endless, Exhausted, Faults, Hurried, Long, Outgrown, Passed, Probes, Quiet, Searched, Staged,
-    Stopped, Ticks, Unreturned, WantsSamples,
+    Asked, Capped, Default, Dry, Endless, Exhausted, Faults, Hurried, Long, Outgrown, Passed, Probes, Quiet, Searched,
+    Staged, Stopped, Ticks, Unreturned, WantsSamples,
 };
 
 fn share(phase: &Phase) -> String {
     match phase.share {
         Share::Until(percent) => format!("until {percent} %"),
         Share::Part(parts) => format!("1/{parts}"),
+        Share::Most => format!("until {MOST_PERCENT} %"),
         Share::Overtime => "the rest".to_owned(),
         Share::Extended => "until 200 %".to_owned(),
     }
@@ -32,6 +33,7 @@ fn phases(known: &[Fact], shown: &[(&str, &[Fact])]) -> String {
             }
         }
     }
+    run.dedup_by(|a, b| a == b && a.starts_with("small"));
     run.join(", ")
 }
 
@@ -53,11 +55,13 @@ fn the_guide_has_the_phases_of_each_kind_of_program() {
         ("a cluster that never ends", bare(&[Long, Endless, Faults, Unreturned], large)),
         (
             "a ticker, with `max_delays`",
-            phases(&[Asked, Probes, Hurried, Long], &[("bound", &[Passed]), ("search", &[Searched])]),
+            phases(&[Asked, Capped, Probes, Hurried, Long], &[("bound", &[Passed]), ("search", &[Searched])]),
         ),
     ];
     let table = rows.map(|(program, phases)| format!("| {program} | {phases} |")).join("\n");
-    let guide = std::fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/guide/explorers-and-searches.md")).unwrap();
+    let guide =
+        std::fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/guide/explorers-and-searches.md"))
+            .unwrap();
     assert!(guide.contains(&table), "the guide lacks:\n{table}");
     for Phase { name, .. } in PHASES {
         assert!(guide.contains(&format!("| {name} |")), "the guide does not explain {name}");

@@ -38,7 +38,9 @@ impl<'b> Run<'_, '_, 'b> {
         let alone = |stop| Came::Other(Outcome { coverage: Coverage::new(&settings), stop });
         match work {
             Work::FirstSchedule => {
-                deepen::without_delays(program, explorer, budget).map(Conclusion::from).map_or(Came::Nothing, alone)
+                let found = deepen::without_delays(program, explorer, budget);
+                self.facts.set(Fact::Tried, found.is_none());
+                found.map(Conclusion::from).map_or(Came::Nothing, alone)
             }
             Work::Hang => hang::search(program, explorer, budget).map_or(Came::Nothing, alone),
             Work::Small(states) => self.small(&budget.up_to(states)),
@@ -54,7 +56,7 @@ impl<'b> Run<'_, '_, 'b> {
                 self.note_bound(&outcome.coverage);
                 Came::Other(outcome)
             }
-            Work::Deep { delays, states } => self.deep(delays, &budget.up_to(states)),
+            Work::Deep { delays, idle, states } => self.deep(delays, idle, &budget.up_to(states)),
             Work::Guided(steps) => {
                 let patience = (self.facts.has(Fact::Hurried) && self.facts.has(Fact::Ticks)).then_some(DRY_STEPS);
                 let learnt =
@@ -85,7 +87,9 @@ impl<'b> Run<'_, '_, 'b> {
             return Came::Main(outcome);
         }
         let ticks = || bounded::ticks_for_ever(self.session.program, self.explorer, &self.budget(GLANCE_SHARE));
-        let ticks = self.facts.has(Fact::Default) && self.facts.has(Fact::Hurried) && ticks();
+        let ticks = self.facts.has(Fact::Default)
+            && self.facts.has(Fact::Hurried)
+            && (self.facts.has(Fact::Endless) || ticks());
         self.facts.set(Fact::Ticks, ticks);
         self.facts.set(Fact::Live, outcome.coverage.totals.beyond_learning != 0);
         self.outcome = outcome;
@@ -110,7 +114,9 @@ impl<'b> Run<'_, '_, 'b> {
         if large.stop == Stop::Time {
             let small = &self.outcome.coverage;
             large.coverage.probed += small.probed;
-            if self.facts.has(Fact::Sampled) && small.states > large.coverage.states {
+            if small.states > large.coverage.states
+                && (self.facts.has(Fact::Sampled) || large.coverage.completed_bound.is_none())
+            {
                 large.coverage = small.clone();
             }
         }
@@ -130,11 +136,11 @@ impl<'b> Run<'_, '_, 'b> {
     }
 
     /// If so many delays add so few states, they add little but rounds of a timer, and the search is over.
-    fn deep(&mut self, delays: u32, budget: &Budget<'_>) -> Came {
+    fn deep(&mut self, delays: u32, idle: u32, budget: &Budget<'_>) -> Came {
         let (program, settings) = (self.session.program, &self.session.settings);
-        let cut = self.bounded.filter(|bounded| bounded.idle.is_some());
-        let length = cut.map_or(LONG_STEPS, |bounded| bounded.steps as u32);
-        let mut outcome = bounded::within(delays, length, program, self.explorer, settings, budget, &Keep::nowhere());
+        let Some(mut outcome) = bounded::deep(program, self.explorer, settings, budget, delays, idle) else {
+            return Came::Nothing;
+        };
         let is_quiet = outcome.stop.is_end() && outcome.coverage.totals.lacks.is_empty();
         self.facts.set(Fact::Quiet, is_quiet);
         if !is_quiet {
