@@ -14,7 +14,7 @@ fn directory(name: &str) -> PathBuf {
 }
 
 fn run(project: &Project, test: &str, words: &[&str]) -> Outcome {
-    project.delay_in_ci(&[&["test", "--exact", test], words].concat())
+    project.delay_in_ci(&[&["test", "-v", "--exact", test], words].concat())
 }
 
 /// What a test says it covered, from the line that begins so.

@@ -112,18 +112,18 @@ fn what_is_misspelt_is_refused() {
 fn flags_win_over_the_attribute() {
     let votes = Project::votes();
     let outcome = votes.delay_in_ci(&["test", "--lib", "--exact", "passes", "--max-delays", "1"]).ends_with(0);
-    outcome.says(&["states and", "transitions visited within 1 delay;"]);
+    outcome.says(&["no failure found within 1 delay:"]);
     let outcome = votes.delay_in_ci(&["test", "--lib", "--exact", "takes_long", "--budget", "300ms"]).ends_with(0);
-    outcome.says(&["OPEN", "stopped by its time budget: nothing found yet"]);
+    outcome.says(&["OPEN", "stopped by its time budget; no failure found in"]);
     let outcome = votes.delay_in_ci(&["test", "--lib", "--exact", "takes_long", "--max-states", "1000"]).ends_with(0);
-    outcome.says(&["OPEN", "visited so far"]);
+    outcome.says(&["OPEN", "stopped by its state budget; no failure found in"]);
 }
 
 #[test]
 fn how_many_threads_sample_changes_no_result() {
     let run = |jobs| {
         let outcome =
-            Project::votes().delay_in_ci(&["test", "--lib", "--exact", "sampled", "--budget=1h", "--jobs", jobs]);
+            Project::votes().delay_in_ci(&["test", "--lib", "--exact", "sampled", "--budget=1h", "-v", "--jobs", jobs]);
         outcome.ends_with(0).report()
     };
     let one = run("1");

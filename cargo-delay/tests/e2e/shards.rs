@@ -31,7 +31,7 @@ fn the_shards_of_a_run_are_put_together() {
     insta::assert_snapshot!(
         told.iter().take_while(|line| !line.contains("XFAIL")).cloned().collect::<Vec<_>>().join("\n")
     );
-    let whole = LONG.delay_in_ci(&["test", "--exact", "sampled"]).ends_with(0);
+    let whole = LONG.delay_in_ci(&["test", "-v", "--exact", "sampled"]).ends_with(0);
     let samples = whole.report();
     let samples: Vec<&str> =
         samples.lines().filter(|line| line.contains("delay: ") || line.contains("delays: ")).collect();
@@ -47,13 +47,13 @@ fn the_shards_of_a_run_are_put_together() {
 
 #[test]
 fn a_shard_says_what_it_did_and_claims_no_more() {
-    let outcome = LONG.delay_in_ci(&["test", "--exact", "every_order", "--shard", "2/3"]).ends_with(0);
+    let outcome = LONG.delay_in_ci(&["test", "-v", "--exact", "every_order", "--shard", "2/3"]).ends_with(0);
     outcome
         .says(&["PASS", "nothing left to this shard", "shard 2 of 3: one of 3 of the", "`cargo delay merge`"])
         .does_not_say("every reachable state");
     let alone = ["--lib", "--", "--exact", "every_order", "--nocapture"];
     let plain = LONG.cargo_test(&[("DELAY_SHARD", "2/3")], &alone).ends_with(0);
-    assert!(plain.stdout.contains("shard 2 of 3: one of 3 of the"), "{}", plain.stdout);
+    assert!(plain.stdout.contains("(shard 2 of 3; `cargo delay merge` joins them)"), "{}", plain.stdout);
     let wrong = LONG.cargo_test(&[("DELAY_SHARD", "4/3")], &alone).ends_with(101);
     wrong.says(&["DELAY_SHARD is \"4/3\", expected i/n with 1 <= i <= n, such as 2/4"]);
 }

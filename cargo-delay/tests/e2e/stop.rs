@@ -45,9 +45,7 @@ fn an_interrupted_search_says_what_it_covered() {
     outcome.says(&[
         "STOP",
         "votes takes_long",
-        "states and",
-        "visited so far",
-        "interrupted: nothing found yet",
+        "interrupted; no failure found in",
         "Summary",
         "2 tests of 3 run",
         "1 stopped",

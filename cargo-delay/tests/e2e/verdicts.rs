@@ -10,8 +10,8 @@ fn cargo_test_shows_inconclusive_tests_despite_its_capture() {
     let outcome = PROJECT.cargo_test(&[], &["--lib", "--", "open_", "sometimes_closed", "random_"]).ends_with(0);
     assert_eq!(outcome.stderr.matches("note: set `inconclusive").count(), 1, "{}", outcome.stderr);
     outcome
-        .says(&["warning: open_budget is inconclusive (the search did not finish)"])
-        .says(&["warning: open_sequential is inconclusive (there was nothing to schedule)"])
+        .says(&["warning: open_budget is inconclusive: stopped by its"])
+        .says(&["warning: open_sequential is inconclusive: there was nothing to schedule"])
         .says(&["open_closed is inconclusive", "client sent and received nothing in 256", "src/lib.rs:20"])
         .says(&["warning: random_with_a_bound: mode \"random\" ignores `max_delays`"])
         .does_not_say("open_allowed")
@@ -32,7 +32,7 @@ fn under_nextest_the_warning_goes_to_the_terminal() {
 #[test]
 fn both_runners_can_deny_what_the_attribute_does_not_allow() {
     let open = PROJECT.delay(&["test", "open_"]).ends_with(0);
-    open.says(&["OPEN", "inconclusive (there was nothing to schedule): every", "0 passed, 4 inconclusive"]);
+    open.says(&["OPEN", "inconclusive: there was nothing to schedule;", "0 passed, 4 inconclusive"]);
     let denied = PROJECT.delay(&["test", "open_", "--inconclusive=deny", "--no-fail-fast"]).ends_with(100);
     denied.says(&["ERROR", "because `inconclusive` is \"deny\"", "1 inconclusive, 3 failed"]);
     let plain = PROJECT.cargo_test(&[("DELAY_INCONCLUSIVE", "deny")], &["--lib", "open_"]).ends_with(101).stdout;

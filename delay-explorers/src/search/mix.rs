@@ -102,9 +102,19 @@ pub fn learn(
     patience: Option<u64>,
     coverage: &mut Coverage,
 ) -> Learnt {
-    let mut learner = Learner::new(program, settings, budget, coverage);
-    learner.guided.sweep(&mut learner.worker, explorer);
-    learner.go_on(explorer, steps, patience, coverage)
+    Learner::new(program, settings, budget, coverage).go_on(explorer, steps, patience, coverage)
+}
+
+/// Runs each execution with one departure, for so many steps at most.
+pub fn sweep(
+    program: Program<'_>,
+    explorer: &AnyExplorer,
+    settings: &Settings,
+    budget: &Budget<'_>,
+    steps: u64,
+) -> Option<Finding> {
+    let Learner { mut guided, mut worker } = Learner::new(program, settings, budget, &Coverage::new(settings));
+    guided.sweep(&mut worker, explorer, steps)
 }
 
 struct Learner<'b, 'm> {

@@ -22,13 +22,13 @@ impl Bounded {
     pub(super) fn words(&self) -> String {
         let Self { delays, states, steps, idle } = *self;
         let length = match idle {
-            Some(idle) => format!("of up to {}, the last {idle} with nothing new", count(steps, "step")),
-            None => format!("of up to {}", count(steps, "step")),
+            Some(idle) => {
+                format!(", in executions of up to {}, the last {idle} with nothing new", count(steps, "step"))
+            }
+            // Each has come back to a state that was visited.
+            None if steps == 0 => String::new(),
+            None => format!(", in executions of up to {}", count(steps, "step")),
         };
-        format!(
-            "no failure found within {}: {}, in executions {length}",
-            count(delays.into(), "delay"),
-            count(states, "state")
-        )
+        format!("no failure found within {}: {}{length}", count(delays.into(), "delay"), count(states, "state"))
     }
 }

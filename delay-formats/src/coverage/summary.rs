@@ -65,6 +65,7 @@ impl Coverage {
             return format!("every {what}{by}{except}: {size}{inputs}");
         }
         let length = match self.truncated {
+            0 if self.longest == 0 => "in executions that never end".to_owned(),
             0 => format!("in executions of up to {}", count(self.longest, "step")),
             cut => format!("with {} cut short by `max_steps` or the `horizon`", count(cut, "execution")),
         };

@@ -1,7 +1,7 @@
 //! Samples that learn. Each runs at a natural pace with a few departures (`pace.rs`). One that reaches something new (`novelty.rs`) is kept (`archive.rs`),
 //! and later ones go on from there: a bug behind an election, a crash and a second election is three small steps.
 //!
-//! There are several ways to sample, and each gets steps by what it has yielded of late. At first a sweep (`sweep.rs`) runs beside them.
+//! There are several ways to sample, and each gets steps by what it has yielded of late. A sweep (`sweep.rs`) shares their look for dead ends.
 
 mod archive;
 mod novelty;
@@ -34,6 +34,9 @@ const KEPT_STEPS_MAX: u32 = 1 << 12;
 /// The steps that a goal is given at first, before it is looked into.
 const PATIENCE_MIN: u32 = 256;
 
+/// One sample in so many asks whether the body can return: it is owed for most of an execution, and a walk takes as long as a sample.
+const BODY_ONE_IN: u32 = 8;
+
 /// One way to sample.
 #[derive(Clone, Copy, Debug)]
 struct Way {
@@ -52,9 +55,6 @@ pub(super) struct Guided {
     ways: Vec<Way>,
     novelty: Novelty,
     archive: Archive,
-    sweep: Sweep,
-    /// How many steps the sweep has had more than the ways.
-    sweep_ahead: i64,
     random: SplitMix64,
     /// None if goals are not looked at.
     patience: Option<u32>,
@@ -73,8 +73,6 @@ impl Guided {
             ways: LENGTHS.into_iter().flat_map(way).collect(),
             novelty: Novelty::default(),
             archive: Archive::default(),
-            sweep: Sweep::default(),
-            sweep_ahead: 0,
             random: generator(seed, u32::MAX - 3, round),
             patience: looks_for_dead_ends.then_some(PATIENCE_MIN),
             can_return: None,
@@ -83,9 +81,18 @@ impl Guided {
         }
     }
 
-    /// Has half of the steps go to the executions with one departure, until none is left.
-    pub(super) fn sweep(&mut self, worker: &mut Worker<'_, '_>, explorer: &AnyExplorer) {
-        self.sweep = Sweep::of(Driven::begin(&mut worker.live, explorer), &mut worker.meter);
+    /// Runs the executions with one departure, until none is left or so many steps are made.
+    pub(super) fn sweep(&mut self, worker: &mut Worker<'_, '_>, explorer: &AnyExplorer, steps: u64) -> Option<Finding> {
+        let mut sweep = Sweep::of(Driven::begin(&mut worker.live, explorer), &mut worker.meter);
+        while let Some(whole) = sweep.next().filter(|_| self.steps < steps && !worker.meter.is_spent()) {
+            let mut driven = Driven::begin(&mut worker.live, explorer);
+            self.run(&mut driven, whole.steps..whole.steps, &mut worker.meter, |driven, _| driven.follow(&whole))?;
+            let found = self.judge(driven, explorer, &mut worker.meter, if sweep.returns { 1 } else { BODY_ONE_IN });
+            if found.is_some() {
+                return found;
+            }
+        }
+        None
     }
 
     /// Whether nothing was new for so many steps, and for as many again as it took to see the rest.
@@ -96,34 +103,35 @@ impl Guided {
     /// Takes one sample.
     pub(super) fn sample(&mut self, worker: &mut Worker<'_, '_>, explorer: &AnyExplorer) -> Option<Finding> {
         let mut driven = Driven::begin(&mut worker.live, explorer);
-        let swept = (self.sweep_ahead <= 0).then(|| self.sweep.next()).flatten();
-        if let Some(whole) = &swept {
-            let from = whole.deviations[0].step;
-            self.run(&mut driven, from..whole.steps, &mut worker.meter, |driven, _| driven.follow(whole))?;
-            self.sweep_ahead += i64::from(driven.at.steps);
-        } else {
-            self.run_next_way(&mut driven, &mut worker.meter)?;
-            self.sweep_ahead -= i64::from(driven.at.steps);
-        }
+        self.run_next_way(&mut driven, &mut worker.meter)?;
+        self.judge(driven, explorer, &mut worker.meter, BODY_ONE_IN)
+    }
+
+    /// The failure that an execution has ended in, or the dead end that it has come to.
+    fn judge(
+        &mut self,
+        mut driven: Driven<'_, '_>,
+        explorer: &AnyExplorer,
+        meter: &mut Meter<'_>,
+        body_one_in: u32,
+    ) -> Option<Finding> {
         if driven.first().is_none() {
             return driven.finding();
         }
         let (goals, end) = (dead_end::owed(driven.live.world()), driven.at.clone());
         let (goal, patience) = (*goals.get(self.random.below(goals.len()))?, self.patience?);
-        // The body is owed for most of an execution, and a walk takes as long as a sample.
-        let is_usual = goal == Goal::Body && !(swept.is_some() && self.sweep.returns);
-        let one_in = patience / PATIENCE_MIN * if is_usual { 8 } else { 1 };
+        let one_in = patience / PATIENCE_MIN * if goal == Goal::Body { body_one_in } else { 1 };
         let is_meant = goal == Goal::Body
             && self.can_return == Some(false)
             && !driven.live.world().fairness().is_body_locked_out();
         if is_meant || self.random.below(one_in as usize) > 0 {
             return None;
         }
-        if !dead_end::stays(&mut driven, goal, patience, self.random.below(usize::MAX) as u64, &mut worker.meter) {
+        if !dead_end::stays(&mut driven, goal, patience, self.random.below(usize::MAX) as u64, meter) {
             return driven.finding();
         }
-        let extended = worker.meter.budget().extended();
-        let mut walks = Walks { live: &mut worker.live, explorer, meter: &mut extended.meter() };
+        let extended = meter.budget().extended();
+        let mut walks = Walks { live: driven.live, explorer, meter: &mut extended.meter() };
         if !walks.seems_dead(&end, goal) {
             return None;
         }

@@ -22,7 +22,7 @@ impl Session<'_, '_> {
     pub(super) fn passes_by_default(&self, program: &Program<'_>, explorer: &AnyExplorer) -> Option<bool> {
         let _silence = self.prints.silence();
         let mut program = *program;
-        program.options.max_steps = program.options.max_steps.min(limits::WARM_UP_STEPS_MAX);
+        program.options.max_steps = program.options.max_steps.min(limits::LONG_STEPS);
         let mut live = program.live();
         match run(&mut live, explorer, &[], None, &mut self.budget.meter()) {
             Ran::Through(Status::Violated) => Conclusion::from(finding(&live, Vec::new())).finding().map(|_| false),

@@ -1,8 +1,8 @@
 //! What the table of phases asks about: the settings of a test, and what its phases have shown.
 
-use super::table::{LAZY_STATES, PASSING_DELAYS, SMALL_STATES};
+use super::table::{LAZY_STATES, PASSING_DELAYS, SMALL_STATES, WARM_UP_PARTS};
 use crate::harness::session::Session;
-use delay_core::live::mechanism;
+use delay_core::live::{Status, mechanism};
 use delay_explorers::{
     any::AnyExplorer,
     search::{Outcome, budget::Progress, driven::Driven},
@@ -104,19 +104,25 @@ impl Session<'_, '_> {
         program.options.max_steps = program.options.max_steps.min(limits::WARM_UP_STEPS_MAX);
         program.options.premises_are_given = true;
         let (mut live, mut meter, mut delays_for_faults) = (program.live(), self.budget.meter(), 0);
-        let mut driven = Driven::begin(&mut live, explorer);
+        let (mut driven, glance) = (Driven::begin(&mut live, explorer), self.budget.part(WARM_UP_PARTS));
         while let Some(first) = driven.first().filter(|_| meter.tick(Progress::default).is_none()) {
             let state = &driven.live.world().state;
             if state.environment.has_faults_left() && state.choosing().is_none() {
                 delays_for_faults = delays_for_faults.max(state.choice_count() - 1);
             }
             driven.step(first);
+            // Steps can get slower and slower.
+            if driven.at.steps >= limits::LONG_STEPS && glance.is_spent() {
+                break;
+            }
         }
         let (world, is_long) = (live.world(), live.path().len() >= limits::LONG_STEPS as usize);
         WarmUp {
             is_long,
             repeats: world.ledger.has_checkpoints(),
-            is_endless: world.steps() >= u64::from(limits::WARM_UP_STEPS_MAX) && !world.ledger.has_checkpoints(),
+            is_endless: (world.steps() >= u64::from(limits::WARM_UP_STEPS_MAX)
+                || is_long && live.status() == Status::Running)
+                && !world.ledger.has_checkpoints(),
             is_unreturned: is_long && live.violation().is_none() && world.fairness().owes(Goal::Body),
             delays_for_faults,
         }

@@ -50,6 +50,8 @@ pub(super) enum Work {
         idle: u32,
         states: u64,
     },
+    /// Each execution with one fault, early timer or other order, for so many steps.
+    Sweep(u64),
     /// Samples that learn, for so many steps.
     Guided(u64),
     Samples(&'static Mix),
@@ -120,6 +122,9 @@ pub(super) const SIMPLER_SHARE: Share = Until(80);
 /// For finding a failure again that was in doubt, and for telling whether a program ticks.
 pub(super) const GLANCE_SHARE: Share = Part(16);
 
+/// One in so many parts of the budget, for a first execution that is long.
+pub(super) const WARM_UP_PARTS: u32 = 16;
+
 /// For the look at a program that comes before its first split.
 pub(super) const SURVEY_SHARE: Share = Part(8);
 
@@ -147,21 +152,21 @@ const DEEP: Work = Work::Deep { delays: 32, idle: 16, states: 1 << 16 };
 /// What every test does. Cheap phases come first.
 #[rustfmt::skip]
 pub(in crate::harness) const PHASES: &[Phase] = &[
-    row("first schedule", Early, Work::FirstSchedule,       Part(16),  &[Default, Long],                   &[Tried]),
+    row("first schedule", Early, Work::FirstSchedule,       Part(50),  &[Default, Long],                   &[Tried]),
     row("hang",           Early, Work::Hang,                Extended,  &[Probes, Unreturned],              &[Repeats]),
     // Each state of a program that ticks takes a long execution.
     row("small search",   Early, Work::Small(256),          Until(80), &[Staged, Endless],                 &[]),
     row("small search",   Early, Work::Small(256),          Until(80), &[Staged, Default, Hurried],        &[Endless]),
     row("small search",   Early, Work::Small(SMALL_STATES), Until(80), &[Staged],                          &[Endless, Ticks, Searched]),
     row("short samples",  Early, Work::Samples(&SHORT),     Until(80), &[Default, Outgrown],               &[]),
-    row("one delay",      Early, ONE_DELAY,                 Part(10),  &[Default, Outgrown, Long],         &[]),
-    row("guided samples", Early, Work::Guided(1 << 21),     Until(65), &[Outgrown, Endless, Faults],       &[]),
-    row("guided samples", Early, Work::Guided(1 << 21),     Until(40), &[Outgrown, Endless],               &[Faults]),
-    row("guided samples", Early, Work::Guided(1 << 20),     Part(4),   &[Default, Outgrown, Long, Faults], &[Endless]),
+    row("one delay",      Early, ONE_DELAY,                 Part(25),  &[Default, Outgrown, Long],         &[]),
+    row("one departure",  Early, Work::Sweep(1 << 18),      Part(32),  &[Default, Outgrown, Long, Faults], &[]),
+    row("guided samples", Early, Work::Guided(1 << 21),     Until(70), &[Outgrown, Endless],               &[]),
+    row("guided samples", Early, Work::Guided(1 << 20),     Part(3),   &[Default, Outgrown, Long, Faults], &[Endless]),
     row("guided samples", Early, Work::Guided(1 << 18),     Part(6),   &[Default, Outgrown, Long],         &[Endless, Faults]),
     row("guided samples", Early, Work::Guided(1 << 18),     Part(6),   &[Ticks],                           &[Long]),
     row("bound",          Aside, BOUND,                     Until(92), &[Endless, Dry],                    &[Unreturned]),
-    row("bound",          Aside, BOUND,                     Until(72), &[Outgrown, Endless],               &[Passed]),
+    row("bound",          Aside, BOUND,                     Until(77), &[Outgrown, Endless],               &[Passed]),
     row("bound",          Aside, BOUND,                     Part(4),   &[Ticks, Dry],                      &[Endless]),
     row("longer bound",   Aside, LONGER_BOUND,              Until(60), &[Passed, Long],                    &[]),
     row("deep search",    Aside, DEEP,                      Until(70), &[Ticks, Dry, Passed],              &[]),
@@ -172,9 +177,8 @@ pub(in crate::harness) const PHASES: &[Phase] = &[
     row("one delay",      Aside, ONE_DELAY,                 Part(10),  &[Asked, Long],                     &[Capped, Searched]),
     row("search",         Main,  Work::Search,              Part(4),   &[Asked, Passed, Hurried],          &[Searched]),
 
-    row("search",         Main,  Work::Search,              Until(78), &[Endless, Staged],                 &[Searched]),
     row("search",         Main,  Work::Search,              Until(80), &[],                                &[Searched]),
-    row("bound",          Aside, BOUND,                     Part(10),  &[Default, Outgrown, Long],         &[Endless, Exhausted, Passed]),
+    row("bound",          Aside, BOUND,                     Part(25),  &[Default, Outgrown, Long],         &[Endless, Exhausted, Passed]),
 
     // Where states repeat, the search may have found a fair loop, which is a proof.
     row("hang",           Late(More::None),    Work::Hang,              Extended,   &[Probes, Unreturned, Repeats], &[]),

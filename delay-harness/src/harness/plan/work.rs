@@ -57,8 +57,12 @@ impl<'b> Run<'_, '_, 'b> {
                 Came::Other(outcome)
             }
             Work::Deep { delays, idle, states } => self.deep(delays, idle, &budget.up_to(states)),
+            Work::Sweep(steps) => mix::sweep(program, explorer, &settings, budget, steps)
+                .map_or(Came::Nothing, |finding| self.sampled(finding.into())),
             Work::Guided(steps) => {
-                let patience = (self.facts.has(Fact::Hurried) && self.facts.has(Fact::Ticks)).then_some(DRY_STEPS);
+                // Where no number of states ends the test, more samples follow.
+                let is_timed = self.facts.has(Fact::Endless) && settings.limits.states.is_none();
+                let patience = (is_timed || self.facts.has(Fact::Ticks)).then_some(DRY_STEPS);
                 let learnt =
                     mix::learn(program, explorer, &settings, budget, steps, patience, &mut self.outcome.coverage);
                 self.facts.set(Fact::Dry, learnt == Learnt::Dry);
