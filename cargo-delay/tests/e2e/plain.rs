@@ -10,7 +10,7 @@ fn variables_work_without_the_command() {
     let outcome = votes.cargo_test(&[("DELAY_MAX_DELAYS", "1")], &ALONE).ends_with(0);
     assert!(outcome.stdout.contains("no failure found within 1 delay:"), "{}", outcome.stdout);
     let outcome = votes.cargo_test(&[("DELAY_MODE", "random"), ("DELAY_SAMPLES", "9"), ("DELAY_SEED", "3")], &ALONE);
-    assert!(outcome.stdout.contains("9 executions"), "{}", outcome.stdout);
+    assert!(outcome.stdout.contains("9 sampled executions"), "{}", outcome.stdout);
     votes
         .cargo_test(&[("DELAY_BUDGET", "10")], &ALONE)
         .ends_with(101)

@@ -47,3 +47,33 @@ fn random_programs_have_the_outcomes_of_all_interleavings() {
     let text = String::from_utf8_lossy(&output.stdout);
     assert!(output.status.success() && text.contains("1 passed"), "{text}");
 }
+
+const LEAKS: &str = r#"
+#[delay::delay_test(max_memory = "64MiB", budget = "1h")]
+async fn leaks() {
+    let shared = std::sync::Arc::new(std::sync::Mutex::new(vec![1_u8; 2 << 20]));
+    let theirs = shared.clone();
+    delay::task::spawn(async move { theirs.lock().unwrap()[0] = 2 });
+    shared.lock().unwrap()[0] = 3;
+    std::mem::forget(shared);
+    for _ in 0..40 {
+        delay::flip().await;
+    }
+}
+
+#[delay::delay_test]
+async fn next() {
+    delay::flip().await;
+}
+"#;
+
+#[test]
+fn a_leak_is_measured_its_search_is_saved_and_the_run_goes_on() {
+    let project = Project::new("leaking", LEAKS);
+    let saved = tempfile::tempdir().unwrap();
+    let outcome = project.delay(&["test", "--lib", "--checkpoint", saved.path().to_str().unwrap()]).ends_with(0);
+    let size = outcome.stderr.split("leaks about ").nth(1).and_then(|rest| rest.split(" MiB").next()?.parse().ok());
+    assert!(size.is_some_and(|mib: f64| (1.5..2.5).contains(&mib)), "{}", outcome.stderr);
+    outcome.says(&["OPEN", "1 passed, 1 inconclusive"]);
+    assert!(saved.path().join("leaking/leaking__leaks.checkpoint").exists());
+}

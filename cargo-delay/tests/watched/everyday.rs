@@ -192,6 +192,7 @@ bugs! {
     locked_twice(bug) {
         let locks = Arc::new([(); 2].map(Mutex::new));
         task::spawn(async move { drop((locks[0].lock(), locks[usize::from(!bug)].lock())) });
+        task::spawn(task::yield_now());
         task::yield_now().await;
     }
     shown(bug) {

@@ -67,7 +67,7 @@ pub use interrupted::Unwound;
 use lasso::Watch;
 use learning::Learning;
 pub use learning::{GaveUp, learnt_bytes};
-pub use memory::shares_statics;
+pub use memory::{shares_statics, symbol_bytes};
 pub use options::Options;
 use qcell::QCellOwner;
 pub use reexecute::Footprint;

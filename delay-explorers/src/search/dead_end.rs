@@ -126,7 +126,7 @@ pub(super) fn stays(driven: &mut Driven<'_, '_>, goal: Goal, steps: u32, number:
 
     // The timers of some thousand steps ago, and later ones.
     let (mut far, mut later) = (Vec::new(), Vec::new());
-    for walked in 0..steps {
+    for walked in 0..=steps {
         let world = driven.live.world();
         let has_cooled = |(monitor, since)| goal == Goal::Monitor(monitor as u32) && since > began;
         if !world.fairness().owes(goal) || world.state.specifications.hot().any(has_cooled) {
@@ -141,12 +141,15 @@ pub(super) fn stays(driven: &mut Driven<'_, '_>, goal: Goal, steps: u32, number:
                 driven.live.status() == Status::Truncated && world.steps() >= driven.live.options().max_steps.into();
             return is_cut && walked >= STEPS_MIN && !timers(world).iter().any(|timer| far.contains(timer));
         };
+        if walked == steps {
+            break;
+        }
         let choice = fair_choice(world, goal, number % 2 == 1, random).unwrap_or(first);
         if driven.step(choice).is_none() || meter.tick(Progress::default).is_some() {
             return false;
         }
     }
-    driven.live.status() == Status::Running && driven.live.world().fairness().owes(goal)
+    true
 }
 
 fn timers(world: &World) -> Vec<(Process, u64)> {

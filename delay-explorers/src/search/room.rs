@@ -3,7 +3,7 @@
 //! Under `cargo test` several tests share a process, and what one has leaked stays. So a test answers for how far the process has
 //! grown since it began, by its share of the page faults, and never gets all that is left.
 
-use delay_core::live::native::platform;
+use delay_core::live::{native::platform, symbol_bytes};
 use delay_formats::{memory, settings::Settings};
 
 /// One test's limit.
@@ -13,7 +13,7 @@ pub struct Room {
     bytes: u64,
     /// What the process may hold.
     ceiling: u64,
-    /// The resident bytes and the page faults of the process when the test began.
+    /// The resident bytes but for debug information, and the page faults of the process when the test began.
     before: (u64, u64),
     /// The threads of its search.
     jobs: u32,
@@ -28,7 +28,12 @@ impl Room {
         let (resident, ceiling) = (memory::resident().unwrap_or(0), settings.limits.process_memory());
         let bytes = settings.limits.test_memory().min(ceiling.saturating_sub(resident) / 8 * 7);
         platform::limit_polls(resident + bytes);
-        Self { bytes, ceiling, before: (resident, page_faults("self")), jobs: settings.jobs.max(1) }
+        Self {
+            bytes,
+            ceiling,
+            before: (resident.saturating_sub(symbol_bytes()), page_faults("self")),
+            jobs: settings.jobs.max(1),
+        }
     }
 
     /// What the test may add to its process; none if there is no limit.
@@ -36,9 +41,9 @@ impl Room {
         (self.bytes != u64::MAX).then_some(self.bytes)
     }
 
-    /// What it has added.
+    /// What it has added, but for debug information.
     pub fn taken(&self) -> u64 {
-        let grown = memory::resident().unwrap_or(0).saturating_sub(self.before.0);
+        let grown = memory::resident().unwrap_or(0).saturating_sub(self.before.0 + symbol_bytes());
         let all = page_faults("self").saturating_sub(self.before.1);
         let own = page_faults("thread-self").saturating_mul(self.jobs.into());
         if own >= all { grown } else { (u128::from(grown) * u128::from(own) / u128::from(all)) as u64 }

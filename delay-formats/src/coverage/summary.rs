@@ -146,7 +146,7 @@ impl Coverage {
                 None => "raise `max_cache`",
             },
             _ if self.has_met(Corner::NoReturn) && self.bounded.is_none() => {
-                "if it is meant to run for ever, set `endless = true`"
+                "it may hang in a loop that polls; if it is meant to run for ever, set `endless = true`"
             }
             _ if self.has_met(Corner::LongBody) && self.bounded.is_none() => {
                 "the body takes very many steps: shorten its waits, or let timers tick less often in the test"

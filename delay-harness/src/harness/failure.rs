@@ -62,6 +62,10 @@ pub(super) fn report_within(columns: usize, failure: &Failure, how: &str, replay
         text.push_str("\nthen this goes on for ever:\n");
         text.extend(failure.story.round.iter().map(|event| hanging("  ", &sentence(event), columns)));
     }
+    if !failure.story.waits.is_empty() {
+        text.push_str("meanwhile:\n");
+        text.extend(waits(&failure.story.waits).lines().map(|line| hanging("  ", line.trim_start(), columns)));
+    }
     if let Some(note) = note(failure) {
         text.extend(["\n", &hanging("note: ", &note, columns)]);
     }
@@ -83,7 +87,7 @@ fn note(Failure { story, violation, trace, .. }: &Failure) -> Option<String> {
             "a task is slow: time passes in step {step} although it could move; `time = \"ordered\"` rules that out"
         ),
         (None, Violation::DeadEnd { monitor: None, .. }) if trace.delays == 0 => {
-            "if the body is meant to wait for ever, set `endless = true`".to_owned()
+            "this needs no delay: look for a sender that is never dropped, or a signal that is never sent; if the body is meant to wait for ever, set `endless = true`".to_owned()
         }
         (None, _) => return None,
     })

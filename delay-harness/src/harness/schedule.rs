@@ -225,6 +225,7 @@ mod tests {
             slow: None,
             is_timed_out: false,
             round: Vec::new(),
+            waits: Vec::new(),
             violation: None,
             events: vec![event],
             turns: Vec::new(),

@@ -198,7 +198,7 @@ impl<'b> Session<'_, 'b> {
         room::give_back();
         let (room, executions) = (self.budget.room(), (self.executions)().max(1));
         let (limit, left) = (room.bytes()?, room.taken().saturating_sub(inputs::term_bytes() as u64));
-        let leaked = (left > limit / 2).then_some(left / executions);
+        let leaked = (left > limit / 3).then_some(left / executions);
         let has_room_for = |cache: u64| cache.saturating_mul(2 * limits::KEPT_PER_CACHE) <= limit;
         (leaked.is_some() || !self.settings.limits.cache.is_some_and(has_room_for))
             .then_some(OutOfMemory { limit, leaked })

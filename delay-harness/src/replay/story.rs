@@ -3,7 +3,10 @@
 //! Invariant: every outcome here is that of an execution that was run. All bounds are counts, but for the allowance of time.
 
 use super::causes;
-use delay_core::live::{Live, Status, event::Event, narrate::has_body_timed_out};
+use delay_core::{
+    ids::Process,
+    live::{Live, Status, event::Event, narrate::has_body_timed_out},
+};
 use delay_explorers::{
     any::AnyExplorer,
     search::{Ran, budget::Meter, run},
@@ -11,7 +14,7 @@ use delay_explorers::{
 use delay_formats::{
     settings::splits::Splits,
     trace::notes::{MonitorState, Note, Notes},
-    verdict::{Deviation, Violation, place},
+    verdict::{Deviation, Violation, Wait, place},
 };
 use std::collections::BTreeSet;
 
@@ -43,6 +46,8 @@ pub struct Story {
     pub is_timed_out: bool,
     /// After a dead end: one round of what goes on for ever.
     pub round: Vec<Event>,
+    /// What other tasks than those that the violation names wait for meanwhile.
+    pub waits: Vec<Wait>,
     /// How many executions failed in the search for that one.
     pub failing: u32,
     /// How the monitors change.
@@ -101,6 +106,7 @@ impl Story {
             is_timed_out: matches!(violation, Some(Violation::Panic { .. } | Violation::Error { .. }))
                 && has_body_timed_out(live),
             round: Vec::new(),
+            waits: Vec::new(),
             violation,
             events,
             turns: turns.collect(),
@@ -147,9 +153,17 @@ impl Story {
         // A program that never ends would run to `max_steps` each time.
         let enough = live.world().steps().saturating_mul(4).saturating_add(500);
         live.cut_after(enough.min(live.options().max_steps.into()) as u32);
-        if let Violation::DeadEnd { .. } = violation {
+        if let Violation::DeadEnd { waits: named, .. } = violation {
             run(live, explorer, &deviations, None, meter);
             self.round = last_round(&live.events_of_all_steps(), length.into());
+            let tasks = &live.world().state.tasks;
+            let is_held = |task: &Process| {
+                live.world().state.alternatives_of(*task) == 0
+                    && tasks[*task].waiting().any(|it| it.op.deadline().is_none())
+            };
+            let all = tasks.present().iter().filter(|task| tasks.is_live(**task)).zip(live.waits());
+            let others = all.filter(|(task, wait)| is_held(task) && named.iter().all(|it| it.process != wait.process));
+            self.waits = others.map(|(_, wait)| wait).take(ROUND_MAX).collect();
         }
         let mut trials = Trials { live, explorer, meter, violation, faults, doubts, runs: 0, failures: 0, steps: 0 };
         self.nearest = trials.nearest(&deviations, length, &self.events);

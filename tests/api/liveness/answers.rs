@@ -155,6 +155,15 @@ fn a_hang_within_the_bound_is_found_and_names_the_wait() {
 }
 
 #[test]
+fn a_hang_names_what_the_joined_task_waits_for() {
+    let report = THREE.check(|| async {
+        let (_ticker, (_sender, mut receiver)) = (ticker(), mpsc::channel::<()>(1));
+        task::spawn_named("worker", async move { receiver.recv().await }).await.unwrap();
+    });
+    assert!(text(&report).contains("meanwhile:\n  worker waits for a message"), "{}", text(&report));
+}
+
+#[test]
 fn a_body_that_means_to_run_for_ever_stays_green_and_says_so() {
     let parks = || async {
         beside_a_ticker().await;

@@ -201,7 +201,6 @@ pub(crate) fn check(checker: Checker, program: &Program) -> (Report, BTreeSet<Ou
 const SCHEDULES_MAX: usize = 2_000;
 
 #[test]
-#[ignore = "long tier"]
 fn random_programs_are_executed_once_a_class() {
     random_programs(25, 1);
 }

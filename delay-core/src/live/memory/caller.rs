@@ -5,11 +5,15 @@
 use crate::live::{native::platform, poll::SITE};
 use delay_formats::{
     hash::IdMap,
+    memory::resident,
     site::{Site, is_our_file},
 };
 use std::{
     backtrace::Backtrace,
-    sync::{LazyLock, Mutex, PoisonError},
+    sync::{
+        LazyLock, Mutex, PoisonError,
+        atomic::{AtomicU64, Ordering},
+    },
 };
 
 /// See the module.
@@ -241,11 +245,20 @@ impl Callers {
     }
 }
 
+static SYMBOL_BYTES: AtomicU64 = AtomicU64::new(0);
+
+/// The memory that std has taken to read the executable's debug information. It stays, and is no leak of the program's.
+pub fn symbol_bytes() -> u64 {
+    SYMBOL_BYTES.load(Ordering::Relaxed)
+}
+
 #[cold]
 fn look_up(path: u64) -> Option<Caller> {
     static ALL: LazyLock<Mutex<Callers>> = LazyLock::new(Mutex::default);
     *ALL.lock().unwrap_or_else(PoisonError::into_inner).0.entry(path).or_insert_with(|| {
+        let before = resident().unwrap_or(0);
         let text = format!("{:#}", Backtrace::force_capture());
+        SYMBOL_BYTES.fetch_add(resident().unwrap_or(0).saturating_sub(before), Ordering::Relaxed);
         let frames = frames(&text);
         let is_inside = frames.iter().take(NEAR).any(|frame| frame.file.contains("/parking_lot_core"));
         // Optimised code can have calls without a line.

@@ -18,6 +18,7 @@ use crate::{
     ids::{Object, Process},
     world::op::{Blueprint, Hint, Op, Usage},
 };
+pub use caller::symbol_bytes;
 use caller::{Caller, Callers, Role};
 use delay_formats::{
     coverage::Corner,
