@@ -45,3 +45,11 @@ fn mark(index: usize, remark: &str) -> String {
     let number = index + 1;
     if remark.starts_with(WARNS) { format!("{WARNING}[warning {number}]{WARNING:#}") } else { format!("[{number}]") }
 }
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn a_page_of_the_guide_is_no_number_of_the_search() {
+        assert_eq!(super::Footnotes::default().shorten("9 states\n  still open (docs/limits.md)"), "9 states [1]");
+    }
+}
