@@ -51,7 +51,7 @@ fn random_programs_have_the_outcomes_of_all_interleavings() {
 const LEAKS: &str = r#"
 #[delay::delay_test(max_memory = "64MiB", budget = "1h")]
 async fn leaks() {
-    let shared = std::sync::Arc::new(std::sync::Mutex::new(vec![1_u8; 2 << 20]));
+    let shared = std::sync::Arc::new(std::sync::Mutex::new(vec![1_u8; 200 << 10]));
     let theirs = shared.clone();
     delay::task::spawn(async move { theirs.lock().unwrap()[0] = 2 });
     shared.lock().unwrap()[0] = 3;
@@ -72,8 +72,8 @@ fn a_leak_is_measured_its_search_is_saved_and_the_run_goes_on() {
     let project = Project::new("leaking", LEAKS);
     let saved = tempfile::tempdir().unwrap();
     let outcome = project.delay(&["test", "--lib", "--checkpoint", saved.path().to_str().unwrap()]).ends_with(0);
-    let size = outcome.stderr.split("leaks about ").nth(1).and_then(|rest| rest.split(" MiB").next()?.parse().ok());
-    assert!(size.is_some_and(|mib: f64| (1.5..2.5).contains(&mib)), "{}", outcome.stderr);
+    let size = outcome.stderr.split("leaks about ").nth(1).and_then(|rest| rest.split(" KiB").next()?.parse().ok());
+    assert!(size.is_some_and(|kib: u32| (150..300).contains(&kib)), "{}", outcome.stderr);
     outcome.says(&["OPEN", "1 passed, 1 inconclusive"]);
     assert!(saved.path().join("leaking/leaking__leaks.checkpoint").exists());
 }

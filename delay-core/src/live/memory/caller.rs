@@ -151,7 +151,9 @@ fn frames(text: &str) -> Vec<Frame<'_>> {
             frames.push(Frame { address, function, ..Frame::default() });
         }
     }
-    let hook = frames.iter().position(|frame| frame.function.contains("__tsan_atomic"));
+    // A hook that stands in for a function of std has two symbols.
+    let hook =
+        frames.iter().position(|frame| ["__tsan_atomic", "__wrap_"].iter().any(|name| frame.function.contains(name)));
     frames.split_off(hook.map_or(frames.len(), |at| at + 1))
 }
 
