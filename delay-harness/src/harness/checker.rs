@@ -163,7 +163,7 @@ impl Checker {
         self
     }
 
-    /// Most bytes for what was visited, 4 GiB by default. The frontier and what was learnt of the program come on top. A search
+    /// Most bytes for what was visited, by default half of the test's memory. The rest of a search may take four times that. A search
     /// that has used them up stops and says so, or goes over to sampling.
     ///
     /// # Panics
