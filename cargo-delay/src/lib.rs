@@ -18,6 +18,7 @@ mod exit_code;
 mod export;
 mod family;
 mod filter;
+mod instrument;
 mod interrupt;
 mod optimise;
 mod outcome;

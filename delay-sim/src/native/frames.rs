@@ -1,7 +1,8 @@
 //! Finds who has called an operation, by the frame pointers on the stack.
 
+use super::shared::stack::return_addresses;
 use crate::wire::{Addresses, CODE_BYTES, Code, Site};
-use std::{arch::asm, cell::Cell, ffi::c_void, ptr, sync::OnceLock};
+use std::{cell::Cell, ffi::c_void, ptr, sync::OnceLock};
 
 /// The address of the executable, and whose code each part of it is.
 static MAP: OnceLock<(usize, Vec<u8>)> = OnceLock::new();
@@ -24,20 +25,6 @@ pub(super) fn set_map(map: Vec<u8>) {
     MAP.get_or_init(|| (start, map));
 }
 
-#[inline(always)]
-#[expect(clippy::inline_always, reason = "the frame has to outlive the walk")]
-fn frame_pointer() -> usize {
-    let frame;
-    // SAFETY: it copies a register.
-    unsafe {
-        #[cfg(target_arch = "x86_64")]
-        asm!("mov {}, rbp", out(reg) frame, options(nomem, nostack));
-        #[cfg(target_arch = "aarch64")]
-        asm!("mov {}, x29", out(reg) frame, options(nomem, nostack));
-    }
-    frame
-}
-
 pub(super) fn find_stack() {
     let (mut start, mut bytes) = (ptr::null_mut(), 0);
     // SAFETY: the attributes are used only if they were initialised.
@@ -48,7 +35,7 @@ pub(super) fn find_stack() {
             libc::pthread_attr_destroy(&raw mut attributes);
         }
     }
-    STACK.set((start.addr(), start.addr() + bytes.saturating_sub(size_of::<[usize; 2]>())));
+    STACK.set((start.addr(), start.addr() + bytes));
 }
 
 /// The site of the present call.
@@ -65,16 +52,9 @@ pub(super) fn is_guard(address: usize) -> bool {
 #[inline(always)]
 #[expect(clippy::inline_always, reason = "the frame has to outlive the walk")]
 fn callers() -> impl Iterator<Item = (u32, Code)> {
-    let (mut frame, (top, base)) = (frame_pointer(), STACK.get());
-    let addresses = std::iter::from_fn(move || {
-        ((top..base).contains(&frame) && frame.is_multiple_of(8)).then(|| {
-            // SAFETY: it is aligned, and in this thread's stack. C code without frame pointers
-            // leaves other numbers in the chain; these end the walk or give a wrong site.
-            let [older, address] = unsafe { ptr::with_exposed_provenance::<[usize; 2]>(frame).read_volatile() };
-            frame = if older > frame { older } else { base };
-            address
-        })
-    });
+    let (top, base) = STACK.get();
+    // SAFETY: it is this thread's stack.
+    let addresses = unsafe { return_addresses(top..base) };
     let classified = |address: usize| {
         let (start, map) = MAP.get()?;
         let offset = address.wrapping_sub(start + 1);

@@ -46,6 +46,7 @@ mod locks;
 mod readiness;
 mod repeatable;
 mod server;
+mod shared;
 mod sockets;
 mod syscalls;
 mod threads;
@@ -53,6 +54,7 @@ mod transfer;
 mod turns;
 mod watch;
 
+use atomics::on_atomic;
 use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 
 /// The address of libc's function `name`, which ends in a zero byte.

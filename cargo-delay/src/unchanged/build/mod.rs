@@ -10,6 +10,7 @@ use crate::{
     cargo_args::CargoArgs,
     cli::OutputArgs,
     error::Error,
+    instrument::FRAME_POINTERS,
     workspace::{Workspace, cargo},
 };
 use lockfile::Lockfile;
@@ -130,7 +131,7 @@ fn build_simulator(directory: &Path, target: &str, arguments: &CargoArgs) -> Res
     let (_, place) =
         [(true, "."), (true, "/"), (false, "."), (false, "/")].into_iter().find(has_libc).unwrap_or((false, "."));
     let mut build = command("build", place.as_ref());
-    build.args(["--release", "--target", target]).env("CARGO_ENCODED_RUSTFLAGS", rustc::FRAME_POINTERS);
+    build.args(["--release", "--target", target]).env("CARGO_ENCODED_RUSTFLAGS", FRAME_POINTERS);
     if !build.status().map_err(failed)?.success() {
         eprintln!(
             "error: the simulator did not build. It needs the crate libc, from the project's sources or from crates.io"

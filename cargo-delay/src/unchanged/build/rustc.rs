@@ -5,6 +5,7 @@
 //! It watches the copy, so it does not see edits to a tokio that is a path dependency.
 
 use super::{LIBRARY, patch};
+use crate::instrument::{HOOKED, READABLE};
 use std::{
     env,
     ffi::OsString,
@@ -12,8 +13,6 @@ use std::{
     path::{Path, PathBuf},
     process::{Command, ExitCode},
 };
-
-pub(super) const FRAME_POINTERS: &str = "-Cforce-frame-pointers=yes";
 
 /// From this minor version on, the multi-threaded runtime needs no further dependency, so it can be turned on here.
 const SELF_CONTAINED_MINOR: u32 = 39;
@@ -24,12 +23,6 @@ pub(crate) const WRAPPER_ENV: &str = "CARGO_DELAY_RUSTC_WRAPPER";
 /// What each crate under test is compiled with. Cargo also asks through this wrapper which `cfg`s hold.
 pub(super) fn flags(directory: &Path) -> Vec<String> {
     let fixed = [
-        // Without `-Zsanitizer` the pass leaves plain memory accesses alone.
-        "-Cpasses=tsan",
-        "-Cllvm-args=-tsan-instrument-func-entry-exit=0",
-        FRAME_POINTERS,
-        "-Csplit-debuginfo=off",
-        "-Cstrip=none",
         "-Cprefer-dynamic=no",
         "--cfg=delay_sim",
         // Or rustix would make its system calls without libc.
@@ -37,7 +30,8 @@ pub(super) fn flags(directory: &Path) -> Vec<String> {
         // A test without any atomic operation needs the simulator too.
         "-Clink-arg=-Wl,--no-as-needed",
     ];
-    fixed.map(str::to_owned).into_iter().chain([format!("-Clink-arg={}", directory.join(LIBRARY).display())]).collect()
+    let fixed = READABLE.into_iter().chain(HOOKED).chain(fixed);
+    fixed.map(str::to_owned).chain([format!("-Clink-arg={}", directory.join(LIBRARY).display())]).collect()
 }
 
 pub(crate) fn value<'a>(words: &'a [OsString], flag: &str) -> Option<&'a str> {

@@ -1,0 +1,26 @@
+//! Walks the stack by its frame pointers.
+
+use core::{arch::asm, iter, ops::Range, ptr};
+
+/// The return addresses of the present calls, innermost first. C code without frame pointers leaves other numbers in
+/// the chain; these end the walk or give a wrong address.
+///
+/// # Safety
+/// `stack` is empty or a stack that can be read.
+#[inline(always)]
+#[expect(clippy::inline_always, reason = "the frame has to outlive the walk")]
+pub(crate) unsafe fn return_addresses(mut stack: Range<usize>) -> impl Iterator<Item = usize> {
+    const FRAME_BYTES: usize = size_of::<[usize; 2]>();
+    let mut frame: usize;
+    #[cfg(target_arch = "x86_64")]
+    asm!("mov {}, rbp", out(reg) frame, options(nomem, nostack));
+    #[cfg(target_arch = "aarch64")]
+    asm!("mov {}, x29", out(reg) frame, options(nomem, nostack));
+    iter::from_fn(move || {
+        (frame >= stack.start && frame.saturating_add(FRAME_BYTES) <= stack.end && frame.is_multiple_of(8)).then(|| {
+            let [older, address] = ptr::with_exposed_provenance::<[usize; 2]>(frame).read_volatile();
+            (stack.start, frame) = (frame + FRAME_BYTES, older);
+            address
+        })
+    })
+}
