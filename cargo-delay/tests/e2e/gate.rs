@@ -165,7 +165,7 @@ fn wrappers_and_runners_are_used_and_checked() {
     with("RUSTC_WRAPPER", r#"exec "$@""#).ends_with(100).says(&["FINDING"]);
     let without =
         |flag: &str| format!(r#"for word; do shift; [[ $word = {flag} ]] || set -- "$@" "$word"; done; exec "$@""#);
-    with("RUSTC_WRAPPER", &without("-Cpasses=tsan"))
+    with("RUSTC_WRAPPER", &without("-Cpasses=tsan*"))
         .ends_with(104)
         .says(&["its atomic operations are not instrumented"]);
 }
