@@ -18,7 +18,7 @@ use delay_core::{
     },
     world::op::{Op, OwnOp},
 };
-use delay_formats::verdict::Violation;
+use delay_formats::{site::Site, verdict::Violation};
 use std::hash::Hasher;
 
 /// Which side a fresh handle belongs to.
@@ -34,7 +34,7 @@ pub(crate) enum Side<C, T> {
 #[inline]
 #[track_caller]
 pub(crate) fn choose<C, T>(controlled: impl FnOnce(&mut Context) -> C, tokio: impl FnOnce() -> T) -> Side<C, T> {
-    let site = std::panic::Location::caller();
+    let site = Site::caller();
     let made = context::with(|context| {
         context.labels.creation = Some(site);
         controlled(context)
@@ -57,7 +57,7 @@ pub(crate) fn block_on<F: Future>(future: F) -> F::Output {
         may_block != Some(false),
         "Cannot block the current thread from within a runtime: await it, or call it in `spawn_blocking` or `block_in_place`"
     );
-    point::block_on(future, std::panic::Location::caller())
+    point::block_on(future, Site::caller())
 }
 
 /// Whether the caller is a destructor on a node that crashes. A killed process tells nobody anything.
@@ -70,7 +70,7 @@ pub(crate) fn is_killed() -> bool {
 #[inline]
 #[track_caller]
 pub(crate) fn note(object: Object, text: impl FnOnce() -> String) {
-    let site = std::panic::Location::caller();
+    let site = Site::caller();
     if context::with(|context| context.labels.is_narrated()) == Some(true) {
         // Outside the borrow: showing a value is the user's code.
         let text = text();
@@ -93,12 +93,16 @@ pub(crate) fn checkpoint(state: impl FnOnce(&mut dyn Hasher)) -> bool {
         return true;
     }
     let mut state = Some(state);
-    let print = prints::of_checkpoint(std::panic::Location::caller(), &mut |hasher| {
+    let print = prints::of_checkpoint(Site::caller(), &mut |hasher| {
         if let Some(state) = state.take() {
             state(hasher);
         }
     });
-    context::with(|context| context.apply(Op::Own(OwnOp::Checkpoint(print))).is_true()) != Some(false)
+    let is_taken = context::with(|context| {
+        context.restart_hashers();
+        context.apply(Op::Own(OwnOp::Checkpoint(print))).is_true()
+    });
+    is_taken != Some(false)
 }
 
 /// A task met a message that its state has no handler for: a violation, if under test. What to say of it.

@@ -10,8 +10,8 @@ use delay_core::{
     },
     world::op::{MonitorOp, Op},
 };
-use delay_formats::{hash::Domain, settings::splits::Class};
-use std::{any::type_name, borrow::Cow, fmt, hash::Hash, panic::Location};
+use delay_formats::{hash::Domain, settings::splits::Class, site::Site};
+use std::{any::type_name, borrow::Cow, fmt, hash::Hash};
 
 /// Registers an invariant for this execution. Call it in the test body, before anything is observed.
 ///
@@ -39,9 +39,9 @@ pub fn invariant(name: impl Into<Cow<'static, str>>, holds: impl Fn(&Observed) -
     let of_name = prints::of_text(Domain::Monitor, &name).and(prints::of_text(Domain::Monitor, "an invariant"));
     context::with(|context| {
         context.specifies();
-        let is_first = context.observations.is_empty();
+        let is_first = context.specifications.observations.is_empty();
         context.apply(Op::Monitor(MonitorOp::AddInvariant(of_name, is_first)));
-        context.observations.add(name, Box::new(holds));
+        context.specifications.observations.add(name, Box::new(holds));
     });
 }
 
@@ -54,9 +54,9 @@ pub fn invariant(name: impl Into<Cow<'static, str>>, holds: impl Fn(&Observed) -
 /// Outside a controlled execution it does nothing.
 #[track_caller]
 pub fn observe<T: Hash + fmt::Debug + 'static>(name: impl Into<Cow<'static, str>>, value: T) {
-    let site = Location::caller();
+    let site = Site::caller();
     let Some((looked_at, recorded)) =
-        context::with(|context| (!context.observations.is_empty(), context.recorder.is_some()))
+        context::with(|context| (!context.specifications.observations.is_empty(), context.recorder.is_some()))
     else {
         return;
     };
@@ -71,7 +71,7 @@ pub fn observe<T: Hash + fmt::Debug + 'static>(name: impl Into<Cow<'static, str>
         context::with(|context| context.record_text(context.world.actor(), site, text));
     }
     if !looked_at {
-        context::with(|context| context.unseen += 1);
+        context::with(|context| context.specifications.unseen += 1);
         return;
     }
     let of_name = prints::of_text(Domain::Monitor, &name);
@@ -81,7 +81,7 @@ pub fn observe<T: Hash + fmt::Debug + 'static>(name: impl Into<Cow<'static, str>
     let value = Value { shown: Box::new(value), type_name: type_name::<T>() };
     // What was there before is dropped outside the borrow.
     let _before = context::with(|context| {
-        let before = context.observations.set(name, value);
+        let before = context.specifications.observations.set(name, value);
         context.apply(Op::Monitor(MonitorOp::Observe(of_name, print)));
         before
     });

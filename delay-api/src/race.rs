@@ -18,7 +18,6 @@ use delay_formats::{
 use std::{
     any::type_name,
     future::{Future, IntoFuture},
-    panic::Location,
     pin::Pin,
     sync::{Mutex, MutexGuard, PoisonError},
     task::{self, Poll},
@@ -139,7 +138,7 @@ impl Select {
     /// Of so many branches.
     #[track_caller]
     pub fn new(is_biased: bool, branches: u32) -> Self {
-        let site = Location::caller();
+        let site = Site::caller();
         let order =
             if is_biased || branches < 2 { Order::Biased } else { Order::Open(Class::Select.at(Origin::of(site))) };
         Self { site, branches, round: Mutex::new(Round::new(order)) }

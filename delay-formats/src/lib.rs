@@ -21,3 +21,5 @@ pub mod site;
 pub mod trace;
 #[cfg(feature = "results")]
 pub mod verdict;
+#[cfg(feature = "results")]
+pub mod watched;

@@ -11,6 +11,11 @@ macro_rules! bug {
     };
 }
 
+/// Whether the message of a panic is that of [`bug!`].
+pub fn is_bug(message: &str) -> bool {
+    message.contains("[delay internal bug]")
+}
+
 /// The text of a panic's payload.
 pub fn text_of(payload: &(dyn Any + Send)) -> String {
     if let Some(text) = payload.downcast_ref::<&str>() {

@@ -15,12 +15,6 @@ pub fn lines(packages: &[&str]) -> String {
     std::iter::once("[profile.dev.package]".to_owned()).chain(lines).collect::<Vec<_>>().join("\n")
 }
 
-/// One atomic operation in a crate that `cargo delay` instruments, by which the engine checks that its hook is reached.
-#[inline(never)]
-pub fn touch(word: &std::sync::atomic::AtomicU32) {
-    word.store(1, std::sync::atomic::Ordering::Relaxed);
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -1,10 +1,100 @@
 //! Places in the code, and which of them are ours. Reports blame the user's lines only.
 
-use std::{panic::Location, path::Path};
+use std::{
+    cmp::Ordering,
+    fmt,
+    hash::{Hash, Hasher},
+    panic::Location,
+    path::Path,
+    ptr,
+};
 
 /// Where in the user's code an op was asked for. Data for people; and it tells equal ops of one process apart, which the
 /// order of asking may not: `tokio::select!` polls its branches in random order.
-pub type Site = &'static Location<'static>;
+#[derive(Clone, Copy, Debug)]
+pub enum Site {
+    /// The caller of one of our functions.
+    Caller(&'static Location<'static>),
+    /// A file and a line that the debug information names.
+    Line(&'static (String, u32)),
+}
+
+impl Site {
+    /// Where the present function was called, as [`Location::caller`] has it.
+    #[inline]
+    #[track_caller]
+    pub const fn caller() -> Self {
+        Self::Caller(Location::caller())
+    }
+
+    /// The path of its file.
+    #[inline]
+    pub fn file(self) -> &'static str {
+        match self {
+            Self::Caller(location) => location.file(),
+            Self::Line((file, _)) => file,
+        }
+    }
+
+    /// Its line, from 1.
+    #[inline]
+    pub fn line(self) -> u32 {
+        match self {
+            Self::Caller(location) => location.line(),
+            Self::Line((_, line)) => *line,
+        }
+    }
+
+    /// Its column, from 1; 0 if it is not known.
+    #[inline]
+    pub fn column(self) -> u32 {
+        self.location().map_or(0, Location::column)
+    }
+
+    /// The compiler's own value for it, if there is one.
+    #[inline]
+    pub fn location(self) -> Option<&'static Location<'static>> {
+        if let Self::Caller(location) = self { Some(location) } else { None }
+    }
+}
+
+impl PartialEq for Site {
+    #[inline]
+    fn eq(&self, other: &Self) -> bool {
+        self.line() == other.line()
+            && self.column() == other.column()
+            && (ptr::eq(self.file(), other.file()) || self.file() == other.file())
+    }
+}
+
+impl Eq for Site {}
+
+impl Ord for Site {
+    #[inline]
+    fn cmp(&self, other: &Self) -> Ordering {
+        (self.file(), self.line(), self.column()).cmp(&(other.file(), other.line(), other.column()))
+    }
+}
+
+impl PartialOrd for Site {
+    #[inline]
+    fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
+        Some(self.cmp(other))
+    }
+}
+
+impl Hash for Site {
+    #[inline]
+    fn hash<H: Hasher>(&self, state: &mut H) {
+        state.write_u64(u64::from(self.line()) << 16 ^ u64::from(self.column()));
+    }
+}
+
+impl fmt::Display for Site {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}:{}:{}", self.file(), self.line(), self.column())
+    }
+}
 
 /// The packages whose code runs in a test, besides the facade. A test compares them with `cargo tree`.
 pub const PACKAGES: [&str; 6] =

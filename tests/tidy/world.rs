@@ -1,4 +1,4 @@
-//! The shape of the World: one door, seven modules in order, and tables that only cells feed. Types are counted across all files.
+//! The shape of the engine: one door, modules in order, and tables that only cells feed. Types are counted across all files.
 
 use crate::{
     arrows::named_rooms,
@@ -10,6 +10,9 @@ use std::collections::BTreeMap;
 const WORLD: &str = "delay-core/src/world/";
 /// Each uses only those before it.
 const MODULES: [&str; 7] = ["op", "assume", "record", "cell", "rules", "state", "door"];
+
+const LIVE: &str = "delay-core/src/live/";
+const LAYERS: [&str; 4] = ["native", "task", "memory", "run"];
 
 fn below(dir: &str) -> Vec<Source> {
     sources().into_iter().filter(|source| source.path.starts_with(dir) && !source.path.contains("/tests/")).collect()
@@ -33,22 +36,46 @@ fn items<'s>(source: &'s Source, keyword: &str) -> Vec<(&'s str, &'s str)> {
     positions(code, keyword).filter_map(item).collect()
 }
 
-#[test]
-fn no_module_of_the_world_uses_one_below_it() {
+/// Where a module in the directory of a room names anything of that room but itself and the modules before it.
+fn out_of_order(dir: &str, room: &str, modules: &[&str]) -> Vec<String> {
     let mut problems = Vec::new();
-    for source in below(WORLD) {
-        let inside = &source.path[WORLD.len()..];
+    for source in below(dir) {
+        let inside = &source.path[dir.len()..];
         let Some((module, _)) = inside.split_once('/') else {
             problems.extend((inside != "mod.rs").then(|| format!("{inside} belongs to no module")));
             continue;
         };
-        let rank = MODULES.iter().position(|known| *known == module).expect("the World has seven modules");
+        let rank = modules.iter().position(|known| *known == module).expect("each module has its rank");
         let levels = inside.matches('/').count() + usize::from(!inside.ends_with("mod.rs"));
-        let mut used = named_rooms(source.without_tests(), "world::");
+        let mut used = named_rooms(source.without_tests(), room);
         used.extend(named_rooms(source.without_tests(), &"super::".repeat(levels)));
-        let lower = used.into_iter().filter(|other| !MODULES[..=rank].contains(&other.as_str()));
+        let lower = used.into_iter().filter(|other| !modules[..=rank].contains(&other.as_str()));
         problems.extend(lower.map(|other| format!("{inside} uses `{other}`")));
     }
+    problems
+}
+
+#[test]
+fn the_layers_of_live_have_no_circle() {
+    let mut problems = out_of_order(LIVE, "live::", &LAYERS);
+    for source in below(LIVE) {
+        let (inside, code) = (&source.path[LIVE.len()..], source.without_tests());
+        if inside.starts_with("native/") {
+            let rooms = named_rooms(code, "crate::").into_iter().filter(|room| room != "live");
+            problems.extend(rooms.map(|room| format!("{inside} uses `{room}`")));
+        } else if !inside.starts_with("task/") {
+            // A method needs no `use`, so the layer below could call it unseen.
+            let lent =
+                items(&source, "impl").into_iter().filter(|(name, body)| *name == "Context" && body.contains("pub"));
+            problems.extend(lent.map(|_| format!("{inside} adds a method to `Context` that is not private")));
+        }
+    }
+    none(&problems, "a layer of `live` names only those above it in the table of `live/mod.rs`");
+}
+
+#[test]
+fn no_module_of_the_world_uses_one_below_it() {
+    let problems = out_of_order(WORLD, "world::", &MODULES);
     none(&problems, "a module of `world` names only those above it in the table of `world/mod.rs`");
 }
 
@@ -63,7 +90,10 @@ fn no_type_of_the_engine_grows_without_bounds() {
             files.push(source.path.clone());
             files.dedup();
         }
-        for (name, body) in items(&source, "struct").into_iter().filter(|_| source.path.starts_with(WORLD)) {
+        for (name, body) in items(&source, "struct")
+            .into_iter()
+            .filter(|(name, _)| source.path.starts_with(WORLD) || *name == "Context")
+        {
             let fields = body.matches(": ").count();
             let most = if name == "World" { 12 } else { 16 };
             problems.extend((fields > most).then(|| format!("{name} has {fields} fields, at most {most}")));

@@ -1,93 +1,88 @@
 //! What LLVM's `tsan` pass calls in place of each atomic operation, and the linker in place of each allocation. Each does what it stands
-//! for, and tells the engine once that has asked (`delay-core/src/live/native/linux/hooks.rs`).
+//! for, and tells the engine once that has asked (`delay-core/src/live/native/linux/atomics.rs`).
 //!
-//! The command compiles this file by itself, without instrumentation, and links it into every executable.
+//! The command compiles this file and the simulator's `native/shared/` without instrumentation, and links them into every executable.
 #![no_std]
 #![expect(unsafe_code, reason = "each use has its argument beside it")]
 
+mod shared;
+
 use core::{
     ffi::{c_int, c_void},
-    mem, ptr,
-    sync::atomic::{
-        self, AtomicPtr, AtomicU8, AtomicU16, AtomicU32, AtomicU64,
-        Ordering::{Relaxed, SeqCst},
-    },
+    mem,
+    ops::Range,
+    ptr,
+    sync::atomic::{self, AtomicPtr, Ordering::{Relaxed, SeqCst}},
 };
+use shared::{stack::return_addresses, tsan::Verb};
 
-type OnAccess = fn(usize, usize, u8, &mut dyn FnMut() -> bool);
+type OnAccess = fn(usize, usize, u8, &dyn Fn() -> u64, &mut dyn FnMut() -> bool);
 type OnAllocation = fn(usize, usize);
+type Walk = unsafe fn(Range<usize>, &mut [usize]) -> usize;
 
 static ON_ACCESS: AtomicPtr<()> = AtomicPtr::new(ptr::null_mut());
 static ON_ALLOCATION: AtomicPtr<()> = AtomicPtr::new(ptr::null_mut());
 
-const LOAD: u8 = 0;
-const STORE: u8 = 1;
-const UPDATE: u8 = 2;
-
 #[unsafe(no_mangle)]
-fn delay_watch(on_access: OnAccess, on_allocation: OnAllocation) {
+fn delay_watch(on_access: OnAccess, on_allocation: OnAllocation) -> Walk {
     ON_ACCESS.store(on_access as *mut (), Relaxed);
     ON_ALLOCATION.store(on_allocation as *mut (), Relaxed);
+    walk
 }
 
-fn access<W, T: Default>(word: &W, kind: u8, op: impl Fn() -> T) -> T {
-    try_access(word, kind, || Ok(op()))
+/// # Safety
+/// That of [`return_addresses`].
+unsafe fn walk(stack: Range<usize>, frames: &mut [usize]) -> usize {
+    // SAFETY: the caller's.
+    frames.iter_mut().zip(unsafe { return_addresses(stack) }).map(|(frame, address)| *frame = address).count()
 }
 
-fn try_access<W, T: Default>(word: &W, kind: u8, op: impl Fn() -> Result<T, T>) -> T {
+core::arch::global_asm!(".weak __start___llvm_prf_cnts", ".weak __stop___llvm_prf_cnts");
+
+/// The counters of `-Cinstrument-coverage`, which are atomics too.
+fn coverage_counters() -> Range<usize> {
+    // SAFETY: only their addresses are taken, which are both null without coverage.
+    unsafe extern "C" {
+        static __start___llvm_prf_cnts: u8;
+        static __stop___llvm_prf_cnts: u8;
+    }
+    (&raw const __start___llvm_prf_cnts).addr()..(&raw const __stop___llvm_prf_cnts).addr()
+}
+
+#[inline(always)]
+fn on_atomic<T: Into<u128>>(address: usize, verb: Verb, peek: impl Fn() -> T, mut perform: impl FnMut() -> bool) {
     // SAFETY: it is null, or was such a function.
-    let Some(on_access) = (unsafe { mem::transmute::<*mut (), Option<OnAccess>>(ON_ACCESS.load(Relaxed)) }) else {
-        return op().unwrap_or_else(|found| found);
+    let on_access = unsafe { mem::transmute::<*mut (), Option<OnAccess>>(ON_ACCESS.load(Relaxed)) };
+    let Some(on_access) = on_access.filter(|_| !coverage_counters().contains(&address)) else {
+        perform();
+        return;
     };
-    let mut result = Ok(T::default());
-    on_access(ptr::from_ref(word).expose_provenance(), size_of::<W>(), kind, &mut || {
-        result = op();
-        result.is_ok()
-    });
-    result.unwrap_or_else(|found| found)
+    let kind = match verb {
+        Verb::Load => 0,
+        Verb::Store => 1,
+        Verb::Swap(_) | Verb::CompareExchange(_) => 2,
+        Verb::Subtract | Verb::Update => 3,
+    };
+    // Of a wide word the engine only asks whether it has changed.
+    let fold = |value: u128| value as u64 ^ ((value >> 64) as u64).wrapping_mul(0x9E37_79B9_7F4A_7C15);
+    on_access(address, size_of::<T>(), kind, &|| fold(peek().into()), &mut perform);
 }
-
-// The orderings that follow the operands are not read: the strongest is always right.
-macro_rules! atomics {
-    ($($bits:literal $word:ty, $value:ty;)*) => {$(const _: () = {
-        #[unsafe(export_name = concat!("__tsan_atomic", $bits, "_load"))]
-        extern "C-unwind" fn __tsan_atomic_load(word: &$word) -> $value {
-            access(word, LOAD, || word.load(SeqCst))
-        }
-
-        #[unsafe(export_name = concat!("__tsan_atomic", $bits, "_store"))]
-        extern "C-unwind" fn __tsan_atomic_store(word: &$word, value: $value) {
-            access(word, STORE, || word.store(value, SeqCst));
-        }
-
-        #[unsafe(export_name = concat!("__tsan_atomic", $bits, "_compare_exchange_val"))]
-        extern "C-unwind" fn __tsan_atomic_compare_exchange(word: &$word, old: $value, new: $value) -> $value {
-            try_access(word, UPDATE, || word.compare_exchange(old, new, SeqCst, SeqCst))
-        }
-
-        atomics!(@update $bits $word, $value; "exchange" swap, "fetch_add" fetch_add, "fetch_sub" fetch_sub, "fetch_and" fetch_and,
-            "fetch_or" fetch_or, "fetch_xor" fetch_xor, "fetch_nand" fetch_nand);
-    };)*};
-    (@update $bits:literal $word:ty, $value:ty; $($name:literal $method:ident),*) => {$(const _: () = {
-        #[unsafe(export_name = concat!("__tsan_atomic", $bits, "_", $name))]
-        extern "C-unwind" fn __tsan_atomic_update(word: &$word, value: $value) -> $value {
-            access(word, UPDATE, || word.$method(value, SeqCst))
-        }
-    };)*};
-}
-
-atomics!(8 AtomicU8, u8; 16 AtomicU16, u16; 32 AtomicU32, u32; 64 AtomicU64, u64;);
 
 // std's `Debug` for atomics is compiled already, and reads without a hook. Only the compiler knows its symbol.
 macro_rules! shown {
     ($($word:ident)*) => {$(
         #[expect(non_snake_case, reason = "named after its type")]
         mod $word {
-            use super::{LOAD, SeqCst, access, atomic::$word};
+            use super::{SeqCst, Verb, atomic::$word, on_atomic};
             use core::fmt::{self, Debug};
 
             fn __tsan_atomic_show(word: &$word, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-                access(word, LOAD, || word.load(SeqCst)).fmt(f)
+                let mut value = word.load(SeqCst);
+                on_atomic(word.as_ptr().expose_provenance(), Verb::Load, || word.load(SeqCst) as u64, || {
+                    value = word.load(SeqCst);
+                    true
+                });
+                value.fmt(f)
             }
 
             core::arch::global_asm!(".globl __wrap_{0}", ".set __wrap_{0}, {1}", sym <$word as Debug>::fmt, sym __tsan_atomic_show);
@@ -96,18 +91,10 @@ macro_rules! shown {
 }
 
 mod shown {
-    use super::{LOAD, SeqCst, access, atomic};
+    use super::{SeqCst, Verb, atomic, on_atomic};
 
     shown!(AtomicBool AtomicU8 AtomicU16 AtomicU32 AtomicU64 AtomicUsize AtomicI8 AtomicI16 AtomicI32 AtomicI64 AtomicIsize);
 }
-
-#[unsafe(no_mangle)]
-extern "C" fn __tsan_atomic_thread_fence() {
-    atomic::fence(SeqCst);
-}
-
-#[unsafe(no_mangle)]
-extern "C" fn __tsan_atomic_signal_fence() {}
 
 // SAFETY: the linker makes these libc's functions, which have these signatures.
 unsafe extern "C" {

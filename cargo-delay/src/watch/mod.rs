@@ -2,11 +2,14 @@
 //!
 //! Cargo calls this program in place of rustc, which adds the flags. The build has a directory of its own.
 
+mod map;
+
 use crate::{
     build::{self, Products},
     cargo_args::CargoArgs,
     cli::OutputArgs,
     error::Error,
+    instrument::{FRAME_POINTERS, HOOKED, READABLE},
     unchanged::{self, write},
     workspace::Workspace,
 };
@@ -23,18 +26,18 @@ use std::{
 /// Tells this program that cargo calls it as rustc, and where the hooks are.
 pub(crate) const DIRECTORY_ENV: &str = "CARGO_DELAY_WATCH";
 
-const HOOKS: &str = include_str!("hooks.rs");
+/// For all crates under test. The hooks are an object of their own, which link-time optimisation would not see.
+const FLAGS: [&str; 2] = ["--cfg=delay_watched", "-Cprefer-dynamic=no"];
+const OVERRULED: [&str; 3] = ["-Clto", "-Clinker-plugin-lto", "--remap-path-prefix"];
 
-/// For all crates under test. Frames tell the engine what an atomic operation is part of.
-const FLAGS: [&str; 4] = ["-Cforce-frame-pointers=yes", "-Csplit-debuginfo=off", "-Cstrip=none", "--cfg=delay_watched"];
+/// For those with hooks. An optimiser merges and drops the calls that tell a lock from a plain atomic.
+const UNOPTIMISED: &str = "-Copt-level=0";
 
-/// For those but the engine. Without `-Zsanitizer` the pass leaves plain memory accesses alone.
-/// It has no hooks for `fetch_max` and `fetch_min`. So it runs again, once these have been turned into loops of compare-and-swap.
-const INSTRUMENTED: [&str; 3] = [
-    "-Cpasses=tsan atomic-expand tsan",
-    "-Cllvm-args=-tsan-instrument-func-entry-exit=0",
-    "-Cllvm-args=-tsan-instrument-memintrinsics=0",
-];
+/// The paths and texts of the hooks.
+fn sources() -> Vec<(&'static str, &'static str)> {
+    let native = delay_sim::SOURCES.iter().filter_map(|(path, text)| Some((path.strip_prefix("native/")?, *text)));
+    native.filter(|(path, _)| path.starts_with("shared/")).chain([("hooks.rs", include_str!("hooks.rs"))]).collect()
+}
 
 /// Whether these tests are built for it.
 pub(crate) fn applies(workspace: &Workspace, arguments: &CargoArgs) -> bool {
@@ -53,9 +56,11 @@ pub(crate) fn build(
     let unusable = |error| Error::File { path: targets.to_owned(), error };
     // No package can have this name, and each has a directory beside it.
     let directory = path::absolute(targets.join("delay/.watched")).map_err(unusable)?;
-    let stamp = format!("{FLAGS:?}{INSTRUMENTED:?}\n{HOOKS}");
+    let stamp = format!("{:?}", (FLAGS, OVERRULED, UNOPTIMISED, READABLE, HOOKED, sources()));
     let _lock = unchanged::lock_build(targets, &directory, &stamp).map_err(unusable)?;
-    write(&directory.join("hooks.rs"), HOOKS.as_bytes()).map_err(unusable)?;
+    for (path, text) in sources() {
+        write(&directory.join(path), text.as_bytes()).map_err(unusable)?;
+    }
     // With `--target` the wrapper can tell build scripts and macros from the code under test.
     let mut command =
         build::command(packages, &arguments.building_for(&workspace.config.target, &directory.join("build")), output);
@@ -78,21 +83,43 @@ pub(crate) fn compile(directory: &Path) -> io::Result<ExitCode> {
     // Cargo also asks which `cfg`s hold.
     let hooks =
         (is_linked && !has(&words, "--print")).then(|| compile_hooks(&words, directory, &target)).transpose()?;
-    words.extend(FLAGS.map(Into::into));
+    overrule(&mut words);
+    words.extend(FLAGS.into_iter().chain(READABLE).map(Into::into));
     if !is_linked && ENGINE.into_iter().chain(SOLVER).any(|engine| engine == package) {
         // Below this level a crate lends its generic code to others, which would then have no hooks.
         words.extend((!has(&words, "opt-level=3")).then(|| "-Copt-level=2".into()));
     } else {
-        words.extend(INSTRUMENTED.map(Into::into));
-        let has_lines = ["debuginfo=2", "debuginfo=line-tables-only"].iter().any(|level| has(&words, level));
-        words.extend((!has_lines).then(|| "-Cdebuginfo=1".into()));
+        // Assertions are on by default without optimisation.
+        if has(&words, "opt-level=") && !has(&words, "debug-assertions") {
+            words.push("-Cdebug-assertions=off".into());
+        }
+        words.extend(HOOKED.into_iter().chain([UNOPTIMISED]).map(Into::into));
+        words.push(if has(&words, "debuginfo=2") { "-Cdebuginfo=2" } else { "-Cdebuginfo=1" }.into());
     }
     if let Some(hooks) = &hooks {
         words.extend([wrapped(hooks)?.into(), format!("-Clink-arg={}", hooks.display()).into()]);
     }
+    if !has(&words, "--print") {
+        map::note_package(directory, &words)?;
+    }
     let code = unchanged::run_compiler(&words);
-    hooks.map(fs::remove_file);
+    if let Some(hooks) = hooks {
+        _ = fs::remove_file(hooks);
+        map::save(directory, &words)?;
+    }
     code
+}
+
+/// Takes out the flags that no later one can undo, whether their values are words of their own or not.
+fn overrule(words: &mut Vec<OsString>) {
+    let mut given = std::mem::take(words).into_iter();
+    while let Some(word) = given.next() {
+        let value = (word == "-C" || word == "--remap-path-prefix").then(|| given.next()).flatten();
+        let whole = word.to_string_lossy() + value.as_deref().unwrap_or_default().to_string_lossy();
+        if !OVERRULED.iter().any(|flag| whole.starts_with(flag)) {
+            words.extend([word].into_iter().chain(value));
+        }
+    }
 }
 
 /// Has the linker put each `__wrap_` function of the hooks in the place of the one that it is named after.
@@ -115,12 +142,25 @@ fn compile_hooks(words: &[OsString], directory: &Path, target: &str) -> io::Resu
         "--cap-lints=allow",
         "-Copt-level=2",
         "-Ccodegen-units=1",
-        FLAGS[0],
+        FRAME_POINTERS,
     ]);
     let status = command.args(["--target", target, "-o"]).arg(&object).arg(directory.join("hooks.rs")).status()?;
     if status.success() {
         Ok(object)
     } else {
         Err(io::Error::other("the hooks did not build; `--unwatched` does without them"))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn flags_are_overruled_however_they_are_written() {
+        let given = "rustc -C lto=fat -C opt-level=3 -Clto --remap-path-prefix a=b --remap-path-prefix=a=b -C linker-plugin-lto lto.rs";
+        let mut words = given.split(' ').map(OsString::from).collect();
+        overrule(&mut words);
+        assert_eq!(words, ["rustc", "-C", "opt-level=3", "lto.rs"]);
     }
 }

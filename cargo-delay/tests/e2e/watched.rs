@@ -16,6 +16,16 @@ fn everyday_bugs_are_found_and_their_fixes_pass() {
 }
 
 #[test]
+fn watching_changes_no_verdict_and_names_what_it_cannot_follow() {
+    let project = Project::new("surroundings", include_str!("../watched/surroundings.rs"));
+    let run = |filter| project.delay(&["test", "--lib", filter]);
+    run("right_").ends_with(0).says(&["9 passed, 1 failed as expected"]).does_not_say("not watched:");
+    run("static_that_grows").ends_with(100).says(&["ERROR", "`REGISTRY`", "`#[tokio::test]`"]);
+    run("static_that_is_set_once").ends_with(0).says(&["OPEN", "`LEADER`", "`#[tokio::test]`"]);
+    run("own_mistake").ends_with(100).says(&["ERROR", "a bug in delay"]).does_not_say("delay pin");
+}
+
+#[test]
 fn a_finding_names_the_lines_and_its_pin_says_what_it_needs() {
     let source = include_str!("../watched/everyday.rs").replace("expect = \"fail\", ", "");
     let project = Project::depending("lost_update", &source, "parking_lot = '0.12'\n");

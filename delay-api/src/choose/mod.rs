@@ -11,10 +11,9 @@ use super::{
     random::entropy,
 };
 use controlled::Asking;
-use delay_formats::limits;
+use delay_formats::{limits, site::Site};
 use std::{
     future::Future,
-    panic::Location,
     pin::Pin,
     task::{self, Poll},
 };
@@ -33,7 +32,7 @@ use std::{
 /// ```
 #[track_caller]
 pub fn choose(outcomes: usize) -> Choose {
-    among(outcomes, false, Location::caller())
+    among(outcomes, false, Site::caller())
 }
 
 /// As [`choose`], and fair: where an execution comes back to this choice again and again, each outcome is taken at
@@ -51,11 +50,11 @@ pub fn choose(outcomes: usize) -> Choose {
 /// ```
 #[track_caller]
 pub fn fair_choose(outcomes: usize) -> Choose {
-    among(outcomes, true, Location::caller())
+    among(outcomes, true, Site::caller())
 }
 
 #[track_caller]
-fn among(outcomes: usize, is_fair: bool, site: &'static Location<'static>) -> Choose {
+fn among(outcomes: usize, is_fair: bool, site: Site) -> Choose {
     let most = limits::ALTERNATIVES_MAX;
     assert!(outcomes > 0, "choose(0): there is nothing to choose from");
     let outcomes = u32::try_from(outcomes).ok().filter(|outcomes| *outcomes <= most);
@@ -66,7 +65,7 @@ fn among(outcomes: usize, is_fair: bool, site: &'static Location<'static>) -> Ch
 /// True or false. The first to be explored is false. A scheduling point.
 #[track_caller]
 pub fn flip() -> Flip {
-    Flip(asked(2, false, Location::caller()))
+    Flip(asked(2, false, Site::caller()))
 }
 
 /// As [`flip`], and fair as [`fair_choose`] is: a link that loses messages, but not for ever, say.
@@ -79,10 +78,10 @@ pub fn flip() -> Flip {
 /// ```
 #[track_caller]
 pub fn fair_flip() -> Flip {
-    Flip(asked(2, true, Location::caller()))
+    Flip(asked(2, true, Site::caller()))
 }
 
-fn asked(outcomes: u32, is_fair: bool, site: &'static Location<'static>) -> Choose {
+fn asked(outcomes: u32, is_fair: bool, site: Site) -> Choose {
     let inner =
         if backend::is_controlled() { Side::Controlled(Asking::new(outcomes, is_fair, site)) } else { Side::Tokio(()) };
     Choose { outcomes, inner }

@@ -12,6 +12,7 @@ use delay_formats::{
 use std::{
     any::{Any, TypeId},
     fmt,
+    panic::Location,
 };
 
 struct Controlled<M> {
@@ -58,6 +59,6 @@ where
 }
 
 /// Tells the monitors of the execution.
-pub(super) fn announce<E: fmt::Debug + 'static>(event: &E, site: Site) {
-    monitors::announce(event, event, short_type_name::<E>, site);
+pub(super) fn announce<E: fmt::Debug + 'static>(event: &E, site: &'static Location<'static>) {
+    monitors::announce(event, event, short_type_name::<E>, Site::Caller(site));
 }

@@ -1,9 +1,9 @@
 //! Seeing that the connection to another endpoint broke.
 
 use super::{Address, Endpoint, Side};
+use delay_formats::site::Site;
 use std::{
     future::poll_fn,
-    panic::Location,
     sync::{Arc, Mutex, MutexGuard, PoisonError},
 };
 use tokio_util::sync::CancellationToken;
@@ -20,7 +20,7 @@ impl<M> Endpoint<M> {
     #[track_caller]
     pub fn disconnected(&self, peer: Address) -> impl Future<Output = ()> + Send + use<M> {
         let side = match &self.network.inner.side {
-            Side::Controlled(network) => Side::Controlled(network.watch(peer, Location::caller())),
+            Side::Controlled(network) => Side::Controlled(network.watch(peer, Site::caller())),
             Side::Tokio(deployed) => Side::Tokio(deployed.connection(peer).token().clone()),
         };
         async move {

@@ -88,8 +88,8 @@ impl<M> Controlled<M> {
             let text = link.to_string();
             let known = context::with(|context| {
                 // A link without faults spares messages: it need not match any.
-                context.links.push((text, !link.faults.is_any()));
-                (BudgetId(context.apply(Op::NewBudget(link.faults)).number() as u16), context.links.len() - 1)
+                context.cluster.links.push((text, !link.faults.is_any()));
+                (BudgetId(context.apply(Op::NewBudget(link.faults)).number() as u16), context.cluster.links.len() - 1)
             });
             let (budget, number) = known.unwrap_or_else(|| backend::misplaced());
             Known { link, budget, number }
@@ -151,7 +151,7 @@ impl<M> Controlled<M> {
             return BudgetId::TEST;
         };
         context::with(|context| {
-            if let Some((_, matched)) = context.links.get_mut(known.number) {
+            if let Some((_, matched)) = context.cluster.links.get_mut(known.number) {
                 *matched = true;
             }
         });

@@ -23,18 +23,17 @@ use super::{backend::Side, node, payload::Payload};
 pub use address::Address;
 pub(super) use address::believing;
 use controlled::{Bound, Controlled, Receiving, Sending};
-use delay_formats::hash::IdMap;
 pub use delay_formats::settings::{
     Delivery,
     fault::{Faults, Mail},
 };
+use delay_formats::{hash::IdMap, site::Site};
 pub use link::{Builder, Link};
 use outlet::{Deployed, Inlet, Posting};
 use recorded::{Arriving, received};
 use std::{
     fmt,
     future::Future,
-    panic::Location,
     pin::Pin,
     sync::{Arc, Mutex, MutexGuard, PoisonError},
     task::{self, Poll},
@@ -277,7 +276,7 @@ impl<M> Endpoint<M> {
     pub fn send(&self, to: Address, message: M) -> SendTo<M> {
         let envelope = Envelope { from: self.address, message };
         SendTo(match &self.network.inner.side {
-            Side::Controlled(network) => Side::Controlled(network.send(to, envelope, Location::caller())),
+            Side::Controlled(network) => Side::Controlled(network.send(to, envelope, Site::caller())),
             Side::Tokio(deployed) => Side::Tokio(Posting::to(deployed, to, envelope)),
         })
     }
@@ -290,7 +289,7 @@ impl<M> Endpoint<M> {
     #[inline]
     pub fn recv(&mut self) -> RecvFrom<'_, M> {
         RecvFrom(match &mut self.inner {
-            Side::Controlled(mailbox) => Side::Controlled(mailbox.recv(self.address, Location::caller())),
+            Side::Controlled(mailbox) => Side::Controlled(mailbox.recv(self.address, Site::caller())),
             Side::Tokio(inlet) => Side::Tokio(Arriving { inlet, to: self.address, wording: self.network.wording() }),
         })
     }
@@ -303,7 +302,7 @@ impl<M> Endpoint<M> {
     #[track_caller]
     pub fn try_recv(&mut self) -> Option<Envelope<M>> {
         match &mut self.inner {
-            Side::Controlled(mailbox) => mailbox.try_recv(self.address, Location::caller()),
+            Side::Controlled(mailbox) => mailbox.try_recv(self.address, Site::caller()),
             Side::Tokio(inlet) => {
                 let envelope = inlet.try_recv().ok()?.envelope;
                 received(&envelope, self.address, self.network.wording());

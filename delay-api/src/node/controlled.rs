@@ -61,7 +61,7 @@ impl Controlled {
         Fut: Future<Output = ()> + Send + 'static,
     {
         let known = context::with(|context| {
-            context.nodes.iter().any(|(root, _)| context.labels.process(&context.world, *root) == name)
+            context.cluster.nodes.iter().any(|(root, _)| context.labels.process(&context.world, *root) == name)
         });
         assert!(
             known != Some(true),
@@ -80,8 +80,8 @@ impl Controlled {
                 faults.map_or(BudgetId::TEST, |faults| BudgetId(context.apply(Op::NewBudget(faults)).number() as u16));
             context.apply(Op::Node(root, NodeOp::Start(mail, budget)));
             context.labels.name_process(root, Some(name), site);
-            context.nodes.push((root, init));
-            context.spawned.push((root, task));
+            context.cluster.nodes.push((root, init));
+            context.tasks.spawned.push((root, task));
             context.record(site, |context| format!("starts node {}", context.labels.process(&context.world, root)));
             (root, context.execution)
         });

@@ -13,14 +13,16 @@ mod on_tokio;
 use super::backend::{self, Side};
 use controlled::{Changing, Controlled, Downing};
 pub use delay_formats::settings::fault::Mail;
-use delay_formats::settings::fault::{Faults, Kind};
+use delay_formats::{
+    settings::fault::{Faults, Kind},
+    site::Site,
+};
 use on_tokio::OnTokio;
 pub(crate) use on_tokio::here;
 use std::{
     borrow::Cow,
     fmt,
     future::Future,
-    panic::Location,
     pin::Pin,
     sync::Arc,
     task::{self, Poll},
@@ -94,7 +96,7 @@ impl Node {
     #[track_caller]
     pub fn down(&self) -> Down {
         let inner = match &self.inner {
-            Side::Controlled(node) => Side::Controlled(node.down(Location::caller())),
+            Side::Controlled(node) => Side::Controlled(node.down(Site::caller())),
             Side::Tokio(node) => Side::Tokio(Box::pin(Arc::clone(node).down()) as Pending),
         };
         Down { inner }
@@ -104,7 +106,7 @@ impl Node {
     #[track_caller]
     pub fn crash(&self) -> Change {
         let inner = match &self.inner {
-            Side::Controlled(node) => Side::Controlled(node.crash(Location::caller())),
+            Side::Controlled(node) => Side::Controlled(node.crash(Site::caller())),
             Side::Tokio(node) => Side::Tokio(Box::pin(Arc::clone(node).crash()) as Pending),
         };
         Change { inner }
@@ -114,7 +116,7 @@ impl Node {
     #[track_caller]
     pub fn restart(&self) -> Change {
         let inner = match &self.inner {
-            Side::Controlled(node) => Side::Controlled(node.restart(Location::caller())),
+            Side::Controlled(node) => Side::Controlled(node.restart(Site::caller())),
             Side::Tokio(node) => Side::Tokio(Box::pin(Arc::clone(node).restart()) as Pending),
         };
         Change { inner }
@@ -169,7 +171,7 @@ impl Builder {
     {
         let Self { name, mail, faults } = self;
         let inner = if backend::is_controlled() {
-            Side::Controlled(Controlled::start(name, mail, faults, init, Location::caller()))
+            Side::Controlled(Controlled::start(name, mail, faults, init, Site::caller()))
         } else {
             Side::Tokio(OnTokio::start(name.into_owned(), mail, Box::new(move || Box::pin(init()))))
         };

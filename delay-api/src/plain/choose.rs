@@ -1,16 +1,14 @@
 //! No choice is under test.
 
 use crate::backend::{self, Absent};
-use std::{
-    panic::Location,
-    task::{self, Poll},
-};
+use delay_formats::site::Site;
+use std::task::{self, Poll};
 
 #[derive(Debug)]
 pub(super) struct Asking(Absent<()>);
 
 impl Asking {
-    pub(super) fn new(_count: u32, _is_fair: bool, _site: &'static Location<'static>) -> Self {
+    pub(super) fn new(_count: u32, _is_fair: bool, _site: Site) -> Self {
         backend::misplaced()
     }
 

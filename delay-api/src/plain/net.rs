@@ -5,22 +5,20 @@ use crate::{
     backend::{self, Absent, absent},
     payload::Payload,
 };
-use std::{
-    panic::Location,
-    task::{Context, Poll},
-};
+use delay_formats::site::Site;
+use std::task::{Context, Poll};
 
 absent! {
     struct Controlled[M] = M {
         name(address: Address);
-        watch(peer: Address, site: &'static Location<'static>) -> Watching;
+        watch(peer: Address, site: Site) -> Watching;
         bind(address: Address) -> Option<Bound<M>>;
-        send(to: Address, envelope: Envelope<M>, site: &'static Location<'static>) -> Sending<M>;
+        send(to: Address, envelope: Envelope<M>, site: Site) -> Sending<M>;
     }
     struct Bound[M] = M {
         unbind();
-        recv(address: Address, site: &'static Location<'static>) -> Receiving<'_, M>;
-        try_recv(address: Address, site: &'static Location<'static>) -> Option<Envelope<M>>;
+        recv(address: Address, site: Site) -> Receiving<'_, M>;
+        try_recv(address: Address, site: Site) -> Option<Envelope<M>>;
     }
     struct Watching[] = () {
         poll(cx: &Context<'_>) -> Poll<()>;

@@ -1,20 +1,22 @@
 //! No node is under test.
 
 use crate::backend::{self, Absent, absent};
-use delay_formats::settings::fault::{Faults, Mail};
+use delay_formats::{
+    settings::fault::{Faults, Mail},
+    site::Site,
+};
 use std::{
     borrow::Cow,
     future::Future,
-    panic::Location,
     task::{Context, Poll},
 };
 
 absent! {
     struct Controlled[] = () {
         is_up() -> bool;
-        down(site: &'static Location<'static>) -> Downing;
-        crash(site: &'static Location<'static>) -> Changing;
-        restart(site: &'static Location<'static>) -> Changing;
+        down(site: Site) -> Downing;
+        crash(site: Site) -> Changing;
+        restart(site: Site) -> Changing;
     }
     struct Changing[] = () {
         poll(cx: &Context<'_>) -> Poll<()>;
@@ -36,7 +38,7 @@ impl Controlled {
         _mail: Mail,
         _faults: Option<Faults>,
         _init: F,
-        _site: &'static Location<'static>,
+        _site: Site,
     ) -> Self
     where
         F: Fn() -> Fut + Send + Sync + 'static,

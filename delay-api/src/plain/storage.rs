@@ -5,17 +5,14 @@ use crate::{
     backend::{self, Absent, absent},
     payload::Payload,
 };
-use delay_formats::settings::Keeps;
-use std::{
-    panic::Location,
-    task::{Context, Poll},
-};
+use delay_formats::{settings::Keeps, site::Site};
+use std::task::{Context, Poll};
 
 absent! {
     struct Controlled[T] = T {
-        write(value: T, site: &'static Location<'static>) -> Asking<T>;
-        sync(site: &'static Location<'static>) -> Asking<T>;
-        read(site: &'static Location<'static>) -> Asking<T>;
+        write(value: T, site: Site) -> Asking<T>;
+        sync(site: Site) -> Asking<T>;
+        read(site: Site) -> Asking<T>;
     }
     struct Asking[T] = T {
         poll(cx: &Context<'_>) -> Poll<Contents<T>>;

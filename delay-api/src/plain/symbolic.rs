@@ -1,9 +1,7 @@
 //! There are no inputs, so every `Sym` is known.
 
+use delay_formats::site::Site;
 use delay_symbolic::{Sort, Term};
-use std::panic::Location;
-
-type Site = &'static Location<'static>;
 
 #[track_caller]
 pub(super) fn declare(name: &str, _: Sort, _: &'static [&'static str], _: Site) -> Term {

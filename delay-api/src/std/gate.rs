@@ -19,7 +19,6 @@ use delay_core::{
 use delay_formats::{hash::Fingerprint, settings::splits::Class, site::Site};
 use std::{
     fmt::Display,
-    panic::Location,
     sync::{Mutex, MutexGuard, OnceLock, PoisonError},
     thread,
     time::Duration,
@@ -69,7 +68,7 @@ impl Gate {
     /// Begins an op. None outside a controlled execution.
     #[track_caller]
     pub(super) fn visit(&self, word: &'static str, usage: Usage) -> Option<Visit> {
-        self.visit_at(word, usage, Location::caller())
+        self.visit_at(word, usage, Site::caller())
     }
 
     pub(super) fn visit_at(&self, word: &'static str, usage: Usage, site: Site) -> Option<Visit> {
@@ -168,8 +167,8 @@ impl Visit {
     /// The same. None if it cannot block here, which ends the execution.
     pub(super) fn try_wait(&self, until: Until, timeout: Option<Duration>) -> Option<bool> {
         let may_block = if thread::panicking() { stack::is_running() } else { self.may_block };
-        if !may_block && !self.is(until) && stack::may_stall() {
-            stack::stall();
+        if !may_block && !self.is(until) && point::may_stall() {
+            point::stall();
         }
         let mut is_late = false;
         while !is_late && !self.is(until) {

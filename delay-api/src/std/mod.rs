@@ -16,7 +16,7 @@ pub mod hint {
     #[track_caller]
     pub fn spin_loop() {
         if super::gate::is_controlled() {
-            super::spin::round(std::panic::Location::caller());
+            super::spin::round(delay_formats::site::Site::caller());
         } else {
             std::hint::spin_loop();
         }

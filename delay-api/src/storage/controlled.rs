@@ -10,7 +10,7 @@ use delay_core::{
     live::{
         context::{self, Context, OpenStore},
         leaf::Leaf,
-        prints,
+        point, prints,
     },
     world::op::{Answer, Op, Store, StoreOp},
 };
@@ -52,7 +52,7 @@ impl<T: Stored> Controlled<T> {
         let Answer::Store(store) = context.apply(Op::OpenStore(prints::of_text(Domain::Store, name), keeps)) else {
             crate::bug!("no store was opened")
         };
-        if let Some(open) = context.stores.iter().find(|open| open.node == node && open.name == name) {
+        if let Some(open) = context.cluster.stores.iter().find(|open| open.node == node && open.name == name) {
             let values = Arc::clone(&open.values).downcast().ok().filter(|_| open.keeps == keeps)?;
             return Some(Self { store, execution, values, payload });
         }
@@ -60,7 +60,7 @@ impl<T: Stored> Controlled<T> {
         let label = owner.map_or_else(|| format!("{name:?}"), |owner| format!("{name:?} on {owner}"));
         context.labels.name_store(store, label);
         let values: Arc<Values<T>> = Arc::default();
-        context.stores.push(OpenStore { node, name: name.to_owned(), keeps, values: Arc::clone(&values) as _ });
+        context.cluster.stores.push(OpenStore { node, name: name.to_owned(), keeps, values: Arc::clone(&values) as _ });
         Some(Self { store, execution, values, payload })
     }
 
@@ -107,7 +107,8 @@ impl<T: Stored> Asking<T> {
                 (seen, held, is_torn, context.recorder.is_some())
             }
         ));
-        let values = handle.values_of(&held);
+        // The user's `Clone` stands for reading the disk, which is one op.
+        let values = point::joined(|| handle.values_of(&held));
         if recording {
             let text = handle.words(access, value.as_ref(), &values);
             backend::within_if(handle.execution, |context| {

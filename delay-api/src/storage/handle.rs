@@ -10,9 +10,8 @@ use crate::{
     backend::{self, Side},
     payload::Payload,
 };
-use delay_formats::settings::Keeps;
+use delay_formats::{settings::Keeps, site::Site};
 use std::{
-    panic::Location,
     sync::Arc,
     task::{self, Poll},
 };
@@ -30,21 +29,21 @@ impl<T: Stored> Handle<T> {
         })
     }
 
-    pub(super) fn write(&self, value: T, site: &'static Location<'static>) -> Asking<T> {
+    pub(super) fn write(&self, value: T, site: Site) -> Asking<T> {
         Asking(match &self.0 {
             Side::Controlled(store) => Side::Controlled(store.write(value, site)),
             Side::Tokio(store) => Side::Tokio(Accessing::new(store, Access::Write(Some(value)))),
         })
     }
 
-    pub(super) fn sync(&self, site: &'static Location<'static>) -> Asking<T> {
+    pub(super) fn sync(&self, site: Site) -> Asking<T> {
         Asking(match &self.0 {
             Side::Controlled(store) => Side::Controlled(store.sync(site)),
             Side::Tokio(store) => Side::Tokio(Accessing::new(store, Access::Sync(None))),
         })
     }
 
-    pub(super) fn read(&self, site: &'static Location<'static>) -> Asking<T> {
+    pub(super) fn read(&self, site: Site) -> Asking<T> {
         Asking(match &self.0 {
             Side::Controlled(store) => Side::Controlled(store.read(site)),
             Side::Tokio(store) => Side::Tokio(Accessing::new(store, Access::Read)),

@@ -31,14 +31,13 @@ mod place;
 mod watermark;
 
 use super::payload::Payload;
-use delay_formats::settings::Keeps;
+use delay_formats::{settings::Keeps, site::Site};
 use handle::{Asking, Contents, Handle};
 pub use place::{KeepError, keep_in};
 use serde::{Serialize, de::DeserializeOwned};
 use std::{
     fmt,
     future::Future,
-    panic::Location,
     pin::Pin,
     sync::{Mutex, MutexGuard, PoisonError},
     task::{self, Poll},
@@ -105,7 +104,7 @@ impl<T: Stored> Cell<T> {
     /// Writes a value. Not durable before [`Cell::sync`].
     #[track_caller]
     pub fn write(&self, value: T) -> Write<T> {
-        Write(self.0.write(value, Location::caller()))
+        Write(self.0.write(value, Site::caller()))
     }
 
     /// Makes what was written durable.
@@ -114,13 +113,13 @@ impl<T: Stored> Cell<T> {
     /// The future: if it is on disk and its file could not be written.
     #[track_caller]
     pub fn sync(&self) -> Write<T> {
-        Write(self.0.sync(Location::caller()))
+        Write(self.0.sync(Site::caller()))
     }
 
     /// Reads the value, durable or not; none if nothing was ever written.
     #[track_caller]
     pub fn read(&self) -> ReadCell<T> {
-        ReadCell(self.0.read(Location::caller()))
+        ReadCell(self.0.read(Site::caller()))
     }
 }
 
@@ -184,7 +183,7 @@ impl<T: Stored> Log<T> {
     /// Appends a record. Not durable before [`Log::sync`].
     #[track_caller]
     pub fn append(&self, record: T) -> Write<T> {
-        Write(self.0.write(record, Location::caller()))
+        Write(self.0.write(record, Site::caller()))
     }
 
     /// Makes what was appended durable.
@@ -193,13 +192,13 @@ impl<T: Stored> Log<T> {
     /// The future: if it is on disk and its file could not be written.
     #[track_caller]
     pub fn sync(&self) -> Write<T> {
-        Write(self.0.sync(Location::caller()))
+        Write(self.0.sync(Site::caller()))
     }
 
     /// Reads all records, durable or not.
     #[track_caller]
     pub fn read(&self) -> ReadLog<T> {
-        ReadLog(self.0.read(Location::caller()))
+        ReadLog(self.0.read(Site::caller()))
     }
 }
 

@@ -1,8 +1,9 @@
 //! The types that can be inputs.
 
 use super::{Integer, Sym, controlled, integer::each_integer};
+use delay_formats::site::Site;
 use delay_symbolic::Sort;
-use std::{ops::Deref, panic::Location};
+use std::ops::Deref;
 
 /// Any value of a type. Reports and traces give it under `name`.
 ///
@@ -25,7 +26,7 @@ pub trait Input: Sized {
 
 impl<T: Integer> Input for Sym<T> {
     fn input(name: &str) -> Self {
-        Self::of(controlled::declare(name, T::SORT, &[], Location::caller()))
+        Self::of(controlled::declare(name, T::SORT, &[], Site::caller()))
     }
 }
 
@@ -51,9 +52,9 @@ pub fn variant(name: &str, labels: &'static [&'static str]) -> usize {
 fn below(name: &str, count: usize, labels: &'static [&'static str]) -> usize {
     let bits = count.next_power_of_two().ilog2().next_power_of_two();
     controlled::below(
-        controlled::declare(name, Sort { bits, is_signed: false }, labels, Location::caller()),
+        controlled::declare(name, Sort { bits, is_signed: false }, labels, Site::caller()),
         count,
-        Location::caller(),
+        Site::caller(),
     )
 }
 

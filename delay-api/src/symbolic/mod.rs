@@ -12,8 +12,8 @@ mod operators;
 mod sym;
 
 #[doc(hidden)]
-pub use input::variant;
-pub use input::{Input, UpTo, input};
+use delay_formats::site::Site;
+pub use input::{Input, UpTo, input, variant};
 pub use integer::Integer;
 pub use sym::Sym;
 
@@ -23,5 +23,5 @@ pub use sym::Sym;
 /// compute. Outside a test nothing happens.
 #[track_caller]
 pub fn assume(condition: impl Fn() -> bool) {
-    controlled::assume(&condition, std::panic::Location::caller());
+    controlled::assume(&condition, Site::caller());
 }

@@ -2,14 +2,13 @@
 
 use super::{Integer, controlled, integer::each_integer};
 use crate::shape::Shape;
-use delay_formats::hash::PrintHasher;
+use delay_formats::{hash::PrintHasher, site::Site};
 use delay_symbolic::{Op, Term};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use std::{
     cmp::Ordering,
     fmt,
     hash::{Hash, Hasher},
-    panic::Location,
 };
 
 /// An integer that may depend on [inputs](super::input). It has the operators of `T`, with either on each side.
@@ -44,7 +43,7 @@ impl<T: Integer> Sym<T> {
     pub(super) fn one_of(self, most: usize) -> T {
         match self.0 {
             Value::Known(value) => value,
-            Value::Open(term) => T::from_bits(controlled::value(term, most, Location::caller())),
+            Value::Open(term) => T::from_bits(controlled::value(term, most, Site::caller())),
         }
     }
 
@@ -89,7 +88,7 @@ impl<T: Integer> Sym<T> {
     pub(super) fn decide(self, op: Op, other: Self) -> bool {
         match self.known().zip(other.known()) {
             Some((a, b)) => op.apply(T::SORT, a, b) == 1,
-            None => controlled::decide(self.term().binary(op, other.term()), Location::caller()),
+            None => controlled::decide(self.term().binary(op, other.term()), Site::caller()),
         }
     }
 
@@ -97,7 +96,7 @@ impl<T: Integer> Sym<T> {
     #[inline]
     #[track_caller]
     fn branch(self, other: Self, outcome: bool) -> bool {
-        controlled::branch(Location::caller(), outcome, self.known().is_none() || other.known().is_none());
+        controlled::branch(Site::caller(), outcome, self.known().is_none() || other.known().is_none());
         outcome
     }
 }

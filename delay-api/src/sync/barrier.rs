@@ -10,7 +10,7 @@ use crate::{
 };
 use delay_core::live::point;
 use delay_formats::{settings::splits::Class, site::Site};
-use std::{fmt, future::Future, panic::Location};
+use std::{fmt, future::Future};
 use tokio::sync as theirs;
 
 /// Lets a number of tasks go on together.
@@ -61,7 +61,7 @@ impl Barrier {
     /// Dropped after its first poll it has arrived nevertheless, as in tokio.
     #[track_caller]
     pub fn wait(&self) -> impl Future<Output = BarrierWaitResult> + use<'_> {
-        let site = Location::caller();
+        let site = Site::caller();
         async move {
             match &self.inner {
                 Side::Controlled(gate) => BarrierWaitResult(gate.wait(site).await),

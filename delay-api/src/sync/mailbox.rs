@@ -469,7 +469,11 @@ impl<T, V> Core<T, V> {
                 *self.values.of(context) = values;
             }
             let may_race = is_there && reception == Reception::Open && !context.is_killed();
-            (gone, has_lost.then(|| context.world.ledger.recorder.journal.written()), may_race.then_some(context.ops))
+            (
+                gone,
+                has_lost.then(|| context.world.ledger.recorder.journal.written()),
+                may_race.then_some(context.tasks.ops),
+            )
         });
         let Some((gone, has_lost, ops)) = dropped else { return };
 
@@ -477,7 +481,7 @@ impl<T, V> Core<T, V> {
         drop(gone);
         if let Some((key, ops)) = self.halves.zip(ops) {
             // Others can tell whether a message is dropped now.
-            context::with(|context| ops != context.ops && context.hint(Hint::Need(key)));
+            context::with(|context| ops != context.tasks.ops && context.hint(Hint::Need(key)));
         }
         if let Some(acts) = has_lost {
             context::with(|context| context.hint(Hint::DroppedLost(acts)));

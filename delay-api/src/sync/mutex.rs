@@ -17,7 +17,6 @@ use delay_formats::site::Site;
 use std::{
     fmt,
     ops::{Deref, DerefMut},
-    panic::Location,
     sync::Arc,
 };
 use tokio::sync as theirs;
@@ -94,7 +93,7 @@ impl<T> Mutex<T> {
     /// Waits for the lock. A scheduling point.
     #[track_caller]
     pub fn lock(&self) -> impl Future<Output = MutexGuard<'_, T>> + use<'_, T> {
-        let site = Location::caller();
+        let site = Site::caller();
         async move {
             match &self.control.side {
                 Side::Controlled(permits) => {
@@ -116,7 +115,7 @@ impl<T> Mutex<T> {
     /// If it is locked, or handed to somebody who waits.
     #[track_caller]
     pub fn try_lock(&self) -> Result<MutexGuard<'_, T>, TryLockError> {
-        let held = self.try_hold(Location::caller())?;
+        let held = self.try_hold(Site::caller())?;
         Ok(self.guard(self.value.try_lock()?, held))
     }
 
@@ -131,7 +130,7 @@ impl<T> Mutex<T> {
     /// As [`Mutex::lock`], for a guard that keeps the mutex.
     #[track_caller]
     pub fn lock_owned(self: Arc<Self>) -> impl Future<Output = OwnedMutexGuard<T>> {
-        let site = Location::caller();
+        let site = Site::caller();
         async move {
             let value = Arc::clone(&self.value);
             let (guard, held) = match &self.control.side {
@@ -151,7 +150,7 @@ impl<T> Mutex<T> {
     /// If it is locked, or handed to somebody who waits.
     #[track_caller]
     pub fn try_lock_owned(self: Arc<Self>) -> Result<OwnedMutexGuard<T>, TryLockError> {
-        let held = self.try_hold(Location::caller())?;
+        let held = self.try_hold(Site::caller())?;
         let guard = Arc::clone(&self.value).try_lock_owned()?;
         Ok(OwnedMutexGuard { inner: Guarded::new(guard, held, self.control.payload(), Access::Write) })
     }

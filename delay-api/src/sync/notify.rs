@@ -12,7 +12,6 @@ use delay_core::{
 use delay_formats::{settings::splits::Class, site::Site};
 use std::{
     fmt,
-    panic::Location,
     pin::Pin,
     sync::Arc,
     task::{self, Poll},
@@ -67,13 +66,13 @@ impl Notify {
     /// A future that ends once it is notified. `notify_waiters` reaches it from now on.
     #[track_caller]
     pub fn notified(&self) -> Notified<'_> {
-        Notified { inner: Listening::new(&self.inner, Location::caller()), notify: std::marker::PhantomData }
+        Notified { inner: Listening::new(&self.inner, Site::caller()), notify: std::marker::PhantomData }
     }
 
     /// As [`Notify::notified`], for a future that keeps the notifier.
     #[track_caller]
     pub fn notified_owned(self: Arc<Self>) -> OwnedNotified {
-        OwnedNotified { inner: Listening::new(&self.inner, Location::caller()) }
+        OwnedNotified { inner: Listening::new(&self.inner, Site::caller()) }
     }
 
     #[track_caller]

@@ -18,7 +18,6 @@ use delay_formats::{
 use std::{
     fmt,
     future::Future,
-    panic::Location,
     pin::Pin,
     sync::Arc,
     task::{self, Poll},
@@ -82,7 +81,7 @@ pub fn channel<T>() -> (Sender<T>, Receiver<T>) {
 /// A channel for one value, and what the engine may know of it.
 #[track_caller]
 pub fn channel_with<T>(payload: Payload<T>) -> (Sender<T>, Receiver<T>) {
-    let site = Location::caller();
+    let site = Site::caller();
     // Never full, so its capacity decides nothing.
     let kind =
         Kind { delivery: Delivery::Fifo, capacity: u32::MAX, word: "oneshot", one_message: true, is_networked: false };
@@ -133,7 +132,7 @@ impl<T> Sender<T> {
         match self.inner {
             Side::Controlled(sender) => {
                 let _op = point::op(Class::Send);
-                let sent = sender.core.send_now(value, Location::caller());
+                let sent = sender.core.send_now(value, Site::caller());
                 drop(sender);
                 sent.map_err(|(value, _)| value)
             }
@@ -144,7 +143,7 @@ impl<T> Sender<T> {
     /// Waits until the receiver is closed or dropped. A scheduling point.
     #[track_caller]
     pub fn closed(&mut self) -> Closed<'_, T> {
-        Closed { sender: self, site: Location::caller() }
+        Closed { sender: self, site: Site::caller() }
     }
 
     /// Whether the receiver was closed or dropped. An observation.
@@ -159,7 +158,7 @@ impl<T> Sender<T> {
     /// Polls until the receiver is closed or dropped, for hand-written futures.
     #[track_caller]
     pub fn poll_closed(&mut self, cx: &mut task::Context<'_>) -> Poll<()> {
-        self.poll_closed_at(cx, Location::caller())
+        self.poll_closed_at(cx, Site::caller())
     }
 
     fn poll_closed_at(&mut self, cx: &mut task::Context<'_>, site: Site) -> Poll<()> {
@@ -193,7 +192,7 @@ impl<T> Future for Closed<'_, T> {
 
     fn poll(self: Pin<&mut Self>, cx: &mut task::Context<'_>) -> Poll<()> {
         let Self { sender, site } = self.get_mut();
-        sender.poll_closed_at(cx, site)
+        sender.poll_closed_at(cx, *site)
     }
 }
 
@@ -252,7 +251,7 @@ impl<T> Receiver<T> {
         match &mut self.inner {
             Side::Controlled(receiver) => {
                 receiver.give_up();
-                let received = receiver.core.receive_now(Location::caller());
+                let received = receiver.core.receive_now(Site::caller());
                 receiver.over = !matches!(received, Err(Answer::Empty));
                 received.map_err(|nothing| match nothing {
                     Answer::Closed => TryRecvError::Closed,

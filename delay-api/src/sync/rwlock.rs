@@ -17,7 +17,6 @@ use delay_formats::site::Site;
 use std::{
     fmt,
     ops::{Deref, DerefMut},
-    panic::Location,
     sync::Arc,
 };
 use tokio::sync::{self as theirs, TryLockError};
@@ -190,7 +189,7 @@ impl<T> RwLock<T> {
     /// Waits for the lock, to read. A scheduling point.
     #[track_caller]
     pub fn read(&self) -> impl Future<Output = RwLockReadGuard<'_, T>> + use<'_, T> {
-        let site = Location::caller();
+        let site = Site::caller();
         async move {
             let (guard, held) = match &self.control.side {
                 Side::Controlled(permits) => {
@@ -209,7 +208,7 @@ impl<T> RwLock<T> {
     /// If somebody else's lock, or place in the queue, forbids it.
     #[track_caller]
     pub fn try_read(&self) -> Result<RwLockReadGuard<'_, T>, TryLockError> {
-        let held = self.try_hold(1, Location::caller())?;
+        let held = self.try_hold(1, Site::caller())?;
         let guard = self.value.try_read()?;
         Ok(RwLockReadGuard { inner: Guarded::new(guard, held, self.control.payload(), Access::Read) })
     }
@@ -217,7 +216,7 @@ impl<T> RwLock<T> {
     /// As [`RwLock::read`], for a guard that keeps the lock.
     #[track_caller]
     pub fn read_owned(self: Arc<Self>) -> impl Future<Output = OwnedRwLockReadGuard<T>> {
-        let site = Location::caller();
+        let site = Site::caller();
         async move {
             let value = Arc::clone(&self.value);
             let (guard, held) = match &self.control.side {
@@ -237,7 +236,7 @@ impl<T> RwLock<T> {
     /// If somebody else's lock, or place in the queue, forbids it.
     #[track_caller]
     pub fn try_read_owned(self: Arc<Self>) -> Result<OwnedRwLockReadGuard<T>, TryLockError> {
-        let held = self.try_hold(1, Location::caller())?;
+        let held = self.try_hold(1, Site::caller())?;
         let guard = Arc::clone(&self.value).try_read_owned()?;
         Ok(OwnedRwLockReadGuard { inner: Guarded::new(guard, held, self.control.payload(), Access::Read) })
     }
@@ -260,7 +259,7 @@ impl<T> RwLock<T> {
     /// Waits for the lock, to write. A scheduling point.
     #[track_caller]
     pub fn write(&self) -> impl Future<Output = RwLockWriteGuard<'_, T>> + use<'_, T> {
-        let site = Location::caller();
+        let site = Site::caller();
         async move {
             let (guard, held) = match &self.control.side {
                 Side::Controlled(permits) => {
@@ -279,7 +278,7 @@ impl<T> RwLock<T> {
     /// If somebody else's lock, or place in the queue, forbids it.
     #[track_caller]
     pub fn try_write(&self) -> Result<RwLockWriteGuard<'_, T>, TryLockError> {
-        let held = self.try_hold(self.most, Location::caller())?;
+        let held = self.try_hold(self.most, Site::caller())?;
         let guard = self.value.try_write()?;
         Ok(RwLockWriteGuard { inner: Guarded::new(guard, held, self.control.payload(), Access::Write) })
     }
@@ -287,7 +286,7 @@ impl<T> RwLock<T> {
     /// As [`RwLock::write`], for a guard that keeps the lock.
     #[track_caller]
     pub fn write_owned(self: Arc<Self>) -> impl Future<Output = OwnedRwLockWriteGuard<T>> {
-        let site = Location::caller();
+        let site = Site::caller();
         async move {
             let value = Arc::clone(&self.value);
             let (guard, held) = match &self.control.side {
@@ -307,7 +306,7 @@ impl<T> RwLock<T> {
     /// If somebody else's lock, or place in the queue, forbids it.
     #[track_caller]
     pub fn try_write_owned(self: Arc<Self>) -> Result<OwnedRwLockWriteGuard<T>, TryLockError> {
-        let held = self.try_hold(self.most, Location::caller())?;
+        let held = self.try_hold(self.most, Site::caller())?;
         let guard = Arc::clone(&self.value).try_write_owned()?;
         Ok(OwnedRwLockWriteGuard { inner: Guarded::new(guard, held, self.control.payload(), Access::Write) })
     }

@@ -6,7 +6,7 @@ use super::permits::{Held, Permits};
 use crate::backend::{self, Side};
 use delay_core::world::op::{Blueprint, Change, Op, SemaphoreOp};
 use delay_formats::site::Site;
-use std::{fmt, panic::Location, sync::Arc};
+use std::{fmt, sync::Arc};
 use tokio::sync as theirs;
 pub use tokio::sync::TryAcquireError;
 
@@ -142,7 +142,7 @@ impl Semaphore {
     /// If the semaphore is closed.
     #[track_caller]
     pub fn acquire_many(&self, n: u32) -> impl Future<Output = Result<SemaphorePermit<'_>, AcquireError>> + use<'_> {
-        let site = Location::caller();
+        let site = Site::caller();
         async move { Ok(SemaphorePermit { semaphore: self, inner: Some(self.ask(n, site).await?) }) }
     }
 
@@ -161,7 +161,7 @@ impl Semaphore {
     /// If not enough are free, or the semaphore is closed.
     #[track_caller]
     pub fn try_acquire_many(&self, n: u32) -> Result<SemaphorePermit<'_>, TryAcquireError> {
-        Ok(SemaphorePermit { semaphore: self, inner: Some(self.try_ask(n, Location::caller())?) })
+        Ok(SemaphorePermit { semaphore: self, inner: Some(self.try_ask(n, Site::caller())?) })
     }
 
     /// As [`Semaphore::acquire`], for a permit that keeps the semaphore.
@@ -182,7 +182,7 @@ impl Semaphore {
         self: Arc<Self>,
         n: u32,
     ) -> impl Future<Output = Result<OwnedSemaphorePermit, AcquireError>> {
-        self.acquire_many_owned_at(n, Location::caller())
+        self.acquire_many_owned_at(n, Site::caller())
     }
 
     /// As [`Semaphore::acquire_many_owned`], asked for at `site`.
@@ -247,7 +247,7 @@ impl Semaphore {
     #[track_caller]
     fn blocking_ask(&self, n: u32) -> Result<Inner, AcquireError> {
         match &self.inner {
-            Side::Controlled(_) => backend::block_on(self.ask(n, Location::caller())),
+            Side::Controlled(_) => backend::block_on(self.ask(n, Site::caller())),
             Side::Tokio(semaphore) => {
                 let permit = Arc::clone(semaphore).blocking_acquire_many_owned(n);
                 permit.map(Side::Tokio).map_err(|_| AcquireError(()))
@@ -270,7 +270,7 @@ impl Semaphore {
     /// If not enough are free, or the semaphore is closed.
     #[track_caller]
     pub fn try_acquire_many_owned(self: Arc<Self>, n: u32) -> Result<OwnedSemaphorePermit, TryAcquireError> {
-        let inner = Some(self.try_ask(n, Location::caller())?);
+        let inner = Some(self.try_ask(n, Site::caller())?);
         Ok(OwnedSemaphorePermit { semaphore: self, inner })
     }
 }

@@ -12,11 +12,10 @@ use crate::{
     task::coop::without_budget,
 };
 use delay_core::live::point;
-use delay_formats::settings::splits::Class;
+use delay_formats::{settings::splits::Class, site::Site};
 use std::{
     fmt,
     future::{Future, poll_fn},
-    panic::Location,
     pin::pin,
     sync::OnceLock,
 };
@@ -128,7 +127,7 @@ impl<T> SetOnce<T> {
     /// Waits for the value. A scheduling point.
     #[track_caller]
     pub fn wait(&self) -> impl Future<Output = &T> + use<'_, T> {
-        let site = Location::caller();
+        let site = Site::caller();
         async move {
             match &self.inner {
                 Side::Controlled(cell) => {

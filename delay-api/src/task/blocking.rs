@@ -6,7 +6,7 @@ use delay_core::{
     live::{context, point},
     world::op::{Op, TaskOp},
 };
-use std::panic::Location;
+use delay_formats::site::Site;
 
 /// Runs code that may block, outside of the threads that run tasks.
 ///
@@ -28,13 +28,18 @@ where
     F: FnOnce() -> R + Send + 'static,
     R: Send + 'static,
 {
-    let site = Location::caller();
+    let site = Site::caller();
     if context::is_controlled() {
         // With the spawn, so that no other task comes between.
         let _op = point::spawning();
         let task = controlled_spawn(None, async move { f() }, site);
         context::with(|context| {
-            context.spawned.last().map(|(task, _)| *task).map(|task| context.apply(Op::Task(task, TaskOp::MakeThread)))
+            context
+                .tasks
+                .spawned
+                .last()
+                .map(|(task, _)| *task)
+                .map(|task| context.apply(Op::Task(task, TaskOp::MakeThread)))
         });
         return task;
     }

@@ -4,7 +4,12 @@ use delay_core::{
     live::{Unwound, context},
     world::op::Hint,
 };
-use delay_formats::{panics::text_of, settings::Panics, verdict::Violation};
+use delay_formats::{
+    panics::{is_bug, text_of},
+    settings::Panics,
+    site::Site,
+    verdict::Violation,
+};
 use std::{
     panic::{AssertUnwindSafe, catch_unwind, resume_unwind},
     pin::Pin,
@@ -32,7 +37,7 @@ impl<F: Future> Future for Caught<F> {
         }
         match catch_unwind(AssertUnwindSafe(|| this.future.poll(cx))) {
             Ok(polled) => polled.map(Ok),
-            Err(payload) if payload.is::<Unwound>() => resume_unwind(payload),
+            Err(payload) if payload.is::<Unwound>() || is_bug(&text_of(payload.as_ref())) => resume_unwind(payload),
             Err(payload) => {
                 keep(text_of(payload.as_ref()));
                 Poll::Ready(Err(payload))
@@ -47,8 +52,8 @@ fn keep(message: String) {
     context::with(|context| {
         let task = context.world.actor();
         context.hint(Hint::Panicked);
-        context.record(std::panic::Location::caller(), |_| format!("panics: {message}"));
+        context.record(Site::caller(), |_| format!("panics: {message}"));
         let process = context.labels.process(&context.world, task);
-        context.unjoined.push((task, Violation::Panic { process, message, place }));
+        context.tasks.unjoined.push((task, Violation::Panic { process, message, place }));
     });
 }

@@ -14,7 +14,6 @@ use delay_formats::{settings::splits::Class, site::Site};
 use std::{
     fmt,
     future::Future,
-    panic::Location,
     pin::Pin,
     sync::Arc,
     task::{self, Poll},
@@ -60,7 +59,7 @@ impl Target {
     #[track_caller]
     fn is_finished(&self) -> bool {
         let _op = point::op(Class::Look);
-        let site = Location::caller();
+        let site = Site::caller();
         backend::within_if(self.execution, |context| {
             let is_over = context.apply(Op::Task(self.process, TaskOp::IsOver)).is_true();
             let state = if is_over { "finished" } else { "unfinished" };
@@ -139,7 +138,7 @@ impl<T> Joining<T> {
     #[track_caller]
     pub(super) fn join_now(&mut self) -> Option<Result<T, JoinError>> {
         self.give_up();
-        let (child, site) = (self.target.process, Location::caller());
+        let (child, site) = (self.target.process, Site::caller());
         let over = backend::within(self.target.execution, |context| {
             let over = context.apply(Op::Task(child, TaskOp::TryJoin)).is_true();
             if over {
@@ -157,7 +156,7 @@ impl<T> Joining<T> {
 
     fn take(&mut self) -> Result<T, JoinError> {
         let output = backend::within(self.target.execution, |context| {
-            context.unjoined.retain(|(task, _)| *task != self.target.process);
+            context.tasks.unjoined.retain(|(task, _)| *task != self.target.process);
             self.cell.of(context).take()
         });
         let id = self.target.id();
@@ -197,7 +196,7 @@ impl<T> JoinHandle<T> {
     #[track_caller]
     pub fn abort(&self) {
         match &self.inner {
-            Side::Controlled(joining) => joining.target.abort(Location::caller()),
+            Side::Controlled(joining) => joining.target.abort(Site::caller()),
             Side::Tokio(handle) => handle.abort(),
         }
     }
@@ -263,7 +262,7 @@ impl AbortHandle {
     /// Aborts the task. The cancellation is a step of the task.
     #[track_caller]
     pub fn abort(&self) {
-        self.abort_at(Location::caller());
+        self.abort_at(Site::caller());
     }
 
     /// The same on behalf of a destructor, which is called from no place of the user's.

@@ -14,7 +14,6 @@ use std::{
     borrow::Cow,
     fmt,
     future::Future,
-    panic::Location,
     pin::Pin,
     task::{self, Poll},
 };
@@ -201,7 +200,7 @@ impl<T: 'static> JoinSet<T> {
     /// Aborts them all and waits until they have ended.
     #[track_caller]
     pub fn shutdown(&mut self) -> impl Future<Output = ()> {
-        let site = Location::caller();
+        let site = Site::caller();
         async move {
             self.abort_all_at(site);
             while self.join_next().await.is_some() {}
@@ -211,7 +210,7 @@ impl<T: 'static> JoinSet<T> {
     /// Aborts them all. They stay in the set until they are joined.
     #[track_caller]
     pub fn abort_all(&mut self) {
-        self.abort_all_at(Location::caller());
+        self.abort_all_at(Site::caller());
     }
 
     fn abort_all_at(&mut self, site: Site) {

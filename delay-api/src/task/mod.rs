@@ -35,7 +35,6 @@ pub use join_set::{JoinNext, JoinNextWithId, JoinSet, spawn_identical};
 use std::{
     borrow::Cow,
     future::{Future, poll_fn},
-    panic::Location,
     sync::Arc,
     task::Poll,
 };
@@ -78,7 +77,7 @@ where
     F: Future + Send + 'static,
     F::Output: Send + 'static,
 {
-    let site = Location::caller();
+    let site = Site::caller();
     if context::is_controlled() {
         return controlled_spawn(name, future, site);
     }
@@ -96,7 +95,7 @@ where
     F: Future + 'static,
     F::Output: 'static,
 {
-    let site = Location::caller();
+    let site = Site::caller();
     if context::is_controlled() {
         // It shares the thread of its spawner.
         context::with(|context| {
@@ -118,7 +117,7 @@ where
     F::Output: 'static,
 {
     let _op = point::spawning();
-    let cell = context::with(|context| (Arc::new(Owned::new(context, None)), context.panics));
+    let cell = context::with(|context| (Arc::new(Owned::new(context, None)), context.tasks.panics));
     let Some((cell, panics)) = cell else { crate::bug!("spawned without an execution") };
     let result = Arc::clone(&cell);
     // Boxed before the execution is borrowed: nothing of the user's runs inside the borrow.
@@ -133,7 +132,7 @@ where
         }
         let process = context.world.apply(Op::Own(OwnOp::Spawn), site).process();
         context.labels.name_task(process, name, std::any::type_name::<F>(), site);
-        context.spawned.push((process, task));
+        context.tasks.spawned.push((process, task));
         context.record(site, |context| context.labels.spawn(&context.world, process));
         (process, context.execution)
     });
@@ -175,7 +174,7 @@ impl Builder {
 /// Gives others a turn: a scheduling point.
 #[track_caller]
 pub fn yield_now() -> impl Future<Output = ()> + Send + Sync + use<> {
-    let site = Location::caller();
+    let site = Site::caller();
     let side = backend::choose(|context| Leaf::new(context.execution, site), || ());
     async move {
         match side {

@@ -6,7 +6,7 @@ use delay_core::{
     live::{context, point},
     world::op::{ClockOp, Hint, Op},
 };
-use delay_formats::settings::splits::Class;
+use delay_formats::{settings::splits::Class, site::Site};
 use std::{
     cmp::Ordering,
     fmt,
@@ -53,7 +53,7 @@ impl Instant {
     #[track_caller]
     pub fn now() -> Self {
         let _op = point::op(Class::Clock);
-        let site = std::panic::Location::caller();
+        let site = Site::caller();
         let read = context::with(|context| {
             let now = context.apply(Op::Clock(ClockOp::Now)).number();
             context.note(site, |_| format!("reads the clock: {:?}", Duration::from_nanos(now)));

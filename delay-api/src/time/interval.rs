@@ -16,7 +16,6 @@ use delay_formats::{
 use std::{
     fmt,
     future::Future,
-    panic::Location,
     pin::Pin,
     task::{self, Poll},
 };
@@ -39,7 +38,7 @@ pub use tokio::time::MissedTickBehavior;
 /// ```
 #[track_caller]
 pub fn interval(period: Duration) -> Interval {
-    let site = Location::caller();
+    let site = Site::caller();
     assert!(period > Duration::ZERO, "`period` must be non-zero.");
     let inner = backend::choose(
         |context| {
@@ -57,7 +56,7 @@ pub fn interval(period: Duration) -> Interval {
 /// If `period` is zero.
 #[track_caller]
 pub fn interval_at(start: Instant, period: Duration) -> Interval {
-    let site = Location::caller();
+    let site = Site::caller();
     assert!(period > Duration::ZERO, "`period` must be non-zero.");
     if !delay_core::live::context::is_controlled() {
         return Interval { inner: Side::Tokio(tokio::time::interval_at(start.tokio(), period)) };
@@ -199,7 +198,7 @@ impl Interval {
     #[track_caller]
     pub fn tick(&mut self) -> Tick<'_> {
         if let Side::Controlled(ticking) = &mut self.inner {
-            ticking.site = Location::caller();
+            ticking.site = Site::caller();
             if let Next::Timer(timer) = &mut ticking.next {
                 timer.asked_at(ticking.site);
             }

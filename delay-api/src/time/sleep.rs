@@ -15,7 +15,6 @@ use delay_formats::{
 };
 use std::{
     future::Future,
-    panic::Location,
     pin::Pin,
     task::{self, Poll},
 };
@@ -23,7 +22,7 @@ use std::{
 /// Waits until a point in time. A scheduling point.
 #[track_caller]
 pub fn sleep_until(deadline: Instant) -> Sleep {
-    let site = Location::caller();
+    let site = Site::caller();
     let inner =
         backend::choose(|context| Timer::new(context, Due::At(0), site), || tokio::time::sleep_until(deadline.tokio()));
     match inner {
@@ -48,7 +47,7 @@ pub fn sleep_until(deadline: Instant) -> Sleep {
 /// ```
 #[track_caller]
 pub fn sleep(duration: Duration) -> Sleep {
-    let site = Location::caller();
+    let site = Site::caller();
     let inner = backend::choose(
         |context| Timer::new(context, Due::After(nanos(duration)), site),
         || tokio::time::sleep(duration),
@@ -224,8 +223,9 @@ impl Timer {
     }
 
     /// Whether it has run out while it was pending, and so must win against the branches after it.
-    fn is_overdue(&self, context: &mut Context, deadline: u64) -> bool {
-        context.polling.is_biased && context.hint(Hint::IsOverdue(deadline)) && {
+    fn is_overdue(&self, context: &mut Context, cx: &task::Context<'_>, deadline: u64) -> bool {
+        // With a waker that wakes nothing, as in `now_or_never`, its task only looks.
+        (context.polling.is_biased || cx.waker().data().is_null()) && context.hint(Hint::IsOverdue(deadline)) && {
             context.apply(Op::Clock(ClockOp::See(deadline)));
             self.has_passed(context)
         }
@@ -269,7 +269,7 @@ impl Timer {
             if was_pending && backend::within(self.execution, |context| self.leaf.expires(context)) {
                 return self.poll(cx);
             }
-            if self.is_due || !backend::within(self.execution, |context| self.is_overdue(context, fixed)) {
+            if self.is_due || !backend::within(self.execution, |context| self.is_overdue(context, cx, fixed)) {
                 return Poll::Pending;
             }
             self.leaf = Leaf::new(self.execution, site);

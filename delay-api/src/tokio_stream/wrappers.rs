@@ -12,7 +12,6 @@ use crate::{
 use delay_formats::site::Site;
 use std::{
     fmt,
-    panic::Location,
     pin::Pin,
     task::{Context, Poll, ready},
 };
@@ -55,7 +54,7 @@ macro_rules! receiver_stream {
             /// Streams what it receives.
             #[track_caller]
             pub fn new(receiver: $receiver) -> Self {
-                Self { inner: receiver, site: Location::caller() }
+                Self { inner: receiver, site: Site::caller() }
             }
 
             /// The receiver.
@@ -132,7 +131,7 @@ impl<T: Clone + Send + 'static> BroadcastStream<T> {
     /// Streams what it receives.
     #[track_caller]
     pub fn new(receiver: broadcast::Receiver<T>) -> Self {
-        let site = Location::caller();
+        let site = Site::caller();
         Self { next: ReusableBoxFuture::new(receive(receiver, site)), site }
     }
 }
@@ -182,13 +181,13 @@ impl<T: Clone + Send + Sync + 'static> WatchStream<T> {
     /// Streams the present value and those after it.
     #[track_caller]
     pub fn new(receiver: watch::Receiver<T>) -> Self {
-        Self { next: ReusableBoxFuture::new(async move { (Ok(()), receiver) }), site: Location::caller() }
+        Self { next: ReusableBoxFuture::new(async move { (Ok(()), receiver) }), site: Site::caller() }
     }
 
     /// Streams the values after the last that was seen.
     #[track_caller]
     pub fn from_changes(receiver: watch::Receiver<T>) -> Self {
-        let site = Location::caller();
+        let site = Site::caller();
         Self { next: ReusableBoxFuture::new(change(receiver, site)), site }
     }
 }

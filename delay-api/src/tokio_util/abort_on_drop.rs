@@ -5,7 +5,6 @@ use delay_formats::site::Site;
 use std::{
     fmt,
     future::Future,
-    panic::Location,
     pin::Pin,
     task::{Context, Poll},
 };
@@ -88,7 +87,7 @@ impl AbortOnDrop {
     /// The task is aborted when this is dropped.
     #[track_caller]
     pub fn new(handle: AbortHandle) -> Self {
-        Self { handle: Some(handle), site: Location::caller() }
+        Self { handle: Some(handle), site: Site::caller() }
     }
 
     fn handle(&self) -> &AbortHandle {

@@ -11,16 +11,24 @@ use crate::{
     sync::watch::{self, error::RecvError},
     task::coop::without_budget,
 };
-use delay_core::live::point;
-use delay_formats::{settings::splits::Class, site::Site};
+use delay_core::{
+    live::{context, point},
+    world::op::Hint,
+};
+use delay_formats::{
+    settings::splits::{Class, Key, Origin},
+    site::Site,
+};
 use std::{
     fmt,
     future::{Future, poll_fn},
     hash::{Hash, Hasher},
-    iter,
-    panic::Location,
+    iter, mem,
     pin::Pin,
-    sync::Arc,
+    sync::{
+        Arc,
+        atomic::{AtomicU32, Ordering},
+    },
     task::{self, Poll},
 };
 use tokio_util::{either::Either, sync as theirs};
@@ -48,6 +56,21 @@ struct Flag {
     /// Never looks, so that its clones see whether it was cancelled.
     unseen: watch::Receiver<bool>,
     parent: Option<Arc<Self>>,
+    /// The split that has it reach its descendants one by one, and how far that has come where it applies.
+    split: Key,
+    spread: Option<watch::Sender<Spread>>,
+    descendants: AtomicU32,
+}
+
+/// tokio-util cancels the descendants of a token one by one, in no promised order.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+enum Spread {
+    /// No call of `cancel` is under way.
+    Settled,
+    /// The first descendant that is asked has been reached.
+    Begun,
+    /// Only those have that were seen to be cancelled.
+    Seen,
 }
 
 impl Flag {
@@ -55,7 +78,37 @@ impl Flag {
     fn new(parent: Option<Arc<Self>>) -> Arc<Self> {
         let is_cancelled = watch::Sender::part_of(false, Payload::visible(), "token");
         let unseen = is_cancelled.subscribe().part_of();
-        Arc::new(Self { is_cancelled, unseen, parent })
+        let split = Class::Spread.at(Origin::of(Site::caller()));
+        let is_split = context::with(|context| context.hint(Hint::Splits(split))) == Some(true);
+        let spread = is_split.then(|| watch::Sender::part_of(Spread::Settled, Payload::visible(), "cancellation"));
+        for ancestor in parent.iter().flat_map(Self::line) {
+            ancestor.descendants.fetch_add(1, Ordering::Relaxed);
+            // A new child waits for the lock that `cancel` holds.
+            ancestor.set_spread(Spread::Settled);
+        }
+        Arc::new(Self { is_cancelled, unseen, parent, split, spread, descendants: AtomicU32::new(0) })
+    }
+
+    fn spread(&self) -> Spread {
+        self.spread.as_ref().map_or(Spread::Settled, |spread| *spread.borrow())
+    }
+
+    fn set_spread(&self, new: Spread) {
+        self.spread.as_ref().map(|spread| spread.send_if_modified(|old| mem::replace(old, new) != new));
+    }
+
+    /// Returns whether it was not cancelled before.
+    #[track_caller]
+    fn set(&self) -> bool {
+        self.is_cancelled.send_if_modified(|is_cancelled| !mem::replace(is_cancelled, true))
+    }
+
+    /// A task has seen it cancelled, so it stays so. If that is by its own `cancel`, the task has waited for the end of that.
+    fn note_seen(self: &Arc<Self>) {
+        for (below, flag) in self.line().enumerate().filter(|(_, flag)| flag.spread() != Spread::Settled) {
+            flag.set_spread(if below == 0 { Spread::Settled } else { Spread::Seen });
+            self.line().take(below).for_each(|reached| _ = reached.set());
+        }
     }
 
     /// It and its ancestors.
@@ -68,7 +121,12 @@ impl Flag {
         let _op = point::op(Class::Look);
         // A closure would hide the caller from the report.
         for flag in self.line() {
-            if *flag.is_cancelled.borrow() {
+            let is_inherited = !Arc::ptr_eq(flag, self);
+            if *flag.is_cancelled.borrow() && !(is_inherited && flag.spread() == Spread::Seen) {
+                if is_inherited && flag.descendants.load(Ordering::Relaxed) > 1 {
+                    context::with(|context| context.hint(Hint::Need(flag.split)));
+                }
+                self.note_seen();
                 return true;
             }
         }
@@ -79,14 +137,19 @@ impl Flag {
     fn cancel(&self) {
         // A guard may be dropped after its execution, when nobody is left to be told.
         if self.is_cancelled.is_current() {
-            self.is_cancelled.send_if_modified(|is_cancelled| !std::mem::replace(is_cancelled, true));
+            let first = self.spread.is_some().then(|| point::op(Class::Signal));
+            if self.set() {
+                self.set_spread(Spread::Begun);
+            }
+            drop(first);
+            self.set_spread(Spread::Settled);
         }
     }
 
     /// Waits for it or one of its ancestors.
     fn wait(self: &Arc<Self>, site: Site) -> Waits {
         let changes = self.line().map(|flag| Box::pin(flag.unseen.clone().into_change(site)) as Changes).collect();
-        Waits { changes, is_over: false, _flag: Arc::clone(self) }
+        Waits { changes, is_over: false, flag: Arc::clone(self) }
     }
 }
 
@@ -97,7 +160,7 @@ struct Waits {
     changes: Vec<Changes>,
     /// Then it is ready in each poll, as tokio-util's is.
     is_over: bool,
-    _flag: Arc<Flag>,
+    flag: Arc<Flag>,
 }
 
 impl Future for Waits {
@@ -109,7 +172,11 @@ impl Future for Waits {
             || without_budget(|| {
                 self.changes.iter_mut().any(|change| round.poll(|| change.as_mut().poll(cx)).is_ready())
             });
-        if self.is_over { Poll::Ready(()) } else { Poll::Pending }
+        if !self.is_over {
+            return Poll::Pending;
+        }
+        point::joined(|| self.flag.note_seen());
+        Poll::Ready(())
     }
 }
 
@@ -159,7 +226,7 @@ impl CancellationToken {
     /// Waits until it is cancelled. A scheduling point.
     #[track_caller]
     pub fn cancelled(&self) -> WaitForCancellationFuture<'_> {
-        self.cancelled_at(Location::caller())
+        self.cancelled_at(Site::caller())
     }
 
     /// As [`CancellationToken::cancelled`], asked for at `site`.
@@ -174,7 +241,7 @@ impl CancellationToken {
     /// As [`CancellationToken::cancelled`], for a future that keeps the token.
     #[track_caller]
     pub fn cancelled_owned(self) -> WaitForCancellationFutureOwned {
-        self.cancelled_owned_at(Location::caller())
+        self.cancelled_owned_at(Site::caller())
     }
 
     /// As [`CancellationToken::cancelled_owned`], asked for at `site`.
@@ -200,7 +267,7 @@ impl CancellationToken {
     /// that is cancelled already nothing is run.
     #[track_caller]
     pub fn run_until_cancelled<F: Future>(&self, future: F) -> impl Future<Output = Option<F::Output>> + use<'_, F> {
-        let site = Location::caller();
+        let site = Site::caller();
         async move {
             if self.is_cancelled() {
                 return None;
@@ -212,7 +279,7 @@ impl CancellationToken {
     /// As [`CancellationToken::run_until_cancelled`], for a future that keeps the token.
     #[track_caller]
     pub fn run_until_cancelled_owned<F: Future>(self, future: F) -> impl Future<Output = Option<F::Output>> + use<F> {
-        let site = Location::caller();
+        let site = Site::caller();
         async move {
             if self.is_cancelled() {
                 return None;

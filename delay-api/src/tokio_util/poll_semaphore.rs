@@ -6,7 +6,6 @@ use futures_core::Stream;
 use std::{
     fmt,
     future::Future,
-    panic::Location,
     pin::Pin,
     sync::Arc,
     task::{Context, Poll},
@@ -26,7 +25,7 @@ impl PollSemaphore {
     /// Polls this semaphore.
     #[track_caller]
     pub fn new(semaphore: Arc<Semaphore>) -> Self {
-        Self { semaphore, acquiring: None, site: Location::caller() }
+        Self { semaphore, acquiring: None, site: Site::caller() }
     }
 
     /// Nobody gets a permit any more.

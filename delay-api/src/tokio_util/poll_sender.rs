@@ -9,7 +9,6 @@ use std::{
     fmt,
     future::Future,
     mem,
-    panic::Location,
     pin::Pin,
     task::{Context, Poll},
 };
@@ -57,7 +56,7 @@ impl<T: Send + 'static> PollSender<T> {
     /// Polls this sender.
     #[track_caller]
     pub fn new(sender: Sender<T>) -> Self {
-        Self { sender: Some(sender.clone()), state: State::Idle(sender), site: Location::caller() }
+        Self { sender: Some(sender.clone()), state: State::Idle(sender), site: Site::caller() }
     }
 
     fn take_state(&mut self) -> State<T> {

@@ -15,11 +15,10 @@ use crate::{
     task::JoinHandle,
 };
 use delay_core::live::point;
-use delay_formats::settings::splits::Class;
+use delay_formats::{settings::splits::Class, site::Site};
 use std::{
     fmt,
     future::{Future, poll_fn},
-    panic::Location,
     pin::{Pin, pin},
     sync::Arc,
     task::{self, Poll},
@@ -68,7 +67,7 @@ impl Tracked {
 
     #[track_caller]
     fn wait(&self) -> Waits<'_> {
-        let (is_done, was_done) = (self.is_closed.closed_at(Location::caller()), self.was_done.notified());
+        let (is_done, was_done) = (self.is_closed.closed_at(Site::caller()), self.was_done.notified());
         Box::pin(async move {
             let (mut is_done, mut was_done) = (pin!(is_done), pin!(was_done));
             poll_fn(|cx| {

@@ -109,7 +109,7 @@ impl Automata {
                     return None;
                 }
                 let answer;
-                (answer, digest) = world.apply_again(op, site);
+                (answer, digest) = world.apply_again(op, *site);
                 if let Answer::Process(child) = answer {
                     born.push(child);
                 }

@@ -2,7 +2,11 @@
 
 use super::Coverage;
 
-/// One such thing. The numbers stand in saved reports.
+/// What helps where a static outlives an execution.
+pub const FRESH_STATICS: &str =
+    "create that state in the test body, or use `#[tokio::test]`, which `cargo delay test` runs with fresh statics";
+
+/// One gap in a claim. The numbers stand in saved reports.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Corner {
     /// The test binary has no hooks on its atomic operations.
@@ -40,10 +44,16 @@ pub enum Corner {
     NoReturn,
     /// It takes more steps in the first schedule than a bound can cover.
     LongBody,
+    /// std or a lock crate is not as watching assumes.
+    Unfamiliar,
+    /// A task sets a static `OnceLock`.
+    SetOnce,
+    /// A destructor at a crash changes memory outside its node, and could not be stopped.
+    Survives,
 }
 
 impl Corner {
-    const ALL: [Self; 17] = [
+    const ALL: [Self; 20] = [
         Self::Unwatched,
         Self::Unhooked,
         Self::Lasting,
@@ -61,6 +71,9 @@ impl Corner {
         Self::Locals,
         Self::NoReturn,
         Self::LongBody,
+        Self::Unfamiliar,
+        Self::SetOnce,
+        Self::Survives,
     ];
 
     /// Its bit among several.
@@ -85,7 +98,13 @@ impl Corner {
             }
 
             Self::Spinning => "still open: a task goes on reading memory that nobody changes, and was cut off there",
-            Self::Statics => "still open: tasks change a static, which only the first execution finds fresh",
+            Self::Unfamiliar => {
+                "not watched: memory shared through std's locks and atomics; delay does not recognise this build of std or of a lock crate"
+            }
+            Self::Statics | Self::SetOnce => {
+                "still open: tasks change a static, which only the first execution finds fresh"
+            }
+            Self::Survives => "still open: after a crash within a poll, a destructor changes memory outside its node",
             Self::Sleeps => {
                 "still open: `std::thread::sleep` takes no virtual time; `delay::stdlib::thread::sleep` does"
             }
@@ -131,6 +150,11 @@ impl Coverage {
             match (corner, &self.totals.still_running) {
                 (Corner::Stuck | Corner::Unmodelled, Some(task)) => add(format!("{}: {task}", corner.line())),
                 (Corner::Unwatched | Corner::Together | Corner::Hashed | Corner::Locals, _) if !is_claimed => {}
+                (Corner::Statics, _) if let Some(statics) = &self.totals.statics => {
+                    add(format!("{}; {FRESH_STATICS}", corner.line().replace("a static", statics)));
+                }
+                (Corner::SetOnce, _) => {}
+                (Corner::Unsteady, _) if self.has_met(Corner::Unfamiliar) => {}
                 (Corner::LongBody, _) if self.has_met(Corner::NoReturn) || self.bounded.is_some() => {}
                 _ => add(corner.line().to_owned()),
             }

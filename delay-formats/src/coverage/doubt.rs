@@ -1,6 +1,6 @@
 //! Why a search that found nothing is inconclusive.
 
-use super::{Bounded, Coverage};
+use super::{Bounded, Corner, Coverage};
 use crate::verdict::Stop;
 
 /// A reason not to take a green test for a pass.
@@ -22,6 +22,8 @@ pub enum Doubt {
     NoChoice,
     /// Some task never got a message through.
     OnlyFailures,
+    /// A static can be set only once, so one order of the tasks that set it was tried.
+    SetOnce,
 }
 
 impl Doubt {
@@ -39,6 +41,7 @@ impl Doubt {
             Self::Uncontrolled => "partly uncontrolled",
             Self::Races => "some races were not explored",
             Self::Inputs => "some inputs were not tried",
+            Self::SetOnce => "a static can be set only once",
             Self::NoChoice => "there was nothing to schedule",
             Self::OnlyFailures => "a task's sends and receives all failed",
         }
@@ -71,6 +74,7 @@ impl Coverage {
             ),
             (self.totals.foreign_wakes > 0, Doubt::Uncontrolled),
             (self.totals.merged_ops && *stop == Stop::Exhausted, Doubt::Races),
+            (self.has_met(Corner::SetOnce), Doubt::SetOnce),
             (self.has_input_gaps(), Doubt::Inputs),
             // A shard's share may be empty.
             (!self.met_choice && !self.is_partial() && self.totals.inputs.is_none(), Doubt::NoChoice),

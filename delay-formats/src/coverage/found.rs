@@ -5,13 +5,16 @@ use crate::settings::{Algorithm, Cache, Mode, Reduction};
 
 impl Coverage {
     /// What a failure may be due to, beside the program.
-    pub(super) fn condition_of_finding(&self) -> &'static str {
+    pub(super) fn condition_of_finding(&self) -> String {
         if self.has_met(Corner::Statics) {
-            ", with statics as earlier executions have left them"
+            format!(
+                ", with what earlier executions have left in {}",
+                self.totals.statics.as_deref().unwrap_or("statics")
+            )
         } else if self.has_met(Corner::Sleeps) {
-            ", with `std::thread::sleep` taking no virtual time"
+            ", with `std::thread::sleep` taking no virtual time".to_owned()
         } else {
-            ""
+            String::new()
         }
     }
 

@@ -23,7 +23,7 @@ pub use crate::{
     protocol::covered::OutOfMemory,
 };
 pub use bounded::Bounded;
-pub use corners::Corner;
+pub use corners::{Corner, FRESH_STATICS};
 pub use doubt::Doubt;
 pub use live_only::LiveOnlyReason;
 pub use shards::{Part, Shared};
@@ -251,7 +251,7 @@ impl Coverage {
                         (count(looked.states, "state"), count(looked.transitions, "transition"));
                     format!("found among {states} and {transitions} visited within {delays}")
                 }
-                _ => self.until_found() + self.condition_of_finding(),
+                _ => self.until_found() + &self.condition_of_finding(),
             };
         }
         let mut text = match self.mode {

@@ -11,7 +11,7 @@ impl Coverage {
     /// What was covered, what that rests on, and what to do if it is too little.
     pub fn summary(&self, stop: &Stop) -> String {
         if let Stop::Found(_) = stop {
-            return self.how_found() + self.condition_of_finding();
+            return self.how_found() + &self.condition_of_finding();
         }
         let doubt = self.doubt(stop);
         let mut conditions = self.conditions(doubt);
@@ -136,7 +136,15 @@ impl Coverage {
             (Doubt::NoChoice, _) => {
                 "either the test is sequential, or its tasks, channels and timers are not those of `delay`"
             }
-            (Doubt::CutOff | Doubt::Uncontrolled | Doubt::Races | Doubt::Inputs | Doubt::OnlyFailures, _)
+            (
+                Doubt::CutOff
+                | Doubt::SetOnce
+                | Doubt::Uncontrolled
+                | Doubt::Races
+                | Doubt::Inputs
+                | Doubt::OnlyFailures,
+                _,
+            )
             | (_, Stop::Interrupted) => return None,
             (_, Stop::Memory) => match self.out_of_memory {
                 Some(OutOfMemory { leaked: Some(_), .. }) => {

@@ -39,6 +39,8 @@ pub struct Totals {
     pub links: Vec<(String, bool)>,
     /// An endpoint that was sent to and never bound.
     pub unbound: Option<String>,
+    /// The user's statics that were changed, in words.
+    pub statics: Option<String>,
     /// Observed values no invariant looked at.
     pub unseen: u64,
     /// Panics that were caught.
@@ -91,6 +93,7 @@ impl Totals {
             met_faults,
             links,
             unbound,
+            statics,
             unseen,
             panics,
             copies,
@@ -118,6 +121,7 @@ impl Totals {
             (&mut self.woken_first, woken_first),
             (&mut self.unheard_first, unheard_first),
             (&mut self.unbound, unbound),
+            (&mut self.statics, statics),
             (&mut self.still_running, still_running),
         ] {
             if first.is_none() {

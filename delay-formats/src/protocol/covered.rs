@@ -190,6 +190,9 @@ pub struct Noticed {
     pub links: Vec<(String, bool)>,
     /// An endpoint that was sent to and never bound.
     pub unbound: Option<String>,
+    /// The statics that were changed, in words.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub statics: Option<String>,
     /// Observed values no invariant looked at.
     pub unseen: u64,
     /// Panics that were caught.

@@ -93,11 +93,15 @@ pub enum Class {
     Tick,
     /// No split: it names the steps that begin at a place, for `mover.rs`.
     Mover,
+    /// Static counters start anew in each execution. Has no place. Not among [`Splits::ALL`].
+    Fresh,
+    /// The token made at this place cancels its children one by one. Not among [`Splits::ALL`].
+    Spread,
 }
 
 impl Class {
     /// All classes in order, with their names in traces.
-    pub const ALL: [(Self, &'static str); 40] = [
+    pub const ALL: [(Self, &'static str); 42] = [
         (Self::Send, "send"),
         (Self::Signal, "signal"),
         (Self::Look, "look"),
@@ -138,6 +142,8 @@ impl Class {
         (Self::Rewake, "rewake"),
         (Self::Tick, "tick"),
         (Self::Mover, "mover"),
+        (Self::Fresh, "fresh"),
+        (Self::Spread, "spread"),
     ];
 
     /// Its name in traces.

@@ -139,6 +139,17 @@ pub struct Wait {
 }
 
 impl Violation {
+    /// What to say if this is a mistake of `delay` itself, and so no failure of the test.
+    pub fn own_mistake(&self) -> Option<String> {
+        // Our code also panics on purpose, where tokio does. These messages are never meant.
+        const SLIPS: [&str; 4] =
+            ["index out of bounds", "RefCell already", "called `Option::unwrap()`", "internal error:"];
+        let is_slip = matches!(self, Self::Panic { message, place: Some(place), .. }
+            if crate::site::is_our_file(place) && SLIPS.iter().any(|slip| message.starts_with(slip)));
+        (is_slip || crate::panics::is_bug(&self.to_string()))
+            .then(|| format!("this is a bug in delay, not in the test: {self}"))
+    }
+
     /// The kind in one word: the failure signature, together with the message.
     pub fn kind(&self) -> &'static str {
         match self {

@@ -69,7 +69,7 @@ pub enum Stop {
     Nondeterministic(Divergence),
     /// The explorer named a process that cannot run.
     Unsound(String),
-    /// The test asks for faults that nothing can happen to.
+    /// The test asks for faults that nothing can happen to, or has met a bug of `delay`.
     Impossible(String),
     /// The program does what it is not known to commute with what.
     Irreducible(String),

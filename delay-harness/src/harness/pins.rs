@@ -93,6 +93,9 @@ impl Run<'_, '_> {
     fn follow(&self, resolved: &Resolved, trace: &Trace) -> Result<Replayed, (ErrorKind, String)> {
         let replay = |trace: &Trace| self.replay(resolved, trace, Shown::No).map_err(|why| (ErrorKind::Invalid, why));
         let mut now = replay(trace)?;
+        if let Some(mistake) = now.violation.as_ref().and_then(Violation::own_mistake) {
+            return Err((ErrorKind::Invalid, mistake));
+        }
         if trace.verdict == Verdict::Pass && now.repaired.as_ref().is_some_and(|it| it.replayed.violation.is_none()) {
             // A task that panics does not end, so a repair that aims for these events avoids the bug.
             let events = trace.events.iter().filter(|line| Action::of(&line.text) != Action::Ends).cloned().collect();

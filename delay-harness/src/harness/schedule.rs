@@ -103,8 +103,8 @@ impl<'s> Table<'s> {
         let Story { events, chain, .. } = self.story;
         let event = &events[at];
         let is_same = |other: &Event| {
-            (other.step, &other.process, &other.text, other.site)
-                == (event.step, &event.process, &event.text, event.site)
+            (other.step, &other.process, &other.text, other.place)
+                == (event.step, &event.process, &event.text, event.place)
         };
         if event.is_fault()
             || chain.contains(&at)
@@ -218,6 +218,7 @@ mod tests {
             now: 5,
             process: "main".into(),
             text: "word ".repeat(40),
+            place: None,
             site: None,
             subject: Subject::default(),
         };

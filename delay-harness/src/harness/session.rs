@@ -10,7 +10,7 @@ use super::{
 };
 use crate::replay::{self, Replayed, minimise, repair, story::Story};
 use delay_core::{
-    live::{Live, Status, inputs, kept, traced},
+    live::{Live, Status, inputs, relies_on_waker, traced},
     world::Choice,
 };
 use delay_explorers::{
@@ -220,8 +220,10 @@ impl<'b> Session<'_, 'b> {
 
     /// What was asked for though there is nothing it could happen to: the test does not test what it seems to.
     fn impossible(&self, outcome: &Report) -> Option<String> {
-        if matches!(outcome.stop, Stop::Nondeterministic(_) | Stop::Unsound(_) | Stop::Interrupted)
-            || outcome.coverage.out_of_memory.is_some()
+        if matches!(
+            outcome.stop,
+            Stop::Nondeterministic(_) | Stop::Unsound(_) | Stop::Impossible(_) | Stop::Interrupted
+        ) || outcome.coverage.out_of_memory.is_some()
             || outcome.coverage.is_cut_off()
         {
             return None;
@@ -336,7 +338,7 @@ impl<'b> Session<'_, 'b> {
                 | Violation::Waiting { .. }
                 | Violation::DeadEnd { .. }
         );
-        let relies_on_waker = is_waiting.then(|| quiet::muted(|| kept::relies_on_waker(&mut live))).flatten();
+        let relies_on_waker = is_waiting.then(|| quiet::muted(|| relies_on_waker(&mut live))).flatten();
         Ok(Recorded { failure, path, doubts, relies_on_waker })
     }
 }

@@ -14,12 +14,13 @@ use super::{
     unknown_explorer, warn, work,
 };
 use crate::replay::{Replayed, story::Story};
-use delay_core::live::Body;
+use delay_core::live::{Body, statics};
 use delay_explorers::{
     registry,
     search::budget::{Budget, Progress},
 };
 use delay_formats::{
+    coverage::FRESH_STATICS,
     memory,
     protocol::{
         Command, Emitter, ErrorKind, Event, Finding, Finished, Overrides, Progress as ProgressEvent, REQUEST_ENV,
@@ -367,7 +368,12 @@ impl Run<'_, '_> {
 
     fn nondeterministic(&self, what: &str, place: Option<String>, report: Option<&Report>) -> Ended {
         let place = place.unwrap_or_else(|| format!("in the test at {}", self.place));
-        let message = format!("uncontrolled nondeterminism: {what}\n  {place}\n  {NONDETERMINISM}");
+        let statics = statics::changed()
+            .map(|statics| format!("each execution sees what the last has left in {statics}; {FRESH_STATICS}\n  "));
+        let message = format!(
+            "uncontrolled nondeterminism: {what}\n  {place}\n  {}{NONDETERMINISM}",
+            statics.unwrap_or_default()
+        );
         self.error(ErrorKind::Nondeterministic, message, report)
     }
 

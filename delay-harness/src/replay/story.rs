@@ -5,7 +5,7 @@
 use super::causes;
 use delay_core::{
     ids::Process,
-    live::{Live, Status, event::Event, narrate::has_body_timed_out},
+    live::{Live, Status, event::Event, has_body_timed_out},
 };
 use delay_explorers::{
     any::AnyExplorer,

@@ -18,7 +18,13 @@ impl Sim {
 }
 
 /// Performs an operation on the word at `address` as one step. `peek` reads the word.
-pub(super) fn on_atomic(address: usize, verb: Verb, peek: impl Fn() -> u128, mut perform: impl FnMut() -> bool) {
+pub(super) fn on_atomic<T: Into<u128>>(
+    address: usize,
+    verb: Verb,
+    peek: impl Fn() -> T,
+    mut perform: impl FnMut() -> bool,
+) {
+    let peek = || peek().into();
     let Some(mut sim) = Sim::enter() else {
         perform();
         return;

@@ -570,3 +570,47 @@ mod thread_locals {
         );
     }
 }
+
+#[test]
+fn a_look_at_a_timer_sees_that_a_later_one_has_fired() {
+    async fn has_run_out(span: u64) {
+        let timer = sleep(ms(span));
+        sleep(ms(30)).await;
+        assert!(timer.now_or_never().is_some(), "still pending");
+    }
+    tokio::runtime::Runtime::new().unwrap().block_on(has_run_out(5));
+    passes(&CHECKER, || has_run_out(5));
+    finds(&CHECKER, "still pending", || has_run_out(90));
+}
+
+/// The documentation of tokio-util's `cancel` says so.
+#[test]
+#[cfg(all(target_os = "linux", target_env = "gnu", not(delay_portable)))]
+fn a_token_cancels_its_children_one_by_one() {
+    async fn implies(seen: &'static [usize], asked: usize) {
+        let parent = CancellationToken::new();
+        let tokens = [parent.clone(), parent.child_token(), parent.child_token()];
+        task::spawn(async move { parent.cancel() });
+        if seen.iter().all(|at| tokens[*at].is_cancelled()) {
+            assert!(tokens[asked].is_cancelled(), "not yet");
+        }
+    }
+    finds(&CHECKER, "not yet", || implies(&[2], 1));
+    for (seen, asked) in [(&[2][..], 2), (&[2], 0), (&[0], 1), (&[2, 0], 1)] {
+        passes(&CHECKER, move || implies(seen, asked));
+    }
+}
+
+#[test]
+#[cfg(unix)]
+fn no_signal_ends_a_timed_read() {
+    use std::io::{ErrorKind, Read};
+    let first = std::sync::OnceLock::new();
+    let read = || {
+        let (mut socket, _peer) = std::os::unix::net::UnixStream::pair().unwrap();
+        socket.set_read_timeout(Some(ms(1200))).unwrap();
+        socket.read(&mut [0]).map_err(|error| error.kind())
+    };
+    CHECKER.check(|| async { _ = first.get_or_init(read) }).assert_passed();
+    assert_eq!(first.get(), Some(&Err(ErrorKind::WouldBlock)));
+}

@@ -168,7 +168,7 @@ async fn poll(by: By, mut futures: Vec<BoxFuture<'_, u8>>) -> [u8; 2] {
         By::Once => [first.now_or_never().unwrap_or(NOT_NOW), NOT_NOW],
         By::Deaf => [future::poll_fn(|_| first.poll_unpin(&mut Context::from_waker(Waker::noop()))).await, NOT_NOW],
         // What the `blocking_` calls do, for any future and on any runtime.
-        By::Blocking => [delay_core::live::point::block_on(first, std::panic::Location::caller()), NOT_NOW],
+        By::Blocking => [delay_core::live::point::block_on(first, delay_formats::site::Site::caller()), NOT_NOW],
         By::Spent => {
             // With ops, each of the 128 would be a step, and three tasks would have millions of orders.
             while task::coop::consume_budget().now_or_never().is_some() {}

@@ -6,7 +6,6 @@ use delay_formats::site::Site;
 use std::{
     fmt,
     ops::{Deref, DerefMut},
-    panic::Location,
     sync::{self as theirs, LockResult, PoisonError, TryLockError, TryLockResult},
     thread,
 };
@@ -130,7 +129,7 @@ macro_rules! guard {
             /// Blocks until it has the lock.
             #[track_caller]
             pub fn $take(&self) -> LockResult<$name<'_, T>> {
-                let (site, visit) = (Location::caller(), self.visit(Usage::Take));
+                let (site, visit) = (Site::caller(), self.visit(Usage::Take));
                 if let Some(visit) = &visit {
                     $wait(visit, $until);
                     take(visit, $share);
@@ -144,7 +143,7 @@ macro_rules! guard {
             /// Takes the lock if that needs no waiting.
             #[track_caller]
             pub fn $try(&self) -> TryLockResult<$name<'_, T>> {
-                let (site, visit) = (Location::caller(), self.visit(Usage::Try));
+                let (site, visit) = (Site::caller(), self.visit(Usage::Try));
                 if let Some(visit) = &visit {
                     if !visit.is($until) {
                         visit.record("fails to lock");

@@ -9,7 +9,6 @@ use delay_formats::site::Site;
 use std::{
     fmt,
     ops::Deref,
-    panic::Location,
     sync::{self as theirs, OnceState},
 };
 
@@ -27,7 +26,7 @@ fn alone<R>(gate: &Gate, is_done: impl Fn() -> bool, initialise: impl FnOnce() -
     if is_static(gate) {
         return with_points(false, initialise);
     }
-    let site = Location::caller();
+    let site = Site::caller();
     let _running = gate.visit("once", Usage::Take).and_then(|visit| {
         visit.wait(Until::Clear(WRITER), None);
         visit.read();

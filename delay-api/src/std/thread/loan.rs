@@ -42,7 +42,7 @@ struct NoLoans<'a>(&'a Arc<()>);
 impl Drop for NoLoans<'_> {
     fn drop(&mut self) {
         if Arc::strong_count(self.0) > 1 {
-            delay_core::live::blocked::abort("a scope ends where it cannot wait for its threads");
+            delay_core::live::panics::abort("a scope ends where it cannot wait for its threads");
         }
         fence(Ordering::Acquire);
     }

@@ -11,11 +11,11 @@ use super::{
 };
 pub use crate::std::thread::loan::Scope;
 use delay_core::{ids::Process, live::context::Context};
-use delay_formats::hash::Fingerprint;
+use delay_formats::{hash::Fingerprint, site::Site};
 pub use scoped::{ScopedJoinHandle, scope};
 pub use spawn::{Builder, JoinHandle, spawn};
 pub use std::thread::{Result, available_parallelism, panicking};
-use std::{panic::Location, sync::Arc, thread as theirs, time::Duration};
+use std::{sync::Arc, thread as theirs, time::Duration};
 
 /// Mirrors [`std::thread::Thread`].
 #[derive(Clone, Debug)]
@@ -105,7 +105,7 @@ fn park_at_most(timeout: Option<Duration>) {
 #[track_caller]
 #[expect(clippy::disallowed_methods, reason = "for use outside a controlled execution")]
 pub fn sleep(duration: Duration) {
-    let site = Location::caller();
+    let site = Site::caller();
     if !is_controlled() {
         theirs::sleep(duration);
     } else if block::is_possible() {
@@ -122,7 +122,7 @@ pub fn sleep(duration: Duration) {
 #[track_caller]
 pub fn yield_now() {
     if is_controlled() {
-        spin::round(Location::caller());
+        spin::round(Site::caller());
     } else {
         theirs::yield_now();
     }

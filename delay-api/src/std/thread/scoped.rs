@@ -6,7 +6,6 @@ use delay_core::world::op::GateOp;
 use delay_formats::site::Site;
 use std::{
     fmt, io,
-    panic::Location,
     sync::{
         Arc, Condvar, Mutex,
         atomic::{AtomicUsize, Ordering},
@@ -17,7 +16,7 @@ use std::{
 /// Mirrors [`std::thread::scope`].
 #[track_caller]
 pub fn scope<'env, F: for<'scope> FnOnce(&'scope Scope<'scope, 'env>) -> T, T>(f: F) -> T {
-    let site = Location::caller();
+    let site = Site::caller();
     Scope::run(|scope| {
         let closing = Closing(&scope.members, site);
         let result = f(scope);
@@ -118,7 +117,7 @@ impl Builder {
         scope: &'scope Scope<'scope, '_>,
         f: F,
     ) -> io::Result<ScopedJoinHandle<'scope, T>> {
-        let member = Member::new(&scope.members.0, Location::caller());
+        let member = Member::new(&scope.members.0, Site::caller());
         let result = Arc::new(Mutex::new(None));
         let place = Arc::clone(&result);
         let loan = scope.lend(Box::new(move || {

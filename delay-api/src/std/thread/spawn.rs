@@ -13,7 +13,6 @@ use delay_formats::site::Site;
 use std::{
     any::Any,
     fmt, io,
-    panic::Location,
     sync::{Arc, Mutex},
     thread as theirs,
 };
@@ -55,7 +54,7 @@ impl Builder {
     pub fn spawn<F: FnOnce() -> T + Send + 'static, T: Send + 'static>(self, f: F) -> io::Result<JoinHandle<T>> {
         let _op = begin_spawn();
         if is_controlled() {
-            return Ok(controlled(self.name, f, Location::caller()));
+            return Ok(controlled(self.name, f, Site::caller()));
         }
         let builder = self.name.into_iter().fold(theirs::Builder::new(), theirs::Builder::name);
         #[expect(clippy::disallowed_methods, reason = "for use outside a controlled execution")]
@@ -95,7 +94,7 @@ fn controlled<T: 'static>(name: Option<String>, f: impl FnOnce() -> T + 'static,
         context.apply(Op::Task(process, TaskOp::MakeThread));
         context.threads.of_std.push(process);
         context.labels.name_process(process, name.clone().map(Into::into), site);
-        context.spawned.push((process, task));
+        context.tasks.spawned.push((process, task));
         let label = context.labels.process(&context.world, process);
         context.record(site, |context| context.labels.spawn(&context.world, process));
         if let Some(object) = object {
@@ -153,7 +152,7 @@ impl<T> JoinHandle<T> {
     pub fn join(self) -> Result<T> {
         match self.inner {
             Side::Controlled((end, result)) => {
-                end.wait(Location::caller());
+                end.wait(Site::caller());
                 take_result(&result)
             }
             Side::Std(handle) => handle.join(),

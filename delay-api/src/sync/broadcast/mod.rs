@@ -22,7 +22,6 @@ use std::{
     collections::VecDeque,
     fmt,
     future::poll_fn,
-    panic::Location,
     sync::{Arc, Mutex, MutexGuard, PoisonError},
 };
 use tokio::sync::broadcast as theirs;
@@ -168,7 +167,8 @@ impl<T> Core<T> {
 
 impl<T: Clone> Core<T> {
     fn copy(&self, message: Message) -> T {
-        let found = self.values().iter().find(|(other, _)| *other == message).cloned();
+        // The World has let go of the message, so another receiver would drop it.
+        let found = point::joined(|| self.values().iter().find(|(other, _)| *other == message).cloned());
         let Some((_, value)) = found else { crate::bug!("message {message:?} has no value") };
         value.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
@@ -230,7 +230,7 @@ impl<T> Sender<T> {
     #[track_caller]
     pub fn send(&self, value: T) -> Result<usize, SendError<T>> {
         match &self.inner {
-            Side::Controlled(core) => core.send(value, Location::caller()),
+            Side::Controlled(core) => core.send(value, Site::caller()),
             Side::Tokio(sender) => sender.send(value),
         }
     }
@@ -312,7 +312,7 @@ impl<T> Sender<T> {
     /// Waits until there is no receiver. A scheduling point.
     #[track_caller]
     pub fn closed(&self) -> impl Future<Output = ()> + use<'_, T> {
-        let site = Location::caller();
+        let site = Site::caller();
         async move {
             match &self.inner {
                 Side::Controlled(core) => {

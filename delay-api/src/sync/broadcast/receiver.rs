@@ -13,7 +13,7 @@ use delay_core::{
     world::op::{Answer, BroadcastOp, SendersOp, Ticket},
 };
 use delay_formats::{settings::splits::Class, site::Site};
-use std::{fmt, future::poll_fn, panic::Location, sync::Arc};
+use std::{fmt, future::poll_fn, sync::Arc};
 use tokio::sync::broadcast as theirs;
 
 /// A receiver of a controlled broadcast.
@@ -158,7 +158,7 @@ impl<T: Clone> Receiver<T> {
     /// kept. `Closed` if every sender is gone and every value was got.
     #[track_caller]
     pub fn recv(&mut self) -> impl Future<Output = Result<T, RecvError>> + use<'_, T> {
-        self.recv_at(Location::caller())
+        self.recv_at(Site::caller())
     }
 
     /// As [`Receiver::recv`], asked for at `site`.
@@ -194,7 +194,7 @@ impl<T: Clone> Receiver<T> {
             Side::Controlled(listener) => {
                 let _op = point::op(Class::Look);
                 let taken = listener.core.now(BroadcastOp::TryTake.on((listener.core.object, listener.ticket)));
-                listener.deliver(taken, Location::caller())
+                listener.deliver(taken, Site::caller())
             }
             Side::Tokio(receiver) => receiver.try_recv(),
         }

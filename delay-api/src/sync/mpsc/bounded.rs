@@ -22,7 +22,6 @@ use delay_formats::site::Site;
 use std::{
     fmt,
     future::Future,
-    panic::Location,
     pin::Pin,
     sync::Arc,
     task::{self, Poll},
@@ -112,7 +111,7 @@ impl<T> Sender<T> {
     #[track_caller]
     #[inline]
     pub fn send(&self, value: T) -> impl Future<Output = Result<(), SendError<T>>> + use<'_, T> {
-        send_on(&self.inner, value, Location::caller())
+        send_on(&self.inner, value, Site::caller())
     }
 
     /// Sends without waiting: immediate.
@@ -124,7 +123,7 @@ impl<T> Sender<T> {
     pub fn try_send(&self, value: T) -> Result<(), TrySendError<T>> {
         match &self.inner {
             Side::Controlled(SenderCore(core)) => {
-                core.send_now(value, Location::caller()).map_err(|(value, why)| refused(why, value))
+                core.send_now(value, Site::caller()).map_err(|(value, why)| refused(why, value))
             }
             Side::Tokio(sender) => sender.try_send(value),
         }
@@ -140,7 +139,7 @@ impl<T> Sender<T> {
         value: T,
         timeout: Duration,
     ) -> impl Future<Output = Result<(), SendTimeoutError<T>>> + use<'_, T> {
-        send_timeout_on(&self.inner, value, timeout, Location::caller())
+        send_timeout_on(&self.inner, value, timeout, Site::caller())
     }
 
     /// Sends from code that is not async, blocking the thread.
@@ -164,7 +163,7 @@ impl<T> Sender<T> {
     /// If the receiver is gone.
     #[track_caller]
     pub fn reserve(&self) -> impl Future<Output = Result<Permit<'_, T>, SendError<()>>> + use<'_, T> {
-        reserve_on(&self.inner, Location::caller())
+        reserve_on(&self.inner, Site::caller())
     }
 
     /// Takes room without waiting: immediate.
@@ -174,7 +173,7 @@ impl<T> Sender<T> {
     #[track_caller]
     pub fn try_reserve(&self) -> Result<Permit<'_, T>, TrySendError<()>> {
         match &self.inner {
-            Side::Controlled(sender) => match sender.0.reserve_now(Location::caller()) {
+            Side::Controlled(sender) => match sender.0.reserve_now(Site::caller()) {
                 Ok(()) => Ok(Permit::controlled(&sender.0)),
                 Err(why) => Err(refused(why, ())),
             },
@@ -188,7 +187,7 @@ impl<T> Sender<T> {
     /// If the receiver is gone.
     #[track_caller]
     pub fn reserve_owned(self) -> impl Future<Output = Result<OwnedPermit<T>, SendError<()>>> + use<T> {
-        reserve_owned_on(self.inner, Location::caller())
+        reserve_owned_on(self.inner, Site::caller())
     }
 
     /// As [`Sender::reserve_owned`], asked for at `site`.
@@ -206,7 +205,7 @@ impl<T> Sender<T> {
     #[track_caller]
     pub fn try_reserve_owned(self) -> Result<OwnedPermit<T>, TrySendError<Self>> {
         match self.inner {
-            Side::Controlled(sender) => match sender.0.reserve_now(Location::caller()) {
+            Side::Controlled(sender) => match sender.0.reserve_now(Site::caller()) {
                 Ok(()) => Ok(OwnedPermit::controlled(sender)),
                 Err(why) => Err(refused(why, Self { inner: Side::Controlled(sender) })),
             },
@@ -221,7 +220,7 @@ impl<T> Sender<T> {
     /// Waits until the receiver is closed or dropped. A scheduling point.
     #[track_caller]
     pub fn closed(&self) -> impl Future<Output = ()> + use<'_, T> {
-        closed_on(&self.inner, Location::caller())
+        closed_on(&self.inner, Site::caller())
     }
 
     /// Whether the receiver was closed or dropped. An observation.

@@ -6,14 +6,14 @@ macro_rules! receiver_methods {
         #[track_caller]
         #[inline]
         pub fn recv(&mut self) -> Recv<'_, T, $theirs> {
-            Recv { inner: self.start(Location::caller()) }
+            Recv { inner: self.start(Site::caller()) }
         }
 
         /// Receives at least one value and at most `limit`, appending them to `buffer`; 0 once nothing can come any
         /// more, or if `limit` is 0. A scheduling point.
         #[track_caller]
         pub fn recv_many<'a, 'b>(&'a mut self, buffer: &'b mut Vec<T>, limit: usize) -> RecvMany<'a, 'b, T, $theirs> {
-            RecvMany { inner: self.start(Location::caller()), buffer, limit }
+            RecvMany { inner: self.start(Site::caller()), buffer, limit }
         }
 
         /// Receives without waiting: immediate.
@@ -91,7 +91,7 @@ macro_rules! receiver_methods {
         /// Polls to receive the next value, for hand-written futures and streams.
         #[track_caller]
         pub fn poll_recv(&mut self, cx: &mut task::Context<'_>) -> Poll<Option<T>> {
-            self.poll_recv_at(cx, Location::caller())
+            self.poll_recv_at(cx, Site::caller())
         }
 
         /// As [`Self::poll_recv`], asked for at `site`.

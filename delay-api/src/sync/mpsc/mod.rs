@@ -24,7 +24,6 @@ pub use permit::{OwnedPermit, Permit};
 use std::{
     fmt,
     future::Future,
-    panic::Location,
     pin::Pin,
     sync::Arc,
     task::{self, Poll},
@@ -126,7 +125,7 @@ impl<T> ReceiverCore<T> {
     #[track_caller]
     fn try_recv(&mut self) -> Result<T, TryRecvError> {
         self.polled = None;
-        self.core.receive_now(Location::caller()).map_err(|nothing| match nothing {
+        self.core.receive_now(Site::caller()).map_err(|nothing| match nothing {
             Answer::Closed => TryRecvError::Disconnected,
             _ => TryRecvError::Empty,
         })
@@ -166,7 +165,7 @@ impl<T> ReceiverCore<T> {
         if limit == 0 {
             return Poll::Ready(0);
         }
-        let site = Location::caller();
+        let site = Site::caller();
         let first = task::ready!(self.poll_recv(cx, site));
         Poll::Ready(take_more(&self.core, first, buffer, limit, site))
     }

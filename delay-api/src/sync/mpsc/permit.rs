@@ -4,7 +4,7 @@ use super::{Sender, SenderCore, error::SendError, theirs};
 use crate::{backend::Side, sync::mailbox::Core};
 use delay_core::live::leaf::Leaf;
 use delay_formats::site::Site;
-use std::{fmt, future::poll_fn, panic::Location, sync::Arc};
+use std::{fmt, future::poll_fn, sync::Arc};
 
 /// Room for one value. Dropped unused, it is given back.
 #[must_use = "a permit that is not used is given back at once"]
@@ -82,7 +82,7 @@ impl<'a, T> Permit<'a, T> {
     pub fn send(self, value: T) {
         match self.inner {
             Side::Controlled(held) => {
-                held.send(value, Location::caller());
+                held.send(value, Site::caller());
             }
             Side::Tokio(permit) => permit.send(value),
         }
@@ -108,7 +108,7 @@ impl<T> OwnedPermit<T> {
     #[track_caller]
     pub fn send(self, value: T) -> Sender<T> {
         match self.inner {
-            Side::Controlled(held) => Sender::controlled(held.send(value, Location::caller())),
+            Side::Controlled(held) => Sender::controlled(held.send(value, Site::caller())),
             Side::Tokio(permit) => Sender::tokio(permit.send(value)),
         }
     }

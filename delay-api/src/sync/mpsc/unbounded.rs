@@ -13,7 +13,6 @@ use delay_formats::site::Site;
 use std::{
     fmt,
     future::Future,
-    panic::Location,
     sync::Arc,
     task::{self, Poll},
 };
@@ -87,7 +86,7 @@ impl<T> UnboundedSender<T> {
     pub fn send(&self, value: T) -> Result<(), SendError<T>> {
         match &self.inner {
             Side::Controlled(SenderCore(core)) => {
-                core.send_now(value, Location::caller()).map_err(|(value, _)| SendError(value))
+                core.send_now(value, Site::caller()).map_err(|(value, _)| SendError(value))
             }
             Side::Tokio(sender) => sender.send(value),
         }
@@ -96,7 +95,7 @@ impl<T> UnboundedSender<T> {
     /// Waits until the receiver is closed or dropped. A scheduling point.
     #[track_caller]
     pub fn closed(&self) -> impl Future<Output = ()> + use<'_, T> {
-        closed_on(&self.inner, Location::caller())
+        closed_on(&self.inner, Site::caller())
     }
 
     /// Whether the receiver was closed or dropped. An observation.

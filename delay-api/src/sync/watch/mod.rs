@@ -22,7 +22,6 @@ use std::{
     fmt,
     future::poll_fn,
     hint::black_box,
-    panic::Location,
     sync::{Arc, LockResult, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard, TryLockError, TryLockResult},
 };
 use tokio::sync::watch as theirs;
@@ -264,7 +263,7 @@ impl<T> Sender<T> {
                 let change = core.payload.change(&now);
                 drop(now);
                 core.now(WatchOp::Send(change).on(core.object));
-                core.record(Location::caller(), "changes");
+                core.record(Site::caller(), "changes");
                 drop(old);
                 Ok(())
             }
@@ -285,7 +284,7 @@ impl<T> Sender<T> {
     #[track_caller]
     pub fn send_if_modified<F: FnOnce(&mut T) -> bool>(&self, modify: F) -> bool {
         match &self.inner {
-            Side::Controlled(core) => core.modify(Location::caller(), modify),
+            Side::Controlled(core) => core.modify(Site::caller(), modify),
             Side::Tokio(sender) => sender.send_if_modified(modify),
         }
     }
@@ -319,7 +318,7 @@ impl<T> Sender<T> {
     /// Waits until there is no receiver. A scheduling point.
     #[track_caller]
     pub fn closed(&self) -> impl Future<Output = ()> + use<'_, T> {
-        self.closed_at(Location::caller())
+        self.closed_at(Site::caller())
     }
 
     /// As [`Sender::closed`], asked for at `site`.

@@ -11,7 +11,6 @@ use std::{
     fmt,
     future::poll_fn,
     ops::Deref,
-    panic::Location,
     sync::{Arc, RwLockReadGuard},
 };
 use tokio::sync::watch as theirs;
@@ -160,7 +159,7 @@ impl<T> Receiver<T> {
     /// If every sender is gone, and the last value was seen.
     #[track_caller]
     pub fn changed(&mut self) -> impl Future<Output = Result<(), RecvError>> + use<'_, T> {
-        self.changed_at(Location::caller())
+        self.changed_at(Site::caller())
     }
 
     /// Waits for a value that fits, the present one first. A scheduling point.
@@ -172,7 +171,7 @@ impl<T> Receiver<T> {
         &mut self,
         mut fits: F,
     ) -> impl Future<Output = Result<Ref<'_, T>, RecvError>> + use<'_, T, F> {
-        let site = Location::caller();
+        let site = Site::caller();
         async move {
             let inner = match &mut self.inner {
                 Side::Controlled(watcher) => {

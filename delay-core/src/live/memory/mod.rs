@@ -4,21 +4,29 @@
 //! is allocated at its place is *watched*: each word in it is a gate of the World, and each use an op (`word.rs`).
 //!
 //! Invariant: this code runs in a hook, and unwinds only where its caller can.
-#![cfg_attr(not(can_interrupt), expect(dead_code, reason = "no hook calls it"))]
 
 mod caller;
+mod frames;
 mod heap;
+pub mod statics;
+mod trial;
+mod waits;
 mod word;
 
-use super::{
-    context::{self, Context},
-    point,
-};
 use crate::{
     ids::{Object, Process},
+    live::{
+        native::{
+            hooks::{Access, HANDLER, Handler, Kind},
+            platform,
+        },
+        task::{
+            context::{self, Context},
+            point,
+        },
+    },
     world::op::{Blueprint, Hint, Op, Usage},
 };
-pub use caller::symbol_bytes;
 use caller::{Caller, Callers, Role};
 use delay_formats::{
     coverage::Corner,
@@ -27,43 +35,45 @@ use delay_formats::{
     settings::splits::{Class, Key, Origin},
     site::Site,
 };
+pub use frames::symbol_bytes;
 use heap::{Block, Heap};
 use std::{
+    cell::RefCell,
     collections::BTreeMap,
-    sync::atomic::{AtomicBool, Ordering},
+    mem::{self, ManuallyDrop},
     thread,
 };
-pub(super) use word::{come_back, leave, unlocked};
+pub(super) use waits::ends_outside;
+use word::{come_back, leave, unlocked};
 
-/// A task has changed a static of the user's. That may happen in the very first execution of the process alone.
-static HAS_CHANGED_STATIC: AtomicBool = AtomicBool::new(false);
-
-/// The same, or the body has before it spawned any.
-static SHARES_STATICS: AtomicBool = AtomicBool::new(false);
-
-/// Whether executions that run side by side would meet in a static.
-pub fn shares_statics() -> bool {
-    SHARES_STATICS.load(Ordering::Relaxed)
+thread_local! {
+    /// That of the execution whose user code runs. It needs no destructor, so that hooks can ask while the thread ends.
+    static CURRENT: RefCell<ManuallyDrop<Option<Box<Memory>>>> = const { RefCell::new(ManuallyDrop::new(None)) };
 }
 
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum Kind {
-    Load,
-    Store,
-    /// It reads, and may write.
-    Update,
+/// Puts it in place before user code runs, or takes it out afterwards.
+#[inline]
+pub(super) fn exchange(memory: &mut Option<Box<Memory>>) {
+    CURRENT.with_borrow_mut(|current| mem::swap(&mut **current, memory));
 }
 
-/// An atomic operation that is about to be performed.
-pub(super) struct Access<'a> {
-    pub(super) address: usize,
-    pub(super) kind: Kind,
-    /// Where it lies in the executable, if it is a static.
-    pub(super) offset: Option<usize>,
-    pub(super) is_on_stack: bool,
-    /// The hash of the calls that have led to it.
-    pub(super) path: u64,
-    pub(super) value: &'a dyn Fn() -> u64,
+/// Runs `f` on the one in place, unless that is under way.
+#[inline]
+fn with<R>(f: impl FnOnce(&mut Memory) -> R) -> Option<R> {
+    CURRENT.with(|current| current.try_borrow_mut().ok()?.as_deref_mut().map(f))
+}
+
+fn is_free() -> bool {
+    context::is_free() && with(|_| ()).is_some()
+}
+
+fn hooks() -> Result<(), Corner> {
+    platform::watch_memory().and_then(|()| frames::map().map(drop).ok_or(Corner::Unfamiliar))
+}
+
+/// Whether this test binary was built so that memory can be watched.
+pub fn is_watched() -> bool {
+    hooks().is_ok()
 }
 
 /// An atomic that this execution has used.
@@ -86,20 +96,20 @@ impl Word {
     fn outlives_crash(&self, context: &Context, caller: Caller, access: &Access<'_>) -> bool {
         let state = &context.world.state;
         let may_crash = |root| self.host != Some(root) && state.environment.may_crash(root);
-        matches!(caller.role, Role::Plain | Role::Lock | Role::Try)
-            && access.kind != Kind::Load
-            && state.tasks.node_of(context.world.actor()).is_some_and(may_crash)
+        is_change(caller, access) && state.tasks.node_of(context.world.actor()).is_some_and(may_crash)
     }
 }
 
 /// What a search knows of memory.
 #[derive(Debug, Default)]
 #[expect(clippy::struct_excessive_bools, reason = "facts that have nothing to do with each other")]
-pub(crate) struct Memory {
+pub(super) struct Memory {
     /// Hooks call.
-    pub(super) is_on: bool,
+    is_on: bool,
     /// A bit each of [`Corner`].
-    pub(super) corners: u32,
+    corners: u32,
+    /// Static counters start anew in each execution.
+    renews_counters: bool,
     callers: Callers,
     /// The uses that the table of races has.
     noted: IdSet<u64>,
@@ -121,16 +131,34 @@ pub(crate) struct Memory {
     dropping: Vec<(usize, u32)>,
     /// Uses in a row that have changed nothing, and the poll that they are in.
     idle: (u32, u64),
-    /// Values are being shown, which only some executions do.
-    is_showing: bool,
     /// The access under way begins a wait of `parking_lot`.
     begins_wait: bool,
 }
 
 impl Memory {
+    /// Without `watches` it only follows waits.
+    pub(super) fn new(watches: bool) -> Self {
+        use waits::{shown, sleeps, wait, wake, yields};
+        HANDLER.get_or_init(|| Handler {
+            is_free,
+            access,
+            elsewhere: trial::note,
+            allocated,
+            wait,
+            wake,
+            yields,
+            sleeps,
+            shown,
+        });
+        match hooks() {
+            Ok(()) if watches => Self { is_on: true, ..Self::default() },
+            hooks => Self { corners: hooks.err().unwrap_or(Corner::Unsteady).bit(), ..Self::default() },
+        }
+    }
+
     /// What could not be watched, a bit each.
     pub(super) fn corners(&self) -> u32 {
-        self.corners | if HAS_CHANGED_STATIC.load(Ordering::Relaxed) { Corner::Statics.bit() } else { 0 }
+        self.corners | if self.renews_counters && statics::are_counters() { 0 } else { statics::corners() }
     }
 
     /// An execution begins.
@@ -142,12 +170,13 @@ impl Memory {
         self.leaving.clear();
         self.dropping.clear();
         self.taken = None;
-        (self.is_any_watched, self.last, self.idle, self.is_showing) = (false, None, (0, 0), false);
+        (self.is_any_watched, self.last, self.idle) = (false, None, (0, 0));
     }
 
     /// Returns the caller and the word, if that is watched.
     fn meet(&mut self, context: &mut Context, access: &Access<'_>) -> Option<(Caller, Word)> {
-        if !self.is_on || self.is_showing || context.execution == 0 || context.world.actor().is_environment() {
+        if !self.is_on || context.polling.is_showing || context.execution == 0 || context.world.actor().is_environment()
+        {
             return None;
         }
         let known = self.words.get(&access.address).copied();
@@ -159,20 +188,25 @@ impl Memory {
             return None;
         }
         let Some(caller) = self.callers.of(access.path) else {
-            self.corners |= Corner::Unhooked.bit();
+            self.corners |= Corner::Unfamiliar.bit();
             return None;
         };
         let changes = caller.sets_once || matches!(caller.role, Role::Plain | Role::Lock) && access.kind != Kind::Load;
-        if changes && caller.is_users && access.offset.is_some() {
-            SHARES_STATICS.store(true, Ordering::Relaxed);
-            HAS_CHANGED_STATIC.fetch_or(!context.world.ledger.is_alone(), Ordering::Relaxed);
+        if let Some(offset) = access.offset.filter(|_| caller.is_users) {
+            if changes {
+                statics::note(offset, access, caller, context.world.ledger.is_alone());
+            }
+            if known.is_none() && caller.role == Role::Plain && context.hint(Hint::Splits(Class::Fresh.key())) {
+                self.renews_counters = true;
+                statics::counter(offset).map(access.set);
+            }
         }
         let is_unsettled =
             caller.role == Role::Poison || caller.role == Role::Once && known.is_some_and(|word| word.gate.is_some());
-        if caller.is_curious && is_unsettled && !context.world.ledger.is_alone() {
+        if caller.reads_unhooked_state && is_unsettled && !context.world.ledger.is_alone() {
             self.corners |= Corner::Coarse.bit();
         }
-        context.writes = context.writes.wrapping_add(changes.into());
+        context.tasks.writes = context.tasks.writes.wrapping_add(changes.into());
         self.begins_wait = caller.begins_wait;
         // A static is initialised once for all executions.
         if matches!(caller.role, Role::Hidden | Role::Poison) || caller.role == Role::Once && access.offset.is_some() {
@@ -195,7 +229,7 @@ impl Memory {
         if word.gate.is_none() {
             self.note(context, word, word::usage(caller.role, access));
             match caller.role {
-                Role::Lock => self.taken = Some((context.world.actor(), access.address, context.ops)),
+                Role::Lock => self.taken = Some((context.world.actor(), access.address, context.tasks.ops)),
                 Role::Unlock => self.taken = self.taken.filter(|(_, address, _)| *address != access.address),
                 _ => {}
             }
@@ -256,7 +290,7 @@ impl Memory {
     /// the first count and a drop of the second.
     fn follow_drop(&mut self, context: &mut Context, access: &Access<'_>, word: Word) {
         if word.begins_block && (access.value)() == 1 {
-            self.dropping.push((access.address, context.ops.wrapping_add(context.writes)));
+            self.dropping.push((access.address, context.tasks.ops.wrapping_add(context.tasks.writes)));
         } else if let Some(at) =
             self.dropping.iter().rposition(|(address, _)| address + size_of::<usize>() == access.address)
         {
@@ -265,7 +299,7 @@ impl Memory {
                 .words
                 .get(&address)
                 .copied()
-                .filter(|count| count.gate.is_none() && ops != context.ops.wrapping_add(context.writes))
+                .filter(|count| count.gate.is_none() && ops != context.tasks.ops.wrapping_add(context.tasks.writes))
             {
                 self.note(context, count, Usage::Write);
             }
@@ -294,12 +328,18 @@ fn new_gate(context: &mut Context, kind: &'static str) -> Object {
 }
 
 fn within<R>(f: impl FnOnce(&mut Memory, &mut Context) -> R) -> R {
-    let result = context::with_memory(|memory| context::with(|context| f(memory, context)));
+    let result = with(|memory| context::with(|context| f(memory, context)));
     result.flatten().unwrap_or_else(|| crate::bug!("a hook runs in an execution"))
 }
 
 /// Performs an atomic operation of a task. `perform` returns false for a compare-and-swap that fails.
-pub(super) fn access(access: &Access<'_>, perform: &mut dyn FnMut() -> bool) {
+fn access(access: &Access<'_>, perform: &mut dyn FnMut() -> bool) {
+    // The allocator decides nothing, and may run under the lock that a look at the calls needs.
+    let allocator = frames::map().map_or(&[][..], |map| &map.allocator);
+    if allocator.iter().any(|entry| access.calls.iter().any(|call| entry.contains(call))) {
+        perform();
+        return;
+    }
     let is_killed = |context: &Context| context.is_killed() || context.threads.is_doomed;
     if let Some(caller) = within(|memory, context| is_killed(context).then(|| memory.callers.of(access.path))).flatten()
     {
@@ -310,13 +350,14 @@ pub(super) fn access(access: &Access<'_>, perform: &mut dyn FnMut() -> bool) {
         if caller.role != Role::Share || access.kind == Kind::Load {
             unwind_if_doomed(caller);
         }
+        stop_destructor(access, caller);
     }
     if let Some((caller, word)) = within(|memory, context| memory.meet(context, access)) {
         return word::visit(access, caller, word, perform);
     }
     // Until its task is in the queue, a notification is lost.
     let begins_wait = within(|memory, context| {
-        let begins_wait = std::mem::take(&mut memory.begins_wait);
+        let begins_wait = mem::take(&mut memory.begins_wait);
         if begins_wait {
             context.hint(Hint::Need(Class::Send.at(context.origin())));
         }
@@ -336,10 +377,34 @@ fn unwind_if_doomed(caller: Caller) {
     }
 }
 
+/// A killed process runs no destructors. One that is about to change memory outside its node ends here, and the fields are still dropped.
+fn stop_destructor(access: &Access<'_>, caller: Caller) {
+    let stops = within(|memory, context| {
+        let node_of = |task| context.world.state.tasks.node_of(task);
+        let host = memory.heap.block_of(access.address).map(|block| node_of(block.by)).or(access.offset.map(|_| None));
+        let escapes = context.is_killed()
+            && caller.is_users
+            && is_change(caller, access)
+            && host.is_some_and(|host| host != node_of(context.world.actor()));
+        // A poll that is cut short needs its memory watched first. A second unwinding would abort.
+        if escapes && (thread::panicking() || !caller.may_unwind) {
+            memory.corners |= Corner::Survives.bit();
+        }
+        escapes && caller.may_unwind && !thread::panicking() && !context.polling.is_poll
+    });
+    if stops {
+        context::unwind();
+    }
+}
+
+fn is_change(caller: Caller, access: &Access<'_>) -> bool {
+    matches!(caller.role, Role::Plain | Role::Lock | Role::Try) && access.kind != Kind::Load
+}
+
 /// Memory was allocated on this thread, by these calls.
-pub(super) fn allocated(start: usize, bytes: usize, place: impl FnOnce() -> u64) {
+fn allocated(start: usize, bytes: usize, place: &dyn Fn() -> u64) {
     let Some((by, is_ours)) = context::allocator() else { return };
-    context::with_memory(|memory| {
+    with(|memory| {
         let end = start + bytes.max(1);
         memory.words.extract_if(start..end, |_, _| true).for_each(drop);
         memory.futexes.extract_if(start..end, |_, _| true).for_each(drop);
@@ -350,7 +415,7 @@ pub(super) fn allocated(start: usize, bytes: usize, place: impl FnOnce() -> u64)
 }
 
 /// A round of a loop that sleeps counts for many: it would take minutes to be seen to wait.
-pub(super) fn hasten_spin() {
+fn hasten_spin() {
     const SLEEPS_MAX: u32 = 8;
     within(|memory, context| {
         memory.idle.0 = memory.idle.0.saturating_add(limits::UNWATCHED_READS_MAX / SLEEPS_MAX);
@@ -360,12 +425,12 @@ pub(super) fn hasten_spin() {
 }
 
 /// Whether this execution watches a word.
-pub(super) fn is_any_watched() -> bool {
+fn is_any_watched() -> bool {
     within(|memory, _| memory.is_any_watched)
 }
 
 /// The gate at which tasks wait for a word.
-pub(super) fn futex(address: usize, is_made: bool) -> Option<Object> {
+fn futex(address: usize, is_made: bool) -> Option<Object> {
     within(|memory, context| {
         if is_made && !memory.futexes.contains_key(&address) {
             context.labels.creation = None;
@@ -376,15 +441,6 @@ pub(super) fn futex(address: usize, is_made: bool) -> Option<Object> {
 }
 
 /// Nobody waits for a word any more. Unless allocations are seen, its address may be another's next time.
-pub(super) fn forget_futex(address: usize) {
+fn forget_futex(address: usize) {
     within(|memory, _| memory.is_any_watched || memory.futexes.remove(&address).is_some());
-}
-
-/// Makes a text of the user's values. What that does to memory is no op.
-pub(super) fn unwatched(text: impl FnOnce() -> String) -> String {
-    let set = |is_showing| context::with_memory(|memory| std::mem::replace(&mut memory.is_showing, is_showing));
-    let before = set(true);
-    let text = text();
-    set(before == Some(true));
-    text
 }

@@ -6,11 +6,11 @@
 use super::{
     Access, Kind, Word,
     caller::{Caller, Role},
-    unwind_if_doomed, within,
+    trial, unwind_if_doomed, within,
 };
 use crate::{
     ids::Object,
-    live::{context::Context, point},
+    live::task::{context::Context, point},
     world::{
         cell::Look,
         op::{GateOp, Hint, Op, OwnOp, Turn, Until, Usage},
@@ -24,7 +24,7 @@ use delay_formats::{
     settings::splits::{Class, Origin},
     site::Site,
 };
-use std::{sync::Once, thread};
+use std::thread;
 
 const BUSY: u32 = 1;
 const EXCLUSIVE: u32 = 2;
@@ -44,20 +44,13 @@ pub(super) fn kind(role: Role) -> &'static str {
     }
 }
 
-/// The state of a `Once` that has run.
-fn complete() -> u64 {
-    static DONE: Once = Once::new();
-    DONE.call_once(|| ());
-    crate::live::native::platform::state_of(&DONE)
-}
-
 pub(super) fn usage(role: Role, access: &Access<'_>) -> Usage {
     match (role, access.kind) {
         (Role::Lock | Role::Share, _) => Usage::Take,
         (Role::Unlock | Role::Unshare | Role::Clone | Role::Drop, _) => Usage::Give,
-        (Role::Once, _) if (access.value)() != complete() => Usage::Write,
+        (Role::Once, _) if Some((access.value)()) != trial::passed() => Usage::Write,
         (_, Kind::Load) => Usage::Read,
-        (_, Kind::Store | Kind::Update) => Usage::Write,
+        (_, Kind::Store | Kind::Exchange | Kind::Update) => Usage::Write,
     }
 }
 
@@ -144,6 +137,15 @@ fn report(access: &Access<'_>, caller: Caller, gate: Object, (before, usage): (u
         if role == Role::Lock && held(before) == 0 && is_changed {
             word.locked = held(after);
         }
+        // What the name of a function promises, its word has to show.
+        let is_odd = match role {
+            Role::Lock | Role::Share | Role::Try => is_changed && held(after) == 0,
+            Role::Unlock | Role::Unshare => held(after) > held(before) && !caller.is_inside,
+            _ => false,
+        };
+        if is_odd {
+            context.meets(Corner::Unfamiliar);
+        }
         let is_exclusive = held(after) != 0 && held(after) == word.locked;
         if role == Role::Try && state(context, gate).word >= WRITER {
             // A writer that waits would keep it out.
@@ -213,7 +215,7 @@ impl Seen {
         Some(match (self.role, self.kind, self.is_changed) {
             (Role::Lock | Role::Try, _, true) => "locks",
             (Role::Share, _, true) => "locks for reading",
-            (Role::Try, Kind::Update, false) => "cannot lock",
+            (Role::Try, Kind::Exchange | Kind::Update, false) => "cannot lock",
             (Role::Unlock | Role::Unshare, _, true) => "unlocks",
             (Role::Drop, ..) if self.before == 1 => "drops the last share of",
             (Role::Drop, ..) => "drops a share of",
@@ -301,12 +303,13 @@ fn turn(context: &mut Context) -> Vec<Op> {
 }
 
 /// The locks of the actor that are free although no hook has said so: a condition variable has unlocked them.
-pub(in crate::live) fn unlocked(read: fn(usize) -> u64) -> Vec<(usize, Site)> {
+pub(super) fn unlocked(read: fn(usize) -> u64) -> Vec<(usize, Site)> {
     within(|memory, context| {
         // An op under the lock may have told another task to notify, which has to be tried before the wait.
         let taken = memory.taken.take_if(|(task, ..)| *task == context.world.actor());
-        let told =
-            taken.filter(|(_, _, ops)| *ops != context.ops).and_then(|(_, address, _)| memory.words.get(&address));
+        let told = taken
+            .filter(|(_, _, ops)| *ops != context.tasks.ops)
+            .and_then(|(_, address, _)| memory.words.get(&address));
         if let Some(word) = told {
             context.hint(Hint::Need(word.key));
         }
@@ -318,7 +321,7 @@ pub(in crate::live) fn unlocked(read: fn(usize) -> u64) -> Vec<(usize, Site)> {
 }
 
 /// The actor blocks in std, and has unlocked these. Returns the word that it used last, which std may take for it when it goes on.
-pub(in crate::live) fn leave(unlocked: &[(usize, Site)]) -> Option<usize> {
+pub(super) fn leave(unlocked: &[(usize, Site)]) -> Option<usize> {
     within(|memory, context| {
         for (address, site) in unlocked {
             memory.leaving.retain(|other| other != address);
@@ -326,7 +329,7 @@ pub(in crate::live) fn leave(unlocked: &[(usize, Site)]) -> Option<usize> {
             context.apply(GateOp::Visit(Usage::Give).on(gate));
             context.apply(GateOp::Hold(false).on(gate));
             set(context, gate, |bits| bits & !(BUSY | EXCLUSIVE), true);
-            record(context, gate, site, "unlocks");
+            record(context, gate, *site, "unlocks");
             memory.held.retain(|(_, other, _)| other != address);
         }
         memory
@@ -338,7 +341,7 @@ pub(in crate::live) fn leave(unlocked: &[(usize, Site)]) -> Option<usize> {
 }
 
 /// It goes on, and std takes these again.
-pub(in crate::live) fn come_back(unlocked: &[(usize, Site)], last: Option<usize>) {
+pub(super) fn come_back(unlocked: &[(usize, Site)], last: Option<usize>) {
     let gate_of = |address| within(|memory, _| memory.words.get(&address).and_then(|word| word.gate));
     for (address, site) in unlocked.iter().copied() {
         let Some(gate) = gate_of(address) else { continue };

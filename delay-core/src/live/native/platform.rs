@@ -1,6 +1,6 @@
 //! Where `linux/` does not apply. No task runs in the middle of another's poll there, and nothing below the standard library is seen.
 
-use delay_formats::{coverage::Corner, site::Site};
+use delay_formats::coverage::Corner;
 
 /// Whether a task that blocks in std is seen to.
 pub const SEES_WAITS: bool = false;
@@ -32,15 +32,23 @@ pub(in crate::live) fn is_woken_outside(_: usize) -> bool {
     false
 }
 
-pub(in crate::live) fn site_at(_: &str, _: u32) -> Site {
-    std::panic::Location::caller()
-}
+/// It never rings.
+pub(in crate::live) struct Alarm;
 
-pub(in crate::live) fn state_of(_: &std::sync::Once) -> u64 {
-    0
-}
+#[expect(clippy::unused_self, reason = "the methods of the one in `linux/`")]
+impl Alarm {
+    pub(in crate::live) fn take() -> &'static Self {
+        &Self
+    }
 
-pub(in crate::live) fn set_alarm() {}
+    pub(in crate::live) fn give_back(&self) {}
+
+    pub(in crate::live) fn set(&self, _: u32, _: bool) {}
+
+    pub(in crate::live) fn clear(&self) {}
+
+    pub(in crate::live) fn end_patience(&self) {}
+}
 
 pub(in crate::live) fn catch_abort() -> bool {
     false
@@ -50,9 +58,11 @@ pub(in crate::live) fn forget_panics() -> bool {
     false
 }
 
-pub(in crate::live) fn seed_hashers(_: u64) -> bool {
-    false
+pub(in crate::live) fn hasher_keys() -> Option<[u64; 2]> {
+    None
 }
+
+pub(in crate::live) fn set_hasher_keys(_: [u64; 2]) {}
 
 pub(in crate::live) fn thread_locals() -> Vec<usize> {
     Vec::new()

@@ -2,13 +2,14 @@
 //!
 //! Invariant: `running` points to the yielder of the call that runs on this thread, and is null while none does.
 
-use super::platform::{self, Seat};
-use crate::live::context;
+#[cfg(can_interrupt)]
+use super::hooks::{HANDLER, Handler};
+use super::platform::{self, Alarm, Seat};
 use corosensei::{
     Coroutine, CoroutineResult, Yielder,
     stack::{DefaultStack, Stack as _},
 };
-use delay_formats::limits;
+use delay_formats::{bug, limits};
 use std::{
     cell::{Cell, RefCell},
     marker::PhantomData,
@@ -47,6 +48,17 @@ pub(crate) enum Resume {
     Unwind,
 }
 
+/// Whose thread-locals a call has.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(in crate::live) enum Locals {
+    /// Those of the thread that makes it.
+    Shared,
+    /// Any that no other call has meanwhile.
+    Worker,
+    /// The same, and those of the last such call if that has returned.
+    Main,
+}
+
 /// The call that runs on this thread. It needs no destructor, so that hooks can ask while the thread ends.
 struct Running {
     yielder: Cell<*const Yielder<Resume, Pause>>,
@@ -54,17 +66,47 @@ struct Running {
     is_beside: Cell<bool>,
     /// It is in a hook, which only the hook can unwind.
     is_foreign: Cell<bool>,
-    seconds: Cell<i32>,
-    /// The alarm has come since it was resumed.
-    has_ticked: Cell<bool>,
+    alarm: Cell<Option<&'static Alarm>>,
 }
 
 /// What calls are made of.
-#[derive(Default)]
 struct Pool {
     stacks: Vec<DefaultStack>,
     seats: Vec<Seat>,
+    main: Option<Seat>,
+    is_main_taken: bool,
+    alarm: &'static Alarm,
     abandoned: u32,
+}
+
+impl Pool {
+    fn new() -> Self {
+        platform::watch_waits();
+        Self {
+            stacks: Vec::new(),
+            seats: Vec::new(),
+            main: None,
+            is_main_taken: false,
+            alarm: Alarm::take(),
+            abandoned: 0,
+        }
+    }
+
+    /// Says too whether it is the main one.
+    #[inline]
+    fn seat(&mut self, locals: Locals) -> (Option<Seat>, bool) {
+        match locals {
+            Locals::Shared => (None, false),
+            Locals::Main if !mem::replace(&mut self.is_main_taken, true) => (self.main.take().or_else(Seat::new), true),
+            Locals::Main | Locals::Worker => (self.seats.pop().or_else(Seat::new), false),
+        }
+    }
+}
+
+impl Drop for Pool {
+    fn drop(&mut self) {
+        self.alarm.give_back();
+    }
 }
 
 thread_local! {
@@ -74,37 +116,39 @@ thread_local! {
             top: Cell::new(0),
             is_beside: Cell::new(false),
             is_foreign: Cell::new(false),
-            seconds: Cell::new(0),
-            has_ticked: Cell::new(false),
+            alarm: Cell::new(None),
         }
     };
-    static POOL: RefCell<Pool> = RefCell::default();
+    static POOL: RefCell<Pool> = RefCell::new(Pool::new());
 }
 
-/// See the module. One that is dropped before it has returned is left where it stands, since others may point into its stack.
+/// A call on its own stack. One that is dropped before it has returned is left where it stands, since others may point into its stack.
 pub(in crate::live) struct Stacked<'b, R> {
     /// None only when it is dropped.
     coroutine: Option<Coroutine<Resume, Pause, R>>,
     top: usize,
     seat: Option<Seat>,
+    is_main: bool,
+    alarm: &'static Alarm,
     is_foreign: bool,
     borrows: PhantomData<&'b ()>,
 }
 
 impl<'b, R> Stacked<'b, R> {
-    /// A call that has not begun. It must not panic. `is_apart`: it has thread-locals that no other call has meanwhile.
+    /// A call that has not begun. It must not panic.
     #[inline]
-    pub(in crate::live) fn new(is_apart: bool, call: impl FnOnce() -> R + 'b) -> Self {
-        let (stack, seat) = POOL.with_borrow_mut(|pool| (pool.stacks.pop(), is_apart.then(|| pool.seats.pop())));
+    pub(in crate::live) fn new(locals: Locals, call: impl FnOnce() -> R + 'b) -> Self {
+        let (stack, (seat, is_main), alarm) =
+            POOL.with_borrow_mut(|pool| (pool.stacks.pop(), pool.seat(locals), pool.alarm));
         let stack = stack.unwrap_or_else(new_stack);
-        let (top, seat) = (stack.base().get(), seat.and_then(|seat| seat.or_else(Seat::new)));
+        let top = stack.base().get();
         let run = |yielder: &Yielder<Resume, Pause>, _| {
             RUNNING.with(|running| running.yielder.set(yielder));
             call()
         };
         // SAFETY: what the call borrows outlives `'b`, and so each `resume`; it is not resumed or unwound when it is dropped.
         let coroutine = Some(unsafe { Coroutine::with_stack_unchecked(stack, run) });
-        Self { coroutine, top, seat, is_foreign: false, borrows: PhantomData }
+        Self { coroutine, top, seat, is_main, alarm, is_foreign: false, borrows: PhantomData }
     }
 
     /// Whether it has paused in a hook.
@@ -123,21 +167,27 @@ impl<'b, R> Stacked<'b, R> {
         let (mut f, mut result) = (Some(f), None);
         seat.enter(&mut || result = f.take().map(|f| f(self)));
         self.seat = Some(seat);
-        result.unwrap_or_else(|| crate::bug!("a seat runs what it is given"))
+        result.unwrap_or_else(|| bug!("a seat runs what it is given"))
     }
 
-    /// Runs it until it returns or pauses, for so many seconds at most.
+    /// Its next run is cut off after so many seconds. A patient alarm gives it more, until [`end_patience`].
     #[inline]
-    pub(in crate::live) fn resume(&mut self, how: Resume, seconds: u32) -> Result<R, Pause> {
+    pub(in crate::live) fn set_alarm(&self, seconds: u32, is_patient: bool) {
+        self.alarm.set(seconds, is_patient);
+    }
+
+    /// Runs it until it returns or pauses.
+    #[inline]
+    pub(in crate::live) fn resume(&mut self, how: Resume) -> Result<R, Pause> {
         RUNNING.with(|running| {
             running.top.set(self.top);
             running.is_beside.set(how == Resume::Beside);
             running.is_foreign.set(self.is_foreign);
-            running.seconds.set(seconds.cast_signed());
-            running.has_ticked.set(false);
+            running.alarm.set(Some(self.alarm));
         });
-        let Some(coroutine) = &mut self.coroutine else { crate::bug!("it is not being dropped") };
+        let Some(coroutine) = &mut self.coroutine else { bug!("it is not being dropped") };
         let result = coroutine.resume(how);
+        self.alarm.clear();
         self.is_foreign = RUNNING.with(|running| {
             running.yielder.set(ptr::null());
             running.is_beside.set(false);
@@ -166,9 +216,14 @@ impl<R> Drop for Stacked<'_, R> {
     fn drop(&mut self) {
         let (Some(coroutine), seat) = (self.coroutine.take(), self.seat.take()) else { return };
         POOL.with_borrow_mut(|pool| {
+            pool.is_main_taken &= !self.is_main;
             if coroutine.done() {
                 pool.stacks.push(coroutine.into_stack());
-                pool.seats.extend(seat);
+                if self.is_main {
+                    pool.main = seat;
+                } else if let Some(seat) = seat {
+                    pool.seats.push(seat);
+                }
             } else {
                 mem::forget(coroutine);
                 seat.into_iter().for_each(Seat::abandon);
@@ -181,8 +236,6 @@ impl<R> Drop for Stacked<'_, R> {
 
 #[cold]
 fn new_stack() -> DefaultStack {
-    platform::watch_waits();
-    platform::set_alarm();
     DefaultStack::new(limits::STACK_BYTES).expect("no memory for the stack of one more interrupted task")
 }
 
@@ -200,7 +253,7 @@ pub(in crate::live) fn has_abandoned_too_many() -> bool {
 pub(in crate::live) fn pause(why: Pause) -> Resume {
     let running = RUNNING.with(|running| running.yielder.get());
     // SAFETY: by the invariant it is the yielder of the call that this code is part of, which lives until that returns.
-    let Some(yielder) = (unsafe { running.as_ref() }) else { crate::bug!("a task without a stack is interrupted") };
+    let Some(yielder) = (unsafe { running.as_ref() }) else { bug!("a task without a stack is interrupted") };
     let how = yielder.suspend(why);
     RUNNING.with(|now| now.yielder.set(running));
     how
@@ -209,7 +262,7 @@ pub(in crate::live) fn pause(why: Pause) -> Resume {
 /// Leaves the running call for good.
 pub(in crate::live) fn cut(why: Cut) -> ! {
     pause(Pause::Cut(why));
-    crate::bug!("a call that was cut off goes on")
+    bug!("a call that was cut off goes on")
 }
 
 /// Whether the running code can pause.
@@ -218,14 +271,19 @@ pub fn is_running() -> bool {
     RUNNING.with(|running| !running.yielder.get().is_null())
 }
 
-/// Whether the running code may wait for a lock that a paused call holds.
-pub fn may_stall() -> bool {
-    RUNNING.with(|running| running.is_beside.get()) && context::is_free()
+/// Whether another call is paused beside the running one.
+pub(in crate::live) fn is_beside() -> bool {
+    RUNNING.with(|running| running.is_beside.get())
 }
 
-/// Lets the paused calls go on first.
-pub fn stall() {
-    context::pause(Pause::Stalled);
+/// The running call has no more seconds than it was given.
+pub(in crate::live) fn end_patience() {
+    alarm().inspect(|alarm| alarm.end_patience());
+}
+
+/// That of the running call.
+pub(super) fn alarm() -> Option<&'static Alarm> {
+    RUNNING.with(|running| running.alarm.get()).filter(|_| is_running())
 }
 
 /// The stack of the running call; empty if there is none.
@@ -235,32 +293,27 @@ pub(super) fn bounds() -> std::ops::Range<usize> {
     if is_running() { top - limits::STACK_BYTES..top } else { 0..0 }
 }
 
-/// A second has passed. Returns how many the running call has left, if this code is on its stack.
+/// The handler, if a call is in the user's code.
 #[cfg(can_interrupt)]
-pub(super) fn count_second(is_out_of_memory: fn() -> bool) -> Option<i32> {
-    let here = 0u8;
-    bounds().contains(&ptr::from_ref(std::hint::black_box(&here)).addr()).then(|| {
-        RUNNING.with(|running| {
-            let is_over = running.has_ticked.replace(true) && is_out_of_memory();
-            running.seconds.update(|left| if is_over { left.min(0) - 1 } else { left - 1 });
-            running.seconds.get()
-        })
-    })
+#[inline]
+pub(super) fn handler() -> Option<&'static Handler> {
+    HANDLER.get().filter(|handler| is_running() && (handler.is_free)())
 }
 
 /// Runs a hook, if the user's code of a task has called it. What the hook itself does reaches no hook.
 #[cfg(can_interrupt)]
 #[inline]
-pub(super) fn from_foreign<R>(hook: impl FnOnce() -> R) -> Option<R> {
+pub(super) fn from_foreign<R>(hook: impl FnOnce(&Handler) -> R) -> Option<R> {
     struct Leave;
     impl Drop for Leave {
         fn drop(&mut self) {
             RUNNING.with(|running| running.is_foreign.set(false));
         }
     }
-    if !is_running() || !context::is_free() || RUNNING.with(|running| running.is_foreign.replace(true)) {
+    let handler = handler()?;
+    if RUNNING.with(|running| running.is_foreign.replace(true)) {
         return None;
     }
     let _leave = Leave;
-    Some(hook())
+    Some(hook(handler))
 }

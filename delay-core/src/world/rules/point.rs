@@ -19,9 +19,8 @@ use delay_formats::{
     settings::splits::{Class, Origin},
     site::Site,
 };
-use std::panic::Location;
 
-const SITE: Site = Location::caller();
+const SITE: Site = Site::caller();
 
 /// In a history: a point that is split was reached, or left.
 const POINT: u64 = 20 << 8;

@@ -26,7 +26,6 @@ use delay_formats::{
 use std::{
     mem,
     ops::{Deref, DerefMut},
-    ptr,
 };
 
 /// The table of tasks, which it dereferences to.
@@ -367,8 +366,7 @@ impl Task {
     #[inline(never)]
     fn free_slot(&self, site: Site) -> (usize, u32) {
         let free = self.pending.iter().position(|pending| !pending.is_in_use()).unwrap_or(self.pending.len());
-        let is_there =
-            |pending: &&Pending| pending.is_in_use() && (ptr::eq(pending.site, site) || pending.site == site);
+        let is_there = |pending: &&Pending| pending.is_in_use() && pending.site == site;
         let mut from = 0;
         loop {
             let (mut taken, mut count, mut end) = (0u128, 0, 0);
@@ -657,6 +655,6 @@ impl Tasks {
     pub(in crate::world) fn cmp_slots(&self, task: Process, a: Slot, b: Slot) -> std::cmp::Ordering {
         let pending = &self.unnoted(task).pending;
         let (a, b) = (&pending[a.index()], &pending[b.index()]);
-        a.site.cmp(b.site).then(a.number.cmp(&b.number))
+        a.site.cmp(&b.site).then(a.number.cmp(&b.number))
     }
 }

@@ -40,9 +40,9 @@ impl Tally {
         self.cut += u64::from(sampler.live.status() == Status::Truncated);
         let key = |site: Site| is_users(site).then(|| (site.file(), site.line()));
         let mut outcomes: BTreeMap<_, BTreeSet<_>> =
-            sampler.waits.iter().filter_map(|site| Some((key(site)?, BTreeSet::new()))).collect();
+            sampler.waits.iter().filter_map(|site| Some((key(*site)?, BTreeSet::new()))).collect();
         for event in sampler.live.events().iter().filter(|event| event.action() != Action::Waits) {
-            if let Some(key) = event.site.and_then(key) {
+            if let Some(key) = event.place.and_then(key) {
                 outcomes.entry(key).or_default().insert(action::outcome(&event.text));
             }
         }
@@ -116,7 +116,7 @@ pub(super) fn only_failures(mut sampler: Sampler<'_, '_>) -> Option<String> {
     let mut executions = 1;
     loop {
         for event in sampler.live.events() {
-            match (action::outcome(&event.text), event.site) {
+            match (action::outcome(&event.text), event.place) {
                 _ if action::communicates(&event.text) => {
                     cleared.insert(event.process.clone());
                 }

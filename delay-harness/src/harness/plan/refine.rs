@@ -8,10 +8,10 @@ use super::{
     table::{GLANCE_SHARE, SURVEY_SHARE, Stage},
 };
 use crate::harness::{Checkpoint, Expect, quiet, session::Recorded};
-use delay_core::{live::shares_statics, world::assume::Refuted};
+use delay_core::{live::statics, world::assume::Refuted};
 use delay_explorers::search::{Outcome, Program, retrace::Lead, scout};
 use delay_formats::{
-    coverage::Coverage,
+    coverage::{Corner, Coverage},
     limits,
     settings::{
         Cache, Mode, Premises, Reduction,
@@ -86,7 +86,7 @@ impl Run<'_, '_, '_> {
             Change::Unbounded => settings.max_delays = None,
         }
         // Watched memory includes the statics of std, such as the lock of standard output.
-        if shares_statics() || options.splits.watches_memory() {
+        if statics::changed().is_some() || options.splits.watches_memory() {
             settings.jobs = 1;
         }
         (self.session.program.options, self.session.settings) = (options, settings);
@@ -126,6 +126,9 @@ impl Run<'_, '_, '_> {
     pub(super) fn judge(&mut self, mut outcome: Outcome) -> Result<Outcome, Refuted> {
         // If there is another attempt, the other shards have divided another search.
         self.session.settings.divides &= outcome.coverage.shared.is_none();
+        if self.session.program.options.splits.watches_memory() && outcome.coverage.has_met(Corner::Unfamiliar) {
+            return Err(self.begin_anew(&Change::Unwatched));
+        }
         if let Conclusion::Finished(Stop::Found(finding)) = outcome.stop {
             outcome.stop = self.confirm(finding, &outcome.coverage)?;
         }
@@ -166,6 +169,9 @@ impl Run<'_, '_, '_> {
     fn explain_difference(&self, Coverage { totals, .. }: &Coverage) -> Option<Change> {
         let (session, lacks) = (&*self.session, totals.lacks);
         let (settings, splits) = (&session.settings, session.program.options.splits);
+        if statics::are_counters() && !splits.has_class(Class::Fresh) {
+            return Some(Change::Split(Splits::NONE.everywhere(Class::Fresh)));
+        }
         // While a task has both lazy and eager futures, its history may not tell which of its ops came first.
         if splits.has_class(Class::Poll) && !lacks.is_empty() || lacks.watches_memory() {
             return Some(Change::Split(lacks));
@@ -188,6 +194,9 @@ impl Run<'_, '_, '_> {
 
     /// Makes sure that tokio can show a finding. If it may not, the splits that tell are added.
     fn confirm(&mut self, finding: Finding, coverage: &Coverage) -> Result<Conclusion, Refuted> {
+        if let Some(mistake) = finding.violation.own_mistake() {
+            return Ok(Stop::Impossible(mistake).into());
+        }
         let (before, explorer) = (self.session.program, self.explorer);
         let Recorded { failure, path, doubts, relies_on_waker } = match self.session.record(explorer, &finding) {
             Ok(recorded) => recorded,

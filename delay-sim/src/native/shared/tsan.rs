@@ -37,7 +37,7 @@ fn hook<T: Copy + Default + Into<u128>>(
         result = operation();
         result.is_ok()
     };
-    on_atomic(address, verb, || peek().into(), perform);
+    on_atomic(address, verb, peek, perform);
     result.unwrap_or_else(|found| found)
 }
 

@@ -3,9 +3,9 @@
 //! std and `parking_lot` wait by `futex`, through `syscall`; spin locks call `sched_yield`; threads sleep; and a wait that has timed out reads the clock.
 
 use super::{executable, raw};
-use crate::live::{
-    native::stack,
-    waits::{self, Futex, Waited},
+use crate::live::native::{
+    hooks::{Futex, Handler, Waited},
+    stack,
 };
 use libc::{c_int, c_long, c_void, timespec};
 use std::{
@@ -60,10 +60,11 @@ unsafe extern "C" fn syscall(
     let result = match (number, a2 as c_int & libc::FUTEX_CMD_MASK) {
         (libc::SYS_futex, libc::FUTEX_WAIT | libc::FUTEX_WAIT_BITSET) => {
             // SAFETY: the caller's arguments.
-            stack::from_foreign(|| unsafe { wait(a1, a2 as c_int, a3, a4 as *const timespec) }).unwrap_or_else(really)
+            stack::from_foreign(|handler| unsafe { wait(handler, a1, a2 as c_int, a3, a4 as *const timespec) })
+                .unwrap_or_else(really)
         }
         (libc::SYS_futex, libc::FUTEX_WAKE) => {
-            let tasks = stack::from_foreign(|| waits::wake(address, (a3 as c_int).unsigned_abs()));
+            let tasks = stack::from_foreign(|handler| (handler.wake)(address, (a3 as c_int).unsigned_abs()));
             if tasks.is_none() {
                 woken_outside(address).store(address, Ordering::SeqCst);
             }
@@ -81,7 +82,7 @@ unsafe extern "C" fn syscall(
 
 /// # Safety
 /// That of a wait by `futex`.
-unsafe fn wait(word: c_long, op: c_int, expected: c_long, timeout: *const timespec) -> c_long {
+unsafe fn wait(handler: &Handler, word: c_long, op: c_int, expected: c_long, timeout: *const timespec) -> c_long {
     let address = word.cast_unsigned() as usize;
     let _ = woken_outside(address).compare_exchange(address, 0, Ordering::SeqCst, Ordering::SeqCst);
     // SAFETY: the caller's timeout is null or valid.
@@ -106,8 +107,13 @@ unsafe fn wait(word: c_long, op: c_int, expected: c_long, timeout: *const timesp
         return -c_long::from(libc::EAGAIN);
     }
     let is_static = executable().contains(&address);
-    match waits::wait(&Futex { address, timeout, is_static, ends_within: &ends_within, read: super::hooks::read_lock })
-    {
+    match (handler.wait)(&Futex {
+        address,
+        timeout,
+        is_static,
+        ends_within: &ends_within,
+        read: super::atomics::read_lock,
+    }) {
         // A wait may always end for no reason: the caller tries again.
         Waited::Woken => 0,
         Waited::TimedOut => -c_long::from(libc::ETIMEDOUT),
@@ -116,7 +122,7 @@ unsafe fn wait(word: c_long, op: c_int, expected: c_long, timeout: *const timesp
 
 #[unsafe(no_mangle)]
 extern "C" fn sched_yield() -> c_int {
-    if stack::from_foreign(waits::yields) != Some(true) {
+    if stack::from_foreign(|handler| (handler.yields)()) != Some(true) {
         // SAFETY: it takes no arguments.
         unsafe { raw(libc::SYS_sched_yield, [0; 6]) };
     }
@@ -136,7 +142,7 @@ unsafe extern "C" fn clock_nanosleep(
 ) -> c_int {
     // SAFETY: the caller's time is null or valid.
     if let Some(span) = unsafe { span.as_ref() }.filter(|_| flags == 0) {
-        stack::from_foreign(|| waits::sleeps(duration(*span)));
+        stack::from_foreign(|handler| (handler.sleeps)(duration(*span)));
     }
     // SAFETY: the caller's call, unchanged.
     -unsafe { raw(libc::SYS_clock_nanosleep, [clock.into(), flags.into(), span as c_long, left as c_long, 0, 0]) }
@@ -177,8 +183,11 @@ unsafe extern "C" fn clock_gettime(clock: libc::clockid_t, now: *mut timespec) -
             Some(next) => next(clock, now),
             None => syscall(libc::SYS_clock_gettime, clock.into(), now as c_long, 0, 0, 0, 0) as c_int,
         };
-        if result == 0 && clock == libc::CLOCK_MONOTONIC && stack::is_running() {
-            *now = time(waits::shown(duration(*now)));
+        if result == 0
+            && clock == libc::CLOCK_MONOTONIC
+            && let Some(handler) = stack::handler()
+        {
+            *now = time((handler.shown)(duration(*now)));
         }
         result
     }

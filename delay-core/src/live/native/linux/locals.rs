@@ -30,7 +30,7 @@ fn block() -> (*mut usize, usize) {
 
 /// A copy of them, but for the keys of std's hashers, which change with each map.
 pub(in crate::live) fn thread_locals() -> Vec<usize> {
-    let (keys, mut words) = (hasher_keys(), all_words());
+    let (keys, mut words) = (keys_cell(), all_words());
     if let Some(at) = keys.map(Local::index) {
         words[at..at + 2].fill(0);
     }
@@ -116,23 +116,53 @@ pub(super) fn knows_panics() -> bool {
 }
 
 /// The keys of the next map that std makes. It draws those of a thread when they are first used, and adds 1 to the first for each map.
-fn next_keys() -> [usize; 2] {
-    // SAFETY: it is two integers.
-    unsafe { std::mem::transmute(RandomState::new()) }
+fn next_keys() -> Option<[usize; 2]> {
+    // SAFETY: it has the size of its two keys, and so no padding.
+    (size_of::<RandomState>() == size_of::<[usize; 2]>())
+        .then(|| unsafe { std::mem::transmute_copy(&RandomState::new()) })
 }
 
-fn hasher_keys() -> Option<Local> {
+fn keys_cell() -> Option<Local> {
     static FOUND: OnceLock<Option<Local>> = OnceLock::new();
     *FOUND.get_or_init(|| {
-        let ([first, second], words) = (next_keys(), all_words());
+        let ([first, second], words) = (next_keys()?, all_words());
         Local::only(|at| words.get(at..at + 2) == Some(&[first.wrapping_add(1), second]))
     })
 }
 
-/// From here on, the maps that std makes on this thread have the same keys in every execution. Returns whether one was made since the last call.
-pub(in crate::live) fn seed_hashers(seed: u64) -> bool {
-    let ([first, _], Some(keys)) = (next_keys(), hasher_keys()) else { return false };
-    // SAFETY: std keeps the two in a `Cell`.
-    unsafe { keys.set(&[seed as usize, 0]) };
-    first != seed as usize
+/// Takes the keys of the next map of this thread. None if they cannot be set.
+pub(in crate::live) fn hasher_keys() -> Option<[u64; 2]> {
+    keys_cell().and_then(|_| next_keys()).map(|keys| keys.map(|key| key as u64))
+}
+
+/// The next map that std makes on this thread has these keys.
+pub(in crate::live) fn set_hasher_keys(keys: [u64; 2]) {
+    // The first use draws them, which would overwrite these.
+    if let (Some(_), Some(cell)) = (next_keys(), keys_cell()) {
+        // SAFETY: std keeps the two in a `Cell`.
+        unsafe { cell.set(&keys.map(|key| key as usize)) };
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use std::hash::BuildHasher;
+
+    #[test]
+    fn maps_follow_the_keys_and_are_counted() {
+        let hashes = |keys| {
+            set_hasher_keys(keys);
+            [(); 2].map(|()| RandomState::new().hash_one(0))
+        };
+        let first = hashes([7, 1]);
+        assert_eq!(hasher_keys(), Some([9, 1]));
+        assert_eq!(hashes([7, 1]), first);
+        assert!(first[0] != first[1] && hashes([7, 2]) != first);
+    }
+
+    #[test]
+    fn the_count_of_panics_is_found() {
+        assert!(knows_panics());
+    }
 }

@@ -1,18 +1,20 @@
 //! Linux with glibc: sees what a task does below the standard library, and gets it out of where it would stay for ever.
 
+mod alarm;
+mod atomics;
 mod calls;
-mod hooks;
 mod locals;
 mod seat;
 mod signals;
 
+pub(in crate::live) use alarm::Alarm;
+pub use alarm::limit_polls;
+pub(in crate::live) use atomics::watch_memory;
 pub(in crate::live) use calls::{is_woken_outside, watch_waits};
-pub(in crate::live) use hooks::{site_at, state_of, watch_memory};
 use libc::c_long;
-pub(in crate::live) use locals::{forget_panics, seed_hashers, thread_locals};
+pub(in crate::live) use locals::{forget_panics, hasher_keys, set_hasher_keys, thread_locals};
 pub(in crate::live) use seat::Seat;
-pub use signals::limit_polls;
-pub(in crate::live) use signals::{catch_abort, set_alarm};
+pub(in crate::live) use signals::catch_abort;
 use std::{arch::asm, ptr};
 
 /// Whether a task that blocks in std is seen to.

@@ -28,7 +28,7 @@ struct Loan {
     state: AtomicU32,
 }
 
-/// See the module.
+/// The thread-locals of one lender.
 pub(in crate::live) struct Seat(Arc<Loan>);
 
 impl Seat {
@@ -102,14 +102,11 @@ fn futex(word: &AtomicU32, op: libc::c_int, value: libc::c_long) {
 
 fn register() -> usize {
     let value;
-    #[cfg(target_arch = "x86_64")]
-    // SAFETY: by the ABI, the first word of a thread's control block is its address.
+    // SAFETY: it reads a register. By the ABI of x86-64, the first word of a thread's control block is its address.
     unsafe {
+        #[cfg(target_arch = "x86_64")]
         asm!("mov {}, fs:0", out(reg) value, options(nostack, readonly, preserves_flags));
-    }
-    #[cfg(target_arch = "aarch64")]
-    // SAFETY: it reads a register.
-    unsafe {
+        #[cfg(target_arch = "aarch64")]
         asm!("mrs {}, tpidr_el0", out(reg) value, options(nostack, preserves_flags));
     }
     value
@@ -118,15 +115,19 @@ fn register() -> usize {
 /// # Safety
 /// It is the register of a thread that lives, and that nothing else runs as.
 unsafe fn set_register(value: usize) {
-    #[cfg(target_arch = "x86_64")]
-    // SAFETY: the caller's.
+    // SAFETY: the caller's. The kernel says whether a program may set it without a system call.
     unsafe {
-        const ARCH_SET_FS: libc::c_long = 0x1002;
-        raw(libc::SYS_arch_prctl, [ARCH_SET_FS, value.cast_signed() as libc::c_long, 0, 0, 0, 0]);
-    }
-    #[cfg(target_arch = "aarch64")]
-    // SAFETY: the caller's.
-    unsafe {
+        #[cfg(target_arch = "x86_64")]
+        {
+            const HWCAP2_FSGSBASE: libc::c_ulong = 2;
+            const ARCH_SET_FS: libc::c_long = 0x1002;
+            if libc::getauxval(libc::AT_HWCAP2) & HWCAP2_FSGSBASE == 0 {
+                raw(libc::SYS_arch_prctl, [ARCH_SET_FS, value.cast_signed() as libc::c_long, 0, 0, 0, 0]);
+            } else {
+                asm!("wrfsbase {}", in(reg) value, options(nostack, preserves_flags));
+            }
+        }
+        #[cfg(target_arch = "aarch64")]
         asm!("msr tpidr_el0, {}", in(reg) value, options(nostack, preserves_flags));
     }
 }

@@ -20,9 +20,9 @@ use delay_formats::{
     },
     site::Site,
 };
-use std::{cell::RefCell, collections::BTreeSet, panic::Location};
+use std::{cell::RefCell, collections::BTreeSet};
 
-const SITE: Site = Location::caller();
+const SITE: Site = Site::caller();
 /// Stands for the end of a task.
 const FINISH: Op = Op::Turn(Turn::Cancel);
 

@@ -1,0 +1,117 @@
+//! Our end of the hooks that `cargo delay` links into a test binary (`cargo-delay/src/watch/hooks.rs`): each atomic operation and each
+//! allocation comes by here.
+
+use super::executable;
+use crate::live::native::{
+    hooks::{Access, HANDLER, Kind},
+    stack,
+};
+use delay_formats::coverage::Corner;
+use std::{
+    cell::Cell,
+    hint::black_box,
+    ops::Range,
+    ptr,
+    sync::{
+        OnceLock,
+        atomic::{AtomicU8, AtomicU16, AtomicU32, AtomicU64, Ordering::Relaxed},
+    },
+};
+
+/// The frames that tell one use of an atomic from another, and one allocation from another. Unoptimised, std takes ten for a `Box`.
+const ACCESS_FRAMES: usize = 14;
+const ALLOCATION_FRAMES: usize = 22;
+
+type OnAccess = fn(usize, usize, u8, &dyn Fn() -> u64, &mut dyn FnMut() -> bool);
+type OnAllocation = fn(usize, usize);
+/// Fills a slice with the return addresses on the present stack, and returns how many they are.
+type Walk = unsafe fn(Range<usize>, &mut [usize]) -> usize;
+
+static WALK: OnceLock<Walk> = OnceLock::new();
+
+thread_local! {
+    /// Which hooks were reached outside a task, a bit each.
+    static REACHED: Cell<u8> = const { Cell::new(0) };
+}
+
+#[cfg(delay_watched)]
+fn install(on_access: OnAccess, on_allocation: OnAllocation) -> Option<Walk> {
+    // SAFETY: the object that this compiler has made of the hooks defines it so.
+    unsafe extern "Rust" {
+        safe fn delay_watch(on_access: OnAccess, on_allocation: OnAllocation) -> Walk;
+    }
+    Some(delay_watch(on_access, on_allocation))
+}
+
+#[cfg(not(delay_watched))]
+fn install(_: OnAccess, _: OnAllocation) -> Option<Walk> {
+    None
+}
+
+/// Has the hooks call, and checks that they do.
+pub(in crate::live) fn watch_memory() -> Result<(), Corner> {
+    static CHECKED: OnceLock<Result<(), Corner>> = OnceLock::new();
+    *CHECKED.get_or_init(|| {
+        _ = WALK.set(install(on_access, on_allocation).ok_or(Corner::Unwatched)?);
+        delay_formats::watched::touch(black_box(Box::new(AtomicU32::new(0))).as_ref());
+        if REACHED.get() == 3 { Ok(()) } else { Err(Corner::Unhooked) }
+    })
+}
+
+fn on_access(address: usize, bytes: usize, kind: u8, value: &dyn Fn() -> u64, perform: &mut dyn FnMut() -> bool) {
+    let kind = [Kind::Load, Kind::Store, Kind::Exchange, Kind::Update][usize::from(kind)];
+    let watched = stack::from_foreign(|handler| {
+        let (executable, mut frames) = (executable(), [0; ACCESS_FRAMES]);
+        let offset = executable.contains(&address).then(|| address - executable.start);
+        let (is_on_stack, calls) = (stack::bounds().contains(&address), calls(&mut frames));
+        let set = &|value| write(address, value, bytes);
+        (handler.access)(
+            &Access { address, bytes, kind, offset, is_on_stack, calls, path: hash(calls), value, set },
+            perform,
+        );
+    });
+    if watched.is_none() {
+        REACHED.set(REACHED.get() | 1);
+        perform();
+        HANDLER.get().inspect(|handler| (handler.elsewhere)(value));
+    }
+}
+
+fn on_allocation(address: usize, bytes: usize) {
+    REACHED.set(REACHED.get() | 2);
+    HANDLER.get().inspect(|handler| (handler.allocated)(address, bytes, &|| hash(calls(&mut [0; ALLOCATION_FRAMES]))));
+}
+
+fn write(address: usize, value: u64, bytes: usize) {
+    let word = ptr::with_exposed_provenance_mut::<u64>(address);
+    // SAFETY: the program is about to use an atomic of this size there.
+    unsafe {
+        match bytes {
+            2 => AtomicU16::from_ptr(word.cast()).store(value as u16, Relaxed),
+            4 => AtomicU32::from_ptr(word.cast()).store(value as u32, Relaxed),
+            8 => AtomicU64::from_ptr(word).store(value, Relaxed),
+            _ => {}
+        }
+    }
+}
+
+/// The lowest byte of a lock that is held, which is zero once a mutex is free.
+pub(super) fn read_lock(address: usize) -> u64 {
+    // SAFETY: the program holds a lock there.
+    unsafe { AtomicU8::from_ptr(ptr::with_exposed_provenance_mut(address)) }.load(Relaxed).into()
+}
+
+/// The calls that have led here within the running call, as places in the executable. They are the same in each run of it.
+#[inline]
+fn calls(frames: &mut [usize]) -> &[usize] {
+    // SAFETY: the bounds are empty, or those of the stack that this code runs on.
+    let (count, executable) = (WALK.get().map_or(0, |walk| unsafe { walk(stack::bounds(), frames) }), executable());
+    let count = frames[..count].iter().take_while(|address| executable.contains(address)).count();
+    frames[..count].iter_mut().for_each(|address| *address -= executable.start);
+    &frames[..count]
+}
+
+#[inline]
+fn hash(calls: &[usize]) -> u64 {
+    calls.iter().fold(0, |hash: u64, call| (hash.rotate_left(23) ^ *call as u64).wrapping_mul(0x9E37_79B9_7F4A_7C15))
+}

@@ -1,0 +1,88 @@
+//! What a report asks of a recorded execution.
+
+use super::Live;
+use crate::{
+    ids::Process,
+    live::task::{
+        context::{Context, Further},
+        event::{Event, Subject},
+    },
+};
+use delay_formats::{site::Site, trace::notes::MonitorState};
+
+impl Live<'_> {
+    /// Narrates all executions from the next on. Their events must not be saved in a trace.
+    pub fn narrate(&mut self) {
+        self.recording = true;
+        self.outside_mut().labels.narrate();
+    }
+
+    /// Whether executions are narrated.
+    pub fn is_narrated(&self) -> bool {
+        self.outside().labels.is_narrated()
+    }
+
+    pub fn awaited_at(&self, task: Process, site: Site) -> Site {
+        self.outside().labels.awaited_at(task, site)
+    }
+
+    pub fn monitor_states(&self) -> Vec<MonitorState> {
+        self.outside().labels.aliases.as_ref().map(|aliases| aliases.monitors.clone()).unwrap_or_default()
+    }
+
+    /// Sets `max_steps`.
+    pub fn cut_after(&mut self, steps: u32) {
+        self.options.max_steps = steps;
+    }
+
+    /// What a trace calls a process.
+    pub fn saved_label(&self, process: Process) -> String {
+        let context = self.outside();
+        context.labels.saved_process(&context.world, process)
+    }
+
+    /// The events of this execution, with one added for each step that has none.
+    pub fn events_of_all_steps(&self) -> Vec<Event> {
+        let mut recorded = self.events().iter().peekable();
+        let mut events = Vec::new();
+        for (step, choice) in (1..).zip(&self.path) {
+            events.extend(std::iter::from_fn(|| recorded.next_if(|event| event.step < step)).cloned());
+            if recorded.peek().is_some_and(|event| event.step == step) {
+                continue;
+            }
+            let before = events.last().map_or(0, |event| event.now);
+            let (text, now) = match choice.process {
+                Process::CLOCK => {
+                    ("fires a timer", recorded.peek().map_or(self.world().state.clock.now(), |event| event.now))
+                }
+                Process::FAULTS => ("injects no fault", before),
+                _ => ("runs", before),
+            };
+            let (process, subject) = (self.label(choice.process), Subject::default());
+            events.push(Event { step, now, process, text: text.to_owned(), place: None, site: None, subject });
+        }
+        events.extend(recorded.cloned());
+        events
+    }
+}
+
+/// Whether the last poll was the body's, and has seen a `timeout` run out.
+pub fn has_body_timed_out(live: &Live<'_>) -> bool {
+    live.outside().polling.has_timed_out && live.world().actor() == Process::BODY
+}
+
+/// The recorded execution has ended with tasks that wait. Returns one that gets on if a waker is called that tokio would have kept.
+pub fn relies_on_waker(live: &mut Live<'_>) -> Option<String> {
+    let mut tasks = live.outside().wakers.kept.clone();
+    tasks.dedup();
+    tasks.retain(|task| live.world().state.tasks.is_live(*task) && !live.world().task(*task).is_interrupted());
+    let task = tasks.into_iter().find(|task| {
+        let before = live.world().task(*task).marks();
+        live.outside_mut().world.drain(*task);
+        live.poll(*task, Further::Nothing);
+        let Context { world, wakers, .. } = live.outside();
+        wakers.kept.contains(task) || !world.task(*task).is_live() || world.task(*task).marks() != before
+    })?;
+    let context = live.outside();
+    Some(context.labels.process_at(&context.world, task))
+}

@@ -1,0 +1,89 @@
+//! What happened in an execution, in people's names.
+
+use crate::{
+    ids::{Message, Object},
+    world::op::Store,
+};
+use delay_formats::{
+    site::{Site, is_users},
+    trace::{
+        Line,
+        action::{Action, FAULTS},
+    },
+};
+use std::panic::Location;
+
+/// One thing that happened.
+#[derive(Clone, Debug)]
+pub struct Event {
+    /// Number of the step it happened in; 0 is the set-up.
+    pub step: u64,
+    /// Virtual nanoseconds since the start.
+    pub now: u64,
+    /// The process.
+    pub process: String,
+    /// What it did.
+    pub text: String,
+    /// Where in the user's code.
+    pub place: Option<Site>,
+    /// The same as std's type, which the use of a watched lock or atomic does not have.
+    pub site: Option<&'static Location<'static>>,
+    /// What it touches. Only known in a narrated execution.
+    pub subject: Subject,
+}
+
+impl Event {
+    pub fn action(&self) -> Action<'_> {
+        Action::of(&self.text)
+    }
+
+    pub fn is_wait(&self) -> bool {
+        self.action() == Action::Waits
+    }
+
+    pub fn is_fault(&self) -> bool {
+        self.process == FAULTS || self.action().node().is_some()
+    }
+
+    /// Its site, if that is in the user's code.
+    pub fn user_site(&self) -> Option<Site> {
+        self.place.filter(|site| is_users(*site))
+    }
+}
+
+/// What an event touches, to find the event that caused it.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub struct Subject {
+    pub(crate) object: Option<Object>,
+    pub(crate) store: Option<Store>,
+    pub message: Option<Message>,
+}
+
+impl From<&Event> for Line {
+    fn from(event: &Event) -> Self {
+        // The virtual time follows from the steps, and the place in the code changes with every edit.
+        let Event { step, now: _, process, text, place: _, site: _, subject: _ } = event;
+        Self { step: *step, process: process.clone(), text: text.clone() }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_line_keeps_what_an_edit_of_the_code_leaves_alone() {
+        let event = |now| Event {
+            step: 3,
+            now,
+            process: "p1".to_owned(),
+            text: "wakes up".to_owned(),
+            place: None,
+            site: None,
+            subject: Subject::default(),
+        };
+        let line = Line { step: 3, process: "p1".to_owned(), text: "wakes up".to_owned() };
+        assert_eq!(Line::from(&event(0)), line);
+        assert_eq!(Line::from(&event(5)), line);
+    }
+}

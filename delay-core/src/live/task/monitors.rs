@@ -1,0 +1,130 @@
+//! The monitors of an execution: each is part of its state, and hears what is announced.
+
+use super::{
+    context, panics, point,
+    showing::{Purpose, text_for},
+};
+use crate::world::op::{MonitorOp, Op};
+use delay_formats::{hash::Fingerprint, limits, settings::splits::Class, site::Site, verdict::Violation};
+use std::{
+    any::{Any, TypeId},
+    fmt,
+    sync::atomic::{AtomicU8, Ordering},
+};
+
+/// Who may hear what is announced, as bits. Zero: no listener, in the whole process. The lowest bit is the engine's, the others are `delay-api`'s.
+pub static LISTENERS: AtomicU8 = AtomicU8::new(0);
+
+/// A controlled execution was made in this process, and may be that of any thread. Never taken back.
+pub(crate) fn listen() {
+    LISTENERS.fetch_or(1, Ordering::Relaxed);
+}
+
+/// A monitor of the user's, whatever its type. Only `hears` may be called while the context is borrowed.
+pub trait Monitor: Any {
+    /// Whether it listens to events of this type.
+    fn hears(&self, event: TypeId) -> bool;
+    /// Tells it such an event. An error is its objection.
+    fn on(&mut self, event: &dyn Any) -> Result<(), String>;
+    /// Its fingerprint, and whether it is hot.
+    fn state(&self) -> (Fingerprint, bool);
+    /// What follows its name in a diagram.
+    fn shown(&self) -> String;
+}
+
+pub(crate) struct Registered {
+    /// Only reports need it.
+    pub(crate) name: fn() -> String,
+    /// None while it is called.
+    monitor: Option<Box<dyn Monitor>>,
+}
+
+/// Returns the execution and the monitor's number in it; none if there is no room.
+pub fn register(name: fn() -> String, monitor: Box<dyn Monitor>) -> Option<(u64, usize)> {
+    let (state, is_hot) = monitor.state();
+    let shown = shown(monitor.as_ref());
+    // One that is not taken is dropped outside the borrow.
+    let mut registered = Some(Registered { name, monitor: Some(monitor) });
+    context::with(|context| {
+        if context.specifications.monitors.len() == limits::MONITORS_MAX {
+            return None;
+        }
+        context.specifies();
+        context.specifications.monitors.extend(registered.take());
+        if let Some(shown) = &shown {
+            context.note_monitor(context.specifications.monitors.len() - 1, shown);
+        }
+        Some((context.execution, context.apply(Op::Monitor(MonitorOp::Add(state, is_hot))).number() as usize))
+    })
+    .flatten()
+}
+
+/// Changes what a monitor listens to, if its execution is the present one. `change` must not run the user's code.
+pub fn change<M: Monitor>(execution: u64, index: usize, change: impl FnOnce(&mut M)) {
+    context::with(|context| {
+        if context.execution == execution
+            && let Some(monitor) = context.specifications.monitors[index].monitor.as_deref_mut()
+            && let Some(monitor) = (monitor as &mut dyn Any).downcast_mut()
+        {
+            change(monitor);
+        }
+    });
+}
+
+/// Tells the monitors of the execution. `shown` is the same event, and `type_name` what people call its type.
+pub fn announce(event: &dyn Any, shown: &dyn fmt::Debug, type_name: fn() -> String, site: Site) {
+    let _op = point::op(Class::Announce);
+    // What a destructor says while its node crashes is not said.
+    let count = context::with(|context| {
+        (!context.world.state.environment.nodes.is_crashing)
+            .then(|| context.apply(Op::Monitor(MonitorOp::Count)).number() as usize)
+    });
+    let Some(count) = count.flatten() else { return };
+    let (mut heard, event_type) = (false, event.type_id());
+    if context::with(|context| context.recorder.is_some()) == Some(true) {
+        // Shown outside the borrow: `Debug` is the user's code.
+        let text = text_for(Purpose::Trace, || format!("announces {shown:?}"));
+        context::with(|context| context.record_text(context.world.actor(), site, text));
+    }
+    for index in 0..count {
+        let taken = context::with(|context| {
+            let monitor =
+                context.specifications.monitors[index].monitor.take_if(|monitor| monitor.hears(event_type))?;
+            context.apply(Op::Monitor(MonitorOp::Tell(index)));
+            Some(monitor)
+        });
+        if let Some(monitor) = taken.flatten() {
+            heard = true;
+            tell(index, monitor, event);
+        }
+    }
+    if !heard {
+        context::with(|context| {
+            context.specifications.unheard += 1;
+            context.specifications.unheard_first.get_or_insert_with(type_name);
+        });
+    }
+}
+
+/// A monitor's state in words, if the execution is narrated. It runs the user's code, so the context must not be borrowed.
+fn shown(monitor: &dyn Monitor) -> Option<String> {
+    context::with(|context| context.labels.is_narrated())?.then(|| text_for(Purpose::Trace, || monitor.shown()))
+}
+
+fn tell(index: usize, mut monitor: Box<dyn Monitor>, event: &dyn Any) {
+    let said = panics::said(|| monitor.on(event));
+    let (state, is_hot) = monitor.state();
+    let shown = shown(monitor.as_ref());
+    context::with(|context| {
+        if let Some(shown) = &shown {
+            context.note_monitor(index, shown);
+        }
+        context.apply(Op::Monitor(MonitorOp::Set(index, state, is_hot)));
+        context.specifications.monitors[index].monitor = Some(monitor);
+        if let Err(message) = said {
+            let monitor = (context.specifications.monitors[index].name)();
+            let process = context.labels.process(&context.world, context.world.actor());
+            context.violate(Violation::Monitor { monitor, process, message });
+        }
+    });
+}
