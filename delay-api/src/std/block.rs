@@ -32,7 +32,7 @@ pub(super) fn on(ops: &[Op], site: Site) -> Option<Op> {
     point::block(ops, site)
 }
 
-/// See `live/blocked.rs`.
+/// See `live/run/blocked.rs`.
 fn retry() {
     if !stack::is_running() {
         return;

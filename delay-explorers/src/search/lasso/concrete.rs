@@ -1,6 +1,6 @@
 //! Makes a loop of the graph concrete: the way to it and twice around, live, along the explorer.
 //!
-//! The watch of `live/lasso.rs` judges: the same state each time around, a monitor hot all along, fair.
+//! The watch of `live/run/lasso.rs` judges: the same state each time around, a monitor hot all along, fair.
 
 use super::{
     graph::{Edge, Graph},
