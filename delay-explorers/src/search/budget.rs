@@ -9,7 +9,7 @@ use delay_formats::{
     verdict::{Conclusion, Stop},
 };
 use std::{
-    sync::atomic::{AtomicBool, Ordering},
+    sync::atomic::{AtomicBool, AtomicU64, Ordering},
     time::{Duration, Instant},
 };
 
@@ -38,6 +38,8 @@ pub struct Budget<'a> {
     room: Room,
     /// How many quarters of the room may be taken.
     quarters: u64,
+    /// Nanoseconds from the start at which the time is up too. Other threads may bring that forward.
+    end: Option<&'a AtomicU64>,
     interrupted: &'a AtomicBool,
     report: &'a (dyn Fn(Duration, &Progress) + Sync),
 }
@@ -77,13 +79,32 @@ impl<'a> Budget<'a> {
         interrupted: &'a AtomicBool,
         report: &'a (dyn Fn(Duration, &Progress) + Sync),
     ) -> Self {
-        Self { started: Instant::now(), whole: limits.time, limits, room: Room::ANY, quarters: 4, interrupted, report }
+        Self {
+            started: Instant::now(),
+            whole: limits.time,
+            limits,
+            room: Room::ANY,
+            quarters: 4,
+            end: None,
+            interrupted,
+            report,
+        }
     }
 
     /// The same with a limit on memory.
     #[must_use]
     pub fn within(&self, room: Room) -> Self {
         Self { room, ..*self }
+    }
+
+    /// The same, which other threads can end.
+    pub(super) fn ending_at(&self, end: &'a AtomicU64) -> Self {
+        Self { end: Some(end), ..*self }
+    }
+
+    /// The same without reports of progress.
+    pub(super) fn silent(&self) -> Self {
+        Self { report: &|_, _| (), ..*self }
     }
 
     /// The same clock without any limit, for executions that have to be made to their ends.
@@ -108,7 +129,7 @@ impl<'a> Budget<'a> {
     /// The same clock under other limits.
     #[must_use]
     pub fn with_limits(&self, limits: Limits) -> Self {
-        Self { limits, ..*self }
+        Self { limits, end: None, ..*self }
     }
 
     /// One of so many equal parts of the time, from now on, or as much of it as [`Budget::overtime`] has.
@@ -148,7 +169,12 @@ impl<'a> Budget<'a> {
 
     /// Whether the time is up.
     pub fn is_spent(&self) -> bool {
-        self.limits.time.is_some_and(|time| self.elapsed() >= time)
+        self.is_up_at(self.elapsed())
+    }
+
+    fn is_up_at(&self, now: Duration) -> bool {
+        self.limits.time.is_some_and(|time| now >= time)
+            || self.end.is_some_and(|end| now.as_nanos() >= end.load(Ordering::Relaxed).into())
     }
 
     /// Most states.
@@ -271,6 +297,6 @@ impl Meter<'_> {
         if self.is_full {
             return Some(Spent::Memory);
         }
-        self.budget.limits.time.is_some_and(|limit| now >= limit).then_some(Spent::Time)
+        self.budget.is_up_at(now).then_some(Spent::Time)
     }
 }

@@ -26,6 +26,7 @@ mod halt;
 pub mod hang;
 pub mod horizon;
 mod hybrid;
+pub mod lanes;
 mod lasso;
 pub mod mix;
 mod parallel;

@@ -41,6 +41,14 @@ impl Room {
         (self.bytes != u64::MAX).then_some(self.bytes)
     }
 
+    /// How many of so many copies of the process fit into half of it, and the room of each. A copy counts with all that it inherits.
+    pub(super) fn for_copies(&self, wanted: u32) -> (u32, Self) {
+        let resident = memory::resident().unwrap_or(0).max(1);
+        let count = (self.bytes / 4 / resident).min(wanted.into());
+        let before = (resident.saturating_sub(symbol_bytes()), 0);
+        (count as u32, Self { bytes: self.bytes / 4 / count.max(1), before, ..*self })
+    }
+
     /// What it has added, but for debug information.
     pub fn taken(&self) -> u64 {
         let grown = memory::resident().unwrap_or(0).saturating_sub(self.before.0 + symbol_bytes());

@@ -19,7 +19,10 @@ use delay_core::{
     world::Choice,
 };
 use delay_formats::{
-    settings::{Settings, splits::Splits},
+    settings::{
+        Settings,
+        splits::{Class, Splits},
+    },
     verdict::{DeadEnd, Deviation, Finding, Forever, Goal, Violation},
 };
 
@@ -51,7 +54,8 @@ pub(super) fn scout_up_to<'b, 'm>(
 
 /// Looks at the program without splits. Returns those that it needs, and those that rule others out.
 pub fn survey(mut program: Program<'_>, explorer: &AnyExplorer, settings: &Settings, budget: &Budget<'_>) -> Splits {
-    (program.options.splits, program.options.premises_are_given) = (Splits::NONE, true);
+    // These interrupt no poll.
+    (program.options.splits, program.options.premises_are_given) = (program.options.splits.only(Class::Begin), true);
     let mut worker = scout(program, settings, budget);
     let mut found = Splits::NONE;
     for number in 0..SURVEYED_MAX {

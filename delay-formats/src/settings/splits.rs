@@ -283,6 +283,14 @@ impl Splits {
         self.has_class(Class::Memory) || self.has_class(Class::Share)
     }
 
+    /// Those of one class that have a place.
+    #[must_use]
+    pub fn only(&self, class: Class) -> Self {
+        let mut some = Self::NONE;
+        self.keys().iter().map(|key| Key(*key)).filter(|key| key.class() == class).for_each(|key| some.insert(key));
+        some
+    }
+
     /// These, but for those that watch memory.
     #[must_use]
     pub fn unwatched(&self) -> Self {

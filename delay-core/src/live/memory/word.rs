@@ -159,7 +159,12 @@ fn report(access: &Access<'_>, caller: Caller, gate: Object, (before, usage): (u
         let is_lock = caller.parked.is_some() || word.locked != 0;
         set(context, gate, |old| if is_lock { bits(old) } else { old }, is_written);
         if let Some(what) = seen.words() {
-            record(context, gate, site, what);
+            // Larger values may be addresses, which differ from run to run.
+            if context.labels.is_narrated() && role == Role::Plain && caller.is_users && after < 1 << 32 {
+                record(context, gate, site, &format!("{what} {after} {}", if is_changed { "to" } else { "in" }));
+            } else {
+                record(context, gate, site, what);
+            }
         }
         match role {
             Role::Lock | Role::Share | Role::Try if is_changed => {

@@ -79,3 +79,20 @@ pub fn break_into_debugger() -> bool {
 pub fn trim_heap() {}
 
 pub fn limit_polls(_: u64) {}
+
+/// There is none.
+pub enum Fork {}
+
+impl Fork {
+    pub fn start(_: &(dyn Fn() -> Vec<u8> + Sync), _: &(dyn Fn() + Sync)) -> Option<Self> {
+        None
+    }
+
+    pub fn stop(&self) {}
+
+    pub fn answer(&self) -> Vec<u8> {
+        match *self {}
+    }
+
+    pub fn give_up(&self) {}
+}

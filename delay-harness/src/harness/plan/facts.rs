@@ -1,8 +1,12 @@
 //! What the table of phases asks about: the settings of a test, and what its phases have shown.
 
-use super::table::{LAZY_STATES, PASSING_DELAYS, SMALL_STATES, WARM_UP_PARTS};
+use super::table::{LAZY_STATES, PASSING_DELAYS, RESTARTS_MAX, SMALL_STATES, WARM_UP_PARTS};
 use crate::harness::session::Session;
-use delay_core::live::{Status, mechanism};
+use delay_core::{
+    explorer::Event,
+    live::{Status, mechanism},
+    world::World,
+};
 use delay_explorers::{
     any::AnyExplorer,
     search::{Outcome, budget::Progress, driven::Driven},
@@ -10,7 +14,10 @@ use delay_explorers::{
 use delay_formats::{
     coverage::Corner,
     limits,
-    settings::{Algorithm, Cache, End, Execution, Granularity, Mode, Reduction},
+    settings::{
+        Algorithm, Cache, End, Execution, Granularity, Mode, Reduction,
+        splits::{Class, Splits},
+    },
     verdict::{Goal, Stop},
 };
 
@@ -99,7 +106,11 @@ pub(super) struct WarmUp {
 
 impl Session<'_, '_> {
     /// One execution that counts for nothing: lazy initialisation differs in the first execution only.
-    pub(super) fn warm_up(&self, explorer: &AnyExplorer) -> WarmUp {
+    ///
+    /// An execution begins anew for each task whose start turns out to be a step, which is quadratic where each request has a task.
+    /// The error has the splits that make those starts steps beforehand.
+    pub(super) fn warm_up(&self, explorer: &AnyExplorer) -> Result<WarmUp, Box<Splits>> {
+        let (mut restarts, mut starts) = (0, self.program.options.splits);
         let mut program = self.program;
         program.options.max_steps = program.options.max_steps.min(limits::WARM_UP_STEPS_MAX);
         program.options.premises_are_given = true;
@@ -110,14 +121,21 @@ impl Session<'_, '_> {
             if state.environment.has_faults_left() && state.choosing().is_none() {
                 delays_for_faults = delays_for_faults.max(state.choice_count() - 1);
             }
+            let executions = driven.live.executions();
             driven.step(first);
+            if driven.live.executions() > executions && add_starts(driven.live.world(), &mut starts) {
+                restarts += 1;
+            }
+            if restarts > RESTARTS_MAX && starts != program.options.splits {
+                return Err(Box::new(starts));
+            }
             // Steps can get slower and slower.
             if driven.at.steps >= limits::LONG_STEPS && glance.is_spent() {
                 break;
             }
         }
         let (world, is_long) = (live.world(), live.path().len() >= limits::LONG_STEPS as usize);
-        WarmUp {
+        Ok(WarmUp {
             is_long,
             repeats: world.ledger.has_checkpoints(),
             is_endless: (world.steps() >= u64::from(limits::WARM_UP_STEPS_MAX)
@@ -125,7 +143,7 @@ impl Session<'_, '_> {
                 && !world.ledger.has_checkpoints(),
             is_unreturned: is_long && live.violation().is_none() && world.fairness().owes(Goal::Body),
             delays_for_faults,
-        }
+        })
     }
 
     /// The bound that makes a pass.
@@ -204,4 +222,11 @@ impl Session<'_, '_> {
             && settings.shard.is_whole()
             && self.checkpoint.is_none()
     }
+}
+
+/// Adds the starts of the tasks that the last step has spawned. Returns whether there are any.
+fn add_starts(world: &World, splits: &mut Splits) -> bool {
+    let spawned =
+        world.events().iter().filter_map(|event| if let Event::Start(task) = event { Some(*task) } else { None });
+    spawned.inspect(|task| splits.insert(Class::Begin.at(world.task(*task).origin()))).count() > 0
 }

@@ -45,6 +45,8 @@ struct Run<'r, 's, 'b> {
     from: Option<Saved>,
     /// The cache that the test asked for.
     cache: Cache,
+    /// The cores that it was given.
+    jobs: u32,
     /// What gives back the splits of the phases aside.
     give_back: Option<Change>,
     doubted: Option<Doubted>,
@@ -61,8 +63,9 @@ struct Run<'r, 's, 'b> {
 pub(super) fn run(session: &mut Session<'_, '_>, explorer: &AnyExplorer) -> Report {
     let outcome = Outcome { coverage: Coverage::new(&session.settings), stop: Stop::Memory.into() };
     let mut run = Run {
-        first: if session.budget.room().stays_full() { WarmUp::default() } else { session.warm_up(explorer) },
+        first: WarmUp::default(),
         cache: session.settings.cache,
+        jobs: session.settings.jobs,
         session,
         explorer,
         facts: Facts::default(),
@@ -77,6 +80,9 @@ pub(super) fn run(session: &mut Session<'_, '_>, explorer: &AnyExplorer) -> Repo
         corners: 0,
         merged_ops: false,
     };
+    if !run.session.budget.room().stays_full() {
+        run.first = refine(|| run.warm_up());
+    }
     run.facts.set(Fact::Long, run.first.is_long);
     run.assume(&Change::Begin);
     refine(|| run.go_on());
@@ -164,6 +170,9 @@ impl<'s> Run<'_, 's, '_> {
             Share::Until(percent) if self.facts.has(Fact::Default) => whole.until(percent),
             Share::Until(_) => *whole,
             Share::Part(parts) => whole.part(parts),
+            Share::PartUntil(parts, percent) => {
+                std::cmp::min_by_key(whole.part(parts), whole.until(percent), |it| it.limits().time)
+            }
             Share::Most => whole.until(table::MOST_PERCENT),
             Share::Overtime => whole.overtime(),
             Share::Extended => whole.extended(),

@@ -4,7 +4,7 @@
 
 use super::{
     Run,
-    facts::Fact,
+    facts::{Fact, WarmUp},
     table::{GLANCE_SHARE, SURVEY_SHARE, Stage},
 };
 use crate::harness::{Checkpoint, Expect, quiet, session::Recorded};
@@ -29,7 +29,7 @@ pub(super) enum Change {
     /// The premises stay from now on, right or wrong.
     Claim,
     Split(Splits),
-    /// Back to these splits and this patience.
+    /// Just these splits and this patience.
     GiveBack(Splits, u64),
     /// States are no longer merged.
     NoCache,
@@ -90,6 +90,13 @@ impl Run<'_, '_, '_> {
             settings.jobs = 1;
         }
         (self.session.program.options, self.session.settings) = (options, settings);
+    }
+
+    pub(super) fn warm_up(&mut self) -> Result<WarmUp, Refuted> {
+        self.session.warm_up(self.explorer).map_err(|splits| {
+            self.assume(&Change::GiveBack(*splits, self.session.program.options.patience));
+            Refuted
+        })
     }
 
     /// For how many steps a search goes on although it lacks splits.

@@ -7,7 +7,7 @@ use Fact::{
     Asked, Capped, Cut, Default, Dry, Endless, Exhausted, Faults, Horizon, Hurried, Lazy, Long, Outgrown, Passed,
     Probes, Quiet, Repeats, Sampled, Searched, Staged, Stopped, Ticks, Tried, Unreturned, WantsSamples,
 };
-use Share::{Extended, Most, Overtime, Part, Until};
+use Share::{Extended, Most, Overtime, Part, PartUntil, Until};
 use Stage::{Aside, Early, Late, Main};
 use delay_explorers::search::mix::Mix;
 use delay_formats::settings::Algorithm;
@@ -95,6 +95,8 @@ pub(super) enum Share {
     Until(u32),
     /// One in so many parts of the budget.
     Part(u32),
+    /// Both: what the phases before it have left of a large budget goes to the samples after it.
+    PartUntil(u32, u32),
     /// Until four fifths of it are spent, whatever follows.
     Most,
     /// What is left, and a little more.
@@ -124,6 +126,9 @@ pub(super) const GLANCE_SHARE: Share = Part(16);
 
 /// One in so many parts of the budget, for a first execution that is long.
 pub(super) const WARM_UP_PARTS: u32 = 16;
+
+/// After so many executions that began anew for the start of a task, all starts at those places are steps.
+pub(super) const RESTARTS_MAX: u32 = 32;
 
 /// For the look at a program that comes before its first split.
 pub(super) const SURVEY_SHARE: Share = Part(8);
@@ -166,7 +171,7 @@ pub(in crate::harness) const PHASES: &[Phase] = &[
     row("guided samples", Early, Work::Guided(1 << 18),     Part(6),   &[Default, Outgrown, Long],         &[Endless, Faults]),
     row("guided samples", Early, Work::Guided(1 << 18),     Part(6),   &[Ticks],                           &[Long]),
     row("bound",          Aside, BOUND,                     Until(92), &[Endless, Dry],                    &[Unreturned]),
-    row("bound",          Aside, BOUND,                     Until(77), &[Outgrown, Endless],               &[Passed]),
+    row("bound",          Aside, BOUND,              PartUntil(6, 77), &[Outgrown, Endless],               &[Passed]),
     row("bound",          Aside, BOUND,                     Part(4),   &[Ticks, Dry],                      &[Endless]),
     row("longer bound",   Aside, LONGER_BOUND,              Until(60), &[Passed, Long],                    &[]),
     row("deep search",    Aside, DEEP,                      Until(70), &[Ticks, Dry, Passed],              &[]),
@@ -177,6 +182,7 @@ pub(in crate::harness) const PHASES: &[Phase] = &[
     row("one delay",      Aside, ONE_DELAY,                 Part(10),  &[Asked, Long],                     &[Capped, Searched]),
     row("search",         Main,  Work::Search,              Part(4),   &[Asked, Passed, Hurried],          &[Searched]),
 
+    row("search",         Main,  Work::Search,      PartUntil(10, 80), &[Outgrown, Endless],               &[Searched]),
     row("search",         Main,  Work::Search,              Until(80), &[],                                &[Searched]),
     row("bound",          Aside, BOUND,                     Part(25),  &[Default, Outgrown, Long],         &[Endless, Exhausted, Passed]),
 
@@ -187,7 +193,7 @@ pub(in crate::harness) const PHASES: &[Phase] = &[
     row("guided samples", Late(More::All),     Work::Guided(1 << 17),   Part(6),    &[Quiet],                   &[]),
     row("eager search",   Late(More::Eager),   Work::Eager,             Part(4),    &[WantsSamples, Lazy],      &[]),
     row("thread-locals",  Late(More::None),    Work::Locals,            Overtime,   &[WantsSamples, Exhausted], &[]),
-    row("horizons",       Late(More::None),    Work::Horizons,          Until(83),  &[Stopped, Endless],        &[Horizon]),
+    row("horizons",       Late(More::None),    Work::Horizons,   PartUntil(30, 83), &[Stopped, Endless],        &[Horizon]),
     // Long steps first: each order of them is likelier.
     row("mixed samples",  Late(More::Lacking), Work::Samples(&ENDLESS), Until(95),  &[Stopped, Endless],        &[]),
     row("mixed samples",  Late(More::All),     Work::Samples(&ENDLESS), Until(100), &[Stopped, Endless],        &[]),

@@ -13,6 +13,7 @@ fn share(phase: &Phase) -> String {
     match phase.share {
         Share::Until(percent) => format!("until {percent} %"),
         Share::Part(parts) => format!("1/{parts}"),
+        Share::PartUntil(parts, percent) => format!("1/{parts}, until {percent} %"),
         Share::Most => format!("until {MOST_PERCENT} %"),
         Share::Overtime => "the rest".to_owned(),
         Share::Extended => "until 200 %".to_owned(),

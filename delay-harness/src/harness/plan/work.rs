@@ -10,6 +10,7 @@ use delay_explorers::search::{
     self, Outcome, Program, bounded,
     budget::Budget,
     concolic, deepen, hang, horizon,
+    lanes::{self, Lanes},
     mix::{self, Learnt},
     portfolio,
     saved::Keep,
@@ -19,7 +20,7 @@ use delay_formats::{
     coverage::{Corner, Coverage},
     limits::LONG_STEPS,
     settings::{Algorithm, Reduction, Settings},
-    verdict::{Conclusion, Finding, Stop},
+    verdict::{Conclusion, Stop},
 };
 
 /// What a phase has come to.
@@ -63,15 +64,18 @@ impl<'b> Run<'_, '_, 'b> {
                 // Where no number of states ends the test, more samples follow.
                 let is_timed = self.facts.has(Fact::Endless) && settings.limits.states.is_none();
                 let patience = (is_timed || self.facts.has(Fact::Ticks)).then_some(DRY_STEPS);
-                let learnt =
-                    mix::learn(program, explorer, &settings, budget, steps, patience, &mut self.outcome.coverage);
+                let learnt = self.in_lanes(true, budget, |settings, budget, coverage| {
+                    mix::learn(program, explorer, settings, budget, steps, patience, coverage)
+                });
                 self.facts.set(Fact::Dry, learnt == Learnt::Dry);
                 if let Learnt::Found(finding) = learnt { self.sampled(finding.into()) } else { Came::Nothing }
             }
             Work::Samples(mix) => {
-                let found = mix::sample(program, explorer, &settings, budget, mix, &mut self.outcome.coverage);
+                let learnt = self.in_lanes(mix.guided > 0, budget, |settings, budget, coverage| {
+                    mix::sample(program, explorer, settings, budget, mix, coverage).map_or(Learnt::Spent, Learnt::Found)
+                });
                 self.facts.set(Fact::Sampled, true);
-                found.map_or(Came::Nothing, |finding: Finding| self.sampled(finding.into()))
+                if let Learnt::Found(finding) = learnt { self.sampled(finding.into()) } else { Came::Nothing }
             }
             Work::Eager => self.eager(&budget.up_to(EAGER_STATES)),
             Work::Locals => {
@@ -82,6 +86,22 @@ impl<'b> Run<'_, '_, 'b> {
             }
             Work::Horizons => self.horizons(budget),
         }
+    }
+
+    /// Takes samples on all cores, if they are many and the test is ended by time and not by a count.
+    fn in_lanes(
+        &mut self,
+        are_many: bool,
+        budget: &Budget<'_>,
+        work: impl Fn(&Settings, &Budget<'_>, &mut Coverage) -> Learnt + Sync,
+    ) -> Learnt {
+        let (settings, coverage, more) =
+            (&self.session.settings, &mut self.outcome.coverage, self.jobs.saturating_sub(1));
+        if more == 0 || !are_many || settings.deterministic || settings.limits.states.is_some() {
+            return work(settings, budget, coverage);
+        }
+        let lanes = if settings.jobs > 1 { Lanes::Threads(more) } else { Lanes::Processes(more) };
+        lanes::sample(lanes, self.session.program, self.explorer, settings, budget, coverage, &work)
     }
 
     fn small(&mut self, budget: &Budget<'_>) -> Came {

@@ -37,7 +37,7 @@ pub(in crate::live) struct Alarm {
     is_patient: AtomicBool,
 }
 
-fn all() -> MutexGuard<'static, Vec<&'static Alarm>> {
+pub(super) fn all() -> MutexGuard<'static, Vec<&'static Alarm>> {
     static ALL: Mutex<Vec<&'static Alarm>> = Mutex::new(Vec::new());
     ALL.lock().unwrap_or_else(PoisonError::into_inner)
 }

@@ -3,6 +3,7 @@
 mod alarm;
 mod atomics;
 mod calls;
+mod fork;
 mod locals;
 mod seat;
 mod signals;
@@ -11,6 +12,7 @@ pub(in crate::live) use alarm::Alarm;
 pub use alarm::limit_polls;
 pub(in crate::live) use atomics::watch_memory;
 pub(in crate::live) use calls::{is_woken_outside, watch_waits};
+pub use fork::Fork;
 use libc::c_long;
 pub(in crate::live) use locals::{forget_panics, hasher_keys, set_hasher_keys, thread_locals};
 pub(in crate::live) use seat::Seat;
