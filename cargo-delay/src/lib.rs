@@ -61,6 +61,7 @@ pub fn run(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
         Subcommand::Show(show) => command::show::show(&show, &output),
         Subcommand::Pin(pin) => command::pin::pin(&pin, &output),
         Subcommand::Check(check) => command::check::check(&check, &output),
+        Subcommand::Completions { shell } => command::completions::completions(shell),
         Subcommand::Help { topic } => command::help::help(topic),
     };
     result.unwrap_or_else(|error| complain(&error)).into()

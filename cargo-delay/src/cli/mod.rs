@@ -79,11 +79,27 @@ pub(crate) enum Subcommand {
     /// recorded to the monitors of every `#[delay::observer]` of the selected packages. The exit code is 0 if no monitor objects, 100 if one
     /// does or is hot at the end, 96 if a recording cannot be used, 4 if no monitor heard anything.
     Check(CheckArgs),
+    /// Print a script that completes `cargo delay` in a shell.
+    ///
+    /// Load it at the end of the shell's startup file. In bash and zsh: `eval "$(cargo delay completions SHELL)"`; zsh also needs
+    /// cargo's own completions. In fish: `cargo delay completions fish | source`.
+    Completions {
+        /// The shell.
+        shell: Shell,
+    },
     /// Show help for a command or a topic.
     Help {
         /// A command, or `exit-codes`.
         topic: Option<Topic>,
     },
+}
+
+/// The shells in which our completions can stand beside cargo's.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
+pub(crate) enum Shell {
+    Bash,
+    Fish,
+    Zsh,
 }
 
 /// What `cargo delay help` knows about.
@@ -103,6 +119,8 @@ pub(crate) enum Topic {
     Pin,
     /// `cargo delay check`.
     Check,
+    /// `cargo delay completions`.
+    Completions,
     /// What the exit codes mean.
     ExitCodes,
 }

@@ -35,6 +35,7 @@ fn help_is_whole() {
     insta::assert_snapshot!("help_show", help_of(&["show"]));
     insta::assert_snapshot!("help_pin", help_of(&["pin"]));
     insta::assert_snapshot!("help_check", help_of(&["check"]));
+    insta::assert_snapshot!("help_completions", help_of(&["completions"]));
 }
 
 #[test]

@@ -19,6 +19,7 @@ pub(crate) fn help(topic: Option<Topic>) -> Result<Code, Error> {
         Some(Topic::Show) => long_help(&["delay", "show"]),
         Some(Topic::Pin) => long_help(&["delay", "pin"]),
         Some(Topic::Check) => long_help(&["delay", "check"]),
+        Some(Topic::Completions) => long_help(&["delay", "completions"]),
         Some(Topic::ExitCodes) => exit_code::help(),
     };
     write!(anstream::stdout(), "{text}").map_err(Error::Output)?;
@@ -42,7 +43,7 @@ mod tests {
 
     #[test]
     fn every_topic_has_its_help() {
-        for name in ["list", "test", "merge", "replay", "show", "pin", "check"] {
+        for name in ["list", "test", "merge", "replay", "show", "pin", "check", "completions"] {
             assert!(
                 anstream::adapter::strip_str(&long_help(&["delay", name]))
                     .to_string()

@@ -2,6 +2,7 @@
 
 pub(crate) mod attach;
 pub(crate) mod check;
+pub(crate) mod completions;
 pub(crate) mod help;
 pub(crate) mod list;
 pub(crate) mod merge;
