@@ -22,6 +22,7 @@ fn watching_changes_no_verdict_and_names_what_it_cannot_follow() {
     run("right_").ends_with(0).says(&["9 passed, 1 failed as expected"]).does_not_say("not watched:");
     run("static_that_grows").ends_with(100).says(&["ERROR", "`REGISTRY`", "`#[tokio::test]`"]);
     run("static_that_is_set_once").ends_with(0).says(&["OPEN", "`LEADER`", "`#[tokio::test]`"]);
+    run("own_lock").ends_with(100).says(&["writes 7 to", "reads 7 in"]).does_not_say("std lock");
     run("own_mistake").ends_with(100).says(&["ERROR", "a bug in delay"]).does_not_say("delay pin");
 }
 

@@ -214,3 +214,12 @@ async fn static_that_is_set_once() {
 async fn own_mistake() {
     assert!(flip().await, "[delay internal bug] a rule is broken");
 }
+
+#[delay_test(budget = "1h")]
+async fn own_lock() {
+    let (first, flag) = (Arc::new(delay::sync::RwLock::new(AtomicUsize::new(0))), 7);
+    let second = Arc::clone(&first);
+    task::spawn(async move { second.read().await.store(flag, SeqCst) });
+    let guard = first.read().await;
+    assert_eq!(guard.load(SeqCst), guard.load(SeqCst));
+}

@@ -297,3 +297,11 @@ pub(super) fn refused() -> TryLockError {
         Ok(_) => crate::bug!("a lock is held twice"),
     }
 }
+
+/// Shares the lock of tokio's that holds the user's value. The World decides who gets it, so its atomics need no watching.
+pub(super) fn shared<L, T>(mut lock: L, value_of: fn(&mut L) -> &mut T) -> std::sync::Arc<L> {
+    let offset = std::ptr::from_mut(value_of(&mut lock)).addr() - (&raw const lock).addr();
+    let lock = std::sync::Arc::new(lock);
+    delay_core::live::guards(std::sync::Arc::as_ptr(&lock).addr() + offset, size_of::<T>());
+    lock
+}

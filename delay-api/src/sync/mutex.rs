@@ -6,7 +6,9 @@
 //! Not there: `const_new`, values without a size, and the way from a guard back to its lock.
 
 use super::{
-    guard::{Access, Control, Grant, Guarded, granted, guard_maps, guard_type, guard_writes, lock_type, refused},
+    guard::{
+        Access, Control, Grant, Guarded, granted, guard_maps, guard_type, guard_writes, lock_type, refused, shared,
+    },
     permits::Held,
 };
 use crate::{
@@ -87,7 +89,7 @@ impl<T> Mutex<T> {
     #[track_caller]
     pub(super) fn with_payload(value: T, payload: Payload<T>) -> Self {
         let control = Control::new(&value, 1, payload, "mutex");
-        Self { control, value: Arc::new(theirs::Mutex::new(value)) }
+        Self { control, value: shared(theirs::Mutex::new(value), theirs::Mutex::get_mut) }
     }
 
     /// Waits for the lock. A scheduling point.

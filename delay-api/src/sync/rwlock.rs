@@ -6,7 +6,7 @@
 //! Not there: `const_new`, values without a size, and the way from a guard back to its lock.
 
 use super::{
-    guard::{Access, Control, Guarded, granted, guard_maps, guard_type, guard_writes, lock_type, refused},
+    guard::{Access, Control, Guarded, granted, guard_maps, guard_type, guard_writes, lock_type, refused, shared},
     permits::Held,
 };
 use crate::{
@@ -175,7 +175,7 @@ impl<T> RwLock<T> {
     #[track_caller]
     fn make(value: T, most: u32, payload: Payload<T>) -> Self {
         let control = Control::new(&value, most, payload, "rwlock");
-        Self { control, most, value: Arc::new(theirs::RwLock::with_max_readers(value, most)) }
+        Self { control, most, value: shared(theirs::RwLock::with_max_readers(value, most), theirs::RwLock::get_mut) }
     }
 
     #[track_caller]

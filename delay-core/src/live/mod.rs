@@ -14,7 +14,7 @@ pub mod native;
 mod run;
 mod task;
 
-pub use memory::{is_watched, statics, symbol_bytes};
+pub use memory::{guards, is_watched, statics, symbol_bytes};
 pub use native::streams;
 pub use run::{
     Footprint, GaveUp, Live, Options, Status, has_body_timed_out, has_ever_returned, learnt_bytes, mechanism,

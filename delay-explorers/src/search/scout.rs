@@ -97,7 +97,8 @@ pub fn repeats(program: Program<'_>, explorer: &AnyExplorer, settings: &Settings
 
 /// A survey near a failing path, which may lead where no random execution did. Returns only what rules splits out.
 pub fn survey_near(mut program: Program<'_>, explorer: &AnyExplorer, path: &[Choice], budget: &Budget<'_>) -> Splits {
-    (program.options.splits, program.options.premises_are_given) = (Splits::NONE, true);
+    program.options.watches &= program.options.splits.watches_memory();
+    (program.options.splits, program.options.premises_are_given) = (program.options.splits.only(Class::Begin), true);
     let (mut live, mut found) = (program.live(), Splits::NONE);
     for number in 0..(SURVEYED_STEPS_MAX / (path.len() as u64 + 1)).clamp(1, SURVEYED_MAX) {
         walk_near(&mut live, explorer, path, &mut generator(0, 0, number));

@@ -1,7 +1,7 @@
 //! The text a person reads when a test fails.
 
 use super::{
-    schedule::{Table, hanging},
+    schedule::{Table, hanging, short},
     session::Failure,
 };
 use crate::replay::story::{Ending, Neighbour, Story};
@@ -101,7 +101,7 @@ pub(super) fn waits(waits: &[Wait]) -> String {
             .ops
             .iter()
             .zip(&wait.sites)
-            .map(|(op, site)| if is_our_file(site) { op.clone() } else { format!("{op}, at {site}") });
+            .map(|(op, site)| if is_our_file(site) { op.clone() } else { format!("{op}, at {}", short(site)) });
         let what = if wait.ops.is_empty() { "ever".to_owned() } else { places.collect::<Vec<_>>().join(" or for ") };
         let _ = writeln!(text, "  {} waits for {what}", wait.process);
     }
@@ -110,7 +110,7 @@ pub(super) fn waits(waits: &[Wait]) -> String {
 
 /// An event in one line.
 pub(super) fn sentence(event: &Event) -> String {
-    let site = event.user_site().map(|site| format!(", at {}", place(site)));
+    let site = event.user_site().map(|site| format!(", at {}", short(&place(site))));
     format!("{} {}{}", event.process, event.text.lines().next().unwrap_or_default(), site.unwrap_or_default())
 }
 

@@ -5,8 +5,12 @@ use delay_core::live::event::Event;
 use delay_formats::{coverage::count, trace::wrap::wrap};
 use std::{collections::BTreeMap, ffi::OsStr, fmt::Write as _, path::Path, time::Duration};
 
-/// Only this many events at the end are shown in full.
-const EVENTS_MAX: usize = 200;
+/// A schedule with more events shows only its delays, its faults, its chain of causes, and the last events in the user's own code.
+const EVENTS_MAX: usize = 100;
+const LAST_EVENTS: usize = 12;
+
+/// With more delays than these, it shows only those that the failure was tried without.
+const TURNS_MAX: usize = 12;
 
 /// The width of the mark and the step's number.
 const MARGIN: usize = 8;
@@ -20,6 +24,8 @@ pub(super) struct Table<'s> {
     what: usize,
     when: usize,
     columns: usize,
+    /// In a long schedule, the last events in the user's own code.
+    last: Option<Vec<usize>>,
     /// How each source file is written.
     files: BTreeMap<&'static str, &'static str>,
 }
@@ -40,7 +46,10 @@ impl<'s> Table<'s> {
         let what = widest(|event| event.user_site().and(event.text.lines().next()).map_or(0, width));
         let sites = story.events.iter().filter_map(Event::user_site);
         let files = sites.map(|site| (site.file(), site.file())).collect();
-        let mut table = Self { story, who, what: what.min(60), when, columns, files };
+        let is_own = |at: &usize| story.events[*at].user_site().is_some_and(|site| dependency(site.file()).is_none());
+        let last = (story.events.len() > EVENTS_MAX)
+            .then(|| (0..story.events.len()).rev().filter(is_own).take(LAST_EVENTS).collect());
+        let mut table = Self { story, last, who, what: what.min(60), when, columns, files };
         // Editors can open a whole path, so it stays unless it takes much room that the events need.
         if table.room() < table.what && table.files.keys().any(|file| width(file) > columns / 5) {
             table.files = table.files.keys().map(|file| (*file, table.shortest(file))).collect();
@@ -109,10 +118,10 @@ impl<'s> Table<'s> {
         if event.is_fault()
             || chain.contains(&at)
             || at + 1 == events.len()
-            || self.turn(at).is_some_and(|turn| turn.without.is_some())
+            || self.turn(at).is_some_and(|turn| turn.without.is_some() || self.story.turns.len() <= TURNS_MAX)
         {
             None
-        } else if at + EVENTS_MAX < events.len() {
+        } else if self.last.as_ref().is_some_and(|last| !last.contains(&at)) {
             Some(Fold::Early)
         } else if events[..at].last().is_some_and(is_same) {
             Some(Fold::Repeated)
@@ -135,7 +144,7 @@ impl<'s> Table<'s> {
 
     /// Writes one event, with its time unless that is `shown_time`.
     fn row(&self, text: &mut String, at: usize, shown_time: u64) {
-        let Self { story, who, what, when, columns, files: _ } = *self;
+        let Self { story, who, what, when, columns, .. } = *self;
         if let Some(Turn { deviation, process, without }) = self.turn(at) {
             let matters = match without {
                 None => String::new(),
@@ -198,6 +207,11 @@ fn time(event: &Event) -> String {
     format!("at {:?}", Duration::from_nanos(event.now))
 }
 
+/// A place from the directory of its crate, if that is outside the workspace.
+pub(super) fn short(place: &str) -> &str {
+    dependency(place).and_then(|name| place.rfind(&format!("{}/src/", name.display()))).map_or(place, |at| &place[at..])
+}
+
 /// The directory of the crate that holds a file, unless it is in the workspace: cargo gives those relative paths.
 fn dependency(file: &str) -> Option<&OsStr> {
     let sources =
@@ -238,6 +252,8 @@ mod tests {
         let files = ["src/a/net.rs", "src/b/net.rs", "src/a/mod.rs", "tests/subnet.rs"];
         let table = Table { files: files.map(|file| (file, file)).into(), ..Table::of(&story, 80) };
         assert_eq!(files.map(|file| table.shortest(file)), ["a/net.rs", "b/net.rs", "a/mod.rs", "subnet.rs"]);
+        assert_eq!(short("src/a.rs:3"), "src/a.rs:3");
+        assert!(cfg!(windows) || short("/registry/src/index/tower-0.5.2/src/a.rs:3") == "tower-0.5.2/src/a.rs:3");
         let text = table.folded();
         assert!(text.lines().all(|line| line.len() <= 80) && text.matches("word").count() == 40, "{text}");
     }

@@ -3,7 +3,7 @@
 //! Source: delta debugging over the deviations, after a search that is exact where it fits its bound: SES below the
 //! finding's number of delays.
 
-use super::{confirm, reorder::reorder};
+use super::{confirm, reorder::reorder, untangle::untangle};
 use delay_core::live::Options;
 use delay_explorers::{
     any::AnyExplorer,
@@ -43,8 +43,10 @@ pub fn minimise(program: Program<'_>, explorer: &AnyExplorer, finding: Finding, 
             .until_the_body_waits(&finding)
             .unwrap_or(finding);
     }
-    let is_tangled = finding.deviations.len() > FEW_DEVIATIONS;
-    let finding = if is_tangled { reorder(&mut program.live(), explorer, finding, budget) } else { finding };
+    let is_tangled = |finding: &Finding| finding.deviations.len() > FEW_DEVIATIONS;
+    let finding =
+        is_tangled(&finding).then(|| untangle(&mut program.live(), explorer, &finding)).flatten().unwrap_or(finding);
+    let finding = if is_tangled(&finding) { reorder(&mut program.live(), explorer, finding, budget) } else { finding };
     let finding = fewer_delays(&program, explorer, finding, budget);
     let mut smaller = Smaller { live: program.live(), explorer, meter: budget.meter(), best: finding };
     smaller.drop_deviations();

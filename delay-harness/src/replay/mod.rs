@@ -6,6 +6,7 @@ pub mod minimise;
 mod reorder;
 pub mod repair;
 pub mod story;
+mod untangle;
 
 use delay_core::live::{Live, Status};
 use delay_explorers::{

@@ -191,3 +191,45 @@ fn a_failure_that_shows_once_after_the_search_is_no_pass() {
     let (stop, _) = check(check(u32::MAX).1 - 1);
     assert!(matches!(stop, delay::Stop::Nondeterministic(_)), "{stop:?}");
 }
+
+#[test]
+fn a_lost_message_is_freed_of_the_random_order_around_it() {
+    let checker = Checker::new()
+        .mode(delay::Mode::Random)
+        .faults(Faults::NONE.drop(1))
+        .budget(std::time::Duration::from_hours(1));
+    let report = checker.check(async || {
+        let mut own = Network::new(Delivery::Fifo).endpoint("own");
+        let busy = [(); 4].map(|()| {
+            task::spawn(async {
+                for _ in 0..500 {
+                    task::yield_now().await;
+                }
+            })
+        });
+        for task in busy {
+            task.await.unwrap();
+        }
+        for value in [1, 2] {
+            own.send(own.address(), value).await.unwrap();
+        }
+        assert_eq!(own.recv().await.message, 1);
+    });
+    assert_eq!(report.failure.unwrap().trace.delays, 1);
+}
+
+#[test]
+fn a_task_for_each_request_costs_no_execution_for_each() {
+    let starts = std::sync::atomic::AtomicU32::new(0);
+    let checker = Checker::new().max_delays(0).budget(std::time::Duration::from_hours(1));
+    let report = checker.check(async || {
+        starts.fetch_add(1, std::sync::atomic::Ordering::Relaxed);
+        let (sender, mut receiver) = delay::sync::mpsc::unbounded_channel();
+        for sender in std::iter::repeat_n(sender, 500) {
+            task::spawn(async move { sender.send(()) });
+            receiver.recv().await;
+        }
+    });
+    report.assert_passed();
+    assert!(starts.into_inner() < 500);
+}

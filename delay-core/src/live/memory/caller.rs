@@ -6,7 +6,7 @@ use super::{
     frames::{self, Frame, Owner},
     trial,
 };
-use crate::live::task::SITE;
+use crate::live::{native::hooks::Access, task::SITE};
 use delay_formats::{hash::IdMap, site::Site};
 use std::sync::{LazyLock, Mutex, PoisonError};
 
@@ -197,15 +197,19 @@ pub(super) struct Callers(IdMap<u64, Option<Caller>>);
 impl Callers {
     /// That of the operation under way. None if this executable's calls cannot be read.
     #[inline]
-    pub(super) fn of(&mut self, path: u64) -> Option<Caller> {
-        *self.0.entry(path).or_insert_with(|| look_up(path))
+    pub(super) fn of(&mut self, access: &Access<'_>) -> Option<Caller> {
+        self.0.get(&access.path).copied().unwrap_or_else(|| *self.0.entry(access.path).or_insert(look_up(access)))
     }
 }
 
 #[cold]
-fn look_up(path: u64) -> Option<Caller> {
+fn look_up(access: &Access<'_>) -> Option<Caller> {
     static ALL: LazyLock<Mutex<Callers>> = LazyLock::new(Mutex::default);
-    *ALL.lock().unwrap_or_else(PoisonError::into_inner).0.entry(path).or_insert_with(|| {
+    // The allocator decides nothing, and may run under the lock that a backtrace needs.
+    if frames::map()?.allocator.iter().any(|entry| access.calls.iter().any(|call| entry.contains(call))) {
+        return Some(Caller { role: Role::Hidden, ..Caller::of(&[Frame::default()])? });
+    }
+    *ALL.lock().unwrap_or_else(PoisonError::into_inner).0.entry(access.path).or_insert_with(|| {
         trial::passed()?;
         Caller::of(&frames::parse(&frames::capture(), &frames::map()?.packages))
     })

@@ -67,6 +67,20 @@ fn is_free() -> bool {
     context::is_free() && with(|_| ()).is_some()
 }
 
+fn is_own(address: usize) -> bool {
+    with(|memory| memory.heap.is_own(address)) == Some(true)
+}
+
+/// A lock of `delay` has just put the user's value at this address. The rest of that allocation is the lock's.
+pub fn guards(address: usize, bytes: usize) {
+    with(|Memory { heap, .. }| {
+        // A value without a size may stand at the very end.
+        if let Some(block) = heap.block_of(address - 1) {
+            heap.add(Block { guards: Some((address, address + bytes)), ..block });
+        }
+    });
+}
+
 fn hooks() -> Result<(), Corner> {
     platform::watch_memory().and_then(|()| frames::map().map(drop).ok_or(Corner::Unfamiliar))
 }
@@ -141,6 +155,7 @@ impl Memory {
         use waits::{shown, sleeps, wait, wake, yields};
         HANDLER.get_or_init(|| Handler {
             is_free,
+            is_own,
             access,
             elsewhere: trial::note,
             allocated,
@@ -181,13 +196,11 @@ impl Memory {
         }
         let known = self.words.get(&access.address).copied();
         let block = if known.is_none() { self.heap.block_of(access.address) } else { None };
-        // The counts of our own handles.
-        let is_ours = block.is_some_and(|block| block.is_ours && access.address < block.start + 16);
         let is_over = context.world.ledger.assumptions.is_suspended;
-        if is_ours || access.is_on_stack && known.is_none() || is_over && known.is_none_or(|word| word.gate.is_none()) {
+        if access.is_on_stack && known.is_none() || is_over && known.is_none_or(|word| word.gate.is_none()) {
             return None;
         }
-        let Some(caller) = self.callers.of(access.path) else {
+        let Some(caller) = self.callers.of(access) else {
             self.corners |= Corner::Unfamiliar.bit();
             return None;
         };
@@ -334,15 +347,8 @@ fn within<R>(f: impl FnOnce(&mut Memory, &mut Context) -> R) -> R {
 
 /// Performs an atomic operation of a task. `perform` returns false for a compare-and-swap that fails.
 fn access(access: &Access<'_>, perform: &mut dyn FnMut() -> bool) {
-    // The allocator decides nothing, and may run under the lock that a look at the calls needs.
-    let allocator = frames::map().map_or(&[][..], |map| &map.allocator);
-    if allocator.iter().any(|entry| access.calls.iter().any(|call| entry.contains(call))) {
-        perform();
-        return;
-    }
     let is_killed = |context: &Context| context.is_killed() || context.threads.is_doomed;
-    if let Some(caller) = within(|memory, context| is_killed(context).then(|| memory.callers.of(access.path))).flatten()
-    {
+    if let Some(caller) = within(|memory, context| is_killed(context).then(|| memory.callers.of(access))).flatten() {
         // It unwinds without a panic of its own.
         if caller.role == Role::Poison && access.kind == Kind::Store {
             return;
@@ -410,7 +416,7 @@ fn allocated(start: usize, bytes: usize, place: &dyn Fn() -> u64) {
         memory.futexes.extract_if(start..end, |_, _| true).for_each(drop);
         memory.held.retain(|(_, address, _)| !(start..end).contains(address));
         memory.taken = memory.taken.filter(|(_, address, _)| !(start..end).contains(address));
-        memory.heap.add(Block { start, end, by, place: place(), is_ours });
+        memory.heap.add(Block { start, end, by, place: place(), is_ours, guards: None });
     });
 }
 

@@ -49,6 +49,8 @@ pub enum Waited {
 pub struct Handler {
     /// Whether the user's code runs, and not the engine's.
     pub is_free: fn() -> bool,
+    /// Whether it need not hear of the word at an address.
+    pub is_own: fn(usize) -> bool,
     /// Performs an atomic operation of a task, by a function that returns false for a compare-and-swap that fails.
     pub access: fn(&Access<'_>, &mut dyn FnMut() -> bool),
     /// Other code has performed one, on a word that the function reads.

@@ -22,7 +22,7 @@ use delay_explorers::{
 use delay_formats::{
     coverage::{Bounded, Corner, Coverage, LiveOnlyReason},
     settings::{
-        Cache,
+        Cache, Premises,
         splits::{Class, Splits},
     },
     verdict::{Conclusion, Stop, Unsupported},
@@ -49,6 +49,8 @@ struct Run<'r, 's, 'b> {
     jobs: u32,
     /// What gives back the splits of the phases aside.
     give_back: Option<Change>,
+    /// What the survey has found, under these premises and with memory watched or not.
+    surveyed: Option<((Premises, bool), Splits)>,
     doubted: Option<Doubted>,
     /// The search that the test would report now, and its failure.
     outcome: Outcome,
@@ -73,6 +75,7 @@ pub(super) fn run(session: &mut Session<'_, '_>, explorer: &AnyExplorer) -> Repo
         time: None,
         from: None,
         give_back: None,
+        surveyed: None,
         doubted: None,
         outcome,
         failure: None,

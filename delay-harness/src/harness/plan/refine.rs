@@ -29,6 +29,8 @@ pub(super) enum Change {
     /// The premises stay from now on, right or wrong.
     Claim,
     Split(Splits),
+    /// The same for a finding that is in doubt. It was made without watching memory, and needs none.
+    Doubt(Splits),
     /// Just these splits and this patience.
     GiveBack(Splits, u64),
     /// States are no longer merged.
@@ -47,9 +49,6 @@ pub(super) struct Doubted {
 
 impl Run<'_, '_, '_> {
     pub(super) fn assume(&mut self, change: &Change) {
-        let survey = |run: &Self| {
-            scout::survey(run.session.program, run.explorer, &run.session.settings, &run.budget(SURVEY_SHARE))
-        };
         let (mut options, mut settings) = (self.session.program.options, self.session.settings);
         match *change {
             Change::Begin => {
@@ -57,7 +56,7 @@ impl Run<'_, '_, '_> {
                 #[cfg(feature = "test-hooks")]
                 options.splits.extend(options.first_splits.unwrap_or(&Splits::NONE));
                 if !options.splits.is_empty() {
-                    options.splits.extend(&survey(self));
+                    options.splits.extend(&self.survey(true));
                 }
                 if let Some((assumed, saved)) = self.session.checkpoint.and_then(Checkpoint::take) {
                     (options.premises, options.splits, self.from) = (assumed.premises, assumed.splits, Some(saved));
@@ -65,9 +64,12 @@ impl Run<'_, '_, '_> {
             }
             Change::Premises(premises) => options.premises = premises,
             Change::Claim => options.premises_are_given = true,
-            Change::Split(more) => {
+            Change::Split(more) | Change::Doubt(more) => {
                 if options.splits.is_empty() {
-                    (options.splits, options.patience) = (survey(self), options.patience / 8);
+                    (options.splits, options.patience) = (
+                        self.survey(matches!(change, Change::Split(_)) || more.watches_memory()),
+                        options.patience / 8,
+                    );
                 }
                 options.splits.extend(&more);
                 // The reduction knows neither gates, nor a clock that moves by itself, nor a poll that races with the drop of a sender.
@@ -90,6 +92,17 @@ impl Run<'_, '_, '_> {
             settings.jobs = 1;
         }
         (self.session.program.options, self.session.settings) = (options, settings);
+    }
+
+    fn survey(&mut self, watches: bool) -> Splits {
+        let (session, budget) = (&*self.session, self.budget(SURVEY_SHARE));
+        let mut program = session.program;
+        program.options.watches &= watches;
+        let under = (program.options.premises, program.options.watches);
+        self.surveyed.take_if(|(before, _)| *before != under);
+        self.surveyed
+            .get_or_insert_with(|| (under, scout::survey(program, self.explorer, &session.settings, &budget)))
+            .1
     }
 
     pub(super) fn warm_up(&mut self) -> Result<WarmUp, Refuted> {
@@ -216,7 +229,7 @@ impl Run<'_, '_, '_> {
             return Ok(Conclusion::Unsupported(Unsupported::Unmodelled(what)));
         }
         if !doubts.is_empty() {
-            self.assume(&Change::Split(doubts));
+            self.assume(&Change::Doubt(doubts));
         } else if !failure.trace.splits.is_empty() {
             self.assume(&Change::Split(scout::survey_near(before, explorer, &path, &self.session.budget.overtime())));
         }

@@ -125,7 +125,7 @@ pub(super) const SIMPLER_SHARE: Share = Until(80);
 pub(super) const GLANCE_SHARE: Share = Part(16);
 
 /// One in so many parts of the budget, for a first execution that is long.
-pub(super) const WARM_UP_PARTS: u32 = 16;
+pub(in crate::harness) const WARM_UP_PARTS: u32 = 16;
 
 /// After so many executions that began anew for the start of a task, all starts at those places are steps.
 pub(super) const RESTARTS_MAX: u32 = 32;

@@ -61,6 +61,10 @@ pub(in crate::live) fn watch_memory() -> Result<(), Corner> {
 fn on_access(address: usize, bytes: usize, kind: u8, value: &dyn Fn() -> u64, perform: &mut dyn FnMut() -> bool) {
     let kind = [Kind::Load, Kind::Store, Kind::Exchange, Kind::Update][usize::from(kind)];
     let watched = stack::from_foreign(|handler| {
+        if (handler.is_own)(address) {
+            perform();
+            return;
+        }
         let (executable, mut frames) = (executable(), [0; ACCESS_FRAMES]);
         let offset = executable.contains(&address).then(|| address - executable.start);
         let (is_on_stack, calls) = (stack::bounds().contains(&address), calls(&mut frames));
