@@ -1,17 +1,18 @@
 //! A copy of this process, with statics of its own.
 
 use super::alarm;
+use rustix::process::{Pid, Signal, WaitOptions, kill_process, set_parent_process_death_signal, waitpid};
 use std::{
     io::{Read, Write},
     net::Shutdown,
     os::unix::net::UnixStream,
     panic::{AssertUnwindSafe, catch_unwind},
-    ptr, thread,
+    thread,
 };
 
 /// A copy that does one piece of work. It ends with this value, or with the thread that has made it.
 pub struct Fork {
-    id: libc::pid_t,
+    id: Pid,
     socket: UnixStream,
 }
 
@@ -25,12 +26,11 @@ impl Fork {
         // SAFETY: glibc keeps its allocator and its threads usable in the copy, which never returns from this function.
         let id = unsafe { libc::fork() };
         if id != 0 {
-            return (id > 0).then(|| Self { id, socket });
+            return Pid::from_raw(id.max(0)).map(|id| Self { id, socket });
         }
         alarms.clear();
         drop((alarms, socket));
-        // SAFETY: it takes no pointers.
-        unsafe { libc::prctl(libc::PR_SET_PDEATHSIG, libc::SIGKILL) };
+        _ = set_parent_process_death_signal(Some(Signal::KILL));
         // The seats of this thread have lost their lenders, so the work needs a new one.
         _ = catch_unwind(AssertUnwindSafe(|| {
             thread::scope(|scope| {
@@ -63,10 +63,7 @@ impl Fork {
 
 impl Drop for Fork {
     fn drop(&mut self) {
-        // SAFETY: it is a child that nobody has waited for, so the id is still its own.
-        unsafe {
-            libc::kill(self.id, libc::SIGKILL);
-            libc::waitpid(self.id, ptr::null_mut(), 0);
-        }
+        _ = kill_process(self.id, Signal::KILL);
+        _ = waitpid(Some(self.id), WaitOptions::empty());
     }
 }

@@ -32,8 +32,7 @@ fn is_debugged() -> bool {
 
 /// Stops this thread in the debugger, and returns whether one is attached.
 pub fn break_into_debugger() -> bool {
-    // SAFETY: `raise` has no preconditions.
-    is_debugged() && unsafe { libc::raise(libc::SIGTRAP) } == 0
+    is_debugged() && signals::send(signals::thread_id(), libc::SIGTRAP)
 }
 
 /// Has the system's allocator hand back what was freed, which counts as resident until then.
@@ -46,15 +45,12 @@ pub fn trim_heap() {
 /// That of the system call.
 unsafe fn raw(number: c_long, words: [c_long; 6]) -> c_long {
     let result;
-    #[cfg(target_arch = "x86_64")]
-    // SAFETY: the kernel's calling convention, which clobbers rcx and r11.
+    // SAFETY: the kernel's calling convention, which on x86-64 clobbers rcx and r11.
     unsafe {
+        #[cfg(target_arch = "x86_64")]
         asm!("syscall", inlateout("rax") number => result, in("rdi") words[0], in("rsi") words[1], in("rdx") words[2],
             in("r10") words[3], in("r8") words[4], in("r9") words[5], lateout("rcx") _, lateout("r11") _, options(nostack));
-    }
-    #[cfg(target_arch = "aarch64")]
-    // SAFETY: the kernel's calling convention.
-    unsafe {
+        #[cfg(target_arch = "aarch64")]
         asm!("svc 0", in("x8") number, inlateout("x0") words[0] => result, in("x1") words[1], in("x2") words[2],
             in("x3") words[3], in("x4") words[4], in("x5") words[5], options(nostack));
     }

@@ -26,15 +26,19 @@ fn handle(signal: c_int, handler: Handler) {
 }
 
 pub(super) fn thread_id() -> c_int {
-    // SAFETY: it takes no arguments.
-    unsafe { raw(libc::SYS_gettid, [0; 6]) as c_int }
+    rustix::thread::gettid().as_raw_nonzero().get()
 }
 
 /// Has a thread look at its alarm. Programs that do not ask for this signal ignore it, and so do debuggers.
 pub(super) fn ring(thread: c_int) {
     handle(libc::SIGURG, rings);
+    send(thread, libc::SIGURG);
+}
+
+/// Returns whether it was sent.
+pub(super) fn send(thread: c_int, signal: c_int) -> bool {
     // SAFETY: it takes no pointers.
-    unsafe { raw(libc::SYS_tgkill, [process::id().into(), thread.into(), libc::SIGURG.into(), 0, 0, 0]) };
+    unsafe { raw(libc::SYS_tgkill, [process::id().into(), thread.into(), signal.into(), 0, 0, 0]) == 0 }
 }
 
 extern "C" fn rings(signal: c_int, _: *mut libc::siginfo_t, interrupted: *mut c_void) {
