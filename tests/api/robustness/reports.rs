@@ -135,7 +135,7 @@ fn a_fault_is_shown_however_early_it_was() {
         }
         assert_eq!(sum, 3);
     });
-    assert_says(&report, &["> 1 main sends 1", "> 3 faults duplicates 1", ".. steps 6 to 56: 51 events not shown"]);
+    assert_says(&report, &["> 1 main sends 1", "> 3 faults duplicates 1", ".. steps 6 to 243: 238 events not shown"]);
 }
 
 #[test]
@@ -194,10 +194,7 @@ fn a_failure_that_shows_once_after_the_search_is_no_pass() {
 
 #[test]
 fn a_lost_message_is_freed_of_the_random_order_around_it() {
-    let checker = Checker::new()
-        .mode(delay::Mode::Random)
-        .faults(Faults::NONE.drop(1))
-        .budget(std::time::Duration::from_hours(1));
+    let checker = Checker::new().mode(delay::Mode::Random).faults(Faults::NONE.drop(1)).budget(Duration::from_hours(1));
     let report = checker.check(async || {
         let mut own = Network::new(Delivery::Fifo).endpoint("own");
         let busy = [(); 4].map(|()| {
@@ -221,15 +218,16 @@ fn a_lost_message_is_freed_of_the_random_order_around_it() {
 #[test]
 fn a_task_for_each_request_costs_no_execution_for_each() {
     let starts = std::sync::atomic::AtomicU32::new(0);
-    let checker = Checker::new().max_delays(0).budget(std::time::Duration::from_hours(1));
+    let checker = Checker::new().mode(delay::Mode::Ss).max_delays(0).budget(Duration::from_hours(1));
     let report = checker.check(async || {
         starts.fetch_add(1, std::sync::atomic::Ordering::Relaxed);
-        let (sender, mut receiver) = delay::sync::mpsc::unbounded_channel();
+        let (sender, mut receiver) = mpsc::unbounded_channel();
         for sender in std::iter::repeat_n(sender, 500) {
             task::spawn(async move { sender.send(()) });
             receiver.recv().await;
         }
     });
     report.assert_passed();
-    assert!(starts.into_inner() < 500);
+    let starts = starts.into_inner();
+    assert!(starts < 500, "{starts}");
 }

@@ -37,9 +37,30 @@ pub(in crate::live) struct Alarm {
     is_patient: AtomicBool,
 }
 
-pub(super) fn all() -> MutexGuard<'static, Vec<&'static Alarm>> {
-    static ALL: Mutex<Vec<&'static Alarm>> = Mutex::new(Vec::new());
+/// The alarms of this process. They are used again, and never freed.
+#[derive(Default)]
+pub(super) struct Alarms {
+    all: Vec<&'static Alarm>,
+    is_ticking: bool,
+}
+
+pub(super) fn all() -> MutexGuard<'static, Alarms> {
+    static ALL: Mutex<Alarms> = Mutex::new(Alarms { all: Vec::new(), is_ticking: false });
     ALL.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+/// Ticks for as long as a thread has an alarm.
+#[expect(clippy::disallowed_methods, reason = "it takes real time")]
+fn tick_all() {
+    loop {
+        thread::sleep(Duration::from_secs(1));
+        let mut alarms = all();
+        alarms.all.iter().for_each(|alarm| alarm.tick());
+        alarms.is_ticking = alarms.all.iter().any(|alarm| alarm.thread.load(Relaxed) != 0);
+        if !alarms.is_ticking {
+            return;
+        }
+    }
 }
 
 impl Alarm {
@@ -47,17 +68,12 @@ impl Alarm {
     #[expect(clippy::disallowed_methods, reason = "the thread runs nothing of an execution")]
     pub(in crate::live) fn take() -> &'static Self {
         let mut alarms = all();
-        if alarms.is_empty() && !is_debugged() {
+        if !alarms.is_ticking && !is_debugged() {
             // Without the thread no call is cut off, which leaves the command's own limit.
-            _ = thread::Builder::new().name("delay-alarm".to_owned()).spawn(|| {
-                loop {
-                    thread::sleep(Duration::from_secs(1));
-                    all().iter().for_each(|alarm| alarm.tick());
-                }
-            });
+            alarms.is_ticking = thread::Builder::new().name("delay-alarm".to_owned()).spawn(tick_all).is_ok();
         }
-        let free = alarms.iter().copied().find(|alarm| alarm.thread.load(Relaxed) == 0);
-        let alarm = free.unwrap_or_else(|| alarms.push_mut(Box::leak(Box::default())));
+        let free = alarms.all.iter().copied().find(|alarm| alarm.thread.load(Relaxed) == 0);
+        let alarm = free.unwrap_or_else(|| alarms.all.push_mut(Box::leak(Box::default())));
         alarm.thread.store(signals::thread_id(), Relaxed);
         alarm
     }

@@ -28,7 +28,7 @@ impl Fork {
         if id != 0 {
             return Pid::from_raw(id.max(0)).map(|id| Self { id, socket });
         }
-        alarms.clear();
+        *alarms = alarm::Alarms::default();
         drop((alarms, socket));
         _ = set_parent_process_death_signal(Some(Signal::KILL));
         // The seats of this thread have lost their lenders, so the work needs a new one.
