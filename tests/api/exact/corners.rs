@@ -587,7 +587,7 @@ fn a_look_at_a_timer_sees_that_a_later_one_has_fired() {
 #[test]
 #[cfg(all(target_os = "linux", target_env = "gnu", not(delay_portable)))]
 fn a_token_cancels_its_children_one_by_one() {
-    async fn implies(seen: &'static [usize], asked: usize) {
+    fn implies(seen: &'static [usize], asked: usize) {
         let parent = CancellationToken::new();
         let tokens = [parent.clone(), parent.child_token(), parent.child_token()];
         task::spawn(async move { parent.cancel() });
@@ -595,9 +595,9 @@ fn a_token_cancels_its_children_one_by_one() {
             assert!(tokens[asked].is_cancelled(), "not yet");
         }
     }
-    finds(&CHECKER, "not yet", || implies(&[2], 1));
+    finds(&CHECKER, "not yet", || async { implies(&[2], 1) });
     for (seen, asked) in [(&[2][..], 2), (&[2], 0), (&[0], 1), (&[2, 0], 1)] {
-        passes(&CHECKER, move || implies(seen, asked));
+        passes(&CHECKER, move || async move { implies(seen, asked) });
     }
 }
 

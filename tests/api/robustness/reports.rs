@@ -194,7 +194,7 @@ fn a_failure_that_shows_once_after_the_search_is_no_pass() {
 
 #[test]
 fn a_lost_message_is_freed_of_the_random_order_around_it() {
-    let checker = Checker::new().mode(delay::Mode::Random).faults(Faults::NONE.drop(1)).budget(Duration::from_hours(1));
+    let checker = Checker::new().mode(Mode::Random).faults(Faults::NONE.drop(1)).budget(Duration::from_hours(1));
     let report = checker.check(async || {
         let mut own = Network::new(Delivery::Fifo).endpoint("own");
         let busy = [(); 4].map(|()| {
@@ -218,7 +218,7 @@ fn a_lost_message_is_freed_of_the_random_order_around_it() {
 #[test]
 fn a_task_for_each_request_costs_no_execution_for_each() {
     let starts = std::sync::atomic::AtomicU32::new(0);
-    let checker = Checker::new().mode(delay::Mode::Ss).max_delays(0).budget(Duration::from_hours(1));
+    let checker = Checker::new().mode(Mode::Ss).max_delays(0).budget(Duration::from_hours(1));
     let report = checker.check(async || {
         starts.fetch_add(1, std::sync::atomic::Ordering::Relaxed);
         let (sender, mut receiver) = mpsc::unbounded_channel();
