@@ -55,7 +55,7 @@ async fn mistake_hash_order() {
 async fn mistake_in_a_message() {
     static IDS: AtomicU32 = AtomicU32::new(0);
     let (tx, _rx) = mpsc::channel_with(1, Payload::visible());
-    let _ = tx.send(IDS.fetch_add(1, Relaxed)).await;
+    let _ = tx.send(IDS.swap(IDS.load(Relaxed) + 1, Relaxed)).await;
     coins(3).await;
 }
 

@@ -82,7 +82,7 @@ async fn deadlocks() {
 async fn is_not_deterministic() {
     use std::sync::atomic::{AtomicU32, Ordering};
     static CALLS: AtomicU32 = AtomicU32::new(0);
-    let extra = CALLS.fetch_add(1, Ordering::Relaxed) % 3;
+    let extra = CALLS.swap(CALLS.load(Ordering::Relaxed) + 1, Ordering::Relaxed) % 3;
     for _ in 0..=extra {
         task::spawn(task::yield_now());
     }

@@ -32,7 +32,7 @@ use delay_formats::{
     coverage::Corner,
     hash::{Fingerprint, IdSet},
     limits,
-    settings::splits::{Class, Key, Origin},
+    settings::splits::{Class, Key, Origin, Splits},
     site::Site,
 };
 pub use frames::symbol_bytes;
@@ -116,14 +116,11 @@ impl Word {
 
 /// What a search knows of memory.
 #[derive(Debug, Default)]
-#[expect(clippy::struct_excessive_bools, reason = "facts that have nothing to do with each other")]
 pub(super) struct Memory {
     /// Hooks call.
     is_on: bool,
     /// A bit each of [`Corner`].
     corners: u32,
-    /// Static counters start anew in each execution.
-    renews_counters: bool,
     callers: Callers,
     /// The uses that the table of races has.
     noted: IdSet<u64>,
@@ -172,8 +169,8 @@ impl Memory {
     }
 
     /// What could not be watched, a bit each.
-    pub(super) fn corners(&self) -> u32 {
-        self.corners | if self.renews_counters && statics::are_counters() { 0 } else { statics::corners() }
+    pub(super) fn corners(&self, splits: &Splits) -> u32 {
+        self.corners | if splits.has_class(Class::Fresh) && statics::are_counters() { 0 } else { statics::corners() }
     }
 
     /// An execution begins.
@@ -210,7 +207,6 @@ impl Memory {
                 statics::note(offset, access, caller, context.world.ledger.is_alone());
             }
             if known.is_none() && caller.role == Role::Plain && context.hint(Hint::Splits(Class::Fresh.key())) {
-                self.renews_counters = true;
                 statics::counter(offset).map(access.set);
             }
         }
