@@ -7,6 +7,9 @@ use std::{fmt, str::FromStr};
 /// Names the file with a [`Code`] for each [`CODE_BYTES`] of the executable. Without it the simulator passes every call on.
 pub const MAP_ENV: &str = "CARGO_DELAY_SIM_MAP";
 
+/// The extension of the file beside it that names functions: a line `START NAME` for each, in the order of addresses.
+pub const FUNCTIONS_EXTENSION: &str = "functions";
+
 /// Names the file for what an execution prints.
 pub const OUTPUT_ENV: &str = "CARGO_DELAY_SIM_OUTPUT";
 
@@ -289,12 +292,45 @@ macro_rules! record {
 }
 
 record! {
-    /// A departure from the explorer's order. It counts the steps of its own task, so it stays valid when others are removed.
+    /// What a step does and in which function, as the hashes of their names. Edits elsewhere leave it as it is.
+    #[derive(Copy, Default)]
+    Label ':' {
+        operation: u32,
+        function: u32,
+    }
+}
+
+impl Label {
+    /// Stands for any step of a task. Traces that name no operation count these.
+    pub const ANY: Self = Self { operation: 0, function: 0 };
+
+    /// Of a text such as `at Mutex::lock in Cart::add`.
+    pub fn of(text: &str) -> Self {
+        let (operation, function) = text.split_once(" in ").unwrap_or((text, ""));
+        Self { operation: mix_bytes(1, operation) as u32, function: mix_bytes(1, function) as u32 }
+    }
+}
+
+record! {
+    /// A departure from the explorer's order. It counts only its own task's steps with one label, so it stays valid
+    /// when other deviations are removed, or the program is edited.
     Deviation ',' {
         process: String,
+        label: Label,
+        /// From 1.
         nth: u32,
         /// From 1.
         alternative: u32,
+    }
+}
+
+record! {
+    /// A deviation that took place.
+    Taken '\t' {
+        step: u32,
+        deviation: Deviation,
+        /// Of its label.
+        text: String,
     }
 }
 
@@ -367,7 +403,11 @@ record! {
         kind: Kind,
         step: u32,
         process: String,
+        /// Among all steps of its process.
         nth: u32,
+        label: Label,
+        /// Among those with this label; 0 if it is no step.
+        visit: u32,
         site: Site,
         /// What it touched, if that is shared; else 0.
         address: usize,
@@ -445,6 +485,7 @@ impl Schedule {
 pub enum Reply {
     Candidate(Candidate),
     Swept(Swept),
+    Taken(Taken),
     Event(Event),
     Fact(Fact, String),
     Totals(Totals),
@@ -457,6 +498,7 @@ impl fmt::Display for Reply {
         match self {
             Self::Candidate(candidate) => write!(f, "candidate {candidate}"),
             Self::Swept(swept) => write!(f, "swept {swept}"),
+            Self::Taken(taken) => write!(f, "taken {taken}"),
             Self::Event(event) => write!(f, "event {event}"),
             Self::Fact(fact, text) => write!(f, "{fact} {text}"),
             Self::Totals(totals) => write!(f, "totals {totals}"),
@@ -471,6 +513,7 @@ impl Reply {
         Some(match line.split_once(' ')? {
             ("candidate", rest) => Self::Candidate(rest.parse().ok()?),
             ("swept", rest) => Self::Swept(rest.parse().ok()?),
+            ("taken", rest) => Self::Taken(rest.parse().ok()?),
             ("event", rest) => Self::Event(rest.parse().ok()?),
             ("totals", rest) => Self::Totals(rest.parse().ok()?),
             ("exit", rest) => Self::Exit(rest.parse().ok()?),

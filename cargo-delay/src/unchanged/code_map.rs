@@ -2,7 +2,7 @@
 
 use delay_sim::wire::{CODE_BYTES, Code};
 use object::{Object as _, ObjectSymbol as _, SymbolKind};
-use std::{io, ops::Range};
+use std::{collections::BTreeMap, io, ops::Range};
 
 /// Beginnings of paths. The first match counts.
 const CLASSES: [(Code, &str); 5] = [
@@ -42,15 +42,20 @@ pub(super) fn demangle(symbol: &str) -> String {
     format!("{:#}", rustc_demangle::demangle(symbol))
 }
 
-/// The file that the simulator reads. `own` are the crates of the workspace.
-pub(super) fn map(functions: &[Function], own: &[String]) -> Vec<u8> {
-    let mut map = Vec::new();
+/// The two files that the simulator reads: whose code is where, and the names of the functions that a site can be in.
+/// `own` are the crates of the workspace.
+pub(super) fn map(functions: &[Function], own: &[String]) -> (Vec<u8>, String) {
+    let (mut map, mut names) = (Vec::new(), BTreeMap::new());
     for Function { name, addresses } in functions {
         let (start, end) = (addresses.start as usize / CODE_BYTES, (addresses.end as usize).div_ceil(CODE_BYTES));
+        let code = classify(name, own);
         map.resize(map.len().max(end), Code::Glue as u8);
-        map[start..end].fill(classify(name, own) as u8);
+        map[start..end].fill(code as u8);
+        if code != Code::Glue {
+            names.insert(addresses.start, format!("{} {}\n", addresses.start, short_name(name)));
+        }
     }
-    map
+    (map, names.into_values().collect())
 }
 
 /// What follows the name, if the function is one that the compiler writes to drop a value. It has another name from Rust 1.97 on.

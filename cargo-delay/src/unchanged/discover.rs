@@ -10,6 +10,7 @@ use crate::{
     workspace::Workspace,
 };
 use delay_formats::protocol::{Kind, TestRecord};
+use delay_sim::wire::FUNCTIONS_EXTENSION;
 use std::{collections::HashMap, ffi::OsString, fs, io, sync::Arc};
 
 /// Builds the `packages` for the simulator and returns their tests.
@@ -53,7 +54,9 @@ fn tests_of(
         return Ok(Some(Vec::new()));
     }
     let map = binary.path.with_extension("code-map").into_std_path_buf();
-    build::write(&map, &code_map::map(&functions, &workspace.crates())).map_err(unreadable)?;
+    let (owners, short_names) = code_map::map(&functions, &workspace.crates());
+    build::write(&map, &owners).map_err(unreadable)?;
+    build::write(&map.with_extension(FUNCTIONS_EXTENSION), short_names.as_bytes()).map_err(unreadable)?;
     let lines =
         addr2line::Loader::new(&binary.path).map_err(|error| unreadable(io::Error::other(error.to_string())))?;
     // Looking for records means reading all of the binary, if it has none.

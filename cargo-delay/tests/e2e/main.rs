@@ -23,6 +23,8 @@ mod readme;
 mod refused;
 mod replay;
 mod run;
+#[cfg(all(target_os = "linux", target_env = "gnu", not(delay_portable)))]
+mod schedules;
 mod screen;
 mod shards;
 mod show;

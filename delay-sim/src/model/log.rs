@@ -1,7 +1,7 @@
 //! What happened in an execution.
 
 use super::Model;
-use crate::wire::{Addresses, Event, Fact, Kind, Reply, Site, Totals, mix};
+use crate::wire::{Addresses, Event, Fact, Kind, Label, Reply, Site, Totals, mix};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Later operations are not kept, but for a few after each deviation.
@@ -20,6 +20,8 @@ pub(super) struct Entry {
     pub(super) step: u32,
     pub(super) process: u32,
     pub(super) nth: u32,
+    pub(super) label: Label,
+    pub(super) visit: u32,
     pub(super) site: Site,
     pub(super) address: usize,
     /// How many deviations make a difference here.
@@ -33,8 +35,21 @@ pub(super) struct Entry {
 
 impl Entry {
     pub(super) fn of(kind: Kind, step: u32, process: u32, nth: u32, site: Site, address: usize) -> Self {
-        let (alternatives, is_new_line, is_new_call, hides_more) = Default::default();
-        Self { kind, step, process, nth, site, address, alternatives, is_new_line, is_new_call, hides_more }
+        let (label, visit, alternatives, is_new_line, is_new_call, hides_more) = Default::default();
+        Self {
+            kind,
+            step,
+            process,
+            nth,
+            label,
+            visit,
+            site,
+            address,
+            alternatives,
+            is_new_line,
+            is_new_call,
+            hides_more,
+        }
     }
 }
 
@@ -171,6 +186,7 @@ impl Model {
         let digest = self.log.entries.iter().filter(|entry| entry.kind != Kind::Print).map(of_entry).fold(0, mix);
         let mut replies = if self.limits.is_narrated { self.events() } else { self.candidates(digest) };
         replies.extend(self.swept.iter().cloned().map(Reply::Swept));
+        replies.extend(self.taken.iter().cloned().map(Reply::Taken));
         replies.extend(self.facts.iter().map(|(fact, text)| Reply::Fact(*fact, text.clone())));
         replies.push(Reply::Totals(Totals { steps: self.steps, nanoseconds: self.clock.now(), digest }));
         replies
@@ -188,7 +204,7 @@ impl Model {
             }
         }
         let shared = self.log.shared();
-        let event = |(index, &Entry { kind, step, process, nth, site, address, .. }): (usize, &Entry)| {
+        let event = |(index, &Entry { kind, step, process, nth, label, visit, site, address, .. }): (usize, &Entry)| {
             let is_told = matches!(kind, Kind::Panic | Kind::Print) || shared.binary_search(&address).is_ok();
             let (text, stack) = self.log.texts.get(&index).cloned().unwrap_or_default();
             let process = self.processes[process as usize].name.clone();
@@ -197,6 +213,8 @@ impl Model {
                 step,
                 process,
                 nth,
+                label,
+                visit,
                 site,
                 address: if is_told { address } else { 0 },
                 stack,

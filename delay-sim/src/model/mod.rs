@@ -5,16 +5,21 @@
 pub(crate) mod clock;
 pub(crate) mod hosts;
 pub(crate) mod kernel;
+pub(crate) mod labels;
 pub(crate) mod log;
 mod offers;
 pub(crate) mod queue;
 mod steps;
+mod table;
 pub(crate) mod tasks;
 
-use crate::wire::{Addresses, Fact, Fault, Kind, Limits, MAIN, Schedule, Site, Swept, Switch, mix, mix_bytes};
+use crate::wire::{
+    Addresses, Fact, Fault, Kind, Label, Limits, MAIN, Schedule, Site, Swept, Switch, Taken, mix, mix_bytes,
+};
 use clock::Clock;
 use hosts::Hosts;
 use kernel::Kernel;
+use labels::{Functions, Labels};
 use log::Log;
 use queue::{Queue, Turn};
 use std::collections::BTreeMap;
@@ -36,8 +41,8 @@ pub(crate) struct Process {
     /// Of its name and the seed.
     hash: u64,
     steps: u32,
-    /// Its steps at which the schedule deviates, and the alternatives.
-    deviations: Vec<(u32, u32)>,
+    /// The alternatives that the schedule has for its steps, by their labels and numbers.
+    deviations: table::Table<(Label, u32), u32>,
     /// Its last operation, or where it was spawned.
     pub(crate) site: Site,
     /// The calls that led there, if the execution is narrated.
@@ -46,8 +51,8 @@ pub(crate) struct Process {
     spin: Spin,
     /// How many reads of sockets and pipes in a row have found nothing.
     pub(crate) empty_reads: u32,
-    /// The step that has asked for a delay when its operation is done.
-    pub(crate) pauses_after: Option<u32>,
+    /// It is to be delayed when its operation is done.
+    pub(crate) pauses_after: bool,
     /// It has been delayed at one of the model's `barriers`.
     has_met_barrier: bool,
     /// Its present call is one of those that a long execution does not log.
@@ -106,6 +111,8 @@ pub(crate) struct Model {
     /// By place, how many more steps there until the sweep deviates.
     unswept: BTreeMap<u64, u32>,
     swept: Vec<Swept>,
+    taken: Vec<Taken>,
+    labels: Labels,
     pub(crate) clock: Clock,
     pub(crate) kernel: Kernel,
     pub(crate) tasks: Tasks,
@@ -116,12 +123,14 @@ pub(crate) struct Model {
 }
 
 impl Model {
-    pub(crate) fn new(schedule: Schedule, limits: Limits) -> Self {
+    pub(crate) fn new(schedule: Schedule, limits: Limits, functions: Functions) -> Self {
         Self {
             queue: Queue::new(schedule.settings.explorer),
             budgets: schedule.settings.faults.iter().copied().collect(),
             unswept: schedule.sweep.iter().map(|visit| (visit.place, visit.nth)).collect(),
             swept: Vec::new(),
+            taken: Vec::new(),
+            labels: Labels::new(functions),
             schedule,
             limits,
             processes: vec![Process::default()],
@@ -168,7 +177,7 @@ impl Model {
             self.note(Kind::Note, site, 0, format!("spawns {name}"));
         }
         let own = self.schedule.deviations.iter().filter(|deviation| deviation.process == name);
-        let deviations = own.map(|deviation| (deviation.nth, deviation.alternative)).collect();
+        let deviations = own.map(|it| ((it.label, it.nth), it.alternative)).collect();
         let hash = mix_bytes(self.schedule.seed, &name);
         let host = self.me().host;
         self.processes.push(Process { name, hash, deviations, site, host, ..Process::default() });

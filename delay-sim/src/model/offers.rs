@@ -64,6 +64,11 @@ fn is_overtakable(entries: &[Entry]) -> Vec<bool> {
 }
 
 impl Model {
+    pub(super) fn deviation(&self, entry: &Entry, alternative: u32) -> Deviation {
+        let process = self.processes[entry.process as usize].name.clone();
+        Deviation { process, label: entry.label, nth: entry.visit, alternative }
+    }
+
     /// The alternative that the schedule's sweep has for this step, or 0. What is shared is not known yet, so any step of a call will do.
     pub(super) fn sweep(&mut self, entry: &Entry) -> u32 {
         let before = entry.place(true, 0).map(|(place, _)| (place, delay::LONG));
@@ -74,7 +79,7 @@ impl Model {
                 Some(visits @ 2..) => *visits -= 1,
                 Some(_) => {
                     self.unswept.remove(&place);
-                    let deviation = Deviation { process: self.me().name.clone(), nth: entry.nth, alternative };
+                    let deviation = self.deviation(entry, alternative);
                     self.swept.push(Swept { place, deviation });
                     return alternative;
                 }
@@ -116,8 +121,7 @@ impl Model {
     pub(super) fn candidates(&self, digest: u64) -> Vec<Reply> {
         let mut replies = Vec::new();
         let mut offer = |place, weight, steps, entry: &Entry, alternative| {
-            let process = self.processes[entry.process as usize].name.clone();
-            let deviation = Deviation { process, nth: entry.nth, alternative };
+            let deviation = self.deviation(entry, alternative);
             replies.push(Reply::Candidate(Candidate {
                 place,
                 weight,

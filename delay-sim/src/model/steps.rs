@@ -1,7 +1,7 @@
 //! The steps of the running process, and what the schedule does at them.
 
 use super::{Model, log::Entry, queue::Turn};
-use crate::wire::{Fault, Kind, Site, Switch, delay, mix_bytes};
+use crate::wire::{Fault, Kind, Label, Site, Switch, Taken, delay, mix_bytes};
 
 /// After this many reads of the same few words, and nothing else, a process is taken to wait for another.
 const REREADS_MAX: u32 = 200;
@@ -32,16 +32,27 @@ impl Model {
         self.clock.tick();
         let Some(site) = site else { return 0 };
         let (process, step) = (self.current as u32, self.steps);
+        let (label, visit) = self.labels.visit(process, kind, site);
         let me = self.me();
         me.steps += 1;
         let (nth, before) = (me.steps, me.site);
-        let deviation = me.deviations.iter().find(|(at, _)| *at == nth).map_or(0, |(_, alternative)| *alternative);
+        let deviation = *me.deviations.get(&(label, visit)).or(me.deviations.get(&(Label::ANY, nth))).unwrap_or(&0);
         me.site = if site.caller == 0 { before } else { site };
         let (is_new_line, is_new_call) = (site.own != before.own, site.caller != before.caller);
-        let entry =
-            Entry { alternatives, is_new_line, is_new_call, ..Entry::of(kind, step, process, nth, site, address) };
+        let entry = Entry {
+            label,
+            visit,
+            alternatives,
+            is_new_line,
+            is_new_call,
+            ..Entry::of(kind, step, process, nth, site, address)
+        };
         let may_sweep = !self.unswept.is_empty() && deviation == 0 && alternatives > 0 && self.log.is_open;
         let deviation = if may_sweep { self.sweep(&entry) } else { deviation };
+        if deviation > 0 {
+            let text = self.labels.text(kind, site);
+            self.taken.push(Taken { step, deviation: self.deviation(&entry, deviation), text });
+        }
         self.record(entry);
         deviation
     }
@@ -57,7 +68,7 @@ impl Model {
             0 if self.meets_barrier(kind, site) => "is delayed there too",
             0 => return self.is_preempted(kind, address),
             delay::AFTER => {
-                self.me().pauses_after = Some(self.me().steps);
+                self.me().pauses_after = true;
                 return false;
             }
             delay::ONE_TURN => "is delayed for one turn",
@@ -95,13 +106,9 @@ impl Model {
     /// The running process has done the operation after which the schedule delays it.
     pub(crate) fn pause(&mut self) {
         self.enqueue(self.current, Turn::Delayed);
-        let me = self.me();
-        let (site, asked) = (me.site, me.pauses_after.take());
+        self.me().pauses_after = false;
+        let site = self.me().site;
         self.note(Kind::Deviation, site, 0, "is delayed after this, until the others wait".to_owned());
-        // Traces name the step that asked. That is an earlier one if it was no atomic operation.
-        if let (Some(entry), Some(nth)) = (self.log.entries.last_mut(), asked) {
-            entry.nth = nth;
-        }
     }
 
     /// The running process has its turn again after [`Self::point`], and does what it was about to.

@@ -38,7 +38,7 @@ pub(super) fn on_atomic<T: Into<u128>>(
     };
     sim.access(if changes { Kind::Write } else { Kind::Read }, address, verb == Verb::Subtract && peek() <= 2);
     perform();
-    if sim.model.me().pauses_after.is_some() {
+    if sim.model.me().pauses_after {
         sim.model.pause();
         sim.switch();
     }

@@ -4,8 +4,8 @@
 
 use super::{frames, turns::Sim, watch};
 use crate::{
-    model::Model,
-    wire::{Fact, Limits, MAP_ENV, OUTPUT_ENV, REQUEST_ENV, Reply, Schedule},
+    model::{Model, labels::Functions},
+    wire::{FUNCTIONS_EXTENSION, Fact, Limits, MAP_ENV, OUTPUT_ENV, REQUEST_ENV, Reply, Schedule},
 };
 use std::{
     env,
@@ -17,6 +17,7 @@ use std::{
         fd::{AsFd as _, AsRawFd as _, IntoRawFd as _},
         unix::ffi::OsStrExt as _,
     },
+    path::Path,
     sync::OnceLock,
 };
 
@@ -74,14 +75,21 @@ fn parse(request: &str) -> io::Result<(Schedule, Limits)> {
     Schedule::from_request(request).ok_or_else(|| io::ErrorKind::InvalidData.into())
 }
 
+fn read_functions(map: &Path) -> io::Result<Functions> {
+    let lines = fs::read_to_string(map.with_extension(FUNCTIONS_EXTENSION))?.leak().lines();
+    let functions = lines.filter_map(|line| line.split_once(' ').and_then(|(at, name)| Some((at.parse().ok()?, name))));
+    Ok(functions.collect::<Vec<_>>().leak())
+}
+
 /// Returns in each child.
 unsafe fn serve(map: &OsStr) -> io::Result<()> {
     frames::set_map(fs::read(map)?);
+    let functions = read_functions(map.as_ref())?;
     // Threads take turns, so more arenas would only cost page faults.
     libc::mallopt(libc::M_ARENA_MAX, 1);
     watch::catch_signals();
     if let Ok(request) = env::var(REQUEST_ENV) {
-        return parse(&request).map(|(schedule, limits)| Sim::start(Model::new(schedule, limits)));
+        return parse(&request).map(|(schedule, limits)| Sim::start(Model::new(schedule, limits, functions)));
     }
     let output = env::var_os(OUTPUT_ENV).unwrap_or_default();
     let replies = File::from(io::stdout().as_fd().try_clone_to_owned()?);
@@ -101,7 +109,7 @@ unsafe fn serve(map: &OsStr) -> io::Result<()> {
             -1 => return Err(io::Error::last_os_error()),
             0 => {
                 drop(requests);
-                return begin(schedule, limits, &output);
+                return begin(Model::new(schedule, limits, functions), &output);
             }
             child => watch::child(child, limits),
         };
@@ -112,8 +120,8 @@ unsafe fn serve(map: &OsStr) -> io::Result<()> {
     libc::_exit(0)
 }
 
-unsafe fn begin(schedule: Schedule, limits: Limits, output: &OsStr) -> io::Result<()> {
-    let output = limits.is_narrated.then(|| File::options().write(true).open(output)).transpose()?;
+unsafe fn begin(model: Model, output: &OsStr) -> io::Result<()> {
+    let output = model.limits.is_narrated.then(|| File::options().write(true).open(output)).transpose()?;
     for fd in [libc::STDOUT_FILENO, libc::STDERR_FILENO] {
         libc::dup2(output.as_ref().map_or(0, File::as_raw_fd), fd);
     }
@@ -125,7 +133,7 @@ unsafe fn begin(schedule: Schedule, limits: Limits, output: &OsStr) -> io::Resul
     libc::CPU_SET(libc::sched_getcpu().max(0) as usize, &mut processors);
     libc::sched_setaffinity(0, size_of_val(&processors), &raw const processors);
     libc::atexit(at_exit);
-    Sim::start(Model::new(schedule, limits));
+    Sim::start(model);
     Ok(())
 }
 

@@ -2,8 +2,8 @@
 
 use super::Job;
 use crate::outcome::KILLED;
-use delay_formats::{numbers, trace};
-use delay_sim::wire::{Addresses, Candidate, Event, Fact, Kind, Limits, Schedule, Swept, Totals};
+use delay_formats::numbers;
+use delay_sim::wire::{Addresses, Candidate, Event, Fact, Limits, Swept, Taken, Totals};
 use std::{
     collections::BTreeMap,
     io::{self, Write as _},
@@ -41,6 +41,7 @@ pub(super) struct Execution {
     pub(super) totals: Totals,
     pub(super) candidates: Vec<Candidate>,
     pub(super) swept: Vec<Swept>,
+    pub(super) taken: Vec<Taken>,
     /// These two only if it was narrated.
     pub(super) events: Vec<Event>,
     pub(super) output: Vec<u8>,
@@ -49,20 +50,6 @@ pub(super) struct Execution {
 impl Execution {
     pub(super) fn has(&self, fact: Fact) -> bool {
         self.facts.contains_key(&fact)
-    }
-
-    /// Those of `schedule` that took place, if it was narrated.
-    pub(super) fn deviations(&self, schedule: &Schedule) -> Vec<trace::Deviation> {
-        let applied = |event: &Event| {
-            let asked = schedule.deviations.iter().find(|it| it.process == event.process && it.nth == event.nth)?;
-            Some(trace::Deviation {
-                step: event.step - 1,
-                delays: asked.alternative,
-                process: event.process.clone(),
-                nth: event.nth,
-            })
-        };
-        self.events.iter().filter(|event| event.kind == Kind::Deviation).filter_map(applied).collect()
     }
 
     /// The callers of its first panics.

@@ -6,6 +6,7 @@ mod execution;
 mod finding;
 mod minimise;
 mod names;
+mod repair;
 mod sampler;
 mod search;
 mod server;

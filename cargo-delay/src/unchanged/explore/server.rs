@@ -101,6 +101,7 @@ impl Server {
             match Reply::parse(&String::from_utf8_lossy(&line?)) {
                 Some(Reply::Candidate(candidate)) => execution.candidates.push(candidate),
                 Some(Reply::Swept(swept)) => execution.swept.push(swept),
+                Some(Reply::Taken(taken)) => execution.taken.push(taken),
                 Some(Reply::Event(event)) => execution.events.push(event),
                 Some(Reply::Fact(fact, text)) => drop(execution.facts.insert(fact, text)),
                 Some(Reply::Totals(totals)) => execution.totals = totals,

@@ -14,7 +14,7 @@ use delay_formats::{
         pin, text,
     },
 };
-use delay_sim::wire::{Deviation, Schedule};
+use delay_sim::wire::{Deviation, Label, Schedule, Taken};
 use std::{
     env, io,
     path::{Path, PathBuf},
@@ -24,12 +24,20 @@ use std::{
 const TRACE_LINES: usize = 500;
 const DIVERGED: &str = "the program no longer has the steps that were delayed";
 
+/// Stands between a task and the text of a label, as in `task 1, at Mutex::lock in Cart::add`.
+const BEFORE_LABEL: &str = ", ";
+
+fn saved(Taken { step, deviation, text }: &Taken) -> trace::Deviation {
+    let process = format!("{}{BEFORE_LABEL}{text}", deviation.process);
+    trace::Deviation { step: step - 1, delays: deviation.alternative, process, nth: deviation.nth }
+}
+
 fn schedule_of(trace: &Trace) -> io::Result<Schedule> {
     let settings = trace.explorer.parse().map_err(|why| io::Error::other(format!("cannot follow the trace: {why}")))?;
-    let deviation = |it: &trace::Deviation| Deviation {
-        process: it.process.replace([',', '\t', '\n'], ""),
-        nth: it.nth,
-        alternative: it.delays,
+    let deviation = |it: &trace::Deviation| {
+        let labelled = it.process.split_once(BEFORE_LABEL).map(|(process, text)| (process, Label::of(text)));
+        let (process, label) = labelled.unwrap_or((&it.process, Label::ANY));
+        Deviation { process: process.replace([',', '\t', '\n'], ""), label, nth: it.nth, alternative: it.delays }
     };
     Ok(Schedule::new(settings, trace.seed, trace.schedule.iter().map(deviation).collect()))
 }
@@ -37,7 +45,7 @@ fn schedule_of(trace: &Trace) -> io::Result<Schedule> {
 impl Session<'_> {
     #[expect(clippy::default_trait_access, reason = "settings of the engine, whose types the command does not know")]
     fn trace(&self, schedule: &Schedule, story: &Story<'_>) -> Trace {
-        let deviations = story.execution.deviations(schedule);
+        let deviations: Vec<_> = story.execution.taken.iter().map(saved).collect();
         let line = |Note { step, process, text, .. }| Line { step, process, text };
         Trace {
             test: self.job.test_name(),
@@ -83,7 +91,7 @@ impl Session<'_> {
         self.budget.max_steps = trace.max_steps;
         // That it was saved shows that other schedules end far sooner.
         self.usual = (trace.steps >= u64::from(trace.max_steps)).then(Default::default);
-        let execution = self.narrate(&schedule)?;
+        let (schedule, execution) = self.run_saved(schedule, &trace)?;
         if let Outcome::Unknown(why) = &execution.outcome {
             return Err(io::Error::other(format!("the schedule has no verdict: {why}")));
         }
@@ -103,7 +111,7 @@ impl Session<'_> {
         let (outcome, seen) = if now.violation.first() == then.violation.first() {
             self.save_notes(&now, story);
             (ReplayOutcome::AsRecorded, story.title())
-        } else if now.schedule.len() < then.schedule.len() {
+        } else if now.schedule.len() < schedule.deviations.len() {
             (ReplayOutcome::Diverged, format!("{DIVERGED}; without them: {}", story.title()))
         } else {
             (ReplayOutcome::VerdictDiffers, story.title())
@@ -115,7 +123,7 @@ impl Session<'_> {
     pub(super) fn follow(&mut self, path: &Path, to: &Path) -> io::Result<Ended> {
         let (then, schedule, execution) = self.load_and_run(path)?;
         let now = self.trace(&schedule, &Story::titled(&self.names()?, &execution, then.violation.first()));
-        if now.schedule.len() < then.schedule.len() {
+        if execution.taken.len() < schedule.deviations.len() {
             return Ok((Verdict::Error { kind: ErrorKind::Diverged, message: DIVERGED.to_owned() }, String::new()));
         }
         pin::save(to, &text::print(&now)).map_err(io::Error::other)?;
@@ -130,11 +138,10 @@ impl Session<'_> {
         }
         for pin::Pin { name, path, trace } in pins.pins {
             self.emitter.send(Event::Terms(self.budget.terms(self.job)));
-            let schedule = schedule_of(&trace)?;
-            let execution = self.narrate(&schedule)?;
+            let (schedule, execution) = self.run_saved(schedule_of(&trace)?, &trace)?;
             let verdict = match execution.outcome {
                 Outcome::Failed(_) => PinVerdict::Fails,
-                Outcome::Passed if execution.deviations(&schedule).len() < schedule.deviations.len() => {
+                Outcome::Passed if execution.taken.len() < schedule.deviations.len() => {
                     self.emitter.send(Event::Warning { text: protocol::stale_pin(&self.job.shown(&path), DIVERGED) });
                     PinVerdict::Diverged
                 }

@@ -1,0 +1,45 @@
+//! How the schedules of unchanged tests are chosen, shortened and kept.
+
+use crate::project::Project;
+use std::fs;
+
+/// Its comments mark where a test edits it.
+const TILL: &str = "use std::{sync::{Mutex, atomic::{AtomicU8, Ordering::SeqCst}}, thread};
+    static SUM: AtomicU8 = AtomicU8::new(0);
+    fn pay() { /* pay */ SUM.store(SUM.load(SeqCst) + 1, SeqCst); }
+    #[test] fn twice() {
+        /* body */
+        for payer in [thread::spawn(pay), thread::spawn(pay)] { payer.join().unwrap(); }
+        assert!(*Mutex::new(SUM.load(SeqCst)).lock().unwrap() == 2, \"a payment is lost\");
+    }";
+
+#[test]
+fn a_pin_shows_its_bug_after_edits() {
+    let project = Project::without_delay("till", TILL, "");
+    project.delay(&["test", "--samples", "200"]).ends_with(100);
+    let trace = Project::trace("till", "till__twice");
+    let text = fs::read_to_string(&trace).unwrap();
+    assert!(text.contains("thread 1, at ") && text.contains("::store in till::pay.1\n"), "{text}");
+    project.delay(&["pin", trace.to_str().unwrap()]).ends_with(0);
+    for (mark, code) in [
+        ("/* pay */", "for _ in 0..99 { drop(Mutex::new(0).lock()); }"),
+        ("/* pay */", "for n in 0..3 { AtomicU8::new(0).store(n, SeqCst); }"),
+        ("/* body */", "thread::spawn(|| ()).join().unwrap();"),
+    ] {
+        project.write("src/lib.rs", &TILL.replace(mark, code));
+        project.delay(&["test", "--samples", "1"]).ends_with(100).says(&["found by a pin", "a payment is lost"]);
+    }
+}
+
+#[test]
+fn a_trace_that_counts_all_steps_of_a_task_replays() {
+    // The thread begins, loads and stores. Such traces do not count the changes of an `Arc` that others hold too.
+    let edit = "let held = std::sync::Arc::new(0); std::mem::forget([held.clone(), held]);";
+    let project = Project::without_delay("counted", &TILL.replace("/* pay */", edit), "");
+    let trace = "delay trace 1\ntest: counted counted twice\nexplorer: tokio rr as-written\nseed: 1\n\
+        granularity: send\nend: quiescent\nwaiting: allow\nmax_steps: 5000000\nverdict: fail\nviolation:\n  \
+        | panic in main: a payment is lost\ndelays: 1\nsteps: 50\nschedule:\n  delay 1 @ step 20: thread 1.3\n\
+        events:\nend of trace\n";
+    project.write("old.trace", trace);
+    project.delay(&["replay", "old.trace"]).ends_with(0).says(&["as recorded"]);
+}
