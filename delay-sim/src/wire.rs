@@ -39,6 +39,8 @@ pub mod delay {
     pub const AFTER: u32 = 4;
     /// As [`LONG`], and for each other task that comes to the same call.
     pub const ALL: u32 = 5;
+    /// Until another has used the same word, and no longer. If none does, as [`LONG`].
+    pub const UNTIL_PASSED: u32 = 6;
 }
 
 /// Defines an enum whose variants have names in text.
@@ -77,6 +79,8 @@ macro_rules! named {
 pub enum Code {
     /// Only passes calls on.
     Glue,
+    /// A logger. The order of its counters and locks decides nothing.
+    Logging,
     /// Drops a value. It is the caller where there is no other, as when a task is aborted.
     Drop,
     /// Clones or drops an `Arc`.
@@ -95,8 +99,17 @@ pub enum Code {
 
 impl Code {
     /// All variants, in order.
-    pub const ALL: [Self; 8] =
-        [Self::Glue, Self::Drop, Self::Refcount, Self::Parking, Self::Primitive, Self::Runtime, Self::Crate, Self::Own];
+    pub const ALL: [Self; 9] = [
+        Self::Glue,
+        Self::Logging,
+        Self::Drop,
+        Self::Refcount,
+        Self::Parking,
+        Self::Primitive,
+        Self::Runtime,
+        Self::Crate,
+        Self::Own,
+    ];
 }
 
 named! {
@@ -144,6 +157,8 @@ named! {
     Kind {
         /// An atomic load.
         Read = "read",
+        /// An `Arc` is cloned, or dropped while at least two others are left.
+        Count = "count",
         /// Any other operation.
         Write = "write",
         /// A poll begins, or a thread goes on after it was blocked.
@@ -165,6 +180,13 @@ named! {
     }
 }
 
+impl Kind {
+    /// Whether it is a step that touches an address.
+    pub fn is_operation(self) -> bool {
+        matches!(self, Self::Read | Self::Count | Self::Write)
+    }
+}
+
 named! {
     /// What an execution has shown about itself.
     Fact {
@@ -175,6 +197,8 @@ named! {
         HasTasks = "has-tasks",
         /// A `select!` has begun at a random branch.
         Selects = "selects",
+        /// Two tasks or threads were ready at once.
+        HasOrders = "has-orders",
         /// The test leaves its flavor to the default.
         MayConvert = "may-convert",
         /// It pauses tokio's clock, which only `current_thread` can do.
@@ -301,7 +325,7 @@ record! {
 }
 
 impl Label {
-    /// Stands for any step of a task. Traces that name no operation count these.
+    /// Stands for any step but a [`Kind::Count`]. Traces that name no operation count these.
     pub const ANY: Self = Self { operation: 0, function: 0 };
 
     /// Of a text such as `at Mutex::lock in Cart::add`.
@@ -391,6 +415,8 @@ record! {
         weight: u32,
         /// How many steps of the execution are at the place.
         steps: u32,
+        /// How many deviations of the execution come before it. The later ones do not go with it.
+        after: usize,
         /// It is a short read or a fault, and no delay.
         is_choice: bool,
         deviation: Deviation,

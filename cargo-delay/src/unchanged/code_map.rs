@@ -5,7 +5,8 @@ use object::{Object as _, ObjectSymbol as _, SymbolKind};
 use std::{collections::BTreeMap, io, ops::Range};
 
 /// Beginnings of paths. The first match counts.
-const CLASSES: [(Code, &str); 5] = [
+const CLASSES: [(Code, &str); 6] = [
+    (Code::Logging, "log:: tracing_log:: tracing_subscriber:: tracing_core::callsite:: tracing_core::metadata::"),
     (Code::Parking, "parking_lot_core::"),
     (
         Code::Runtime,
@@ -20,7 +21,7 @@ const CLASSES: [(Code, &str); 5] = [
     ),
     (
         Code::Glue,
-        "std:: core:: alloc:: __rustc:: hashbrown:: bytes:: futures_core:: futures_util::future:: log:: tracing delay_tokio::",
+        "std:: core:: alloc:: __rustc:: hashbrown:: bytes:: futures_core:: futures_util::future:: tracing delay_tokio::",
     ),
 ];
 
@@ -51,7 +52,7 @@ pub(super) fn map(functions: &[Function], own: &[String]) -> (Vec<u8>, String) {
         let code = classify(name, own);
         map.resize(map.len().max(end), Code::Glue as u8);
         map[start..end].fill(code as u8);
-        if code != Code::Glue {
+        if code > Code::Logging {
             names.insert(addresses.start, format!("{} {}\n", addresses.start, short_name(name)));
         }
     }

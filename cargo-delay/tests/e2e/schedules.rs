@@ -1,7 +1,30 @@
 //! How the schedules of unchanged tests are chosen, shortened and kept.
 
-use crate::project::Project;
-use std::fs;
+use crate::{
+    project::{Outcome, Project},
+    unchanged::package,
+};
+use std::{fs, sync::LazyLock};
+
+static CHOSEN: LazyLock<Project> = LazyLock::new(|| {
+    let project = package("chosen", "version = '1'", "mod schedules;");
+    project.write("src/schedules.rs", include_str!("../unchanged/schedules.rs"));
+    project
+});
+
+fn explore(words: &str) -> Outcome {
+    CHOSEN.delay(&["test", "-j1", "--budget", "1h"].into_iter().chain(words.split(' ')).collect::<Vec<_>>())
+}
+
+#[test]
+fn delays_go_where_races_are() {
+    for seed in 0..3 {
+        explore(&format!("soon:: --samples 25 --seed {seed}")).ends_with(100).says(&["0 passed, 2 failed"]);
+    }
+    explore("between_two --samples 500 --max-delays 1")
+        .ends_with(100)
+        .says(&["until another has used the same memory"]);
+}
 
 /// Its comments mark where a test edits it.
 const TILL: &str = "use std::{sync::{Mutex, atomic::{AtomicU8, Ordering::SeqCst}}, thread};

@@ -15,6 +15,7 @@ const THINNING: u64 = 64;
 const REPEATED_MAX: usize = 20;
 const PANICS_MAX: usize = 16;
 
+#[expect(clippy::struct_excessive_bools, reason = "independent flags")]
 pub(super) struct Entry {
     pub(super) kind: Kind,
     pub(super) step: u32,
@@ -31,11 +32,14 @@ pub(super) struct Entry {
     pub(super) is_new_call: bool,
     /// The process went on to touch shared memory in code that has no steps.
     pub(super) hides_more: bool,
+    pub(super) is_logging: bool,
+    /// The first step of another process that races with it, or 0.
+    pub(super) rival: u32,
 }
 
 impl Entry {
     pub(super) fn of(kind: Kind, step: u32, process: u32, nth: u32, site: Site, address: usize) -> Self {
-        let (label, visit, alternatives, is_new_line, is_new_call, hides_more) = Default::default();
+        let (label, visit, alternatives, is_new_line, is_new_call, hides_more, is_logging, rival) = Default::default();
         Self {
             kind,
             step,
@@ -49,6 +53,14 @@ impl Entry {
             is_new_line,
             is_new_call,
             hides_more,
+            is_logging,
+            rival,
+        }
+    }
+
+    pub(super) fn meet_rival(&mut self, step: u32) {
+        if self.rival == 0 {
+            self.rival = step;
         }
     }
 }
@@ -62,8 +74,12 @@ pub(crate) struct Log {
     calls: BTreeMap<(u32, u32, Kind, bool), u64>,
     /// By the index of their entry.
     texts: BTreeMap<usize, (String, Addresses)>,
-    /// Candidates begin here: one before the last deviation would change what that means.
-    pub(super) first_candidate: usize,
+    /// The entry of the running process's last step in this turn, if it could have been delayed there.
+    pub(super) last_step: Option<u32>,
+    /// How many entries are of the set-up, which gets no deviations.
+    pub(super) set_up: usize,
+    /// How many there were at the last deviation.
+    deviated: usize,
     /// Operations count from the start of a runtime or a second thread to the end of the body.
     pub(crate) is_open: bool,
     /// The callers of the first panics, each once.
@@ -80,6 +96,7 @@ impl Log {
     }
 
     pub(super) fn postpone(&mut self, step: u32) {
+        self.last_step = None;
         self.postponed.extend(self.entries.pop_if(|entry| entry.step == step));
     }
 
@@ -89,7 +106,7 @@ impl Log {
     }
 
     pub(crate) fn explore_from_here(&mut self) {
-        self.first_candidate = self.entries.len();
+        (self.set_up, self.deviated) = (self.entries.len(), self.entries.len());
     }
 
     /// The caller of the last panic of `process`, which is from now on told as that of `who`.
@@ -131,15 +148,21 @@ impl Model {
     /// Logs a step of the running process.
     pub(super) fn record(&mut self, entry: Entry) {
         let (log, me) = (&mut self.log, &mut self.processes[self.current]);
-        if !log.is_open || log.entries.len() >= ENTRIES_MAX.max(log.first_candidate + ENTRIES_AFTER_DEVIATION) {
+        // A choice is part of the operation before it.
+        let is_choice = entry.kind == Kind::Choice;
+        log.last_step.take_if(|_| !is_choice);
+        if !log.is_open || log.entries.len() >= ENTRIES_MAX.max(log.deviated + ENTRIES_AFTER_DEVIATION) {
             return;
         }
-        let begins = entry.is_new_call || entry.is_new_line || !matches!(entry.kind, Kind::Read | Kind::Write);
+        let begins = entry.is_new_call || entry.is_new_line || !entry.kind.is_operation();
         if log.entries.len() >= ENTRIES_WHOLE && !self.limits.is_narrated && (begins || !me.is_thinned) {
             // A loop of calls at one site looks like one long call, so that is asked again now and then.
             me.is_thinned = (begins || entry.step.is_multiple_of(THINNING as u32)) && log.is_repetition(&entry);
         }
         if !me.is_thinned {
+            if entry.alternatives > 0 && !is_choice {
+                log.last_step = Some(log.entries.len() as u32);
+            }
             log.entries.push(entry);
         }
     }
@@ -156,7 +179,7 @@ impl Model {
             panics.push(site.caller);
         }
         if kind == Kind::Deviation {
-            self.log.explore_from_here();
+            self.log.deviated = self.log.entries.len();
         }
     }
 
@@ -165,7 +188,7 @@ impl Model {
         let is_logged = !self.me().is_thinned;
         let last = self.log.entries.iter_mut().rfind(|entry| entry.kind != Kind::Print).filter(|_| is_logged);
         if let Some(last) = last.filter(|last| last.process as usize == self.current && last.address != word) {
-            last.hides_more = matches!(last.kind, Kind::Read | Kind::Write) && last.address > crate::wire::SOCKETS;
+            last.hides_more = last.kind.is_operation() && last.address > crate::wire::SOCKETS;
         }
     }
 
@@ -177,6 +200,9 @@ impl Model {
         }
         if self.log.entries.len() >= ENTRIES_MAX {
             self.learn(Fact::IsTooLong, "");
+        }
+        if self.log.entries[self.log.set_up..].iter().any(|entry| entry.alternatives > 0) {
+            self.learn(Fact::HasOrders, "");
         }
         if !self.log.panics.0.is_empty() {
             self.learn(Fact::Panic, &self.log.panics.to_string());

@@ -9,6 +9,8 @@ pub(crate) mod labels;
 pub(crate) mod log;
 mod offers;
 pub(crate) mod queue;
+pub(crate) mod races;
+mod rivals;
 mod steps;
 mod table;
 pub(crate) mod tasks;
@@ -22,6 +24,7 @@ use kernel::Kernel;
 use labels::{Functions, Labels};
 use log::Log;
 use queue::{Queue, Turn};
+use races::{Past, Races};
 use std::collections::BTreeMap;
 use steps::Spin;
 use tasks::{Poll, Tasks};
@@ -57,6 +60,13 @@ pub(crate) struct Process {
     has_met_barrier: bool,
     /// Its present call is one of those that a long execution does not log.
     is_thinned: bool,
+    /// Its present step is a logger's.
+    pub(crate) is_logging: bool,
+    past: Past,
+    /// Its rival has passed. If its present call waits for that one's lock, it goes on as soon as that is free.
+    is_hurried: bool,
+    /// Its first call in the user's code. Processes that have the same are taken to run the same code.
+    kind: u32,
     draws: u64,
     children: u32,
     /// The next poll of a task.
@@ -113,6 +123,11 @@ pub(crate) struct Model {
     swept: Vec<Swept>,
     taken: Vec<Taken>,
     labels: Labels,
+    races: Races,
+    /// The processes that are delayed until another has used a word, with that word and what they will do to it.
+    watchers: Vec<(usize, usize, races::Use)>,
+    /// The running process has ended such a delay, and gives way at its next step.
+    has_passed: bool,
     pub(crate) clock: Clock,
     pub(crate) kernel: Kernel,
     pub(crate) tasks: Tasks,
@@ -130,6 +145,9 @@ impl Model {
             unswept: schedule.sweep.iter().map(|visit| (visit.place, visit.nth)).collect(),
             swept: Vec::new(),
             taken: Vec::new(),
+            races: Races::default(),
+            watchers: Vec::new(),
+            has_passed: false,
             labels: Labels::new(functions),
             schedule,
             limits,
@@ -191,7 +209,7 @@ impl Model {
         self.log.is_open |= self.threads > 0 && !self.facts.contains_key(&Fact::HasRuntime);
         self.threads += 1;
         let thread = self.add(name, site);
-        self.enqueue(thread, Turn::Ranked);
+        self.make_ready(thread);
         thread
     }
 
@@ -232,7 +250,11 @@ impl Model {
     pub(crate) fn wake(&mut self, most: usize, mut is_over: impl FnMut(&Wait) -> bool) -> usize {
         let woken: Vec<_> = self.blocked.extract_if(.., |blocked| is_over(&blocked.wait)).take(most).collect();
         for blocked in &woken {
-            self.enqueue(blocked.process, Turn::Ranked);
+            match blocked.wait {
+                Wait::Futex(_) | Wait::End(_) => self.make_ready(blocked.process),
+                // Who notices that these waits are over need not be who has ended them.
+                _ => self.enqueue(blocked.process, Turn::Ranked),
+            }
         }
         woken.len()
     }
@@ -274,6 +296,8 @@ impl Model {
 
     /// The process that runs next, if one is ready.
     pub(crate) fn next(&mut self) -> Option<usize> {
+        self.has_passed = false;
+        self.log.last_step = None;
         self.expire();
         self.current = self.queue.pop()?;
         Some(self.current)
@@ -281,6 +305,9 @@ impl Model {
 
     /// Nobody is ready: moves the clock to the next deadline. Returns false if nothing can happen any more.
     pub(crate) fn idle(&mut self) -> bool {
+        if self.stalled.is_empty() {
+            self.races.settle();
+        }
         if self.stalled.is_empty() && self.wake(usize::MAX, |wait| *wait == Wait::Idle) > 0 {
             return true;
         }

@@ -1,4 +1,4 @@
-//! The deviations that an execution offers to the search, one for each place.
+//! The deviations that an execution offers to the search, one for each place that races.
 
 use super::{Model, log::Entry};
 use crate::wire::{Candidate, Deviation, Kind, Reply, SOCKETS, Site, Swept, WITHIN_CALL, delay, mix};
@@ -12,8 +12,8 @@ const CRATE: u32 = 4;
 /// Later operations of one call share a place.
 const WITHIN_CALL_MAX: u64 = 8;
 
-/// From this many processes on, one delay at a place does little: the next process does the same.
-const CROWD: usize = 3;
+/// From this many processes of one kind on, one delay at a place does little: the next process does the same.
+const CROWD: usize = 2;
 
 /// The steps of an execution at one place.
 struct Visits<'a> {
@@ -21,27 +21,39 @@ struct Visits<'a> {
     /// The one with the highest lot.
     drawn: (u64, &'a Entry),
     steps: u32,
-    /// The first few.
+    /// The first few of the first one's kind.
     processes: Vec<u32>,
 }
 
+/// What races from a step on: it, the rest of its call, or the rest of its line in the user's code.
+#[derive(Clone, Copy, Default)]
+struct Racing {
+    step: bool,
+    call: bool,
+    line: bool,
+}
+
 impl Entry {
-    /// Its place and the weight of that, if a deviation here is worth a try. `nth` counts the operations of its call from the first shared one.
-    fn place(&self, is_shared: bool, nth: u64) -> Option<(u64, u32)> {
+    /// Its place and the weight of that, if a deviation here is worth a try. `nth` counts the steps of its call
+    /// that race.
+    fn place(&self, racing: Racing, nth: u64) -> Option<(u64, u32)> {
         let Site { callee: _, caller, own } = self.site;
         let (place, weight) = match self.kind {
             Kind::Choice => (mix(caller.into(), self.address as u64), OWN),
-            Kind::Resume => (caller.into(), RESUME),
-            Kind::End => (mix(caller.into(), u64::MAX), RESUME),
-            // Shared or not: the task that it races with may not have got that far in this execution.
-            _ if own != 0 && self.is_new_line => (own.into(), OWN),
-            _ if is_shared && nth == 0 => (caller.into(), CRATE),
-            _ if is_shared || self.kind == Kind::Write && (nth > 0 || own == caller) => {
-                (mix(caller.into(), nth), WITHIN_CALL)
-            }
+            Kind::Resume if racing.call => (caller.into(), RESUME),
+            Kind::End if racing.step => (mix(caller.into(), u64::MAX), RESUME),
+            Kind::Count if racing.step => (mix(caller.into(), u64::MAX - 2), WITHIN_CALL),
+            _ if own != 0 && self.is_new_line && racing.line => (own.into(), OWN),
+            _ if self.is_new_call && racing.call => (caller.into(), CRATE),
+            _ if racing.step => (mix(caller.into(), nth), WITHIN_CALL),
             _ => return None,
         };
         Some((mix(place, weight.into()), weight))
+    }
+
+    /// Whether a delay here can last past a timer.
+    pub(super) fn may_stall(&self) -> bool {
+        self.kind != Kind::Choice && u32::from(self.alternatives) == delay::PAST_TIMER
     }
 
     /// The place of a delay after it.
@@ -50,29 +62,17 @@ impl Entry {
     }
 }
 
-/// For each entry, whether another process touches its address later.
-fn is_overtakable(entries: &[Entry]) -> Vec<bool> {
-    let mut later = BTreeMap::new();
-    let look = |entry: &Entry| {
-        let (last, has_others) = later.entry(entry.address).or_insert((entry.process, false));
-        *has_others |= *last != entry.process;
-        *has_others
-    };
-    let mut answers: Vec<bool> = entries.iter().rev().map(look).collect();
-    answers.reverse();
-    answers
-}
-
 impl Model {
     pub(super) fn deviation(&self, entry: &Entry, alternative: u32) -> Deviation {
         let process = self.processes[entry.process as usize].name.clone();
         Deviation { process, label: entry.label, nth: entry.visit, alternative }
     }
 
-    /// The alternative that the schedule's sweep has for this step, or 0. What is shared is not known yet, so any step of a call will do.
+    /// The alternative that the schedule's sweep has for this step, or 0. What races is not known yet.
     pub(super) fn sweep(&mut self, entry: &Entry) -> u32 {
-        let before = entry.place(true, 0).map(|(place, _)| (place, delay::LONG));
-        let is_atomic = matches!(entry.kind, Kind::Read | Kind::Write) && entry.address > SOCKETS;
+        let before =
+            entry.place(Racing { step: true, call: true, line: true }, 0).map(|(place, _)| (place, delay::LONG));
+        let is_atomic = entry.kind.is_operation() && entry.address > SOCKETS;
         let after = is_atomic.then(|| (entry.place_after(), delay::AFTER));
         for (place, alternative) in before.into_iter().chain(after) {
             match self.unswept.get_mut(&place) {
@@ -89,30 +89,62 @@ impl Model {
         0
     }
 
-    /// By place, weight, and whether the delay comes after the operation.
-    fn visits(&self, salt: u64) -> BTreeMap<(u64, u32, bool), Visits<'_>> {
-        let (shared, entries) = (self.log.shared(), &self.log.entries[self.log.first_candidate..]);
+    /// The step of the last deviation. What was known before it, the schedule without it has offered.
+    pub(super) fn last_deviation(&self) -> u32 {
+        self.taken.last().map_or(0, |taken| taken.step)
+    }
+
+    pub(super) fn deviations_before(&self, entry: &Entry) -> usize {
+        self.taken.partition_point(|taken| taken.step < entry.step)
+    }
+
+    /// For each of the `entries`, the races that are news.
+    fn racing(&self, entries: &[Entry]) -> Vec<Racing> {
+        let (mut ahead, since) = (vec![Racing::default(); self.processes.len()], self.last_deviation());
+        let mut is_last = true;
+        let look = |entry: &Entry| {
+            // Its rival may be a timer, or what a process that is still ready at the end would have done.
+            let is_end = entry.kind.is_operation() && entry.kind != Kind::Count && std::mem::take(&mut is_last);
+            let has_unseen_rival = is_end || entry.may_stall() && entry.kind != Kind::Count;
+            let step = !entry.is_logging && (entry.rival > since || has_unseen_rival && entry.step > since);
+            let (ahead, spreads) = (&mut ahead[entry.process as usize], step && entry.kind != Kind::Count);
+            let racing = Racing { step, call: spreads || ahead.call, line: spreads || ahead.line };
+            let is_within = !matches!(entry.kind, Kind::Resume | Kind::End | Kind::Deviation);
+            ahead.call = racing.call && is_within && !entry.is_new_call;
+            ahead.line = racing.line && is_within && !entry.is_new_line;
+            racing
+        };
+        let mut answers: Vec<Racing> = entries.iter().rev().map(look).collect();
+        answers.reverse();
+        answers
+    }
+
+    /// By place, weight, whether the delay comes after the operation, and the number of deviations before it.
+    fn visits(&self, salt: u64) -> BTreeMap<(u64, u32, bool, usize), Visits<'_>> {
+        let entries = &self.log.entries[self.log.set_up..];
         let (mut within_call, mut places) = (vec![0; self.processes.len()], BTreeMap::new());
-        for (entry, is_overtakable) in entries.iter().zip(is_overtakable(entries)) {
-            let is_shared = shared.binary_search(&entry.address).is_ok();
+        let kind = |entry: &Entry| self.processes[entry.process as usize].kind;
+        for (entry, racing) in entries.iter().zip(self.racing(entries)) {
             let nth = &mut within_call[entry.process as usize];
             if entry.is_new_call || entry.kind == Kind::Resume {
                 *nth = 0;
             }
-            let before = entry.place(is_shared, *nth).map(|(place, weight)| (place, weight, false));
-            let after = entry.hides_more.then(|| (entry.place_after(), CRATE, true));
-            for place in before.into_iter().chain(after).filter(|_| entry.alternatives > 0) {
-                // Every other execution prefers a step that another process can overtake.
-                let lot = mix(salt, entry.step.into()) >> if is_overtakable || salt & 1 == 0 { 0 } else { 2 };
+            let before = entry.place(racing, *nth).map(|(place, weight)| (place, weight, false));
+            let after = (entry.hides_more && racing.step).then(|| (entry.place_after(), CRATE, true));
+            let is_open = entry.alternatives > 0 && (entry.kind != Kind::Choice || entry.step > self.last_deviation());
+            for (place, weight, is_after) in before.into_iter().chain(after).filter(|_| is_open) {
+                // A kind is drawn first, so that one task has the chance of a hundred that run other code.
+                let lot = mix(salt ^ place, kind(entry).into()) << 48 | mix(salt, entry.step.into()) >> 16;
                 let new = || Visits { first: entry, drawn: (lot, entry), steps: 0, processes: Vec::new() };
-                let Visits { drawn, steps, processes, .. } = places.entry(place).or_insert_with(new);
+                let Visits { first, drawn, steps, processes } =
+                    places.entry((place, weight, is_after, self.deviations_before(entry))).or_insert_with(new);
                 *drawn = std::cmp::max_by_key(*drawn, (lot, entry), |(lot, _)| *lot);
                 *steps += 1;
-                if processes.len() < CROWD && !processes.contains(&entry.process) {
+                if processes.len() < CROWD && kind(first) == kind(entry) && !processes.contains(&entry.process) {
                     processes.push(entry.process);
                 }
             }
-            *nth = WITHIN_CALL_MAX.min(*nth + u64::from(is_shared || *nth > 0));
+            *nth = WITHIN_CALL_MAX.min(*nth + u64::from(entry.rival > 0));
         }
         places
     }
@@ -120,27 +152,24 @@ impl Model {
     /// One random step for each place.
     pub(super) fn candidates(&self, digest: u64) -> Vec<Reply> {
         let mut replies = Vec::new();
-        let mut offer = |place, weight, steps, entry: &Entry, alternative| {
-            let deviation = self.deviation(entry, alternative);
-            replies.push(Reply::Candidate(Candidate {
-                place,
-                weight,
-                steps,
-                is_choice: entry.kind == Kind::Choice,
-                deviation,
-            }));
-        };
-        for ((place, weight, is_after), visits) in self.visits(mix(digest, self.schedule.seed)) {
+        // A sweep has too many deviations to be extended.
+        let visits = self.schedule.sweep.is_empty().then(|| self.visits(mix(digest, self.schedule.seed)));
+        for ((place, weight, is_after, after), visits) in visits.unwrap_or_default() {
             let Visits { first, drawn: (lot, entry), steps, processes } = visits;
-            let alternative = match entry.kind {
+            let is_choice = entry.kind == Kind::Choice;
+            let mut offer = |place, weight, steps, deviation| {
+                replies.push(Reply::Candidate(Candidate { place, weight, steps, after, is_choice, deviation }));
+            };
+            let alternative = match lot % 4 {
                 _ if is_after => delay::AFTER,
                 // A long delay shows the most.
-                kind if kind != Kind::Choice && lot & 1 == 0 => delay::LONG,
-                _ => 1 + (lot >> 1) as u32 % u32::from(entry.alternatives),
+                0 | 1 if !is_choice => delay::LONG,
+                2 if entry.kind.is_operation() && entry.rival > 0 => delay::UNTIL_PASSED,
+                _ => 1 + (lot >> 2) as u32 % u32::from(entry.alternatives),
             };
-            offer(place, weight, steps, entry, alternative);
-            if processes.len() == CROWD && weight == OWN && entry.kind != Kind::Choice {
-                offer(mix(place, delay::ALL.into()), CRATE, 1, first, delay::ALL);
+            offer(place, weight, steps, self.deviation(entry, alternative));
+            if processes.len() == CROWD && weight == OWN && !is_choice {
+                offer(mix(place, delay::ALL.into()), RESUME, 1, self.deviation(first, delay::ALL));
             }
         }
         replies

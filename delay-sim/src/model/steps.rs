@@ -1,6 +1,6 @@
 //! The steps of the running process, and what the schedule does at them.
 
-use super::{Model, log::Entry, queue::Turn};
+use super::{Model, log::Entry, queue::Turn, races::Use};
 use crate::wire::{Fault, Kind, Label, Site, Switch, Taken, delay, mix_bytes};
 
 /// After this many reads of the same few words, and nothing else, a process is taken to wait for another.
@@ -34,19 +34,22 @@ impl Model {
         let (process, step) = (self.current as u32, self.steps);
         let (label, visit) = self.labels.visit(process, kind, site);
         let me = self.me();
-        me.steps += 1;
-        let (nth, before) = (me.steps, me.site);
-        let deviation = *me.deviations.get(&(label, visit)).or(me.deviations.get(&(Label::ANY, nth))).unwrap_or(&0);
-        me.site = if site.caller == 0 { before } else { site };
-        let (is_new_line, is_new_call) = (site.own != before.own, site.caller != before.caller);
-        let entry = Entry {
-            label,
-            visit,
-            alternatives,
-            is_new_line,
-            is_new_call,
-            ..Entry::of(kind, step, process, nth, site, address)
-        };
+        let (before, mut deviation) = (me.site, me.deviations.get(&(label, visit)));
+        // A count is changed in passing: it is not where its process is, and no call begins with it.
+        let counts = kind != Kind::Count;
+        if counts {
+            me.steps += 1;
+            me.site = if site.caller == 0 { before } else { site };
+            deviation = deviation.or(me.deviations.get(&(Label::ANY, me.steps)));
+        }
+        let (is_new_line, is_new_call) = (counts && site.own != before.own, counts && site.caller != before.caller);
+        me.is_hurried &= !is_new_call;
+        if me.kind == 0 && kind.is_operation() {
+            me.kind = site.own;
+        }
+        let (deviation, is_logging) = (deviation.copied().unwrap_or(0), me.is_logging);
+        let bare = Entry::of(kind, step, process, me.steps, site, address);
+        let entry = Entry { label, visit, alternatives, is_new_line, is_new_call, is_logging, ..bare };
         let may_sweep = !self.unswept.is_empty() && deviation == 0 && alternatives > 0 && self.log.is_open;
         let deviation = if may_sweep { self.sweep(&entry) } else { deviation };
         if deviation > 0 {
@@ -63,6 +66,11 @@ impl Model {
         let may_stall = self.has(Switch::RealTime) && self.deadlines().next().is_some();
         let alternatives = if may_stall { 3 } else { self.queue.len().min(2) as u8 };
         let alternative = self.step(kind, site, address, alternatives);
+        if alternative == 0 && self.has_passed && site.is_some() {
+            self.enqueue(self.current, Turn::Next);
+            self.log.postpone(self.steps);
+            return true;
+        }
         let site = site.unwrap_or_default();
         let text = match alternative {
             0 if self.meets_barrier(kind, site) => "is delayed there too",
@@ -73,6 +81,10 @@ impl Model {
             }
             delay::ONE_TURN => "is delayed for one turn",
             delay::PAST_TIMER if may_stall => "is delayed past the next timer",
+            delay::UNTIL_PASSED => {
+                self.watchers.push((self.current, address, if kind == Kind::Read { Use::Read } else { Use::Write }));
+                "is delayed until another has used the same memory"
+            }
             delay::ALL => {
                 self.barriers.push(site);
                 self.me().has_met_barrier = true;
@@ -113,6 +125,7 @@ impl Model {
 
     /// The running process has its turn again after [`Self::point`], and does what it was about to.
     pub(crate) fn go_on(&mut self) {
+        self.watchers.retain(|(watcher, ..)| *watcher != self.current);
         self.log.catch_up(self.current as u32, self.steps);
     }
 

@@ -1,6 +1,6 @@
 //! tokio's tasks as processes, and their panics.
 
-use super::{BODY, Model, Wait, queue::Turn};
+use super::{BODY, Model, Wait};
 use crate::wire::{Fact, Site, Switch};
 use std::collections::BTreeMap;
 
@@ -52,7 +52,7 @@ impl Model {
         process.job = Some(job);
         if process.polled_by.is_none() {
             process.yields = 0;
-            self.enqueue(task, Turn::Ranked);
+            self.make_ready(task);
         }
     }
 

@@ -2,18 +2,30 @@
 //!
 //! Every lock and channel is made of atomics, so this covers std, tokio and any other crate alike.
 
-use super::{frames, shared::tsan::Verb, turns::Sim};
-use crate::wire::{Code, Kind};
+use super::{
+    frames::{self, Call},
+    shared::tsan::Verb,
+    turns::Sim,
+};
+use crate::{
+    model::races::Use,
+    wire::{Code, Kind},
+};
 
 impl Sim {
-    /// `may_be_last`: if this drops an `Arc`, another task may be about to drop the only other one.
-    pub(super) fn access(&mut self, kind: Kind, address: usize, may_be_last: bool) {
-        match frames::walk() {
-            (_, Some(Code::Parking)) => {}
-            (site, purpose) => {
-                self.point(kind, (site.caller != 0 && (purpose.is_none() || may_be_last)).then_some(site), address);
-            }
+    /// The step before an operation, unless its call has none.
+    pub(super) fn before(&mut self, call: Call, kind: Kind, address: usize) {
+        if call.purpose != Some(Code::Parking) {
+            self.model.me().is_logging = call.is_logging;
+            self.point(kind, Some(call.site).filter(|site| site.caller != 0), address);
+            self.model.me().is_logging = false;
         }
+    }
+
+    /// The step of a call that changes the lock or condition at `address`.
+    pub(super) fn access(&mut self, address: usize) {
+        self.before(frames::walk(), Kind::Write, address);
+        self.model.touch(address, Use::Write);
     }
 }
 
@@ -30,13 +42,25 @@ pub(super) fn on_atomic<T: Into<u128>>(
         return;
     };
     // An operation that is about to change nothing counts as a read, so that a loop which tries a lock is seen to spin.
-    let changes = match verb {
-        Verb::Load => false,
-        Verb::Swap(value) => peek() != value,
-        Verb::CompareExchange(expected) => peek() == expected,
-        Verb::Store | Verb::Subtract | Verb::Update => true,
+    let usage = |is_refcount| match verb {
+        Verb::Load => Use::Read,
+        Verb::Swap(value) if peek() == value => Use::Read,
+        Verb::CompareExchange(expected) if peek() != expected => Use::Read,
+        Verb::Update if is_refcount => Use::Count,
+        Verb::Subtract if is_refcount && peek() > 1 => Use::Count,
+        _ => Use::Write,
     };
-    sim.access(if changes { Kind::Write } else { Kind::Read }, address, verb == Verb::Subtract && peek() <= 2);
+    let call = frames::walk();
+    let is_refcount = call.purpose == Some(Code::Refcount);
+    let kind = match usage(is_refcount) {
+        // With two left, another task may be about to drop the other one.
+        _ if is_refcount && !(verb == Verb::Subtract && peek() <= 2) => Kind::Count,
+        Use::Read => Kind::Read,
+        Use::Write | Use::Count => Kind::Write,
+    };
+    sim.before(call, kind, address);
+    // Others may have changed the word meanwhile.
+    sim.model.touch(address, usage(is_refcount));
     perform();
     if sim.model.me().pauses_after {
         sim.model.pause();

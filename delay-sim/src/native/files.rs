@@ -2,7 +2,7 @@
 
 use super::{descriptors::fcntl, frames, io, turns::Sim};
 use crate::{
-    model::Wait,
+    model::{Wait, races::Use},
     wire::{FILES, Kind},
 };
 use libc::{c_char, c_void};
@@ -31,6 +31,7 @@ struct Unsynced {
 impl Sim {
     pub(super) fn before_file_use(&mut self) {
         self.point(Kind::Write, Some(frames::site()), FILES);
+        self.model.touch(FILES, Use::Write);
     }
 
     fn before_file_change(&mut self) {

@@ -14,6 +14,14 @@ thread_local! {
     static STACK: Cell<(usize, usize)> = const { Cell::new((0, 0)) };
 }
 
+#[derive(Clone, Copy)]
+pub(super) struct Call {
+    pub(super) site: Site,
+    /// [`Code::Refcount`] or [`Code::Parking`], if it is on behalf of one of these.
+    pub(super) purpose: Option<Code>,
+    pub(super) is_logging: bool,
+}
+
 pub(super) fn set_map(map: Vec<u8>) {
     unsafe extern "C" fn first(info: *mut libc::dl_phdr_info, _: usize, start: *mut c_void) -> i32 {
         *start.cast() = (*info).dlpi_addr as usize;
@@ -40,7 +48,7 @@ pub(super) fn find_stack() {
 
 /// The site of the present call.
 pub(super) fn site() -> Site {
-    walk().0
+    walk().site
 }
 
 /// Whether a fault at `address` means that this thread's stack is used up.
@@ -74,21 +82,22 @@ pub(super) fn stack() -> Addresses {
     Addresses(calls.filter(|(_, code)| *code >= Code::Crate).map(|(address, _)| address).take(FRAMES_MAX).collect())
 }
 
-/// The site of the present call, and [`Code::Refcount`] or [`Code::Parking`] if the call is on behalf of one of these.
-pub(super) fn walk() -> (Site, Option<Code>) {
-    let (mut site, mut purpose, mut dropping) = (Site::default(), None, None);
+/// What the present operation is part of.
+pub(super) fn walk() -> Call {
+    let (mut site, mut purpose, mut dropping, mut is_logging) = (Site::default(), None, None, false);
     for (depth, (offset, code)) in callers().enumerate() {
         let caller = if site.caller == 0 { offset } else { site.caller };
         match code {
             Code::Runtime => break,
             Code::Refcount if depth < 3 => (purpose, site.callee) = (Some(Code::Refcount), offset),
-            Code::Parking if site.caller == 0 => return (site, Some(Code::Parking)),
+            Code::Parking if site.caller == 0 => return Call { site, purpose: Some(Code::Parking), is_logging },
+            Code::Logging => is_logging = true,
             Code::Primitive if site.caller == 0 => site.callee = offset,
             Code::Drop => dropping = dropping.or(Some(Site { caller, ..site })),
             Code::Crate => site.caller = caller,
-            Code::Own => return (Site { caller, own: offset, ..site }, purpose),
+            Code::Own => return Call { site: Site { caller, own: offset, ..site }, purpose, is_logging },
             Code::Glue | Code::Refcount | Code::Parking | Code::Primitive => {}
         }
     }
-    (dropping.filter(|_| site.caller == 0).unwrap_or(site), purpose)
+    Call { site: dropping.filter(|_| site.caller == 0).unwrap_or(site), purpose, is_logging }
 }

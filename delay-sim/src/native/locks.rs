@@ -1,7 +1,7 @@
 //! The calls in which a thread waits for another. std and `parking_lot` build on `futex`, and C code on those of pthreads.
 
 use super::{errno, fail, repeatable::nanoseconds, turns::Sim};
-use crate::{model::Wait, wire::Kind};
+use crate::model::{Wait, races::Use};
 use libc::{c_long, pthread_cond_t, pthread_mutex_t, pthread_rwlock_t, sem_t, timespec};
 
 impl Sim {
@@ -32,17 +32,22 @@ impl Sim {
 
     fn wait_at(&mut self, address: usize, deadline: Option<u64>) -> bool {
         self.mark_wait();
-        self.block(Wait::Futex(address), deadline)
+        // std's compiled code uses the word on both sides of the wait, without steps.
+        self.model.touch(address, Use::Write);
+        let is_woken = self.block(Wait::Futex(address), deadline);
+        self.model.touch(address, Use::Write);
+        is_woken
     }
 
     fn wake(&mut self, address: usize, most: usize) -> usize {
+        self.model.touch(address, Use::Write);
         self.model.causes_work();
         self.model.wake(most, |wait| *wait == Wait::Futex(address))
     }
 
     /// Repeats `attempt` until it gives something other than `EBUSY`.
     fn acquire(&mut self, address: usize, attempt: impl Fn() -> i32) -> i32 {
-        self.access(Kind::Write, address, false);
+        self.access(address);
         loop {
             match attempt() {
                 libc::EBUSY => self.wait_at(address, None),
@@ -58,7 +63,7 @@ impl Sim {
     }
 
     unsafe fn await_signal(&mut self, condition: usize, mutex: *mut pthread_mutex_t, time: *const timespec) -> i32 {
-        self.access(Kind::Write, condition, false);
+        self.access(condition);
         self.released(mutex.addr(), libc::pthread_mutex_unlock(mutex));
         let deadline = time.as_ref().map(|time| self.deadline_on_either_clock(time));
         let is_signalled = self.wait_at(condition, deadline);
@@ -67,7 +72,7 @@ impl Sim {
     }
 
     fn signal(&mut self, condition: usize, most: usize) -> i32 {
-        self.access(Kind::Write, condition, false);
+        self.access(condition);
         self.wake(condition, most);
         0
     }
@@ -102,7 +107,7 @@ wrap! {
     }
 
     fn sem_post(sim, semaphore: *mut sem_t) -> i32 {
-        sim.access(Kind::Write, semaphore.addr(), false);
+        sim.access(semaphore.addr());
         sim.released(semaphore.addr(), sem_post::real(semaphore))
     }
 

@@ -1,9 +1,13 @@
 //! Waiting for descriptors. The real kernel says which of its own are ready, and the simulated one knows the rest.
 
 use super::{checked, descriptors::fcntl, errno, fail, repeatable::nanoseconds, set_errno, turns::Sim};
-use crate::model::{
-    Wait,
-    kernel::{ERR, HUP, Kernel, Object},
+use crate::{
+    model::{
+        Wait,
+        kernel::{ERR, HUP, Kernel, Object},
+        races::Use,
+    },
+    wire::SOCKETS,
 };
 use libc::{c_void, epoll_event, pollfd};
 use std::{mem, slice};
@@ -85,6 +89,7 @@ impl Sim {
 
     /// Returns whether one of `fds` became ready within the time.
     fn await_any(&mut self, fds: &[(i32, i16)], time: Option<u64>) -> bool {
+        self.model.touch(SOCKETS, Use::Read);
         let deadline = time.map(|time| self.model.clock.after(time));
         while !is_any_ready(self.model.kernel_now(), fds) {
             if time == Some(0) || !self.block(Wait::Io(fds.to_vec()), deadline) {
@@ -96,6 +101,7 @@ impl Sim {
 
     /// Passes on the result of a call that has made room, or let go of something.
     pub(super) fn made_room<T>(&mut self, result: T) -> T {
+        self.model.touch(SOCKETS, Use::Write);
         self.model.wake(usize::MAX, |wait| *wait == Wait::Release);
         self.delivered(result)
     }

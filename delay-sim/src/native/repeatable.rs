@@ -41,9 +41,10 @@ impl Sim {
     }
 
     fn read_clock(&mut self, clock: i32) -> timespec {
-        self.access(Kind::Read, 0, false);
+        let call = super::frames::walk();
+        self.before(call, Kind::Read, 0);
         // Tests assert that `elapsed().as_micros()` is not 0, and loops wait for the clock.
-        let site = super::frames::site();
+        let site = call.site;
         let is_slow = site.own != 0 && site.own == site.caller || self.model.is_rereading();
         self.model.clock.pass(if is_slow { 1000 } else { 0 });
         to_timespec(self.epoch(clock) + self.model.clock.now())

@@ -6,7 +6,10 @@ use super::{
     turns::Sim,
 };
 use crate::{
-    model::kernel::{Answer, Endpoint, Object, Socket},
+    model::{
+        kernel::{Answer, Endpoint, Object, Socket},
+        races::Use,
+    },
     wire::{Fact, Fault, Kind, SOCKETS, Site},
 };
 use libc::{c_void, sockaddr};
@@ -31,6 +34,7 @@ impl Sim {
     pub(super) fn before_socket_use(&mut self) -> Site {
         let site = frames::site();
         self.point(Kind::Write, Some(site).filter(|site| site.caller != 0), SOCKETS);
+        self.model.touch(SOCKETS, Use::Write);
         site
     }
 

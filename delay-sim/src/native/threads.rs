@@ -70,6 +70,7 @@ wrap! {
             sim.mark_wait();
             sim.block(Wait::End(thread), None);
         }
+        sim.model.has_joined(thread);
         if let Some(result) = result.as_mut() { *result = sim.model.processes[thread].result as *mut c_void; }
         0
     }

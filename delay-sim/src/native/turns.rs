@@ -128,7 +128,7 @@ impl Sim {
             // SAFETY: it has no preconditions.
             unsafe { libc::raise(libc::SIGTRAP) };
         }
-        if matches!(kind, Kind::Read | Kind::Write) && site.is_some_and(|site| site.caller != 0) {
+        if kind.is_operation() && site.is_some_and(|site| site.caller != 0) {
             self.keep_stack();
         }
         if self.model.point(kind, site, address) {

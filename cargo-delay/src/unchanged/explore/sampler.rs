@@ -143,7 +143,7 @@ impl Sampler {
     fn sample(&mut self) -> Schedule {
         let delays = match STRATA[self.samples as usize % STRATA.len()] {
             // A large program gets few samples, and a new seed changes more than a delay.
-            _ if self.seeds < SEEDS_MIN && self.samples.is_multiple_of(2) => 0,
+            _ if self.seeds < SEEDS_MIN && self.samples.is_multiple_of(3) => 0,
             _ if self.seeds < SEEDS_MIN => 1,
             3 => 3 + self.draw(0) as u32 % (self.strata.len() as u32).saturating_sub(2).max(1),
             delays => delays,
@@ -169,6 +169,7 @@ impl Sampler {
             let (key, place) = open.min_by_key(|(key, place)| (place.turn, mix(lot, **key)))?;
             let (base, deviation) = place.waiting.swap_remove(lot as usize % place.waiting.len());
             let mut schedule = Schedule::clone(&base);
+            schedule.deviations.truncate(delays as usize - 1);
             schedule.deviations.push(deviation);
             if self.seen.insert(schedule.clone()) {
                 place.turn += place.stride;
@@ -183,8 +184,9 @@ impl Sampler {
         self.work += PROCESS_WORK + u64::from(execution.totals.steps);
         // A sweep would spend its delays on the set-up.
         self.sweeps = self.sweeps.filter(|_| !execution.has(Fact::SkipsSetUp));
-        let (base, delays) = (Rc::new(schedule.clone()), schedule.deviations.len() as u32 + 1);
-        for candidate @ &Candidate { place: key, weight, steps, ref deviation, .. } in &execution.candidates {
+        let base = Rc::new(schedule.clone());
+        for candidate @ &Candidate { place: key, weight, steps, after, ref deviation, .. } in &execution.candidates {
+            let delays = after as u32 + 1;
             if delays <= self.max_delays.max(1) && self.places.insert(key) {
                 self.quota += u64::from(SAMPLES_PER_WEIGHT * weight + SAMPLES_PER_STEP * steps);
             }

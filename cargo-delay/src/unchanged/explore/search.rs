@@ -91,7 +91,7 @@ impl Session<'_> {
         }
         // Seeds change no more than hash orders and random numbers here. They are tried for who asks for a longer search.
         let wants_seeds = first.has(Fact::Selects) || first.has(Fact::HasRuntime) && !self.budget.is_default();
-        let has_choice = !first.candidates.is_empty() || wants_seeds;
+        let has_choice = first.has(Fact::HasOrders) || wants_seeds;
         let may_convert = first.has(Fact::MayConvert) && first.has(Fact::HasTasks) && !first.has(Fact::PausesTime);
         loop {
             if has_choice && let Some(ended) = self.explore_as_written(&mut survey, &default, may_convert)? {

@@ -21,7 +21,7 @@ fn reach(Searched { sampler, unknown, .. }: &Searched) -> String {
         return count(sampler.samples, "schedule");
     }
     if sampler.places.is_empty() {
-        return format!("{}, in which no two tasks or threads were ready at once", count(sampler.samples, "schedule"));
+        return format!("{}, in which no two tasks or threads raced", count(sampler.samples, "schedule"));
     }
     let (schedules, places) = (count(sampler.samples, "schedule"), count(sampler.places.len() as u64, "place"));
     let (delays, tried) = (count(sampler.most_delays as u64, "delay"), grouped(sampler.tried.len() as u64));

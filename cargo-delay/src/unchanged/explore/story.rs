@@ -150,7 +150,7 @@ impl<'a> Story<'a> {
                 let (place, message) = self.panic(event);
                 (place, format!("panics: {}", message.lines().next().unwrap_or_default()))
             }
-            Kind::Read | Kind::Write => (place(), self.names.operation(event.site)),
+            Kind::Read | Kind::Count | Kind::Write => (place(), self.names.operation(event.site)),
             _ => (place(), event.text.clone()),
         };
         Note {
@@ -229,6 +229,7 @@ fn lines(events: &[Event]) -> Vec<(Weight, &Event)> {
             Kind::Resume | Kind::End | Kind::Choice | Kind::Waits | Kind::Print => continue,
             Kind::Deviation | Kind::Panic => Weight::Decides,
             _ if contested.contains(&event.address) => Weight::Races,
+            Kind::Count => continue,
             Kind::Read if event.address == 0 => continue,
             _ if event.site.own != 0 => Weight::Own,
             _ => Weight::Crate,

@@ -1,0 +1,60 @@
+//! Tests that need the search to choose well.
+
+use std::{
+    sync::{Arc, Mutex, atomic::Ordering::SeqCst, atomic::*},
+    thread,
+    time::Duration,
+};
+
+macro_rules! eight_times {
+    ($($code:tt)*) => { $($code)* $($code)* $($code)* $($code)* $($code)* $($code)* $($code)* $($code)* };
+}
+
+fn both(work: impl Fn(u8) + Sync) {
+    thread::scope(|scope| drop([scope.spawn(|| work(0)), scope.spawn(|| work(1))]));
+}
+
+fn lose_an_update() {
+    let count = AtomicU32::new(0);
+    both(|_| count.store(count.load(SeqCst) + 1, SeqCst));
+    assert!(count.load(SeqCst) == 2, "an update is lost");
+}
+
+mod soon {
+    use super::*;
+
+    /// Hundreds of lines use what is shared, but before a spawn, or only to count an `Arc`.
+    #[test]
+    fn among_ordered_lines() {
+        let (shared, idle) = (Arc::new(AtomicU32::new(0)), thread::spawn(|| ()));
+        eight_times! { eight_times! { shared.store(1, SeqCst); shared.store(2, SeqCst); } }
+        both(|_| {
+            eight_times! { eight_times! { shared.clone().load(SeqCst); } }
+        });
+        lose_an_update();
+        idle.join().unwrap();
+    }
+
+    #[test]
+    fn among_many_of_a_kind() {
+        let (index, rows) = (Mutex::new(false), Mutex::new(false));
+        thread::scope(|scope| {
+            for _ in 0..15 {
+                scope.spawn(|| {
+                    *index.lock().unwrap() = true;
+                    *rows.lock().unwrap() = true;
+                });
+            }
+            scope.spawn(|| assert!(!*index.lock().unwrap() || *rows.lock().unwrap()));
+        });
+    }
+}
+
+#[test]
+fn one_step_comes_between_two() {
+    let digits = AtomicU32::new(0);
+    both(|me| {
+        let seen = [digits.fetch_add(1, SeqCst), digits.fetch_add(1, SeqCst)];
+        assert!(me == 1 || seen != [0, 2]);
+    });
+}

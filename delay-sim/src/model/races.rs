@@ -1,0 +1,107 @@
+//! Finds the steps that race: a later access of another process conflicts with theirs, and nothing orders the two.
+//!
+//! Vector clocks follow spawns, joins and wake-ups. A lock that was free orders nothing, since the other could have
+//! come first (as in Sen's RaceFuzzer). Invariant: where room is saved, an order is forgotten and never a race.
+
+use super::table::Table;
+
+/// Processes share the slots of a vector clock, so that thousands of tasks take no more room each than a few.
+const SLOTS: usize = 32;
+
+/// Beyond this many processes at one word, their order is not looked at.
+const USERS_MAX: usize = 32;
+
+/// What an operation does to its word.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Use {
+    Read,
+    Write,
+    /// It clones an `Arc`, or drops one that is not the last. The order of two such changes decides nothing.
+    Count,
+}
+
+impl Use {
+    const ALL: [Self; 3] = [Self::Read, Self::Write, Self::Count];
+
+    pub(super) fn conflicts_with(self, other: Self) -> bool {
+        self != other || self == Self::Write
+    }
+}
+
+/// A process at a step of the execution.
+#[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Moment {
+    pub(super) step: u32,
+    pub(super) process: u32,
+}
+
+/// The latest moments of others that come before all that a process does from now on.
+#[derive(Clone, Copy, Default)]
+pub(super) struct Past([Moment; SLOTS]);
+
+impl Past {
+    /// Takes in a moment of another process, whose own past is `theirs`.
+    pub(super) fn follow(&mut self, moment: Moment, mut theirs: Self) {
+        theirs.0[moment.process as usize % SLOTS] = moment;
+        self.0.iter_mut().zip(theirs.0).for_each(|(mine, theirs)| *mine = theirs.max(*mine));
+    }
+
+    fn holds(&self, moment: Moment) -> bool {
+        let known = self.0[moment.process as usize % SLOTS];
+        known.process == moment.process && known.step >= moment.step
+    }
+}
+
+/// One that has met no rival yet.
+#[derive(Clone, Copy)]
+struct Access {
+    moment: Moment,
+    /// In the log.
+    entry: u32,
+    /// The index of the one before it, of the same process, word and use.
+    before: Option<u32>,
+}
+
+#[derive(Default)]
+pub(super) struct Races {
+    /// By address and use, the last access of each process.
+    words: Table<usize, [Vec<Access>; 3]>,
+    earlier: Vec<Access>,
+}
+
+impl Races {
+    /// All processes wait. No delay lasts longer than that, so what has happened races with nothing to come.
+    pub(super) fn settle(&mut self) {
+        *self = Self::default();
+    }
+
+    /// Tells `found` the entries that race with this access, each once.
+    pub(super) fn check(&mut self, address: usize, usage: Use, process: u32, past: &Past, mut found: impl FnMut(u32)) {
+        let Some(word) = self.words.get_mut(&address) else { return };
+        for (users, theirs) in word.iter_mut().zip(Use::ALL).filter(|(_, theirs)| theirs.conflicts_with(usage)) {
+            let is_crowded = users.len() > USERS_MAX;
+            users.retain_mut(|last| {
+                while last.moment.process != process && (is_crowded || !past.holds(last.moment)) {
+                    found(last.entry);
+                    // Of a process's changes to a count the last will do. Delaying it shows the one before.
+                    let Some(before) = last.before.filter(|_| theirs != Use::Count) else { return false };
+                    *last = self.earlier[before as usize];
+                }
+                true
+            });
+        }
+    }
+
+    /// Keeps an access that a delay at `entry` would put off.
+    pub(super) fn keep(&mut self, address: usize, usage: Use, moment: Moment, entry: u32) {
+        let users = &mut self.words.entry(address).or_default()[usage as usize];
+        match users.iter_mut().rev().take(USERS_MAX).find(|last| last.moment.process == moment.process) {
+            Some(last) if last.entry == entry => last.moment = moment,
+            Some(last) => {
+                let before = Some(self.earlier.len() as u32);
+                self.earlier.push(std::mem::replace(last, Access { moment, entry, before }));
+            }
+            None => users.push(Access { moment, entry, before: None }),
+        }
+    }
+}

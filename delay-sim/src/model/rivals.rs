@@ -1,0 +1,49 @@
+//! What the running process does to others: it orders their steps, races with them, or ends their delays.
+
+use super::{
+    Model,
+    queue::Turn,
+    races::{Moment, Use},
+};
+
+impl Model {
+    fn moment(&self, process: usize) -> Moment {
+        Moment { step: self.steps, process: process as u32 }
+    }
+
+    /// All that `earlier` has done comes before all that `later` will do.
+    fn order(&mut self, earlier: usize, later: usize) {
+        let (moment, past) = (self.moment(earlier), self.processes[earlier].past);
+        self.processes[later].past.follow(moment, past);
+    }
+
+    pub(crate) fn has_joined(&mut self, thread: usize) {
+        self.order(thread, self.current);
+    }
+
+    /// The running process spawns or wakes another.
+    pub(super) fn make_ready(&mut self, process: usize) {
+        self.order(self.current, process);
+        let is_hurried = std::mem::take(&mut self.processes[process].is_hurried);
+        self.has_passed |= is_hurried;
+        self.enqueue(process, if is_hurried { Turn::First } else { Turn::Ranked });
+    }
+
+    /// The running process uses the word at `address`. If that is no step, it counts for the step before it.
+    pub(crate) fn touch(&mut self, address: usize, usage: Use) {
+        let (moment, log) = (self.moment(self.current), &mut self.log);
+        self.races.check(address, usage, moment.process, &self.processes[self.current].past, |entry| {
+            log.entries[entry as usize].meet_rival(moment.step);
+        });
+        if let Some(entry) = log.last_step {
+            self.races.keep(address, usage, moment, entry);
+        }
+        if let Some(at) = self.watchers.iter().position(|(_, word, its)| *word == address && its.conflicts_with(usage))
+        {
+            let (watcher, ..) = self.watchers.remove(at);
+            self.queue.retain(|process| process != watcher);
+            self.enqueue(watcher, Turn::First);
+            (self.processes[watcher].is_hurried, self.has_passed) = (true, true);
+        }
+    }
+}
