@@ -231,6 +231,8 @@ named! {
         UnjoinedPanic = "unjoined-panic",
         /// It ended at something that cannot be simulated, in words.
         Unsupported = "unsupported",
+        /// With the names of the environment variables that it has found set, each after a space.
+        ReadsVariables = "reads-variables",
         /// It asked for an address outside the test, in words.
         Unreachable = "unreachable",
     }

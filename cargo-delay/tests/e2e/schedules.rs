@@ -66,3 +66,18 @@ fn a_trace_that_counts_all_steps_of_a_task_replays() {
     project.write("old.trace", trace);
     project.delay(&["replay", "old.trace"]).ends_with(0).says(&["as recorded"]);
 }
+
+#[test]
+fn a_finding_is_short_and_names_its_variables() {
+    explore("harmless_races --samples 40").ends_with(100).says(&[
+        "and 1 delay",
+        "::store",
+        "panics: an update is lost",
+    ]);
+    let mut command = CHOSEN.command(&["test", "--samples", "100", "reads_a_variable"]);
+    command.env("SHOP_MODE", "hidden");
+    let note = "these environment variables: SHOP_MODE\n";
+    CHOSEN.outcome(command).ends_with(100).says(&[note]).does_not_say("hidden");
+    let trace = Project::trace("chosen", "chosen__schedules__reads_a_variable");
+    CHOSEN.delay(&["replay", trace.to_str().unwrap()]).ends_with(120).says(&[note]);
+}

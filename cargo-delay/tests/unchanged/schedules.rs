@@ -58,3 +58,19 @@ fn one_step_comes_between_two() {
         assert!(me == 1 || seen != [0, 2]);
     });
 }
+
+/// It is long enough to get a delay at every place at once.
+#[test]
+fn after_many_harmless_races() {
+    let visits = AtomicU32::new(0);
+    (0..600_000).for_each(|n| visits.store(n, SeqCst));
+    eight_times! { eight_times! { both(|_| _ = visits.fetch_add(1, SeqCst)); } }
+    lose_an_update();
+}
+
+#[test]
+fn reads_a_variable() {
+    if std::env::var_os("SHOP_MODE").is_some() {
+        lose_an_update();
+    }
+}

@@ -4,8 +4,9 @@
 //! start therefore depends on the seed. Code that uses `rdrand` or makes system calls without libc is not reached.
 
 use super::turns::Sim;
-use crate::wire::Kind;
+use crate::wire::{Fact, Kind};
 use libc::{c_void, timespec};
+use std::ffi::{CStr, c_char};
 
 const SECOND: u64 = 1_000_000_000;
 
@@ -15,6 +16,9 @@ const UPTIME: u64 = 10_000_000;
 
 /// With one, some crates would take paths without synchronisation.
 const PROCESSORS: usize = 2;
+
+/// The beginnings of the variables that the command sets for each run.
+const OUR_VARIABLES: [&str; 4] = ["CARGO", "INSTA_UPDATE", "RUST_BACKTRACE", "TMPDIR"];
 
 pub(super) fn nanoseconds(time: &timespec) -> u64 {
     (time.tv_sec as u64).saturating_mul(SECOND).saturating_add(time.tv_nsec as u64)
@@ -38,6 +42,16 @@ impl Sim {
     /// Only libc knows the clock of a condition variable. The two are decades apart, so the time tells.
     pub(super) fn deadline_on_either_clock(&self, time: &timespec) -> u64 {
         self.deadline(if time.tv_sec as u64 > DATE / 2 { libc::CLOCK_REALTIME } else { libc::CLOCK_MONOTONIC }, time)
+    }
+
+    fn note_variable(&mut self, name: &str) {
+        let is_plain = name.bytes().all(|byte| byte.is_ascii_graphic());
+        if is_plain && super::frames::site().caller != 0 && !OUR_VARIABLES.iter().any(|ours| name.starts_with(ours)) {
+            let names = self.model.facts.entry(Fact::ReadsVariables).or_default();
+            if names.split(' ').all(|known| known != name) {
+                names.extend([" ", name]);
+            }
+        }
     }
 
     fn read_clock(&mut self, clock: i32) -> timespec {
@@ -98,6 +112,12 @@ wrap! {
 
     fn getrandom(sim, buffer: *mut c_void, length: usize, flags: u32) -> isize {
         fill(sim, buffer, length)
+    }
+
+    fn getenv(sim, name: *const c_char) -> *mut c_char {
+        let value = getenv::real(name);
+        if !value.is_null() { sim.note_variable(&CStr::from_ptr(name).to_string_lossy()); }
+        value
     }
 
     fn getentropy(sim, buffer: *mut c_void, length: usize) -> i32 {

@@ -1,8 +1,8 @@
 //! A failing schedule is made as small as it gets, and run again to see what it needs.
 
 use super::{Ended, Session, execution::Execution, finding::Confirmed, sampler::Sampler};
-use delay_sim::wire::{Explorer, Fact, Schedule, Settings, Switch};
-use std::{io, iter, time::Duration};
+use delay_sim::wire::{Deviation, Explorer, Fact, Schedule, Settings, Switch};
+use std::{io, time::Duration};
 
 const SIMPLER_SAMPLES: u64 = 500;
 
@@ -12,9 +12,6 @@ const GRACE: Duration = Duration::from_secs(2);
 /// The most that minimising one finding takes beyond the budget. Past it the schedule is reported as it is.
 const ALLOWANCE: Duration = Duration::from_secs(10);
 
-/// The smaller forms of each schedule that are tried for as long as the allowance lasts.
-const TRIES_MIN: usize = 8;
-
 /// How many seeds have to show a task's panic before it is taken to be meant.
 const MEANT_SEEDS: u64 = 8;
 
@@ -22,7 +19,7 @@ const MEANT_SEEDS: u64 = 8;
 #[derive(Clone, Copy)]
 struct Until {
     usual: Duration,
-    /// For the tries that matter most. An execution that is still running then is ended.
+    /// For removing deviations, which decide what risks the finding needs. An execution that is still running then is ended.
     latest: Duration,
 }
 
@@ -34,11 +31,29 @@ impl Until {
         }
     }
 
-    /// The milliseconds that a try may take, if it may begin. `removal` says which try to remove deviations it is.
-    fn time_for(self, now: Duration, removal: Option<usize>) -> Option<u32> {
-        // Deviations go even without time: they decide which risks the finding needs.
-        let end = if removal.is_some_and(|nth| nth < TRIES_MIN) { self.latest } else { self.usual };
-        (now < end).then(|| self.latest.saturating_sub(now).as_millis().try_into().unwrap_or(u32::MAX))
+    /// The milliseconds that a try to remove deviations may take, if it may begin.
+    fn time_for(self, now: Duration) -> Option<u32> {
+        (now < self.latest).then(|| self.latest.saturating_sub(now).as_millis().try_into().unwrap_or(u32::MAX))
+    }
+}
+
+/// Removes halves of the `items` while the rest still `fails`, then quarters, and so on until no single one can go.
+fn by_halves<T: Clone>(mut items: Vec<T>, mut fails: impl FnMut(&[T]) -> io::Result<bool>) -> io::Result<Vec<T>> {
+    let mut size = items.len();
+    loop {
+        let (before, mut start) = (items.len(), 0);
+        size = size.min(before).div_ceil(2);
+        while start < items.len() {
+            let rest = [&items[..start], &items[items.len().min(start + size)..]].concat();
+            if (size == 1 || !rest.is_empty()) && fails(&rest)? {
+                items = rest;
+            } else {
+                start += size;
+            }
+        }
+        if size <= 1 && items.len() == before {
+            return Ok(items);
+        }
     }
 }
 
@@ -80,30 +95,20 @@ impl Session<'_> {
 
     /// Removes deviations, and prefers the explorer whose order is tokio's usual one.
     fn minimise(&mut self, schedule: Schedule, failure: &Execution, until: Until) -> io::Result<Schedule> {
-        // A sweep leaves many, so halves go first, then quarters, and so on.
-        let all = schedule.deviations.len();
-        let sizes = iter::successors(Some((all / 2).max(1)), |size| (*size > 1).then_some(size / 2));
-        let parts = sizes.flat_map(|size| (0..all).step_by(size).map(move |start| start..all.min(start + size)));
-        let without = |part| {
-            let mut smaller = schedule.clone();
-            smaller.deviations.drain(part);
-            smaller
-        };
-        let plain =
-            Schedule { settings: Settings { explorer: Explorer::Rr, ..schedule.settings.clone() }, ..schedule.clone() };
-        for (nth, smaller) in parts.map(without).chain([plain]).enumerate() {
-            let removal = (smaller.deviations.len() < all).then_some(nth);
-            let Some(time) = until.time_for(self.started.elapsed(), removal) else { break };
+        let mut fails = |smaller: &Schedule| -> io::Result<bool> {
+            let Some(time) = until.time_for(self.started.elapsed()).filter(|_| !self.is_interrupted()) else {
+                return Ok(false);
+            };
             let mut limits = self.budget.limits(Duration::MAX);
             limits.milliseconds = limits.milliseconds.min(time);
-            if smaller != schedule
-                && !self.is_interrupted()
-                && self.execute_within(&smaller, limits)?.ends_like(failure, &self.usual_panics())
-            {
-                return self.minimise(smaller, failure, until);
-            }
-        }
-        Ok(schedule)
+            Ok(self.execute_within(smaller, limits)?.ends_like(failure, &self.usual_panics()))
+        };
+        let with =
+            |deviations: &[Deviation]| Schedule::new(schedule.settings.clone(), schedule.seed, deviations.to_vec());
+        let smallest = with(&by_halves(schedule.deviations.clone(), |rest| fails(&with(rest)))?);
+        let mut plain = smallest.clone();
+        plain.settings.explorer = Explorer::Rr;
+        if plain != smallest && fails(&plain)? { self.minimise(plain, failure, until) } else { Ok(smallest) }
     }
 
     /// Looks for the failure again with fewer delays of the usual order. A random order counts as two: nothing shows which turn mattered.
@@ -158,10 +163,20 @@ mod tests {
     fn no_try_outlasts_the_allowance() {
         let seconds = Duration::from_secs;
         let until = Until::new(seconds(60), Duration::ZERO);
-        let at = |now| [Some(0), Some(TRIES_MIN), None].map(|removal| until.time_for(seconds(now), removal));
-        assert_eq!(at(61), [Some(9_000); 3]);
-        assert_eq!(at(69), [Some(1_000), None, None]);
-        assert_eq!(at(70), [None; 3]);
-        assert_eq!(Until::new(seconds(1), Duration::MAX).time_for(seconds(9_999), None), Some(u32::MAX));
+        assert_eq!([61, 69, 70].map(|now| until.time_for(seconds(now))), [Some(9_000), Some(1_000), None]);
+        assert_eq!(Until::new(seconds(1), Duration::MAX).time_for(seconds(9_999)), Some(u32::MAX));
+    }
+
+    #[test]
+    fn a_few_among_a_thousand_take_two_tries_for_each_halving() {
+        for needed in [&[][..], &[0], &[999], &[17, 640], &[3, 500, 998]] {
+            let mut tries = 0;
+            let fails = |rest: &[u32]| {
+                tries += 1;
+                Ok(needed.iter().all(|item| rest.contains(item)))
+            };
+            assert_eq!(by_halves((0..1000).collect(), fails).unwrap(), needed);
+            assert!(tries <= 21 * needed.len().max(1), "{needed:?}: {tries}");
+        }
     }
 }

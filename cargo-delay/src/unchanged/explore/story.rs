@@ -11,7 +11,13 @@ use std::{cmp::Reverse, collections::BTreeSet, rc::Rc};
 
 /// How many operations of a delayed task, before and after the delay, show what it races for.
 const NEAR: u32 = 6;
+/// So many of the last lines are always shown, and so many of the last delays.
+const LAST_LINES: usize = 8;
+const DELAYS_MAX: usize = 6;
 const WAITS_MAX: usize = 12;
+
+/// Begins a line of the violation, so that a trace holds it. The values may be secrets, and are not told.
+pub(super) const NEEDS_VARIABLES: &str = "  note: a replay may need the same values of these environment variables:";
 
 /// How much a line says about the failure.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -53,6 +59,9 @@ impl<'a> Story<'a> {
         if let Some(cause) = cause.filter(|cause| execution.failure().is_some() && Some(*cause) != last) {
             story.violation[0].insert_str(0, "then: ");
             story.violation.splice(..0, story.panic_lines(cause));
+        }
+        if let Some(names) = execution.facts.get(&Fact::ReadsVariables).filter(|_| execution.failure().is_some()) {
+            story.violation.push(format!("{NEEDS_VARIABLES}{names}"));
         }
         story
     }
@@ -130,14 +139,25 @@ impl<'a> Story<'a> {
         (place, lines.take_while(goes_on).take(20).collect::<Vec<_>>().join("\n"))
     }
 
-    /// The indices of the `most` lines that say the most. Among equals these are the nearest to a deviation or the end.
+    /// The indices of the `most` lines that say the most. The last come first; among equals, the
+    /// nearest to a deviation or the end.
     fn selected(&self, most: usize) -> Vec<usize> {
         let mut indices: Vec<usize> = (0..self.lines.len()).collect();
-        let deviations: Vec<usize> =
-            indices.iter().copied().filter(|at| self.lines[*at].1.kind == Kind::Deviation).collect();
+        let deviations: Vec<usize> = indices
+            .iter()
+            .copied()
+            .filter(|at| self.lines[*at].1.kind == Kind::Deviation)
+            .rev()
+            .take(DELAYS_MAX)
+            .collect();
         let distance =
             |at: usize| deviations.iter().map(|other| other.abs_diff(at)).fold(self.lines.len() - at, usize::min);
-        indices.sort_by_cached_key(|at| (Reverse(self.lines[*at].0), distance(*at)));
+        let weight = |at: usize| match self.lines[at] {
+            _ if at + LAST_LINES >= self.lines.len() => Weight::Decides,
+            (_, event) if event.kind == Kind::Deviation && !deviations.contains(&at) => Weight::Own,
+            (weight, _) => weight,
+        };
+        indices.sort_by_cached_key(|at| (Reverse(weight(*at)), distance(*at), Reverse(*at)));
         indices.truncate(most);
         indices.sort_unstable();
         indices

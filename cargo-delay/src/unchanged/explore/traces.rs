@@ -4,7 +4,7 @@ use super::{
     Ended, Session,
     execution::{Execution, Outcome},
     finding::Confirmed,
-    story::Story,
+    story::{NEEDS_VARIABLES, Story},
 };
 use delay_formats::{
     protocol::{self, ErrorKind, Event, PinVerdict, ReplayOutcome, Replayed, Verdict},
@@ -108,7 +108,7 @@ impl Session<'_> {
 
     pub(super) fn compare(&self, then: &Trace, schedule: &Schedule, story: &Story<'_>) -> Replayed {
         let now = self.trace(schedule, story);
-        let (outcome, seen) = if now.violation.first() == then.violation.first() {
+        let (outcome, mut seen) = if now.violation.first() == then.violation.first() {
             self.save_notes(&now, story);
             (ReplayOutcome::AsRecorded, story.title())
         } else if now.schedule.len() < schedule.deviations.len() {
@@ -116,6 +116,10 @@ impl Session<'_> {
         } else {
             (ReplayOutcome::VerdictDiffers, story.title())
         };
+        let note = then.violation.iter().find(|line| line.starts_with(NEEDS_VARIABLES));
+        if let Some(note) = note.filter(|_| outcome != ReplayOutcome::AsRecorded) {
+            seen = format!("{seen}\n{note}");
+        }
         let recorded = then.violation.first().map_or("it passes", String::as_str).to_owned();
         Replayed { outcome, recorded, seen, report: story.report(schedule, TRACE_LINES) }
     }
