@@ -81,3 +81,8 @@ fn a_finding_is_short_and_names_its_variables() {
     let trace = Project::trace("chosen", "chosen__schedules__reads_a_variable");
     CHOSEN.delay(&["replay", trace.to_str().unwrap()]).ends_with(120).says(&[note]);
 }
+
+#[test]
+fn a_busy_thread_lets_the_others_work() {
+    explore("put_back --samples 40 --inconclusive deny").ends_with(0).says(&["PASS"]);
+}

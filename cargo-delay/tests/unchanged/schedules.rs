@@ -74,3 +74,17 @@ fn reads_a_variable() {
         lose_an_update();
     }
 }
+
+/// Only the second cook knows the dish. The first puts the order back, and so is never idle.
+#[test]
+fn an_order_is_put_back() {
+    let (orders, bell) = (Mutex::new(Some(1)), std::sync::Condvar::new());
+    both(|cook| {
+        loop {
+            let dish = bell.wait_while(orders.lock().unwrap(), |order| order.is_none()).unwrap().take().unwrap();
+            *orders.lock().unwrap() = Some(dish - cook);
+            bell.notify_one();
+            if dish == cook { break; }
+        }
+    });
+}

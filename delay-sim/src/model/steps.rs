@@ -137,7 +137,7 @@ impl Model {
             self.enqueue(self.current, Turn::Delayed);
             return true;
         }
-        if !self.steps.is_multiple_of(1024) {
+        if !self.queue.is_time_to_look(self.steps) {
             return false;
         }
         self.expire();
