@@ -219,6 +219,10 @@ named! {
         Deadlock = "deadlock",
         /// It has reached its most steps.
         Cut = "cut",
+        /// It went on beyond them, with a clock that leaps.
+        HasLeapt = "has-leapt",
+        /// Nothing has woken the body for long, and no timer did then.
+        IsStuck = "is-stuck",
         /// With the callers of the first few, as [`Addresses`].
         Panic = "panic",
         /// With the name of the task or thread.

@@ -86,3 +86,9 @@ fn a_finding_is_short_and_names_its_variables() {
 fn a_busy_thread_lets_the_others_work() {
     explore("put_back --samples 40 --inconclusive deny").ends_with(0).says(&["PASS"]);
 }
+
+#[test]
+fn a_long_wait_is_no_hang() {
+    explore("waits_for --samples 30 --max-steps 100000").ends_with(0).says(&["2 passed"]);
+    explore("nobody_answers --max-steps 100000").ends_with(100).says(&["the test does not end", "Receiver::poll"]);
+}

@@ -88,3 +88,40 @@ fn an_order_is_put_back() {
         }
     });
 }
+
+mod beside_a_ticker {
+    use super::*;
+    use tokio::time;
+
+    fn tick() {
+        tokio::spawn(async {
+            let mut beat = time::interval(Duration::from_millis(200));
+            loop {
+                beat.tick().await;
+            }
+        });
+    }
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn a_retry_waits_for_an_hour() {
+        static IS_BUSY: AtomicBool = AtomicBool::new(false);
+        tick();
+        tokio::spawn(async { IS_BUSY.store(true, SeqCst) });
+        if IS_BUSY.load(SeqCst) {
+            time::sleep(Duration::from_secs(3600)).await;
+        }
+    }
+
+    #[tokio::test(flavor = "current_thread")]
+    async fn the_body_waits_for_a_day() {
+        tick();
+        time::sleep(Duration::from_secs(86_400)).await;
+    }
+
+    #[tokio::test]
+    async fn nobody_answers() {
+        tick();
+        let (_kept, answer) = tokio::sync::oneshot::channel::<()>();
+        answer.await.unwrap();
+    }
+}

@@ -16,6 +16,7 @@ const QUICK_STEPS: u32 = 200_000;
 pub(crate) struct Clock {
     now: u64,
     busy_steps: u32,
+    has_jumped: bool,
     /// While a test builds its runtime, so that tokio's ticks fall on whole milliseconds.
     pub(crate) is_held: bool,
 }
@@ -27,6 +28,11 @@ impl Clock {
 
     pub(crate) fn after(&self, nanoseconds: u64) -> u64 {
         self.now.saturating_add(nanoseconds)
+    }
+
+    /// Whether all processes have lately waited for a timer.
+    pub(super) fn is_ticking(&self) -> bool {
+        self.has_jumped && self.busy_steps < QUICK_STEPS
     }
 
     pub(super) fn tick(&mut self) {
@@ -51,6 +57,7 @@ impl Clock {
     }
 
     pub(crate) fn jump_to(&mut self, time: u64) {
+        self.has_jumped = true;
         (self.now, self.busy_steps) = (self.now.max(time.min(NEVER)), 0);
     }
 }

@@ -214,7 +214,8 @@ impl Model {
         replies.extend(self.swept.iter().cloned().map(Reply::Swept));
         replies.extend(self.taken.iter().cloned().map(Reply::Taken));
         replies.extend(self.facts.iter().map(|(fact, text)| Reply::Fact(*fact, text.clone())));
-        replies.push(Reply::Totals(Totals { steps: self.steps, nanoseconds: self.clock.now(), digest }));
+        let (steps, nanoseconds) = self.cut_at.map_or((self.steps, self.clock.now()), |time| (self.limits.steps, time));
+        replies.push(Reply::Totals(Totals { steps, nanoseconds, digest }));
         replies
     }
 

@@ -8,6 +8,7 @@ pub(crate) mod kernel;
 pub(crate) mod labels;
 pub(crate) mod log;
 mod offers;
+mod overtime;
 pub(crate) mod queue;
 pub(crate) mod races;
 mod rivals;
@@ -111,6 +112,8 @@ pub(crate) struct Model {
     pub(crate) processes: Vec<Process>,
     pub(crate) current: usize,
     pub(crate) steps: u32,
+    /// The time at which it used up its steps, if it has gone on from there.
+    cut_at: Option<u64>,
     threads: u32,
     queue: Queue,
     blocked: Vec<Blocked>,
@@ -154,6 +157,7 @@ impl Model {
             processes: vec![Process::default()],
             current: 0,
             steps: 0,
+            cut_at: None,
             threads: 0,
             blocked: Vec::new(),
             stalled: Vec::new(),

@@ -30,6 +30,7 @@ impl Model {
     fn step(&mut self, kind: Kind, site: Option<Site>, address: usize, alternatives: u8) -> u32 {
         self.steps += 1;
         self.clock.tick();
+        self.watch_body();
         let Some(site) = site else { return 0 };
         let (process, step) = (self.current as u32, self.steps);
         let (label, visit) = self.labels.visit(process, kind, site);

@@ -30,6 +30,8 @@ pub(crate) struct Tasks {
     pub(crate) depth: u32,
     /// How often the body has let its tasks run after it had returned.
     pub(crate) lingered: u32,
+    /// The last step at which the body ran or was polled.
+    pub(super) body_moved: u32,
 }
 
 impl Tasks {
@@ -151,6 +153,9 @@ impl Model {
     /// `block_on` polls its future.
     pub(crate) fn future_is_polled(&mut self) {
         self.has_waited();
+        if self.is_body() {
+            self.tasks.body_moved = self.steps;
+        }
         self.clock.is_held = false;
         self.causes_work();
     }

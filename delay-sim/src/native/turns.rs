@@ -121,7 +121,7 @@ impl Sim {
 
     /// Other processes may run before the operation that the caller is about to do.
     pub(super) fn point(&mut self, kind: Kind, site: Option<Site>, address: usize) {
-        if self.model.steps >= self.model.limits.steps {
+        if self.model.is_out_of_steps() {
             self.end(Fact::Cut, "");
         }
         if self.model.steps + 1 == self.model.limits.stop {

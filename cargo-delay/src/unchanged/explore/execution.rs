@@ -22,6 +22,7 @@ pub(super) enum Failure {
     UnjoinedPanic,
     Deadlock,
     /// It was cut after far more steps than a passing execution takes, and has no timer or has waited far longer too.
+    /// Or nothing wakes its body.
     Endless,
 }
 
@@ -103,15 +104,19 @@ impl Execution {
         if self.has(Fact::OutOfMemory) {
             return Outcome::Unknown(too_large(limits.memory));
         }
+        let too_long = || Outcome::Unknown("it takes more steps than --max-steps allows".to_owned());
         Outcome::Failed(match status & 0x7f {
             SIGKILL => return Outcome::Unknown(KILLED.to_owned()),
+            // The leaps may be the cause, so such a failure says nothing.
+            _ if self.has(Fact::HasLeapt) && (status != 0 || self.has(Fact::Deadlock)) => return too_long(),
             signal @ 1.. => Failure::Signal(signal),
             _ if status != 0 => Failure::Test,
             _ if self.has(Fact::UnjoinedPanic) => Failure::UnjoinedPanic,
             _ if self.has(Fact::Deadlock) => Failure::Deadlock,
             _ if !self.has(Fact::Cut) => return Outcome::Passed,
             _ if usual.is_some_and(is_far_beyond) => Failure::Endless,
-            _ => return Outcome::Unknown("it takes more steps than --max-steps allows".to_owned()),
+            _ if usual.is_none() && self.has(Fact::IsStuck) && nanoseconds > MINUTE => Failure::Endless,
+            _ => return too_long(),
         })
     }
 }

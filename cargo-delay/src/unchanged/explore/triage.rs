@@ -34,7 +34,7 @@ impl Session<'_> {
             _ => {}
         }
         let patience = self.budget.patience(self.time_left()).min(match first.failure() {
-            Some(Failure::Deadlock) => HANGS_AFTER,
+            Some(Failure::Deadlock | Failure::Endless) => HANGS_AFTER,
             _ => Duration::MAX,
         });
         let gives_up = |time| time > patience || self.is_interrupted();

@@ -1,0 +1,45 @@
+//! Tells a long wait from a hang, when an execution has used up its steps beside a timer that repeats.
+//!
+//! The timers of a runtime cannot be seen from here. So the execution goes on for a while, and its clock leaps as on
+//! a machine that is suspended again and again. Whatever waits for a timer is then woken.
+
+use super::{BODY, Model};
+use crate::wire::Fact;
+
+/// Overtime has a quarter of the execution's steps, within these limits.
+const STEPS_MIN: u32 = 100_000;
+const STEPS_MAX: u32 = 1_000_000;
+
+/// Each leap adds a fortieth to the time, so that timers keep their order. From a second, they lead to a year.
+const LEAPS: u32 = 1_000;
+const YEAR: u64 = 365 * 86_400 * 1_000_000_000;
+
+impl Model {
+    /// Whether the execution ends before this step, for its length.
+    pub(crate) fn is_out_of_steps(&mut self) -> bool {
+        let Some(over) = self.steps.checked_sub(self.limits.steps) else { return false };
+        if self.cut_at.is_none() {
+            if !self.clock.is_ticking() {
+                return true;
+            }
+            (self.cut_at, self.log.is_open) = (Some(self.clock.now()), false);
+            self.learn(Fact::HasTimer, "");
+            self.learn(Fact::HasLeapt, "");
+        }
+        let steps = (self.limits.steps / 4).clamp(STEPS_MIN, STEPS_MAX);
+        if over.is_multiple_of(steps / LEAPS) {
+            self.clock.jump_to(self.clock.after(self.clock.now() / 40).min(YEAR));
+        }
+        if over >= steps && self.tasks.body_moved < self.limits.steps / 2 {
+            self.learn(Fact::IsStuck, "");
+        }
+        over >= steps
+    }
+
+    /// The running process takes a step. Within `block_on` that may be a task's, so there only polls count.
+    pub(super) fn watch_body(&mut self) {
+        if self.current == BODY && !(self.is_body() && self.tasks.depth > 0) {
+            self.tasks.body_moved = self.steps;
+        }
+    }
+}
