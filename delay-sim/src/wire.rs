@@ -197,6 +197,8 @@ named! {
         HasTasks = "has-tasks",
         /// A `select!` has begun at a random branch.
         Selects = "selects",
+        /// It has asked for random numbers, other than the keys of std's hash maps.
+        Draws = "draws",
         /// Two tasks or threads were ready at once.
         HasOrders = "has-orders",
         /// The test leaves its flavor to the default.

@@ -92,3 +92,9 @@ fn a_long_wait_is_no_hang() {
     explore("waits_for --samples 30 --max-steps 100000").ends_with(0).says(&["2 passed"]);
     explore("nobody_answers --max-steps 100000").ends_with(100).says(&["the test does not end", "Receiver::poll"]);
 }
+
+#[test]
+fn bad_luck_is_no_risk_of_the_flavor() {
+    // Without a budget, a test that has no choice as it is written meets its other seeds on several threads.
+    CHOSEN.delay(&["test", "unlucky"]).ends_with(100).says(&["bad luck", "and 0 delays"]).does_not_say("risk");
+}

@@ -125,3 +125,10 @@ mod beside_a_ticker {
         answer.await.unwrap();
     }
 }
+
+#[tokio::test]
+async fn an_unlucky_number() {
+    let mut number = 0_u8;
+    unsafe { libc::getrandom((&raw mut number).cast(), 1, 0) };
+    assert!(tokio::spawn(async move { number }).await.unwrap() > 3, "bad luck");
+}

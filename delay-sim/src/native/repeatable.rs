@@ -111,6 +111,7 @@ wrap! {
     }
 
     fn getrandom(sim, buffer: *mut c_void, length: usize, flags: u32) -> isize {
+        if flags & libc::GRND_INSECURE == 0 { sim.model.learn(Fact::Draws, ""); }
         fill(sim, buffer, length)
     }
 
@@ -121,6 +122,7 @@ wrap! {
     }
 
     fn getentropy(sim, buffer: *mut c_void, length: usize) -> i32 {
+        sim.model.learn(Fact::Draws, "");
         fill(sim, buffer, length);
         0
     }

@@ -18,7 +18,10 @@ const STRATA: [u32; 8] = [1, 1, 0, 1, 2, 1, 2, 3];
 const DELAYS: u32 = 3;
 
 /// Seeds to try even if nothing races: `select!` and random numbers depend on them.
-pub(super) const SEEDS_MIN: u64 = 32;
+const SEEDS_MIN: u64 = 32;
+
+/// The same for a test that draws random numbers. They show what happens one time in a hundred, 99 times in 100.
+const SEEDS_WITH_DRAWS: u64 = 460;
 
 /// How many samples a default search takes for each unit of weight, and for each step that can be delayed.
 const SAMPLES_PER_WEIGHT: u32 = 3;
@@ -64,6 +67,7 @@ pub(super) struct Sampler {
     strata: BTreeMap<u32, BTreeMap<u64, Place>>,
     seen: HashSet<Schedule>,
     seeds: u64,
+    seeds_wanted: u64,
     quota: u64,
     work: u64,
     /// The places of the default schedule, but for those within a call.
@@ -88,6 +92,7 @@ impl Sampler {
             strata,
             seen,
             seeds: 0,
+            seeds_wanted: SEEDS_MIN,
             quota: SEEDS_MIN,
             work: 0,
             first: Vec::new(),
@@ -145,6 +150,7 @@ impl Sampler {
             // A large program gets few samples, and a new seed changes more than a delay.
             _ if self.seeds < SEEDS_MIN && self.samples.is_multiple_of(3) => 0,
             _ if self.seeds < SEEDS_MIN => 1,
+            _ if self.samples >= self.quota && !self.has_tried_seeds() => 0,
             3 => 3 + self.draw(0) as u32 % (self.strata.len() as u32).saturating_sub(2).max(1),
             delays => delays,
         };
@@ -182,6 +188,9 @@ impl Sampler {
     /// Takes what the execution of `schedule` offers.
     pub(super) fn learn(&mut self, schedule: &Schedule, execution: &Execution) {
         self.work += PROCESS_WORK + u64::from(execution.totals.steps);
+        if execution.has(Fact::Draws) {
+            self.seeds_wanted = SEEDS_WITH_DRAWS;
+        }
         // A sweep would spend its delays on the set-up.
         self.sweeps = self.sweeps.filter(|_| !execution.has(Fact::SkipsSetUp));
         let base = Rc::new(schedule.clone());
@@ -210,8 +219,12 @@ impl Sampler {
         self.first.iter().all(|it| self.tried.contains(&it.place))
     }
 
+    pub(super) fn has_tried_seeds(&self) -> bool {
+        self.seeds >= self.seeds_wanted
+    }
+
     pub(super) fn has_enough(&self) -> bool {
-        (self.samples >= self.quota || self.work >= WORK_ENOUGH) && self.has_tried_all()
+        (self.samples >= self.quota && self.has_tried_seeds() || self.work >= WORK_ENOUGH) && self.has_tried_all()
     }
 
     pub(super) fn has_had_a_look(&self) -> bool {

@@ -4,7 +4,7 @@ use super::{
     Ended, Session,
     execution::{Execution, Outcome},
     finding::Confirmed,
-    sampler::{SEEDS_MIN, Sampler},
+    sampler::Sampler,
 };
 use crate::unchanged::risk::Risk;
 use delay_formats::{coverage::count, protocol::Event};
@@ -164,6 +164,15 @@ impl Session<'_> {
                 survey.other = OtherFlavor::Searched(Box::new(searched));
                 break;
             };
+            // The seed alone may be the cause.
+            let written = Schedule::new(schedule.settings.with(Switch::AsWritten), schedule.seed, Vec::new());
+            let unconverted = self.repeat(&written)?;
+            if unconverted.failure().is_some() {
+                match self.weigh(survey, &written, &unconverted, &found_after(&searched))? {
+                    None => continue,
+                    ended => return Ok(ended),
+                }
+            }
             if searched.sampler.samples == 1
                 && let mut others @ Searched { found: None, .. } =
                     self.search(self.sampler(&settings), OTHER_FLAVOR_SAMPLES, self.time_left(), Execution::passes)?
@@ -211,7 +220,7 @@ impl Session<'_> {
     fn hunt(&mut self, settings: &Settings, time: Duration) -> io::Result<Searched> {
         let (budget, started) = (self.budget, Instant::now());
         let is_over = |sampler: &Sampler| {
-            let has_only_seeds = sampler.places.is_empty() && budget.samples.is_none() && sampler.samples >= SEEDS_MIN;
+            let has_only_seeds = sampler.places.is_empty() && budget.samples.is_none() && sampler.has_tried_seeds();
             Some(sampler.samples) == budget.samples || has_only_seeds || budget.is_default() && sampler.has_enough()
         };
         let pauses = |sampler: &Sampler| {
