@@ -239,6 +239,8 @@ named! {
         Unsupported = "unsupported",
         /// With the names of the environment variables that it has found set, each after a space.
         ReadsVariables = "reads-variables",
+        /// With each [`Branch`] and a tab after it. An execution that has too many does not say this.
+        Branches = "branches",
         /// It asked for an address outside the test, in words.
         Unreachable = "unreachable",
     }
@@ -427,6 +429,15 @@ record! {
         after: usize,
         /// It is a short read or a fault, and no delay.
         is_choice: bool,
+        deviation: Deviation,
+    }
+}
+
+record! {
+    /// A deviation that a complete search has to try.
+    Branch ';' {
+        /// As of a [`Candidate`].
+        after: usize,
         deviation: Deviation,
     }
 }

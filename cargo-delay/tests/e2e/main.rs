@@ -4,6 +4,8 @@
 //! Nothing is downloaded: the lock file is this workspace's. The first run builds for a minute or two.
 #![expect(clippy::unwrap_used, reason = "in a test a panic is a failure, as it should be")]
 
+#[cfg(all(target_os = "linux", target_env = "gnu", not(delay_portable)))]
+mod bound;
 mod cargo_config;
 mod check;
 mod checkpoints;

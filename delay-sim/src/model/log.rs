@@ -33,13 +33,16 @@ pub(super) struct Entry {
     /// The process went on to touch shared memory in code that has no steps.
     pub(super) hides_more: bool,
     pub(super) is_logging: bool,
+    /// It is the last of its turn, or makes another process ready.
+    pub(super) hands_over: bool,
     /// The first step of another process that races with it, or 0.
     pub(super) rival: u32,
 }
 
 impl Entry {
     pub(super) fn of(kind: Kind, step: u32, process: u32, nth: u32, site: Site, address: usize) -> Self {
-        let (label, visit, alternatives, is_new_line, is_new_call, hides_more, is_logging, rival) = Default::default();
+        let (label, visit, alternatives, is_new_line, is_new_call, hides_more, is_logging, hands_over, rival) =
+            Default::default();
         Self {
             kind,
             step,
@@ -54,6 +57,7 @@ impl Entry {
             is_new_call,
             hides_more,
             is_logging,
+            hands_over,
             rival,
         }
     }
@@ -93,6 +97,16 @@ impl Log {
             self.calls.entry((entry.site.caller, entry.site.own, entry.kind, entry.alternatives > 0)).or_default();
         *calls += 1;
         *calls > THINNING && !mix(0, entry.step.into()).is_multiple_of(THINNING)
+    }
+
+    pub(super) fn is_whole(&self) -> bool {
+        self.entries.len() < ENTRIES_WHOLE
+    }
+
+    pub(super) fn hand_over(&mut self) {
+        if let Some(entry) = self.last_step {
+            self.entries[entry as usize].hands_over = true;
+        }
     }
 
     pub(super) fn postpone(&mut self, step: u32) {
@@ -148,6 +162,9 @@ impl Model {
     /// Logs a step of the running process.
     pub(super) fn record(&mut self, entry: Entry) {
         let (log, me) = (&mut self.log, &mut self.processes[self.current]);
+        if !log.is_open {
+            log.hand_over();
+        }
         // A choice is part of the operation before it.
         let is_choice = entry.kind == Kind::Choice;
         log.last_step.take_if(|_| !is_choice);
@@ -195,6 +212,8 @@ impl Model {
     /// The answer to the request, once the execution is over.
     pub(crate) fn replies(&mut self) -> Vec<Reply> {
         self.judge_panics();
+        self.log.hand_over();
+        self.facts.extend(self.branches().map(|text| (Fact::Branches, text)));
         if self.deadlines().next().is_some() {
             self.learn(Fact::HasTimer, "");
         }

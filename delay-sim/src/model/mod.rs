@@ -2,6 +2,7 @@
 //!
 //! Invariant: a process is running, in the queue, in `blocked`, or none of these because it is a task that waits for its waker.
 
+mod branches;
 pub(crate) mod clock;
 pub(crate) mod hosts;
 pub(crate) mod kernel;
@@ -226,6 +227,9 @@ impl Model {
 
     fn enqueue(&mut self, process: usize, turn: Turn) {
         let Process { hash, steps, has_crashed, .. } = self.processes[process];
+        if process != self.current {
+            self.log.hand_over();
+        }
         if !has_crashed {
             self.queue.push(process, turn, (hash, steps), self.steps);
         }
@@ -301,6 +305,7 @@ impl Model {
     /// The process that runs next, if one is ready.
     pub(crate) fn next(&mut self) -> Option<usize> {
         self.has_passed = false;
+        self.log.hand_over();
         self.log.last_step = None;
         self.expire();
         self.current = self.queue.pop()?;

@@ -1,6 +1,7 @@
 //! The process that stands in for one unchanged test. To the runner it is a delay test: it reads a request and writes events.
 
 mod attach;
+mod bound;
 mod budget;
 mod execution;
 mod finding;

@@ -4,8 +4,9 @@
 //! line that runs once the same chance as one in a loop. A schedule extends one that has run by a deviation that this has offered.
 //!
 //! A long test cannot afford a schedule for each place. It gets *sweeps*: schedules that delay once at every place that is left.
+//! A short one also gets all schedules up to a bound, in turn with the samples.
 
-use super::{budget::Budget, execution::Execution};
+use super::{bound::Bound, budget::Budget, execution::Execution};
 use delay_sim::wire::{Candidate, Deviation, Explorer, Fact, Schedule, Settings, Visit, WITHIN_CALL, delay, mix};
 use std::{
     collections::{BTreeMap, BTreeSet, HashSet},
@@ -37,6 +38,12 @@ const WORK_FIRST_LOOK: u64 = 250_000;
 /// From this much work on, the places that have had no delay get sweeps.
 const WORK_SWEEP: u64 = 500_000;
 
+/// A bound is worked on if what is left of it takes at most this much, or a quarter of the work so far.
+const WORK_BOUND: u64 = 3_000_000;
+
+/// Samples find most bugs sooner, so this many come before the bound.
+const SAMPLES_FIRST: u64 = 32;
+
 /// Untried schedules that are kept for a place and a number of delays.
 const WAITING_MAX: usize = 8;
 
@@ -54,6 +61,14 @@ impl Place {
         // Even the lightest place has its first try before the heaviest has had many.
         Self { turn: 64 / weight, stride, waiting: Vec::new() }
     }
+}
+
+/// When the schedules of the bound run.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Pace {
+    Never,
+    InTurn,
+    First,
 }
 
 pub(super) struct Sampler {
@@ -74,7 +89,15 @@ pub(super) struct Sampler {
     first: Vec<Candidate>,
     /// Time is running out. Work does not show what a test computes between its steps.
     pub(super) is_late: bool,
+    /// All schedules so far, and those of them that the bound has asked for.
     pub(super) samples: u64,
+    proving: u64,
+    pub(super) bound: Bound,
+    pace: Pace,
+    /// The schedule that is running is the bound's.
+    is_proving: bool,
+    /// Other seeds give other branches of `select!`, or other numbers.
+    has_luck: bool,
     pub(super) most_delays: usize,
     pub(super) places: BTreeSet<u64>,
     pub(super) tried: BTreeSet<u64>,
@@ -98,17 +121,53 @@ impl Sampler {
             first: Vec::new(),
             is_late: false,
             samples: 0,
+            proving: 0,
+            bound: Bound::new(max_delays.unwrap_or(DELAYS)),
+            pace: Pace::Never,
+            is_proving: false,
+            has_luck: false,
             most_delays: 0,
             places,
             tried,
         }
     }
 
+    pub(super) fn proving(self, pace: Pace) -> Self {
+        Self { pace, ..self }
+    }
+
     /// A schedule that has not run yet. The first is the default one.
     pub(super) fn next(&mut self) -> Schedule {
-        let schedule = self.sweep().unwrap_or_else(|| self.sample());
+        let schedule = self.sweep().or_else(|| self.prove()).unwrap_or_else(|| self.sample());
         self.samples += 1;
         schedule
+    }
+
+    fn sampled(&self) -> u64 {
+        self.samples - self.proving
+    }
+
+    fn default_with(&self, deviations: Vec<Deviation>) -> Schedule {
+        let settings = Settings { explorer: self.explorer.unwrap_or(Explorer::ALL[0]), ..self.settings.clone() };
+        Schedule::new(settings, self.seed, deviations)
+    }
+
+    fn can_prove_more(&self) -> bool {
+        self.bound.left().is_some_and(|left| match self.pace {
+            Pace::Never => false,
+            Pace::InTurn => left * (self.work / self.samples) <= WORK_BOUND.max(self.work / 4),
+            Pace::First => true,
+        })
+    }
+
+    fn prove(&mut self) -> Option<Schedule> {
+        let has_turn = self.samples >= SAMPLES_FIRST && self.samples.is_multiple_of(3) && self.has_tried_all();
+        self.is_proving = (self.pace == Pace::First || has_turn || self.has_sampled()) && self.can_prove_more();
+        let deviations = self.is_proving.then(|| self.bound.next())??;
+        let schedule = self.default_with(deviations);
+        self.proving += 1;
+        self.seen.insert(schedule.clone());
+        Some(schedule)
     }
 
     fn sweep(&mut self) -> Option<Schedule> {
@@ -122,8 +181,7 @@ impl Sampler {
         // Short reads come last and alone, or a race might be taken to need one.
         let is_choice = left.clone().all(|it| it.is_choice);
         let sweep = left.filter(|it| it.is_choice == is_choice).map(visit).collect();
-        let settings = Settings { explorer: self.explorer.unwrap_or(Explorer::ALL[0]), ..self.settings.clone() };
-        Some(Schedule { sweep, ..Schedule::new(settings, self.seed, Vec::new()) })
+        Some(Schedule { sweep, ..self.default_with(Vec::new()) })
     }
 
     /// The `schedule` that has just run, with the deviations that its sweep came to in place of that.
@@ -146,11 +204,11 @@ impl Sampler {
     }
 
     fn sample(&mut self) -> Schedule {
-        let delays = match STRATA[self.samples as usize % STRATA.len()] {
+        let delays = match STRATA[self.sampled() as usize % STRATA.len()] {
             // A large program gets few samples, and a new seed changes more than a delay.
-            _ if self.seeds < SEEDS_MIN && self.samples.is_multiple_of(3) => 0,
+            _ if self.seeds < SEEDS_MIN && self.sampled().is_multiple_of(3) => 0,
             _ if self.seeds < SEEDS_MIN => 1,
-            _ if self.samples >= self.quota && !self.has_tried_seeds() => 0,
+            _ if self.sampled() >= self.quota && !self.has_tried_seeds() => 0,
             3 => 3 + self.draw(0) as u32 % (self.strata.len() as u32).saturating_sub(2).max(1),
             delays => delays,
         };
@@ -188,6 +246,10 @@ impl Sampler {
     /// Takes what the execution of `schedule` offers.
     pub(super) fn learn(&mut self, schedule: &Schedule, execution: &Execution) {
         self.work += PROCESS_WORK + u64::from(execution.totals.steps);
+        if std::mem::take(&mut self.is_proving) || self.samples == 1 {
+            self.bound.learn(schedule, execution);
+        }
+        self.has_luck |= execution.has(Fact::Draws) || execution.has(Fact::Selects);
         if execution.has(Fact::Draws) {
             self.seeds_wanted = SEEDS_WITH_DRAWS;
         }
@@ -216,15 +278,29 @@ impl Sampler {
 
     /// Whether each place of the default schedule has had a delay.
     pub(super) fn has_tried_all(&self) -> bool {
-        self.first.iter().all(|it| self.tried.contains(&it.place))
+        matches!(self.bound.complete, Some((1.., _))) || self.first.iter().all(|it| self.tried.contains(&it.place))
     }
 
-    pub(super) fn has_tried_seeds(&self) -> bool {
+    pub(super) fn has_tried_none(&self) -> bool {
+        !self.places.is_empty() && self.most_delays == 0
+    }
+
+    fn has_tried_seeds(&self) -> bool {
         self.seeds >= self.seeds_wanted
     }
 
+    fn has_sampled(&self) -> bool {
+        self.sampled() >= self.quota && self.has_tried_seeds()
+    }
+
+    /// Whether no further delay can make a difference, and other seeds have had their chance.
+    pub(super) fn has_nothing_left(&self) -> bool {
+        let has_no_delays = self.places.is_empty() && !self.can_prove_more();
+        self.has_tried_seeds() && (has_no_delays || self.bound.is_exhausted() && !self.has_luck && self.has_sampled())
+    }
+
     pub(super) fn has_enough(&self) -> bool {
-        (self.samples >= self.quota && self.has_tried_seeds() || self.work >= WORK_ENOUGH) && self.has_tried_all()
+        (self.has_sampled() && !self.can_prove_more() || self.work >= WORK_ENOUGH) && self.has_tried_all()
     }
 
     pub(super) fn has_had_a_look(&self) -> bool {

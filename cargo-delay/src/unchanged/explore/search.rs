@@ -2,9 +2,10 @@
 
 use super::{
     Ended, Session,
+    bound::DELAYS_MAX,
     execution::{Execution, Outcome},
     finding::Confirmed,
-    sampler::Sampler,
+    sampler::{Pace, Sampler},
 };
 use crate::unchanged::risk::Risk;
 use delay_formats::{coverage::count, protocol::Event};
@@ -220,15 +221,17 @@ impl Session<'_> {
     fn hunt(&mut self, settings: &Settings, time: Duration) -> io::Result<Searched> {
         let (budget, started) = (self.budget, Instant::now());
         let is_over = |sampler: &Sampler| {
-            let has_only_seeds = sampler.places.is_empty() && budget.samples.is_none() && sampler.has_tried_seeds();
-            Some(sampler.samples) == budget.samples || has_only_seeds || budget.is_default() && sampler.has_enough()
+            let is_spent = budget.samples.is_none() && sampler.has_nothing_left();
+            Some(sampler.samples) == budget.samples || is_spent || budget.is_default() && sampler.has_enough()
         };
         let pauses = |sampler: &Sampler| {
             budget.is_first_look && (sampler.has_had_a_look() || started.elapsed() > FIRST_LOOK_MAX)
         };
         let fails = |execution: &Execution| execution.failure().is_some();
-        let mut searched =
-            self.sample(self.sampler(settings), time, fails, |sampler| is_over(sampler) || pauses(sampler))?;
+        // Who names a bound that can be proved wants that before any samples.
+        let pace = if matches!(budget.max_delays, Some(..=DELAYS_MAX)) { Pace::First } else { Pace::InTurn };
+        let mut searched = self
+            .sample(self.sampler(settings).proving(pace), time, fails, |sampler| is_over(sampler) || pauses(sampler))?;
         searched.is_postponed = budget.is_first_look && searched.found.is_none() && !is_over(&searched.sampler);
         Ok(searched)
     }
@@ -275,6 +278,8 @@ impl Session<'_> {
                 searched.unknown.insert(why.clone());
             }
             searched.sampler.learn(&schedule, &execution);
+            // Of a program that does not repeat itself nothing is proved.
+            searched.sampler.bound.complete.take_if(|_| !self.repeats);
             searched.sampler.is_late = started.elapsed() > time / 8;
             if is_over(&searched.sampler) || !has_time(1) || self.is_interrupted() {
                 return Ok(searched);

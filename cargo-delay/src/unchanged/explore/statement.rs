@@ -16,6 +16,9 @@ use delay_formats::{
 use delay_sim::wire::{Fact, Settings, Switch};
 use std::io;
 
+const SAMPLED: &str = "\"complete\" is for one seed, and delays until the others wait; other schedules are sampled, \
+                       so a pass is no proof";
+
 fn reach(Searched { sampler, unknown, .. }: &Searched) -> String {
     if sampler.places.is_empty() && !unknown.is_empty() {
         return count(sampler.samples, "schedule");
@@ -25,13 +28,16 @@ fn reach(Searched { sampler, unknown, .. }: &Searched) -> String {
     }
     let (schedules, places) = (count(sampler.samples, "schedule"), count(sampler.places.len() as u64, "place"));
     let (delays, tried) = (count(sampler.most_delays as u64, "delay"), grouped(sampler.tried.len() as u64));
-    format!("{schedules} with up to {delays}, at {tried} of {places}")
+    let bound = sampler.bound.complete.map_or_else(String::new, |(delays, schedules)| {
+        format!("; complete up to {} ({})", count(delays as u64, "delay"), count(schedules, "schedule"))
+    });
+    format!("{schedules} with up to {delays}, at {tried} of {places}{bound}")
 }
 
 impl Session<'_> {
     fn doubts(&self, Searched { sampler, unknown, .. }: &Searched) -> Vec<String> {
-        let option = self.budget.option();
-        let early = (!sampler.has_tried_all())
+        let option = if self.budget.max_delays == Some(0) { "--max-delays" } else { self.budget.option() };
+        let early = (!sampler.has_tried_all() || sampler.has_tried_none())
             .then(|| format!("the search ended before each call that races had a delay (see {option})"));
         early.into_iter().chain(unknown.iter().map(|why| format!("under some schedules {why}"))).collect()
     }
@@ -57,12 +63,14 @@ impl Session<'_> {
                 // The test as it is written has its claim without these.
                 let is_asked = self.job.policy.denied.contains(&Risk::Flavor);
                 let open = self.doubts(searched).into_iter().map(|doubt| format!("on several threads, {doubt}"));
-                if is_asked { &mut doubts } else { &mut lines }.extend(open);
+                let has_no_claim = survey.written.as_ref().is_none_or(|it| it.sampler.places.is_empty());
+                if is_asked || has_no_claim && searched.sampler.has_tried_none() { &mut doubts } else { &mut lines }
+                    .extend(open);
             }
         }
         let is_sampled = survey.written.is_some() || matches!(survey.other, OtherFlavor::Searched(_));
         let remarks = [
-            (is_sampled, "schedules are sampled, so a pass is no proof"),
+            (is_sampled, SAMPLED),
             (is_sampled && !asked.has(Switch::RealTime), "timers fired only when all tasks waited (see --time)"),
             (
                 first.has(Fact::CannotConvert) && first.has(Fact::HasTasks) && !asked.has(Switch::AsWritten),

@@ -1,0 +1,40 @@
+//! The deviations that a search up to a bound has to try from an execution.
+//!
+//! A long delay before a step does the same as one before the next step of that turn, unless the step makes a process
+//! ready, or conflicts with what the others do meanwhile. The execution with the later delay shows which is so. So
+//! the last step of each turn is a branch, and each that wakes or races, also before the execution's own deviations.
+
+use super::{Model, log::Entry};
+use crate::wire::{Branch, Kind, delay};
+
+/// No search gets through more, and telling them would slow its samples down.
+const BRANCHES_MAX: usize = 4_000;
+
+impl Model {
+    fn alternatives_at(&self, entry: &Entry) -> impl Iterator<Item = u32> {
+        let (since, is_choice) = (self.last_deviation(), entry.kind == Kind::Choice);
+        let is_new = entry.step > since;
+        let matters = entry.rival > since || is_new && entry.hands_over;
+        let delays = [
+            (delay::LONG, matters),
+            (delay::AFTER, matters && entry.hides_more),
+            (delay::PAST_TIMER, is_new && entry.may_stall()),
+        ];
+        let choices = 1..=if is_choice && is_new { entry.alternatives.into() } else { 0 };
+        choices.chain(delays.into_iter().filter_map(|(delay, applies)| applies.then_some(delay)))
+    }
+
+    /// The text of [`crate::wire::Fact::Branches`], if the log has them all.
+    pub(super) fn branches(&self) -> Option<String> {
+        if !self.log.is_whole() || self.cut_at.is_some() || !self.schedule.sweep.is_empty() {
+            return None;
+        }
+        let entries = self.log.entries[self.log.set_up..].iter().filter(|entry| entry.alternatives > 0);
+        let all: Vec<_> = entries.flat_map(|entry| self.alternatives_at(entry).map(move |it| (entry, it))).collect();
+        let text = |(entry, alternative)| {
+            Branch { after: self.deviations_before(entry), deviation: self.deviation(entry, alternative) }.to_string()
+                + "\t"
+        };
+        (all.len() <= BRANCHES_MAX).then(|| all.into_iter().map(text).collect())
+    }
+}
