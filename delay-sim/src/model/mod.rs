@@ -67,6 +67,8 @@ pub(crate) struct Process {
     past: Past,
     /// Its rival has passed. If its present call waits for that one's lock, it goes on as soon as that is free.
     is_hurried: bool,
+    /// At how many more wake-ups it comes before its waker.
+    favours: u32,
     /// Its first call in the user's code. Processes that have the same are taken to run the same code.
     kind: u32,
     draws: u64,

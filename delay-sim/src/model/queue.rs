@@ -1,13 +1,14 @@
 //! The ready processes, in the explorer's order.
 
 use crate::wire::{Explorer, mix};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 /// For how many steps of others a ready process waits at most.
 const PATIENCE: u32 = 100_000;
 
-/// The same for one that has starved before. Its turn may have come at a bad moment, so it needs many.
-const PATIENCE_AGAIN: u32 = 1_000;
+/// The same once a process has starved, and for a delayed one then. A turn may come at a bad moment, so it takes many.
+const PATIENCE_AGAIN: u32 = 500;
+const PATIENCE_AGAIN_DELAYED: u32 = 10_000;
 
 /// Where a process joins the queue.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -23,15 +24,15 @@ pub(crate) enum Turn {
 
 pub(super) struct Queue {
     explorer: Explorer,
-    /// Processes and the steps until which they will wait, by turn, rank and arrival.
+    /// Processes and the steps at which they joined, by turn, rank and arrival.
     ready: BTreeMap<(Turn, u64, u64), (usize, u32)>,
     arrivals: u64,
-    starved: BTreeSet<usize>,
+    has_starved: bool,
 }
 
 impl Queue {
     pub(super) fn new(explorer: Explorer) -> Self {
-        Self { explorer, ready: BTreeMap::new(), arrivals: 0, starved: BTreeSet::new() }
+        Self { explorer, ready: BTreeMap::new(), arrivals: 0, has_starved: false }
     }
 
     pub(super) fn len(&self) -> usize {
@@ -52,8 +53,7 @@ impl Queue {
         {
             self.ready.insert((Turn::First, 0, 0), first);
         }
-        let patience = if turn != Turn::Delayed && self.starved.contains(&process) { PATIENCE_AGAIN } else { PATIENCE };
-        self.ready.insert((turn, rank, self.arrivals), (process, step + patience));
+        self.ready.insert((turn, rank, self.arrivals), (process, step));
     }
 
     pub(super) fn pop(&mut self) -> Option<usize> {
@@ -63,17 +63,22 @@ impl Queue {
     /// Whether to look for a starving process now. Once there was one, the looks keep no beat: a loop that fell in
     /// with it would be stopped at the same line each time, perhaps with its lock held.
     pub(super) fn is_time_to_look(&self, step: u32) -> bool {
-        if self.starved.is_empty() { step.into() } else { mix(0, step.into()) }.is_multiple_of(1024)
+        if self.has_starved { mix(0, step.into()) } else { step.into() }.is_multiple_of(1024)
     }
 
     /// Puts the process first that has waited longest, if that is too long.
-    pub(super) fn promote_starving(&mut self, step: u32) -> bool {
-        let oldest = self.ready.iter().min_by_key(|(_, (_, until))| *until);
-        let Some((&key, &entry)) = oldest.filter(|(_, (_, until))| step > *until) else { return false };
+    pub(super) fn promote_starving(&mut self, step: u32) -> Option<usize> {
+        let patience = |turn| match turn {
+            _ if !self.has_starved => PATIENCE,
+            Turn::Delayed => PATIENCE_AGAIN_DELAYED,
+            _ => PATIENCE_AGAIN,
+        };
+        let starving = self.ready.iter().filter(|((turn, ..), (_, since))| step - since > patience(*turn));
+        let (&key, &entry) = starving.min_by_key(|(_, (_, since))| *since)?;
         self.ready.remove(&key);
-        self.starved.insert(entry.0);
+        self.has_starved = true;
         self.ready.insert((Turn::First, 0, key.2), entry);
-        true
+        Some(entry.0)
     }
 
     /// The processes that were stopped in the middle of their work.

@@ -24,7 +24,9 @@ impl Model {
     /// The running process spawns or wakes another.
     pub(super) fn make_ready(&mut self, process: usize) {
         self.order(self.current, process);
-        let is_hurried = std::mem::take(&mut self.processes[process].is_hurried);
+        let woken = &mut self.processes[process];
+        let is_hurried = std::mem::take(&mut woken.is_hurried) || woken.favours > 0;
+        woken.favours = woken.favours.saturating_sub(1);
         self.has_passed |= is_hurried;
         self.enqueue(process, if is_hurried { Turn::First } else { Turn::Ranked });
     }

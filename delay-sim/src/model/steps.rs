@@ -6,6 +6,9 @@ use crate::wire::{Fault, Kind, Label, Site, Switch, Taken, delay, mix_bytes};
 /// After this many reads of the same few words, and nothing else, a process is taken to wait for another.
 const REREADS_MAX: u32 = 200;
 
+/// A process that has starved runs at once at so many of its next wake-ups, as Linux lets one that has slept.
+const FAVOURS: u32 = 8;
+
 /// What a process has read since it last did anything else.
 #[derive(Default)]
 pub(super) struct Spin {
@@ -142,7 +145,8 @@ impl Model {
             return false;
         }
         self.expire();
-        let is_starving = self.queue.promote_starving(self.steps);
+        let starving = self.queue.promote_starving(self.steps);
+        let is_starving = starving.inspect(|process| self.processes[*process].favours = FAVOURS).is_some();
         let is_preempted = is_starving || self.has_kernel_news();
         if is_preempted {
             self.enqueue(self.current, if is_starving { Turn::Next } else { Turn::First });
