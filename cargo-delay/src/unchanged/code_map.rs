@@ -6,7 +6,11 @@ use std::{collections::BTreeMap, io, ops::Range};
 
 /// Beginnings of paths. The first match counts.
 const CLASSES: [(Code, &str); 6] = [
-    (Code::Logging, "log:: tracing_log:: tracing_subscriber:: tracing_core::callsite:: tracing_core::metadata::"),
+    (
+        Code::Logging,
+        "log:: tracing_log:: tracing_subscriber:: tracing_core::callsite:: tracing_core::metadata:: \
+         tracing_core::event:: tracing_core::dispatcher::get_default tracing::__macro_support::",
+    ),
     (Code::Parking, "parking_lot_core::"),
     (
         Code::Runtime,

@@ -32,7 +32,6 @@ pub(super) struct Entry {
     pub(super) is_new_call: bool,
     /// The process went on to touch shared memory in code that has no steps.
     pub(super) hides_more: bool,
-    pub(super) is_logging: bool,
     /// It is the last of its turn, or makes another process ready.
     pub(super) hands_over: bool,
     /// The first step of another process that races with it, or 0.
@@ -41,8 +40,7 @@ pub(super) struct Entry {
 
 impl Entry {
     pub(super) fn of(kind: Kind, step: u32, process: u32, nth: u32, site: Site, address: usize) -> Self {
-        let (label, visit, alternatives, is_new_line, is_new_call, hides_more, is_logging, hands_over, rival) =
-            Default::default();
+        let (label, visit, alternatives, is_new_line, is_new_call, hides_more, hands_over, rival) = Default::default();
         Self {
             kind,
             step,
@@ -56,7 +54,7 @@ impl Entry {
             is_new_line,
             is_new_call,
             hides_more,
-            is_logging,
+
             hands_over,
             rival,
         }

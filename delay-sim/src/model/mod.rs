@@ -62,8 +62,7 @@ pub(crate) struct Process {
     has_met_barrier: bool,
     /// Its present call is one of those that a long execution does not log.
     is_thinned: bool,
-    /// Its present step is a logger's.
-    pub(crate) is_logging: bool,
+
     past: Past,
     /// Its rival has passed. If its present call waits for that one's lock, it goes on as soon as that is free.
     is_hurried: bool,

@@ -100,18 +100,22 @@ impl Model {
 
     /// For each of the `entries`, the races that are news.
     fn racing(&self, entries: &[Entry]) -> Vec<Racing> {
-        let (mut ahead, since) = (vec![Racing::default(); self.processes.len()], self.last_deviation());
+        // For each process, the call and the line in which a later step races.
+        let (mut ahead, since) = (vec![(None, None); self.processes.len()], self.last_deviation());
         let mut is_last = true;
         let look = |entry: &Entry| {
             // Its rival may be a timer, or what a process that is still ready at the end would have done.
             let is_end = entry.kind.is_operation() && entry.kind != Kind::Count && std::mem::take(&mut is_last);
             let has_unseen_rival = is_end || entry.may_stall() && entry.kind != Kind::Count;
-            let step = !entry.is_logging && (entry.rival > since || has_unseen_rival && entry.step > since);
-            let (ahead, spreads) = (&mut ahead[entry.process as usize], step && entry.kind != Kind::Count);
-            let racing = Racing { step, call: spreads || ahead.call, line: spreads || ahead.line };
+            let step = entry.rival > since || has_unseen_rival && entry.step > since;
+            if matches!(entry.kind, Kind::Count | Kind::Note | Kind::Print | Kind::Panic) {
+                return Racing { step, ..Racing::default() };
+            }
+            let ((call, line), Site { caller, own, .. }) = (&mut ahead[entry.process as usize], entry.site);
+            let racing = Racing { step, call: step || *call == Some(caller), line: step || *line == Some(own) };
             let is_within = !matches!(entry.kind, Kind::Resume | Kind::End | Kind::Deviation);
-            ahead.call = racing.call && is_within && !entry.is_new_call;
-            ahead.line = racing.line && is_within && !entry.is_new_line;
+            *call = (racing.call && is_within && !entry.is_new_call).then_some(caller);
+            *line = (racing.line && is_within && !entry.is_new_line).then_some(own);
             racing
         };
         let mut answers: Vec<Racing> = entries.iter().rev().map(look).collect();

@@ -51,9 +51,9 @@ impl Model {
         if me.kind == 0 && kind.is_operation() {
             me.kind = site.own;
         }
-        let (deviation, is_logging) = (deviation.copied().unwrap_or(0), me.is_logging);
+        let deviation = deviation.copied().unwrap_or(0);
         let bare = Entry::of(kind, step, process, me.steps, site, address);
-        let entry = Entry { label, visit, alternatives, is_new_line, is_new_call, is_logging, ..bare };
+        let entry = Entry { label, visit, alternatives, is_new_line, is_new_call, ..bare };
         let may_sweep = !self.unswept.is_empty() && deviation == 0 && alternatives > 0 && self.log.is_open;
         let deviation = if may_sweep { self.sweep(&entry) } else { deviation };
         if deviation > 0 {
@@ -62,6 +62,14 @@ impl Model {
         }
         self.record(entry);
         deviation
+    }
+
+    /// Whether a logger's step can go without a site. A trace that counts all steps counts it, and may delay it.
+    pub(crate) fn passes_over(&mut self, kind: Kind) -> bool {
+        let (me, counts) = (self.me(), kind != Kind::Count);
+        let is_named = counts && me.deviations.contains_key(&(Label::ANY, me.steps + 1));
+        me.steps += u32::from(counts && !is_named);
+        !is_named
     }
 
     /// The running process is about to touch `address`. Returns whether it has to let others run first.

@@ -16,9 +16,8 @@ impl Sim {
     /// The step before an operation, unless its call has none.
     pub(super) fn before(&mut self, call: Call, kind: Kind, address: usize) {
         if call.purpose != Some(Code::Parking) {
-            self.model.me().is_logging = call.is_logging;
-            self.point(kind, Some(call.site).filter(|site| site.caller != 0), address);
-            self.model.me().is_logging = false;
+            let is_seen = call.site.caller != 0 && !(call.is_logging && self.model.passes_over(kind));
+            self.point(kind, is_seen.then_some(call.site), address);
         }
     }
 
@@ -59,8 +58,10 @@ pub(super) fn on_atomic<T: Into<u128>>(
         Use::Write | Use::Count => Kind::Write,
     };
     sim.before(call, kind, address);
-    // Others may have changed the word meanwhile.
-    sim.model.touch(address, usage(is_refcount));
+    if !call.is_logging {
+        // Others may have changed the word meanwhile.
+        sim.model.touch(address, usage(is_refcount));
+    }
     perform();
     if sim.model.me().pauses_after {
         sim.model.pause();
