@@ -378,14 +378,6 @@ record! {
 }
 
 record! {
-    /// What a sweep has done at a place.
-    Swept '\t' {
-        place: u64,
-        deviation: Deviation,
-    }
-}
-
-record! {
     /// Return addresses of an operation, from the start of the executable; 0 where there is none.
     #[derive(Copy, Default)]
     Site ',' {
@@ -529,7 +521,8 @@ impl Schedule {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Reply {
     Candidate(Candidate),
-    Swept(Swept),
+    /// A place at which the sweep has deviated.
+    Swept(u64),
     Taken(Taken),
     Event(Event),
     Fact(Fact, String),

@@ -98,3 +98,8 @@ fn bad_luck_is_no_risk_of_the_flavor() {
     // Without a budget, a test that has no choice as it is written meets its other seeds on several threads.
     CHOSEN.delay(&["test", "unlucky"]).ends_with(100).says(&["bad luck", "and 0 delays"]).does_not_say("risk");
 }
+
+#[test]
+fn one_delay_counts_for_the_lines_at_which_it_does_the_same() {
+    explore("idle_worker --samples 10 --inconclusive deny").ends_with(0).says(&["PASS"]);
+}

@@ -132,3 +132,15 @@ async fn an_unlucky_number() {
     unsafe { libc::getrandom((&raw mut number).cast(), 1, 0) };
     assert!(tokio::spawn(async move { number }).await.unwrap() > 3, "bad luck");
 }
+
+/// Its lines race only because the worker has not begun to wait yet. The first delay lets it.
+#[test]
+fn beside_an_idle_worker() {
+    let (rows, (order, orders)) = (&AtomicU32::new(0), std::sync::mpsc::channel());
+    (0..600_000).for_each(|n| rows.store(n, SeqCst));
+    thread::scope(|scope| {
+        scope.spawn(move || orders.recv().map(|()| rows.load(SeqCst)));
+        eight_times! { eight_times! { rows.fetch_add(1, SeqCst); } }
+        order.send(()).unwrap();
+    });
+}

@@ -228,7 +228,7 @@ impl Model {
             |entry: &Entry| mix(entry.step.into(), u64::from(entry.site.caller) << 32 | u64::from(entry.process));
         let digest = self.log.entries.iter().filter(|entry| entry.kind != Kind::Print).map(of_entry).fold(0, mix);
         let mut replies = if self.limits.is_narrated { self.events() } else { self.candidates(digest) };
-        replies.extend(self.swept.iter().cloned().map(Reply::Swept));
+        replies.extend(self.sweep.done.iter().copied().map(Reply::Swept));
         replies.extend(self.taken.iter().cloned().map(Reply::Taken));
         replies.extend(self.facts.iter().map(|(fact, text)| Reply::Fact(*fact, text.clone())));
         let (steps, nanoseconds) = self.cut_at.map_or((self.steps, self.clock.now()), |time| (self.limits.steps, time));

@@ -14,12 +14,11 @@ pub(crate) mod queue;
 pub(crate) mod races;
 mod rivals;
 mod steps;
+mod sweep;
 mod table;
 pub(crate) mod tasks;
 
-use crate::wire::{
-    Addresses, Fact, Fault, Kind, Label, Limits, MAIN, Schedule, Site, Swept, Switch, Taken, mix, mix_bytes,
-};
+use crate::wire::{Addresses, Fact, Fault, Kind, Label, Limits, MAIN, Schedule, Site, Switch, Taken, mix, mix_bytes};
 use clock::Clock;
 use hosts::Hosts;
 use kernel::Kernel;
@@ -123,9 +122,7 @@ pub(crate) struct Model {
     stalled: Vec<usize>,
     /// The calls at which every process is delayed, once.
     barriers: Vec<Site>,
-    /// By place, how many more steps there until the sweep deviates.
-    unswept: BTreeMap<u64, u32>,
-    swept: Vec<Swept>,
+    sweep: sweep::Sweep,
     taken: Vec<Taken>,
     labels: Labels,
     races: Races,
@@ -147,8 +144,7 @@ impl Model {
         Self {
             queue: Queue::new(schedule.settings.explorer),
             budgets: schedule.settings.faults.iter().copied().collect(),
-            unswept: schedule.sweep.iter().map(|visit| (visit.place, visit.nth)).collect(),
-            swept: Vec::new(),
+            sweep: sweep::Sweep::new(&schedule.sweep),
             taken: Vec::new(),
             races: Races::default(),
             watchers: Vec::new(),
@@ -310,6 +306,7 @@ impl Model {
         self.log.last_step = None;
         self.expire();
         self.current = self.queue.pop()?;
+        self.sweep.begin_turn(self.current as u32, self.queue.len());
         Some(self.current)
     }
 

@@ -1,7 +1,7 @@
 //! The deviations that an execution offers to the search, one for each place that races.
 
 use super::{Model, log::Entry};
-use crate::wire::{Candidate, Deviation, Kind, Reply, SOCKETS, Site, Swept, WITHIN_CALL, delay, mix};
+use crate::wire::{Candidate, Deviation, Kind, Reply, Site, WITHIN_CALL, delay, mix};
 use std::collections::BTreeMap;
 
 /// Weights of places. Most bugs are in the user's own code, and few need a delay inside one call of a lock or channel.
@@ -51,13 +51,18 @@ impl Entry {
         Some((mix(place, weight.into()), weight))
     }
 
+    /// Its place if it races, for a sweep, which cannot know that yet.
+    pub(super) fn place_before(&self) -> Option<u64> {
+        self.place(Racing { step: true, call: true, line: true }, 0).map(|(place, _)| place)
+    }
+
     /// Whether a delay here can last past a timer.
     pub(super) fn may_stall(&self) -> bool {
         self.kind != Kind::Choice && u32::from(self.alternatives) == delay::PAST_TIMER
     }
 
     /// The place of a delay after it.
-    fn place_after(&self) -> u64 {
+    pub(super) fn place_after(&self) -> u64 {
         mix(self.site.caller.into(), u64::MAX - 1)
     }
 }
@@ -66,27 +71,6 @@ impl Model {
     pub(super) fn deviation(&self, entry: &Entry, alternative: u32) -> Deviation {
         let process = self.processes[entry.process as usize].name.clone();
         Deviation { process, label: entry.label, nth: entry.visit, alternative }
-    }
-
-    /// The alternative that the schedule's sweep has for this step, or 0. What races is not known yet.
-    pub(super) fn sweep(&mut self, entry: &Entry) -> u32 {
-        let before =
-            entry.place(Racing { step: true, call: true, line: true }, 0).map(|(place, _)| (place, delay::LONG));
-        let is_atomic = entry.kind.is_operation() && entry.address > SOCKETS;
-        let after = is_atomic.then(|| (entry.place_after(), delay::AFTER));
-        for (place, alternative) in before.into_iter().chain(after) {
-            match self.unswept.get_mut(&place) {
-                Some(visits @ 2..) => *visits -= 1,
-                Some(_) => {
-                    self.unswept.remove(&place);
-                    let deviation = self.deviation(entry, alternative);
-                    self.swept.push(Swept { place, deviation });
-                    return alternative;
-                }
-                None => {}
-            }
-        }
-        0
     }
 
     /// The step of the last deviation. What was known before it, the schedule without it has offered.

@@ -21,7 +21,7 @@ pub(crate) enum Use {
 }
 
 impl Use {
-    const ALL: [Self; 3] = [Self::Read, Self::Write, Self::Count];
+    pub(super) const ALL: [Self; 3] = [Self::Read, Self::Write, Self::Count];
 
     pub(super) fn conflicts_with(self, other: Self) -> bool {
         self != other || self == Self::Write

@@ -54,8 +54,7 @@ impl Model {
         let deviation = deviation.copied().unwrap_or(0);
         let bare = Entry::of(kind, step, process, me.steps, site, address);
         let entry = Entry { label, visit, alternatives, is_new_line, is_new_call, ..bare };
-        let may_sweep = !self.unswept.is_empty() && deviation == 0 && alternatives > 0 && self.log.is_open;
-        let deviation = if may_sweep { self.sweep(&entry) } else { deviation };
+        let deviation = if deviation == 0 && self.log.is_open { self.sweep.alternative(&entry) } else { deviation };
         if deviation > 0 {
             let text = self.labels.text(kind, site);
             self.taken.push(Taken { step, deviation: self.deviation(&entry, deviation), text });

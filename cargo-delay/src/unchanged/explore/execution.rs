@@ -3,7 +3,7 @@
 use super::Job;
 use crate::outcome::KILLED;
 use delay_formats::numbers;
-use delay_sim::wire::{Addresses, Candidate, Event, Fact, Limits, Swept, Taken, Totals};
+use delay_sim::wire::{Addresses, Candidate, Event, Fact, Limits, Taken, Totals};
 use std::{
     collections::BTreeMap,
     io::{self, Write as _},
@@ -41,7 +41,7 @@ pub(super) struct Execution {
     pub(super) facts: BTreeMap<Fact, String>,
     pub(super) totals: Totals,
     pub(super) candidates: Vec<Candidate>,
-    pub(super) swept: Vec<Swept>,
+    pub(super) swept: Vec<u64>,
     pub(super) taken: Vec<Taken>,
     /// These two only if it was narrated.
     pub(super) events: Vec<Event>,

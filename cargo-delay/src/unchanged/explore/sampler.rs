@@ -188,16 +188,16 @@ impl Sampler {
     pub(super) fn settle(&mut self, mut schedule: Schedule, execution: &Execution) -> Schedule {
         let sweep = std::mem::take(&mut schedule.sweep);
         if !sweep.is_empty() {
+            schedule.deviations = execution.taken.iter().map(|taken| taken.deviation.clone()).collect();
             let may_find_more = !execution.swept.is_empty() || sweep.iter().any(|visit| visit.nth > 1);
             self.sweeps = self.sweeps.filter(|_| may_find_more).map(|sweeps| sweeps + 1);
         }
         for swept in &execution.swept {
-            self.tried.insert(swept.place);
+            self.tried.insert(*swept);
             // Those that the sweep has missed are next.
-            if let Some(place) = self.strata.get_mut(&1).and_then(|places| places.get_mut(&swept.place)) {
+            if let Some(place) = self.strata.get_mut(&1).and_then(|places| places.get_mut(swept)) {
                 place.turn += place.stride;
             }
-            schedule.deviations.push(swept.deviation.clone());
         }
         self.most_delays = self.most_delays.max(schedule.deviations.len());
         schedule
