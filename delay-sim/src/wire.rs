@@ -41,6 +41,8 @@ pub mod delay {
     pub const ALL: u32 = 5;
     /// Until another has used the same word, and no longer. If none does, as [`LONG`].
     pub const UNTIL_PASSED: u32 = 6;
+    /// The same, and again whenever the task comes back to this call.
+    pub const EACH_TIME: u32 = 7;
 }
 
 /// Defines an enum whose variants have names in text.

@@ -21,6 +21,7 @@ fn delays_go_where_races_are() {
     for seed in 0..3 {
         explore(&format!("soon:: --samples 25 --seed {seed}")).ends_with(100).says(&["0 passed, 2 failed"]);
     }
+    explore("every_retry --samples 200").ends_with(100).says(&["out of retries", "and 1 delay"]);
     explore("between_two --samples 500 --max-delays 1")
         .ends_with(100)
         .says(&["until another has used the same memory"]);

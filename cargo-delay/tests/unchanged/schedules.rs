@@ -144,3 +144,16 @@ fn beside_an_idle_worker() {
         order.send(()).unwrap();
     });
 }
+
+#[test]
+fn every_retry_loses() {
+    let version = AtomicU32::new(0);
+    let update = |_| {
+        let seen = version.load(SeqCst);
+        version.compare_exchange(seen, seen + 1, SeqCst, SeqCst).is_ok()
+    };
+    both(|me| match me {
+        0 => assert!((0..10).any(update), "out of retries"),
+        _ => (0..20).for_each(|_| _ = version.fetch_add(1, SeqCst)),
+    });
+}

@@ -59,6 +59,8 @@ pub(crate) struct Process {
     pub(crate) pauses_after: bool,
     /// It has been delayed at one of the model's `barriers`.
     has_met_barrier: bool,
+    /// The call at which it lets another pass each time.
+    takes_turns_at: Option<Site>,
     /// Its present call is one of those that a long execution does not log.
     is_thinned: bool,
 

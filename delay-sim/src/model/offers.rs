@@ -156,6 +156,9 @@ impl Model {
                 _ => 1 + (lot >> 2) as u32 % u32::from(entry.alternatives),
             };
             offer(place, weight, steps, self.deviation(entry, alternative));
+            if weight == OWN && first.rival > 0 && after == 0 {
+                offer(mix(place, delay::EACH_TIME.into()), WITHIN_CALL, 1, self.deviation(first, delay::EACH_TIME));
+            }
             if processes.len() == CROWD && weight == OWN && !is_choice {
                 offer(mix(place, delay::ALL.into()), RESUME, 1, self.deviation(first, delay::ALL));
             }

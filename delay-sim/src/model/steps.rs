@@ -85,6 +85,10 @@ impl Model {
         let site = site.unwrap_or_default();
         let text = match alternative {
             0 if self.meets_barrier(kind, site) => "is delayed there too",
+            0 if self.me().takes_turns_at == Some(site) && kind.is_operation() && self.queue.len() > 0 => {
+                self.watch(kind, address);
+                "lets another pass again"
+            }
             0 => return self.is_preempted(kind, address),
             delay::AFTER => {
                 self.me().pauses_after = true;
@@ -93,8 +97,13 @@ impl Model {
             delay::ONE_TURN => "is delayed for one turn",
             delay::PAST_TIMER if may_stall => "is delayed past the next timer",
             delay::UNTIL_PASSED => {
-                self.watchers.push((self.current, address, if kind == Kind::Read { Use::Read } else { Use::Write }));
+                self.watch(kind, address);
                 "is delayed until another has used the same memory"
+            }
+            delay::EACH_TIME => {
+                self.watch(kind, address);
+                self.me().takes_turns_at = Some(site);
+                "is delayed, each time it comes here, until another has used the same memory"
             }
             delay::ALL => {
                 self.barriers.push(site);
@@ -118,6 +127,10 @@ impl Model {
     /// Whether the running process has lately done nothing but read the same few words.
     pub(crate) fn is_rereading(&mut self) -> bool {
         self.me().spin.rereads > 16
+    }
+
+    fn watch(&mut self, kind: Kind, address: usize) {
+        self.watchers.push((self.current, address, if kind == Kind::Read { Use::Read } else { Use::Write }));
     }
 
     fn meets_barrier(&mut self, kind: Kind, site: Site) -> bool {
