@@ -31,7 +31,7 @@ const SAMPLES_PER_STEP: u32 = 8;
 /// Work is counted in steps, so that a search ends at the same schedule on every machine. This many stand for starting a process.
 const PROCESS_WORK: u64 = 4_000;
 
-/// After this much work a default search ends, if it has its claim; and a first look in any case.
+/// After this much work a default search takes no more samples, if it has its claim; and a first look in any case.
 const WORK_ENOUGH: u64 = 8_000_000;
 const WORK_FIRST_LOOK: u64 = 250_000;
 
@@ -290,7 +290,7 @@ impl Sampler {
     }
 
     fn has_sampled(&self) -> bool {
-        self.sampled() >= self.quota && self.has_tried_seeds()
+        self.sampled() >= self.quota && self.has_tried_seeds() || self.work >= WORK_ENOUGH
     }
 
     /// Whether no further delay can make a difference, and other seeds have had their chance.
@@ -300,7 +300,7 @@ impl Sampler {
     }
 
     pub(super) fn has_enough(&self) -> bool {
-        (self.has_sampled() && !self.can_prove_more() || self.work >= WORK_ENOUGH) && self.has_tried_all()
+        self.has_sampled() && !self.can_prove_more() && self.has_tried_all()
     }
 
     pub(super) fn has_had_a_look(&self) -> bool {
