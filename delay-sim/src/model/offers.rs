@@ -160,7 +160,7 @@ impl Model {
                 offer(mix(place, delay::EACH_TIME.into()), WITHIN_CALL, 1, self.deviation(first, delay::EACH_TIME));
             }
             if processes.len() == CROWD && weight == OWN && !is_choice {
-                offer(mix(place, delay::ALL.into()), RESUME, 1, self.deviation(first, delay::ALL));
+                offer(mix(place, delay::ALL.into()), OWN, 1, self.deviation(first, delay::ALL));
             }
         }
         replies
