@@ -481,6 +481,8 @@ record! {
         stop: u32,
         /// Events instead of candidates.
         is_narrated: bool,
+        /// Also [`Fact::Branches`].
+        is_proving: bool,
     }
 }
 

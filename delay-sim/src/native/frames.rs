@@ -5,7 +5,7 @@ use crate::wire::{Addresses, CODE_BYTES, Code, Site};
 use std::{cell::Cell, ffi::c_void, ptr, sync::OnceLock};
 
 /// The address of the executable, and whose code each part of it is.
-static MAP: OnceLock<(usize, Vec<u8>)> = OnceLock::new();
+static MAP: OnceLock<(usize, Vec<Code>)> = OnceLock::new();
 
 const FRAMES_MAX: usize = 64;
 
@@ -30,7 +30,7 @@ pub(super) fn set_map(map: Vec<u8>) {
     let mut start = 0_usize;
     // SAFETY: `first` writes a value of this type. The first object is the executable.
     unsafe { libc::dl_iterate_phdr(Some(first), (&raw mut start).cast()) };
-    MAP.get_or_init(|| (start, map));
+    MAP.get_or_init(|| (start, map.into_iter().map(|code| Code::ALL[usize::from(code)]).collect()));
 }
 
 pub(super) fn find_stack() {
@@ -63,10 +63,10 @@ fn callers() -> impl Iterator<Item = (u32, Code)> {
     let (top, base) = STACK.get();
     // SAFETY: it is this thread's stack.
     let addresses = unsafe { return_addresses(top..base) };
-    let classified = |address: usize| {
-        let (start, map) = MAP.get()?;
+    let (start, map) = MAP.get().map_or((0, &[][..]), |(start, map)| (*start, map));
+    let classified = move |address: usize| {
         let offset = address.wrapping_sub(start + 1);
-        Some((offset as u32, Code::ALL[usize::from(*map.get(offset / CODE_BYTES)?)]))
+        Some((offset as u32, *map.get(offset / CODE_BYTES)?))
     };
     addresses.filter_map(classified)
 }
@@ -85,7 +85,7 @@ pub(super) fn stack() -> Addresses {
 /// What the present operation is part of.
 pub(super) fn walk() -> Call {
     let (mut site, mut purpose, mut dropping, mut is_logging) = (Site::default(), None, None, false);
-    for (depth, (offset, code)) in callers().enumerate() {
+    for (depth, (offset, code)) in callers().enumerate().filter(|(_, (_, code))| *code != Code::Glue) {
         let caller = if site.caller == 0 { offset } else { site.caller };
         match code {
             Code::Runtime => break,

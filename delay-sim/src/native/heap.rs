@@ -10,6 +10,8 @@ use std::{
 /// Only reserved: a page counts once it is touched.
 const REGION_BYTES: usize = 2 << 30;
 
+const HUGE_PAGE_BYTES: usize = 2 << 20;
+
 #[global_allocator]
 static HEAP: Heap = Heap(Mutex::new(Blocks { next: 0, end: 0, free: [0; 64] }));
 
@@ -21,6 +23,15 @@ struct Blocks {
     end: usize,
     /// For each power the first free block, which holds the address of the next; or 0.
     free: [usize; 64],
+}
+
+/// Has a child that was just forked go on in one huge page, where the kernel grants that. Most executions need no
+/// more, and would otherwise take a fault for each small page.
+pub(super) fn turn_a_new_page() {
+    let mut blocks = HEAP.0.lock().unwrap_or_else(PoisonError::into_inner);
+    (blocks.next, blocks.free) = (blocks.next.next_multiple_of(HUGE_PAGE_BYTES), [0; 64]);
+    // SAFETY: the advice changes no contents.
+    unsafe { libc::madvise(blocks.next as *mut _, HUGE_PAGE_BYTES, libc::MADV_HUGEPAGE) };
 }
 
 fn power(layout: Layout) -> usize {

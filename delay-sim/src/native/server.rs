@@ -2,7 +2,7 @@
 //!
 //! So each execution begins with fresh statics and thread-locals, and one that deadlocks or aborts costs nothing more.
 
-use super::{frames, turns::Sim, watch};
+use super::{frames, heap, turns::Sim, watch};
 use crate::{
     model::{Model, labels::Functions},
     wire::{FUNCTIONS_EXTENSION, Fact, Limits, MAP_ENV, OUTPUT_ENV, REQUEST_ENV, Reply, Schedule},
@@ -109,6 +109,7 @@ unsafe fn serve(map: &OsStr) -> io::Result<()> {
             -1 => return Err(io::Error::last_os_error()),
             0 => {
                 drop(requests);
+                heap::turn_a_new_page();
                 return begin(Model::new(schedule, limits, functions), &output);
             }
             child => watch::child(child, limits),

@@ -34,7 +34,7 @@ package = { name = "delay-sim", version = "0.0.0", edition = "2024", rust-versio
 lib.crate-type = ["cdylib"]
 features = { default = ["simulator"], simulator = [] }
 dependencies.libc = "0.2.150"
-profile.release.panic = "abort"
+profile.release = { panic = "abort", codegen-units = 1 }
 lints.rust.warnings = "allow"
 [workspace]
 "#;

@@ -129,7 +129,14 @@ impl Budget {
 
     pub(super) fn limits(&self, left: Duration) -> Limits {
         let milliseconds = self.patience(left).as_millis().try_into().unwrap_or(u32::MAX);
-        Limits { steps: self.max_steps, milliseconds, memory: self.memory, stop: 0, is_narrated: false }
+        Limits {
+            steps: self.max_steps,
+            milliseconds,
+            memory: self.memory,
+            stop: 0,
+            is_narrated: false,
+            is_proving: false,
+        }
     }
 
     /// When the runner is to end this process and the test's.

@@ -181,6 +181,11 @@ impl<'a> Session<'a> {
         self.execute_within(schedule, self.budget.limits(self.time_left()))
     }
 
+    /// The same, for the bound too.
+    fn prove(&mut self, schedule: &Schedule) -> io::Result<Rc<Execution>> {
+        self.execute_within(schedule, Limits { is_proving: true, ..self.budget.limits(self.time_left()) })
+    }
+
     /// Runs a schedule that decides about a finding. That is not to depend on the time that is left.
     fn repeat(&mut self, schedule: &Schedule) -> io::Result<Rc<Execution>> {
         self.execute_within(schedule, self.budget.limits(Duration::MAX))

@@ -95,7 +95,7 @@ pub(super) struct Sampler {
     pub(super) bound: Bound,
     pace: Pace,
     /// The schedule that is running is the bound's.
-    is_proving: bool,
+    pub(super) is_proving: bool,
     /// Other seeds give other branches of `select!`, or other numbers.
     has_luck: bool,
     pub(super) most_delays: usize,
@@ -139,6 +139,7 @@ impl Sampler {
     /// A schedule that has not run yet. The first is the default one.
     pub(super) fn next(&mut self) -> Schedule {
         let schedule = self.sweep().or_else(|| self.prove()).unwrap_or_else(|| self.sample());
+        self.is_proving |= self.samples == 0;
         self.samples += 1;
         schedule
     }
@@ -246,7 +247,7 @@ impl Sampler {
     /// Takes what the execution of `schedule` offers.
     pub(super) fn learn(&mut self, schedule: &Schedule, execution: &Execution) {
         self.work += PROCESS_WORK + u64::from(execution.totals.steps);
-        if std::mem::take(&mut self.is_proving) || self.samples == 1 {
+        if std::mem::take(&mut self.is_proving) {
             self.bound.learn(schedule, execution);
         }
         self.has_luck |= execution.has(Fact::Draws) || execution.has(Fact::Selects);

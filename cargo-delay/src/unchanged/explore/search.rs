@@ -68,7 +68,7 @@ impl Session<'_> {
             (self.job.policy.settings.parse().map_err(io::Error::other)?, Survey::default());
         let (default, first) = loop {
             let default = self.default_schedule(&self.beyond(&survey, &asked).with(Switch::AsWritten));
-            let first = self.execute(&default)?;
+            let first = self.prove(&default)?;
             if first.passes() {
                 break (default, first);
             }
@@ -260,7 +260,11 @@ impl Session<'_> {
             let (schedule, began) = (searched.sampler.next(), started.elapsed());
             let known =
                 self.default.as_ref().filter(|(default, _)| *default == schedule).map(|(_, first)| Rc::clone(first));
-            let execution = known.map_or_else(|| self.execute(&schedule), Ok)?;
+            let execution = match known {
+                Some(first) => first,
+                None if searched.sampler.is_proving => self.prove(&schedule)?,
+                None => self.execute(&schedule)?,
+            };
             let schedule = searched.sampler.settle(schedule, &execution);
             if is_wanted(&execution) {
                 return Ok(Searched { found: Some((schedule, execution)), ..searched });
