@@ -29,6 +29,9 @@ pub const SOCKETS: usize = 2;
 /// The weight of a place inside one call of a lock or channel. A search can pass without having tried these.
 pub const WITHIN_CALL: u32 = 1;
 
+/// At this step an execution that only waits beside a ticker says so, in case it is ended for its time.
+pub const IDLE_STEPS: u32 = 2_000_000;
+
 /// The alternatives of a [`Deviation`] at an operation. Traces hold these numbers.
 pub mod delay {
     /// Until the others wait.
@@ -223,6 +226,8 @@ named! {
         Deadlock = "deadlock",
         /// It has reached its most steps.
         Cut = "cut",
+        /// See [`IDLE_STEPS`].
+        Idles = "idles",
         /// It went on beyond them, with a clock that leaps.
         HasLeapt = "has-leapt",
         /// Nothing has woken the body for long, and no timer did then.

@@ -91,7 +91,10 @@ fn a_busy_thread_lets_the_others_work() {
 #[test]
 fn a_long_wait_is_no_hang() {
     explore("waits_for --samples 30 --max-steps 100000").ends_with(0).says(&["2 passed"]);
-    explore("nobody_answers --max-steps 100000").ends_with(100).says(&["the test does not end", "Receiver::poll"]);
+    CHOSEN
+        .delay(&["test", "nobody_answers", "--budget", "1h", "--samples", "1", "--max-steps", "2100000"])
+        .ends_with(100)
+        .says(&["the test does not end", "Receiver::poll"]);
 }
 
 #[test]

@@ -4,7 +4,7 @@
 //! a machine that is suspended again and again. Whatever waits for a timer is then woken.
 
 use super::{BODY, Model};
-use crate::wire::Fact;
+use crate::wire::{Fact, IDLE_STEPS};
 
 /// Overtime has a quarter of the execution's steps, within these limits.
 const STEPS_MIN: u32 = 100_000;
@@ -34,6 +34,10 @@ impl Model {
             self.learn(Fact::IsStuck, "");
         }
         over >= steps
+    }
+
+    pub(crate) fn idles(&self) -> bool {
+        self.steps == IDLE_STEPS && self.clock.is_ticking() && self.tasks.body_moved < IDLE_STEPS / 2
     }
 
     /// The running process takes a step. Within `block_on` that may be a task's, so there only polls count.

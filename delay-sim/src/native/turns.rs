@@ -124,6 +124,9 @@ impl Sim {
         if self.model.is_out_of_steps() {
             self.end(Fact::Cut, "");
         }
+        if self.model.idles() {
+            server::tell(Fact::Idles, "");
+        }
         if self.model.steps + 1 == self.model.limits.stop {
             // SAFETY: it has no preconditions.
             unsafe { libc::raise(libc::SIGTRAP) };

@@ -12,6 +12,9 @@ use std::{
 
 const MINUTE: u64 = 60_000_000_000;
 
+/// A ticker may be a worker that the body waits for, and that ends in time. No test is meant to wait this long for one.
+const STUCK_AFTER: u64 = 10 * MINUTE;
+
 const SIGKILL: i32 = 9;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -104,6 +107,8 @@ impl Execution {
         if self.has(Fact::OutOfMemory) {
             return Outcome::Unknown(too_large(limits.memory));
         }
+        let is_stuck = self.has(Fact::IsStuck)
+            && nanoseconds > STUCK_AFTER.max(usual.map_or(0, |it| it.nanoseconds.saturating_mul(10)));
         let too_long = || Outcome::Unknown("it takes more steps than --max-steps allows".to_owned());
         Outcome::Failed(match status & 0x7f {
             SIGKILL => return Outcome::Unknown(KILLED.to_owned()),
@@ -115,7 +120,7 @@ impl Execution {
             _ if self.has(Fact::Deadlock) => Failure::Deadlock,
             _ if !self.has(Fact::Cut) => return Outcome::Passed,
             _ if usual.is_some_and(is_far_beyond) => Failure::Endless,
-            _ if usual.is_none() && self.has(Fact::IsStuck) && nanoseconds > MINUTE => Failure::Endless,
+            _ if is_stuck => Failure::Endless,
             _ => return too_long(),
         })
     }

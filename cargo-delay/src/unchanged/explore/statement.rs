@@ -76,6 +76,7 @@ impl Session<'_> {
                 first.has(Fact::CannotConvert) && first.has(Fact::HasTasks) && !asked.has(Switch::AsWritten),
                 "warning: explored on current_thread only; update tokio or enable its feature `rt-multi-thread`",
             ),
+            (first.has(Fact::HasLeapt), "past --max-steps the clock was set forward, and no task was delayed"),
             (first.has(Fact::SkipsSetUp), "no delays or faults before `explore_from_here`"),
         ];
         lines.extend(remarks.into_iter().filter(|(applies, _)| *applies).map(|(_, text)| text.to_owned()));

@@ -5,21 +5,39 @@ use super::{
     execution::{Execution, Failure, Outcome},
     server::{self, Plain},
 };
-use delay_sim::wire::{Fact, Schedule};
-use std::{io, time::Duration};
+use delay_sim::wire::{Fact, IDLE_STEPS, Schedule};
+use std::{io, mem, rc::Rc, time::Duration};
 
 /// Schedules to try before a test is taken to fail under all of them.
 const SAMPLES: u64 = 100;
+const SAMPLES_IF_ENDLESS: u64 = 4;
 
 /// A test that is stuck in the simulator is taken to hang outside too, if it has not ended there after this long.
 const HANGS_AFTER: Duration = Duration::from_secs(5);
 
 impl Session<'_> {
+    /// A body that is stuck shows that in far fewer steps than a first schedule may take, and so within the time.
+    fn stuck_sooner(&mut self, default: &Schedule, first: &Execution) -> io::Result<Option<Rc<Execution>>> {
+        if !first.has(Fact::Idles) || first.failure().is_some_and(|failure| failure != Failure::Endless) {
+            return Ok(None);
+        }
+        let before = mem::replace(&mut self.budget.max_steps, IDLE_STEPS);
+        let shorter = self.repeat(default)?;
+        if shorter.failure() == Some(Failure::Endless) {
+            return Ok(Some(shorter));
+        }
+        self.budget.max_steps = before;
+        Ok(None)
+    }
+
     pub(super) fn triage(&mut self, default: &Schedule, first: &Execution) -> io::Result<Ended> {
+        let shorter = self.stuck_sooner(default, first)?;
+        let first = shorter.as_deref().unwrap_or(first);
         let is_finding = first.failure().is_some();
+        let samples = if first.has(Fact::Cut) { SAMPLES_IF_ENDLESS } else { SAMPLES };
         if is_finding
             && self
-                .search(self.sampler(&default.settings), SAMPLES, self.time_left() / 3, Execution::passes)?
+                .search(self.sampler(&default.settings), samples, self.time_left() / 3, Execution::passes)?
                 .found
                 .is_some()
         {
@@ -33,10 +51,13 @@ impl Session<'_> {
             _ if first.has(Fact::HasNodes) => return self.report(default, first, "no schedule passes"),
             _ => {}
         }
-        let patience = self.budget.patience(self.time_left()).min(match first.failure() {
-            Some(Failure::Deadlock | Failure::Endless) => HANGS_AFTER,
-            _ => Duration::MAX,
-        });
+        let patience = self.budget.patience(self.time_left());
+        let patience = match first.failure() {
+            Some(Failure::Deadlock) => patience.min(HANGS_AFTER),
+            // It has used up the budget by now.
+            Some(Failure::Endless) => HANGS_AFTER,
+            _ => patience,
+        };
         let gives_up = |time| time > patience || self.is_interrupted();
         let plain = server::run_plainly(self.job, !is_finding, self.budget.memory, gives_up)?;
         let plainly = match &plain {
