@@ -25,7 +25,8 @@ const CLASSES: [(Code, &str); 6] = [
     ),
     (
         Code::Glue,
-        "std:: core:: alloc:: __rustc:: hashbrown:: bytes:: futures_core:: futures_util::future:: tracing delay_tokio::",
+        "std:: core:: alloc:: __rustc:: hashbrown:: bytes:: futures_core:: futures_util::future:: tracing \
+         delay_tokio::",
     ),
 ];
 

@@ -19,7 +19,8 @@ const MEANT_SEEDS: u64 = 8;
 #[derive(Clone, Copy)]
 struct Until {
     usual: Duration,
-    /// For removing deviations, which decide what risks the finding needs. An execution that is still running then is ended.
+    /// For removing deviations, which decide what risks the finding needs.
+    /// An execution that is still running then is ended.
     latest: Duration,
 }
 
