@@ -67,7 +67,7 @@ impl Session<'_> {
         how: &str,
     ) -> io::Result<Result<Confirmed, Ended>> {
         let until = Until::new(self.started.elapsed(), self.time_left());
-        let schedule = self.simplify(schedule.clone(), failure, until)?;
+        let schedule = self.simplify(schedule, failure, until)?;
         let execution = self.narrate(&schedule)?;
         if execution.outcome == failure.outcome && (self.repeats || self.repeat(&schedule)?.outcome == failure.outcome)
         {
@@ -95,7 +95,7 @@ impl Session<'_> {
     }
 
     /// Removes deviations, and prefers the explorer whose order is tokio's usual one.
-    fn minimise(&mut self, schedule: Schedule, failure: &Execution, until: Until) -> io::Result<Schedule> {
+    fn minimise(&mut self, schedule: &Schedule, failure: &Execution, until: Until) -> io::Result<Schedule> {
         let mut fails = |smaller: &Schedule| -> io::Result<bool> {
             let Some(time) = until.time_for(self.started.elapsed()).filter(|_| !self.is_interrupted()) else {
                 return Ok(false);
@@ -109,11 +109,11 @@ impl Session<'_> {
         let smallest = with(&by_halves(schedule.deviations.clone(), |rest| fails(&with(rest)))?);
         let mut plain = smallest.clone();
         plain.settings.explorer = Explorer::Rr;
-        if plain != smallest && fails(&plain)? { self.minimise(plain, failure, until) } else { Ok(smallest) }
+        if plain != smallest && fails(&plain)? { self.minimise(&plain, failure, until) } else { Ok(smallest) }
     }
 
     /// Looks for the failure again with fewer delays of the usual order. A random order counts as two: nothing shows which turn mattered.
-    fn simplify(&mut self, schedule: Schedule, failure: &Execution, until: Until) -> io::Result<Schedule> {
+    fn simplify(&mut self, schedule: &Schedule, failure: &Execution, until: Until) -> io::Result<Schedule> {
         let schedule = self.minimise(schedule, failure, until)?;
         let cost = schedule.deviations.len() as u32 + if schedule.settings.explorer == Explorer::Rr { 0 } else { 2 };
         let Some(time) =
@@ -130,7 +130,7 @@ impl Session<'_> {
         let searched =
             self.search(Sampler::new(schedule.settings.clone(), &budget), SIMPLER_SAMPLES, time, is_alike)?;
         let Some((simpler, _)) = searched.found else { return Ok(schedule) };
-        self.simplify(simpler, failure, until)
+        self.simplify(&simpler, failure, until)
     }
 
     /// Says that executions of `schedule` differ, and where if a few more of them show it.
