@@ -7,8 +7,8 @@ use core::{arch::asm, iter, ops::Range, ptr};
 ///
 /// # Safety
 /// `stack` is empty or a stack that can be read.
+// The frame has to outlive the walk.
 #[inline(always)]
-#[expect(clippy::inline_always, reason = "the frame has to outlive the walk")]
 pub(crate) unsafe fn return_addresses(mut stack: Range<usize>) -> impl Iterator<Item = usize> {
     const FRAME_BYTES: usize = size_of::<[usize; 2]>();
     let mut frame: usize;
