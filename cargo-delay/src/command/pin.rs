@@ -60,8 +60,14 @@ pub(crate) fn pin(arguments: &PinArgs, output: &OutputArgs) -> Result<Code, Erro
     let Some(trace) = &arguments.trace else {
         let is_unchanged = |path: &PathBuf| TraceHeader::load(path).is_ok_and(|header| header.is_unchanged);
         let mut cargo = arguments.cargo.clone();
-        cargo.unchanged |= workspace.accepted_pins().iter().any(is_unchanged);
-        return build(&cargo)?.review_all();
+        let pins = workspace.accepted_pins();
+        cargo.unchanged |= pins.iter().any(is_unchanged);
+        let mut pinner = build(&cargo)?;
+        // Each kind of pin needs its own build.
+        if cargo.unchanged && !arguments.cargo.is_unchanged() && !pins.iter().all(is_unchanged) {
+            pinner.tests.extend(super::find(protocol::Kind::Test, workspace, &arguments.cargo, output)?.tests);
+        }
+        return pinner.review_all();
     };
     let trace = found(trace, Some(workspace))?;
     let header = TraceHeader::load_in(workspace, &trace)?;

@@ -22,6 +22,7 @@ fn watching_changes_no_verdict_and_names_what_it_cannot_follow() {
     run("right_").ends_with(0).says(&["9 passed, 1 failed as expected"]).does_not_say("not watched:");
     run("static_that_grows").ends_with(100).says(&["ERROR", "`REGISTRY`", "`#[tokio::test]`"]);
     run("static_that_is_set_once").ends_with(0).says(&["OPEN", "`LEADER`", "`#[tokio::test]`"]);
+    run("static_that_is_looked_at").ends_with(0).says(&["`SETTINGS`"]);
     run("own_lock").ends_with(100).says(&["writes 7 to", "reads 7 in"]).does_not_say("std lock");
     run("own_mistake").ends_with(100).says(&["ERROR", "a bug in delay"]).does_not_say("delay pin");
 }
@@ -87,4 +88,39 @@ fn a_leak_is_measured_its_search_is_saved_and_the_run_goes_on() {
     assert!(size.is_some_and(|kib: u32| (150..300).contains(&kib)), "{}", outcome.stderr);
     outcome.says(&["OPEN", "1 passed, 1 inconclusive"]);
     assert!(saved.path().join("leaking/leaking__leaks.checkpoint").exists());
+}
+
+const BOTH_WAYS: &str = r#"
+use std::sync::{Arc, Mutex};
+
+fn add(count: &Mutex<u8>) {
+    let seen = *count.lock().unwrap();
+    *count.lock().unwrap() = seen + 1;
+}
+
+#[test]
+fn plain() {
+    let count = Mutex::new(0);
+    std::thread::scope(|scope| drop([(); 2].map(|()| scope.spawn(|| add(&count)))));
+    assert!(*count.lock().unwrap() == 2, "an update is lost");
+}
+
+#[delay::delay_test(budget = "1h")]
+async fn model() {
+    let count = Arc::new(Mutex::new(0));
+    for task in [count.clone(), count.clone()].map(|count| delay::task::spawn(async move { add(&count) })) {
+        task.await.unwrap();
+    }
+    assert!(*count.lock().unwrap() == 2, "an update is lost");
+}
+"#;
+
+#[test]
+fn one_binary_serves_both_ways_in_and_all_its_pins_are_checked() {
+    let project = Project::new("both", BOTH_WAYS);
+    for (test, way) in [("plain", &["--unchanged", "--budget", "1h"][..]), ("model", &[])] {
+        project.delay(&[&["test", "--lib", test], way].concat()).ends_with(100).says(&["FINDING", "an update is lost"]);
+        project.delay(&["pin", Project::trace("both", &format!("both__{test}")).to_str().unwrap()]).ends_with(0);
+    }
+    project.delay(&["pin", "--check"]).ends_with(0).says(&["2 pins checked"]);
 }

@@ -223,3 +223,10 @@ async fn own_lock() {
     let guard = first.read().await;
     assert_eq!(guard.load(SeqCst), guard.load(SeqCst));
 }
+
+#[delay_test(budget = "1h")]
+async fn static_that_is_looked_at() {
+    static SETTINGS: OnceLock<u8> = OnceLock::new();
+    task::spawn(async { SETTINGS.get_or_init(|| 1) });
+    task::spawn(async { SETTINGS.get() });
+}

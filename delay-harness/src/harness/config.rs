@@ -226,6 +226,7 @@ impl Resolved {
         let nanos = |time: Duration| u64::try_from(time.as_nanos()).unwrap_or(u64::MAX);
         Options {
             seeds_hashers: false,
+            max_choices: u64::MAX,
             uncut_steps: None,
             granularity,
             end,

@@ -227,6 +227,7 @@ fn work(setup: &Setup<'_, '_>, own: Option<&dyn OwnExplorer>, explorer: &str, wo
         (options.end, options.waiting, options.max_steps, options.seed) =
             (trace.end, trace.waiting, trace.max_steps, trace.seed);
         options.faults = trace.faults;
+        options.max_choices = crate::replay::choices_max(trace);
         (options.premises, options.premises_are_given) = (trace.premises, true);
         (options.time, options.skew, options.clocks) = (Some(trace.time), trace.skew, trace.clocks);
     }

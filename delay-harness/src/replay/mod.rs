@@ -46,6 +46,15 @@ pub fn deviations(trace: &Trace) -> Vec<Deviation> {
     trace.schedule.iter().map(|saved| Deviation { step: saved.step, delays: saved.delays }).collect()
 }
 
+/// How far a replay goes. Beside a ticker, that of a fixed bug would go on to `max_steps`.
+///
+/// It is a power of two, so that a trace which was cut there is cut at the same step again. Loops and dead ends need longer walks.
+pub(crate) fn choices_max(trace: &Trace) -> u64 {
+    let steps = if trace.verdict == Verdict::Pass { trace.steps } else { trace.steps.saturating_mul(4) };
+    let enough = steps.max(delay_formats::limits::LONG_STEPS.into()).checked_next_power_of_two();
+    enough.filter(|_| trace.forever().is_none()).unwrap_or(u64::MAX)
+}
+
 /// Follows a trace and writes down what happens now. The result's verdict is `Diverged` if the program cannot follow.
 pub fn replay(live: &mut Live<'_>, explorer: &AnyExplorer, trace: &Trace, meter: &mut Meter<'_>) -> Replayed {
     let deviations = deviations(trace);

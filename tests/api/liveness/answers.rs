@@ -239,3 +239,13 @@ fn other_searches_have_one_line_too() {
     texts.push(text(&PATIENT.check(|| async {})));
     insta::assert_snapshot!("others", texts.join("\n"));
 }
+
+#[test]
+fn the_trace_of_a_fixed_bug_is_not_replayed_for_ever() {
+    let body = |is_fixed| async move {
+        ticker();
+        assert!(delay::flip().await || is_fixed);
+    };
+    let fixed = BARE.replay(&BARE.check(|| body(false)).failure.unwrap().trace, || body(true));
+    assert_eq!((fixed.steps, BARE.replay(&fixed, || body(true)).steps), (2_048, 2_048));
+}

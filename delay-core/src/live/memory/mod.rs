@@ -205,6 +205,8 @@ impl Memory {
         if let Some(offset) = access.offset.filter(|_| caller.is_users) {
             if changes {
                 statics::note(offset, access, caller, context.world.ledger.is_alone());
+            } else if caller.role == Role::Once && !context.world.ledger.is_alone() {
+                statics::note_once(offset, access, caller);
             }
             if known.is_none() && caller.role == Role::Plain && context.hint(Hint::Splits(Class::Fresh.key())) {
                 statics::counter(offset).map(access.set);

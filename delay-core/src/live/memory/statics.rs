@@ -4,7 +4,7 @@
 
 use super::{
     caller::{Caller, Role},
-    frames,
+    frames, trial,
 };
 use crate::live::native::hooks::{Access, Kind};
 use delay_formats::coverage::Corner;
@@ -47,6 +47,19 @@ pub(super) fn note(offset: usize, access: &Access<'_>, caller: Caller, is_alone:
             counter: found.filter(|(range, _)| counts && range.len() == access.bytes).map(|_| (access.value)()),
         }
     });
+}
+
+/// A task uses a static `Once`. If one task fills it and any only looks, the look may come too early in the first execution alone.
+pub(super) fn note_once(offset: usize, access: &Access<'_>, caller: Caller) {
+    /// Whether each was filled, and looked at.
+    static USES: Mutex<BTreeMap<usize, (bool, bool)>> = Mutex::new(BTreeMap::new());
+    let mut uses = USES.lock().unwrap_or_else(PoisonError::into_inner);
+    let (is_filled, is_seen) = uses.entry(offset).or_default();
+    *is_seen |= caller.reads_unhooked_state;
+    *is_filled |= !caller.reads_unhooked_state && Some((access.value)()) != trial::passed();
+    if *is_filled && *is_seen {
+        note(offset, access, caller, false);
+    }
 }
 
 /// The first value of the counter at `offset`, if there is one.

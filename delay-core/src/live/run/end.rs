@@ -31,6 +31,7 @@ impl Live<'_> {
             && self.options.temperature.is_none()
             && (self.options.end == End::Quiescent || world.task(Process::BODY).is_live())
             && world.steps() < u64::from(self.options.max_steps)
+            && world.choices() < self.options.max_choices
     }
 
     /// Decides where the execution stands.
@@ -69,7 +70,7 @@ impl Live<'_> {
         if let Some(violation) = self.too_hot() {
             return self.fail(violation);
         }
-        let is_cut = self.world().steps() >= max_steps;
+        let is_cut = self.world().steps() >= max_steps || self.world().choices() >= self.options.max_choices;
         match self.watch.take() {
             Some(watch) => self.watched(watch),
             None if is_cut => self.cut(),

@@ -33,6 +33,8 @@ pub struct Options {
     pub inputs: Inputs,
     /// Most steps of one execution.
     pub max_steps: u32,
+    /// Most choices of one execution.
+    pub max_choices: u64,
     /// The test's own `max_steps`, while a search has lowered that.
     pub uncut_steps: Option<u32>,
     /// Seed of `delay::rng`.
@@ -81,6 +83,7 @@ impl Default for Options {
             poll_seconds: limits::POLL_SECONDS_DEFAULT,
             inputs: Inputs::Delays,
             max_steps: limits::STEPS_DEFAULT,
+            max_choices: u64::MAX,
             uncut_steps: None,
             seed: 0,
             seeds_hashers: false,

@@ -1,6 +1,8 @@
 //! Calls of libc, whose definitions in the executable come before libc's own. They do the same, unless a task is the caller.
 //!
 //! std and `parking_lot` wait by `futex`, through `syscall`; spin locks call `sched_yield`; threads sleep; and a wait that has timed out reads the clock.
+//!
+//! In a binary for the simulator they stand back, since they would come before its definitions too.
 
 use super::{executable, raw};
 use crate::live::native::{
@@ -44,7 +46,7 @@ fn time(duration: Duration) -> timespec {
 ///
 /// # Safety
 /// That of the system call.
-#[unsafe(no_mangle)]
+#[cfg_attr(not(delay_sim), unsafe(no_mangle))]
 unsafe extern "C" fn syscall(
     number: c_long,
     a1: c_long,
@@ -120,7 +122,7 @@ unsafe fn wait(handler: &Handler, word: c_long, op: c_int, expected: c_long, tim
     }
 }
 
-#[unsafe(no_mangle)]
+#[cfg_attr(not(delay_sim), unsafe(no_mangle))]
 extern "C" fn sched_yield() -> c_int {
     if stack::from_foreign(|handler| (handler.yields)()) != Some(true) {
         // SAFETY: it takes no arguments.
@@ -133,7 +135,7 @@ extern "C" fn sched_yield() -> c_int {
 ///
 /// # Safety
 /// That of the system call.
-#[unsafe(no_mangle)]
+#[cfg_attr(not(delay_sim), unsafe(no_mangle))]
 unsafe extern "C" fn clock_nanosleep(
     clock: libc::clockid_t,
     flags: c_int,
@@ -151,7 +153,7 @@ unsafe extern "C" fn clock_nanosleep(
 
 /// # Safety
 /// That of the system call.
-#[unsafe(no_mangle)]
+#[cfg_attr(not(delay_sim), unsafe(no_mangle))]
 unsafe extern "C" fn nanosleep(span: *const timespec, left: *mut timespec) -> c_int {
     // SAFETY: the caller's arguments, and errno is this thread's.
     unsafe {
@@ -167,7 +169,7 @@ unsafe extern "C" fn nanosleep(span: *const timespec, left: *mut timespec) -> c_
 ///
 /// # Safety
 /// `now` can be written.
-#[unsafe(no_mangle)]
+#[cfg_attr(not(delay_sim), unsafe(no_mangle))]
 unsafe extern "C" fn clock_gettime(clock: libc::clockid_t, now: *mut timespec) -> c_int {
     static NEXT: AtomicPtr<c_void> = AtomicPtr::new(ptr::null_mut());
     let mut next = NEXT.load(Ordering::Relaxed);
