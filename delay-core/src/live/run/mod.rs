@@ -205,7 +205,7 @@ impl<'b> Live<'b> {
         self.totals.executions
     }
 
-    /// Reports steps that are not in the totals to [`Make::count`].
+    /// Reports steps that are not in the totals to the body.
     pub fn count_steps(&self, steps: u64) {
         self.body.count(Effort { steps, ..Effort::default() });
     }
