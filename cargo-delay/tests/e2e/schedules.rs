@@ -18,8 +18,14 @@ fn explore(words: &str) -> Outcome {
 
 #[test]
 fn delays_go_where_races_are() {
-    for seed in 0..3 {
-        explore(&format!("soon:: --samples 25 --seed {seed}")).ends_with(100).says(&["0 passed, 2 failed"]);
+    // What one seed needs differs from build to build, so the mean counts.
+    for (test, most) in [("among_ordered_lines", 25), ("among_many_of_a_kind", 50)] {
+        let schedules = |seed| -> u32 {
+            let text = explore(&format!("{test} --samples 1000 --seed {seed}")).ends_with(100).stderr;
+            text.split("found after ").nth(1).and_then(|rest| rest.split(' ').next()?.parse().ok()).expect(&text)
+        };
+        let all: Vec<u32> = (0..20).map(schedules).collect();
+        assert!(all.iter().sum::<u32>() <= 20 * most, "{test}: {all:?}");
     }
     explore("every_retry --samples 200").ends_with(100).says(&["out of retries", "and 1 delay"]);
     explore("between_two --samples 500 --max-delays 1")
