@@ -27,6 +27,7 @@ fn delays_go_where_races_are() {
         let all: Vec<u32> = (0..20).map(schedules).collect();
         assert!(all.iter().sum::<u32>() <= 20 * most, "{test}: {all:?}");
     }
+    explore("a_cell_is_set --samples 200").ends_with(100).says(&["set twice"]);
     explore("every_retry --samples 200").ends_with(100).says(&["out of retries", "and 1 delay"]);
     explore("between_two --samples 500 --max-delays 1")
         .ends_with(100)

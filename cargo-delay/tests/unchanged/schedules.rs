@@ -157,3 +157,9 @@ fn every_retry_loses() {
         _ => (0..20).for_each(|_| _ = version.fetch_add(1, SeqCst)),
     });
 }
+
+#[test]
+fn a_cell_is_set_without_a_hook() {
+    let cell = std::sync::OnceLock::new();
+    both(|me| assert!(cell.get().is_some() || cell.set(me).is_ok() && cell.get() == Some(&me), "set twice"));
+}

@@ -67,12 +67,27 @@ pub(super) struct Races {
     /// By address and use, the last access of each process.
     words: Table<usize, [Vec<Access>; 3]>,
     earlier: Vec<Access>,
+    /// The value of each word whose last access was a read.
+    read: Table<usize, Option<u64>>,
 }
 
 impl Races {
     /// All processes wait. No delay lasts longer than that, so what has happened races with nothing to come.
     pub(super) fn settle(&mut self) {
         *self = Self::default();
+    }
+
+    /// A word is read with this value, or changed. std sets a `Once` in code without hooks, right after it has read it.
+    /// So if the value has changed unseen, the reads before count as writes.
+    pub(super) fn see(&mut self, address: usize, read: Option<u64>) {
+        let last =
+            if read.is_some() { Some(self.read.entry(address).or_default()) } else { self.read.get_mut(&address) };
+        let before = last.and_then(|last| std::mem::replace(last, read));
+        if before.zip(read).is_some_and(|(before, now)| before != now)
+            && let Some([reads, writes, _]) = self.words.get_mut(&address)
+        {
+            writes.append(reads);
+        }
     }
 
     /// Tells `found` the entries that race with this access, each once.

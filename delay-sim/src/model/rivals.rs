@@ -31,6 +31,11 @@ impl Model {
         self.enqueue(process, if is_hurried { Turn::First } else { Turn::Ranked });
     }
 
+    /// The word at `address` is about to be read with this value, or changed.
+    pub(crate) fn see(&mut self, address: usize, read: Option<u64>) {
+        self.races.see(address, read);
+    }
+
     /// The running process uses the word at `address`. If that is no step, it counts for the step before it.
     pub(crate) fn touch(&mut self, address: usize, usage: Use) {
         self.sweep.touch(address, usage, self.steps);

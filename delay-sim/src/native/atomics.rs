@@ -60,7 +60,9 @@ pub(super) fn on_atomic<T: Into<u128>>(
     sim.before(call, kind, address);
     if !call.is_logging {
         // Others may have changed the word meanwhile.
-        sim.model.touch(address, usage(is_refcount));
+        let usage = usage(is_refcount);
+        sim.model.see(address, (usage == Use::Read).then(|| peek() as u64));
+        sim.model.touch(address, usage);
     }
     perform();
     if sim.model.me().pauses_after {
