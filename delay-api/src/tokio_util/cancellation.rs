@@ -3,6 +3,8 @@
 //! Inside a controlled execution a token is a watched flag, and whoever asks a child asks its ancestors too: so nothing
 //! has to be told to children, and no list of them has to be kept. To cancel is immediate and seen by others; to wait is
 //! an awaited op; to look is an observation. Outside one it is tokio-util's own token.
+//!
+//! Once a task asks one of several children, `cancel` takes two steps, between which they can disagree.
 
 use crate::{
     backend::{self, Side},
