@@ -16,22 +16,35 @@ fn explore(words: &str) -> Outcome {
     CHOSEN.delay(&["test", "-j1", "--budget", "1h"].into_iter().chain(words.split(' ')).collect::<Vec<_>>())
 }
 
+fn found_after(outcome: Outcome) -> u32 {
+    let text = outcome.ends_with(100).stderr;
+    text.split("found after ").nth(1).and_then(|rest| rest.split(' ').next()?.parse().ok()).expect(&text)
+}
+
 #[test]
 fn delays_go_where_races_are() {
-    // What one seed needs differs from build to build, so the mean counts.
-    for (test, most) in [("among_ordered_lines", 25), ("among_many_of_a_kind", 50)] {
-        let schedules = |seed| -> u32 {
-            let text = explore(&format!("{test} --samples 1000 --seed {seed}")).ends_with(100).stderr;
-            text.split("found after ").nth(1).and_then(|rest| rest.split(' ').next()?.parse().ok()).expect(&text)
-        };
+    for test in ["among_ordered_lines", "among_many_of_a_kind"] {
+        let schedules = |seed| found_after(explore(&format!("{test} --samples 1000 --seed {seed}")));
         let all: Vec<u32> = (0..20).map(schedules).collect();
-        assert!(all.iter().sum::<u32>() <= 20 * most, "{test}: {all:?}");
+        assert!(all.iter().sum::<u32>() <= 20 * 25, "{test}: {all:?}");
     }
     explore("a_cell_is_set --samples 200").ends_with(100).says(&["set twice"]);
     explore("every_retry --samples 200").ends_with(100).says(&["out of retries", "and 1 delay"]);
     explore("between_two --samples 500 --max-delays 1")
         .ends_with(100)
         .says(&["until another has used the same memory"]);
+}
+
+#[test]
+fn a_search_does_not_depend_on_addresses() {
+    let source = include_str!("../unchanged/schedules.rs");
+    let project = package("shifted", "version = '1'", "mod schedules;");
+    let [plain, shifted] = ["", "#[test] fn other() { assert_eq!(format!(\"{:?}\", [1.5]).len(), 5); }"].map(|more| {
+        project.write("src/schedules.rs", &format!("{source}{more}"));
+        ["1", "2", "3"]
+            .map(|seed| found_after(project.delay(&["test", "of_a_kind", "--samples", "999", "--seed", seed])))
+    });
+    assert_eq!(plain, shifted);
 }
 
 /// Its comments mark where a test edits it.

@@ -227,7 +227,7 @@ impl Model {
         let of_entry =
             |entry: &Entry| mix(entry.step.into(), u64::from(entry.site.caller) << 32 | u64::from(entry.process));
         let digest = self.log.entries.iter().filter(|entry| entry.kind != Kind::Print).map(of_entry).fold(0, mix);
-        let mut replies = if self.limits.is_narrated { self.events() } else { self.candidates(digest) };
+        let mut replies = if self.limits.is_narrated { self.events() } else { self.candidates() };
         replies.extend(self.sweep.done.iter().copied().map(Reply::Swept));
         replies.extend(self.taken.iter().cloned().map(Reply::Taken));
         replies.extend(self.facts.iter().map(|(fact, text)| Reply::Fact(*fact, text.clone())));

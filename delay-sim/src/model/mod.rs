@@ -69,7 +69,7 @@ pub(crate) struct Process {
     is_hurried: bool,
     /// At how many more wake-ups it comes before its waker.
     favours: u32,
-    /// Its first call in the user's code. Processes that have the same are taken to run the same code.
+    /// The first process whose first call in the user's code was the same. The two are taken to run the same code.
     kind: u32,
     draws: u64,
     children: u32,
@@ -127,6 +127,8 @@ pub(crate) struct Model {
     sweep: sweep::Sweep,
     taken: Vec<Taken>,
     labels: Labels,
+    /// The kinds of processes, by that call.
+    kinds: table::Table<u32, u32>,
     races: Races,
     /// The processes that are delayed until another has used a word, with that word and what they will do to it.
     watchers: Vec<(usize, usize, races::Use)>,
@@ -152,6 +154,7 @@ impl Model {
             watchers: Vec::new(),
             has_passed: false,
             labels: Labels::new(functions),
+            kinds: table::Table::default(),
             schedule,
             limits,
             processes: vec![Process::default()],

@@ -1,8 +1,10 @@
 //! The deviations that an execution offers to the search, one for each place that races.
+//!
+//! A place is known by its address, which differs from build to build. So no lot and no order depends on it.
 
-use super::{Model, log::Entry};
+use super::{Model, log::Entry, table::Table};
 use crate::wire::{Candidate, Deviation, Kind, Reply, Site, WITHIN_CALL, delay, mix};
-use std::collections::BTreeMap;
+use std::{cell::LazyCell, collections::BTreeMap};
 
 /// Weights of places. Most bugs are in the user's own code, and few need a delay inside one call of a lock or channel.
 const OWN: u32 = 16;
@@ -111,7 +113,7 @@ impl Model {
     fn visits(&self, salt: u64) -> BTreeMap<(u64, u32, bool, usize), Visits<'_>> {
         let entries = &self.log.entries[self.log.set_up..];
         let (mut within_call, mut places) = (vec![0; self.processes.len()], BTreeMap::new());
-        let kind = |entry: &Entry| self.processes[entry.process as usize].kind;
+        let kind = |entry: &Entry| self.kind_of(entry);
         for (entry, racing) in entries.iter().zip(self.racing(entries)) {
             let nth = &mut within_call[entry.process as usize];
             if entry.is_new_call || entry.kind == Kind::Resume {
@@ -121,11 +123,12 @@ impl Model {
             let after = (entry.hides_more && racing.step).then(|| (entry.place_after(), CRATE, true));
             let is_open = entry.alternatives > 0 && (entry.kind != Kind::Choice || entry.step > self.last_deviation());
             for (place, weight, is_after) in before.into_iter().chain(after).filter(|_| is_open) {
-                // A kind is drawn first, so that one task has the chance of a hundred that run other code.
-                let lot = mix(salt ^ place, kind(entry).into()) << 48 | mix(salt, entry.step.into()) >> 16;
-                let new = || Visits { first: entry, drawn: (lot, entry), steps: 0, processes: Vec::new() };
+                let new = || Visits { first: entry, drawn: (0, entry), steps: 0, processes: Vec::new() };
                 let Visits { first, drawn, steps, processes } =
                     places.entry((place, weight, is_after, self.deviations_before(entry))).or_insert_with(new);
+                // A kind is drawn first, so that one task has the chance of a hundred that run other code.
+                let of_kind = mix(salt ^ u64::from(first.step), kind(entry).into());
+                let lot = of_kind << 48 | mix(salt, entry.step.into()) >> 16;
                 *drawn = std::cmp::max_by_key(*drawn, (lot, entry), |(lot, _)| *lot);
                 *steps += 1;
                 if processes.len() < CROWD && kind(first) == kind(entry) && !processes.contains(&entry.process) {
@@ -137,12 +140,29 @@ impl Model {
         places
     }
 
+    /// For each word, the last step there of each kind of process.
+    fn last_uses(&self) -> Table<usize, BTreeMap<u32, u32>> {
+        let mut uses: Table<_, BTreeMap<_, _>> = Table::default();
+        for entry in self.log.entries.iter().filter(|entry| matches!(entry.kind, Kind::Read | Kind::Write)) {
+            uses.entry(entry.address).or_default().insert(self.kind_of(entry), entry.step);
+        }
+        uses
+    }
+
+    fn kind_of(&self, entry: &Entry) -> u32 {
+        self.processes[entry.process as usize].kind
+    }
+
     /// One random step for each place.
-    pub(super) fn candidates(&self, digest: u64) -> Vec<Reply> {
+    pub(super) fn candidates(&self) -> Vec<Reply> {
         let mut replies = Vec::new();
+        let salt = self.taken.iter().fold(self.schedule.seed, |salt, taken| mix(salt, taken.step.into()));
         // A sweep has too many deviations to be extended.
-        let visits = self.schedule.sweep.is_empty().then(|| self.visits(mix(digest, self.schedule.seed)));
-        for ((place, weight, is_after, after), visits) in visits.unwrap_or_default() {
+        let visits = self.schedule.sweep.is_empty().then(|| self.visits(salt));
+        let mut visits = Vec::from_iter(visits.unwrap_or_default());
+        visits.sort_by_key(|((_, _, is_after, _), visits)| (visits.first.step, *is_after));
+        let last_uses = LazyCell::new(|| self.last_uses());
+        for ((place, weight, is_after, after), visits) in visits {
             let Visits { first, drawn: (lot, entry), steps, processes } = visits;
             let is_choice = entry.kind == Kind::Choice;
             let mut offer = |place, weight, steps, deviation| {
@@ -160,7 +180,11 @@ impl Model {
                 offer(mix(place, delay::EACH_TIME.into()), WITHIN_CALL, 1, self.deviation(first, delay::EACH_TIME));
             }
             if processes.len() == CROWD && weight == OWN && !is_choice {
-                offer(mix(place, delay::ALL.into()), OWN, 1, self.deviation(first, delay::ALL));
+                // Holding a crowd shows most if another kind is still to come, so that case has a place of its own.
+                let mut uses = last_uses.get(&first.address).into_iter().flatten();
+                let is_followed = uses.any(|(kind, step)| *kind != self.kind_of(first) && *step > first.step);
+                let weight = if is_followed { OWN } else { RESUME };
+                offer(mix(place, (delay::ALL + weight).into()), weight, 1, self.deviation(first, delay::ALL));
             }
         }
         replies

@@ -37,7 +37,7 @@ impl Model {
         let Some(site) = site else { return 0 };
         let (process, step) = (self.current as u32, self.steps);
         let (label, visit) = self.labels.visit(process, kind, site);
-        let me = self.me();
+        let me = &mut self.processes[self.current];
         let (before, mut deviation) = (me.site, me.deviations.get(&(label, visit)));
         // A count is changed in passing: it is not where its process is, and no call begins with it.
         let counts = kind != Kind::Count;
@@ -48,8 +48,8 @@ impl Model {
         }
         let (is_new_line, is_new_call) = (counts && site.own != before.own, counts && site.caller != before.caller);
         me.is_hurried &= !is_new_call;
-        if me.kind == 0 && kind.is_operation() {
-            me.kind = site.own;
+        if me.kind == 0 && kind.is_operation() && site.own != 0 {
+            me.kind = *self.kinds.entry(site.own).or_insert(process);
         }
         let deviation = deviation.copied().unwrap_or(0);
         let bare = Entry::of(kind, step, process, me.steps, site, address);

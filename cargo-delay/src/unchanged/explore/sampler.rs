@@ -48,6 +48,8 @@ const SAMPLES_FIRST: u64 = 32;
 const WAITING_MAX: usize = 8;
 
 struct Place {
+    /// How many were known before it. Lots go by this, since its key differs from build to build.
+    rank: u64,
     /// Grows with each try, the slower the more weight it has.
     turn: u32,
     stride: u32,
@@ -55,11 +57,11 @@ struct Place {
 }
 
 impl Place {
-    fn new(weight: u32, steps: u32) -> Self {
+    fn new(rank: u64, weight: u32, steps: u32) -> Self {
         // A place in a loop has more schedules to offer.
         let stride = 1024 / (weight * (steps.ilog2() + 2));
         // Even the lightest place has its first try before the heaviest has had many.
-        Self { turn: 64 / weight, stride, waiting: Vec::new() }
+        Self { rank, turn: 64 / weight, stride, waiting: Vec::new() }
     }
 }
 
@@ -174,14 +176,14 @@ impl Sampler {
     fn sweep(&mut self) -> Option<Schedule> {
         let nth = self.sweeps.filter(|_| (self.work >= WORK_SWEEP || self.is_late) && !self.has_tried_all())?;
         // Delays change how often a place is passed, so later sweeps come earlier.
-        let visit = |&Candidate { place, steps, .. }: &Candidate| Visit {
+        let visit = |(&Candidate { place, steps, .. }, rank): (&Candidate, u64)| Visit {
             place,
-            nth: 1 + self.draw(place) as u32 % (steps >> (1 + 4 * nth).min(31)).max(1),
+            nth: 1 + self.draw(rank) as u32 % (steps >> (1 + 4 * nth).min(31)).max(1),
         };
         let left = self.first.iter().filter(|it| !self.tried.contains(&it.place));
         // Short reads come last and alone, or a race might be taken to need one.
         let is_choice = left.clone().all(|it| it.is_choice);
-        let sweep = left.filter(|it| it.is_choice == is_choice).map(visit).collect();
+        let sweep = left.filter(|it| it.is_choice == is_choice).zip(0..).map(visit).collect();
         Some(Schedule { sweep, ..self.default_with(Vec::new()) })
     }
 
@@ -231,7 +233,7 @@ impl Sampler {
         let lot = self.draw(0);
         loop {
             let open = self.strata.get_mut(&delays)?.iter_mut().filter(|(_, place)| !place.waiting.is_empty());
-            let (key, place) = open.min_by_key(|(key, place)| (place.turn, mix(lot, **key)))?;
+            let (key, place) = open.min_by_key(|(_, place)| (place.turn, mix(lot, place.rank)))?;
             let (base, deviation) = place.waiting.swap_remove(lot as usize % place.waiting.len());
             let mut schedule = Schedule::clone(&base);
             schedule.deviations.truncate(delays as usize - 1);
@@ -266,11 +268,11 @@ impl Sampler {
                 // The line at which a crowd can be held is a place already.
                 let is_call = weight > WITHIN_CALL && deviation.alternative != delay::ALL;
                 self.first.extend((self.samples == 1 && is_call).then(|| candidate.clone()));
-                let lot = self.draw(key) as usize;
-                let place =
-                    self.strata.entry(delays).or_default().entry(key).or_insert_with(|| Place::new(weight, steps));
+                let (lot, places) = (self.draw(1), self.strata.entry(delays).or_default());
+                let rank = places.len() as u64;
+                let place = places.entry(key).or_insert_with(|| Place::new(rank, weight, steps));
                 if place.waiting.len() == WAITING_MAX {
-                    place.waiting.swap_remove(lot % WAITING_MAX);
+                    place.waiting.swap_remove(mix(lot, place.rank) as usize % WAITING_MAX);
                 }
                 place.waiting.push((Rc::clone(&base), deviation.clone()));
             }
