@@ -32,6 +32,12 @@ pub const WITHIN_CALL: u32 = 1;
 /// At this step an execution that only waits beside a ticker says so, in case it is ended for its time.
 pub const IDLE_STEPS: u32 = 2_000_000;
 
+/// In nanoseconds, the unit of virtual time.
+pub const MILLISECOND: u64 = 1_000_000;
+
+/// A loaded machine holds a task up for so many milliseconds. Only to make a timeout expire is one later than that.
+pub const LATENESS: u32 = 100;
+
 /// The alternatives of a [`Deviation`] at an operation. Traces hold these numbers.
 pub mod delay {
     /// Until the others wait.
@@ -46,6 +52,8 @@ pub mod delay {
     pub const UNTIL_PASSED: u32 = 6;
     /// The same, and again whenever the task comes back to this call.
     pub const EACH_TIME: u32 = 7;
+    /// A number above this: for so many milliseconds.
+    pub const LATE: u32 = 1000;
 }
 
 /// Defines an enum whose variants have names in text.
@@ -84,6 +92,8 @@ macro_rules! named {
 pub enum Code {
     /// Only passes calls on.
     Glue,
+    /// Drops a value of std or tokio.
+    Cleanup,
     /// A logger. The order of its counters and locks decides nothing.
     Logging,
     /// Drops a value. It is the caller where there is no other, as when a task is aborted.
@@ -104,8 +114,9 @@ pub enum Code {
 
 impl Code {
     /// All variants, in order.
-    pub const ALL: [Self; 9] = [
+    pub const ALL: [Self; 10] = [
         Self::Glue,
+        Self::Cleanup,
         Self::Logging,
         Self::Drop,
         Self::Refcount,
@@ -154,6 +165,12 @@ named! {
         NoTaskPanics = "no-task-panics",
         /// When the body has returned, its tasks run until they wait.
         Lingers = "lingers",
+        /// One task may be late by a span of time.
+        SlowTasks = "slow-tasks",
+        /// The timer of one `timeout` or `select!` may expire while the rest of it waits.
+        Cancellation = "cancellation",
+        /// A task waits for one of its runtime's workers, or in the LIFO slot of one.
+        Workers = "workers",
     }
 }
 
@@ -180,7 +197,7 @@ named! {
         Panic = "panic",
         /// The address is where the output has got to.
         Print = "print",
-        /// The last operation of a task that has not ended.
+        /// The last operation of a task that has not ended. If it is woken, the text says why it does not run.
         Waits = "waits",
     }
 }
@@ -215,6 +232,16 @@ named! {
         CannotConvert = "cannot-convert",
         /// A read or write was cut short.
         HasShortIo = "has-short-io",
+        /// The program has slept, or waited with a timeout.
+        UsesTime = "uses-time",
+        /// A task was late.
+        IsLate = "is-late",
+        /// It was late for its own `timeout` or `select!`.
+        Cancels = "cancels",
+        /// If it fails, it has not gone on from a timeout. With the time of that, less the lateness.
+        GivesUp = "gives-up",
+        /// If it fails, it has only not waited for a task that is later than it has to expect.
+        IsImpatient = "is-impatient",
         /// A timer was set when it ended.
         HasTimer = "has-timer",
         /// A `current_thread` test ran on the multi-threaded runtime.
@@ -275,6 +302,17 @@ impl Settings {
         let mut settings = self.clone();
         settings.switches.extend((!self.has(switch)).then_some(switch));
         settings
+    }
+
+    /// The same settings with `switch` off.
+    #[must_use]
+    pub fn without(&self, switch: Switch) -> Self {
+        Self { switches: self.switches.iter().copied().filter(|it| *it != switch).collect(), ..self.clone() }
+    }
+
+    /// Whether a task may be late, in either way.
+    pub fn has_lateness(&self) -> bool {
+        self.has(Switch::SlowTasks) || self.has(Switch::Cancellation)
     }
 }
 

@@ -79,7 +79,7 @@ impl Diagram {
         {
             last.kind = Kind::Failure;
         }
-        let (steps, delays) = (count(trace.steps, "step"), count(trace.delays, "delay"));
+        let (steps, delays) = (count(trace.steps, "step"), count(trace.delays_told(), "delay"));
         let summary = format!("{}: {steps} and {delays} of explorer {}", trace.verdict, trace.explorer);
         Self {
             test: printable(&trace.test.to_string()),
@@ -173,7 +173,10 @@ fn rows(trace: &Trace, notes: &Notes) -> Vec<Row> {
     let is_unchanged = trace.explorer.starts_with(delay_sim::wire::Settings::PREFIX);
     let mut deviations = trace.schedule.iter().zip(&notes.chosen).filter(|_| is_followed && !is_unchanged).peekable();
     for line in &notes.events {
-        if is_unchanged && line.text.contains("is delayed") {
+        if is_unchanged
+            && ["is delayed", "s late"].iter().any(|words| line.text.contains(words))
+            && !line.text.starts_with("panics")
+        {
             let place = line.place.as_ref().map_or_else(String::new, |place| format!(", at {place}"));
             rows.push(Row::new(line.step, Kind::Delay, "", &format!("{} {}{place}", line.process, line.text)));
             continue;

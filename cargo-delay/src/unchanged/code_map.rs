@@ -75,7 +75,7 @@ fn classify(name: &str, own: &[String]) -> Code {
         // Of tokio's own types only a `Stage` counts: it is a task's future or its output.
         let is_programs =
             dropped.starts_with("tokio::runtime::task::core::Stage<") || classify(dropped, own) >= Code::Crate;
-        return if is_programs { Code::Drop } else { Code::Glue };
+        return if is_programs { Code::Drop } else { Code::Cleanup };
     }
     let path = name.trim_start_matches(['<', '&']).trim_start_matches("mut ").trim_start_matches("dyn ");
     if path.starts_with("alloc::sync::") && (path.ends_with("::clone") || path.ends_with("::drop")) {
@@ -137,7 +137,7 @@ mod tests {
             ("<F as core::future::into_future::IntoFuture>::into_future", Code::Glue, "F::into_future"),
             ("core::ptr::drop_in_place<shop::Cart>", Code::Drop, "ptr::drop_in_place"),
             ("core::ptr::drop_glue::<shop::Cart>", Code::Drop, "ptr::drop_glue"),
-            ("core::ptr::drop_in_place<tokio::runtime::driver::Driver>", Code::Glue, "ptr::drop_in_place"),
+            ("core::ptr::drop_in_place<tokio::runtime::driver::Driver>", Code::Cleanup, "ptr::drop_in_place"),
             ("__rustc::rust_begin_unwind", Code::Glue, "__rustc::rust_begin_unwind"),
             ("std::thread::functions::park", Code::Primitive, "thread::park"),
             ("<std::thread::thread::Thread>::park", Code::Primitive, "Thread::park"),

@@ -27,9 +27,9 @@ pub(crate) struct UnchangedArgs {
     /// The runtimes that a `#[tokio::test]` is explored on [default: multi-thread].
     #[arg(long, value_enum)]
     flavor: Option<Flavor>,
-    /// When timers may fire.
-    #[arg(long, value_enum, default_value_t)]
-    time: Time,
+    /// When timers may fire, in place of the risks slow-tasks and cancellation.
+    #[arg(long, value_enum)]
+    time: Option<Time>,
     /// The most faults in one execution, such as drop=1,crash=1; also duplicate and partition.
     #[arg(long, value_name = "KIND=N", value_delimiter = ',', value_parser = parse_fault)]
     faults: Vec<(Fault, u32)>,
@@ -49,10 +49,10 @@ pub(super) enum Flavor {
     AsWritten,
 }
 
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, ValueEnum)]
-enum Time {
+#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub(super) enum Time {
     /// Only when all tasks wait.
-    #[default]
     Ordered,
     /// Also while a task is delayed.
     Real,
@@ -80,12 +80,18 @@ impl UnchangedArgs {
         if self.flavor.or(entries.iter().find_map(|entry| entry.flavor)) == Some(Flavor::AsWritten) {
             without.insert(Risk::Flavor);
         }
-        let real_time = (self.time == Time::Real).then_some(Switch::RealTime);
-        let switches = without.into_iter().map(Risk::switch).chain(real_time).collect();
-        let denied = self.deny.iter().chain(entries.iter().flat_map(|entry| &entry.deny));
+        let mut denied = Risk::named(self.deny.iter().chain(entries.iter().flat_map(|entry| &entry.deny)));
+        let time = self.time.or(entries.iter().find_map(|entry| entry.time));
+        without.extend(Risk::LATE.iter().filter(|risk| time.is_some() || denies_all && !denied.contains(risk)));
+        denied.extend(Risk::ALL.iter().filter(|_| denies_all));
+        let mut unwanted = self.without.iter().chain(entries.iter().flat_map(|entry| &entry.accept));
+        let mut switches = vec![Switch::SlowTasks, Switch::Cancellation];
+        switches.extend((!unwanted.any(|name| *name == Named::Workers)).then_some(Switch::Workers));
+        switches.extend((time == Some(Time::Real)).then_some(Switch::RealTime));
+        let all = Settings { explorer: Explorer::Rr, switches, faults: self.faults.clone() };
         Policy {
-            settings: Settings { explorer: Explorer::Rr, switches, faults: self.faults.clone() }.to_string(),
-            denied: Risk::named(denied.chain(denies_all.then_some(&Named::Risks))),
+            settings: Risk::excluded(&without, &all).to_string(),
+            denied,
             accepted,
             budget_ms: entries.iter().find_map(|entry| entry.budget).map(|budget| budget.0),
             samples: entries.iter().find_map(|entry| entry.samples).map(Into::into),

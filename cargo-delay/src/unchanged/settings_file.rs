@@ -2,7 +2,7 @@
 
 use super::{
     filterset::{Filterset, Subject},
-    options::Flavor,
+    options::{Flavor, Time},
     risk::Named,
 };
 use crate::{
@@ -33,6 +33,7 @@ pub(super) struct Entry {
     pub(super) samples: Option<NonZeroU64>,
     pub(super) max_memory: Option<Bytes>,
     pub(super) flavor: Option<Flavor>,
+    pub(super) time: Option<Time>,
     #[serde(default)]
     pub(super) accept: Vec<Named>,
     #[serde(default)]

@@ -32,6 +32,8 @@ mod shards;
 mod show;
 mod stop;
 #[cfg(all(target_os = "linux", target_env = "gnu", not(delay_portable)))]
+mod timing;
+#[cfg(all(target_os = "linux", target_env = "gnu", not(delay_portable)))]
 mod unchanged;
 mod verdicts;
 #[cfg(all(target_os = "linux", target_env = "gnu", not(delay_portable)))]

@@ -77,6 +77,11 @@ pub struct Trace {
 }
 
 impl Trace {
+    /// Its delays, as a report counts them. For an unchanged test, the number of a deviation is a kind and no count.
+    pub fn delays_told(&self) -> u64 {
+        if self.explorer.starts_with("tokio ") { self.schedule.len() as u64 } else { self.delays }
+    }
+
     /// What its execution has to be watched for.
     pub fn forever(&self) -> Option<Forever> {
         self.lasso.map(Forever::Loop).or(self.dead_end.map(Forever::DeadEnd))

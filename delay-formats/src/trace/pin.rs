@@ -97,7 +97,7 @@ pub fn name(trace: &Trace) -> String {
 
 /// The `description` in a pin's header.
 pub fn description(trace: &Trace) -> String {
-    format!("{}, explorer {}, {}", count(trace.delays, "delay"), trace.explorer, count(trace.steps, "step"))
+    format!("{}, explorer {}, {}", count(trace.delays_told(), "delay"), trace.explorer, count(trace.steps, "step"))
 }
 
 /// The text of a pin as insta would write it for a test in the file `source`.

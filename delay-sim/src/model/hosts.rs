@@ -51,7 +51,13 @@ impl Model {
     pub(crate) fn chooses_crash(&mut self, site: Site) -> bool {
         let host = self.me().host;
         // An interrupted process may hold a lock that all hosts share, such as that of standard output.
-        let is_safe = || self.queue.interrupted().chain(self.stalled.clone()).all(|it| self.processes[it].host != host);
+        let is_safe = || {
+            self.queue
+                .interrupted()
+                .chain(self.stalled.clone())
+                .chain(self.late_process())
+                .all(|it| self.processes[it].host != host)
+        };
         host != 0 && is_safe() && {
             let outcome = format!("crashes with {}", self.hosts.nodes[host - 1]);
             self.choose_fault(Fault::Crash, site, &[&outcome]) > 0

@@ -36,6 +36,8 @@ pub(super) struct Entry {
     pub(super) hands_over: bool,
     /// The first step of another process that races with it, or 0.
     pub(super) rival: u32,
+    /// So many milliseconds later, the process that it wakes would have timed out; or 0.
+    pub(super) too_late: u32,
 }
 
 impl Entry {
@@ -54,9 +56,9 @@ impl Entry {
             is_new_line,
             is_new_call,
             hides_more,
-
             hands_over,
             rival,
+            too_late: 0,
         }
     }
 
@@ -240,11 +242,12 @@ impl Model {
         if self.facts.contains_key(&Fact::Cut) {
             self.log.drop_repetitions();
         }
+        let mut held = self.held_tasks();
         for process in 0..self.processes.len() {
             self.current = process;
             let site = self.me().site;
             if !self.me().has_ended && site.caller != 0 {
-                self.note(Kind::Waits, site, 0, String::new());
+                self.note(Kind::Waits, site, 0, held.remove(&process).unwrap_or_default());
             }
         }
         let shared = self.log.shared();

@@ -4,9 +4,11 @@
 
 mod branches;
 pub(crate) mod clock;
+mod guards;
 pub(crate) mod hosts;
 pub(crate) mod kernel;
 pub(crate) mod labels;
+mod lateness;
 pub(crate) mod log;
 mod offers;
 mod overtime;
@@ -17,8 +19,12 @@ mod steps;
 mod sweep;
 mod table;
 pub(crate) mod tasks;
+mod workers;
 
-use crate::wire::{Addresses, Fact, Fault, Kind, Label, Limits, MAIN, Schedule, Site, Switch, Taken, mix, mix_bytes};
+use crate::wire::{
+    Addresses, Fact, Fault, Kind, LATENESS, Label, Limits, MAIN, MILLISECOND, Schedule, Site, Switch, Taken, mix,
+    mix_bytes,
+};
 use clock::Clock;
 use hosts::Hosts;
 use kernel::Kernel;
@@ -77,6 +83,17 @@ pub(crate) struct Process {
     job: Option<Poll>,
     /// The runtime of a task that is in the middle of a poll; 0 after `block_in_place`.
     polled_by: Option<usize>,
+    /// The step at which its last poll began or ended.
+    polled_at: u32,
+    seat: workers::Seat,
+    /// tokio's id of the task that it polls, or 0.
+    task: u64,
+    /// The next timer that it polls is that of a `timeout`, or a branch of a `select!`.
+    pub(crate) is_timing_out: bool,
+    /// If the last one was, the hash of its stack.
+    pub(crate) timer: Option<u64>,
+    /// When its present wait times out.
+    pub(crate) timeout: Option<u64>,
     pub(crate) host: usize,
     pub(crate) has_ended: bool,
     /// What a thread has returned.
@@ -95,6 +112,8 @@ pub(crate) enum Wait {
     /// Until another has received, accepted, unlocked or closed something: `poll` does not show all that the real kernel waits for.
     Release,
     Time,
+    /// The schedule holds it up.
+    Late,
     /// Until nobody else is ready.
     Idle,
     /// Until no task of this runtime is being polled.
@@ -122,6 +141,9 @@ pub(crate) struct Model {
     blocked: Vec<Blocked>,
     /// Delayed until the clock has moved.
     stalled: Vec<usize>,
+    late: Option<lateness::Late>,
+    guards: guards::Guards,
+    pub(crate) workers: workers::Workers,
     /// The calls at which every process is delayed, once.
     barriers: Vec<Site>,
     sweep: sweep::Sweep,
@@ -164,6 +186,9 @@ impl Model {
             threads: 0,
             blocked: Vec::new(),
             stalled: Vec::new(),
+            late: None,
+            guards: guards::Guards::default(),
+            workers: workers::Workers::default(),
             barriers: Vec::new(),
             clock: Clock::default(),
             kernel: Kernel::default(),
@@ -273,7 +298,15 @@ impl Model {
         let now = self.clock.now();
         let mut due: Vec<_> = self.blocked.extract_if(.., |it| it.deadline.is_some_and(|at| at <= now)).collect();
         due.sort_by_key(|it| it.deadline);
-        for Blocked { process, .. } in due {
+        for Blocked { process, wait, .. } in due {
+            if wait == Wait::Late {
+                self.enqueue(process, Turn::Delayed);
+                continue;
+            }
+            if self.may_be_slow() {
+                // tokio's driver is woken by each who sets a timer, and would order them before all whose timers fire.
+                self.processes[process].past = Past::default();
+            }
             self.processes[process].has_timed_out = true;
             self.enqueue(process, Turn::Ranked);
         }
@@ -310,17 +343,19 @@ impl Model {
         self.log.hand_over();
         self.log.last_step = None;
         self.expire();
-        self.current = self.queue.pop()?;
+        self.current = self.next_with_worker()?;
         self.sweep.begin_turn(self.current as u32, self.queue.len());
         Some(self.current)
     }
 
     /// Nobody is ready: moves the clock to the next deadline. Returns false if nothing can happen any more.
     pub(crate) fn idle(&mut self) -> bool {
-        if self.stalled.is_empty() {
+        let is_quiet = self.stalled.is_empty() && self.late_process().is_none();
+        let is_soon = |deadline| deadline <= self.clock.after(u64::from(LATENESS) * MILLISECOND);
+        if is_quiet && !(self.may_be_slow() && self.deadlines().any(is_soon)) {
             self.races.settle();
         }
-        if self.stalled.is_empty() && self.wake(usize::MAX, |wait| *wait == Wait::Idle) > 0 {
+        if is_quiet && self.wake(usize::MAX, |wait| *wait == Wait::Idle) > 0 {
             return true;
         }
         match self.deadlines().min() {

@@ -2,7 +2,7 @@
 //!
 //! A place is known by its address, which differs from build to build. So no lot and no order depends on it.
 
-use super::{Model, log::Entry, table::Table};
+use super::{Model, lateness, log::Entry, table::Table};
 use crate::wire::{Candidate, Deviation, Kind, Reply, Site, WITHIN_CALL, delay, mix};
 use std::{cell::LazyCell, collections::BTreeMap};
 
@@ -93,7 +93,7 @@ impl Model {
             // Its rival may be a timer, or what a process that is still ready at the end would have done.
             let is_end = entry.kind.is_operation() && entry.kind != Kind::Count && std::mem::take(&mut is_last);
             let has_unseen_rival = is_end || entry.may_stall() && entry.kind != Kind::Count;
-            let step = entry.rival > since || has_unseen_rival && entry.step > since;
+            let step = entry.rival > since || entry.too_late > 0 || has_unseen_rival && entry.step > since;
             if matches!(entry.kind, Kind::Count | Kind::Note | Kind::Print | Kind::Panic) {
                 return Racing { step, ..Racing::default() };
             }
@@ -168,6 +168,17 @@ impl Model {
             let mut offer = |place, weight, steps, deviation| {
                 replies.push(Reply::Candidate(Candidate { place, weight, steps, after, is_choice, deviation }));
             };
+            if after == 0 && self.schedule.settings.has_lateness() {
+                // Other searches have tried the schedules in which nobody is late.
+                if is_choice && entry.address == lateness::EXPIRY {
+                    offer(place, weight, steps, self.deviation(entry, 1));
+                } else if !is_choice && !is_after && self.may_be_slow() {
+                    let lateness =
+                        if entry.too_late > 0 && lot % 3 > 0 { entry.too_late } else { lateness::drawn(lot) };
+                    offer(place, weight, steps, self.deviation(entry, delay::LATE + lateness));
+                }
+                continue;
+            }
             let alternative = match lot % 4 {
                 _ if is_after => delay::AFTER,
                 // A long delay shows the most.

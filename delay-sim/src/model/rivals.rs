@@ -12,18 +12,20 @@ impl Model {
     }
 
     /// All that `earlier` has done comes before all that `later` will do.
-    fn order(&mut self, earlier: usize, later: usize) {
+    pub(super) fn order(&mut self, earlier: usize, later: usize) {
         let (moment, past) = (self.moment(earlier), self.processes[earlier].past);
         self.processes[later].past.follow(moment, past);
     }
 
     pub(crate) fn has_joined(&mut self, thread: usize) {
+        self.joins();
         self.order(thread, self.current);
     }
 
     /// The running process spawns or wakes another.
     pub(super) fn make_ready(&mut self, process: usize) {
         self.order(self.current, process);
+        self.beats_timeout_of(process);
         let woken = &mut self.processes[process];
         let is_hurried = std::mem::take(&mut woken.is_hurried) || woken.favours > 0;
         woken.favours = woken.favours.saturating_sub(1);

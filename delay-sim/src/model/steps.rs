@@ -30,7 +30,7 @@ impl Spin {
 
 impl Model {
     /// Counts a step of the running process, and returns the alternative that the schedule has for it.
-    fn step(&mut self, kind: Kind, site: Option<Site>, address: usize, alternatives: u8) -> u32 {
+    pub(super) fn step(&mut self, kind: Kind, site: Option<Site>, address: usize, alternatives: u8) -> u32 {
         self.steps += 1;
         self.clock.tick();
         self.watch_body();
@@ -75,7 +75,7 @@ impl Model {
     /// A step without a site is the runtime's own, and the search is not told of it.
     pub(crate) fn point(&mut self, kind: Kind, site: Option<Site>, address: usize) -> bool {
         let may_stall = self.has(Switch::RealTime) && self.deadlines().next().is_some();
-        let alternatives = if may_stall { 3 } else { self.queue.len().min(2) as u8 };
+        let alternatives = if may_stall { 3 } else { self.queue.len().clamp(self.may_be_slow().into(), 2) as u8 };
         let alternative = self.step(kind, site, address, alternatives);
         if alternative == 0 && self.has_passed && site.is_some() {
             self.enqueue(self.current, Turn::Next);
@@ -84,6 +84,7 @@ impl Model {
         }
         let site = site.unwrap_or_default();
         let text = match alternative {
+            delay::LATE.. => &self.be_late(alternative - delay::LATE),
             0 if self.meets_barrier(kind, site) => "is delayed there too",
             0 if self.me().takes_turns_at == Some(site) && kind.is_operation() && self.queue.len() > 0 => {
                 self.watch(kind, address);
@@ -114,6 +115,7 @@ impl Model {
             _ => "is delayed until the others wait",
         };
         match alternative {
+            delay::LATE.. => {}
             delay::ONE_TURN => self.enqueue(self.current, Turn::Next),
             delay::PAST_TIMER if may_stall => self.stalled.push(self.current),
             _ => self.enqueue(self.current, Turn::Delayed),

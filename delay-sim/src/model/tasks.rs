@@ -24,6 +24,8 @@ pub(crate) struct Tasks {
     unjoined_panics: BTreeMap<u64, (u32, bool)>,
     /// The test ends when the body's `block_on` returns.
     pub(crate) is_tokio_test: bool,
+    /// The next runtime is the test's, in the other flavor.
+    pub(crate) is_converting: bool,
     /// The thread whose `block_on` is taken for the test. Under a timeout attribute it is not libtest's.
     pub(crate) body: Option<usize>,
     /// How many calls of `block_on` the body is in.
@@ -41,8 +43,8 @@ impl Tasks {
 }
 
 impl Model {
-    /// tokio wants to poll the task `id`.
-    pub(crate) fn schedule(&mut self, id: u64, job: Poll, site: impl FnOnce() -> Site) {
+    /// tokio wants to poll the task `id`. `has_slot` says that its workers keep a LIFO slot to themselves.
+    pub(crate) fn schedule(&mut self, id: u64, job: Poll, has_slot: bool, site: impl FnOnce() -> Site) {
         let task = self.tasks.processes.get(&id).copied().unwrap_or_else(|| {
             let name = self.next_child();
             let task = self.add(name, site());
@@ -54,7 +56,9 @@ impl Model {
         process.job = Some(job);
         if process.polled_by.is_none() {
             process.yields = 0;
-            self.make_ready(task);
+            if !(has_slot && self.fills_slot(task, job.runtime)) {
+                self.make_ready(task);
+            }
         }
     }
 
@@ -74,13 +78,17 @@ impl Model {
     /// Returns the job of the running task, and whether its runtime still polls.
     pub(crate) fn begin_poll(&mut self) -> Option<(Poll, bool)> {
         let job = self.me().job.take()?;
-        let me = self.me();
-        (me.polled_by, me.empty_reads) = (Some(job.runtime), 0);
+        self.take_worker(job.runtime);
+        let (step, me) = (self.steps, self.me());
+        (me.polled_by, me.polled_at, me.empty_reads) = (Some(job.runtime), step, 0);
         Some((job, !self.tasks.closed.contains(&job.runtime)))
     }
 
     pub(crate) fn end_poll(&mut self) {
-        if let Some(runtime) = self.me().polled_by.take().filter(|runtime| self.tasks.closed.contains(runtime)) {
+        let runtime = self.me().polled_by.take().unwrap_or(0);
+        self.me().polled_at = self.steps;
+        self.free_worker(runtime);
+        if self.tasks.closed.contains(&runtime) {
             self.wake(usize::MAX, |wait| *wait == Wait::Drained(runtime));
         }
         if self.me().job.is_some() {
@@ -88,9 +96,14 @@ impl Model {
         }
     }
 
-    /// The rest of this poll does not hold up the shutdown of its runtime.
-    pub(crate) fn leave_worker(&mut self) {
-        if let Some(runtime) = self.me().polled_by.as_mut().map(std::mem::take) {
+    /// The rest of this poll needs no worker, and does not hold up the shutdown of its runtime.
+    /// There is a `site` if tokio forgets to wake the tasks that have yielded.
+    pub(crate) fn leave_worker(&mut self, site: Option<Site>) {
+        if let Some(runtime @ 1..) = self.me().polled_by.as_mut().map(std::mem::take) {
+            self.free_worker(runtime);
+            if let Some(site) = site {
+                self.may_keep_yielded(runtime, site);
+            }
             self.wake(usize::MAX, |wait| *wait == Wait::Drained(runtime));
         }
     }
@@ -98,12 +111,12 @@ impl Model {
     /// A new runtime may have the address of one that is gone.
     pub(crate) fn open(&mut self, runtime: usize) {
         self.tasks.closed.retain(|closed| *closed != runtime);
+        self.open_pool(runtime);
     }
 
     /// Stops the polls of a runtime. Returns whether one is still under way.
     pub(crate) fn close(&mut self, runtime: usize) -> bool {
-        self.open(runtime);
-        self.tasks.closed.push(runtime);
+        self.tasks.closed.extend((!self.tasks.closed.contains(&runtime)).then_some(runtime));
         self.processes.iter().any(|it| it.polled_by.or(it.job.map(|job| job.runtime)) == Some(runtime))
     }
 
@@ -152,6 +165,7 @@ impl Model {
 
     /// `block_on` polls its future.
     pub(crate) fn future_is_polled(&mut self) {
+        self.polls(0);
         self.has_waited();
         if self.is_body() {
             self.tasks.body_moved = self.steps;

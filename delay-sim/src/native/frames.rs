@@ -1,7 +1,7 @@
 //! Finds who has called an operation, by the frame pointers on the stack.
 
 use super::shared::stack::return_addresses;
-use crate::wire::{Addresses, CODE_BYTES, Code, Site};
+use crate::wire::{Addresses, CODE_BYTES, Code, Site, mix};
 use std::{cell::Cell, ffi::c_void, ptr, sync::OnceLock};
 
 /// The address of the executable, and whose code each part of it is.
@@ -82,10 +82,25 @@ pub(super) fn stack() -> Addresses {
     Addresses(calls.filter(|(_, code)| *code >= Code::Crate).map(|(address, _)| address).take(FRAMES_MAX).collect())
 }
 
+/// A hash of the calls in the user's code, or else in other crates. There is none for the runtime itself, or a drop.
+pub(super) fn stack_hash() -> Option<u64> {
+    let (mut own, mut others) = (None, None);
+    for (address, code) in callers().take_while(|(_, code)| *code != Code::Runtime) {
+        let hash = match code {
+            Code::Drop | Code::Cleanup => return None,
+            Code::Own => &mut own,
+            Code::Crate => &mut others,
+            _ => continue,
+        };
+        *hash = Some(mix(hash.unwrap_or(0), address.into()));
+    }
+    own.or(others)
+}
+
 /// What the present operation is part of.
 pub(super) fn walk() -> Call {
     let (mut site, mut purpose, mut dropping, mut is_logging) = (Site::default(), None, None, false);
-    for (depth, (offset, code)) in callers().enumerate().filter(|(_, (_, code))| *code != Code::Glue) {
+    for (depth, (offset, code)) in callers().enumerate().filter(|(_, (_, code))| *code > Code::Cleanup) {
         let caller = if site.caller == 0 { offset } else { site.caller };
         match code {
             Code::Runtime => break,
@@ -96,7 +111,7 @@ pub(super) fn walk() -> Call {
             Code::Drop => dropping = dropping.or(Some(Site { caller, ..site })),
             Code::Crate => site.caller = caller,
             Code::Own => return Call { site: Site { caller, own: offset, ..site }, purpose, is_logging },
-            Code::Glue | Code::Refcount | Code::Parking | Code::Primitive => {}
+            Code::Glue | Code::Cleanup | Code::Refcount | Code::Parking | Code::Primitive => {}
         }
     }
     Call { site: dropping.filter(|_| site.caller == 0).unwrap_or(site), purpose, is_logging }

@@ -14,9 +14,15 @@ const STACK_BYTES: usize = 2 << 20;
 const LINGERINGS: u32 = 16;
 
 #[unsafe(no_mangle)]
-extern "C" fn delay_sim_schedule(runtime: usize, task: u64, run: unsafe extern "C" fn(usize, bool), data: usize) {
+extern "C" fn delay_sim_schedule(
+    runtime: usize,
+    task: u64,
+    run: unsafe extern "C" fn(usize, bool),
+    data: usize,
+    has_slot: bool,
+) {
     if let Some(mut sim) = Sim::enter() {
-        sim.model.schedule(task, Poll { runtime, run, data }, frames::site);
+        sim.model.schedule(task, Poll { runtime, run, data }, has_slot, frames::site);
     }
 }
 
@@ -32,16 +38,50 @@ unsafe extern "C" fn delay_sim_call(
 ) -> bool {
     let [request, text] = [(request, length), (text, bytes)]
         .map(|(start, bytes)| str::from_utf8_unchecked(slice::from_raw_parts(start, bytes)));
-    Sim::enter().is_some_and(|mut sim| sim.hear_tokio(request, number).unwrap_or_else(|| sim.hear_test(request, text)))
+    Sim::enter().is_some_and(|mut sim| {
+        sim.hear_task(request, text, number)
+            .or_else(|| sim.hear_runtime(request, number))
+            .unwrap_or_else(|| sim.hear_test(request, text))
+    })
 }
 
 impl Sim {
-    fn hear_tokio(&mut self, request: &str, number: u64) -> Option<bool> {
+    fn hear_task(&mut self, request: &str, text: &str, number: u64) -> Option<bool> {
         let model = &mut self.model;
         match request {
             // With one worker that the program has asked for, no two tasks run at once.
             "divert" => return Some(number > 1 || model.facts.contains_key(&Fact::IsConverted)),
-            "block in place" => model.leave_worker(),
+            "run" => model.polls(number),
+            "poll" => model.future_is_polled(),
+            "block in place" => model.leave_worker((number == 0).then(frames::site)),
+            "select" => model.learn(Fact::Selects, ""),
+            "timeout" => model.me().is_timing_out = true,
+            // The text is the type of a future.
+            "branch" => model.me().is_timing_out = text.contains("tokio::time::sleep::") || text.contains("Interval"),
+            "time" => {
+                model.learn(Fact::UsesTime, "");
+                return Some(model.schedule.settings.has_lateness());
+            }
+            "timer" => return Some(self.poll_timer(number)),
+            "fired" => model.timer_fires(),
+            "yield" if model.is_body() => self.give_way(),
+            "yield" => model.task_yields(),
+            "end" => {
+                let site = model.me().site;
+                self.point(Kind::End, Some(site), 0);
+                self.model.task_ends(number);
+            }
+            "panic" => model.task_panics(number),
+            "await" => model.joins(),
+            "join" => model.task_is_joined(number),
+            _ => return None,
+        }
+        Some(true)
+    }
+
+    fn hear_runtime(&mut self, request: &str, number: u64) -> Option<bool> {
+        let model = &mut self.model;
+        match request {
             "test" => {
                 if number != 0 {
                     model.learn(Fact::CannotConvert, "");
@@ -53,13 +93,18 @@ impl Sim {
                 model.learn(Fact::MayConvert, "");
                 return Some(false);
             }
-            "convert" => model.learn(Fact::IsConverted, ""),
+            "convert" => {
+                model.learn(Fact::IsConverted, "");
+                model.tasks.is_converting = true;
+            }
+            // The one worker of a converted runtime is ours.
+            "workers" if std::mem::take(&mut model.tasks.is_converting) => model.workers.asked = 0,
+            "workers" => model.workers.asked = number as usize,
             "stack" => {
                 let usual =
                     || env::var("RUST_MIN_STACK").ok().and_then(|bytes| bytes.parse().ok()).unwrap_or(STACK_BYTES);
                 self.stacks.insert(0, if number == 0 { usual() } else { number as usize });
             }
-            "select" => model.learn(Fact::Selects, ""),
             "runtime" => {
                 model.learn(Fact::HasRuntime, "");
                 model.log.is_open = true;
@@ -75,21 +120,12 @@ impl Sim {
                     self.block(Wait::Drained(number as usize), None);
                 }
             }
-            "poll" => model.future_is_polled(),
-            "yield" if model.is_body() => self.give_way(),
             "block on" => model.blocks_on(),
             "lingers" => return Some(self.lingers()),
             "return" if model.is_body() => self.body_returns(),
-            "yield" | "return" | "is explored" => {}
-            "end" => {
-                let site = model.me().site;
-                self.point(Kind::End, Some(site), 0);
-                self.model.task_ends(number);
-            }
-            "panic" => model.task_panics(number),
-            "join" => model.task_is_joined(number),
+            "return" | "is explored" => {}
             "pause" if model.facts.contains_key(&Fact::IsConverted) => self.end(Fact::PausesTime, ""),
-            "pause" => model.learn(Fact::PausesTime, ""),
+            "pause" | "paused" => model.learn(Fact::PausesTime, ""),
             _ => return None,
         }
         Some(true)
@@ -109,6 +145,9 @@ impl Sim {
         let model = &mut self.model;
         model.tasks.depth = model.tasks.depth.saturating_sub(1);
         model.log.is_open &= !model.tasks.is_tokio_test || model.tasks.depth > 0;
+        if model.tasks.is_tokio_test && model.tasks.depth == 0 {
+            model.may_fail("");
+        }
         // A supervisor may not have had its turn yet.
         if model.tasks.depth == 0 && model.tasks.has_unjoined_panic() {
             self.block(Wait::Idle, None);

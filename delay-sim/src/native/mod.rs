@@ -50,6 +50,7 @@ mod shared;
 mod sockets;
 mod syscalls;
 mod threads;
+mod timers;
 mod transfer;
 mod turns;
 mod watch;

@@ -7,12 +7,10 @@ use crate::{
         kernel::{ERR, HUP, Kernel, Object},
         races::Use,
     },
-    wire::SOCKETS,
+    wire::{MILLISECOND, SOCKETS},
 };
 use libc::{c_void, epoll_event, pollfd};
 use std::{mem, slice};
-
-const MILLISECOND: u64 = 1_000_000;
 
 /// After this many reads in a row that find nothing, a thread is taken to spin.
 const EMPTY_READS_MAX: u32 = 8;

@@ -5,7 +5,7 @@ use super::{
     repeatable::nanoseconds,
     turns::{Gate, Sim},
 };
-use crate::model::Wait;
+use crate::model::{BODY, Wait};
 use libc::{c_void, pthread_t, timespec};
 use std::{ptr, sync::LazyLock};
 
@@ -39,6 +39,9 @@ extern "C" fn begin(start: *mut c_void) -> *mut c_void {
     unsafe { libc::pthread_setspecific(*LAST_ROUND, ptr::without_provenance(4)) };
     let result = routine(argument);
     if let Some(mut sim) = Sim::enter() {
+        if sim.model.current == BODY {
+            sim.model.may_fail("");
+        }
         sim.model.me().result = result as usize;
     }
     result

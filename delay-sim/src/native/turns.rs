@@ -134,6 +134,14 @@ impl Sim {
         if kind.is_operation() && site.is_some_and(|site| site.caller != 0) {
             self.keep_stack();
         }
+        let is_new_line = site.is_some_and(|site| site.own != 0 && site.own != self.model.me().site.own);
+        if is_new_line
+            && kind != Kind::Count
+            && self.model.follows_calls()
+            && let Some(stack) = frames::stack_hash()
+        {
+            self.model.calls(stack);
+        }
         if self.model.point(kind, site, address) {
             self.switch();
             self.model.go_on();
@@ -163,8 +171,12 @@ impl Sim {
     /// Returns whether the wait ended before the deadline.
     pub(super) fn block(&mut self, wait: Wait, deadline: Option<u64>) -> bool {
         let is_chosen = matches!(wait, Wait::Time | Wait::Idle);
+        let timeout = deadline.and_then(|deadline| self.begin_timed_wait(&wait, deadline));
         self.model.block(wait, deadline);
         self.switch();
+        if let Some(stack) = timeout {
+            self.end_timed_wait(stack);
+        }
         self.resume();
         if is_chosen {
             self.model.has_waited();

@@ -7,11 +7,11 @@ use std::{
 };
 
 extern "C" {
-    fn delay_sim_schedule(runtime: usize, task: u64, run: unsafe extern "C" fn(usize, bool), data: usize);
+    fn delay_sim_schedule(runtime: usize, task: u64, run: unsafe extern "C" fn(usize, bool), data: usize, has_slot: bool);
     fn delay_sim_call(request: *const u8, length: usize, text: *const u8, bytes: usize, number: u64) -> bool;
 }
 
-/// For the package `delay-tokio`.
+/// Public for the package `delay-tokio`.
 pub fn call(request: &str, text: &str) -> bool {
     // SAFETY: both are a `str`.
     unsafe { delay_sim_call(request.as_ptr(), request.len(), text.as_ptr(), text.len(), 0) }
@@ -35,7 +35,7 @@ pub(crate) fn tell_of(request: &str, task: crate::runtime::task::Id) {
 
 /// Hands one poll of a task to the simulator instead of a worker's queue.
 #[cfg(feature = "rt")]
-pub(crate) fn schedule(runtime: usize, task: crate::runtime::task::Id, poll: Box<dyn FnOnce() + Send>) {
+pub(crate) fn schedule(runtime: usize, task: crate::runtime::task::Id, has_slot: bool, poll: Box<dyn FnOnce() + Send>) {
     unsafe extern "C" fn run(data: usize, polls: bool) {
         // SAFETY: the simulator passes back the box from below, once.
         let poll = unsafe { Box::from_raw(data as *mut Box<dyn FnOnce() + Send>) };
@@ -44,7 +44,28 @@ pub(crate) fn schedule(runtime: usize, task: crate::runtime::task::Id, poll: Box
         }
     }
     // SAFETY: `run` takes this data.
-    unsafe { delay_sim_schedule(runtime, number(task), run, Box::into_raw(Box::new(poll)) as usize) }
+    unsafe { delay_sim_schedule(runtime, number(task), run, Box::into_raw(Box::new(poll)) as usize, has_slot) }
+}
+
+/// `select!` is about to poll this branch.
+pub fn branch<F>(_: &Pin<&mut F>) {
+    call("branch", std::any::type_name::<F>());
+}
+
+/// Whether the schedule has let the time pass until `deadline`.
+#[cfg(feature = "time")]
+pub(crate) fn expires(deadline: crate::time::Instant) -> bool {
+    let left = || deadline.into_std().saturating_duration_since(std::time::Instant::now());
+    tell("time", 0) && tell("timer", left().as_nanos().min(u64::MAX as u128) as u64)
+}
+
+/// Tells of a join once it has been polled.
+pub(crate) struct Joining;
+
+impl Drop for Joining {
+    fn drop(&mut self) {
+        tell("await", 0);
+    }
 }
 
 /// The future of a `block_on`, and its result while the simulator has it linger.

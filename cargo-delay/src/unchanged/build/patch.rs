@@ -17,7 +17,10 @@ pub(super) enum At {
     /// After the first `{` that follows this text.
     Body(&'static str),
     Before(&'static str),
+    After(&'static str),
     End,
+    /// At the end, followed by how often the file has this text, and a semicolon.
+    Count(&'static str),
 }
 
 const WORKER: &str = "runtime/scheduler/multi_thread/worker.rs";
@@ -33,7 +36,8 @@ pub(super) const TOKIO: &[Hook] = &[
         At::Body("fn schedule_task("),
         "if crate::__delay::tell(\"divert\", self.shared.remotes.len() as u64) { \
             let (id, handle) = task.__delay_parts(); \
-            return crate::__delay::schedule(self as *const Self as usize, id, Box::new(move || { \
+            let has_slot = OWN_SLOTS > 0 && !self.shared.config.disable_lifo_slot; \
+            return crate::__delay::schedule(self as *const Self as usize, id, has_slot, Box::new(move || { \
                 let entered = crate::runtime::scheduler::Handle::MultiThread(handle.clone()); \
                 crate::runtime::context::enter_runtime(&entered, true, |_| coop::budget(|| handle.shared.owned.assert_owner(task).run())) \
             })); \
@@ -44,7 +48,11 @@ pub(super) const TOKIO: &[Hook] = &[
         At::Body("fn launch("),
         "for worker in &self.0 { crate::__delay::tell(\"open\", &*worker.handle as *const Handle as u64); }",
     ),
-    (WORKER, At::Body("fn block_in_place<"), "crate::__delay::tell(\"block in place\", 0);"),
+    // In a few versions other workers can steal from the LIFO slot.
+    (WORKER, At::Count("lifo_slot: Option<"), "const OWN_SLOTS: usize = "),
+    // From 1.50 on there is a second call, in `block_in_place`.
+    (WORKER, At::Count("cx.defer.wake()"), "const DEFERRED_WAKES: usize = "),
+    (WORKER, At::Body("fn block_in_place<"), "crate::__delay::tell(\"block in place\", (DEFERRED_WAKES != 1).into());"),
     (WORKER, At::Body("fn pre_shutdown("), "crate::__delay::tell(\"close\", &*worker.handle as *const Handle as u64);"),
     (
         "runtime/task/mod.rs",
@@ -55,6 +63,8 @@ pub(super) const TOKIO: &[Hook] = &[
         } }",
     ),
     ("runtime/task/harness.rs", At::Body("fn complete(self"), "crate::__delay::tell_of(\"end\", self.core().task_id);"),
+    ("runtime/task/harness.rs", At::Body("fn poll_inner("), "crate::__delay::tell_of(\"run\", self.core().task_id);"),
+    ("runtime/task/harness.rs", At::Body("fn try_read_output("), "let _joining = crate::__delay::Joining;"),
     ("runtime/task/error.rs", At::Body("fn panic("), "crate::__delay::tell_of(\"panic\", id);"),
     ("runtime/task/core.rs", At::Body("fn take_output("), "crate::__delay::tell_of(\"join\", self.task_id);"),
     ("runtime/runtime.rs", At::Body("pub fn block_on<"), "let future = crate::__delay::watch(future);"),
@@ -63,7 +73,8 @@ pub(super) const TOKIO: &[Hook] = &[
     (
         "runtime/builder.rs",
         At::Body("pub fn build(&mut self)"),
-        "crate::__delay::tell(\"stack\", self.thread_stack_size.unwrap_or(0) as u64);",
+        "crate::__delay::tell(\"stack\", self.thread_stack_size.unwrap_or(0) as u64); \
+         crate::__delay::tell(\"workers\", self.worker_threads.unwrap_or(0) as u64);",
     ),
     (
         "runtime/builder.rs",
@@ -77,6 +88,20 @@ pub(super) const TOKIO: &[Hook] = &[
     ),
     ("task/yield_now.rs", At::Body("pub async fn yield_now("), "crate::__delay::tell(\"yield\", 0);"),
     ("macros/support.rs", At::Body("pub fn thread_rng_n("), "crate::__delay::tell(\"select\", 0);"),
+    ("macros/select.rs", At::Before("let out = match "), "$crate::__delay::branch(&fut); "),
+    ("time/timeout.rs", At::After("return Poll::Ready(Ok(v));"), "} else { crate::__delay::tell(\"timeout\", 0);"),
+    ("time/sleep.rs", At::Body("fn new_timeout("), "crate::__delay::tell(\"time\", 0);"),
+    (
+        "time/sleep.rs",
+        At::Body("fn poll_elapsed("),
+        "if crate::__delay::expires(self.deadline()) { return Poll::Ready(Ok(())); }",
+    ),
+    (
+        "time/sleep.rs",
+        At::Before("Ok(()) => Poll::Ready(())"),
+        "Ok(()) if crate::__delay::tell(\"fired\", 0) => Poll::Ready(()), ",
+    ),
+    ("time/clock.rs", At::Body("pub(crate) fn pause(&self)"), "crate::__delay::tell(\"paused\", 0);"),
     ("time/clock.rs", At::Body("pub fn pause("), "crate::__delay::tell(\"pause\", 0);"),
 ];
 
@@ -128,7 +153,9 @@ fn copy(from: &Path, to: &Path, below: &Path, hooks: &[Hook]) -> io::Result<()> 
         }
         let mut text = String::from_utf8_lossy(&fs::read(from.join(&file))?).into_owned();
         for (_, at, addition) in hooks.iter().filter(|(path, ..)| file == Path::new(path)) {
-            text.insert_str(at.offset(&text)?, addition);
+            let count =
+                if let At::Count(part) = at { format!("{};", text.matches(part).count()) } else { String::new() };
+            text.insert_str(at.offset(&text)?, &format!("{addition}{count}"));
         }
         super::write(&to.join(&file), text.as_bytes())?;
         // Cargo would build again for a source that is newer than the start of its compilation.
@@ -144,7 +171,8 @@ impl At {
                 text.find(head).and_then(|at| Some(at + text[at..].find('{')? + 1)).ok_or_else(|| unknown(head))
             }
             Self::Before(line) => text.find(line).ok_or_else(|| unknown(line)),
-            Self::End => Ok(text.len()),
+            Self::After(line) => Ok(Self::Before(line).offset(text)? + line.len()),
+            Self::End | Self::Count(_) => Ok(text.len()),
         }
     }
 }

@@ -3,7 +3,7 @@
 use super::Job;
 use crate::outcome::KILLED;
 use delay_formats::numbers;
-use delay_sim::wire::{Addresses, Candidate, Event, Fact, Limits, Taken, Totals};
+use delay_sim::wire::{Addresses, Candidate, Event, Fact, Limits, MILLISECOND, Taken, Totals};
 use std::{
     collections::BTreeMap,
     io::{self, Write as _},
@@ -54,6 +54,14 @@ pub(super) struct Execution {
 impl Execution {
     pub(super) fn has(&self, fact: Fact) -> bool {
         self.facts.contains_key(&fact)
+    }
+
+    /// Whether the test has only not waited for a late task. A guard that expires long after the test would have
+    /// ended shows a hang.
+    fn gives_up(&self, usual: Option<Totals>) -> bool {
+        let time = self.facts.get(&Fact::GivesUp).and_then(|text| text.parse::<u64>().ok());
+        let is_in_time = |time| time <= 2 * usual.map_or(0, |it| it.nanoseconds) + 10 * MILLISECOND;
+        self.has(Fact::IsImpatient) || time.is_some_and(is_in_time)
     }
 
     /// The callers of its first panics.
@@ -114,6 +122,7 @@ impl Execution {
             SIGKILL => return Outcome::Unknown(KILLED.to_owned()),
             // The leaps may be the cause, so such a failure says nothing.
             _ if self.has(Fact::HasLeapt) && (status != 0 || self.has(Fact::Deadlock)) => return too_long(),
+            _ if self.gives_up(usual) => return Outcome::Passed,
             signal @ 1.. => Failure::Signal(signal),
             _ if status != 0 => Failure::Test,
             _ if self.has(Fact::UnjoinedPanic) => Failure::UnjoinedPanic,

@@ -73,7 +73,7 @@ impl Session<'_> {
     fn advice(&self, found: &Confirmed) -> String {
         let lines = |setting: &str| settings_file::lines_to_paste(&self.job.binary_id, &self.job.path, setting);
         let (file, kinds) = (settings_file::FILE, found.kinds());
-        let Some(risk) = found.risks.first() else {
+        let Some(risk) = found.risks.last().filter(|risk| Risk::LATE.contains(risk)).or(found.risks.first()) else {
             return format!(
                 "until it is fixed, these lines in {file} make it a known failure:\n{}",
                 lines("expect = \"fail\"")

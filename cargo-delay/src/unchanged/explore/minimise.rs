@@ -1,7 +1,7 @@
 //! A failing schedule is made as small as it gets, and run again to see what it needs.
 
 use super::{Ended, Session, execution::Execution, finding::Confirmed, sampler::Sampler};
-use delay_sim::wire::{Deviation, Explorer, Fact, Schedule, Settings, Switch};
+use delay_sim::wire::{Deviation, Explorer, Fact, LATENESS, Schedule, Settings, Switch, delay};
 use std::{io, time::Duration};
 
 const SIMPLER_SAMPLES: u64 = 500;
@@ -68,6 +68,7 @@ impl Session<'_> {
     ) -> io::Result<Result<Confirmed, Ended>> {
         let until = Until::new(self.started.elapsed(), self.time_left());
         let schedule = self.simplify(schedule, failure, until)?;
+        let schedule = self.hasten(schedule, failure, until)?;
         let execution = self.narrate(&schedule)?;
         if execution.outcome == failure.outcome && (self.repeats || self.repeat(&schedule)?.outcome == failure.outcome)
         {
@@ -131,6 +132,31 @@ impl Session<'_> {
             self.search(Sampler::new(schedule.settings.clone(), &budget), SIMPLER_SAMPLES, time, is_alike)?;
         let Some((simpler, _)) = searched.found else { return Ok(schedule) };
         self.simplify(&simpler, failure, until)
+    }
+
+    /// Looks for the least lateness with the same failure: at the same step, and then at others.
+    fn hasten(&mut self, mut schedule: Schedule, failure: &Execution, until: Until) -> io::Result<Schedule> {
+        let Some(at) = schedule.deviations.iter().position(|it| it.alternative > delay::LATE) else {
+            return Ok(schedule);
+        };
+        let (mut passes, mut fails, usual) =
+            (0, schedule.deviations[at].alternative - delay::LATE, self.usual_panics());
+        while passes + 1 < fails && until.time_for(self.started.elapsed()).is_some() && !self.is_interrupted() {
+            // From below, since a schedule that hangs takes far longer than one that passes.
+            let lateness = u32::midpoint(passes, fails).min(2 * passes + 1);
+            schedule.deviations[at].alternative = delay::LATE + lateness;
+            *if self.repeat(&schedule)?.ends_like(failure, &usual) { &mut fails } else { &mut passes } = lateness;
+        }
+        schedule.deviations[at].alternative = delay::LATE + fails;
+        let Some(time) = until.usual.checked_sub(self.started.elapsed()).filter(|_| fails > 3) else {
+            return Ok(schedule);
+        };
+        let sampler =
+            self.sampler(&schedule.settings.without(Switch::Cancellation)).late_by_at_most(LATENESS.min(fails / 2));
+        let searched = self.search(sampler, SIMPLER_SAMPLES, time, |other| other.ends_like(failure, &usual))?;
+        let Some((sooner, _)) = searched.found else { return Ok(schedule) };
+        let sooner = self.minimise(&sooner, failure, until)?;
+        self.hasten(sooner, failure, until)
     }
 
     /// Says that executions of `schedule` differ, and where if a few more of them show it.

@@ -5,6 +5,7 @@ mod bound;
 mod budget;
 mod execution;
 mod finding;
+mod late;
 mod minimise;
 mod names;
 mod repair;
@@ -98,6 +99,8 @@ struct Session<'a> {
     /// The runner removes it to ask for an early end.
     request: Option<PathBuf>,
     started: Instant,
+    /// The time that is kept for schedules with a late task.
+    reserved: Duration,
     progress: Progress,
     /// The first execution that passed.
     usual: Option<Rc<Execution>>,
@@ -164,6 +167,7 @@ impl<'a> Session<'a> {
             budget,
             request,
             started: Instant::now(),
+            reserved: Duration::ZERO,
             progress,
             usual,
             default,

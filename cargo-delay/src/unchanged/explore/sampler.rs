@@ -6,7 +6,7 @@
 //! A long test cannot afford a schedule for each place. It gets *sweeps*: schedules that delay once at every place that is left.
 //! A short one also gets all schedules up to a bound, in turn with the samples.
 
-use super::{bound::Bound, budget::Budget, execution::Execution};
+use super::{bound::Bound, budget::Budget, execution::Execution, late};
 use delay_sim::wire::{Candidate, Deviation, Explorer, Fact, Schedule, Settings, Visit, WITHIN_CALL, delay, mix};
 use std::{
     collections::{BTreeMap, BTreeSet, HashSet},
@@ -78,6 +78,10 @@ pub(super) struct Sampler {
     explorer: Option<Explorer>,
     seed: u64,
     max_delays: u32,
+    /// It takes one part in so many of the usual samples.
+    share: u64,
+    /// The highest alternative of a late task.
+    latest: u32,
     /// How many sweeps there were, unless there are to be no more.
     sweeps: Option<u64>,
     /// By the number of delays.
@@ -109,11 +113,13 @@ impl Sampler {
     pub(super) fn new(settings: Settings, &Budget { explorer, seed, max_delays, .. }: &Budget) -> Self {
         let (strata, seen, places, tried) = Default::default();
         Self {
+            sweeps: (max_delays.is_none() && !settings.has_lateness()).then_some(0),
+            share: if settings.has_lateness() { late::SHARE.into() } else { 1 },
+            latest: u32::MAX,
             settings,
             explorer,
             seed,
             max_delays: max_delays.unwrap_or(DELAYS),
-            sweeps: max_delays.is_none().then_some(0),
             strata,
             seen,
             seeds: 0,
@@ -136,6 +142,10 @@ impl Sampler {
 
     pub(super) fn proving(self, pace: Pace) -> Self {
         Self { pace, ..self }
+    }
+
+    pub(super) fn late_by_at_most(self, milliseconds: u32) -> Self {
+        Self { latest: delay::LATE + milliseconds, ..self }
     }
 
     /// A schedule that has not run yet. The first is the default one.
@@ -237,7 +247,7 @@ impl Sampler {
             let (base, deviation) = place.waiting.swap_remove(lot as usize % place.waiting.len());
             let mut schedule = Schedule::clone(&base);
             schedule.deviations.truncate(delays as usize - 1);
-            schedule.deviations.push(deviation);
+            schedule.deviations.push(Deviation { alternative: deviation.alternative.min(self.latest), ..deviation });
             if self.seen.insert(schedule.clone()) {
                 place.turn += place.stride;
                 self.tried.insert(*key);
@@ -253,7 +263,7 @@ impl Sampler {
             self.bound.learn(schedule, execution);
         }
         self.has_luck |= execution.has(Fact::Draws) || execution.has(Fact::Selects);
-        if execution.has(Fact::Draws) {
+        if execution.has(Fact::Draws) && !self.settings.has_lateness() {
             self.seeds_wanted = SEEDS_WITH_DRAWS;
         }
         // A sweep would spend its delays on the set-up.
@@ -262,7 +272,7 @@ impl Sampler {
         for candidate @ &Candidate { place: key, weight, steps, after, ref deviation, .. } in &execution.candidates {
             let delays = after as u32 + 1;
             if delays <= self.max_delays.max(1) && self.places.insert(key) {
-                self.quota += u64::from(SAMPLES_PER_WEIGHT * weight + SAMPLES_PER_STEP * steps);
+                self.quota += u64::from(SAMPLES_PER_WEIGHT * weight + SAMPLES_PER_STEP * steps).div_ceil(self.share);
             }
             if delays <= self.max_delays {
                 // The line at which a crowd can be held is a place already.
@@ -293,17 +303,20 @@ impl Sampler {
     }
 
     fn has_sampled(&self) -> bool {
-        self.sampled() >= self.quota && self.has_tried_seeds() || self.work >= WORK_ENOUGH
+        self.sampled() >= self.quota && self.has_tried_seeds() || self.work >= WORK_ENOUGH / self.share
     }
 
     /// Whether no further delay can make a difference, and other seeds have had their chance.
     pub(super) fn has_nothing_left(&self) -> bool {
         let has_no_delays = self.places.is_empty() && !self.can_prove_more();
+        if self.settings.has_lateness() {
+            return has_no_delays && self.seeds >= Explorer::ALL.len() as u64;
+        }
         self.has_tried_seeds() && (has_no_delays || self.bound.is_exhausted() && !self.has_luck && self.has_sampled())
     }
 
     pub(super) fn has_enough(&self) -> bool {
-        self.has_sampled() && !self.can_prove_more() && self.has_tried_all()
+        self.has_sampled() && !self.can_prove_more() && (self.has_tried_all() || self.settings.has_lateness())
     }
 
     pub(super) fn has_had_a_look(&self) -> bool {

@@ -5,6 +5,7 @@ use super::{
     bound::DELAYS_MAX,
     execution::{Execution, Outcome},
     finding::Confirmed,
+    late,
     sampler::{Pace, Sampler},
 };
 use crate::unchanged::risk::Risk;
@@ -33,7 +34,7 @@ pub(super) struct Searched {
     /// Why executions had no verdict.
     pub(super) unknown: BTreeSet<String>,
     /// It was a first look, and there is more to see.
-    is_postponed: bool,
+    pub(super) is_postponed: bool,
 }
 
 /// What became of the multi-threaded runtime, for a test that runs on one thread.
@@ -53,11 +54,13 @@ pub(super) struct Survey {
     pub(super) risks: Vec<Confirmed>,
     pub(super) written: Option<Searched>,
     pub(super) other: OtherFlavor,
+    /// With a task that is late, for each flavor.
+    pub(super) late: Vec<Searched>,
 }
 
 impl Survey {
-    fn is_postponed(&self) -> bool {
-        self.written.as_ref().is_some_and(|searched| searched.is_postponed)
+    pub(super) fn is_postponed(&self) -> bool {
+        self.written.iter().chain(&self.late).any(|searched| searched.is_postponed)
             || matches!(&self.other, OtherFlavor::Searched(searched) if searched.is_postponed)
     }
 }
@@ -66,8 +69,9 @@ impl Session<'_> {
     pub(super) fn test(&mut self) -> io::Result<Ended> {
         let (asked, mut survey): (Settings, _) =
             (self.job.policy.settings.parse().map_err(io::Error::other)?, Survey::default());
+        let punctual = Risk::excluded(&Risk::LATE, &asked);
         let (default, first) = loop {
-            let default = self.default_schedule(&self.beyond(&survey, &asked).with(Switch::AsWritten));
+            let default = self.default_schedule(&self.beyond(&survey, &punctual).with(Switch::AsWritten));
             let first = self.prove(&default)?;
             if first.passes() {
                 break (default, first);
@@ -94,11 +98,18 @@ impl Session<'_> {
         let wants_seeds = first.has(Fact::Selects) || first.has(Fact::HasRuntime) && !self.budget.is_default();
         let has_choice = first.has(Fact::HasOrders) || wants_seeds;
         let may_convert = first.has(Fact::MayConvert) && first.has(Fact::HasTasks) && !first.has(Fact::PausesTime);
+        let late = late::settings(&asked, &first);
         loop {
+            self.reserved = if late.is_some() { self.time_left() / late::SHARE } else { Duration::ZERO };
             if has_choice && let Some(ended) = self.explore_as_written(&mut survey, &default, may_convert)? {
                 return Ok(ended);
             }
-            if may_convert && let Some(ended) = self.explore_other_flavor(&mut survey, &asked)? {
+            if may_convert && let Some(ended) = self.explore_other_flavor(&mut survey, &punctual)? {
+                return Ok(ended);
+            }
+            if let Some(settings) = &late
+                && let Some(ended) = self.explore_lateness(&mut survey, settings)?
+            {
                 return Ok(ended);
             }
             if !survey.is_postponed() || survey.risks.is_empty() && self.may_postpone() {
@@ -119,9 +130,9 @@ impl Session<'_> {
     }
 
     /// `settings` without what the risks found so far need, unless the user has denied that.
-    fn beyond(&self, survey: &Survey, settings: &Settings) -> Settings {
+    pub(super) fn beyond(&self, survey: &Survey, settings: &Settings) -> Settings {
         let known = survey.risks.iter().flat_map(|found| found.risks.difference(&self.job.policy.denied));
-        known.fold(settings.clone(), |settings, risk| settings.with(risk.switch()))
+        Risk::excluded(known, settings)
     }
 
     pub(super) fn default_schedule(&self, settings: &Settings) -> Schedule {
@@ -139,7 +150,7 @@ impl Session<'_> {
         shares: bool,
     ) -> io::Result<Option<Ended>> {
         loop {
-            let time = self.time_left() / if shares { 2 } else { 1 };
+            let time = self.time_left().saturating_sub(self.reserved) / if shares { 2 } else { 1 };
             let searched = self.hunt(&self.beyond(survey, &default.settings), time)?;
             let (how, found) = (found_after(&searched), searched.found.clone());
             let Some((schedule, execution)) = found else {
@@ -160,7 +171,7 @@ impl Session<'_> {
         while let settings = self.beyond(survey, asked)
             && !settings.has(Switch::AsWritten)
         {
-            let searched = self.hunt(&settings, self.time_left())?;
+            let searched = self.hunt(&settings, self.time_left().saturating_sub(self.reserved))?;
             let Some((schedule, execution)) = &searched.found else {
                 survey.other = OtherFlavor::Searched(Box::new(searched));
                 break;
@@ -195,7 +206,7 @@ impl Session<'_> {
     }
 
     /// Ends the test with a failing schedule, or keeps that as a risk.
-    fn weigh(
+    pub(super) fn weigh(
         &mut self,
         survey: &mut Survey,
         schedule: &Schedule,
@@ -207,7 +218,9 @@ impl Session<'_> {
             Err(ended) => return Ok(Some(ended)),
         };
         let is_meant = self.is_meant(&found)?;
-        let needs = [found.execution.has(Fact::IsConverted), found.execution.has(Fact::HasShortIo), is_meant];
+        let [is_converted, is_short, is_late, cancels] =
+            [Fact::IsConverted, Fact::HasShortIo, Fact::IsLate, Fact::Cancels].map(|fact| found.execution.has(fact));
+        let needs = [is_converted, is_short, is_meant, is_late && !cancels, cancels];
         found.risks =
             Risk::ALL.into_iter().zip(needs).filter_map(|(risk, is_needed)| is_needed.then_some(risk)).collect();
         if found.risks.is_subset(&self.job.policy.denied) {
@@ -218,7 +231,7 @@ impl Session<'_> {
     }
 
     /// Looks for a failure, for as long as the budget says.
-    fn hunt(&mut self, settings: &Settings, time: Duration) -> io::Result<Searched> {
+    pub(super) fn hunt(&mut self, settings: &Settings, time: Duration) -> io::Result<Searched> {
         let (budget, started) = (self.budget, Instant::now());
         let is_over = |sampler: &Sampler| {
             let is_spent = budget.samples.is_none() && sampler.has_nothing_left();
@@ -229,7 +242,11 @@ impl Session<'_> {
         };
         let fails = |execution: &Execution| execution.failure().is_some();
         // Who names a bound that can be proved wants that before any samples.
-        let pace = if matches!(budget.max_delays, Some(..=DELAYS_MAX)) { Pace::First } else { Pace::InTurn };
+        let pace = match budget.max_delays {
+            _ if settings.has_lateness() => Pace::Never,
+            Some(..=DELAYS_MAX) => Pace::First,
+            _ => Pace::InTurn,
+        };
         let mut searched = self
             .sample(self.sampler(settings).proving(pace), time, fails, |sampler| is_over(sampler) || pauses(sampler))?;
         searched.is_postponed = budget.is_first_look && searched.found.is_none() && !is_over(&searched.sampler);
@@ -302,6 +319,6 @@ impl Session<'_> {
     }
 }
 
-fn found_after(searched: &Searched) -> String {
+pub(super) fn found_after(searched: &Searched) -> String {
     format!("found after {}", count(searched.sampler.samples, "schedule"))
 }

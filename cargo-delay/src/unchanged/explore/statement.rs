@@ -3,6 +3,7 @@
 use super::{
     Ended, Session,
     execution::Execution,
+    sampler::Sampler,
     search::{OtherFlavor, Searched, Survey},
 };
 use crate::{
@@ -14,7 +15,7 @@ use delay_formats::{
     protocol::{ErrorKind, Verdict},
 };
 use delay_sim::wire::{Fact, Settings, Switch};
-use std::io;
+use std::{collections::BTreeSet, io};
 
 const SAMPLED: &str = "\"complete\" is for one seed, and delays until the others wait; other schedules are sampled, \
                        so a pass is no proof";
@@ -34,12 +35,39 @@ fn reach(Searched { sampler, unknown, .. }: &Searched) -> String {
     format!("{schedules} with up to {delays}, at {tried} of {places}{bound}")
 }
 
+fn remarks(is_sampled: bool, asked: &Settings, first: &Execution) -> impl Iterator<Item = String> {
+    let is_punctual = !asked.has(Switch::RealTime) && !asked.has_lateness();
+    let remarks = [
+        (is_sampled, SAMPLED),
+        (is_sampled && is_punctual, "timers fired only when all tasks waited (see --time)"),
+        (
+            first.has(Fact::CannotConvert) && first.has(Fact::HasTasks) && !asked.has(Switch::AsWritten),
+            "warning: explored on current_thread only; update tokio or enable its feature `rt-multi-thread`",
+        ),
+        (first.has(Fact::HasLeapt), "past --max-steps the clock was set forward, and no task was delayed"),
+        (first.has(Fact::SkipsSetUp), "no delays or faults before `explore_from_here`"),
+    ];
+    remarks.into_iter().filter(|(applies, _)| *applies).map(|(_, text)| text.to_owned())
+}
+
 impl Session<'_> {
     fn doubts(&self, Searched { sampler, unknown, .. }: &Searched) -> Vec<String> {
         let option = if self.budget.max_delays == Some(0) { "--max-delays" } else { self.budget.option() };
         let early = (!sampler.has_tried_all() || sampler.has_tried_none())
             .then(|| format!("the search ended before each call that races had a delay (see {option})"));
         early.into_iter().chain(unknown.iter().map(|why| format!("under some schedules {why}"))).collect()
+    }
+
+    fn tell_lateness(&self, Survey { late, .. }: &Survey, lines: &mut Vec<String>, doubts: &mut Vec<String>) {
+        let sum = |of: fn(&Sampler) -> u64| late.iter().map(|searched| of(&searched.sampler)).sum();
+        let places @ 1.. = sum(|it| it.places.len() as u64) else { return };
+        let (schedules, tried) = (count(sum(|it| it.samples), "schedule"), grouped(sum(|it| it.tried.len() as u64)));
+        lines.push(format!("with a slow task or a timeout: {schedules}, at {tried} of {}", count(places, "place")));
+        // The test as it is written has its claim without these.
+        if Risk::LATE.iter().any(|risk| self.job.policy.denied.contains(risk)) {
+            let open: BTreeSet<_> = late.iter().flat_map(|searched| self.doubts(searched)).collect();
+            doubts.extend(open.iter().map(|doubt| format!("with a slow task, {doubt}")));
+        }
     }
 
     pub(super) fn conclude(&mut self, mut survey: Survey, asked: &Settings, first: &Execution) -> io::Result<Ended> {
@@ -68,18 +96,9 @@ impl Session<'_> {
                     .extend(open);
             }
         }
+        self.tell_lateness(&survey, &mut lines, &mut doubts);
         let is_sampled = survey.written.is_some() || matches!(survey.other, OtherFlavor::Searched(_));
-        let remarks = [
-            (is_sampled, SAMPLED),
-            (is_sampled && !asked.has(Switch::RealTime), "timers fired only when all tasks waited (see --time)"),
-            (
-                first.has(Fact::CannotConvert) && first.has(Fact::HasTasks) && !asked.has(Switch::AsWritten),
-                "warning: explored on current_thread only; update tokio or enable its feature `rt-multi-thread`",
-            ),
-            (first.has(Fact::HasLeapt), "past --max-steps the clock was set forward, and no task was delayed"),
-            (first.has(Fact::SkipsSetUp), "no delays or faults before `explore_from_here`"),
-        ];
-        lines.extend(remarks.into_iter().filter(|(applies, _)| *applies).map(|(_, text)| text.to_owned()));
+        lines.extend(remarks(is_sampled, asked, first));
         let accepted = self.job.policy.accepted.iter();
         lines.extend(accepted.map(|risk| format!("`{risk}` was not looked for: {} accepts it", settings_file::FILE)));
         doubts.extend(

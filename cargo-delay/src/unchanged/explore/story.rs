@@ -94,10 +94,11 @@ impl<'a> Story<'a> {
         let Execution { outcome, totals, events, output, .. } = self.execution;
         let waits = |title: String| {
             let waiting = events.iter().filter(|event| event.kind == Kind::Waits).take(WAITS_MAX);
-            let lines = |event @ Event { process, site, .. }: &Event| {
+            let lines = |event @ Event { process, site, text, .. }: &Event| {
                 let line =
                     format!("  {process} was last in {} at {}", self.names.operation(*site), self.names.place(*site));
-                [line].into_iter().chain(self.stack(event, "      "))
+                let held = (!text.is_empty()).then(|| format!("    it is ready to run, but {text}"));
+                [line].into_iter().chain(self.stack(event, "      ")).chain(held)
             };
             [title].into_iter().chain(waiting.flat_map(lines)).collect()
         };

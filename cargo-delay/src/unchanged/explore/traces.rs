@@ -91,6 +91,10 @@ impl Session<'_> {
         self.budget.max_steps = trace.max_steps;
         // That it was saved shows that other schedules end far sooner.
         self.usual = (trace.steps >= u64::from(trace.max_steps)).then(Default::default);
+        if schedule.settings.has_lateness() && self.usual.is_none() {
+            // Only the usual length tells a guard that is too short from one that shows a hang.
+            self.repeat(&Schedule::new(schedule.settings.clone(), schedule.seed, Vec::new()))?;
+        }
         let (schedule, execution) = self.run_saved(schedule, &trace)?;
         if let Outcome::Unknown(why) = &execution.outcome {
             return Err(io::Error::other(format!("the schedule has no verdict: {why}")));

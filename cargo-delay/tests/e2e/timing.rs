@@ -1,0 +1,73 @@
+//! Slow tasks, cancellation and few workers, on the tests in `tests/unchanged/timing.rs`.
+
+use crate::{
+    project::{Outcome, Project},
+    unchanged::package,
+};
+use std::sync::LazyLock;
+
+static TIMED: LazyLock<Project> = LazyLock::new(|| timed("timed"));
+
+fn timed(name: &str) -> Project {
+    let project = package(name, "version = '1'", "mod timing;");
+    project.write("src/timing.rs", include_str!("../unchanged/timing.rs"));
+    project
+}
+
+fn explore(project: &Project, words: &str) -> Outcome {
+    project.delay(&["test", "-j1", "--samples", "100"].into_iter().chain(words.split(' ')).collect::<Vec<_>>())
+}
+
+#[test]
+fn a_slow_task_is_a_risk_with_its_least_lateness() {
+    explore(&TIMED, "slow:: --deny slow-tasks").ends_with(100).says(&["is 5 s late", "5 failed"]);
+    explore(&TIMED, "thirty --deny flavor").ends_with(0).says(&["RISK", "thread 1 is 30 ms late", "risk `slow-tasks`"]);
+    explore(&TIMED, "thirty --deny risks").ends_with(100);
+    for off in ["--without slow-tasks", "--time ordered", "--tokio"] {
+        explore(&TIMED, &format!("thirty {off}")).ends_with(0).does_not_say("RISK");
+    }
+    let trace = Project::trace("timed", "timed__timing__slow__a_lost_wake_up_within_a_guard");
+    TIMED.delay(&["replay", trace.to_str().unwrap()]).ends_with(0).says(&["as recorded"]);
+    assert!(TIMED.delay_alone(&["show", trace.to_str().unwrap(), "--format", "text"]).stdout.contains(" 1 delay"));
+}
+
+#[test]
+fn a_cancelled_future_counts_if_the_test_breaks_later() {
+    explore(&TIMED, "cancelled:: --deny cancellation").ends_with(100).says(&["the wait is cancelled", "3 failed"]);
+    explore(&TIMED, "third_await --without cancellation").ends_with(0).does_not_say("RISK");
+}
+
+#[test]
+fn a_test_that_only_gives_up_passes() {
+    explore(&TIMED, "patient:: --deny risks").ends_with(0).says(&["11 passed"]);
+    explore(&TIMED, "paused").ends_with(0).does_not_say("slow task");
+}
+
+#[test]
+fn lateness_has_settings_and_pins() {
+    let project = timed("tardy");
+    let set = |line| project.write(".config/delay.toml", &format!("[[overrides]]\nfilter = 'all()'\n{line}"));
+    set("time = 'real'");
+    explore(&project, "short_and_long").ends_with(100).says(&["past the next timer"]);
+    set("deny = ['cancellation']");
+    explore(&project, "third_await").ends_with(100);
+    set("accept = ['cancellation']");
+    explore(&project, "third_await").ends_with(0).does_not_say("RISK");
+    let trace = Project::trace("tardy", "tardy__timing__cancelled__at_its_third_await");
+    project.delay(&["pin", trace.to_str().unwrap()]).ends_with(0);
+    explore(&project, "third_await").ends_with(100).says(&["found by a pin", "a box is lost"]);
+}
+
+#[test]
+fn workers_are_those_of_tokio() {
+    TIMED.cargo_test(&[], &["--lib", "--", "working::"]).ends_with(0);
+    explore(&TIMED, "working:: --skip crowd --deny risks").ends_with(0).says(&["4 passed"]);
+    TIMED.delay(&["test", "crowd", "--samples", "2"]).ends_with(0).does_not_say("not explored");
+    explore(&TIMED, "two_at_once --without workers").ends_with(100).says(&["a third worker"]);
+    // A test that hangs in every schedule fails only if it hangs on tokio too.
+    explore(&TIMED, "blocked::").ends_with(100).does_not_say("others pass").says(&[
+        "all 2 workers are blocked",
+        "task 1 blocks the worker in whose LIFO slot it is",
+        "2 failed",
+    ]);
+}

@@ -1,0 +1,291 @@
+//! Tests with timeouts, sleeps and few workers. All pass under `cargo test` on an idle machine, but for `blocked`.
+
+use std::{
+    sync::{Arc, Mutex, atomic::Ordering::SeqCst, atomic::*, mpsc as blocking},
+    thread,
+    time::Duration,
+};
+use tokio::{
+    io::{AsyncReadExt, AsyncWriteExt},
+    select, spawn,
+    sync::{Notify, Semaphore, mpsc},
+    task::{block_in_place, yield_now},
+    time::{error::Elapsed, interval, sleep, timeout},
+};
+
+const LONG: Duration = Duration::from_secs(5);
+
+fn ms(n: u64) -> Duration {
+    Duration::from_millis(n)
+}
+
+async fn hope_for(work: u64, patience: u64) {
+    let rows = Arc::new(AtomicU32::new(0));
+    let written = rows.clone();
+    spawn(async move {
+        if work > 0 {
+            sleep(ms(work)).await;
+        }
+        written.store(1, SeqCst);
+    });
+    sleep(ms(patience)).await;
+    assert!(rows.load(SeqCst) == 1, "the row is missing");
+}
+
+async fn answer() -> u32 {
+    spawn(async { 7 }).await.unwrap()
+}
+
+mod slow {
+    use super::*;
+
+    #[test]
+    fn a_thread_misses_thirty_milliseconds() {
+        static IS_UP: AtomicBool = AtomicBool::new(false);
+        thread::spawn(|| IS_UP.store(true, SeqCst));
+        thread::sleep(Duration::from_micros(29_500));
+        assert!(IS_UP.load(SeqCst));
+    }
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn a_sleep_stands_for_a_join() {
+        hope_for(0, 90).await;
+    }
+
+    #[tokio::test(flavor = "current_thread")]
+    async fn two_sleeps_on_one_thread() {
+        hope_for(200, 250).await;
+    }
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn a_lost_wake_up_within_a_guard() {
+        static IS_DONE: AtomicBool = AtomicBool::new(false);
+        static BELL: Notify = Notify::const_new();
+        spawn(async {
+            sleep(ms(20)).await;
+            IS_DONE.store(true, SeqCst);
+            BELL.notify_waiters();
+        });
+        if !IS_DONE.load(SeqCst) {
+            timeout(LONG, BELL.notified()).await.unwrap();
+        }
+    }
+
+    #[test]
+    fn a_thread_orders_twice() {
+        let (orders, inbox) = blocking::channel::<blocking::Sender<()>>();
+        let shop = thread::spawn(move || inbox.iter().map(|receipt| receipt.send(())).count());
+        loop {
+            let (receipt, mail) = blocking::channel();
+            orders.send(receipt).unwrap();
+            if mail.recv_timeout(LONG).is_ok() {
+                break;
+            }
+        }
+        drop(orders);
+        assert_eq!(shop.join().unwrap(), 1);
+    }
+}
+
+mod cancelled {
+    use super::*;
+
+    #[tokio::test]
+    async fn at_its_third_await() {
+        let shelves = Mutex::new([1, 0]);
+        let stock = || shelves.lock().unwrap().iter().sum::<u32>();
+        let before = stock();
+        let carry = async {
+            yield_now().await;
+            yield_now().await;
+            shelves.lock().unwrap()[0] -= 1;
+            yield_now().await;
+            shelves.lock().unwrap()[1] += 1;
+        };
+        _ = timeout(LONG, carry).await;
+        assert!(stock() == before, "a box is lost");
+    }
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn a_tick_drops_half_a_frame() {
+        let (mut writer, mut reader) = tokio::io::duplex(2);
+        spawn(async move { writer.write_all(b"abcdefgh").await });
+        let frame = spawn(async move {
+            let (mut frame, mut beat) = ([0; 4], interval(LONG));
+            beat.tick().await;
+            loop {
+                select! {
+                    _ = reader.read_exact(&mut frame) => return frame,
+                    _ = beat.tick() => {}
+                }
+            }
+        });
+        assert_eq!(&frame.await.unwrap(), b"abcd");
+    }
+
+    #[tokio::test]
+    async fn a_permit_leaks_and_a_later_guard_shows_it() {
+        let pool = Semaphore::new(1);
+        let query = async {
+            pool.acquire().await.unwrap().forget();
+            sleep(ms(1)).await;
+            pool.add_permits(1);
+        };
+        _ = timeout(LONG, query).await;
+        drop(timeout(LONG, pool.acquire()).await.unwrap());
+    }
+}
+
+mod patient {
+    use super::*;
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn short_and_long_guards() {
+        for limit in [ms(50), LONG] {
+            let Ok(7) = timeout(limit, answer()).await else { panic!("no answer") };
+        }
+    }
+
+    #[tokio::test]
+    async fn a_guard_that_returns() -> Result<(), Elapsed> {
+        timeout(LONG, async { timeout(2 * LONG, answer()).await }).await?.map(drop)
+    }
+
+    #[tokio::test]
+    async fn guards_in_tasks() {
+        let [a, b] = [(); 2].map(|()| spawn(async { timeout(LONG, answer()).await.ok() }));
+        assert_eq!((a.await.unwrap(), b.await.unwrap()), (Some(7), Some(7)));
+    }
+
+    #[tokio::test]
+    async fn a_guard_by_select() {
+        select! {
+            _ = answer() => {}
+            () = sleep(ms(80)) => panic!("no answer"),
+        }
+    }
+
+    #[tokio::test]
+    async fn it_tidies_up_first() {
+        let server = spawn(std::future::pending::<()>());
+        let result = timeout(LONG, answer()).await;
+        server.abort();
+        result.unwrap();
+    }
+
+    #[test]
+    fn a_guard_of_a_thread() {
+        let (sender, receiver) = blocking::channel();
+        thread::spawn(move || sender.send(7));
+        assert_eq!(receiver.recv_timeout(ms(90)).ok(), Some(7));
+    }
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn a_generous_sleep() {
+        hope_for(10, 120).await;
+    }
+
+    #[tokio::test]
+    async fn a_generous_sleep_beside_a_timeout() {
+        static SUM: AtomicU32 = AtomicU32::new(0);
+        spawn(async { SUM.store(timeout(LONG, answer()).await.unwrap_or(7), SeqCst) });
+        hope_for(10, 300).await;
+        assert_eq!(SUM.load(SeqCst), 7);
+    }
+
+    #[tokio::test]
+    async fn on_one_thread_a_sleep_lets_tasks_run() {
+        hope_for(0, 5).await;
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_paused_clock() {
+        hope_for(10, 12).await;
+    }
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn recv_is_cancel_safe() {
+        let (sender, mut receiver) = mpsc::channel(1);
+        spawn(async move { (sender.send(1).await, sender.send(2).await) });
+        let mut seen = Vec::new();
+        while seen.len() < 2 {
+            seen.extend(timeout(ms(10), receiver.recv()).await.ok().flatten());
+        }
+        assert_eq!(seen, [1, 2]);
+    }
+}
+
+/// So many tasks block until all are there.
+async fn meet(tasks: usize, wait: fn(&std::sync::Barrier)) {
+    let barrier = Arc::new(std::sync::Barrier::new(tasks));
+    for task in Vec::from_iter(vec![barrier; tasks].into_iter().map(|it| spawn(async move { wait(&it) }))) {
+        task.await.unwrap();
+    }
+}
+
+/// A task blocks until its child has run.
+async fn await_child(wait: fn(blocking::Receiver<()>)) {
+    let (done, receiver) = blocking::channel();
+    // Until they are parked, idle workers still look for work.
+    sleep(ms(200)).await;
+    let parent = spawn(async move {
+        spawn(async move { done.send(()) });
+        wait(receiver);
+    });
+    parent.await.unwrap();
+}
+
+mod blocked {
+    use super::*;
+
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn all_workers() {
+        meet(3, |barrier| _ = barrier.wait()).await;
+    }
+
+    #[tokio::test(flavor = "multi_thread", worker_threads = 4)]
+    async fn the_lifo_slot() {
+        await_child(|child| child.recv().unwrap()).await;
+    }
+}
+
+mod working {
+    use super::*;
+
+    #[tokio::test(flavor = "multi_thread", worker_threads = 3)]
+    async fn enough_workers() {
+        meet(3, |barrier| _ = barrier.wait()).await;
+    }
+
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn block_in_place_frees_the_worker_and_the_slot() {
+        meet(3, |barrier| _ = block_in_place(|| barrier.wait())).await;
+        await_child(|child| block_in_place(|| child.recv().unwrap())).await;
+    }
+
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn a_second_child_frees_the_first() {
+        await_child(|child| drop((spawn(async {}), child.recv()))).await;
+    }
+
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn no_more_than_two_at_once() {
+        static INSIDE: AtomicU32 = AtomicU32::new(0);
+        meet(4, |_| {
+            assert!(INSIDE.fetch_add(1, SeqCst) < 2, "a third worker");
+            INSIDE.fetch_sub(1, SeqCst);
+        })
+        .await;
+    }
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn a_crowd_does_not_take_a_thread_each() {
+        static THREADS: Mutex<Vec<thread::ThreadId>> = Mutex::new(Vec::new());
+        meet(300, |_| {
+            thread::sleep(ms(1));
+            THREADS.lock().unwrap().push(thread::current().id());
+        })
+        .await;
+        assert!(std::collections::HashSet::<_>::from_iter(THREADS.lock().unwrap().clone()).len() < 300);
+    }
+}

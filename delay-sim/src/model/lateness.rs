@@ -1,0 +1,87 @@
+//! One process of an execution may be late: it stands still for a span of time, while the others and their timers go on.
+
+use super::{Model, Wait, log::Entry};
+use crate::wire::{Fact, Kind, LATENESS, MILLISECOND, Site, Switch};
+
+/// A later timer is not meant to expire.
+const LONGEST: u64 = 3_600_000 * MILLISECOND;
+
+/// tokio rounds both a deadline and its own sleep up to a millisecond.
+pub(super) const ROUNDING: u64 = 2 * MILLISECOND;
+
+/// The address of the choice whether a timeout expires.
+pub(super) const EXPIRY: usize = 0;
+
+#[derive(Clone, Copy)]
+pub(super) struct Late {
+    pub(super) process: usize,
+    pub(super) milliseconds: u32,
+    pub(super) until: u64,
+}
+
+/// A lateness from a random number. The longest shows the most, but some races need one that ends in time.
+pub(super) fn drawn(lot: u64) -> u32 {
+    let most = LATENESS >> (lot / 2 % 6);
+    if lot.is_multiple_of(2) { LATENESS } else { 1 + (lot / 12) as u32 % most }
+}
+
+fn in_words(milliseconds: u32) -> String {
+    match milliseconds {
+        ..1000 => format!("{milliseconds} ms"),
+        _ => format!("{} s", f64::from(milliseconds / 100) / 10.0),
+    }
+}
+
+impl Model {
+    pub(crate) fn may_be_slow(&self) -> bool {
+        self.late.is_none() && self.has(Switch::SlowTasks)
+    }
+
+    /// The process that is late right now.
+    pub(super) fn late_process(&self) -> Option<usize> {
+        self.late.filter(|late| self.clock.now() < late.until).map(|late| late.process)
+    }
+
+    /// Blocks the running process, and returns the words for that.
+    pub(super) fn be_late(&mut self, milliseconds: u32) -> String {
+        let (process, until) = (self.current, self.clock.after(u64::from(milliseconds) * MILLISECOND));
+        self.blocked.push(super::Blocked { process, wait: Wait::Late, since: self.clock.now(), deadline: Some(until) });
+        self.late = Some(Late { process, milliseconds, until });
+        self.learn(Fact::IsLate, "");
+        format!("is {} late", in_words(milliseconds))
+    }
+
+    /// Whether the schedule lets a timeout expire that has so much time `left`. If so, the process is blocked until then.
+    pub(crate) fn chooses_expiry(&mut self, site: Site, left: u64) -> bool {
+        let milliseconds = left.div_ceil(MILLISECOND) as u32;
+        let outcome = || format!("is {} late: its timer wins, and the wait is cancelled", in_words(milliseconds));
+        let is_open = self.late.is_none() && self.has(Switch::Cancellation) && left <= LONGEST;
+        let expires = is_open && self.step(Kind::Choice, Some(site), EXPIRY, 1) > 0;
+        if expires {
+            self.note(Kind::Deviation, site, 0, outcome());
+            self.learn(Fact::Cancels, "");
+            self.be_late(milliseconds);
+        }
+        expires
+    }
+
+    /// The last step races with timers, whatever it touches.
+    pub(crate) fn races_with_timers(&mut self) {
+        if let Some(entry) = self.log.last_step {
+            self.log.entries[entry as usize].meet_rival(self.steps + 1);
+        }
+    }
+
+    /// The running process wakes another. If that has a timeout, this turn could have come too late for it.
+    pub(super) fn beats_timeout_of(&mut self, woken: usize) {
+        let left = self.processes[woken].timeout.and_then(|deadline| deadline.checked_sub(self.clock.now()));
+        let Some(left) = left.filter(|left| *left <= LONGEST && self.may_be_slow()) else { return };
+        let Some(last) = self.log.last_step else { return };
+        // Within the call that wakes, the news may be out already.
+        let turn = self.log.entries[..=last as usize].iter_mut().rev();
+        let begins = |it: &&mut Entry| it.is_new_line || it.kind == Kind::Resume;
+        if let Some(entry) = turn.take_while(|it| it.process as usize == self.current).take(256).find(begins) {
+            entry.too_late = (left + ROUNDING).div_ceil(MILLISECOND) as u32;
+        }
+    }
+}

@@ -1,0 +1,138 @@
+//! The workers of multi-threaded runtimes: how many tasks can be in a poll at once, and which wait behind another.
+//!
+//! A task that a task spawns or wakes goes into the LIFO slot of that worker, where no other can steal it. It stays
+//! there until the poll ends or the next one takes its place.
+
+use super::{Model, queue::Turn};
+use crate::wire::{Site, Switch};
+use std::collections::{BTreeMap, VecDeque};
+
+/// The workers of a runtime that leaves their number to the machine. Each poll under way takes a real thread.
+const WORKERS_MAX: usize = 256;
+
+/// After so many polls in a row from its slot, a worker does not use it.
+const LIFO_POLLS_MAX: u32 = 3;
+
+#[derive(Default)]
+struct Pool {
+    size: usize,
+    /// The tasks that have a worker, and the entries of the log at which they took it.
+    polling: Vec<(usize, Option<u32>)>,
+    waiting: VecDeque<usize>,
+}
+
+#[derive(Default)]
+pub(crate) struct Workers {
+    /// By runtime.
+    pools: BTreeMap<usize, Pool>,
+    /// The `worker_threads` of the runtime that is being built; 0 if it has none.
+    pub(crate) asked: usize,
+}
+
+/// What a task has to do with its worker.
+#[derive(Default)]
+pub(super) struct Seat {
+    /// The task in the slot.
+    slot: Option<usize>,
+    /// A task that has yielded on this worker, and that only its thread will wake.
+    deferred: Option<usize>,
+    lifo_polls: u32,
+    /// Its present or last poll has called `yield_now`.
+    has_yielded: bool,
+}
+
+impl Model {
+    pub(super) fn open_pool(&mut self, runtime: usize) {
+        let asked = Some(self.workers.asked).filter(|asked| *asked > 0 && self.has(Switch::Workers));
+        self.workers.pools.insert(runtime, Pool { size: asked.unwrap_or(WORKERS_MAX), ..Pool::default() });
+    }
+
+    /// The next ready process that has a thread of its own, or finds a free worker.
+    pub(super) fn next_with_worker(&mut self) -> Option<usize> {
+        let free = self.workers.pools.values_mut().filter(|pool| pool.polling.len() < pool.size);
+        let mut waiting = free.flat_map(|pool| std::iter::from_fn(|| pool.waiting.pop_front()));
+        if let Some(task) = waiting.find(|task| !self.processes[*task].has_crashed) {
+            return Some(task);
+        }
+        loop {
+            let next = self.queue.pop()?;
+            let job = self.processes[next].job.filter(|_| self.processes[next].polled_by.is_none());
+            let pool = job.and_then(|job| self.workers.pools.get_mut(&job.runtime));
+            let Some(pool) = pool.filter(|pool| pool.polling.len() >= pool.size) else { return Some(next) };
+            pool.waiting.push_back(next);
+            // They have won a race for their workers.
+            for entry in pool.polling.iter_mut().filter_map(|(_, entry)| entry.take()) {
+                self.log.entries[entry as usize].meet_rival(self.steps + 1);
+            }
+        }
+    }
+
+    pub(super) fn take_worker(&mut self, runtime: usize) {
+        self.me().seat.has_yielded = false;
+        if let Some(pool) = self.workers.pools.get_mut(&runtime) {
+            pool.polling.push((self.current, self.log.last_step));
+        }
+    }
+
+    pub(super) fn free_worker(&mut self, runtime: usize) {
+        if let Some(pool) = self.workers.pools.get_mut(&runtime) {
+            pool.polling.retain(|(task, _)| *task != self.current);
+        }
+        let seat = &mut self.me().seat;
+        seat.lifo_polls = 0;
+        for task in [seat.slot.take(), seat.deferred.take()].into_iter().flatten() {
+            self.enqueue(task, Turn::Ranked);
+        }
+    }
+
+    /// Puts `task` into the slot of the running one, if tokio would. Returns whether it has.
+    pub(super) fn fills_slot(&mut self, task: usize, runtime: usize) -> bool {
+        let polls = self.me().seat.lifo_polls;
+        if !self.has(Switch::Workers) || self.me().polled_by != Some(runtime) || polls >= LIFO_POLLS_MAX {
+            return false;
+        }
+        self.order(self.current, task);
+        self.beats_timeout_of(task);
+        self.processes[task].seat.lifo_polls = polls + 1;
+        if let Some(before) = self.me().seat.slot.replace(task) {
+            self.processes[before].seat.lifo_polls = 0;
+            self.enqueue(before, Turn::Ranked);
+        }
+        true
+    }
+
+    pub(crate) fn task_yields(&mut self) {
+        self.me().seat.has_yielded = true;
+    }
+
+    /// The running task leaves its worker without waking those that have yielded there, as before tokio 1.50.
+    pub(super) fn may_keep_yielded(&mut self, runtime: usize, site: Site) {
+        let has_yielded = |task: &usize| {
+            let it = &self.processes[*task];
+            let is_waiting = it.polled_by.is_none() && it.job.is_some_and(|job| job.runtime == runtime);
+            it.seat.has_yielded && is_waiting && it.polled_at < self.processes[self.current].polled_at
+        };
+        let Some(task) = self.queue.interrupted().find(has_yielded).filter(|_| self.has(Switch::Workers)) else {
+            return;
+        };
+        let outcome = format!("blocks the thread on which {} has yielded", self.processes[task].name);
+        if self.choose(site, &[&outcome]) > 0 {
+            self.queue.retain(|process| process != task);
+            self.me().seat.deferred = Some(task);
+        }
+    }
+
+    /// By task, why it is not polled although it was woken.
+    pub(super) fn held_tasks(&self) -> BTreeMap<usize, String> {
+        let mut held = BTreeMap::new();
+        for Pool { size, waiting, .. } in self.workers.pools.values() {
+            held.extend(waiting.iter().map(|task| (*task, format!("all {size} workers are blocked"))));
+        }
+        for process in &self.processes {
+            let why = |how| format!("{} blocks the worker {how}", process.name);
+            held.extend(process.seat.slot.map(|task| (task, why("in whose LIFO slot it is"))));
+            held.extend(process.seat.deferred.map(|task| (task, why("on which it has yielded"))));
+        }
+        held
+    }
+}
