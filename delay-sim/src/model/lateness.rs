@@ -28,7 +28,7 @@ pub(super) fn drawn(lot: u64) -> u32 {
 fn in_words(milliseconds: u32) -> String {
     match milliseconds {
         ..1000 => format!("{milliseconds} ms"),
-        _ => format!("{} s", f64::from(milliseconds / 100) / 10.0),
+        _ => format!("{} s", f64::from((milliseconds + 50) / 100) / 10.0),
     }
 }
 
@@ -70,6 +70,12 @@ impl Model {
         if let Some(entry) = self.log.last_step {
             self.log.entries[entry as usize].meet_rival(self.steps + 1);
         }
+    }
+
+    /// For a wait that has timed out: the lateness at which its wake-up may come after all, while it backs out.
+    pub(super) fn past_next_timer(&self) -> u32 {
+        let left = self.deadlines().min().map_or(0, |at| at.saturating_sub(self.clock.now()).div_ceil(MILLISECOND));
+        if left <= LATENESS.into() && self.may_be_slow() { left as u32 } else { 0 }
     }
 
     /// The running process wakes another. If that has a timeout, this turn could have come too late for it.

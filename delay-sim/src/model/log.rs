@@ -36,7 +36,7 @@ pub(super) struct Entry {
     pub(super) hands_over: bool,
     /// The first step of another process that races with it, or 0.
     pub(super) rival: u32,
-    /// So many milliseconds later, the process that it wakes would have timed out; or 0.
+    /// The milliseconds of lateness at which it loses a race with a timer; or 0.
     pub(super) too_late: u32,
 }
 

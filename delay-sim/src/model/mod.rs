@@ -100,6 +100,8 @@ pub(crate) struct Process {
     pub(crate) result: usize,
     has_crashed: bool,
     pub(crate) has_timed_out: bool,
+    /// A timeout of the program has ended its wait, and that call has not returned yet.
+    pub(crate) is_backing_out: bool,
 }
 
 /// Why a thread, or a task in the middle of a poll, cannot go on.
@@ -276,7 +278,7 @@ impl Model {
 
     pub(crate) fn block(&mut self, wait: Wait, deadline: Option<u64>) {
         let me = self.me();
-        (me.has_timed_out, me.yields, me.empty_reads) = (false, 0, 0);
+        (me.has_timed_out, me.is_backing_out, me.yields, me.empty_reads) = (false, false, 0, 0);
         let deadline = deadline.filter(|deadline| *deadline < clock::NEVER);
         self.blocked.push(Blocked { process: self.current, wait, since: self.clock.now(), deadline });
     }

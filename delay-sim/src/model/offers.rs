@@ -11,6 +11,9 @@ const OWN: u32 = 16;
 const RESUME: u32 = 8;
 const CRATE: u32 = 4;
 
+/// One place stands for all awaits of the future under a timeout.
+const CANCELLATION: u32 = 4 * OWN;
+
 /// Later operations of one call share a place.
 const WITHIN_CALL_MAX: u64 = 8;
 
@@ -47,6 +50,7 @@ impl Entry {
             Kind::Count if racing.step => (mix(caller.into(), u64::MAX - 2), WITHIN_CALL),
             _ if own != 0 && self.is_new_line && racing.line => (own.into(), OWN),
             _ if self.is_new_call && racing.call => (caller.into(), CRATE),
+            _ if self.too_late > 0 => (mix(caller.into(), nth), RESUME),
             _ if racing.step => (mix(caller.into(), nth), WITHIN_CALL),
             _ => return None,
         };
@@ -135,7 +139,7 @@ impl Model {
                     processes.push(entry.process);
                 }
             }
-            *nth = WITHIN_CALL_MAX.min(*nth + u64::from(entry.rival > 0));
+            *nth = WITHIN_CALL_MAX.min(*nth + u64::from(entry.rival > 0 || entry.too_late > 0));
         }
         places
     }
@@ -171,7 +175,7 @@ impl Model {
             if after == 0 && self.schedule.settings.has_lateness() {
                 // Other searches have tried the schedules in which nobody is late.
                 if is_choice && entry.address == lateness::EXPIRY {
-                    offer(place, weight, steps, self.deviation(entry, 1));
+                    offer(place, CANCELLATION, steps, self.deviation(entry, 1));
                 } else if !is_choice && !is_after && self.may_be_slow() {
                     let lateness =
                         if entry.too_late > 0 && lot % 3 > 0 { entry.too_late } else { lateness::drawn(lot) };

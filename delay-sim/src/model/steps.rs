@@ -48,12 +48,14 @@ impl Model {
         }
         let (is_new_line, is_new_call) = (counts && site.own != before.own, counts && site.caller != before.caller);
         me.is_hurried &= !is_new_call;
+        me.is_backing_out &= !is_new_line;
         if me.kind == 0 && kind.is_operation() && site.own != 0 {
             me.kind = *self.kinds.entry(site.own).or_insert(process);
         }
         let deviation = deviation.copied().unwrap_or(0);
         let bare = Entry::of(kind, step, process, me.steps, site, address);
-        let entry = Entry { label, visit, alternatives, is_new_line, is_new_call, ..bare };
+        let too_late = if me.is_backing_out && kind == Kind::Write { self.past_next_timer() } else { 0 };
+        let entry = Entry { label, visit, alternatives, is_new_line, is_new_call, too_late, ..bare };
         let deviation = if deviation == 0 && self.log.is_open { self.sweep.alternative(&entry) } else { deviation };
         if deviation > 0 {
             let text = self.labels.text(kind, site);

@@ -44,6 +44,7 @@ impl Sim {
     pub(super) fn end_timed_wait(&mut self, stack: u64) {
         self.model.me().timeout = None;
         if self.model.me().has_timed_out {
+            self.model.me().is_backing_out = true;
             self.model.times_out(stack);
         }
     }
