@@ -31,6 +31,27 @@ fn a_slow_task_is_a_risk_with_its_least_lateness() {
     assert!(TIMED.delay_alone(&["show", trace.to_str().unwrap(), "--format", "text"]).stdout.contains(" 1 delay"));
 }
 
+/// In this release, a writer that times out while the last reader leaves can keep the lock (`parking_lot` issue 465).
+#[test]
+fn a_wake_up_meets_a_wait_that_backs_out() {
+    let source = "
+        #[test]
+        fn gives_up() {
+            let (lock, ms) = (parking_lot::RwLock::new(()), std::time::Duration::from_millis);
+            let reader = lock.read();
+            std::thread::scope(|scope| {
+                scope.spawn(|| lock.try_write_for(ms(10)).is_some());
+                std::thread::sleep(ms(30));
+                drop(reader);
+                drop(lock.read());
+            });
+            assert!(!lock.is_locked());
+        }";
+    let project = Project::without_delay("backing", source, "parking_lot = '=0.12.3'");
+    assert!(project.in_place(env!("CARGO")).args(["fetch", "--quiet"]).status().unwrap().success());
+    explore(&project, "--deny slow-tasks").ends_with(100).says(&["thread 1 is", "ms late"]);
+}
+
 #[test]
 fn a_cancelled_future_counts_if_the_test_breaks_later() {
     explore(&TIMED, "cancelled:: --deny cancellation").ends_with(100).says(&["the wait is cancelled", "3 failed"]);
@@ -39,7 +60,7 @@ fn a_cancelled_future_counts_if_the_test_breaks_later() {
 
 #[test]
 fn a_test_that_only_gives_up_passes() {
-    explore(&TIMED, "patient:: --deny risks").ends_with(0).says(&["11 passed"]);
+    explore(&TIMED, "patient:: --deny risks").ends_with(0).says(&["13 passed"]);
     explore(&TIMED, "paused").ends_with(0).does_not_say("slow task");
 }
 

@@ -194,6 +194,19 @@ mod patient {
     }
 
     #[tokio::test]
+    async fn a_timeout_that_serves_as_a_sleep() {
+        let job = spawn(async { sleep(ms(200)).await });
+        _ = timeout(LONG, std::future::pending::<()>()).await;
+        assert!(job.is_finished());
+    }
+
+    #[tokio::test]
+    async fn a_long_timeout_within_a_short_one() {
+        let result = timeout(ms(100), timeout(LONG, std::future::pending::<()>())).await;
+        assert_eq!((answer().await, result.is_err()), (7, true));
+    }
+
+    #[tokio::test]
     async fn on_one_thread_a_sleep_lets_tasks_run() {
         hope_for(0, 5).await;
     }

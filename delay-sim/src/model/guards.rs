@@ -14,6 +14,13 @@ const TIMEOUT_WORDS: [&str; 6] = ["Elapsed", "has elapsed", "Timeout", "TimedOut
 /// A process, and the task that it polls; 0 for none. `current_thread` runs all its tasks in one process.
 type Who = (usize, u64);
 
+/// A step at which the search may let a timeout expire.
+struct Expiry {
+    step: u32,
+    stack: u64,
+    deadline: u64,
+}
+
 #[derive(Default)]
 struct Progress {
     /// The hashes of the stacks of its calls.
@@ -23,6 +30,9 @@ struct Progress {
     before: Option<u32>,
     /// This poll follows a sleep that ended while a task was late.
     has_overslept: bool,
+    /// The timeouts that could have expired in this poll, and in the one before.
+    offered: Vec<Expiry>,
+    earlier: Vec<Expiry>,
 }
 
 #[derive(Default)]
@@ -52,8 +62,9 @@ impl Model {
     pub(crate) fn polls(&mut self, task: u64) {
         let me = self.me();
         (me.task, me.timeout, me.is_timing_out) = (task, None, false);
-        if self.follows_calls() {
+        if self.schedule.settings.has_lateness() {
             self.progress().has_overslept = false;
+            self.progress().earlier = std::mem::take(&mut self.progress().offered);
         }
     }
 
@@ -78,6 +89,13 @@ impl Model {
         me.timeout = Some(me.timeout.map_or(deadline, |other| other.min(deadline)));
     }
 
+    /// The last step was the choice whether this timeout expires. A longer one within it is not meant to.
+    pub(crate) fn offers_expiry(&mut self, stack: u64, deadline: u64) {
+        let (step, offered) = (self.steps, &mut self.guards.progress.entry(self.who()).or_default().offered);
+        offered.extract_if(.., |inner| inner.deadline > deadline).for_each(|inner| self.log.close_choice(inner.step));
+        offered.push(Expiry { step, stack, deadline });
+    }
+
     pub(crate) fn times_out(&mut self, stack: u64) {
         if self.late.is_some() {
             self.progress().calls.insert(stack);
@@ -89,6 +107,10 @@ impl Model {
     /// The timer that the running task has just polled is ready.
     pub(crate) fn timer_fires(&mut self) {
         if let Some(stack) = self.me().timer.take() {
+            // It drops its future at that await in any case, so it serves as a sleep.
+            if let Some(&Expiry { step, .. }) = self.progress().earlier.iter().find(|it| it.stack == stack) {
+                self.log.close_choice(step);
+            }
             self.times_out(stack);
         } else if self.late.is_some_and(|late| self.clock.now() <= late.until + ROUNDING) {
             self.progress().has_overslept = true;

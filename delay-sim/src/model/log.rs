@@ -109,6 +109,13 @@ impl Log {
         }
     }
 
+    pub(super) fn close_choice(&mut self, step: u32) {
+        let from = self.entries.partition_point(|entry| entry.step < step);
+        if let Some(entry) = self.entries.get_mut(from).filter(|it| it.step == step && it.kind == Kind::Choice) {
+            entry.alternatives = 0;
+        }
+    }
+
     pub(super) fn postpone(&mut self, step: u32) {
         self.last_step = None;
         self.postponed.extend(self.entries.pop_if(|entry| entry.step == step));

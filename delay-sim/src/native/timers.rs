@@ -27,6 +27,7 @@ impl Sim {
         } else {
             let deadline = self.model.clock.after(left);
             self.model.sets_timeout(stack, deadline);
+            self.model.offers_expiry(stack, deadline);
         }
         is_cancelled
     }
