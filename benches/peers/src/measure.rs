@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 /// How often each contestant has its turn.
 const TURNS: usize = 5;
 /// How long a turn lasts, about, where it can be made to.
-const TURN: Duration = Duration::from_millis(400);
+const TURN: Duration = Duration::from_secs(1);
 
 /// Most searches in a turn. TraceForge keeps the stacks of each, and a process may have only so many mappings.
 const SEARCHES_MAX: u64 = 64;
@@ -81,14 +81,24 @@ impl<'a> Contestant<'a> {
         (work, time)
     }
 
+    /// A sampler's least run. It stands for the cost of starting, and is taken off each turn.
+    fn start(&mut self) -> (u64, Duration) {
+        let least = self.points.map(|_| self.turn(1));
+        least.map(|(work, time)| (work.units, time)).unwrap_or_default()
+    }
+
     /// How much makes a turn.
     fn size(&mut self) -> u64 {
-        let mut units = 8;
+        let (mut units, mut before, (_, start)) = (8, 0, self.start());
         while self.is_sized {
             let (work, time) = self.turn(units);
-            // In a shorter turn, the set-up of a search would pass for its rate. Some searches end sooner.
-if time > TURN / 2 || work.units < units / 2 {
-                return ((work.units as f64 * TURN.as_secs_f64() / time.as_secs_f64()) as u64).max(1);
+            let time = time.saturating_sub(start);
+            if time > TURN / 2 {
+                return ((units as f64 * TURN.as_secs_f64() / time.as_secs_f64()) as u64).max(1);
+            }
+            // Some searches end sooner.
+            if std::mem::replace(&mut before, work.units) == work.units && work.units < units {
+                return units;
             }
             units *= 2;
         }
@@ -105,23 +115,24 @@ pub struct Result {
     pub rates: [f64; 3],
     /// Of the last turn.
     pub work: Work,
+    pub start: Duration,
 }
 
 /// Lets them take turns.
 pub fn interleaved(mut contestants: Vec<Contestant<'_>>) -> Vec<Result> {
     let sizes: Vec<u64> = contestants.iter_mut().map(Contestant::size).collect();
-    let mut turns: Vec<Vec<(f64, Work)>> = vec![Vec::new(); contestants.len()];
+    let mut turns: Vec<Vec<(f64, Work, Duration)>> = vec![Vec::new(); contestants.len()];
     for _ in 0..TURNS {
         for ((contestant, size), turns) in contestants.iter_mut().zip(&sizes).zip(&mut turns) {
-            let (work, time) = contestant.turn(*size);
-            turns.push((work.units as f64 / time.as_secs_f64(), work));
+            let ((least, start), (work, time)) = (contestant.start(), contestant.turn(*size));
+            turns.push(((work.units - least) as f64 / (time - start).as_secs_f64(), work, start));
         }
     }
     let results = contestants.into_iter().zip(turns).map(|(contestant, mut turns)| {
-        let work = turns[TURNS - 1].1;
+        let (_, work, start) = turns[TURNS - 1];
         turns.sort_by(|one, other| one.0.total_cmp(&other.0));
         let rates = [turns[0].0, turns[TURNS / 2].0, turns[TURNS - 1].0];
-        Result { name: contestant.name, points: contestant.points, rates, work }
+        Result { name: contestant.name, points: contestant.points, rates, work, start }
     });
     results.collect()
 }

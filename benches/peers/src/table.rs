@@ -10,18 +10,19 @@ pub fn print(title: &str, unit: &str, results: &[Result]) {
 /// Prints a table whose rates are of something else than what it counts.
 pub fn print_by(title: &str, unit: &str, rated: &str, results: &[Result]) {
     println!("\n{title}\n");
-    println!("| | points | {unit} | transitions | live | {rated} per second (lowest to highest) | the first is |");
-    println!("|---|---|---|---|---|---|---|");
+    println!("| | points | start | {unit} | transitions | live | {rated} per second (lowest to highest) | the first is |");
+    println!("|---|---|---|---|---|---|---|---|");
     let first = results.first().map_or(1.0, |result| result.rates[1]);
     for result in results {
-        let Result { name, points, rates: [lowest, median, highest], work } = result;
+        let Result { name, points, rates: [lowest, median, highest], work, start } = result;
+        let start = points.map_or("-".to_owned(), |_| format!("{start:.1?}"));
         let points = points.map_or("-".to_owned(), |points| format!("{points:.0}"));
         let transitions = if work.transitions == 0 { "-".to_owned() } else { work.transitions.to_string() };
         let live = work.live.map_or("-".to_owned(), |live| live.to_string());
         let (lowest, rate, highest) = (of(*lowest), of(*median), of(*highest));
         let ratio = first / median;
         println!(
-            "| {name} | {points} | {} | {transitions} | {live} | {rate} ({lowest} to {highest}) | {ratio:.2}x |",
+            "| {name} | {points} | {start} | {} | {transitions} | {live} | {rate} ({lowest} to {highest}) | {ratio:.2}x |",
             work.each.unwrap_or(work.units)
         );
     }
