@@ -122,6 +122,12 @@ thread_local! {
     static POOL: RefCell<Pool> = RefCell::new(Pool::new());
 }
 
+/// `POOL.with_borrow_mut`, by way of what the standard library inlines.
+#[inline]
+fn with_pool<R>(f: impl FnOnce(&mut Pool) -> R) -> R {
+    POOL.try_with(|pool| f(&mut pool.borrow_mut())).unwrap_or_else(|_| bug!("a task is polled while its thread ends"))
+}
+
 /// A call on its own stack. One that is dropped before it has returned is left where it stands, since others may point into its stack.
 pub(in crate::live) struct Stacked<'b, R> {
     /// None only when it is dropped.
@@ -138,8 +144,7 @@ impl<'b, R> Stacked<'b, R> {
     /// A call that has not begun. It must not panic.
     #[inline]
     pub(in crate::live) fn new(locals: Locals, call: impl FnOnce() -> R + 'b) -> Self {
-        let (stack, (seat, is_main), alarm) =
-            POOL.with_borrow_mut(|pool| (pool.stacks.pop(), pool.seat(locals), pool.alarm));
+        let (stack, (seat, is_main), alarm) = with_pool(|pool| (pool.stacks.pop(), pool.seat(locals), pool.alarm));
         let stack = stack.unwrap_or_else(new_stack);
         let top = stack.base().get();
         let run = |yielder: &Yielder<Resume, Pause>, _| {
@@ -215,7 +220,7 @@ impl<R> Drop for Stacked<'_, R> {
     #[inline]
     fn drop(&mut self) {
         let (Some(coroutine), seat) = (self.coroutine.take(), self.seat.take()) else { return };
-        POOL.with_borrow_mut(|pool| {
+        with_pool(|pool| {
             pool.is_main_taken &= !self.is_main;
             if coroutine.done() {
                 pool.stacks.push(coroutine.into_stack());

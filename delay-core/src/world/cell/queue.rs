@@ -92,6 +92,7 @@ impl Queue {
     }
 
     /// The actor begins to wait for room.
+    #[inline]
     pub(in crate::world) fn want_room(cx: &mut Cx<'_>) {
         let mut look = Look::default();
         look.at(ROOM, Kind::Miss);
@@ -218,10 +219,16 @@ impl Queue {
             Delivery::PerSender => buffer.messages.take_head(alternative),
         }?;
         if buffer.is_bounded() {
-            cx.report(&self.0, ROOM, Verb::Vacate);
+            self.vacate(cx);
             cx.effects.add(if had_room { Effects::NONE } else { Effects::ROOM });
         }
         Some(taken)
+    }
+
+    /// A message leaves a bounded queue.
+    #[inline(always)]
+    pub(in crate::world) fn vacate(&self, cx: &mut Cx<'_>) {
+        cx.report(&self.0, ROOM, Verb::Vacate);
     }
 
     #[inline]
@@ -265,11 +272,13 @@ impl Buffer {
         !self.is_bounded() || self.room() > 0
     }
 
-    fn room(&self) -> u32 {
+    #[inline]
+    pub(in crate::world) fn room(&self) -> u32 {
         self.unused().saturating_sub(self.backlog.len() as u32)
     }
 
     /// The room, with what belongs to the backlog.
+    #[inline]
     pub(in crate::world) fn unused(&self) -> u32 {
         self.capacity.saturating_sub(self.len()).saturating_sub(self.reserved)
     }

@@ -229,6 +229,9 @@ impl World {
             MailboxOp::Receive | MailboxOp::Send(_) | MailboxOp::Reserve | MailboxOp::Closed => {
                 let slot = state.tasks[ledger.actor()].insert(Op::Mailbox(object, op), site);
                 state.mailboxes[object].begin_wait(&op, &mut ledger.at(Place::object(object)));
+                if matches!(op, MailboxOp::Send(_)) && ledger.recorder.is_idle && !state.environment.is_hostile() {
+                    state.fast_path(ledger).waits_to_send(object);
+                }
                 Answer::Pending(slot)
             }
             MailboxOp::TrySend(content) => {
@@ -239,11 +242,7 @@ impl World {
                 else {
                     return self.apply_to_rule(object, op);
                 };
-                let (actor, mut wake) = (self.actor(), self.wake());
-                if must_wake {
-                    wake.readers(object);
-                }
-                wake.tell_sent(actor, object);
+                self.wake().after_fast_send(object, must_wake);
                 Answer::Sent(message)
             }
             MailboxOp::AddSender => {

@@ -14,7 +14,7 @@ use crate::{
         record::{Mask, read_set::Queued, waiters::leave},
         rules::{
             faults::Move,
-            mailbox::{After, Mailbox, kind_of},
+            mailbox::{After, Granted, Mailbox, kind_of},
             node::Decision,
             shared::Wait,
             task::{Flags, Manner, Pending, Queueing, Stage, Tasks},
@@ -83,10 +83,17 @@ impl World {
         Some(self.grant_op(slot, alternative))
     }
 
-    /// Grants a choice if it is a receive that takes the fast path.
+    /// Grants a choice if it takes the fast path.
     #[inline(always)]
     pub(crate) fn grant_in_fast_path(&mut self, choice: Choice) -> bool {
-        self.ledger.recorder.is_idle && self.state.is_settled() && self.state.fast_path(&mut self.ledger).grant(choice)
+        if !self.ledger.recorder.is_idle || !self.state.is_settled() {
+            return false;
+        }
+        let granted = self.state.fast_path(&mut self.ledger).grant(choice);
+        if let Some(Granted::Send { to, must_wake }) = granted {
+            self.wake().after_fast_send(to, must_wake);
+        }
+        granted.is_some()
     }
 
     /// What comes after the actor was polled, if that takes the fast path.

@@ -331,8 +331,8 @@ impl Task {
 
     /// Whether what is said of its fast path is so.
     pub(in crate::world) fn waits_in_fast_path(&self, from: Object) -> bool {
-        let receives = |only: &Pending| only.op == Op::Mailbox(from, MailboxOp::Receive) && only.is_waiting();
-        let waits = self.pending.first().is_some_and(receives);
+        let is_it = |op| matches!(op, Op::Mailbox(object, MailboxOp::Receive | MailboxOp::Send(_)) if object == from);
+        let waits = self.pending.first().is_some_and(|only| is_it(only.op) && only.is_waiting());
         waits && self.in_use == 1 && self.unseen == 0 && self.is_live() && !self.is_aborted()
     }
 

@@ -140,6 +140,14 @@ impl Wake<'_> {
     }
 
     #[inline(always)]
+    pub(in crate::world) fn after_fast_send(&mut self, to: Object, must_wake: bool) {
+        if must_wake {
+            self.readers(to);
+        }
+        self.tell_sent(self.ledger.actor(), to);
+    }
+
+    #[inline(always)]
     pub(in crate::world) fn tell_sent(&mut self, from: Process, object: Object) {
         if let Some(to) = self.state.mailboxes.unnoted(object).reader.filter(|_| self.state.tells_sent) {
             self.ledger.events.push(Event::Sent { from, to });

@@ -1,7 +1,7 @@
-//! The rule of an unbounded channel with one reader, while nothing is recorded. It does what the general rule and the door do, but does
+//! The rule of a channel with one reader and room, while nothing is recorded. It does what the general rule and the door do, but does
 //! not ask what has only one answer. The tests `ground_truth` compare the two.
 //!
-//! Invariant: a task that has a mailbox as its fast path waits for nothing but to receive from it, by its first slot.
+//! Invariant: a task that has a mailbox as its fast path waits for nothing but to receive from it or to send to it, by its first slot.
 
 use super::{Mailbox, kind_now, kind_of};
 use crate::{
@@ -9,7 +9,7 @@ use crate::{
     world::{
         assume::Point,
         cell::{Ledger, Phase},
-        op::{Answer, Choice, Content, MailboxOp, Op, Place},
+        op::{Answer, Choice, Content, Letter, MailboxOp, Op, Place},
         record::{history::History, read_set::Queued, undo::Table},
         rules::task::Tasks,
     },
@@ -24,10 +24,20 @@ pub const FAST_SLOT: Slot = Slot(0);
 pub enum After {
     /// The task took another message, and is to be polled again.
     Took,
-    /// It waits for a message: the step is over, and settled.
+    /// It waits for a message, or to send one: the step is over, and settled.
     Settled,
     /// It does not take the fast path.
     Outside,
+}
+
+/// What the fast path has granted.
+pub(in crate::world) enum Granted {
+    Receive,
+    /// `must_wake`: its readers have yet to be woken.
+    Send {
+        to: Object,
+        must_wake: bool,
+    },
 }
 
 /// The tables, while none keeps or notes anything.
@@ -62,6 +72,13 @@ impl FastPath<'_> {
         Some(FAST_SLOT)
     }
 
+    /// The actor has begun to wait for a send.
+    #[inline(always)]
+    pub(in crate::world) fn waits_to_send(self, to: Object) {
+        let state = self.tasks.plain_mut(self.ledger.actor());
+        state.fast_path = (state.in_use == 1 && self.mailboxes.unnoted(to).is_straight).then_some(to);
+    }
+
     /// The first message of a mailbox, if only one task waits for it.
     #[inline(always)]
     fn first(&self, from: Object) -> Option<Queued> {
@@ -69,16 +86,51 @@ impl FastPath<'_> {
         mailbox.queue.peek().messages.first_unnoted().copied().filter(|_| mailbox.readers.unnoted().len() == 1)
     }
 
-    /// Grants a choice, if it is such a receive.
+    /// Grants a choice, if it is such an op and nobody gains or loses room by it.
     #[inline(always)]
-    pub(in crate::world) fn grant(mut self, Choice { process, alternative }: Choice) -> bool {
+    pub(in crate::world) fn grant(mut self, Choice { process, alternative }: Choice) -> Option<Granted> {
         // One that is of another execution has a fast path still.
-        let state = self.tasks.unnoted_get(process).filter(|state| alternative < state.alternatives && state.is_live());
-        let Some(from) = state.and_then(|state| state.fast_path) else { return false };
-        let Some(first) = self.first(from) else { return false };
+        let state =
+            self.tasks.unnoted_get(process).filter(|state| alternative < state.alternatives && state.is_live())?;
+        let object = state.fast_path?;
+        let (mailbox, assumptions) = (self.mailboxes.unnoted(object), &self.ledger.assumptions);
+        // Movers and fairness ask who has competed for a channel.
+        let is_followed = assumptions.has_movers() || assumptions.sees_heat();
+        let buffer = mailbox.queue.peek();
+        let is_bounded = buffer.is_bounded();
+        if let Op::Mailbox(_, MailboxOp::Send(letter)) = state.pending[FAST_SLOT.index()].op {
+            let is_plain = !is_followed && !mailbox.closed.peek() && (!is_bounded || buffer.room() > 1);
+            return is_plain.then(|| self.grant_send(process, object, letter));
+        }
+        let first = self.first(object).filter(|_| !is_bounded || buffer.has_room() && !is_followed)?;
+        self.begin_step(process);
+        if is_bounded {
+            self.mailboxes.unnoted(object).queue.vacate(&mut self.ledger.at(Place::object(object)));
+        }
+        self.receive(process, object, first, false);
+        Some(Granted::Receive)
+    }
+
+    #[inline(always)]
+    fn begin_step(&mut self, task: Process) {
         self.ledger.begin_grant();
-        self.tasks.begin_step(process, self.ledger);
-        self.receive(process, from, first, false)
+        self.tasks.begin_step(task, self.ledger);
+    }
+
+    #[inline(always)]
+    fn grant_send(&mut self, task: Process, to: Object, letter: Letter) -> Granted {
+        self.begin_step(task);
+        self.ledger.progress.steps += 1;
+        let (mailbox, cx) = (self.mailboxes.plain_mut(to), &mut self.ledger.at(Place::object(to)));
+        mailbox.writers.forget(task);
+        mailbox.closed.refuses(false, cx);
+        if mailbox.queue.peek().is_bounded() {
+            mailbox.queue.occupy(cx);
+        }
+        let kind = Op::Mailbox(to, MailboxOp::Send(letter)).tag() << 8 | kind_of(Answer::Sent(Message(0)));
+        let (message, must_wake) = self.push(to, letter.content, kind);
+        self.tasks.plain_mut(task).grant(FAST_SLOT, Answer::Sent(message));
+        Granted::Send { to, must_wake }
     }
 
     /// Takes the first message. Inside a step that is only done if it need not be a step of its own: says whether it was.
@@ -121,9 +173,15 @@ impl FastPath<'_> {
         let (Some(from), before) = (state.fast_path, state.alternatives) else { return After::Outside };
         debug_assert!(state.waits_in_fast_path(from), "nothing was granted that it has not looked at");
         let mailbox = self.mailboxes.unnoted(from);
-        let has_message = mailbox.queue.peek().messages.first_unnoted().is_some();
-        let now = u32::from(has_message || mailbox.is_over_once_empty());
-        if has_message && state.handles == 0 && !self.tasks.are_many() {
+        let buffer = mailbox.queue.peek();
+        let sends = matches!(state.pending[FAST_SLOT.index()].op, Op::Mailbox(_, MailboxOp::Send(_)));
+        let has_message = !sends && buffer.messages.first_unnoted().is_some();
+        let now = u32::from(if sends {
+            mailbox.closed.peek() || buffer.has_room()
+        } else {
+            has_message || mailbox.is_over_once_empty()
+        });
+        if has_message && !buffer.is_bounded() && state.handles == 0 && !self.tasks.are_many() {
             let Some(first) = self.first(from) else { return After::Outside };
             if self.receive(task, from, first, true) {
                 return After::Took;
@@ -136,20 +194,26 @@ impl FastPath<'_> {
         After::Settled
     }
 
-    /// Sends, if the mailbox is such a channel and open. Says too whether its readers have yet to be woken.
+    /// Sends at once, if the mailbox is such a channel, unbounded and open. Says too whether its readers have yet to be woken.
     #[inline(always)]
     pub(in crate::world) fn send(mut self, to: Object, content: Content) -> Option<(Message, bool)> {
-        let (mailbox, from) = (self.mailboxes.unnoted(to), self.ledger.actor());
-        if !mailbox.is_straight || mailbox.closed.peek() {
+        let mailbox = self.mailboxes.unnoted(to);
+        if !mailbox.is_straight || mailbox.closed.peek() || mailbox.queue.peek().is_bounded() {
             return None;
         }
-        let cx = &mut self.ledger.at(Place::object(to));
-        mailbox.closed.refuses(false, cx);
-        mailbox.queue.offer(from, true, cx);
+        mailbox.closed.refuses(false, &mut self.ledger.at(Place::object(to)));
+        Some(self.push(to, content, kind_now(MailboxOp::TrySend(None), Answer::Sent(Message(0)))))
+    }
+
+    /// The rest of a send, which the actor's history has as this `kind`.
+    #[inline(always)]
+    fn push(&mut self, to: Object, content: Content, kind: u64) -> (Message, bool) {
+        let from = self.ledger.actor();
+        self.mailboxes.unnoted(to).queue.offer(from, true, &mut self.ledger.at(Place::object(to)));
         let message = self.ledger.next_message();
         // Where no histories are kept, nothing asks what it is.
         let id = if self.ledger.keeps_histories() {
-            observe_send(to, content.as_ref(), self.ledger)
+            observe_send(to, content.as_ref(), kind, self.ledger)
         } else {
             Fingerprint::default()
         };
@@ -164,7 +228,7 @@ impl FastPath<'_> {
             [reader] => !self.wake(reader),
             _ => true,
         };
-        Some((message, must_wake))
+        (message, must_wake)
     }
 
     /// The first message has come for a task that waits. Returns false if it does so outside the fast path.
@@ -182,11 +246,11 @@ impl FastPath<'_> {
 
 /// What a message is called that the actor has sent, and sees sent.
 #[inline(never)]
-fn observe_send(to: Object, content: Option<&Fingerprint>, ledger: &mut Ledger) -> Fingerprint {
+fn observe_send(to: Object, content: Option<&Fingerprint>, kind: u64, ledger: &mut Ledger) -> Fingerprint {
     let (from, about) = (ledger.actor(), ledger.names.object_short(to));
     let history = ledger.histories.plain_mut(from);
     let id = content.copied().unwrap_or_else(|| history.origin(ledger.names.process_short(from), about));
-    history.observe(about, kind_now(MailboxOp::TrySend(None), Answer::Sent(Message(0))), None);
+    history.observe(about, kind, None);
     ledger.histories.mark_dirty(from);
     id
 }

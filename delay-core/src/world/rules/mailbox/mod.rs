@@ -25,8 +25,8 @@ use delay_formats::{
     hash::{Domain, Fingerprint},
     settings::{Delivery, fault::Kind},
 };
-pub(in crate::world) use fast_path::FastPath;
 pub use fast_path::{After, FAST_SLOT};
+pub(in crate::world) use fast_path::{FastPath, Granted};
 use network::Fate;
 
 #[derive(Debug)]
@@ -39,7 +39,7 @@ pub struct Mailbox {
     pub(in crate::world) is_networked: bool,
     /// Its messages can be duplicated.
     copies: bool,
-    /// It is a channel without bounds: what is sent is there, and is received in that order.
+    /// It is a channel: what is sent is there, and is received in that order.
     pub(in crate::world) is_straight: bool,
     /// The task that last waited to receive from it.
     pub(in crate::world) reader: Option<Process>,
@@ -110,7 +110,7 @@ impl Mailbox {
         buffer.backlog.clear();
         (*senders, *closed, *host, *print) = (Senders::ONE, Closed::default(), Host::default(), Fingerprint::default());
         (*is_networked, *copies, *reader) = (false, false, None);
-        *is_straight = delivery == Delivery::Fifo && capacity == u32::MAX;
+        *is_straight = delivery == Delivery::Fifo;
         readers.reset();
         writers.reset();
     }
