@@ -37,6 +37,8 @@ pub(crate) struct Worker<'b, 'm> {
     pub(super) coverage: Coverage,
     /// Of the last run. Kept for the room it has.
     pub(super) positions: Positions,
+    /// A random execution is cut after so many choices.
+    pub(super) length: u32,
 }
 
 impl<'b, 'm> Worker<'b, 'm> {
@@ -44,7 +46,13 @@ impl<'b, 'm> Worker<'b, 'm> {
     pub(super) fn new(program: Program<'b>, settings: &Settings, budget: &'m Budget<'_>) -> Self {
         let mut live = program.live();
         live.keep_histories(Histories::IfNeeded);
-        Self { live, meter: budget.meter(), coverage: Coverage::new(settings), positions: Positions::default() }
+        Self {
+            live,
+            meter: budget.meter(),
+            coverage: Coverage::new(settings),
+            positions: Positions::default(),
+            length: u32::MAX,
+        }
     }
 
     /// A sample is over and went well. Now and then its last execution is repeated, to see that the program is a function

@@ -31,6 +31,18 @@ impl Walk {
     pub(super) const UNIFORM: Self = Self { depth: u32::MAX, one_in: 1 };
 }
 
+/// The least that an execution of an endless program gets.
+const SHORTEST: u32 = 512;
+
+/// Executions twice as long are half as many, so each length gets the same time.
+fn length(settings: &Settings, number: u64) -> u32 {
+    if settings.plan.cuts_samples {
+        SHORTEST.saturating_mul(2u32.saturating_pow(number.trailing_ones()))
+    } else {
+        u32::MAX
+    }
+}
+
 /// Takes as many samples as asked for, or until the budget ends.
 pub(super) fn search(
     program: Program<'_>,
@@ -40,12 +52,16 @@ pub(super) fn search(
     keep: &Keep<'_>,
 ) -> Outcome {
     let mut worker = Worker::new(program, settings, budget);
+    worker.length = length(settings, 0);
     let sampler = match Sampler::new(settings.algorithm(), explorer, settings, &mut worker) {
         Ok(sampler) => sampler,
         Err(trial) => return worker.outcome(trial),
     };
     drop(worker);
-    let sampler = |worker: &mut Worker<'_, '_>, number: u64| sampler.sample(worker, number);
+    let sampler = |worker: &mut Worker<'_, '_>, number: u64| {
+        worker.length = length(settings, number);
+        sampler.sample(worker, number)
+    };
     let take = |numbers: Numbers| parallel::sample(program, settings, budget, numbers, &sampler);
     let begin = || Sampled::from_starts(Coverage::new(settings), []);
     let mut sampled = keep.sampled(settings).unwrap_or_else(begin);
@@ -75,7 +91,7 @@ pub(super) fn walk(
     worker.live.restart();
     let mut cursor = Cursor::before(explorer.clone());
     cursor.tell(worker.live.world().events());
-    while worker.live.status() == Status::Running && step < depth {
+    while worker.live.status() == Status::Running && step < depth.min(worker.length) {
         let count = worker.live.world().state.choice_count();
         let delays = if count > 1 && (one_in == 1 || random.below(one_in) == 0) {
             random.below(count as usize) as u32

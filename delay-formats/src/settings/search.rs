@@ -142,11 +142,13 @@ pub struct Plan {
     pub movers: bool,
     /// Random executions run beside the search, whatever its size and mode.
     pub probes: bool,
+    /// The program does not end, so a sampler cuts most of its executions short.
+    pub cuts_samples: bool,
 }
 
 impl Plan {
     /// That of a test without settings.
-    pub const DEFAULT: Self = Self { is_large: false, samples: true, movers: true, probes: true };
+    pub const DEFAULT: Self = Self { is_large: false, samples: true, movers: true, probes: true, cuts_samples: false };
 }
 
 /// The bounds of a search.

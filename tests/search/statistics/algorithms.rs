@@ -207,3 +207,24 @@ fn sparse_samples_reach_a_late_fault() {
     assert!(checker(Algorithm::Sparse).samples(20_000).measure(body).report.is_failure());
     assert!(!checker(Algorithm::Random).samples(200).measure(body).report.is_failure());
 }
+
+#[test]
+fn a_sampler_tries_many_beginnings_of_an_endless_program_and_some_long_runs() {
+    let fails = async |one_in: usize, after: u32| {
+        let is_doomed = choose(one_in).await == one_in - 1;
+        for round in 0.. {
+            assert!(!is_doomed || round < after);
+            time::sleep(Duration::from_secs(1)).await;
+        }
+    };
+    for algorithm in [Algorithm::Random, Algorithm::Pct, Algorithm::Pos] {
+        let checker = checker(algorithm).endless(true).jobs(1);
+        let rare = checker.measure(|| fails(100, 0));
+        assert!(
+            rare.report.failure.is_some() && rare.steps < 10_000 * rare.executions,
+            "{algorithm:?}: {}",
+            rare.steps
+        );
+        assert!(checker.measure(|| fails(2, 5_000)).report.failure.is_some(), "{algorithm:?}");
+    }
+}

@@ -40,7 +40,7 @@ pub(super) fn execute(
     let (mut processes, mut choices, mut steps) = (Vec::new(), 0, 0);
     let live = &mut worker.live;
     live.restart();
-    while live.status() == Status::Running {
+    while live.status() == Status::Running && live.path().len() < worker.length as usize {
         let world = live.world();
         choices += u32::from(world.state.choice_count() > 1);
         let (process, alternatives) = world.state.choosing().unwrap_or_else(|| {

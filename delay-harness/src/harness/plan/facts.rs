@@ -146,6 +146,14 @@ impl Session<'_, '_> {
         })
     }
 
+    /// Who asks for a number of samples, or for a temperature, gets whole executions. Shards and saved searches must agree on theirs.
+    pub(super) fn cuts_samples(&self, first: WarmUp) -> bool {
+        let settings = &self.settings;
+        let wants_whole = settings.samples.is_some() || self.program.options.temperature.is_some();
+        let is_alone = settings.shard.is_whole() && self.checkpoint.is_none();
+        settings.mode == Mode::Random && first.is_endless && !wants_whole && is_alone
+    }
+
     /// The bound that makes a pass.
     pub(super) fn passing_delays(&self, first: WarmUp) -> u32 {
         self.settings.max_delays.unwrap_or(PASSING_DELAYS.max(first.delays_for_faults))

@@ -86,6 +86,7 @@ pub(super) fn run(session: &mut Session<'_, '_>, explorer: &AnyExplorer) -> Repo
     if !run.session.budget.room().stays_full() {
         run.first = refine(|| run.warm_up());
     }
+    run.session.settings.plan.cuts_samples = run.session.cuts_samples(run.first);
     run.facts.set(Fact::Long, run.first.is_long);
     run.assume(&Change::Begin);
     refine(|| run.go_on());
