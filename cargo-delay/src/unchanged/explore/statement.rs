@@ -86,7 +86,7 @@ impl Session<'_> {
             OtherFlavor::Searched(searched) => {
                 lines[0] = match &survey.written {
                     Some(_) => format!("{}; on several threads {}", lines[0], reach(searched)),
-                    None => format!("no choice on its own thread; on several {}", reach(searched)),
+                    None => format!("no choice on its own thread; on several threads {}", reach(searched)),
                 };
                 // The test as it is written has its claim without these.
                 let is_asked = self.job.policy.denied.contains(&Risk::Flavor);
@@ -124,7 +124,7 @@ impl Session<'_> {
         }
         let verdict =
             if self.job.policy.expects_failure { Verdict::ExpectedFailure } else { Verdict::Risk(foremost.kinds()) };
-        Ok((verdict, format!("{}\nwithout that, {statement}", foremost.how)))
+        Ok((verdict, format!("{}\napart from this risk, {statement}", foremost.how)))
     }
 
     pub(super) fn inconclusive(&self, statement: &str) -> Ended {
