@@ -35,6 +35,9 @@ const COMPARISONS: [Comparison; 4] =
 
 fn main() -> ExitCode {
     let words: Vec<String> = std::env::args().skip(1).collect();
+    if let [flag, name] = &words[..] && flag == "--once" {
+        return once(name);
+    }
     let is_asked = |name: &str| words.is_empty() || words.iter().any(|word| name.contains(word.as_str()));
     let asked: Vec<&Comparison> = COMPARISONS.iter().filter(|(name, _)| is_asked(name)).collect();
     if asked.is_empty() {
@@ -45,6 +48,21 @@ fn main() -> ExitCode {
     for (_, compare) in asked {
         compare();
     }
+    ExitCode::SUCCESS
+}
+
+/// A fixed amount of our own work, whose instructions `.ci/slow speed` counts.
+fn once(name: &str) -> ExitCode {
+    match name {
+        "ring" => ours::sample::<Bounded>(Program::Ring(8, 100), 400),
+        "commit" => ours::sample::<Unbounded>(Program::TwoPhaseCommit(3), 10_000),
+        "dpor" => ours::reduce::<Bounded>(Program::FanIn(3, 3)),
+        "voting" => ours::exhaust_voting(5, true),
+        _ => {
+            eprintln!("no search is called {name}: there are ring, commit, dpor and voting");
+            return ExitCode::FAILURE;
+        }
+    };
     ExitCode::SUCCESS
 }
 
