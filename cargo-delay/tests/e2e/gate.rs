@@ -90,7 +90,13 @@ fn a_risk_fails_the_run_only_if_it_is_denied() {
 #[test]
 fn what_is_right_passes_and_says_how_far() {
     GATE.cargo_test(&[], &["--lib", "--", "passes::", "risks::", "open::"]).ends_with(0);
-    explore(&GATE, "--samples 150 passes:: --deny risks --inconclusive deny").ends_with(0).does_not_say("warning");
+    for tests in ["passes:: --skip outlasts", "outlasts --without slow-tasks"] {
+        explore(&GATE, &format!("--samples 150 {tests} --deny risks --inconclusive deny"))
+            .ends_with(0)
+            .does_not_say("warning");
+    }
+    // That one holds only while no thread is late.
+    explore(&GATE, "--samples 150 outlasts").ends_with(0).says(&["RISK", "is 1 ms late"]);
     let once = GATE.delay(&["test", "passes::alone", "names_its_flavor"]).ends_with(0);
     once.says(&["its first schedule offers no choice", "2 passed (2 had no choice)"]);
     let open = explore(&GATE, "open::").ends_with(0);

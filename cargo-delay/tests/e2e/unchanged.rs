@@ -91,7 +91,11 @@ fn bugs_beside_the_runtime_are_found() {
 #[test]
 fn a_task_is_delayed_before_its_end_and_the_hints_repeat_the_build() {
     let hints = ["before_its_end.trace --lib\nkeep it with", "before_its_end.trace --lib\n"];
-    explore("40", "before_its_end --lib").ends_with(100).says(&["task 1 is about to end and is delayed"]).says(&hints);
+    // A sample may show the same by a short delay of main, which the bound does not have.
+    explore("40", "before_its_end --lib --max-delays 1")
+        .ends_with(100)
+        .says(&["task 1 is about to end and is delayed"])
+        .says(&hints);
 }
 
 #[test]

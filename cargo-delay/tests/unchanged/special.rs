@@ -145,8 +145,9 @@ async fn fails_as_written() {
 
 #[tokio::test]
 async fn before_its_end() {
-    let (sender, receiver) = tokio::sync::oneshot::channel();
-    let task = tokio::spawn(async move { sender.send(()).unwrap() });
-    receiver.await.unwrap();
-    assert!(task.is_finished());
+    use std::sync::atomic::{AtomicBool, Ordering::SeqCst};
+    static IS_DONE: AtomicBool = AtomicBool::new(false);
+    let task = tokio::spawn(async { IS_DONE.store(true, SeqCst) });
+    tokio::task::yield_now().await;
+    assert!(!IS_DONE.load(SeqCst) || task.is_finished());
 }
