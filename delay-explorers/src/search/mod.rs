@@ -48,6 +48,7 @@ pub mod visited;
 mod walk;
 mod worker;
 
+pub use guided::stalls;
 use crate::any::AnyExplorer;
 use budget::Budget;
 use delay_core::live::{Body, Live, Options};

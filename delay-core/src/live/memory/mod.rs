@@ -173,6 +173,11 @@ impl Memory {
         self.corners | if splits.has_class(Class::Fresh) && statics::are_counters() { 0 } else { statics::corners() }
     }
 
+    /// Where a task has used a watched word, if nobody has since.
+    pub(super) fn last_access(&self, task: Process) -> Option<Site> {
+        self.last.filter(|(by, ..)| *by == task).map(|(.., site)| site)
+    }
+
     /// An execution begins.
     pub(super) fn reset(&mut self) {
         self.heap.clear();

@@ -26,6 +26,11 @@ impl Live<'_> {
         self.outside().labels.awaited_at(task, site)
     }
 
+    /// Where a task has used watched memory, if nobody has since.
+    pub fn last_access(&self, task: Process) -> Option<Site> {
+        self.memory.as_ref()?.last_access(task)
+    }
+
     pub fn monitor_states(&self) -> Vec<MonitorState> {
         self.outside().labels.aliases.as_ref().map(|aliases| aliases.monitors.clone()).unwrap_or_default()
     }

@@ -487,7 +487,7 @@ impl Tasks {
     }
 
     /// The live tasks of a node.
-    pub(crate) fn members(&self, root: Process) -> Vec<Process> {
+    pub fn members(&self, root: Process) -> Vec<Process> {
         self.present().iter().copied().filter(|task| self.is_live(*task) && self[*task].node == Some(root)).collect()
     }
 

@@ -6,6 +6,7 @@
 mod archive;
 mod novelty;
 mod pace;
+pub mod stalls;
 mod sweep;
 
 use super::{

@@ -52,6 +52,8 @@ pub(super) enum Work {
     },
     /// Each execution with one fault, early timer or other order, for so many steps.
     Sweep(u64),
+    /// Each execution with one long stall, for so many steps.
+    Stalls(u64),
     /// Samples that learn, for so many steps.
     Guided(u64),
     Samples(&'static Mix),
@@ -166,6 +168,7 @@ pub(in crate::harness) const PHASES: &[Phase] = &[
     row("short samples",  Early, Work::Samples(&SHORT),     Until(80), &[Default, Outgrown],               &[]),
     row("one delay",      Early, ONE_DELAY,                 Part(25),  &[Default, Outgrown, Long],         &[]),
     row("one departure",  Early, Work::Sweep(1 << 18),      Part(32),  &[Default, Outgrown, Long, Faults], &[]),
+    row("one stall",      Aside, Work::Stalls(1 << 17),     Part(8),   &[Default, Outgrown, Long],         &[]),
     row("guided samples", Early, Work::Guided(1 << 21),     Until(70), &[Outgrown, Endless],               &[]),
     row("guided samples", Early, Work::Guided(1 << 20),     Part(3),   &[Default, Outgrown, Long, Faults], &[Endless]),
     row("guided samples", Early, Work::Guided(1 << 18),     Part(6),   &[Default, Outgrown, Long],         &[Endless, Faults]),

@@ -14,7 +14,7 @@ use delay_explorers::search::{
     mix::{self, Learnt},
     portfolio,
     saved::Keep,
-    scout,
+    scout, stalls,
 };
 use delay_formats::{
     coverage::{Corner, Coverage},
@@ -60,6 +60,10 @@ impl<'b> Run<'_, '_, 'b> {
             Work::Deep { delays, idle, states } => self.deep(delays, idle, &budget.up_to(states)),
             Work::Sweep(steps) => mix::sweep(program, explorer, &settings, budget, steps)
                 .map_or(Came::Nothing, |finding| self.sampled(finding.into())),
+            Work::Stalls(steps) => match stalls::search(program, explorer, &settings, budget, steps) {
+                Outcome { stop, .. } if !stop.is_open() => self.sampled(stop),
+                outcome => Came::Other(outcome),
+            },
             Work::Guided(steps) => {
                 // Where no number of states ends the test, more samples follow.
                 let is_timed = self.facts.has(Fact::Endless) && settings.limits.states.is_none();
