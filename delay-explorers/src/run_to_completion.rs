@@ -44,7 +44,10 @@ impl Stack {
     }
 
     fn sink(&mut self) {
-        self.0.rotate_right(1);
+        // `rotate_right` is slower on so few.
+        if let Some(top) = self.0.pop() {
+            self.0.insert(0, top);
+        }
     }
 }
 

@@ -210,6 +210,10 @@ impl Queue {
         self.numbers.len() as u32
     }
 
+    pub(super) fn is_empty_with(&self, delivery: Delivery) -> bool {
+        self.numbers.is_empty() && self.delivery == delivery
+    }
+
     /// The number of the message at a place; 0 if there is none.
     #[inline]
     pub(super) fn at(&self, place: u32) -> u32 {

@@ -178,11 +178,11 @@ impl TransitionCache {
     /// What the next unit of a choice does, if that is known.
     #[inline]
     fn find(&self, state: &State, process: Process, first: u32) -> Option<u32> {
-        let mut way = Way::Start(start(state, process, first)?);
+        let mut then = self.then(Way::Start(start(state, process, first)?))?;
         loop {
-            match self.then(way)?.end() {
+            match then.end() {
                 Ok(effect) => return Some(effect),
-                Err(at) => way = Way::Seen(at, self.see(state, self.points[at as usize].look)?),
+                Err(at) => then = self.then(Way::Seen(at, self.see(state, self.points[at as usize].look)?))?,
             }
         }
     }
@@ -274,10 +274,16 @@ impl TransitionCache {
         }
         // What is muddled was looked at, all of it: so what it is then is known.
         for (object, (delivery, queue)) in &unit.muddled {
-            self.deeds.push(StateUpdate::Move(*object, Move::Become(self.messages.list(*delivery, queue))));
+            let stays_empty = queue.is_empty()
+                && unit.seen.contains(&Seen::All(*object))
+                && state.queue(*object).is_some_and(|before| before.is_empty_with(*delivery));
+            if !stays_empty {
+                self.deeds.push(StateUpdate::Move(*object, Move::Become(self.messages.list(*delivery, queue))));
+            }
         }
         for (line, how) in &unit.waited {
-            self.add_waiting(from, *line, *how);
+            let last = state.line(*line).last().filter(|_| unit.seen.contains(&Seen::Waiting(*line)));
+            self.add_waiting(from, *line, *how, last.copied());
         }
         self.deeds.extend(unit.events[self.present.len()..].iter().map(|event| StateUpdate::Tell(*event)));
         let count = (self.deeds.len() - from) as u32;
@@ -285,19 +291,25 @@ impl TransitionCache {
         self.effects.len() as u32 - 1
     }
 
-    /// One more deed of the unit whose deeds begin there.
-    fn add_waiting(&mut self, from: usize, line: Line, how: Waits) {
+    /// One more deed of the unit whose deeds begin there. Two that undo each other are left out. `was_last` is who was seen to be last in the line.
+    fn add_waiting(&mut self, from: usize, line: Line, how: Waits, was_last: Option<Process>) {
         let is_of_line = |deed: &StateUpdate| match deed {
             StateUpdate::Wait(other, _) | StateUpdate::WaitAgain(other, _) => *other == line,
             StateUpdate::Change(_) | StateUpdate::Move(..) | StateUpdate::Tell(_) => false,
         };
         let last = self.deeds[from..].iter().rposition(is_of_line).map(|at| from + at);
-        if let (Some(last), Waits::Begins(process)) = (last, how)
-            && matches!(self.deeds[last], StateUpdate::Wait(_, Waits::Ends(ended)) if ended == process)
-        {
-            self.deeds[last] = StateUpdate::WaitAgain(line, process);
-        } else {
-            self.deeds.push(StateUpdate::Wait(line, how));
+        match (last.map(|at| (at, self.deeds[at])), how) {
+            (Some((at, StateUpdate::Wait(_, Waits::Begins(one)))), Waits::Ends(other)) if one == other => {
+                self.deeds.remove(at);
+            }
+            (Some((at, StateUpdate::Wait(_, Waits::Ends(one)))), Waits::Begins(other)) if one == other => {
+                if was_last == Some(one) && !self.deeds[from..at].iter().any(is_of_line) {
+                    self.deeds.remove(at);
+                } else {
+                    self.deeds[at] = StateUpdate::WaitAgain(line, one);
+                }
+            }
+            _ => self.deeds.push(StateUpdate::Wait(line, how)),
         }
     }
 
@@ -310,7 +322,8 @@ impl TransitionCache {
         let who = [Part::process(process.index()), Part::history(process.index())].map(Seen::Part);
         let Some(start) = start(state, process, first) else { return Leaf::Full };
         let mut way = Way::Start(start);
-        for seen in rest.iter().chain(&unit.seen).filter(|seen| !who.contains(seen)) {
+        let is_news = |(at, seen): &(usize, &Seen)| !who.contains(seen) && !follows(**seen, &unit.seen[..*at], state);
+        for seen in rest.iter().chain(unit.seen.iter().enumerate().filter(is_news).map(|(_, seen)| seen)) {
             let at = match self.then(way).map(Then::end) {
                 Some(Err(at)) => at,
                 Some(Ok(_)) => return Leaf::Full,
@@ -438,6 +451,16 @@ impl TransitionCache {
             self.rests.len() as u32
         })
     }
+}
+
+/// Whether what a unit sees follows from what it has seen before, so that its tree need not ask.
+fn follows(seen: Seen, earlier: &[Seen], state: &State) -> bool {
+    let Seen::Has(object, place) = seen else { return false };
+    earlier.iter().any(|earlier| match *earlier {
+        Seen::Count(of) | Seen::All(of) => of == object,
+        Seen::At(of, at) => of == object && place <= at && state.queue(of).is_some_and(|queue| at < queue.count()),
+        _ => false,
+    })
 }
 
 /// The first thing a unit is told by, where its step only goes on.

@@ -48,7 +48,6 @@ pub mod visited;
 mod walk;
 mod worker;
 
-pub use guided::stalls;
 use crate::any::AnyExplorer;
 use budget::Budget;
 use delay_core::live::{Body, Live, Options};
@@ -57,6 +56,7 @@ use delay_formats::{
     settings::{Algorithm, Mode, Reduction, Settings},
     verdict::{Conclusion, Deviation, Finding},
 };
+pub use guided::stalls;
 pub use run::{Ran, run};
 use saved::Keep;
 

@@ -76,6 +76,7 @@ impl<'s, 'b> Trail<'s, 'b> {
     /// Stands at the initial state.
     pub(super) fn begin(live: &'s mut Live<'b>, explorer: &AnyExplorer) -> Self {
         let learns = live.is_learning();
+        live.tell_sent(explorer.hears_sent());
         let walk = Walk::begin(live);
         let mut first = explorer.clone();
         first.tell(walk.events());

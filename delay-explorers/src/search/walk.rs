@@ -138,13 +138,19 @@ impl<'s, 'b> Walk<'s, 'b> {
         Ok(self.live)
     }
 
+    /// Whether what makes steps stands here.
+    #[inline]
+    pub(super) fn stands(&self) -> bool {
+        self.is_here || self.numbers.is_some()
+    }
+
     /// Has the live execution stand here, if that is what makes steps. Says whether it had to be brought.
     ///
     /// # Errors
     /// The program does not come here any more.
     #[inline]
     pub(super) fn stand(&mut self) -> Result<bool, Divergence> {
-        if self.is_here || self.numbers.is_some() {
+        if self.stands() {
             return Ok(false);
         }
         self.here().map(|_| true)

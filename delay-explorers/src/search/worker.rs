@@ -203,6 +203,11 @@ impl<'s, 'b> Worker<'s, 'b> {
     /// Brings the live execution to the top of the stack, if that is what makes the next step.
     #[inline]
     fn stand_at(&mut self, state: Fingerprint) -> Result<(), Halt> {
+        if self.trail.walk.stands() { Ok(()) } else { self.come_back_to(state) }
+    }
+
+    #[inline(never)]
+    fn come_back_to(&mut self, state: Fingerprint) -> Result<(), Halt> {
         if self.stand()? && self.trail.walk.fingerprint() != state {
             return Err(self.trail.diverged_here("the state it came to before", "another state"));
         }
@@ -306,9 +311,11 @@ impl<'s, 'b> Worker<'s, 'b> {
     /// The trail has come back to one of its states.
     #[inline]
     fn note_loop(&mut self) -> Result<(), Halt> {
-        if self.has_looped || self.trail.walk.has_returned() {
-            return Ok(());
-        }
+        if self.has_looped || self.trail.walk.has_returned() { Ok(()) } else { self.note_first_loop() }
+    }
+
+    #[cold]
+    fn note_first_loop(&mut self) -> Result<(), Halt> {
         self.has_looped = true;
         let is_locked_out = self.trail.walk.here().is_ok_and(|live| live.world().fairness().is_body_locked_out());
         self.look_for_stuck(self.has_returned || is_locked_out)

@@ -54,13 +54,14 @@ thread_local! {
 /// Puts it in place before user code runs, or takes it out afterwards.
 #[inline]
 pub(super) fn exchange(memory: &mut Option<Box<Memory>>) {
-    CURRENT.with_borrow_mut(|current| mem::swap(&mut **current, memory));
+    // Unlike `with`, this is inlined. It cannot fail.
+    _ = CURRENT.try_with(|current| mem::swap(&mut **current.borrow_mut(), memory));
 }
 
 /// Runs `f` on the one in place, unless that is under way.
 #[inline]
 fn with<R>(f: impl FnOnce(&mut Memory) -> R) -> Option<R> {
-    CURRENT.with(|current| current.try_borrow_mut().ok()?.as_deref_mut().map(f))
+    CURRENT.try_with(|current| current.try_borrow_mut().ok()?.as_deref_mut().map(f)).ok()?
 }
 
 fn is_free() -> bool {

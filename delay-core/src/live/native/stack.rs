@@ -1,5 +1,7 @@
 //! A call on a stack of its own, which can pause anywhere and go on later.
 //!
+//! A stack belongs to a *fiber*, which makes one call after the other: to set up a coroutine takes longer than most polls.
+//!
 //! Invariant: `running` points to the yielder of the call that runs on this thread, and is null while none does.
 
 #[cfg(can_interrupt)]
@@ -61,7 +63,12 @@ pub(in crate::live) enum Locals {
 
 /// The call that runs on this thread. It needs no destructor, so that hooks can ask while the thread ends.
 struct Running {
-    yielder: Cell<*const Yielder<Resume, Pause>>,
+    yielder: Cell<*const Yielder<Resume, Option<Pause>>>,
+    /// What an idle fiber runs when it is resumed: an instance of [`enter`].
+    entry: Cell<fn()>,
+    /// The two `Option`s of the [`Stacked::resume`] that is under way.
+    call: Cell<*mut ()>,
+    result: Cell<*mut ()>,
     top: Cell<usize>,
     is_beside: Cell<bool>,
     /// It is in a hook, which only the hook can unwind.
@@ -71,7 +78,8 @@ struct Running {
 
 /// What calls are made of.
 struct Pool {
-    stacks: Vec<DefaultStack>,
+    #[expect(clippy::vec_box, reason = "one is moved out and in for each poll")]
+    fibers: Vec<Box<Fiber>>,
     seats: Vec<Seat>,
     main: Option<Seat>,
     is_main_taken: bool,
@@ -83,7 +91,7 @@ impl Pool {
     fn new() -> Self {
         platform::watch_waits();
         Self {
-            stacks: Vec::new(),
+            fibers: Vec::new(),
             seats: Vec::new(),
             main: None,
             is_main_taken: false,
@@ -92,13 +100,46 @@ impl Pool {
         }
     }
 
-    /// Says too whether it is the main one.
     #[inline]
-    fn seat(&mut self, locals: Locals) -> (Option<Seat>, bool) {
-        match locals {
-            Locals::Shared => (None, false),
-            Locals::Main if !mem::replace(&mut self.is_main_taken, true) => (self.main.take().or_else(Seat::new), true),
-            Locals::Main | Locals::Worker => (self.seats.pop().or_else(Seat::new), false),
+    fn lend(&mut self, locals: Locals) -> Box<Fiber> {
+        let mut fiber = self.fibers.pop().unwrap_or_else(|| Fiber::new(self.alarm));
+        if locals != Locals::Shared {
+            self.seat(&mut fiber, locals);
+        }
+        fiber
+    }
+
+    #[inline(never)]
+    fn seat(&mut self, fiber: &mut Fiber, locals: Locals) {
+        fiber.is_main = locals == Locals::Main && !mem::replace(&mut self.is_main_taken, true);
+        fiber.seat = if fiber.is_main { self.main.take() } else { self.seats.pop() }.or_else(Seat::new);
+    }
+
+    #[inline]
+    fn take_back(&mut self, fiber: Box<Fiber>) {
+        if fiber.is_busy || fiber.is_main || fiber.seat.is_some() {
+            self.unseat(fiber);
+        } else {
+            self.fibers.push(fiber);
+        }
+    }
+
+    #[inline(never)]
+    fn unseat(&mut self, mut fiber: Box<Fiber>) {
+        let (seat, is_main) = (fiber.seat.take(), mem::take(&mut fiber.is_main));
+        self.is_main_taken &= !is_main;
+        if fiber.is_busy {
+            mem::forget(fiber);
+            seat.into_iter().for_each(Seat::abandon);
+            self.abandoned += 1;
+            ABANDONED.fetch_add(1, Ordering::Relaxed);
+            return;
+        }
+        self.fibers.push(fiber);
+        if is_main {
+            self.main = seat;
+        } else {
+            self.seats.extend(seat);
         }
     }
 }
@@ -113,7 +154,10 @@ thread_local! {
     static RUNNING: Running = const {
         Running {
             yielder: Cell::new(ptr::null()),
-            top: Cell::new(0),
+            entry: Cell::new(|| ()),
+ call: Cell::new(ptr::null_mut()),
+ result: Cell::new(ptr::null_mut()),
+ top: Cell::new(0),
             is_beside: Cell::new(false),
             is_foreign: Cell::new(false),
             alarm: Cell::new(None),
@@ -128,120 +172,157 @@ fn with_pool<R>(f: impl FnOnce(&mut Pool) -> R) -> R {
     POOL.try_with(|pool| f(&mut pool.borrow_mut())).unwrap_or_else(|_| bug!("a task is polled while its thread ends"))
 }
 
+/// The same for `RUNNING.with`.
+#[inline]
+fn with_running<R>(f: impl FnOnce(&Running) -> R) -> R {
+    RUNNING.try_with(f).unwrap_or_else(|_| bug!("it has no destructor"))
+}
+
+/// See the module. It yields none when a call has returned.
+struct Fiber {
+    coroutine: Coroutine<Resume, Option<Pause>, ()>,
+    top: usize,
+    alarm: &'static Alarm,
+    /// What follows is of its present call.
+    seat: Option<Seat>,
+    is_main: bool,
+    is_busy: bool,
+    is_foreign: bool,
+}
+
+impl Fiber {
+    #[cold]
+    fn new(alarm: &'static Alarm) -> Box<Self> {
+        /// Not inlined into the loop, which would keep the address of one call's thread-locals for the next.
+        #[inline(never)]
+        fn entry(yielder: &Yielder<Resume, Option<Pause>>) -> fn() {
+            with_running(|running| {
+                running.yielder.set(yielder);
+                running.entry.get()
+            })
+        }
+        let stack =
+            DefaultStack::new(limits::STACK_BYTES).expect("no memory for the stack of one more interrupted task");
+        let top = stack.base().get();
+        let coroutine = Coroutine::with_stack(stack, |yielder, _| {
+            loop {
+                entry(yielder)();
+                yielder.suspend(None);
+            }
+        });
+        Box::new(Self { coroutine, top, alarm, seat: None, is_main: false, is_busy: false, is_foreign: false })
+    }
+}
+
+impl Drop for Fiber {
+    fn drop(&mut self) {
+        // SAFETY: an idle fiber holds no values, and a busy one is only dropped by `Stacked::discard`.
+        unsafe { self.coroutine.force_reset() };
+    }
+}
+
+/// Moves a call to the stack of its fiber, and its result back.
+fn enter<F: FnOnce() -> R, R>() {
+    // SAFETY: the `resume` that has named this function points to an `Option<F>`, which it does not touch meanwhile.
+    let call = unsafe { (*with_running(|running| running.call.get()).cast::<Option<F>>()).take() };
+    let result = call.map(|call| call());
+    // SAFETY: a call only runs within a `resume` of its `Stacked<R>`, and the present one points to an empty `Option<R>`.
+    unsafe { with_running(|running| running.result.get()).cast::<Option<R>>().write(result) };
+}
+
 /// A call on its own stack. One that is dropped before it has returned is left where it stands, since others may point into its stack.
 pub(in crate::live) struct Stacked<'b, R> {
     /// None only when it is dropped.
-    coroutine: Option<Coroutine<Resume, Pause, R>>,
-    top: usize,
-    seat: Option<Seat>,
-    is_main: bool,
-    alarm: &'static Alarm,
-    is_foreign: bool,
-    borrows: PhantomData<&'b ()>,
+    fiber: Option<Box<Fiber>>,
+    borrows: PhantomData<Cell<(&'b (), R)>>,
 }
 
 impl<'b, R> Stacked<'b, R> {
-    /// A call that has not begun. It must not panic.
+    /// Room for a call.
     #[inline]
-    pub(in crate::live) fn new(locals: Locals, call: impl FnOnce() -> R + 'b) -> Self {
-        let (stack, (seat, is_main), alarm) = with_pool(|pool| (pool.stacks.pop(), pool.seat(locals), pool.alarm));
-        let stack = stack.unwrap_or_else(new_stack);
-        let top = stack.base().get();
-        let run = |yielder: &Yielder<Resume, Pause>, _| {
-            RUNNING.with(|running| running.yielder.set(yielder));
-            call()
-        };
-        // SAFETY: what the call borrows outlives `'b`, and so each `resume`; it is not resumed or unwound when it is dropped.
-        let coroutine = Some(unsafe { Coroutine::with_stack_unchecked(stack, run) });
-        Self { coroutine, top, seat, is_main, alarm, is_foreign: false, borrows: PhantomData }
+    pub(in crate::live) fn new(locals: Locals) -> Self {
+        Self { fiber: Some(with_pool(|pool| pool.lend(locals))), borrows: PhantomData }
+    }
+
+    #[inline]
+    fn fiber(&mut self) -> &mut Fiber {
+        self.fiber.as_mut().unwrap_or_else(|| bug!("it is not being dropped"))
     }
 
     /// Whether it has paused in a hook.
     pub(in crate::live) fn is_foreign(&self) -> bool {
-        self.is_foreign
+        self.fiber.as_ref().is_some_and(|fiber| fiber.is_foreign)
     }
 
     #[inline]
     pub(in crate::live) fn has_seat(&self) -> bool {
-        self.seat.is_some()
+        self.fiber.as_ref().is_some_and(|fiber| fiber.seat.is_some())
     }
 
     /// Runs `f` with the thread-locals of this call. A call with a seat is only resumed in there.
     pub(in crate::live) fn seated<T>(&mut self, f: impl FnOnce(&mut Self) -> T) -> T {
-        let Some(seat) = self.seat.take() else { return f(self) };
+        let Some(seat) = self.fiber().seat.take() else { return f(self) };
         let (mut f, mut result) = (Some(f), None);
         seat.enter(&mut || result = f.take().map(|f| f(self)));
-        self.seat = Some(seat);
+        self.fiber().seat = Some(seat);
         result.unwrap_or_else(|| bug!("a seat runs what it is given"))
     }
 
     /// Its next run is cut off after so many seconds. A patient alarm gives it more, until [`end_patience`].
     #[inline]
-    pub(in crate::live) fn set_alarm(&self, seconds: u32, is_patient: bool) {
-        self.alarm.set(seconds, is_patient);
+    pub(in crate::live) fn set_alarm(&mut self, seconds: u32, is_patient: bool) {
+        self.fiber().alarm.set(seconds, is_patient);
     }
 
-    /// Runs it until it returns or pauses.
+    /// Runs until the call pauses, or has put its result in place. The first time it takes `call`, which must not panic.
+    ///
+    /// Both stay where they are, since a copy of what was just written stalls the processor.
     #[inline]
-    pub(in crate::live) fn resume(&mut self, how: Resume) -> Result<R, Pause> {
-        RUNNING.with(|running| {
-            running.top.set(self.top);
+    pub(in crate::live) fn resume<F: FnOnce() -> R + 'b>(
+        &mut self,
+        call: &mut Option<F>,
+        result: &mut Option<R>,
+        how: Resume,
+    ) -> Option<Pause> {
+        let fiber = self.fiber();
+        with_running(|running| {
+            running.entry.set(enter::<F, R>);
+            running.call.set(ptr::from_mut(call).cast());
+            running.result.set(ptr::from_mut(result).cast());
+            running.top.set(fiber.top);
             running.is_beside.set(how == Resume::Beside);
-            running.is_foreign.set(self.is_foreign);
-            running.alarm.set(Some(self.alarm));
+            running.is_foreign.set(fiber.is_foreign);
+            running.alarm.set(Some(fiber.alarm));
         });
-        let Some(coroutine) = &mut self.coroutine else { bug!("it is not being dropped") };
-        let result = coroutine.resume(how);
-        self.alarm.clear();
-        self.is_foreign = RUNNING.with(|running| {
+        fiber.is_busy = true;
+        let CoroutineResult::Yield(pause) = fiber.coroutine.resume(how) else { bug!("a fiber does not end") };
+        fiber.alarm.clear();
+        fiber.is_busy = pause.is_some();
+        fiber.is_foreign = with_running(|running| {
             running.yielder.set(ptr::null());
             running.is_beside.set(false);
             running.is_foreign.replace(false)
         });
-        match result {
-            CoroutineResult::Return(result) => Ok(result),
-            CoroutineResult::Yield(pause) => {
-                if let Pause::Cut(_) = pause {
-                    platform::forget_panics();
-                }
-                Err(pause)
-            }
+        if let Some(Pause::Cut(_)) = pause {
+            platform::forget_panics();
         }
+        pause
     }
 
-    /// It was cut off in the destructors of a value, and its stack is used again.
-    pub(in crate::live) fn recycle(mut self) {
-        // SAFETY: such frames hold the rest of that value, which is leaked, and nothing that is pinned.
-        self.coroutine.iter_mut().for_each(|coroutine| unsafe { coroutine.force_reset() });
+    /// Frees the stack of a call without a seat that was cut off in the destructors of a value. Such frames hold the rest of that value,
+    /// which is leaked, and nothing that is pinned.
+    pub(in crate::live) fn discard(mut self) {
+        self.fiber = None;
     }
 }
 
 impl<R> Drop for Stacked<'_, R> {
     #[inline]
     fn drop(&mut self) {
-        let (Some(coroutine), seat) = (self.coroutine.take(), self.seat.take()) else { return };
-        with_pool(|pool| {
-            pool.is_main_taken &= !self.is_main;
-            if coroutine.done() {
-                pool.stacks.push(coroutine.into_stack());
-                if self.is_main {
-                    pool.main = seat;
-                } else if let Some(seat) = seat {
-                    pool.seats.push(seat);
-                }
-            } else {
-                mem::forget(coroutine);
-                seat.into_iter().for_each(Seat::abandon);
-                pool.abandoned += 1;
-                ABANDONED.fetch_add(1, Ordering::Relaxed);
-            }
-        });
+        if let Some(fiber) = self.fiber.take() {
+            with_pool(|pool| pool.take_back(fiber));
+        }
     }
-}
-
-#[cold]
-fn new_stack() -> DefaultStack {
-    DefaultStack::new(limits::STACK_BYTES).expect("no memory for the stack of one more interrupted task")
 }
 
 /// The calls that all threads have left where they stood.
@@ -256,11 +337,11 @@ pub(in crate::live) fn has_abandoned_too_many() -> bool {
 
 /// Pauses the running call.
 pub(in crate::live) fn pause(why: Pause) -> Resume {
-    let running = RUNNING.with(|running| running.yielder.get());
+    let running = with_running(|running| running.yielder.get());
     // SAFETY: by the invariant it is the yielder of the call that this code is part of, which lives until that returns.
     let Some(yielder) = (unsafe { running.as_ref() }) else { bug!("a task without a stack is interrupted") };
-    let how = yielder.suspend(why);
-    RUNNING.with(|now| now.yielder.set(running));
+    let how = yielder.suspend(Some(why));
+    with_running(|now| now.yielder.set(running));
     how
 }
 
@@ -273,12 +354,12 @@ pub(in crate::live) fn cut(why: Cut) -> ! {
 /// Whether the running code can pause.
 #[inline]
 pub fn is_running() -> bool {
-    RUNNING.with(|running| !running.yielder.get().is_null())
+    with_running(|running| !running.yielder.get().is_null())
 }
 
 /// Whether another call is paused beside the running one.
 pub(in crate::live) fn is_beside() -> bool {
-    RUNNING.with(|running| running.is_beside.get())
+    with_running(|running| running.is_beside.get())
 }
 
 /// The running call has no more seconds than it was given.
@@ -288,13 +369,13 @@ pub(in crate::live) fn end_patience() {
 
 /// That of the running call.
 pub(super) fn alarm() -> Option<&'static Alarm> {
-    RUNNING.with(|running| running.alarm.get()).filter(|_| is_running())
+    with_running(|running| running.alarm.get()).filter(|_| is_running())
 }
 
 /// The stack of the running call; empty if there is none.
 #[cfg(can_interrupt)]
 pub(super) fn bounds() -> std::ops::Range<usize> {
-    let top = RUNNING.with(|running| running.top.get());
+    let top = with_running(|running| running.top.get());
     if is_running() { top - limits::STACK_BYTES..top } else { 0..0 }
 }
 
@@ -312,11 +393,11 @@ pub(super) fn from_foreign<R>(hook: impl FnOnce(&Handler) -> R) -> Option<R> {
     struct Leave;
     impl Drop for Leave {
         fn drop(&mut self) {
-            RUNNING.with(|running| running.is_foreign.set(false));
+            with_running(|running| running.is_foreign.set(false));
         }
     }
     let handler = handler()?;
-    if RUNNING.with(|running| running.is_foreign.replace(true)) {
+    if with_running(|running| running.is_foreign.replace(true)) {
         return None;
     }
     let _leave = Leave;

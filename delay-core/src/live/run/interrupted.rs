@@ -72,13 +72,14 @@ impl Live<'_> {
 
     #[inline]
     pub(super) fn resume(&mut self, process: Process, further: Further, how: Option<Resume>) -> (Outcome, bool) {
+        let (mut call, mut result) = (None, None);
         let mut poll = if let Some(at) = self.paused.position(process) {
             self.paused.polls.remove(at).1
         } else if let Some(mut task) = self.tasks.get_mut(process.index()).and_then(Option::take) {
             let waker = self.handles[process.index()].waker.clone();
             let context = self.outside_mut();
             let (is_surveyed, due) = (context.survey.is_some(), context.wakers.due.take());
-            Stacked::new(context.locals_of(process), move || {
+            call = Some(move || {
                 if is_surveyed {
                     context::with(Context::survey_start);
                 }
@@ -87,7 +88,8 @@ impl Live<'_> {
                     context::with(Context::survey_end);
                 }
                 (task, polled)
-            })
+            });
+            Stacked::new(context.locals_of(process))
         } else {
             self.outside_mut().wakers.due = None;
             return (Ok(Polled::Gone), false);
@@ -95,23 +97,24 @@ impl Live<'_> {
         let how = how.unwrap_or(if self.paused.is_empty() { Resume::Alone } else { Resume::Beside });
         // Before the first spawn there is no task that it could wait for in vain.
         poll.set_alarm(self.options.poll_seconds, self.world().ledger.is_alone());
-        let (resumed, self_woken) = if poll.has_seat() {
-            on_seat(self, process, &mut poll, how)
+        let (pause, self_woken) = if poll.has_seat() {
+            on_seat(self, process, &mut poll, &mut |poll| poll.resume(&mut call, &mut result, how))
         } else {
-            self.polling(process, |_| poll.resume(how))
+            self.polling(process, |_| poll.resume(&mut call, &mut result, how))
         };
         self.outside_mut().stop_spinning();
         self.outside_mut().wakers.due = None;
-        match resumed {
-            Ok((task, polled)) => {
+        match (result, pause) {
+            (Some((task, polled)), _) => {
                 self.tasks[process.index()] = Some(task);
                 (polled, self_woken)
             }
-            Err(Pause::Cut(why)) => {
+            (None, Some(Pause::Cut(why))) => {
                 self.outside_mut().cut_off(process, why);
                 (Ok(Polled::Gone), false)
             }
-            Err(why) => {
+            (None, None) => crate::bug!("a poll returns or pauses"),
+            (None, Some(why)) => {
                 self.paused.polls.push((process, poll));
                 (Ok(Polled::Paused(why)), false)
             }
@@ -237,19 +240,19 @@ impl Live<'_> {
     /// Runs user code outside a poll. It may want a lock that an interrupted process holds, and must not panic. None if it was cut off.
     pub(super) fn call<R>(&mut self, process: Process, f: impl FnOnce() -> R) -> Option<R> {
         let is_beside = !self.paused.is_empty() && !self.world().ledger.is_draining;
-        let mut call = Stacked::new(Locals::Shared, f);
+        let (mut call, mut f, mut result) = (Stacked::new(Locals::Shared), Some(f), None);
         for round in 0..RETRIES_APART {
             let how = if is_beside && round == 0 { Resume::Beside } else { Resume::Alone };
             call.set_alarm(self.options.poll_seconds, false);
-            match self.installed(process, |_| call.resume(how)).0 {
-                Ok(result) => return Some(result),
-                Err(Pause::Cut(Cut::Aborts)) => {
-                    call.recycle();
+            match self.installed(process, |_| call.resume(&mut f, &mut result, how)).0 {
+                None => return result,
+                Some(Pause::Cut(Cut::Aborts)) => {
+                    call.discard();
                     self.outside_mut().cut_off(process, Cut::Aborts);
                     return None;
                 }
-                Err(Pause::Interrupted | Pause::Stalled) if is_beside => {}
-                Err(_) => break,
+                Some(Pause::Interrupted | Pause::Stalled) if is_beside => {}
+                Some(_) => break,
             }
             self.note_contention();
             self.drain();
@@ -266,13 +269,13 @@ fn on_seat<'b>(
     live: &mut Live<'b>,
     process: Process,
     poll: &mut Poll<'b>,
-    how: Resume,
-) -> (Result<(TaskFuture<'b>, Outcome), Pause>, bool) {
+    resume: &mut dyn FnMut(&mut Poll<'b>) -> Option<Pause>,
+) -> (Option<Pause>, bool) {
     let listener = dispatcher::get_default(Clone::clone);
     let (result, panic) = poll.seated(|poll| {
         let resume = |_: &mut Live<'b>| {
             context::hush();
-            poll.resume(how)
+            resume(poll)
         };
         (dispatcher::with_default(&listener, || live.polling(process, resume)), context::take_panic())
     });

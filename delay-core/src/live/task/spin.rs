@@ -30,6 +30,7 @@ pub struct Spin {
 
 impl Context {
     /// The actor does something else than go round.
+    #[inline]
     pub fn stop_spinning(&mut self) {
         if let Some(key) = self.threads.spins.alone.take() {
             self.hint(Hint::Need(key));

@@ -9,14 +9,14 @@ use delay_formats::{
     settings::splits::{Class, Origin, Splits},
     site::Site,
 };
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// What is noted of executions without splits.
 #[derive(Debug, Default)]
 pub(crate) struct Survey {
     /// The thread-locals when the poll began, and which words differed from that at an op.
     before: Vec<usize>,
-    changed: Vec<bool>,
+    changed: BTreeSet<usize>,
     /// Of each task, its futures in the order of their first polls.
     pub(crate) polled: BTreeMap<Process, Vec<(Op, Site)>>,
     pub(crate) found: Splits,
@@ -30,7 +30,7 @@ impl Context {
     pub fn survey_start(&mut self) {
         if let Some(survey) = &mut self.survey {
             survey.before = thread_locals();
-            survey.changed = vec![false; survey.before.len()];
+            survey.changed.clear();
         }
     }
 
@@ -38,8 +38,9 @@ impl Context {
     #[cold]
     pub(crate) fn survey_point(&mut self) {
         if let Some(Survey { before, changed, .. }) = &mut self.survey {
-            for ((changed, before), now) in changed.iter_mut().zip(before).zip(thread_locals()) {
-                *changed |= *before != now;
+            let now = thread_locals();
+            if now != *before {
+                changed.extend((0..before.len()).filter(|at| before[*at] != now[*at]));
             }
         }
     }
@@ -65,7 +66,7 @@ impl Context {
         if is_apart || splits.lacking().watches_memory() {
             return;
         }
-        if changed.iter().zip(before).zip(after).any(|((changed, before), now)| *changed && *before == now) {
+        if changed.iter().any(|at| before[*at] == after[*at]) {
             self.pin(self.origin());
         }
     }

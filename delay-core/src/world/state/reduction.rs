@@ -124,7 +124,8 @@ impl<'w> Reduction<'w> {
     /// The ops that are waited for in vain, because others came before: sends that find no room.
     pub fn crowded_out(self) -> impl Iterator<Item = (Process, Access)> {
         let state = self.state;
-        state.tasks.present().iter().filter(|task| state.tasks.is_live(**task)).flat_map(move |task| {
+        let may_wait = |task: &Task| task.is_live() && (task.in_use > 1 || task.alternatives == 0);
+        state.tasks.present().iter().filter(move |task| may_wait(&state.tasks[**task])).flat_map(move |task| {
             state.tasks[*task].waiting().filter_map(move |pending| {
                 let access = Access::new(Place::object(pending.op.needs_room()?), Kind::Send);
                 (state.ready(*task, pending) == 0).then_some((*task, access))

@@ -13,6 +13,15 @@ use std::{
 
 /// Where they begin on this thread, and how many words they are.
 fn block() -> (*mut usize, usize) {
+    static FOUND: OnceLock<(Local, usize)> = OnceLock::new();
+    let (first, count) = *FOUND.get_or_init(|| {
+        let (start, count) = find_block();
+        (Local(start.expose_provenance().wrapping_sub(Local::anchor())), count)
+    });
+    (ptr::with_exposed_provenance_mut(Local::anchor().wrapping_add(first.0)), count)
+}
+
+fn find_block() -> (*mut usize, usize) {
     unsafe extern "C" fn first(info: *mut libc::dl_phdr_info, _: usize, block: *mut c_void) -> c_int {
         // SAFETY: glibc passes a description with so many headers, and the pointer that it was given below.
         unsafe {
