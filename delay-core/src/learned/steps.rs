@@ -355,7 +355,8 @@ impl TransitionCache {
     }
 
     /// Where a way leads.
-    #[inline]
+    #[inline(always)]
+    #[expect(clippy::inline_always, reason = "which way it is, is known where it is called")]
     fn then(&self, way: Way) -> Option<Then> {
         match way {
             Way::Start(key) => self.starts.get(key).map(Then),

@@ -4,7 +4,10 @@ use super::{
     schedule::{Table, hanging, short},
     session::Failure,
 };
-use crate::replay::story::{Ending, Neighbour, Story};
+use crate::replay::{
+    stall::Stall,
+    story::{Ending, Neighbour, Story},
+};
 use delay_core::live::event::Event;
 use delay_formats::{
     coverage::count,
@@ -47,6 +50,9 @@ pub(super) fn report_within(columns: usize, failure: &Failure, how: &str, replay
     let inputs: Vec<String> = trace.inputs().map(|(name, value)| format!("{name} = {value}")).collect();
     if !inputs.is_empty() {
         text.extend(["\n", &hanging("inputs: ", &inputs.join(", "), columns)]);
+    }
+    if let Some(stall) = &failure.story.stall {
+        self::stall(&mut text, stall, columns);
     }
     let size = format!(
         "{} and {} of explorer \"{}\" (seed {}); {how}",
@@ -112,6 +118,15 @@ pub(super) fn waits(waits: &[Wait]) -> String {
 pub(super) fn sentence(event: &Event) -> String {
     let site = event.user_site().map(|site| format!(", at {}", short(&place(site))));
     format!("{} {}{}", event.process, event.text.lines().next().unwrap_or_default(), site.unwrap_or_default())
+}
+
+fn stall(text: &mut String, Stall { process, lasts, after, before }: &Stall, columns: usize) {
+    let what = format!("{process} stands still for {lasts:?} while the others go on");
+    text.extend(["\n", &hanging("stall: ", &what, columns)]);
+    for (label, event) in [("  after:   ", after), ("  before:  ", before)] {
+        let line = event.as_ref().map(|event| format!("step {}, {}", event.step, sentence(event)));
+        text.extend(line.map(|line| hanging(label, &line, columns)));
+    }
 }
 
 fn why(text: &mut String, story: &Story, columns: usize) {

@@ -5,6 +5,7 @@ mod causes;
 pub mod minimise;
 mod reorder;
 pub mod repair;
+pub mod stall;
 pub mod story;
 mod untangle;
 

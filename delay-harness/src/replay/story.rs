@@ -2,7 +2,7 @@
 //!
 //! Invariant: every outcome here is that of an execution that was run. All bounds are counts, but for the allowance of time.
 
-use super::causes;
+use super::{causes, stall::Stall};
 use delay_core::{
     ids::Process,
     live::{Live, Status, event::Event, has_body_timed_out},
@@ -42,6 +42,8 @@ pub struct Story {
     pub nearest: Option<Neighbour>,
     /// The first step in which time passes while a task could move.
     pub slow: Option<u64>,
+    /// The longest time for which one does not.
+    pub stall: Option<Stall>,
     /// The body fails as soon as one of its `timeout`s has run out.
     pub is_timed_out: bool,
     /// After a dead end: one round of what goes on for ever.
@@ -113,6 +115,7 @@ impl Story {
             chain,
             nearest: None,
             slow: live.world().ledger.first_slow_step(),
+            stall: None,
             failing: 0,
             monitors: live.monitor_states(),
         }
@@ -150,6 +153,7 @@ impl Story {
             live.world().ledger.assumptions.splits.doubts(),
         );
         live.watch(None);
+        self.stall = self.slow.and_then(|_| Stall::longest(live, &self.events));
         // A program that never ends would run to `max_steps` each time.
         let enough = live.world().steps().saturating_mul(4).saturating_add(500);
         live.cut_after(enough.min(live.options().max_steps.into()) as u32);

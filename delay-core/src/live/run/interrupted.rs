@@ -22,7 +22,7 @@ use delay_formats::verdict::Violation;
 use std::{any::Any, mem};
 use tracing_core::dispatcher;
 
-type Outcome = Result<Polled, Box<dyn Any + Send>>;
+pub(super) type Outcome = Result<Polled, Box<dyn Any + Send>>;
 
 type Poll<'b> = Stacked<'b, (TaskFuture<'b>, Outcome)>;
 
@@ -72,24 +72,12 @@ impl Live<'_> {
 
     #[inline]
     pub(super) fn resume(&mut self, process: Process, further: Further, how: Option<Resume>) -> (Outcome, bool) {
-        let (mut call, mut result) = (None, None);
-        let mut poll = if let Some(at) = self.paused.position(process) {
-            self.paused.polls.remove(at).1
-        } else if let Some(mut task) = self.tasks.get_mut(process.index()).and_then(Option::take) {
+        let mut result = None;
+        let (mut poll, mut call) = if let Some(at) = self.paused.position(process) {
+            (self.paused.polls.remove(at).1, None)
+        } else if let Some(task) = self.tasks.get_mut(process.index()).and_then(Option::take) {
             let waker = self.handles[process.index()].waker.clone();
-            let context = self.outside_mut();
-            let (is_surveyed, due) = (context.survey.is_some(), context.wakers.due.take());
-            call = Some(move || {
-                if is_surveyed {
-                    context::with(Context::survey_start);
-                }
-                let polled = guarded(|| poll_on(&mut task, &waker, due, further));
-                if is_surveyed && polled.is_ok() {
-                    context::with(Context::survey_end);
-                }
-                (task, polled)
-            });
-            Stacked::new(context.locals_of(process))
+            (Stacked::new(self.outside().locals_of(process)), Some(move || whole_poll(task, &waker, further)))
         } else {
             self.outside_mut().wakers.due = None;
             return (Ok(Polled::Gone), false);
@@ -261,6 +249,21 @@ impl Live<'_> {
         self.outside_mut().cut_off(process, Cut::Stuck);
         None
     }
+}
+
+/// What runs on the stack of a poll.
+#[inline]
+fn whole_poll<'b>(mut task: TaskFuture<'b>, waker: &std::task::Waker, further: Further) -> (TaskFuture<'b>, Outcome) {
+    let begin = |context: &mut Context| (context.survey.is_some(), context.wakers.due.take());
+    let (is_surveyed, due) = context::with(begin).unwrap_or_default();
+    if is_surveyed {
+        context::with(Context::survey_start);
+    }
+    let polled = guarded(|| poll_on(&mut task, waker, due, further));
+    if is_surveyed && polled.is_ok() {
+        context::with(Context::survey_end);
+    }
+    (task, polled)
 }
 
 /// Resumes a poll that has thread-locals of its own. What the engine keeps in such goes along.

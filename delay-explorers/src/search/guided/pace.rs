@@ -28,6 +28,8 @@ pub(super) struct Pace {
     /// Whether nodes restart and partitions end unless a departure says so, and from which step on.
     heals: bool,
     recovers_at: u64,
+    /// The last fault is mended at once: a node is back before the messages of its last life have arrived.
+    bounces: bool,
 }
 
 impl Pace {
@@ -37,7 +39,7 @@ impl Pace {
         // What is left broken, later samples build on.
         let (heals, recovers_at) = (random.below(3) == 0, u64::from(from) + span(length, random));
         let departs_at = (from > 0 && random.below(4) > 0).then_some(from.into());
-        Self { length, one_in, departs_at, shuffles, stalled: Vec::new(), recovers_at, heals }
+        Self { length, one_in, departs_at, shuffles, stalled: Vec::new(), recovers_at, heals, bounces: false }
     }
 
     /// The next choice, where the explorer's is `first`.
@@ -49,6 +51,9 @@ impl Pace {
             return if is_drawn { any_of(world, process, random).unwrap_or(first) } else { first };
         }
         self.stalled.retain(|(_, until)| *until > step);
+        if let Some(choice) = std::mem::take(&mut self.bounces).then(|| recovery(world)).flatten() {
+            return choice;
+        }
         if let Some(choice) = departs.then(|| self.depart(world, first, random)).flatten() {
             return choice;
         }
@@ -65,7 +70,8 @@ impl Pace {
     fn depart(&mut self, world: &World, first: Choice, random: &mut SplitMix64) -> Option<Choice> {
         let until = world.choices() + span(self.length, random);
         let choice = match random.below(8) {
-            0 | 1 => any_of(world, Process::FAULTS, random).inspect(|_| self.recovers_at = until),
+            0 | 1 => any_of(world, Process::FAULTS, random)
+                .inspect(|_| (self.recovers_at, self.bounces) = (until, random.below(3) == 0)),
             2 => any_of(world, Process::CLOCK, random),
             3 | 4 => any_task(world, |_| true, random).and_then(|task| any_of(world, task, random)),
             _ => None,
