@@ -6,6 +6,7 @@
 use delay_core::live::context::Context;
 use qcell::{QCell, QCellOwnerID};
 use std::{
+    fmt,
     panic::RefUnwindSafe,
     sync::{Mutex, PoisonError},
 };
@@ -19,6 +20,12 @@ pub(crate) struct Owned<T> {
 
 // Nothing can be seen half changed: no user code runs while it is borrowed.
 impl<T> RefUnwindSafe for Owned<T> {}
+
+impl<T> fmt::Debug for Owned<T> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Owned").finish_non_exhaustive()
+    }
+}
 
 impl<T> Owned<T> {
     pub(crate) fn new(context: &Context, value: T) -> Self {

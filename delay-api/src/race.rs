@@ -3,6 +3,7 @@
 //! While each branch only waits, lazy futures are exact: any that is ready wins, unless one that is polled before it was ready too
 //! (`world/door/apply.rs`). A branch that does more has the futures made eager, and the search choose where a `select!` begins.
 
+use crate::owned::Owned;
 use delay_core::{
     live::{
         context::{self, Context, Left, Polling},
@@ -19,7 +20,6 @@ use std::{
     any::type_name,
     future::{Future, IntoFuture},
     pin::Pin,
-    sync::{Mutex, MutexGuard, PoisonError},
     task::{self, Poll},
 };
 
@@ -125,13 +125,14 @@ impl Round {
     }
 }
 
-/// What the branches of a `select!` share. Behind a lock, so that the future is `Send`.
+/// What the branches of a `select!` share.
 #[doc(hidden)]
 #[derive(Debug)]
 pub struct Select {
     site: Site,
     branches: u32,
-    round: Mutex<Round>,
+    /// None outside an execution. A lock would take a third of the time of a watched cluster, as each use comes by the hooks.
+    round: Option<Owned<Round>>,
 }
 
 impl Select {
@@ -141,18 +142,23 @@ impl Select {
         let site = Site::caller();
         let order =
             if is_biased || branches < 2 { Order::Biased } else { Order::Open(Class::Select.at(Origin::of(site))) };
-        Self { site, branches, round: Mutex::new(Round::new(order)) }
+        let round = Round::new(order);
+        Self { site, branches, round: context::with(|context| Owned::new(context, round)) }
     }
 
-    fn round(&self) -> MutexGuard<'_, Round> {
-        self.round.lock().unwrap_or_else(PoisonError::into_inner)
+    fn with_round<R>(&self, f: impl FnOnce(&mut Round) -> R) -> Option<R> {
+        let round = self.round.as_ref()?;
+        context::with(|context| round.is_owned_by(context).then(|| f(round.of(context))))?
     }
 
     /// A poll begins: with which branch.
     pub fn start(&self) -> u32 {
-        let Round { order, asked, .. } = *self.round();
-        *self.round() = Round { is_first: asked == 0, ..Round::new(order) };
-        let Order::Open(key) = order else { return 0 };
+        let fresh = Round::new(Order::Biased);
+        let order = self.with_round(|round| {
+            *round = Round { is_first: round.asked == 0, order: round.order, ..fresh };
+            round.order
+        });
+        let Some(Order::Open(key)) = order else { return 0 };
         if context::with(|context| context.hint(Hint::Splits(key))) != Some(true) {
             point::spin(key);
             return 0;
@@ -198,9 +204,11 @@ impl<F: Future> Future for Racing<'_, F> {
 
     fn poll(self: Pin<&mut Self>, cx: &mut task::Context<'_>) -> Poll<F::Output> {
         let this = self.project();
-        let mut round = this.select.round();
+        let Some(mut round) = this.select.with_round(|round| *round) else { return this.future.poll(cx) };
         round.has_code = round.is_first && !only_waits(type_name::<F>());
-        round.poll(|| this.future.poll(cx))
+        let output = round.poll(|| this.future.poll(cx));
+        this.select.with_round(|shared| *shared = round);
+        output
     }
 }
 

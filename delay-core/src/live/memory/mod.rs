@@ -198,7 +198,6 @@ impl Memory {
             return None;
         }
         let known = self.words.get(&access.address).copied();
-        let block = if known.is_none() { self.heap.block_of(access.address) } else { None };
         let is_over = context.world.ledger.assumptions.is_suspended;
         if access.is_on_stack && known.is_none() || is_over && known.is_none_or(|word| word.gate.is_none()) {
             return None;
@@ -229,7 +228,7 @@ impl Memory {
         if matches!(caller.role, Role::Hidden | Role::Poison) || caller.role == Role::Once && access.offset.is_some() {
             return None;
         }
-        let mut word = known.or_else(|| self.add(context, access, caller, block))?;
+        let mut word = known.or_else(|| self.add(context, access, caller))?;
         if caller.role == Role::Drop {
             self.follow_drop(context, access, word);
         }
@@ -255,13 +254,8 @@ impl Memory {
     }
 
     /// A word is used for the first time in this execution.
-    fn add(
-        &mut self,
-        context: &mut Context,
-        access: &Access<'_>,
-        caller: Caller,
-        block: Option<Block>,
-    ) -> Option<Word> {
+    fn add(&mut self, context: &mut Context, access: &Access<'_>, caller: Caller) -> Option<Word> {
+        let block = self.heap.block_of(access.address);
         let is_count = matches!(caller.role, Role::Clone | Role::Drop | Role::Count);
         let (place, name) = match (access.offset, block) {
             (Some(offset), _) => (offset as u64, Fingerprint::default().with(offset as u64)),

@@ -61,12 +61,13 @@ pub(in crate::live) fn watch_memory() -> Result<(), Corner> {
 fn on_access(address: usize, bytes: usize, kind: u8, value: &dyn Fn() -> u64, perform: &mut dyn FnMut() -> bool) {
     let kind = [Kind::Load, Kind::Store, Kind::Exchange, Kind::Update][usize::from(kind)];
     let watched = stack::from_foreign(|handler| {
-        if (handler.is_own)(address) {
+        let executable = executable();
+        let offset = executable.contains(&address).then(|| address - executable.start);
+        if offset.is_none() && (handler.is_own)(address) {
             perform();
             return;
         }
-        let (executable, mut frames) = (executable(), [0; ACCESS_FRAMES]);
-        let offset = executable.contains(&address).then(|| address - executable.start);
+        let mut frames = [0; ACCESS_FRAMES];
         let (is_on_stack, calls) = (stack::bounds().contains(&address), calls(&mut frames));
         let set = &|value| write(address, value, bytes);
         (handler.access)(
