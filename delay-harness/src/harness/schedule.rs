@@ -30,6 +30,14 @@ pub(super) struct Table<'s> {
     files: BTreeMap<&'static str, &'static str>,
 }
 
+/// Whether an event is one of two that take a lock and give it back, with nothing between them.
+fn is_brief_lock(events: &[Event], at: usize) -> bool {
+    events[at.saturating_sub(1)..events.len().min(at + 2)].windows(2).any(|pair| {
+        let lock = pair[0].text.strip_prefix("acquires ");
+        pair[0].step == pair[1].step && lock.is_some() && lock == pair[1].text.strip_prefix("releases ")
+    })
+}
+
 /// Why an event may be left out.
 #[derive(Clone, Copy, PartialEq)]
 enum Fold {
@@ -47,8 +55,14 @@ impl<'s> Table<'s> {
         let sites = story.events.iter().filter_map(Event::user_site);
         let files = sites.map(|site| (site.file(), site.file())).collect();
         let is_own = |at: &usize| story.events[*at].user_site().is_some_and(|site| dependency(site.file()).is_none());
-        let last = (story.events.len() > EVENTS_MAX)
-            .then(|| (0..story.events.len()).rev().filter(is_own).take(LAST_EVENTS).collect());
+        let last = (story.events.len() > EVENTS_MAX).then(|| {
+            (0..story.events.len())
+                .rev()
+                .filter(is_own)
+                .take(LAST_EVENTS)
+                .filter(|at| !is_brief_lock(&story.events, *at))
+                .collect()
+        });
         let mut table = Self { story, last, who, what: what.min(60), when, columns, files };
         // Editors can open a whole path, so it stays unless it takes much room that the events need.
         if table.room() < table.what && table.files.keys().any(|file| width(file) > columns / 5) {

@@ -6,6 +6,7 @@ mod endless;
 mod events;
 mod lasso;
 mod recovery;
+mod stalls;
 mod temperature;
 
 use crate::verdicts::{exhaustive, finds, passes};

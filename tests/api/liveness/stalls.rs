@@ -1,0 +1,70 @@
+//! A task that stands still for as long as the others need to replace it.
+
+use delay::{
+    Checker, Report, Time,
+    sync::{Mutex, watch},
+    task,
+    time::{Duration, sleep},
+};
+use delay_harness::harness::failure;
+
+const CHECKER: Checker = Checker::new().budget(Duration::from_hours(1)).max_steps(8_192).max_states(5_000);
+const TICK: Duration = Duration::from_millis(100);
+
+/// The standby takes over after so many ticks without a heartbeat.
+const SILENT_TICKS: u32 = 30;
+
+async fn failover() {
+    let ((beat, mut beats), (depose, deposed)) = (watch::channel(()), watch::channel(false));
+    task::spawn_named("leader", async move {
+        if !*deposed.borrow() {
+            task::yield_now().await;
+            assert!(!*deposed.borrow(), "a deposed leader writes");
+        }
+        loop {
+            beat.send_replace(());
+            sleep(TICK).await;
+        }
+    });
+    task::spawn_named("standby", async move {
+        let mut silent = 0;
+        while silent < SILENT_TICKS {
+            sleep(TICK).await;
+            silent = if beats.borrow_and_update().has_changed() { 0 } else { silent + 1 };
+        }
+        depose.send_replace(true);
+    });
+}
+
+fn text(report: &Report) -> String {
+    failure::report(report.failure.as_ref().expect("it fails"), "", None)
+}
+
+#[test]
+fn a_long_stall_is_found_by_the_sweep_and_leads_the_report() {
+    let report = CHECKER.check(failover);
+    let (text, lasts) = (text(&report), TICK * SILENT_TICKS);
+    assert_eq!(report.coverage.probed, 1, "no guided sample is needed");
+    let lead = text.split("schedule:").next().unwrap_or_default();
+    assert!(lead.contains(&format!("stall: leader stands still for {lasts:?} ")), "{text}");
+    assert!(lead.contains("  after:   step ") && lead.contains("  before:  step "), "{text}");
+}
+
+#[test]
+fn no_task_stalls_in_ordered_time() {
+    assert!(!CHECKER.time(Time::Ordered).check(failover).is_failure());
+}
+
+#[test]
+fn a_long_schedule_folds_locks_that_are_released_at_once() {
+    let text = text(&CHECKER.check(|| async {
+        let lock = Mutex::new(0);
+        for _ in 0..60 {
+            *lock.lock().await += 1;
+        }
+        let held = lock.lock().await;
+        task::yield_now().await;
+        assert_eq!(*held, 0);
+    }));
+    assert_eq!(text.matches("acquires").count(), 1, "{text}");
+}
