@@ -252,6 +252,7 @@ mod tests {
         };
         let story = Story {
             slow: None,
+            stall: None,
             is_timed_out: false,
             round: Vec::new(),
             waits: Vec::new(),
