@@ -22,7 +22,7 @@ use delay_formats::verdict::Violation;
 use std::{any::Any, mem};
 use tracing_core::dispatcher;
 
-pub(super) type Outcome = Result<Polled, Box<dyn Any + Send>>;
+type Outcome = Result<Polled, Box<dyn Any + Send>>;
 
 type Poll<'b> = Stacked<'b, (TaskFuture<'b>, Outcome)>;
 

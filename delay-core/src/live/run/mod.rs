@@ -54,7 +54,7 @@ use learning::Learning;
 pub use learning::{GaveUp, learnt_bytes};
 pub use options::Options;
 pub use reexecute::Footprint;
-pub use report::{has_body_timed_out, relies_on_waker};
+pub use report::{has_body_timed_out, last_access, relies_on_waker};
 use std::sync::{
     Arc,
     atomic::{AtomicU64, Ordering},

@@ -1,6 +1,6 @@
 //! Polling: one granted op at a time, then what the granularity and fresh spawns add to the step.
 
-use super::{Live, Status, interrupted::Outcome};
+use super::{Live, Status};
 use crate::{
     ids::{Process, Slot},
     learned::Call,
@@ -272,17 +272,9 @@ impl<'b> Live<'b> {
     #[inline(always)]
     #[expect(clippy::inline_always, reason = "once in every step of every execution")]
     pub(super) fn poll(&mut self, process: Process, further: Further) -> After {
-        match self.poll_stacked(process, further) {
-            (Ok(Polled::Settled), _) => After::Settled,
-            first => self.poll_further(process, further, first),
-        }
-    }
-
-    #[inline(never)]
-    fn poll_further(&mut self, process: Process, further: Further, first: (Outcome, bool)) -> After {
-        let (mut first, mut rounds, mut marks) = (Some(first), 0, None);
+        let (mut rounds, mut marks) = (0, None);
         loop {
-            let (polled, self_woken) = first.take().unwrap_or_else(|| self.poll_stacked(process, further));
+            let (polled, self_woken) = self.poll_stacked(process, further);
             if let Some(marks) = marks {
                 self.outside_mut().note_repoll(process, marks, matches!(polled, Ok(Polled::Over)));
             }

@@ -26,11 +26,6 @@ impl Live<'_> {
         self.outside().labels.awaited_at(task, site)
     }
 
-    /// Where a task has used watched memory, if nobody has since.
-    pub fn last_access(&self, task: Process) -> Option<Site> {
-        self.memory.as_ref()?.last_access(task)
-    }
-
     pub fn monitor_states(&self) -> Vec<MonitorState> {
         self.outside().labels.aliases.as_ref().map(|aliases| aliases.monitors.clone()).unwrap_or_default()
     }
@@ -90,4 +85,9 @@ pub fn relies_on_waker(live: &mut Live<'_>) -> Option<String> {
     })?;
     let context = live.outside();
     Some(context.labels.process_at(&context.world, task))
+}
+
+/// Where a task has used watched memory, if nobody has since.
+pub fn last_access(live: &Live<'_>, task: Process) -> Option<Site> {
+    live.memory.as_ref()?.last_access(task)
 }

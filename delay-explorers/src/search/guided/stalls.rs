@@ -17,7 +17,7 @@ use crate::{
 use delay_core::{
     explorer::Event,
     ids::Process,
-    live::Live,
+    live::{Live, last_access},
     world::{Choice, Demand, World},
 };
 use delay_formats::{
@@ -108,7 +108,7 @@ fn stalls_of(mut driven: Driven<'_, '_>, meter: &mut Meter<'_>) -> Vec<Stall> {
 
 /// Where the actor has come to in the code, whichever node it is on.
 fn place_of(live: &Live<'_>, actor: Process) -> Fingerprint {
-    let (world, access) = (live.world(), live.last_access(actor).map(|site| (site.line(), site.column())));
+    let (world, access) = (live.world(), last_access(live, actor).map(|site| (site.line(), site.column())));
     let wakes = world.events().iter().any(|event| matches!(event, Event::Enabled { .. }));
     Fingerprint::of_value(Domain::Part, &(world.task(actor).origin(), world.task(actor).marks(), access, wakes))
 }
