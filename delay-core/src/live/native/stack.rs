@@ -101,8 +101,9 @@ impl Pool {
     }
 
     #[inline]
+    #[expect(clippy::unnecessary_box_returns, reason = "it stays in its box")]
     fn lend(&mut self, locals: Locals) -> Box<Fiber> {
-        let mut fiber = self.fibers.pop().unwrap_or_else(|| Fiber::new(self.alarm));
+        let mut fiber = self.fibers.pop().unwrap_or_else(|| Box::new(Fiber::new(self.alarm)));
         if locals != Locals::Shared {
             self.seat(&mut fiber, locals);
         }
@@ -192,7 +193,7 @@ struct Fiber {
 
 impl Fiber {
     #[cold]
-    fn new(alarm: &'static Alarm) -> Box<Self> {
+    fn new(alarm: &'static Alarm) -> Self {
         /// Not inlined into the loop, which would keep the address of one call's thread-locals for the next.
         #[inline(never)]
         fn entry(yielder: &Yielder<Resume, Option<Pause>>) -> fn() {
@@ -210,7 +211,7 @@ impl Fiber {
                 yielder.suspend(None);
             }
         });
-        Box::new(Self { coroutine, top, alarm, seat: None, is_main: false, is_busy: false, is_foreign: false })
+        Self { coroutine, top, alarm, seat: None, is_main: false, is_busy: false, is_foreign: false }
     }
 }
 
