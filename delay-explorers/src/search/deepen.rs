@@ -36,14 +36,25 @@ pub fn search(
             &Keep::nowhere(),
         );
     }
-    if !*is_long {
-        let until_long = Settings { depth_max: LONG_STEPS, ..*settings };
-        let outcome = ses::search(program, explorer, &until_long, budget, &Keep::nowhere());
-        *is_long = outcome.stop == Stop::States && outcome.coverage.longest >= u64::from(LONG_STEPS);
-        if !*is_long || settings.depth_max == LONG_STEPS {
-            return outcome;
-        }
+    if *is_long {
+        return by_turns(program, explorer, settings, budget);
     }
+    let until_long = Settings { depth_max: LONG_STEPS, ..*settings };
+    let first = ses::search(program, explorer, &until_long, budget, &Keep::nowhere());
+    *is_long = first.stop == Stop::States && first.coverage.longest >= u64::from(LONG_STEPS);
+    if !*is_long || settings.depth_max == LONG_STEPS {
+        return first;
+    }
+    // What was covered before the long execution stays so: else a faster machine would get a worse result.
+    let mut outcome = by_turns(program, explorer, settings, budget);
+    let Coverage { bounded, totals, .. } = &mut outcome.coverage;
+    *bounded = first.coverage.exact_bound().filter(|_| totals.lacks.is_empty());
+    totals.corners |= first.coverage.totals.corners;
+    totals.merged_ops |= first.coverage.totals.merged_ops;
+    outcome
+}
+
+fn by_turns(program: Program<'_>, explorer: &AnyExplorer, settings: &Settings, budget: &Budget<'_>) -> Outcome {
     let max_steps = program.options.max_steps;
     let longer = |length: &u32| (*length < max_steps).then(|| length.saturating_mul(GROWTH).min(max_steps));
     let mut open: Vec<u32> = successors(Some(LENGTH_MIN.min(max_steps)), longer).collect();

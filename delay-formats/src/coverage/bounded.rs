@@ -11,6 +11,12 @@ impl Coverage {
         Bounded { delays, states, steps: self.longest, idle: None }
     }
 
+    /// The highest bound within which this search has seen all executions to their ends.
+    pub fn exact_bound(&self) -> Option<Bounded> {
+        let is_exact = self.truncated == 0 && self.has_no_gaps() && self.totals.lacks.is_empty();
+        self.completed_bound.filter(|_| is_exact).map(|delays| self.up_to(delays))
+    }
+
     /// The bound by which the test passes although states are left.
     pub fn passing_bound(&self, stop: &Stop) -> Option<Bounded> {
         let counts = matches!(stop, Stop::Exhausted | Stop::Delays | Stop::Time | Stop::States) && !self.has_cut_off();

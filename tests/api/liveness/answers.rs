@@ -57,6 +57,20 @@ fn a_bound_is_an_answer_and_no_complete_search() {
 }
 
 #[test]
+fn a_bound_stays_covered_when_further_delays_make_an_execution_long() {
+    let report = PATIENT.max_steps(4_096).max_states(40_000).check(|| async {
+        let mut heads = 0;
+        for _ in 0..20 {
+            heads += u32::from(delay::flip().await);
+        }
+        for _ in 0..heads / 5 * 3_000 {
+            task::yield_now().await;
+        }
+    });
+    assert_eq!(report.coverage.bounded.map(|bounded| bounded.delays), Some(4), "{}", report.sentences());
+}
+
+#[test]
 fn a_loop_that_polls_passes_early() {
     let report = BARE.check(|| async {
         let worker = task::spawn(task::yield_now());

@@ -186,11 +186,8 @@ impl<'s> Run<'_, 's, '_> {
     /// This is the search that the test reports.
     fn adopt(&mut self, mut outcome: Outcome) {
         let coverage = &mut outcome.coverage;
-        let is_exact = coverage.truncated == 0 && coverage.has_no_gaps() && coverage.totals.lacks.is_empty();
-        coverage.bounded = coverage
-            .completed_bound
-            .filter(|_| is_exact && self.facts.has(Fact::Default))
-            .map(|delays| coverage.up_to(delays));
+        let bounds = coverage.bounded.into_iter().chain(coverage.exact_bound());
+        coverage.bounded = bounds.max_by_key(|bound| bound.delays).filter(|_| self.facts.has(Fact::Default));
         self.note_bound(coverage);
         // The phase that has covered a bound had the splits for it.
         let is_covered = self.facts.has(Fact::Passed) && !outcome.stop.is_end();
