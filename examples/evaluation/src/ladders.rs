@@ -67,7 +67,7 @@ impl Ladder {
                     };
                 }
                 (None, seconds) if seconds > HOPELESS * limit.as_secs_f64() => {
-                    climbed.beyond = format!("{size}: not tried, about {:.0} min", seconds / 60.0);
+                    climbed.beyond = format!("{size}: not tried, about {:.0} min", (seconds / 60.0).max(1.0));
                 }
                 (None, _) => (climbed.next, climbed.beyond) = (Some(size), format!("{size}: not tried")),
             }
