@@ -43,7 +43,7 @@ struct Options {
     /// Only the column with this name, or `correct`; can be given several times.
     #[arg(long)]
     search: Vec<String>,
-    /// The evaluation for the docs, which takes hours: 20 seeds, a budget of 10 and a limit of 1800, unless they are given.
+    /// The full evaluation, which takes hours: 20 seeds, a budget of 10 and a limit of 1800, unless they are given.
     ///
     /// Without it and without more than the defaults of those three, the evaluation stops within 30 minutes.
     #[arg(long)]

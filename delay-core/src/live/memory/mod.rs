@@ -54,7 +54,7 @@ thread_local! {
 /// Puts it in place before user code runs, or takes it out afterwards.
 #[inline]
 pub(super) fn exchange(memory: &mut Option<Box<Memory>>) {
-    // Unlike `with`, this is inlined. It cannot fail.
+    // Unlike `LocalKey::with`, this is inlined. It cannot fail.
     _ = CURRENT.try_with(|current| mem::swap(&mut **current.borrow_mut(), memory));
 }
 
