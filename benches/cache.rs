@@ -4,7 +4,7 @@
 //! order; which key is next depends on the answer, as in a search. std's set has a hasher that does nothing, as the keys are fingerprints. `CACHE_KEYS=50000000` adds a size.
 
 use criterion::{BenchmarkId, Criterion, SamplingMode, Throughput, criterion_group, criterion_main};
-use delay_explorers::search::cache::{
+use delay_explorers::search::exhaustive::cache::{
     Inserted,
     table::{Memory, Table},
 };

@@ -1,6 +1,6 @@
 //! The state cache under every order of its threads that the memory model allows: its own source, on loom's atomics and locks.
 
-/// loom's in place of those of `search/cache/sync.rs`.
+/// loom's in place of those of `search/exhaustive/cache/sync.rs`.
 mod sync {
     pub(super) use loom::{
         hint::spin_loop,
@@ -10,14 +10,14 @@ mod sync {
         },
     };
 }
-#[path = "../src/search/cache/slots.rs"]
+#[path = "../src/search/exhaustive/cache/slots.rs"]
 #[expect(unreachable_pub, reason = "the source of a library")]
 mod slots;
-#[path = "../src/search/cache/table.rs"]
+#[path = "../src/search/exhaustive/cache/table.rs"]
 #[expect(unreachable_pub, dead_code, reason = "the source of a library")]
 mod table;
 
-/// As in `search/cache/mod.rs`.
+/// As in `search/exhaustive/cache/mod.rs`.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Inserted {
     New,

@@ -3,18 +3,21 @@
 //! An execution that is cut counts only if it has *settled*: for some *idle* steps the body has been back, no monitor has stayed hot,
 //! and no task has made a new *move*, from one place in its code to another. Else the length is raised. One that cannot settle is a dead end.
 
-use super::{
-    Outcome, Program,
-    budget::{Budget, Meter, Progress},
-    dead_end::{Walks, fair_choice},
-    deepen,
-    driven::{Driven, Position},
-    guided::who,
-    hang,
-    saved::Keep,
-    ss::generator,
+use crate::{
+    any::AnyExplorer,
+    search::{
+        Outcome, Program,
+        budget::{Budget, Meter, Progress},
+        deepen,
+        execution::driven::{Driven, Position},
+        liveness::{
+            dead_end::{Walks, fair_choice},
+            hang,
+        },
+        sampling::{guided::who, ss::generator},
+        saved::Keep,
+    },
 };
-use crate::any::AnyExplorer;
 use delay_core::{
     ids::Process,
     live::{Live, Status},

@@ -2,7 +2,7 @@
 //!
 //! The loop calls [`Meter::tick`] once a step; the clock itself is looked at rarely, more often where steps are slow.
 
-use super::room::Room;
+use crate::search::room::Room;
 use delay_formats::{
     limits,
     settings::Limits,

@@ -4,8 +4,10 @@
 //! different limits on the length take turns, each with the same growing quota of states. Each starts with an empty cache: a state that
 //! was cut off in one must not count as visited in the next. Quotas are counts, so the result is the same on every machine.
 
-use super::{Outcome, Program, budget::Budget, finding, run, saved::Keep, ses};
-use crate::any::AnyExplorer;
+use crate::{
+    any::AnyExplorer,
+    search::{Outcome, Program, budget::Budget, exhaustive::ses, finding, run, saved::Keep},
+};
 use delay_formats::{
     coverage::Coverage,
     limits::LONG_STEPS,

@@ -1,13 +1,18 @@
 //! A claim for a program that never ends: every state up to a virtual time, which is raised from one timer to a later one.
 
-use super::{
-    Outcome, Program,
-    budget::Budget,
-    driven::{Driven, Position},
-    saved::Keep,
-    script, ses,
+use crate::{
+    any::AnyExplorer,
+    search::{
+        Outcome, Program,
+        budget::Budget,
+        execution::{
+            driven::{Driven, Position},
+            script,
+        },
+        exhaustive::ses,
+        saved::Keep,
+    },
 };
-use crate::any::AnyExplorer;
 use delay_formats::{
     limits::LONG_STEPS,
     settings::Settings,

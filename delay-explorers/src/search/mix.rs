@@ -1,16 +1,20 @@
 //! Several samplers by turns. They look for what a search had no time for, and for orders that differ only in memory which it does not see.
 
-use super::{
-    Program,
-    baselines::Sampler,
-    budget::Budget,
-    finding,
-    guided::Guided,
-    parallel::{Sample, Worker},
-    scout::scout_up_to,
-    ss,
+use crate::{
+    any::AnyExplorer,
+    search::{
+        Program,
+        budget::Budget,
+        execution::scout::scout_up_to,
+        finding,
+        sampling::{
+            baselines::Sampler,
+            guided::Guided,
+            parallel::{Sample, Worker},
+            ss,
+        },
+    },
 };
-use crate::any::AnyExplorer;
 use delay_formats::{
     coverage::Coverage,
     settings::{Algorithm, Settings},

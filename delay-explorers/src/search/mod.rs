@@ -8,45 +8,18 @@
 
 #![expect(clippy::large_types_passed_by_value, reason = "a `Program` is copied once for each worker")]
 
-mod audit;
-mod baselines;
 pub mod bounded;
 pub mod budget;
-pub mod cache;
-pub mod concolic;
-pub mod cursor;
-pub mod dead_end;
 pub mod deepen;
-mod divide;
-mod dpor;
-pub mod driven;
-mod frontier;
-mod guided;
-mod halt;
-pub mod hang;
+pub mod execution;
+pub mod exhaustive;
 pub mod horizon;
-mod hybrid;
-pub mod lanes;
-mod lasso;
+pub mod liveness;
 pub mod mix;
-mod parallel;
-mod paths;
 pub mod portfolio;
-mod random;
-mod resume;
-pub mod retrace;
 pub mod room;
-mod round;
-mod run;
+pub mod sampling;
 pub mod saved;
-pub mod scout;
-pub mod script;
-mod ses;
-mod ss;
-mod trail;
-pub mod visited;
-mod walk;
-mod worker;
 
 use crate::any::AnyExplorer;
 use budget::Budget;
@@ -56,8 +29,10 @@ use delay_formats::{
     settings::{Algorithm, Mode, Reduction, Settings},
     verdict::{Conclusion, Deviation, Finding},
 };
-pub use guided::stalls;
-pub use run::{Ran, run};
+pub use execution::run::{Ran, run};
+use exhaustive::{dpor, hybrid, ses};
+pub use sampling::guided::stalls;
+use sampling::{baselines, random, ss};
 use saved::Keep;
 
 /// What came out of a search.

@@ -6,17 +6,22 @@
 //! Invariant: turns are counted in states and steps, and their results are read in a fixed order. The result therefore depends on
 //! neither the machine nor the number of threads, unless the time runs out.
 
-use super::{
-    Outcome, Program,
-    baselines::Sampler,
-    budget::Budget,
-    deepen,
-    parallel::{self, Sample, Worker},
-    round::locked,
-    run::{adopt, run},
-    ss,
+use crate::{
+    any::AnyExplorer,
+    search::{
+        Outcome, Program,
+        budget::Budget,
+        deepen,
+        execution::run::{adopt, run},
+        exhaustive::round::locked,
+        sampling::{
+            baselines::Sampler,
+            parallel,
+            parallel::{Sample, Worker},
+            ss,
+        },
+    },
 };
-use crate::any::AnyExplorer;
 use delay_core::name::Histories;
 use delay_formats::{
     coverage::Coverage,

@@ -8,8 +8,8 @@
 //! What is not saved: what was learnt of processes. It is ids, and values of the World, by the million; learning it again takes a live execution for each reaction, which are few,
 //! and it is checked as it is learnt. Nor the sample of executions that the audit walks on: one that goes on audits what it visits itself.
 
-pub use super::ss::Start;
-use super::{budget::Budget, driven, parallel::Numbers, visited::Prints};
+pub use crate::search::sampling::ss::Start;
+use crate::search::{budget::Budget, execution::driven, exhaustive::visited::Prints, sampling::parallel::Numbers};
 use delay_core::name::Order;
 use delay_formats::{
     coverage::Coverage,

@@ -10,7 +10,7 @@ use delay_explorers::{
     search::{
         Program,
         budget::{Budget, Meter},
-        dead_end::Walks,
+        liveness::dead_end::Walks,
         saved::Keep,
         search,
     },

@@ -12,7 +12,7 @@ mod untangle;
 use delay_core::live::{Live, Status};
 use delay_explorers::{
     any::AnyExplorer,
-    search::{Ran, budget::Meter, dead_end::Walks, driven::Position, finding, run},
+    search::{Ran, budget::Meter, execution::driven::Position, finding, liveness::dead_end::Walks, run},
 };
 use delay_formats::{
     trace::{self, Line, Trace, Verdict},

@@ -6,9 +6,12 @@ use delay_explorers::{
     any::AnyExplorer,
     search::{
         budget::Budget,
-        dead_end::Walks,
-        driven::{Driven, Position},
-        script::{self, Cue, Played},
+        execution::{
+            driven::{Driven, Position},
+            script,
+            script::{Cue, Played},
+        },
+        liveness::dead_end::Walks,
     },
 };
 use delay_formats::verdict::{Deviation, Finding, Goal, Violation};

@@ -13,7 +13,7 @@ use delay_explorers::{
     any::AnyExplorer,
     search::{
         budget::{Meter, Progress},
-        cursor::Cursor,
+        execution::cursor::Cursor,
     },
 };
 use delay_formats::{

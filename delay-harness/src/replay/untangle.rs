@@ -8,7 +8,7 @@ use delay_core::{
 };
 use delay_explorers::{
     any::AnyExplorer,
-    search::driven::{Driven, Position},
+    search::execution::driven::{Driven, Position},
 };
 use delay_formats::verdict::Finding;
 use std::collections::{BTreeMap, VecDeque};

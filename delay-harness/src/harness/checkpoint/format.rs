@@ -9,8 +9,8 @@
 use super::{Assumptions, Subject};
 use delay_core::name::Order;
 use delay_explorers::search::{
+    exhaustive::visited::Prints,
     saved::{Entry, Position, Sampled, Saved, Start},
-    visited::Prints,
 };
 use delay_formats::{
     coverage::Coverage,

@@ -3,8 +3,8 @@
 use super::{format::*, *};
 use delay_core::name::Order;
 use delay_explorers::search::{
+    exhaustive::visited::Prints,
     saved::{Entry, Position, Sampled, Start},
-    visited::Prints,
 };
 use delay_formats::{
     coverage::Totals,

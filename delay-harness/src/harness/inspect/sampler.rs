@@ -9,7 +9,7 @@ use delay_explorers::{
     search::{
         Program,
         budget::{Meter, Progress},
-        cursor::Cursor,
+        execution::cursor::Cursor,
     },
 };
 use delay_formats::{

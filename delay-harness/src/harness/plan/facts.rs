@@ -9,7 +9,7 @@ use delay_core::{
 };
 use delay_explorers::{
     any::AnyExplorer,
-    search::{Outcome, budget::Progress, driven::Driven},
+    search::{Outcome, budget::Progress, execution::driven::Driven},
 };
 use delay_formats::{
     coverage::Corner,

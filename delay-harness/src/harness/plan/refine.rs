@@ -9,7 +9,10 @@ use super::{
 };
 use crate::harness::{Checkpoint, Expect, quiet, session::Recorded};
 use delay_core::{live::statics, world::assume::Refuted};
-use delay_explorers::search::{Outcome, Program, retrace::Lead, scout};
+use delay_explorers::search::{
+    Outcome, Program,
+    execution::{retrace::Lead, scout},
+};
 use delay_formats::{
     coverage::{Corner, Coverage},
     limits,

@@ -6,15 +6,23 @@ use super::{
     table::{DRY_STEPS, EAGER_STATES, GLANCE_SHARE, SIMPLER_SHARE, SIMPLER_STATES, Work},
 };
 use crate::harness::session;
-use delay_explorers::search::{
-    self, Outcome, Program, bounded,
-    budget::Budget,
-    concolic, deepen, hang, horizon,
-    lanes::{self, Lanes},
-    mix::{self, Learnt},
-    portfolio,
-    saved::Keep,
-    scout, stalls,
+use delay_explorers::{
+    search,
+    search::{
+        Outcome, Program, bounded,
+        budget::Budget,
+        deepen,
+        execution::scout,
+        exhaustive::concolic,
+        horizon,
+        liveness::hang,
+        mix,
+        mix::Learnt,
+        portfolio,
+        sampling::{lanes, lanes::Lanes},
+        saved::Keep,
+        stalls,
+    },
 };
 use delay_formats::{
     coverage::{Corner, Coverage},

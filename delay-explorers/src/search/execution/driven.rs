@@ -1,0 +1,140 @@
+//! An execution whose choices are made one by one by some other rule than the explorer's, and written down as deviations from that.
+
+use super::cursor::Cursor;
+use crate::{any::AnyExplorer, search::finding};
+use delay_core::{
+    ids::Process,
+    live::{Live, Status},
+    random::SplitMix64,
+    world::{Choice, Demand, World},
+};
+use delay_formats::verdict::{Deviation, Finding};
+
+/// The first steps of an execution. Unlike a path of choices, it means the same to every [`Live`].
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub struct Position {
+    /// Where it leaves the explorer's order.
+    pub deviations: Vec<Deviation>,
+    /// How many choices it has.
+    pub steps: u32,
+}
+
+impl Position {
+    /// The end of a finding.
+    pub fn of(finding: &Finding) -> Self {
+        Self { deviations: finding.deviations.clone(), steps: finding.steps as u32 }
+    }
+
+    /// Its first so many steps.
+    #[must_use]
+    pub fn until(&self, steps: u32) -> Self {
+        let before = self.deviations.partition_point(|deviation| deviation.step < steps);
+        Self { deviations: self.deviations[..before].to_vec(), steps }
+    }
+}
+
+/// See the module.
+#[derive(Debug)]
+pub struct Driven<'l, 'b> {
+    /// It stands at `at`.
+    pub live: &'l mut Live<'b>,
+    /// What has happened so far.
+    pub at: Position,
+    cursor: Cursor,
+}
+
+impl<'l, 'b> Driven<'l, 'b> {
+    /// Starts an execution.
+    pub fn begin(live: &'l mut Live<'b>, explorer: &AnyExplorer) -> Self {
+        live.tell_sent(explorer.hears_sent());
+        live.restart();
+        let mut cursor = Cursor::before(explorer.clone());
+        cursor.tell(live.world().events());
+        Self { live, at: Position::default(), cursor }
+    }
+
+    /// The explorer's own choice; none if the execution is over.
+    #[inline]
+    pub fn first(&self) -> Option<Choice> {
+        (self.live.status() == Status::Running).then(|| self.cursor.first(self.live.world()).ok())?
+    }
+
+    /// The choices after that one, each a delay further.
+    pub(crate) fn others(&self) -> impl Iterator<Item = Choice> {
+        let (mut cursor, world) = (self.cursor.clone(), self.live.world());
+        let has_any = cursor.come_to(world).is_ok();
+        std::iter::from_fn(move || (has_any && cursor.delay(world) == Ok(true)).then(|| cursor.choice()))
+    }
+
+    /// Makes a choice; none if there is no such.
+    pub fn step(&mut self, choice: Choice) -> Option<()> {
+        if self.first()? == choice {
+            self.make(choice, 0);
+            return Some(());
+        }
+        self.delay_until(|cursor| cursor.choice() == choice)
+    }
+
+    /// Makes the next step of a position.
+    pub fn follow(&mut self, position: &Position) -> Option<()> {
+        let first = self.first()?;
+        match position.deviations.get(self.at.deviations.len()).filter(|next| next.step == self.at.steps) {
+            Some(next) => self.delay_until(|cursor| cursor.spent() == next.delays),
+            None => self.step(first),
+        }
+    }
+
+    /// Makes all of them.
+    pub fn go_to(&mut self, position: &Position) -> Option<()> {
+        (self.at.steps..position.steps).try_for_each(|_| self.follow(position))
+    }
+
+    fn delay_until(&mut self, is_there: impl Fn(&Cursor) -> bool) -> Option<()> {
+        self.cursor.come_to(self.live.world()).ok()?;
+        while !is_there(&self.cursor) {
+            self.cursor.delay(self.live.world()).ok()?.then_some(())?;
+        }
+        self.make(self.cursor.choice(), self.cursor.spent());
+        Some(())
+    }
+
+    fn make(&mut self, choice: Choice, delays: u32) {
+        self.at.deviations.extend((delays > 0).then_some(Deviation { step: self.at.steps, delays }));
+        self.at.steps += 1;
+        self.live.step(choice);
+        self.cursor.tell(self.live.world().events());
+    }
+
+    /// The violation that it has ended in.
+    pub fn finding(&self) -> Option<Finding> {
+        (self.live.status() == Status::Violated).then(|| finding(self.live, self.at.deviations.clone()))
+    }
+}
+
+/// Any alternative of a process; none if it has none.
+pub(crate) fn any_of(world: &World, process: Process, random: &mut SplitMix64) -> Option<Choice> {
+    let count = world.state.choosing().map_or_else(|| world.state.alternatives_of(process), |(_, outcomes)| outcomes);
+    (count > 0).then(|| Choice { process, alternative: random.below(count as usize) as u32 })
+}
+
+/// Any of these tasks that can move.
+pub(crate) fn any_task(world: &World, among: impl Fn(Process) -> bool, random: &mut SplitMix64) -> Option<Process> {
+    let tasks = world.state.tasks.present().iter().copied();
+    let mut enabled = tasks.filter(|task| world.state.alternatives_of(*task) > 0 && among(*task));
+    let count = enabled.clone().count();
+    enabled.nth(random.below(count))
+}
+
+/// The first move of an environment that meets such a demand.
+pub(crate) fn first_move(world: &World, process: Process, meets: impl Fn(Demand) -> bool) -> Option<Choice> {
+    let mut moves = (0..world.state.alternatives_of(process)).map(|alternative| Choice { process, alternative });
+    moves.find(|choice| world.fairness().moved_by(*choice).is_some_and(&meets))
+}
+
+/// A restart, the end of a partition, or the arrival of a message that was held back. Beside a ticker the explorer never gets to them.
+pub(crate) fn recovery(world: &World) -> Option<Choice> {
+    world.state.environment.is_hostile().then(|| {
+        first_move(world, Process::FAULTS, |_| true)
+            .or_else(|| first_move(world, Process::CLOCK, |demand| matches!(demand, Demand::Late(..))))
+    })?
+}

@@ -1,0 +1,266 @@
+//! A finding once more, after splits were added. The steps are others then, so it goes by what the tasks have done: each runs until it has
+//! as many events as it had at that point. Where it then has other events, the alternatives of that turn are tried.
+
+use super::{
+    driven::{Driven, Position},
+    script,
+    script::Cue,
+};
+use crate::{
+    any::AnyExplorer,
+    search::{
+        Program,
+        budget::{Budget, Meter, Progress},
+        liveness::dead_end::Walks,
+    },
+};
+use delay_core::{
+    ids::Process,
+    live::{Live, event::Event},
+    world::Choice,
+};
+use delay_formats::verdict::{Finding, Violation};
+use std::collections::BTreeMap;
+
+/// Most executions in all, and for one turn.
+const TRIES_MAX: u32 = 64;
+const TRIES_OF_A_TURN: u32 = 8;
+
+/// Most steps that stand for one turn.
+const STEPS_MAX: u32 = 1 << 10;
+
+/// The events of each task, by its name.
+type Deeds = BTreeMap<String, Vec<String>>;
+
+/// A step with the explicit choices in it.
+#[derive(Debug)]
+struct Turn {
+    cue: Cue,
+    /// Who has acted in it, and how many events each had by then.
+    reached: Vec<(String, usize)>,
+}
+
+/// What is known of a finding in doubt.
+#[derive(Debug)]
+pub struct Lead {
+    /// Its choices, which mean little under other splits.
+    pub path: Vec<Choice>,
+    /// What it has ended in.
+    pub violation: Violation,
+    turns: Vec<Turn>,
+    deeds: Deeds,
+    /// The alternative that a process took after so many events.
+    alternatives: BTreeMap<(String, usize), u32>,
+}
+
+impl Lead {
+    /// Executes a finding of this program.
+    pub fn of(program: Program<'_>, explorer: &AnyExplorer, finding: &Finding) -> Option<Self> {
+        let mut live = recorded(program);
+        let cues = script::write(&mut Driven::begin(&mut live, explorer), &Position::of(finding))?;
+        let (mut turns, mut deeds, mut alternatives) = (Vec::<Turn>::new(), Deeds::new(), BTreeMap::new());
+        let mut events = live.events().iter().filter(|event| is_deed(event)).peekable();
+        for (step, cue) in (0..).zip(std::iter::once(None).chain(cues.into_iter().map(Some))) {
+            if let Some(cue) = cue {
+                let (name, alternative) = (live.label(cue.choice.process), cue.choice.alternative);
+                let done = deeds.get(&name).map_or(0, Vec::len);
+                alternatives.extend((alternative > 0).then_some(((name, done), alternative)));
+                turns.extend((!cue.is_outcome).then(|| Turn { cue, reached: Vec::new() }));
+            }
+            while let Some(event) = events.next_if(|event| event.step == step) {
+                let own = deeds.entry(event.process.clone()).or_default();
+                own.push(unnumbered(event));
+                if let Some(turn) = turns.last_mut() {
+                    turn.reached.push((event.process.clone(), own.len()));
+                }
+            }
+        }
+        Some(Self { path: live.path().to_vec(), violation: finding.violation.clone(), turns, deeds, alternatives })
+    }
+
+    /// The same failure of a program with more splits, if it can come about in the same way.
+    pub fn follow(&self, program: Program<'_>, explorer: &AnyExplorer, budget: &Budget<'_>) -> Option<Finding> {
+        let meter = &mut budget.meter();
+        let mut end = self.closest(&mut recorded(program), explorer, meter)?;
+        // What the last steps have set off may take more of them now.
+        end.steps = 2 * end.steps + 16;
+        let live = &mut program.live();
+        if let Violation::DeadEnd { at, .. } = self.violation {
+            let mut walks = Walks { live, explorer, meter };
+            return walks.seems_dead(&end, at.goal).then(|| walks.locate(&end, at.goal, &mut None))?;
+        }
+        let mut driven = Driven::begin(live, explorer);
+        driven.go_to(&end);
+        driven.finding().filter(|found| found.violation.is_like(&self.violation))
+    }
+
+    fn closest(&self, live: &mut Live<'_>, explorer: &AnyExplorer, meter: &mut Meter<'_>) -> Option<Position> {
+        // The turns before `settled` are as good as they get.
+        let (mut decisions, mut settled, mut tries) = (Vec::new(), 0, 0);
+        for left in (0..TRIES_MAX).rev() {
+            let driven = Driven::begin(live, explorer);
+            let mut run = Run { lead: self, driven, done: BTreeMap::new(), seen: 0, decisions, made: 0, strays: false };
+            // The set-up may end in explicit choices.
+            run.settle()?;
+            let strayed = self.turns.iter().enumerate().find_map(|(number, turn)| {
+                let first = run.made;
+                run.play(turn);
+                let has_options = run.made > first && number >= settled && left > 0;
+                let is_spent = meter.tick(Progress::default).is_some();
+                (std::mem::take(&mut run.strays) && has_options || is_spent).then_some((number, first))
+            });
+            let Some((turn, first)) = strayed else { return Some(run.driven.at) };
+            if meter.is_spent() {
+                break;
+            }
+            decisions = run.decisions;
+            decisions.truncate(run.made);
+            tries = if turn == settled { tries + 1 } else { 1 };
+            settled = turn;
+            // The next combination of the turn's decisions, or else the first for good.
+            match decisions[first..].iter().rposition(|decision| decision.tried + 1 < decision.among) {
+                Some(at) if tries < TRIES_OF_A_TURN => {
+                    decisions.truncate(first + at + 1);
+                    decisions[first + at].tried += 1;
+                }
+                _ => {
+                    decisions.truncate(first);
+                    (settled, tries) = (turn + 1, 0);
+                }
+            }
+        }
+        None
+    }
+}
+
+fn recorded(program: Program<'_>) -> Live<'_> {
+    let mut live = program.live();
+    live.set_recording(true);
+    live
+}
+
+/// Whether a task waits depends on the splits.
+fn is_deed(event: &Event) -> bool {
+    !event.is_wait()
+}
+
+/// So do the numbers of objects.
+fn unnumbered(event: &Event) -> String {
+    let mut parts = event.text.split('#');
+    parts.next().into_iter().chain(parts.map(|part| part.trim_start_matches(|c: char| c.is_ascii_digit()))).collect()
+}
+
+/// A step with several alternatives.
+#[derive(Clone, Copy, Debug)]
+struct Decision {
+    among: u32,
+    /// How many were tried before, from the finding's on.
+    tried: u32,
+}
+
+/// One execution along a lead.
+struct Run<'r, 'l, 'b> {
+    lead: &'r Lead,
+    driven: Driven<'l, 'b>,
+    /// How many events each task has had, among the first `seen` of all.
+    done: BTreeMap<String, usize>,
+    seen: usize,
+    /// The first `made` are those of this execution.
+    decisions: Vec<Decision>,
+    made: usize,
+    /// The present turn has other events than in the finding.
+    strays: bool,
+}
+
+impl Run<'_, '_, '_> {
+    /// None if the execution is over or the turn is impossible.
+    fn play(&mut self, turn: &Turn) -> Option<()> {
+        let mover = turn.cue.choice.process;
+        if mover.is_environment() {
+            self.let_happen(turn.cue)?;
+        } else if turn.reached.is_empty() && self.can_move(mover) && !self.is_interrupted(mover) {
+            self.step(mover)?;
+        }
+        for (name, count) in &turn.reached {
+            for _ in 0..STEPS_MAX {
+                if self.done.get(name).is_some_and(|done| done >= count) {
+                    break;
+                }
+                let task = self.enabled().find(|task| self.driven.live.label(*task) == *name);
+                self.strays |= task.is_none();
+                self.step(task?)?;
+            }
+        }
+        Some(())
+    }
+
+    /// A timer is set only once its task has come so far, and may have to wait for all others.
+    fn let_happen(&mut self, cue: Cue) -> Option<()> {
+        for _ in 0..STEPS_MAX {
+            self.driven.first()?;
+            if let Some(choice) = cue.choice_in(self.driven.live.world()) {
+                return self.make(choice);
+            }
+            let task = self.enabled().min_by_key(|task| (cue.timed() != Some(*task), !self.is_interrupted(*task)));
+            self.step(task?)?;
+        }
+        None
+    }
+
+    fn enabled(&self) -> impl Iterator<Item = Process> {
+        self.driven.live.world().state.tasks.present().iter().copied().filter(|task| self.can_move(*task))
+    }
+
+    fn can_move(&self, task: Process) -> bool {
+        self.driven.live.world().state.alternatives_of(task) > 0
+    }
+
+    fn is_interrupted(&self, task: Process) -> bool {
+        self.driven.live.world().task(task).is_interrupted()
+    }
+
+    fn step(&mut self, task: Process) -> Option<()> {
+        let choice = self.decide(task, self.driven.live.world().state.alternatives_of(task));
+        self.make(choice)
+    }
+
+    fn make(&mut self, choice: Choice) -> Option<()> {
+        self.driven.step(choice)?;
+        self.settle()
+    }
+
+    /// Makes the explicit choices that are due.
+    fn settle(&mut self) -> Option<()> {
+        loop {
+            self.count();
+            let Some((process, outcomes)) = self.driven.live.world().state.choosing() else { return Some(()) };
+            let choice = self.decide(process, outcomes);
+            self.driven.step(choice)?;
+        }
+    }
+
+    fn decide(&mut self, process: Process, among: u32) -> Choice {
+        if among <= 1 {
+            return Choice { process, alternative: 0 };
+        }
+        if self.made == self.decisions.len() {
+            self.decisions.push(Decision { among, tried: 0 });
+        }
+        self.made += 1;
+        let name = self.driven.live.label(process);
+        let done = self.done.get(&name).copied().unwrap_or(0);
+        let then = self.lead.alternatives.get(&(name, done)).copied().unwrap_or(0);
+        Choice { process, alternative: then.wrapping_add(self.decisions[self.made - 1].tried) % among }
+    }
+
+    fn count(&mut self) {
+        let events = self.driven.live.events();
+        for event in events[self.seen..].iter().filter(|event| is_deed(event)) {
+            let done = self.done.entry(event.process.clone()).or_default();
+            let then = self.lead.deeds.get(&event.process).and_then(|deeds| deeds.get(*done));
+            self.strays |= then.is_some_and(|then| *then != unnumbered(event));
+            *done += 1;
+        }
+        self.seen = events.len();
+    }
+}

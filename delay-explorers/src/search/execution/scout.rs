@@ -1,0 +1,191 @@
+//! A few executions at random that tell a search what to assume. They are bounded by counts, so they are the same on every machine.
+
+use super::{cursor::Cursor, driven::Position, run::again};
+use crate::{
+    any::AnyExplorer,
+    search::{
+        Program,
+        budget::Budget,
+        finding,
+        liveness::dead_end::Walks,
+        sampling::{
+            parallel::{Sample, Worker},
+            random::sample,
+            ss::generator,
+        },
+    },
+};
+use delay_core::{
+    live::{Live, Status},
+    random::SplitMix64,
+    world::Choice,
+};
+use delay_formats::{
+    settings::{
+        Settings,
+        splits::{Class, Splits},
+    },
+    verdict::{DeadEnd, Deviation, Finding, Forever, Goal, Violation},
+};
+
+/// Most executions and steps of a survey. A `select!` that each execution reaches hides its random order with probability 2^-32.
+const SURVEYED_MAX: u64 = 32;
+const SURVEYED_STEPS_MAX: u64 = 1 << 13;
+
+/// Most steps of all walks near a path.
+const NEAR_STEPS_MAX: u64 = 1 << 14;
+
+/// Most steps of one execution, so that one that never ends leaves some to others.
+const STEPS_MAX: u32 = 1 << 10;
+
+fn scout<'b, 'm>(program: Program<'b>, settings: &Settings, budget: &'m Budget<'_>) -> Worker<'b, 'm> {
+    scout_up_to(STEPS_MAX, program, settings, budget)
+}
+
+pub(crate) fn scout_up_to<'b, 'm>(
+    steps: u32,
+    mut program: Program<'b>,
+    settings: &Settings,
+    budget: &'m Budget<'_>,
+) -> Worker<'b, 'm> {
+    program.options.max_steps = program.options.max_steps.min(steps);
+    // It counts steps, of which these executions have others.
+    program.options.temperature = None;
+    Worker::new(program, settings, budget)
+}
+
+/// Looks at the program without splits. Returns those that it needs, and those that rule others out.
+pub fn survey(mut program: Program<'_>, explorer: &AnyExplorer, settings: &Settings, budget: &Budget<'_>) -> Splits {
+    // These interrupt no poll.
+    (program.options.splits, program.options.premises_are_given) = (program.options.splits.only(Class::Begin), true);
+    let mut worker = scout(program, settings, budget);
+    let mut found = Splits::NONE;
+    for number in 0..SURVEYED_MAX {
+        let is_spent = matches!(sample(&mut worker, explorer, settings, number), Sample::Spent(_));
+        found.extend(&worker.live.survey());
+
+        if is_spent || budget.is_spent() || is_slow(&worker.live) || worker.coverage.transitions > SURVEYED_STEPS_MAX {
+            break;
+        }
+    }
+    found.extend(worker.live.world().ledger.assumptions.splits.lacking());
+    found
+}
+
+/// Whether polls of tasks leave thread-locals changed, as one execution shows.
+pub fn changes_locals(
+    mut program: Program<'_>,
+    explorer: &AnyExplorer,
+    settings: &Settings,
+    budget: &Budget<'_>,
+) -> bool {
+    if program.options.splits.is_current_thread() {
+        return false;
+    }
+    // A poll that is interrupted would be compared with the start of another.
+    program.options.splits = Splits::NONE;
+    let mut worker = scout(program, settings, budget);
+    matches!(sample(&mut worker, explorer, settings, 0), Sample::Taken) && worker.live.changes_locals()
+}
+
+/// Whether the program does the same when it is given the same choices.
+pub fn repeats(program: Program<'_>, explorer: &AnyExplorer, settings: &Settings, budget: &Budget<'_>) -> bool {
+    let mut worker = scout(program, settings, budget);
+    (0..SURVEYED_MAX).all(|number| {
+        !matches!(sample(&mut worker, explorer, settings, number), Sample::Uncontrolled(_))
+            && again(&mut worker.live).is_ok()
+    })
+}
+
+/// A survey near a failing path, which may lead where no random execution did. Returns only what rules splits out.
+pub fn survey_near(mut program: Program<'_>, explorer: &AnyExplorer, path: &[Choice], budget: &Budget<'_>) -> Splits {
+    program.options.watches &= program.options.splits.watches_memory();
+    (program.options.splits, program.options.premises_are_given) = (program.options.splits.only(Class::Begin), true);
+    let (mut live, mut found) = (program.live(), Splits::NONE);
+    for number in 0..(SURVEYED_STEPS_MAX / (path.len() as u64 + 1)).clamp(1, SURVEYED_MAX) {
+        walk_near(&mut live, explorer, path, &mut generator(0, 0, number));
+        found.extend(&live.survey());
+        if is_slow(&live) || budget.is_spent() {
+            break;
+        }
+    }
+    found
+}
+
+/// Whether an execution has ended in a way that takes long.
+fn is_slow(live: &Live<'_>) -> bool {
+    matches!(
+        live.violation(),
+        Some(Violation::Uncontrolled { .. } | Violation::Spinning { .. } | Violation::Stuck { .. })
+    )
+}
+
+/// Looks for a violation near a path that was found with fewer splits, and cannot be followed with these.
+pub fn look_near(
+    program: Program<'_>,
+    explorer: &AnyExplorer,
+    path: &[Choice],
+    like: &Violation,
+    budget: &Budget<'_>,
+) -> Option<Finding> {
+    let mut live = program.live();
+    if let Violation::DeadEnd { at, .. } = like {
+        return dead_end_near(&mut live, explorer, path, at.goal, budget);
+    }
+    (0..=NEAR_STEPS_MAX / (path.len() as u64 + 16)).take_while(|_| !budget.is_spent()).find_map(|number| {
+        let deviations = walk_near(&mut live, explorer, path, &mut generator(0, 0, number))?;
+        live.violation()?.is_like(like).then(|| finding(&live, deviations))
+    })
+}
+
+fn dead_end_near(
+    live: &mut Live<'_>,
+    explorer: &AnyExplorer,
+    path: &[Choice],
+    goal: Goal,
+    budget: &Budget<'_>,
+) -> Option<Finding> {
+    let (meter, mut can_return) = (&mut budget.meter(), None);
+    (0..SURVEYED_MAX).find_map(|number| {
+        let steps = 2 * path.len() as u32 + 16;
+        live.watch(Some(Forever::DeadEnd(DeadEnd { step: steps, goal })));
+        let deviations = walk_near(live, explorer, path, &mut generator(0, 0, number));
+        live.watch(None);
+        let (end, mut walks) = (Position { deviations: deviations?, steps }, Walks { live, explorer, meter });
+        walks.seems_dead(&end, goal).then(|| walks.locate(&end, goal, &mut can_return))?
+    })
+}
+
+/// One execution that makes the choices of the path where it can, and strays a few times.
+fn walk_near(
+    live: &mut Live<'_>,
+    explorer: &AnyExplorer,
+    path: &[Choice],
+    random: &mut SplitMix64,
+) -> Option<Vec<Deviation>> {
+    let (mut cursor, mut deviations, mut ahead) = (Cursor::before(explorer.clone()), Vec::new(), path.iter().copied());
+    let persists = random.below(5);
+    live.restart();
+    for step in 0..8 * path.len() as u32 + 64 {
+        if live.status() != Status::Running {
+            return Some(deviations);
+        }
+        let world = live.world();
+        cursor.tell(world.events());
+        cursor.come_to(world).ok()?;
+        let actor = world.actor();
+        let is_interrupted = world.state.tasks.is_live(actor) && world.task(actor).is_interrupted();
+        let wanted = match world.state.choosing() {
+            _ if random.below(path.len() + 2) == 0 => None,
+            Some(_) if is_interrupted => None,
+            Some((process, _)) => ahead.find(|choice| choice.process == process),
+            None if is_interrupted && random.below(4) < persists => Some(Choice { process: actor, alternative: 0 }),
+            None => ahead.find(|choice| choice.alternative < world.state.alternatives_of(choice.process)),
+        };
+        let most = if wanted.is_some() { u32::MAX } else { random.below(world.state.choice_count() as usize) as u32 };
+        while Some(cursor.choice()) != wanted && cursor.spent() < most && cursor.delay(world).ok()? {}
+        deviations.extend((cursor.spent() > 0).then_some(Deviation { step, delays: cursor.spent() }));
+        live.step(cursor.choice());
+    }
+    None
+}

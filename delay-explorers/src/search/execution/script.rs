@@ -1,0 +1,90 @@
+//! An execution as a list of who moves. It can be followed after steps were taken out or moved, which a list of deviations cannot.
+
+use super::driven::{Driven, Position, first_move};
+use delay_core::{
+    ids::Process,
+    world::{Choice, Demand, World},
+};
+
+/// One step.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct Cue {
+    pub(crate) choice: Choice,
+    /// It is the outcome of an explicit choice.
+    pub(crate) is_outcome: bool,
+    /// Which timer fires or what recovers, whose number changes with all others.
+    meets: Option<Demand>,
+}
+
+impl Cue {
+    /// That of a choice in this state.
+    pub fn of(world: &World, choice: Choice) -> Self {
+        let is_outcome = world.state.choosing().is_some();
+        let meets = (choice.process.is_environment() && !is_outcome).then(|| world.fairness().moved_by(choice));
+        Self { choice, is_outcome, meets: meets.flatten() }
+    }
+
+    /// Whether both are steps of one task, or one move of the environment.
+    pub fn has_mover_of(self, other: Self) -> bool {
+        (self.choice.process, self.is_outcome, self.meets) == (other.choice.process, other.is_outcome, other.meets)
+    }
+
+    /// The task whose timer fires.
+    pub(crate) fn timed(self) -> Option<Process> {
+        if let Some(Demand::Timer(task, _) | Demand::Op(task, _)) = self.meets { Some(task) } else { None }
+    }
+
+    pub(crate) fn choice_in(self, world: &World) -> Option<Choice> {
+        let Choice { process, alternative } = self.choice;
+        let count = match (world.state.choosing(), self.meets) {
+            (Some((chooser, outcomes)), _) if chooser == process && self.is_outcome => outcomes,
+            (None, Some(demand)) => return first_move(world, process, |met| met == demand),
+            (None, None) if !self.is_outcome => world.state.alternatives_of(process),
+            _ => 0,
+        };
+        Some(Choice { process, alternative: alternative.min(count.checked_sub(1)?) })
+    }
+}
+
+/// A step that was made, and the one that the explorer would have made.
+pub type Played = (Cue, Cue);
+
+/// Goes to a position.
+pub fn write(driven: &mut Driven<'_, '_>, position: &Position) -> Option<Vec<Cue>> {
+    let mut cues = Vec::new();
+    for _ in 0..position.steps {
+        let world = driven.live.world();
+        let (is_outcome, all) = (world.state.choosing().is_some(), environments_moves(world));
+        driven.follow(position)?;
+        let choice = *driven.live.path().last()?;
+        cues.push(all.into_iter().find(|cue| cue.choice == choice).unwrap_or(Cue { choice, is_outcome, meets: None }));
+    }
+    Some(cues)
+}
+
+fn environments_moves(world: &World) -> Vec<Cue> {
+    let of =
+        |process| (0..world.state.alternatives_of(process)).map(move |alternative| Choice { process, alternative });
+    [Process::CLOCK, Process::FAULTS].into_iter().flat_map(of).map(|choice| Cue::of(world, choice)).collect()
+}
+
+/// Makes the steps that are possible, in order. An explicit choice that has no cue takes its first outcome.
+pub fn play(driven: &mut Driven<'_, '_>, cues: &[Cue]) -> Vec<Played> {
+    let (mut played, mut rest) = (Vec::new(), cues);
+    while let (Some(first), [cue, later @ ..]) = (driven.first(), rest) {
+        let world = driven.live.world();
+        let choice = if world.state.choosing().is_some() && !cue.is_outcome {
+            Some(first)
+        } else {
+            rest = later;
+            cue.choice_in(world)
+        };
+        if let Some(choice) = choice {
+            played.push((Cue::of(world, choice), Cue::of(world, first)));
+            if driven.step(choice).is_none() {
+                break;
+            }
+        }
+    }
+    played
+}

@@ -1,0 +1,21 @@
+//! Why a worker of SES does not go on.
+
+use crate::search::{budget::Spent, execution::cursor::Unsound};
+use delay_formats::verdict::Divergence;
+
+/// Why the search cannot go on.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(super) enum Halt {
+    Spent(Spent),
+    States,
+    Memory,
+    /// It can, after it was saved.
+    Save,
+    Found,
+    Diverged(Divergence),
+    Unsound(Unsound),
+    /// An assumption of the search was refuted.
+    Refuted,
+    /// Another worker was halted.
+    Other,
+}

@@ -1,0 +1,184 @@
+//! Dead ends: states from which the body no longer returns, or a monitor no longer cools, while the program goes on.
+//!
+//! Faults stop, the schedule turns fair, and random walks try to reach the goal. If they do from one state and none does from the next,
+//! the step between is the one to blame. That is evidence and no proof, so whatever speaks against it counts: one walk that gets there, a
+//! walk that is cut short, a timer that has yet to fire.
+//!
+//! Source: Killian, Anderson, Jhala, Vahdat, "Life, death, and the critical transition" (MaceMC), NSDI'07.
+
+use crate::{
+    any::AnyExplorer,
+    search::{
+        budget::{Meter, Progress},
+        execution::driven::{Driven, Position, any_of, any_task, recovery},
+        sampling::ss::generator,
+    },
+};
+use delay_core::{
+    ids::Process,
+    live::{Live, Status, has_ever_returned},
+    random::SplitMix64,
+    world::{Choice, World, rules::NEVER},
+};
+use delay_formats::verdict::{DeadEnd, Finding, Forever, Goal};
+
+/// So many walks of so many steps. The short ones come first, since most goals are near.
+type Effort = &'static [(u32, u32)];
+
+const GLANCE: Effort = &[(3, 256), (1, 1 << 10)];
+const SCREEN: Effort = &[(12, 256), (4, 1 << 10)];
+/// The last walks go on up to `max_steps`.
+const CONFIRM: Effort = &[(48, 256), (16, 1 << 10), (1, 1 << 13), (1, u32::MAX)];
+
+/// A walk that `max_steps` cuts sooner says nothing.
+const STEPS_MIN: u32 = 1 << 12;
+
+/// How often a step is blamed that more walks then clear.
+const BISECTIONS_MAX: u32 = 3;
+
+/// Walks of one program.
+#[derive(Debug)]
+pub struct Walks<'w, 'b, 'm> {
+    /// It is not watched.
+    pub live: &'w mut Live<'b>,
+    /// The one that positions deviate from.
+    pub explorer: &'w AnyExplorer,
+    /// Once it is spent, no state is a dead end.
+    pub meter: &'w mut Meter<'m>,
+}
+
+impl Walks<'_, '_, '_> {
+    /// Whether a few walks fail to reach the goal.
+    pub fn seems_dead(&mut self, at: &Position, goal: Goal) -> bool {
+        self.all_stay(at, goal, GLANCE)
+    }
+
+    /// Whether all walks do.
+    pub fn is_dead(&mut self, at: &Position, goal: Goal) -> bool {
+        self.all_stay(at, goal, CONFIRM)
+    }
+
+    fn all_stay(&mut self, at: &Position, goal: Goal, effort: Effort) -> bool {
+        let lengths = effort.iter().flat_map(|(walks, steps)| (0..*walks).map(move |_| *steps));
+        lengths.zip(0..).all(|(steps, number)| {
+            let mut driven = Driven::begin(self.live, self.explorer);
+            driven.go_to(at).is_some() && stays(&mut driven, goal, steps, number, self.meter)
+        })
+    }
+
+    /// The dead end at this position, if it is one.
+    pub fn confirm(&mut self, at: &Position, goal: Goal) -> Option<Finding> {
+        self.is_dead(at, goal).then(|| self.finding(at, goal))?
+    }
+
+    pub(crate) fn finding(&mut self, at: &Position, goal: Goal) -> Option<Finding> {
+        self.live.watch(Some(Forever::DeadEnd(DeadEnd { step: at.steps, goal })));
+        let mut driven = Driven::begin(self.live, self.explorer);
+        let found = driven.go_to(at).and_then(|()| driven.finding());
+        self.live.watch(None);
+        found
+    }
+
+    /// The first dead end on the way to a position. `hang.rs` judges a body that returns from nowhere.
+    pub fn locate(&mut self, end: &Position, goal: Goal, can_return: &mut Option<bool>) -> Option<Finding> {
+        let mut driven = Driven::begin(self.live, self.explorer);
+        driven.go_to(end)?;
+        let (world, mut from) = (driven.live.world(), 0);
+        let is_locked_out = world.fairness().is_body_locked_out();
+        if let Goal::Monitor(number) = goal {
+            from = world.state.specifications.hot().find(|(monitor, _)| *monitor == number as usize)?.1 as u32;
+        } else {
+            if can_return.is_none() {
+                // A walk that was cut short speaks against a dead end, but it has not returned.
+                let has_returned = !self.is_dead(&Position::default(), goal) && has_ever_returned();
+                *can_return = Some(has_returned).filter(|_| !self.meter.is_spent());
+            }
+            if !(*can_return)? {
+                return if is_locked_out { self.confirm(end, goal) } else { self.hang(end) };
+            }
+        }
+        if !self.all_stay(end, goal, SCREEN) {
+            return None;
+        }
+        for _ in 0..BISECTIONS_MAX {
+            let mut dead = end.steps;
+            while from < dead {
+                let middle = from.midpoint(dead);
+                if self.all_stay(&end.until(middle), goal, SCREEN) { dead = middle } else { from = middle + 1 }
+            }
+            let found = self.confirm(&end.until(dead), goal);
+            if found.is_some() || dead == end.steps {
+                return found;
+            }
+            from = dead + 1;
+        }
+        self.confirm(end, goal)
+    }
+}
+
+/// The goals that are still to be reached.
+pub(crate) fn owed(world: &World) -> Vec<Goal> {
+    let monitors = world.state.specifications.hot().map(|(number, _)| Goal::Monitor(number as u32));
+    monitors.chain(world.fairness().owes(Goal::Body).then_some(Goal::Body)).collect()
+}
+
+/// Walks on for so many steps. Returns whether that speaks for a dead end.
+pub(crate) fn stays(driven: &mut Driven<'_, '_>, goal: Goal, steps: u32, number: u64, meter: &mut Meter<'_>) -> bool {
+    let (random, began) = (&mut generator(0, u32::MAX - 2, number), driven.live.world().choices());
+
+    // The timers of some thousand steps ago, and later ones.
+    let (mut far, mut later) = (Vec::new(), Vec::new());
+    for walked in 0..=steps {
+        let world = driven.live.world();
+        let has_cooled = |(monitor, since)| goal == Goal::Monitor(monitor as u32) && since > began;
+        if !world.fairness().owes(goal) || world.state.specifications.hot().any(has_cooled) {
+            return false;
+        }
+        // Where time is ordered no walk can fire a far timer early.
+        if walked % (STEPS_MIN / 2) == 0 && !world.state.environment.plan.lets_time_pass() {
+            far = std::mem::replace(&mut later, timers(world));
+        }
+        let Some(first) = driven.first() else {
+            let is_cut =
+                driven.live.status() == Status::Truncated && world.steps() >= driven.live.options().max_steps.into();
+            return is_cut && walked >= STEPS_MIN && !timers(world).iter().any(|timer| far.contains(timer));
+        };
+        if walked == steps {
+            break;
+        }
+        let choice = fair_choice(world, goal, number % 2 == 1, random).unwrap_or(first);
+        if driven.step(choice).is_none() || meter.tick(Progress::default).is_some() {
+            return false;
+        }
+    }
+    true
+}
+
+fn timers(world: &World) -> Vec<(Process, u64)> {
+    let of = |task: &Process| {
+        let (task, deadlines) = (*task, world.task(*task).waiting().filter_map(|pending| pending.op.deadline()));
+        deadlines.filter(|deadline| *deadline != NEVER).map(move |deadline| (task, deadline))
+    };
+    world.state.tasks.present().iter().flat_map(of).collect()
+}
+
+/// A calm walk lets time pass in order. A wild one also takes what is unlikely, and a body may wait for a fault.
+pub(crate) fn fair_choice(world: &World, goal: Goal, is_wild: bool, random: &mut SplitMix64) -> Option<Choice> {
+    if let Some((process, _)) = world.state.choosing() {
+        return any_of(world, process, random);
+    }
+    let unusual = match random.below(32) {
+        0..4 => recovery(world),
+        4 => (world.state.alternatives_of(Process::CLOCK) > 0)
+            .then_some(Choice { process: Process::CLOCK, alternative: 0 }),
+        5..8 if is_wild => any_of(world, Process::CLOCK, random),
+        8 if is_wild && goal == Goal::Body => any_of(world, Process::FAULTS, random),
+        _ => None,
+    };
+    unusual.or_else(|| {
+        let process = any_task(world, |_| true, random)?;
+        // Some of the later alternatives lose messages.
+        let takes_any = is_wild || !world.state.environment.is_hostile();
+        if takes_any { any_of(world, process, random) } else { Some(Choice { process, alternative: 0 }) }
+    })
+}

@@ -1,0 +1,124 @@
+//! Fair lassos: loops in which a monitor stays hot although nothing is put off for ever.
+//!
+//! SES writes down what it explores as a graph; at the end of each bound the graph is searched, and what is found is made
+//! concrete: the way to the loop, and twice around it, live. A lasso that is found is real however little of the graph is
+//! known; that there is none can be said of the whole graph only.
+//!
+//! Source: Emerson and Lei, "Modalities for model checking" (1987), for fairness; Desai, Qadeer and Seshia leave liveness to
+//! P, whose hot and cold states these are.
+//!
+//! Reading order: `graph.rs`, `scc.rs`, `walk.rs`, `stuck.rs` (pure), `concrete.rs` (live).
+
+mod concrete;
+mod graph;
+mod scc;
+mod stuck;
+#[cfg(test)]
+mod tests;
+mod walk;
+
+use super::dead_end::Walks;
+use crate::{any::AnyExplorer, search::budget::Meter};
+use delay_core::{
+    live::{Live, Options},
+    world::{Choice, Demand, World},
+};
+use delay_formats::{
+    coverage::CycleSearchStats,
+    hash::Fingerprint,
+    verdict::{Finding, Goal},
+};
+use graph::{Edge, Graph, Number};
+
+/// What a search has explored, and what was looked for in it.
+#[derive(Debug, Default)]
+pub(crate) struct Lassos {
+    graph: Graph,
+    /// By state.
+    bodies: Vec<stuck::Body>,
+    /// Edges of the graph when it was last searched.
+    searched: u64,
+    /// Loops of the graph that were none when they were gone around.
+    unconfirmed: u64,
+}
+
+impl Lassos {
+    /// Begins with the state the execution stands at, if any monitor can be hot.
+    pub(crate) fn begin(state: Fingerprint, world: &World) -> Option<Self> {
+        let mut lassos = Self::default();
+        world.ledger.assumptions.sees_heat().then(|| {
+            lassos.come_to(state, world);
+            lassos
+        })
+    }
+
+    fn come_to(&mut self, state: Fingerprint, world: &World) -> Number {
+        self.graph.number(state).unwrap_or_else(|| {
+            let (has_returned, is_locked_out) =
+                (!world.fairness().owes(Goal::Body), world.fairness().is_body_locked_out());
+            self.bodies.push(stuck::Body { has_returned, is_locked_out, choices: world.state.choice_count() });
+            let open = self.graph.set(world.fairness().demands());
+            self.graph.add_state(state, open, world.fairness().fair_outcomes())
+        })
+    }
+
+    /// A choice at a known state, whose move met `moved`, has led to another one, at which the World stands.
+    pub(crate) fn step(
+        &mut self,
+        from: Fingerprint,
+        choice: Choice,
+        moved: Option<Demand>,
+        to: Fingerprint,
+        world: &World,
+    ) {
+        let to = self.come_to(to, world);
+        let met = self.graph.set(world.fairness().met(moved));
+        if let Some(from) = self.graph.number(from) {
+            self.graph.add_edge(from, Edge { to, choice, met, hot: world.fairness().steadily_hot() });
+        }
+    }
+
+    /// Searches what is known, if there is more than the last time.
+    pub(crate) fn find(
+        &mut self,
+        live: &mut Live<'_>,
+        explorer: &AnyExplorer,
+        meter: &mut Meter<'_>,
+    ) -> Option<Finding> {
+        if std::mem::replace(&mut self.searched, self.graph.edges()) == self.graph.edges() {
+            return None;
+        }
+        self.unconfirmed = 0;
+        let hot = self.graph.hot();
+        for monitor in (0..u64::BITS).map(|bit| 1 << bit).filter(|monitor| hot & monitor != 0) {
+            for component in scc::fair_components(&self.graph, monitor) {
+                let walk = walk::walk(&component);
+                let found = walk.and_then(|walk| concrete::confirm(live, explorer, &self.graph, &walk));
+                if found.is_some() {
+                    return found;
+                }
+                self.unconfirmed += 1;
+            }
+        }
+        let way = stuck::way(&self.graph, &self.bodies)?;
+        let at = concrete::position(live, explorer, &self.graph, &way);
+        // A replay has no graph, so walks have to agree.
+        let Options { max_steps, uncut_steps, .. } = *live.options();
+        live.cut_after(uncut_steps.unwrap_or(max_steps));
+        let found = at.and_then(|at| Walks { live, explorer, meter }.confirm(&at, Goal::Body));
+        live.cut_after(max_steps);
+        self.unconfirmed += u64::from(found.is_none());
+        found
+    }
+
+    /// About what the graph takes, and a search of it.
+    pub(crate) fn bytes(&self) -> usize {
+        2 * self.graph.bytes()
+    }
+
+    /// What was looked at.
+    pub(crate) fn looked(&self) -> CycleSearchStats {
+        let states = self.graph.states().len() as u64;
+        CycleSearchStats { states, transitions: self.graph.edges(), unconfirmed: self.unconfirmed }
+    }
+}

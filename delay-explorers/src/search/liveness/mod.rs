@@ -1,0 +1,5 @@
+//! Failures of executions that go on for ever: fair loops, dead ends, and a body that never returns.
+
+pub mod dead_end;
+pub mod hang;
+pub(crate) mod lasso;

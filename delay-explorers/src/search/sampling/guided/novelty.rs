@@ -1,0 +1,98 @@
+//! What counts as new. States never repeat in a program that never ends, so it goes by places in the code, of which there are few: where
+//! a task has waited, whom it has woken, and where it waits now. That stands for the outcome of an op, and for a message at a place.
+
+use delay_core::{
+    explorer::Event,
+    ids::Process,
+    world::{Choice, World},
+};
+use delay_formats::hash::{Domain, Fingerprint, IdMap, IdSet};
+
+/// A step counts as new the first so many times that an execution makes it: a second election is not the first again.
+const TIMES_MAX: u8 = 4;
+
+/// Most states of monitors that count: they may hold a time or a counter.
+const MONITOR_STATES_MAX: usize = 256;
+
+/// Most messages that count at one step, for the same reason.
+const MESSAGES_MAX: u8 = 12;
+
+/// See the module.
+#[derive(Debug, Default)]
+pub(super) struct Novelty {
+    seen: IdSet<u64>,
+    monitors: IdSet<u64>,
+    /// How many messages have counted at each step.
+    messages: IdMap<u64, u8>,
+    /// Of the present execution: where each task waits, and how often each step was made.
+    places: IdMap<u32, u64>,
+    times: IdMap<u64, u8>,
+    /// What has gone wrong in it so far.
+    faults: u64,
+    /// The state of its monitors, and how often that has changed.
+    monitored: u64,
+    changes: u32,
+}
+
+impl Novelty {
+    /// An execution begins.
+    pub(super) fn begin(&mut self) {
+        self.places.clear();
+        self.times.clear();
+        (self.faults, self.monitored, self.changes) = (0, 0, 0);
+    }
+
+    /// How far the execution has come: its faults in order, and roughly how much its monitors have seen.
+    pub(super) fn stage(&self, world: &World) -> u64 {
+        let changes = if self.changes < 8 { self.changes } else { 5 + self.changes.ilog2() };
+        Fingerprint::default()
+            .with(self.faults)
+            .with(world.state.environment.faults().into())
+            .with(changes.into())
+            .short()
+    }
+
+    /// Whether the step that was just made has reached something new.
+    pub(super) fn is_new(&mut self, world: &World, choice: Choice) -> bool {
+        if choice.process == Process::FAULTS {
+            self.faults = Fingerprint::default().with(self.faults).with(choice.alternative.into()).short();
+            // After a fault, what was usual is new.
+            self.times.clear();
+        }
+        let step = self.step(world).short();
+        let times = self.times.entry(step).or_default();
+        *times = times.saturating_add(1);
+        let feature = Fingerprint::default().with(step).with(self.faults).with(world.state.environment.faults().into());
+        let mut is_new = self.seen.insert(feature.with((*times).min(TIMES_MAX).into()).short());
+        let monitors = world.state.specifications.monitors();
+        self.changes += u32::from(std::mem::replace(&mut self.monitored, monitors) != monitors);
+        let message = world.fairness().taken();
+        if message != 0 {
+            let messages = self.messages.entry(feature.short()).or_default();
+            if *messages < MESSAGES_MAX && self.seen.insert(feature.with(message).short()) {
+                (*messages, is_new) = (*messages + 1, true);
+            }
+        }
+        is_new | (self.monitors.len() < MONITOR_STATES_MAX && self.monitors.insert(monitors))
+    }
+
+    fn step(&mut self, world: &World) -> Fingerprint {
+        let actor = world.actor();
+        let (mut step, place) = (who(world, actor), if actor.is_environment() { 0 } else { world.task(actor).marks() });
+        for event in world.events() {
+            if let Event::Enabled { process, .. } | Event::Finish(process) = event {
+                step = step.and(who(world, *process));
+            }
+        }
+        step.with(self.places.insert(actor.number(), place).unwrap_or(0)).with(place)
+    }
+}
+
+/// Tasks of one node that were spawned in one place count as one.
+pub(crate) fn who(world: &World, process: Process) -> Fingerprint {
+    if process.is_environment() {
+        return Fingerprint::default().with(process.number().into());
+    }
+    let node = world.state.tasks.node_of(process).map(Process::number);
+    Fingerprint::of_value(Domain::Part, &(world.task(process).origin(), node))
+}

@@ -1,0 +1,111 @@
+//! The schedule of a real cluster: tasks run, timers fire in order when none can, and now and then something departs from that.
+//!
+//! A departure is one draw, however many delays it takes: a fault, a timer that fires early, another task or message first, or a task or a
+//! whole node that stalls for a while.
+
+use crate::search::execution::driven::{any_of, any_task, first_move, recovery};
+use delay_core::{
+    ids::Process,
+    random::SplitMix64,
+    world::{Choice, Demand, World},
+};
+
+/// Most departures that a sample expects.
+const DEPARTURES_MAX: usize = 8;
+
+/// See the module.
+#[derive(Debug)]
+pub(super) struct Pace {
+    length: u32,
+    /// One step in so many departs.
+    one_in: usize,
+    /// The step that departs for certain.
+    departs_at: Option<u64>,
+    /// Tasks run in any order, and not in the explorer's.
+    shuffles: bool,
+    /// Each task with the step at which it goes on.
+    stalled: Vec<(Process, u64)>,
+    /// Whether nodes restart and partitions end unless a departure says so, and from which step on.
+    heals: bool,
+    recovers_at: u64,
+    /// The last fault is mended at once: a node is back before the messages of its last life have arrived.
+    bounces: bool,
+}
+
+impl Pace {
+    /// For so many steps from this one on.
+    pub(super) fn new(from: u32, length: u32, shuffles: bool, random: &mut SplitMix64) -> Self {
+        let one_in = length as usize / (1 + random.below(DEPARTURES_MAX));
+        // What is left broken, later samples build on.
+        let (heals, recovers_at) = (random.below(3) == 0, u64::from(from) + span(length, random));
+        let departs_at = (from > 0 && random.below(4) > 0).then_some(from.into());
+        Self { length, one_in, departs_at, shuffles, stalled: Vec::new(), recovers_at, heals, bounces: false }
+    }
+
+    /// The next choice, where the explorer's is `first`.
+    pub(super) fn choose(&mut self, world: &World, first: Choice, random: &mut SplitMix64) -> Choice {
+        let step = world.choices();
+        let departs = self.departs_at == Some(step) || random.below(self.one_in) == 0;
+        if let Some((process, _)) = world.state.choosing() {
+            let is_drawn = departs || (self.shuffles || process.is_environment()) && random.below(2) == 0;
+            return if is_drawn { any_of(world, process, random).unwrap_or(first) } else { first };
+        }
+        self.stalled.retain(|(_, until)| *until > step);
+        if let Some(choice) = std::mem::take(&mut self.bounces).then(|| recovery(world)).flatten() {
+            return choice;
+        }
+        if let Some(choice) = departs.then(|| self.depart(world, first, random)).flatten() {
+            return choice;
+        }
+        if self.heals && step >= self.recovers_at {
+            self.recovers_at = step + span(self.length, random);
+            if let Some(choice) = recovery(world) {
+                return choice;
+            }
+        }
+        self.usual(world, first, random).unwrap_or(first)
+    }
+
+    /// None if it makes no step by itself.
+    fn depart(&mut self, world: &World, first: Choice, random: &mut SplitMix64) -> Option<Choice> {
+        let until = world.choices() + span(self.length, random);
+        let choice = match random.below(8) {
+            0 | 1 => any_of(world, Process::FAULTS, random)
+                .inspect(|_| (self.recovers_at, self.bounces) = (until, random.below(3) == 0)),
+            2 => any_of(world, Process::CLOCK, random),
+            3 | 4 => any_task(world, |_| true, random).and_then(|task| any_of(world, task, random)),
+            _ => None,
+        };
+        if choice.is_some_and(|choice| choice != first) {
+            return choice;
+        }
+        let tasks = &world.state.tasks;
+        let task = match world.fairness().moved_by(first) {
+            Some(Demand::Process(task) | Demand::Timer(task, _)) if random.below(4) > 0 => task,
+            _ => *tasks.present().get(random.below(tasks.present().len()))?,
+        };
+        let node = tasks.node_of(task).filter(|_| random.below(2) == 0);
+        let all =
+            tasks.present().iter().filter(|other| **other == task || node.is_some() && tasks.node_of(**other) == node);
+        self.stalled.extend(all.map(|task| (*task, until)));
+        None
+    }
+
+    fn usual(&self, world: &World, first: Choice, random: &mut SplitMix64) -> Option<Choice> {
+        let moves = |task| self.stalled.iter().all(|(other, _)| *other != task);
+        if !self.shuffles && !first.process.is_environment() && moves(first.process) {
+            return Some(first);
+        }
+        match any_task(world, moves, random) {
+            Some(task) if self.shuffles && random.below(8) == 0 => any_of(world, task, random),
+            Some(process) => Some(Choice { process, alternative: 0 }),
+            None => first_move(world, Process::CLOCK, |met| !matches!(met, Demand::Timer(task, _) if !moves(task))),
+        }
+    }
+}
+
+/// A number of steps up to about `length`, each order of magnitude alike.
+fn span(length: u32, random: &mut SplitMix64) -> u64 {
+    let least = 2_u64 << random.below(length.ilog2() as usize);
+    least + random.below(least as usize) as u64
+}

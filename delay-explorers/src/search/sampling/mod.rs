@@ -1,0 +1,8 @@
+//! Searches that draw executions at random.
+
+pub(crate) mod baselines;
+pub(crate) mod guided;
+pub mod lanes;
+pub(crate) mod parallel;
+pub(crate) mod random;
+pub(crate) mod ss;

@@ -1,0 +1,127 @@
+//! The random baseline: a uniform choice at each step, of all of Choices(s). The samplers of `baselines/` share its search.
+
+use super::{
+    baselines::Sampler,
+    parallel,
+    parallel::{Numbers, Sample, Worker},
+    ss,
+};
+use crate::{
+    any::AnyExplorer,
+    search::{
+        Outcome, Program,
+        budget::Budget,
+        execution::{cursor::Cursor, run::progress},
+        saved::{Keep, Sampled, Saved},
+    },
+};
+use delay_core::live::Status;
+use delay_formats::{
+    coverage::Coverage,
+    settings::Settings,
+    verdict::{Deviation, Stop},
+};
+
+/// The shape of a random walk.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Walk {
+    /// It is cut after so many choices.
+    pub(crate) depth: u32,
+    /// One in so many choices is uniform. The others are the explorer's.
+    pub(crate) one_in: usize,
+}
+
+impl Walk {
+    pub(crate) const UNIFORM: Self = Self { depth: u32::MAX, one_in: 1 };
+}
+
+/// The least that an execution of an endless program gets.
+const SHORTEST: u32 = 512;
+
+/// Executions twice as long are half as many, so each length gets the same time.
+fn length(settings: &Settings, number: u64) -> u32 {
+    if settings.plan.cuts_samples {
+        SHORTEST.saturating_mul(2u32.saturating_pow(number.trailing_ones()))
+    } else {
+        u32::MAX
+    }
+}
+
+/// Takes as many samples as asked for, or until the budget ends.
+pub(crate) fn search(
+    program: Program<'_>,
+    explorer: &AnyExplorer,
+    settings: &Settings,
+    budget: &Budget<'_>,
+    keep: &Keep<'_>,
+) -> Outcome {
+    let mut worker = Worker::new(program, settings, budget);
+    worker.length = length(settings, 0);
+    let sampler = match Sampler::new(settings.algorithm(), explorer, settings, &mut worker) {
+        Ok(sampler) => sampler,
+        Err(trial) => return worker.outcome(trial),
+    };
+    drop(worker);
+    let sampler = |worker: &mut Worker<'_, '_>, number: u64| {
+        worker.length = length(settings, number);
+        sampler.sample(worker, number)
+    };
+    let take = |numbers: Numbers| parallel::sample(program, settings, budget, numbers, &sampler);
+    let begin = || Sampled::from_starts(Coverage::new(settings), []);
+    let mut sampled = keep.sampled(settings).unwrap_or_else(begin);
+    let samples = settings.samples.unwrap_or(u64::MAX);
+    let stop = sampled.take(samples, settings, budget, keep, take).unwrap_or_else(|| {
+        keep.save(budget, || Saved::Sampling(sampled.clone()));
+        Stop::Samples.into()
+    });
+    Outcome { coverage: sampled.coverage, stop }
+}
+
+pub(crate) fn sample(worker: &mut Worker<'_, '_>, explorer: &AnyExplorer, settings: &Settings, number: u64) -> Sample {
+    walk(Walk::UNIFORM, worker, explorer, settings, number)
+}
+
+pub(crate) fn walk(
+    Walk { depth, one_in }: Walk,
+    worker: &mut Worker<'_, '_>,
+    explorer: &AnyExplorer,
+    settings: &Settings,
+    number: u64,
+) -> Sample {
+    let mut random = ss::generator(settings.seed, u32::MAX, number);
+    let mut deviations = Vec::new();
+    let mut choices = 0;
+    let mut step = 0;
+    worker.live.restart();
+    let mut cursor = Cursor::before(explorer.clone());
+    cursor.tell(worker.live.world().events());
+    while worker.live.status() == Status::Running && step < depth.min(worker.length) {
+        let count = worker.live.world().state.choice_count();
+        let delays = if count > 1 && (one_in == 1 || random.below(one_in) == 0) {
+            random.below(count as usize) as u32
+        } else {
+            0
+        };
+        choices += u32::from(count > 1);
+        if let Err(unsound) = cursor.come_to(worker.live.world()) {
+            return Sample::Unsound(unsound);
+        }
+        for _ in 0..delays {
+            if let Err(unsound) = cursor.delay(worker.live.world()) {
+                return Sample::Unsound(unsound);
+            }
+        }
+        if delays > 0 {
+            deviations.push(Deviation { step, delays });
+        }
+        worker.live.step(cursor.choice());
+        cursor.tell(worker.live.world().events());
+        step += 1;
+        let live = &mut worker.live;
+        if let Some(spent) = worker.meter.tick(|| progress(live)) {
+            return Sample::Spent(spent);
+        }
+    }
+    worker.note(worker.live.status(), choices);
+    if worker.live.status() == Status::Violated { Sample::Found(deviations) } else { worker.taken(number) }
+}
