@@ -1,6 +1,6 @@
 //! Random programs: as many executions as there are classes, and every outcome.
 
-use super::model::{Op, Order, Outcome, Program, Random, Seen, draw, executions};
+use super::model::{Executions, Op, Order, Outcome, Program, Random, Seen, draw, executions};
 use delay::{
     Algorithm, Checker, Execution, Granularity, Payload, Reduction, Report, Stop, choose,
     net::{Address, Delivery, Endpoint, Network},
@@ -9,6 +9,7 @@ use delay::{
 };
 use std::{
     collections::{BTreeSet, VecDeque},
+    env,
     pin::Pin,
     sync::{Arc, Mutex, PoisonError},
 };
@@ -200,53 +201,88 @@ pub(crate) fn check(checker: Checker, program: &Program) -> (Report, BTreeSet<Ou
 /// Programs with more schedules than this are not enumerated.
 const SCHEDULES_MAX: usize = 2_000;
 
+const PROGRAMS_PER_SEED: usize = 1_000;
+
 #[test]
 fn random_programs_are_executed_once_a_class() {
     random_programs(25, 1);
 }
 
+/// `REDUCTION_PROGRAMS=10000` says how many.
 #[test]
-#[ignore = "takes minutes: cargo test --release --test search reduction::programs -- --ignored"]
+#[ignore = "long tier"]
 fn many_random_programs_are_executed_once_a_class() {
-    for seed in 2..12 {
-        random_programs(1_000, seed);
+    let count = env::var("REDUCTION_PROGRAMS").map_or(Ok(160), |count| count.parse());
+    let count: usize = count.expect("REDUCTION_PROGRAMS is a number such as 10000");
+    for (done, seed) in (0..count).step_by(PROGRAMS_PER_SEED).zip(2..) {
+        random_programs(PROGRAMS_PER_SEED.min(count - done), seed);
     }
 }
 
 fn random_programs(count: usize, seed: u64) {
     let mut random = Random(seed);
     let (mut compared, mut reduced) = (0, 0);
-    'programs: while compared < count {
+    while compared < count {
         let program = draw(&mut random);
         let Some(expected) = executions(&program, SCHEDULES_MAX).filter(|all| all.schedules > 3) else { continue };
         reduced += usize::from(expected.classes * 2 < expected.schedules);
-        for explorer in ["rtc", "rr"] {
+        let is_reducible = |explorer| {
             let granularity = [Granularity::Op, Granularity::Send][random.below(2)];
-            let checker = Checker::new().explorer(explorer).granularity(granularity);
-            let (efficient, outcomes) = check(checker.algorithm(Algorithm::Concolic), &program);
-            assert!(
-                efficient.is_complete() && expected.outcomes.is_subset(&outcomes),
-                "{program:?} {explorer} {granularity:?}"
-            );
-            let checker = checker.reduction(Reduction::Dpor);
-            let (live, outcomes) = check(checker.execution(Execution::Live), &program);
-            let what = format!("{program:?} {explorer} {granularity:?}: {:?}", live.stop);
-            if let Stop::Irreducible(why) = &live.stop {
-                let is_such = |op: &Op| matches!(op, Op::Put(_)) && why.contains("room");
-                assert!(program.processes.iter().flatten().any(is_such), "{what}: {why}");
-                continue 'programs;
-            }
-            assert!(live.is_complete(), "{what}");
-            let missing: Vec<_> = expected.outcomes.difference(&outcomes).collect();
-            assert!(missing.is_empty(), "{what}: never came to {missing:?}");
-            assert_eq!(live.coverage.executions, expected.classes as u64, "{what}");
-            let (learned, _) = check(checker, &program);
-            assert_eq!(learned.coverage.executions, live.coverage.executions, "{what}");
-            assert_eq!(learned.coverage.transitions, live.coverage.transitions, "{what}");
-        }
-        compared += 1;
+            compare(&program, &expected, explorer, granularity)
+        };
+        compared += usize::from(["rtc", "rr"].into_iter().all(is_reducible));
     }
     assert!(reduced * 2 > count, "{reduced} programs had something to leave out");
+}
+
+/// Returns false if the search promises nothing, because a send may wait for room for ever.
+fn compare(program: &Program, expected: &Executions, explorer: &'static str, granularity: Granularity) -> bool {
+    let checker = Checker::new().explorer(explorer).granularity(granularity);
+    let (efficient, outcomes) = check(checker.algorithm(Algorithm::Concolic), program);
+    let what = format!("{program:?} {explorer} {granularity:?}");
+    assert!(efficient.is_complete() && expected.outcomes.is_subset(&outcomes), "{what}");
+    let checker = checker.reduction(Reduction::Dpor);
+    let (live, outcomes) = check(checker.execution(Execution::Live), program);
+    let what = format!("{what}: {:?}", live.stop);
+    if let Stop::Irreducible(why) = &live.stop {
+        let is_such = |op: &Op| matches!(op, Op::Put(_)) && why.contains("room");
+        assert!(program.processes.iter().flatten().any(is_such), "{what}: {why}");
+        return false;
+    }
+    assert!(live.is_complete(), "{what}");
+    assert_eq!(live.coverage.reduction, Reduction::Dpor, "{what}: it gave way to the plain search");
+    let missing: Vec<_> = expected.outcomes.difference(&outcomes).collect();
+    assert!(missing.is_empty(), "{what}: never came to {missing:?}");
+    assert_eq!(live.coverage.executions, expected.classes as u64, "{what}");
+    let (learned, _) = check(checker, program);
+    assert_eq!(learned.coverage.executions, live.coverage.executions, "{what}");
+    assert_eq!(learned.coverage.transitions, live.coverage.transitions, "{what}");
+    true
+}
+
+/// The futures of the second `select!` get the slots of those that the first has dropped in the same poll.
+#[test]
+fn one_select_after_another_is_executed_once_a_class() {
+    let processes = vec![vec![Op::Send(1)], vec![Op::RecvOrTurn, Op::RecvOrTurn]];
+    let program = Program { processes, started: 2, order: Order::Fifo };
+    let expected = executions(&program, SCHEDULES_MAX).expect("it is small");
+    for explorer in ["rtc", "rr"] {
+        for granularity in [Granularity::Op, Granularity::Send] {
+            assert!(compare(&program, &expected, explorer, granularity));
+        }
+    }
+}
+
+/// The same with a fixed order of polls, which `tokio::select!` draws otherwise.
+#[test]
+fn a_future_in_the_slot_of_a_dropped_one_keeps_the_reduction() {
+    let report = Checker::new().reduction(Reduction::Dpor).check(|| async {
+        let [(_one, mut first), (_other, mut second)] = [(); 2].map(|()| mpsc::unbounded_channel::<()>());
+        tokio::select! { biased; _ = first.recv() => {}, _ = second.recv() => {}, () = task::yield_now() => {} }
+        tokio::select! { biased; _ = first.recv() => {}, () = task::yield_now() => {} }
+    });
+    assert!(report.is_complete(), "{}", report.sentences());
+    assert_eq!(report.coverage.reduction, Reduction::Dpor);
 }
 
 /// A class of this one would be lost.

@@ -69,8 +69,8 @@ impl Leaf {
         if self.is_new() && handle::within(self.execution, |context| self.begin_plainly(context, cx, &op)) {
             return Poll::Pending;
         }
-        let is_lazy = |context: &mut Context| !self.is_eager && self.is_of_actor(context);
-        let is_attempted = if handle::within(self.execution, is_lazy) {
+        let had_slot = handle::within(self.execution, |context| self.is_of_actor(context));
+        let is_attempted = if had_slot && !self.is_eager {
             false
         } else {
             match self.prepare(cx, op()) {
@@ -80,6 +80,10 @@ impl Leaf {
         };
         handle::within(self.execution, |context| {
             let Some(seen) = self.look(context) else {
+                // A slot that it has only just got may have been asked for by a future that is gone.
+                if had_slot && self.is_polled_twice(context) {
+                    context.hint(Hint::NeedEager);
+                }
                 self.pend(context, cx, Left::Waiting);
                 return Poll::Pending;
             };
@@ -92,6 +96,13 @@ impl Leaf {
     #[inline]
     fn is_of_actor(&self, context: &Context) -> bool {
         matches!(self.state, State::Waiting(process, _) if process == context.world.actor())
+    }
+
+    /// Whether this poll of its task has asked for its slot already, and has left a future untried: the task looks, and does not wait.
+    #[inline]
+    fn is_polled_twice(&self, context: &Context) -> bool {
+        context.polling.left == Left::Untried
+            && matches!(self.state, State::Waiting(_, slot) if context.polling.asked & slot.bit() != 0)
     }
 
     /// The first poll, if nothing can be eager and nothing is surveyed.
@@ -211,10 +222,8 @@ impl Leaf {
             context.polls_beside();
         }
         context.polling.left = context.polling.left.max(left);
-        // Polled twice, or with a waker that wakes nothing: its task looks, and does not wait.
-        let is_again =
-            left == Left::Waiting && context.polling.asked & slot.bit() != 0 && context.polling.left == Left::Untried;
-        if is_again || cx.waker().data().is_null() {
+        // With a waker that wakes nothing, its task looks, and does not wait.
+        if cx.waker().data().is_null() {
             context.hint(Hint::NeedEager);
         }
         context.polling.asked |= slot.bit();

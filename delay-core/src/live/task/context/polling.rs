@@ -12,7 +12,7 @@ pub struct Polling {
     pub is_poll: bool,
     /// Ops have points before them: this is a poll, and no op is under way.
     pub has_points: bool,
-    /// The lazy ops that it has asked for and waits for.
+    /// The slots of the futures that it has left pending. One that is dropped stays in, although another may get its slot.
     pub asked: Slots,
     pub left: Left,
     /// It is in the first poll of a biased `select!`. A timer that runs out later can lose: the task may be slow between two branches.
