@@ -32,12 +32,15 @@ pub(crate) enum Family {
     Channel,
     Election,
     Reported,
+    /// Only on the scoreboard, like `Hang`.
+    Cluster,
+    Hang,
 }
 
 impl Family {
     /// Whether Table 1 of the paper has it.
     pub(crate) fn is_of_paper(self) -> bool {
-        !matches!(self, Self::Raft | Self::Channel | Self::Election | Self::Reported)
+        !matches!(self, Self::Raft | Self::Channel | Self::Election | Self::Reported | Self::Cluster | Self::Hang)
     }
 
     fn name(self) -> &'static str {
@@ -52,6 +55,8 @@ impl Family {
             Self::Channel => "channel",
             Self::Election => "ring",
             Self::Reported => "reported",
+            Self::Cluster => "cluster",
+            Self::Hang => "hang",
         }
     }
 }
@@ -59,7 +64,7 @@ impl Family {
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Row {
     pub(crate) family: Family,
-    mutation: &'static str,
+    pub(crate) mutation: &'static str,
     /// Faults and time, and nothing about the search.
     pub(crate) environment: Checker,
     pub(crate) body: fn(Version) -> Body,

@@ -58,7 +58,7 @@ impl Cell {
 }
 
 /// The least cost for which so many quarters of the runs have found the bug.
-fn quantile(sorted: &[f64], quarters: usize) -> f64 {
+pub(crate) fn quantile(sorted: &[f64], quarters: usize) -> f64 {
     let rank = (quarters * sorted.len()).div_ceil(4);
     rank.checked_sub(1).map_or(f64::INFINITY, |rank| sorted[rank])
 }

@@ -7,7 +7,7 @@
 use crate::{
     Options, inputs,
     journal::{End, Key, Run},
-    measure,
+    measure, scoreboard,
 };
 use delay_formats::{memory, protocol::Terms, settings::Limits};
 use std::{
@@ -49,7 +49,7 @@ pub(crate) fn serve(key: &str, options: &Options) -> Result<(), Box<dyn Error>> 
         process::exit(1)
     });
     let key: Key = serde_json::from_str(key)?;
-    let makers = [measure::bug, measure::rung, inputs::study];
+    let makers = [scoreboard::search, measure::bug, measure::rung, inputs::study];
     let answer = makers.iter().find_map(|make| make(&key, options)).unwrap_or(Err("there is no such run".to_owned()));
     println!("\n{}", serde_json::to_string(&answer)?);
     Ok(())

@@ -80,6 +80,18 @@ impl Column {
         Self::ranked().into_iter().chain(small).chain([Self::Patient]).chain(BUILT_IN.map(Self::Depth)).collect()
     }
 
+    /// Those of the scoreboard, unless others are named.
+    pub(crate) fn scored() -> Vec<Self> {
+        use Algorithm::{Pct, Pctcp, Pos, Random, Ses, Sparse, Ss};
+        let alone = [Pct, Pos, Pctcp, Random, Sparse, Ss, Ses].map(Self::plain);
+        [&[Self::Default], &alone[..], &[Self::Portfolio]].concat()
+    }
+
+    /// Those that the scoreboard can be asked for. One that is here and not in `all` is on no page.
+    pub(crate) fn selectable() -> impl Iterator<Item = Self> {
+        Self::all().into_iter()
+    }
+
     pub(crate) fn name(self) -> String {
         match self {
             Self::Alone(mode @ (Algorithm::Ss | Algorithm::Ses), explorer) => format!("{} {explorer}", mode.name()),
@@ -113,8 +125,9 @@ impl Column {
         if matches!(self, Self::Patient | Self::Portfolio | Self::Depth(_)) { 30 * usual } else { usual }
     }
 
+    /// Searches for exactly the time of `budget`.
     pub(crate) fn measure(self, row: &Row, version: Version, seed: u64, budget: Duration) -> Measured {
-        let base = row.environment.seed(seed).budget(self.budget(budget));
+        let base = row.environment.seed(seed).budget(budget);
         let alone = |algorithm| base.algorithm(algorithm).probes(false).reduction(Reduction::None);
         let body = || (row.body)(version);
         match self {

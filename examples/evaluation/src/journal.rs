@@ -34,6 +34,8 @@ pub(crate) enum End {
     Memory,
     /// Its process ended without an answer.
     Died,
+    /// It stopped early without a verdict. Only the scoreboard records such a run.
+    Undecided,
 }
 
 /// What a run took.
@@ -79,6 +81,7 @@ impl Run {
             (End::Memory, Some(bytes)) => Some(format!("out of memory ({} MiB)", bytes >> 20)),
             (End::Memory, None) => Some("out of memory".to_owned()),
             (End::Died, _) => Some("died".to_owned()),
+            (End::Undecided, _) => Some("without a verdict".to_owned()),
             (End::Found | End::Exhausted | End::Time, _) => None,
         }
     }

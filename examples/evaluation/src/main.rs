@@ -14,6 +14,8 @@ mod ladders;
 mod lines;
 mod measure;
 mod pages;
+mod programs;
+mod scoreboard;
 mod tables;
 
 use clap::{Parser, ValueEnum};
@@ -21,7 +23,7 @@ use journal::Journal;
 use std::{
     env,
     error::Error,
-    path::PathBuf,
+    path::{Path, PathBuf},
     process::{Command, ExitCode},
     time::{Duration, Instant},
 };
@@ -95,6 +97,8 @@ enum Part {
     Inputs,
     /// Nothing: write the pages from the runs that there are.
     Pages,
+    /// The bugs that each search finds in equal time, with programs that never end. It is made only if asked for, and writes no page.
+    Scoreboard,
 }
 
 fn seconds(text: &str) -> Result<Duration, String> {
@@ -124,7 +128,7 @@ fn start(mut options: Options) -> Result<(), Box<dyn Error>> {
     {
         options.max_memory = Some(size(&text).map_err(|why| format!("{}: {why}", child::MEMORY_ENV))?);
     }
-    evaluate(&options)
+    if options.only == Some(Part::Scoreboard) { scoreboard::evaluate(&options) } else { evaluate(&options) }
 }
 
 fn evaluate(options: &Options) -> Result<(), Box<dyn Error>> {
@@ -137,11 +141,7 @@ fn evaluate(options: &Options) -> Result<(), Box<dyn Error>> {
     }
     // Runs with other budgets or cores cannot stand in one table.
     let Options { budget, limit, cores, .. } = options;
-    let path = options.runs.join(format!("runs-{budget:?}-{limit:?}-{cores}.jsonl"));
-    let mut journal = Journal::open(&path, commit()).map_err(|error| format!("{}: {error}", path.display()))?;
-    if journal.commits.iter().any(|other| *other != commit()) {
-        eprintln!("warning: going on from runs of another commit; delete {} to measure anew", path.display());
-    }
+    let mut journal = resume(&options.runs.join(format!("runs-{budget:?}-{limit:?}-{cores}.jsonl")))?;
     let is_wanted = |part| options.only.is_none_or(|only| only == part);
     if is_wanted(Part::Bugs) {
         measure::bugs(&rows, &mut journal, options)?;
@@ -168,6 +168,14 @@ fn evaluate(options: &Options) -> Result<(), Box<dyn Error>> {
     pages::write(&results, &out)?;
     eprintln!("wrote {}", out.join("evaluation.md").canonicalize()?.display());
     Ok(())
+}
+
+fn resume(path: &Path) -> Result<Journal, String> {
+    let journal = Journal::open(path, commit()).map_err(|error| format!("{}: {error}", path.display()))?;
+    if journal.commits.iter().any(|other| *other != commit()) {
+        eprintln!("warning: going on from runs of another commit; delete {} to measure anew", path.display());
+    }
+    Ok(journal)
 }
 
 fn commit() -> String {

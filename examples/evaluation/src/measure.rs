@@ -14,7 +14,10 @@ use std::{error::Error, sync::Mutex, thread};
 /// The search on a row's correct version.
 pub(crate) const CORRECT: &str = "correct";
 
-/// Runs every search on every bug, one run on each core. The first seed of all comes first, so that a part of the runs gives a whole table.
+/// A run, and the search and the version that its key stands for.
+pub(crate) type Job = (Key, Column, Version);
+
+/// Runs every search on every bug. The first seed of all comes first, so that a part of the runs gives a whole table.
 pub(crate) fn bugs(rows: &[Row], journal: &mut Journal, options: &Options) -> Result<(), Box<dyn Error>> {
     let mut jobs = Vec::new();
     for seed in 0..options.seeds {
@@ -25,6 +28,19 @@ pub(crate) fn bugs(rows: &[Row], journal: &mut Journal, options: &Options) -> Re
         }
     }
     jobs.retain(|(key, ..)| options.search.is_empty() || options.search.contains(&key.search));
+    missing(jobs, journal, options, |(key, column, version)| {
+        let run = child::run(key, column.budget(options.budget), options.cores, options)?;
+        agrees(*column, *version, run)
+    })
+}
+
+/// Makes those of the runs that the journal lacks, one on each core, up to the first error.
+pub(crate) fn missing(
+    mut jobs: Vec<Job>,
+    journal: &mut Journal,
+    options: &Options,
+    make: impl Fn(&Job) -> Answer + Sync,
+) -> Result<(), Box<dyn Error>> {
     let progress = ProgressBar::new(jobs.len() as u64)
         .with_style(ProgressStyle::with_template("{pos}/{len} {elapsed} {wide_msg}")?);
     jobs.retain(|(key, ..)| journal.get(key).is_none());
@@ -33,12 +49,11 @@ pub(crate) fn bugs(rows: &[Row], journal: &mut Journal, options: &Options) -> Re
     let shared = Mutex::new((jobs.into_iter(), journal));
     let locked = || shared.lock().expect("nobody panics with the lock");
     let work = || loop {
-        let Some((key, column, version)) = locked().0.next().filter(|_| options.has_time()) else { return Ok(()) };
+        let Some(job) = locked().0.next().filter(|_| options.has_time()) else { return Ok(()) };
+        let key = &job.0;
         let name = format!("{}, {}, seed {}", key.program, key.search, key.seed);
         progress.set_message(name.clone());
-        let added = child::run(&key, column.budget(options.budget), options.cores, options)
-            .and_then(|run| agrees(column, version, run))
-            .and_then(|run| locked().1.add(key, run).map_err(|error| error.to_string()));
+        let added = make(&job).and_then(|run| locked().1.add(job.0, run).map_err(|error| error.to_string()));
         if let Err(problem) = added {
             locked().0.by_ref().for_each(drop);
             return Err(format!("{name}: {problem}"));
@@ -63,7 +78,7 @@ pub(crate) fn bug(key: &Key, options: &Options) -> Option<Answer> {
         CORRECT => (Column::Default, Version::Correct),
         name => (Column::all().into_iter().find(|column| column.name() == name)?, Version::Buggy),
     };
-    Some(Run::of(&column.measure(&row, version, key.seed, options.budget)))
+    Some(Run::of(&column.measure(&row, version, key.seed, column.budget(options.budget))))
 }
 
 /// A wrong verdict must not become a number in a table.
