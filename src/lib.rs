@@ -44,13 +44,15 @@ pub use delay_api::{
 pub use delay_formats::settings::fault::{Faults, Time};
 #[cfg(feature = "controlled")]
 pub use delay_formats::{
+    coverage::Coverage,
     settings::{Algorithm, Cache, End, Execution, Fingerprints, Granularity, Inputs, Mode, Panics, Reduction, Waiting},
+    trace::Trace,
     verdict::Stop,
 };
 #[cfg(feature = "controlled")]
 pub use delay_harness::harness::Checker;
 #[cfg(feature = "controlled")]
-pub use delay_harness::harness::{Expect, Flavor, Inconclusive, Measured, Outcome, Report, conformance};
+pub use delay_harness::harness::{Expect, Failure, Flavor, Inconclusive, Measured, Outcome, Report, conformance};
 pub use delay_macros::{delay_test, observer, test};
 
 /// Writing an explorer of your own.

@@ -13,7 +13,7 @@ use serde::{Deserialize, Serialize};
 use std::{fmt, fs, path::Path};
 
 /// The version of the file. A change of any field, here, of [`Status`] or in what the protocol says of a test, is a new one.
-const VERSION: u32 = 5;
+const VERSION: u32 = 6;
 
 /// It has neither partitions nor risks, and is otherwise the same.
 const OLDEST_VERSION: u32 = 4;
@@ -201,8 +201,8 @@ mod tests {
         assert!(refused("").contains("report.json: it is none of `cargo delay test --report`"));
         assert!(refused(&report[..report.len() - 9]).contains("it is none of"), "cut short");
         assert!(
-            refused(&report.replace("report_version\":5", "report_version\":1"))
-                .contains("it is of version 1, this cargo-delay reads 4 to 5")
+            refused(&report.replace("report_version\":6", "report_version\":1"))
+                .contains("it is of version 1, this cargo-delay reads 4 to 6")
         );
         assert!(refused(&report.replace("1/1", "3/2")).contains("\"3/2\" is no shard"));
         fs::remove_file(&path).unwrap();

@@ -54,8 +54,10 @@ pub const RECORDED_LINE_BYTES_MAX: u64 = 1 << 28;
 pub const UNIFORM_DRAWS_MAX: u32 = 32;
 /// Steps of one execution, unless the test says otherwise.
 pub const STEPS_DEFAULT: u32 = 100_000;
-/// Steps from which an execution counts as long: the search then tries shorter limits on the length first.
+/// Steps from which an execution counts as long.
 pub const LONG_STEPS: u32 = 2_048;
+/// Most steps that an execution of the baseline makes after its deviation. Past it the result names the wait that was not outlived.
+pub const RUN_ON_STEPS: u32 = 8_192;
 /// Most tasks and objects of a state whose steps are cached: each new step looks at all of them.
 pub const CACHED_PARTS_MAX: usize = 128;
 /// Most tasks of a program that is learnt. With more, nearly every step is new, and keeping it for undo costs more than it saves.
@@ -66,7 +68,7 @@ pub const CONFIGURATIONS_MAX: usize = 1 << 17;
 /// Most bytes of a stored value's encoding. Past it the write panics and says so; a length beyond it in a file is damage.
 pub const STORED_BYTES_MAX: usize = 1 << 30;
 /// Steps of the execution that comes before all others, in which lazy initialisation is done: one that goes round for ever does nothing new.
-pub const WARM_UP_STEPS_MAX: u32 = 1 << 14;
+pub const WARM_UP_STEPS_MAX: u32 = 1 << 13;
 /// How long the engine waits for a wake by uncontrolled code before it gives the execution up, in milliseconds.
 pub const FOREIGN_WAIT_MS: u64 = 1_000;
 /// Seconds after which a poll is cut off, at least; else a third of the time budget.
@@ -88,6 +90,8 @@ pub const NEVER_NANOS: u64 = 30 * 365 * 86_400 * 1_000_000_000;
 pub const TICK_STEPS: u32 = 4_096;
 /// Seconds a test explores by default under plain `cargo test`.
 pub const BUDGET_DEFAULT_SECONDS: u64 = 10;
+/// Seconds that the baseline may take before these, if no budget is set. Past it the baseline takes turns with the other strategies.
+pub const BASELINE_SECONDS: u64 = 30;
 /// Seconds between two checkpoints of a search, unless the test says otherwise.
 pub const CHECKPOINT_DEFAULT_SECONDS: u64 = 30;
 

@@ -47,7 +47,7 @@ use proc_macro::TokenStream;
 /// | `fingerprints` | 64, 128 | how many bits are kept of a state that was seen; `ses`, `ses+ss`, `pb` and `portfolio` only |
 /// | `reduction` | `"none"`, `"dpor"` | whether of executions that differ only in the order of independent steps one is enough; `ses` and `concolic` only |
 /// | `execution` | `"learned"`, `"live"` | whether a step that a task was seen making is made without it; `ses`, `ses+ss`, `pb` and `portfolio` only |
-/// | `budget` | `"500ms"`, `"10s"`, `"5m"`, `"1h"` | time after which the search stops |
+/// | `budget` | `"500ms"`, `"10s"`, `"5m"`, `"1h"` | time after which the search stops; without it, 10 s after a baseline of at most 30 s |
 /// | `max_states` | number, at least 1 | states after which the search stops; `ses`, `ses+ss`, `pb`, `portfolio` and `concolic` only |
 /// | `max_cache` | `"512MiB"`, `"2GiB"` | memory for the states that were seen, after which the search stops; `ses`, `ses+ss`, `pb` and `portfolio` only |
 /// | `max_memory` | `"512MiB"`, `"2GiB"` | memory that the test may add to its process, after which the search stops |

@@ -10,6 +10,7 @@ mod reduction;
 mod resume;
 mod shards;
 mod statistics;
+mod strategies;
 mod symmetry;
 #[path = "../verdicts/mod.rs"]
 mod verdicts;

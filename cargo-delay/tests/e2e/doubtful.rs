@@ -3,7 +3,7 @@
 use delay::{Payload, choose, delay_test, flip, sync::mpsc, task};
 use std::sync::atomic::{AtomicU32, Ordering::Relaxed};
 
-#[delay_test(max_states = 2)]
+#[delay_test(mode = "pb", max_states = 2)]
 async fn open_budget() {
     coins(12).await;
 }

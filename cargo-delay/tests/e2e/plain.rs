@@ -8,7 +8,7 @@ const ALONE: [&str; 5] = ["--lib", "--", "--exact", "passes", "--nocapture"];
 fn variables_work_without_the_command() {
     let votes = Project::votes();
     let outcome = votes.cargo_test(&[("DELAY_MAX_DELAYS", "1")], &ALONE).ends_with(0);
-    assert!(outcome.stdout.contains("no failure found within 1 delay:"), "{}", outcome.stdout);
+    assert!(outcome.stdout.contains("no failure found in any schedule with up to 1 delay"), "{}", outcome.stdout);
     let outcome = votes.cargo_test(&[("DELAY_MODE", "random"), ("DELAY_SAMPLES", "9"), ("DELAY_SEED", "3")], &ALONE);
     assert!(outcome.stdout.contains("9 sampled executions"), "{}", outcome.stdout);
     votes

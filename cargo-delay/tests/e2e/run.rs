@@ -112,11 +112,12 @@ fn what_is_misspelt_is_refused() {
 fn flags_win_over_the_attribute() {
     let votes = Project::votes();
     let outcome = votes.delay_in_ci(&["test", "--lib", "--exact", "passes", "--max-delays", "1"]).ends_with(0);
-    outcome.says(&["no failure found within 1 delay:"]);
-    let outcome = votes.delay_in_ci(&["test", "--lib", "--exact", "takes_long", "--budget", "300ms"]).ends_with(0);
+    outcome.says(&["no failure found in any schedule with up to 1 delay"]);
+    let outcome =
+        votes.delay_in_ci(&["test", "--lib", "--exact", "takes_long", "--mode=pb", "--budget", "300ms"]).ends_with(0);
     outcome.says(&["OPEN", "stopped by its time budget; no failure found in"]);
     let outcome = votes.delay_in_ci(&["test", "--lib", "--exact", "takes_long", "--max-states", "1000"]).ends_with(0);
-    outcome.says(&["OPEN", "stopped by its state budget; no failure found in"]);
+    outcome.says(&["PASS", "1,000 states", "baseline schedules"]);
 }
 
 #[test]

@@ -32,6 +32,10 @@ pub struct Progress {
 #[derive(Clone, Copy)]
 pub struct Budget<'a> {
     started: Instant,
+    /// A test's replacement for the time since `started`.
+    clock: Option<fn() -> Duration>,
+    /// Time that has passed and does not count.
+    exempt: Duration,
     /// The time before it was divided.
     whole: Option<Duration>,
     limits: Limits,
@@ -81,6 +85,8 @@ impl<'a> Budget<'a> {
     ) -> Self {
         Self {
             started: Instant::now(),
+            clock: None,
+            exempt: Duration::ZERO,
             whole: limits.time,
             limits,
             room: Room::ANY,
@@ -91,6 +97,24 @@ impl<'a> Budget<'a> {
         }
     }
 
+    /// The same with another source of the time since the start.
+    #[must_use]
+    pub fn with_clock(&self, clock: Option<fn() -> Duration>) -> Self {
+        Self { clock, ..*self }
+    }
+
+    /// The same with another time in all.
+    #[must_use]
+    pub fn lasting(&self, time: Duration) -> Self {
+        Self { whole: Some(time), limits: Limits { time: Some(time), ..self.limits }, ..*self }
+    }
+
+    /// The same, for which the time that has passed so far does not count.
+    #[must_use]
+    pub fn renewed(&self) -> Self {
+        Self { exempt: self.exempt + self.elapsed(), ..*self }
+    }
+
     /// The same with a limit on memory.
     #[must_use]
     pub fn within(&self, room: Room) -> Self {
@@ -98,12 +122,12 @@ impl<'a> Budget<'a> {
     }
 
     /// The same, which other threads can end.
-    pub(super) fn ending_at(&self, end: &'a AtomicU64) -> Self {
+    pub(crate) fn ending_at(&self, end: &'a AtomicU64) -> Self {
         Self { end: Some(end), ..*self }
     }
 
     /// The same without reports of progress.
-    pub(super) fn silent(&self) -> Self {
+    pub(crate) fn silent(&self) -> Self {
         Self { report: &|_, _| (), ..*self }
     }
 
@@ -115,7 +139,7 @@ impl<'a> Budget<'a> {
 
     /// For a search that keeps states. It leaves memory to save them, and for samples after it.
     #[must_use]
-    pub(super) fn for_states(&self) -> Self {
+    pub(crate) fn for_states(&self) -> Self {
         Self { quarters: 3, ..*self }
     }
 
@@ -130,13 +154,6 @@ impl<'a> Budget<'a> {
     #[must_use]
     pub fn with_limits(&self, limits: Limits) -> Self {
         Self { limits, end: None, ..*self }
-    }
-
-    /// One of so many equal parts of the time, from now on, or as much of it as [`Budget::overtime`] has.
-    #[must_use]
-    pub fn part(&self, parts: u32) -> Self {
-        let end = self.overtime().limits.time.unwrap_or(Duration::MAX);
-        self.with_time(|time| self.elapsed().saturating_add(time / parts).min(end))
     }
 
     /// The first so many percent of the time.
@@ -160,7 +177,13 @@ impl<'a> Budget<'a> {
     /// The same with at most so many states.
     #[must_use]
     pub fn up_to(&self, states: u64) -> Self {
-        self.with_limits(Limits { states: Some(states.min(self.states_max())), ..self.limits })
+        Self { limits: Limits { states: Some(states.min(self.states_max())), ..self.limits }, ..*self }
+    }
+
+    /// The same with one of so many equal parts of the cache.
+    #[must_use]
+    pub(crate) fn sharing_cache(&self, parts: u64) -> Self {
+        Self { limits: Limits { cache: Some(self.cache_max() / parts), ..self.limits }, ..*self }
     }
 
     fn with_time(&self, time: impl FnOnce(Duration) -> Duration) -> Self {
@@ -188,7 +211,7 @@ impl<'a> Budget<'a> {
     }
 
     /// Most bytes of what a search keeps beside the cache.
-    pub(super) fn kept_max(&self) -> u64 {
+    pub(crate) fn kept_max(&self) -> u64 {
         let allowance = self.cache_max().saturating_mul(limits::KEPT_PER_CACHE).max(limits::KEPT_BYTES_MIN);
         allowance.min(self.room.bytes().unwrap_or(u64::MAX) / 2)
     }
@@ -205,13 +228,13 @@ impl<'a> Budget<'a> {
 
     /// Time since the start.
     pub fn elapsed(&self) -> Duration {
-        self.started.elapsed()
+        self.clock.map_or_else(|| self.started.elapsed(), |clock| clock()).saturating_sub(self.exempt)
     }
 
     /// A meter for one worker.
-    pub fn meter(&self) -> Meter<'_> {
+    pub fn meter(&self) -> Meter<'a> {
         Meter {
-            budget: self,
+            budget: *self,
             left: 1,
             interval: 1,
             looked: Duration::ZERO,
@@ -224,7 +247,7 @@ impl<'a> Budget<'a> {
 
 /// One worker's view of the budget.
 pub struct Meter<'a> {
-    budget: &'a Budget<'a>,
+    budget: Budget<'a>,
     left: u32,
     interval: u32,
     looked: Duration,
@@ -245,7 +268,7 @@ const LOOK: Duration = Duration::from_millis(2);
 const WEIGH: Duration = Duration::from_millis(5);
 const TELL: Duration = Duration::from_millis(100);
 
-impl Meter<'_> {
+impl<'a> Meter<'a> {
     /// One more step. Says why to stop, if it is time to.
     #[inline]
     pub fn tick(&mut self, progress: impl FnOnce() -> Progress) -> Option<Spent> {
@@ -254,8 +277,8 @@ impl Meter<'_> {
     }
 
     /// The budget that it looks at.
-    pub fn budget(&self) -> &Budget<'_> {
-        self.budget
+    pub fn budget(&self) -> &Budget<'a> {
+        &self.budget
     }
 
     /// Whether it is time to stop.

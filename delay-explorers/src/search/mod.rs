@@ -3,35 +3,35 @@
 //! A search sees the World and what moves it, never futures,
 //! traces or terminals. What it covered leaves as [`Coverage`]; what it found as a [`Finding`].
 //!
-//! Reading order: `cursor.rs` (Choices(s) in the explorer's order), `ses.rs` (strata), `worker.rs` (Figure 5), `trail.rs`, `walk.rs`, `ss.rs` (Figure 7),
-//! `lasso/mod.rs` and `dead_end.rs` (what goes on for ever), `guided/mod.rs` (samples that learn).
+//! | module | purpose |
+//! |---|---|
+//! | [`execution`] | runs one schedule |
+//! | [`exhaustive`], [`sampling`] | the algorithms that `mode` names |
+//! | [`liveness`] | fair loops, dead ends and hangs |
+//! | [`strategies`] | the default search, in which several of these take turns |
+//! | [`budget`], [`room`], [`saved`] | limits of time and memory, and searches that go on in another process |
 
 #![expect(clippy::large_types_passed_by_value, reason = "a `Program` is copied once for each worker")]
 
-pub mod bounded;
 pub mod budget;
-pub mod deepen;
 pub mod execution;
 pub mod exhaustive;
-pub mod horizon;
 pub mod liveness;
-pub mod mix;
-pub mod portfolio;
 pub mod room;
 pub mod sampling;
 pub mod saved;
+pub mod strategies;
 
 use crate::any::AnyExplorer;
 use budget::Budget;
 use delay_core::live::{Body, Live, Options};
 use delay_formats::{
     coverage::Coverage,
-    settings::{Algorithm, Mode, Reduction, Settings},
-    verdict::{Conclusion, Deviation, Finding},
+    settings::{Algorithm, Mode, Reduction, Settings, splits::Splits},
+    verdict::{Conclusion, Deviation, Finding, Stop},
 };
 pub use execution::run::{Ran, run};
-use exhaustive::{dpor, hybrid, ses};
-pub use sampling::guided::stalls;
+use exhaustive::{dpor, hybrid, turns};
 use sampling::{baselines, random, ss};
 use saved::Keep;
 
@@ -42,6 +42,21 @@ pub struct Outcome {
     pub coverage: Coverage,
     /// Why it stopped.
     pub stop: Conclusion,
+}
+
+impl Outcome {
+    /// The splits with which a search that found nothing has to start again: it lacked them, and has no use for its remaining time.
+    pub fn missing_splits(&self, program: &Program<'_>, budget: &Budget<'_>) -> Option<Splits> {
+        let lacks = self.coverage.totals.lacks;
+        let is_over = match &self.stop {
+            Conclusion::Refuted(premises) => return (*premises == program.options.premises).then_some(lacks),
+            Conclusion::Finished(Stop::Memory) => !budget.room().stays_full(),
+            stop => stop.is_end() || *stop == Stop::States,
+        };
+        let mut all = program.options.splits;
+        all.extend(&lacks);
+        (is_over && all != program.options.splits).then_some(lacks)
+    }
 }
 
 /// The program and how to run it, from which each worker makes its own [`Live`].
@@ -79,7 +94,7 @@ pub fn search(
             baselines::pb::search(program, explorer, settings, budget)
         }
         Mode::Ses if settings.reduction == Reduction::Dpor => dpor::search(program, explorer, settings, budget),
-        Mode::Ses => ses::search(program, explorer, settings, budget, keep),
+        Mode::Ses => turns::search(program, explorer, settings, budget, keep),
         Mode::Ss => ss::search(program, explorer, settings, budget, keep),
         Mode::SesSs => hybrid::search(program, explorer, settings, budget, keep),
         Mode::Random => random::search(program, explorer, settings, budget, keep),

@@ -9,7 +9,7 @@
 //! and it is checked as it is learnt. Nor the sample of executions that the audit walks on: one that goes on audits what it visits itself.
 
 pub use crate::search::sampling::ss::Start;
-use crate::search::{budget::Budget, execution::driven, exhaustive::visited::Prints, sampling::parallel::Numbers};
+use crate::search::{budget::Budget, exhaustive::visited::Prints, sampling::parallel::Numbers};
 use delay_core::name::Order;
 use delay_formats::{
     coverage::Coverage,
@@ -82,12 +82,12 @@ const BLOCK: u64 = 1 << 12;
 
 impl Sampled {
     /// Before the first sample.
-    pub(super) fn from_starts(coverage: Coverage, starts: impl Into<Arc<[Start]>>) -> Self {
+    pub(crate) fn from_starts(coverage: Coverage, starts: impl Into<Arc<[Start]>>) -> Self {
         Self { coverage, delays: 0, next: 0, starts: starts.into(), before: None }
     }
 
     /// Takes the samples of the present stratum that are left, up to number `to`. Says why to stop, if the search has to.
-    pub(super) fn take(
+    pub(crate) fn take(
         &mut self,
         to: u64,
         settings: &Settings,
@@ -122,10 +122,6 @@ pub struct Keep<'k> {
     every: Duration,
     /// When the next time is.
     due: Cell<Duration>,
-    /// The executions that an exhaustive search on one thread has cut, if they are wanted.
-    pub(super) cuts: Option<RefCell<Vec<driven::Position>>>,
-    /// It also cuts them so many steps after the body has returned.
-    pub(super) tail: Option<u32>,
 }
 
 impl std::fmt::Debug for Keep<'_> {
@@ -140,33 +136,21 @@ const SHARE: u32 = 20;
 impl<'k> Keep<'k> {
     /// Nothing is saved, and nothing gone on from.
     pub fn nowhere() -> Self {
-        Self {
-            from: RefCell::new(None),
-            save: None,
-            every: Duration::MAX,
-            due: Cell::new(Duration::MAX),
-            cuts: None,
-            tail: None,
-        }
-    }
-
-    /// Nothing is saved, and the executions that are cut are noted.
-    pub(super) fn only_cuts(tail: u32) -> Self {
-        Self { cuts: Some(RefCell::default()), tail: Some(tail), ..Self::nowhere() }
+        Self { from: RefCell::new(None), save: None, every: Duration::MAX, due: Cell::new(Duration::MAX) }
     }
 
     /// Saved by `save` about this often, and at its end. Goes on from what there is.
     pub fn by(save: &'k dyn Fn(&Saved), every: Duration, from: Option<Saved>) -> Self {
-        Self { from: RefCell::new(from), save: Some(save), every, due: Cell::new(every), cuts: None, tail: None }
+        Self { from: RefCell::new(from), save: Some(save), every, due: Cell::new(every) }
     }
 
     /// Whether nothing is saved.
-    pub(super) fn is_nowhere(&self) -> bool {
+    pub(crate) fn is_nowhere(&self) -> bool {
         self.save.is_none()
     }
 
     /// What an exhaustive search goes on from. One that begins anew after that begins at the beginning.
-    pub(super) fn position(&self) -> Option<Position> {
+    pub(crate) fn position(&self) -> Option<Position> {
         match self.from.take()? {
             Saved::Exhaustive(position) => Some(position),
             Saved::Sampling(_) => crate::bug!("an exhaustive search cannot go on from samples"),
@@ -174,7 +158,7 @@ impl<'k> Keep<'k> {
     }
 
     /// What a sampling search goes on from, if that is what was saved.
-    pub(super) fn sampled(&self, settings: &Settings) -> Option<Sampled> {
+    pub(crate) fn sampled(&self, settings: &Settings) -> Option<Sampled> {
         match self.from.take()? {
             Saved::Sampling(mut sampled) => {
                 sampled.coverage.max_delays = settings.max_delays;
@@ -189,12 +173,12 @@ impl<'k> Keep<'k> {
 
     /// Whether it is time to save.
     #[inline]
-    pub(super) fn is_due(&self, budget: &Budget<'_>) -> bool {
+    pub(crate) fn is_due(&self, budget: &Budget<'_>) -> bool {
         self.save.is_some() && budget.elapsed() >= self.due.get()
     }
 
     /// Saves what is made to be saved, which takes its time, too.
-    pub(super) fn save(&self, budget: &Budget<'_>, saved: impl FnOnce() -> Saved) {
+    pub(crate) fn save(&self, budget: &Budget<'_>, saved: impl FnOnce() -> Saved) {
         let Some(save) = self.save else { return };
         let began = budget.elapsed();
         save(&saved());

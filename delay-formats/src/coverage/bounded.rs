@@ -1,40 +1,135 @@
-//! A bound as an answer, where a search has not come to a last state.
+//! What a search that has not visited everything can claim: its baseline, and all schedules within some bounds.
 
-use super::{Coverage, count};
-pub use crate::protocol::covered::Bounded;
-use crate::verdict::Stop;
+use super::{Corner, Coverage, count};
+pub use crate::protocol::covered::{Baseline, Bounded, LongWait};
+use crate::{
+    limits::RUN_ON_STEPS,
+    settings::{Algorithm, Cache, Reduction},
+    verdict::Stop,
+};
+use std::time::Duration;
 
 impl Coverage {
-    /// This search as a claim up to a bound that it has completed.
-    pub fn up_to(&self, delays: u32) -> Bounded {
-        let states = self.states_per_bound.last().copied().unwrap_or(self.states);
-        Bounded { delays, states, steps: self.longest, idle: None }
-    }
-
-    /// The highest bound within which this search has seen all executions to their ends.
+    /// The highest bound within which this search has run every schedule to its end.
+    ///
+    /// A cache of states alone gives none: it expands a state once, although what a delay costs there depends on the path to it.
     pub fn exact_bound(&self) -> Option<Bounded> {
-        let is_exact = self.truncated == 0 && self.has_no_gaps() && self.totals.lacks.is_empty();
-        self.completed_bound.filter(|_| is_exact).map(|delays| self.up_to(delays))
+        let is_ses = matches!(self.algorithm, Algorithm::Ses | Algorithm::SesSs) && self.reduction == Reduction::None;
+        let is_whole = self.truncated == 0 && self.has_no_gaps() && self.totals.lacks.is_empty() && !self.is_partial();
+        let delays = self.completed_bound.filter(|_| is_ses && is_whole && self.cache != Cache::State)?;
+        let states = self.states_per_bound.last().copied().unwrap_or(self.states);
+        Some(Bounded { delays, states, steps: self.longest, reach: None, idle: None })
     }
 
-    /// The bound by which the test passes although states are left.
+    /// The bounds that are covered, by ascending delays and descending reach.
+    pub fn bounds(&self) -> impl Iterator<Item = Bounded> {
+        self.longer_bounds.iter().copied().chain(self.bounded)
+    }
+
+    /// Records a bound, unless another one includes it.
+    pub fn add_bound(&mut self, new: Bounded) {
+        if self.bounds().any(|old| old.includes(&new)) {
+            return;
+        }
+        let mut bounds: Vec<_> = self.bounds().filter(|old| !new.includes(old)).chain([new]).collect();
+        bounds.sort_by_key(|bound| bound.delays);
+        (self.bounded, self.longer_bounds) = (bounds.pop(), bounds);
+    }
+
+    /// Whether the test passes by its baseline, although the search has not visited everything.
+    pub fn passes_by_baseline(&self, stop: &Stop) -> bool {
+        matches!(stop, Stop::Exhausted | Stop::Delays | Stop::Time | Stop::States)
+            && self.baseline.as_ref().is_some_and(Baseline::is_complete)
+            && !self.has_cut_off()
+            && !self.has_met(Corner::LongBody)
+    }
+
+    /// The bound that `max_delays` asks for, if it is covered and the baseline is complete.
     pub fn passing_bound(&self, stop: &Stop) -> Option<Bounded> {
-        let counts = matches!(stop, Stop::Exhausted | Stop::Delays | Stop::Time | Stop::States) && !self.has_cut_off();
-        self.bounded.filter(|bounded| counts && self.passing_delays.is_some_and(|least| bounded.delays >= least))
+        self.bounded.filter(|bounded| self.passes_by_baseline(stop) && self.max_delays == Some(bounded.delays))
+    }
+
+    /// The bound that reaches furthest and the one with the most delays. Executions that ran to their ends make others uninteresting.
+    pub(super) fn main_bounds(&self) -> Option<String> {
+        let mut bounds = self.bounds().filter(|bound| bound.delays > 0 || self.max_delays == Some(0));
+        let furthest = bounds.next()?;
+        let is_asked = |bound: &Bounded| self.max_delays == Some(bound.delays);
+        let deepest =
+            bounds.filter(|bound| is_asked(bound) || furthest.reach.is_some() && bound.reach > Some(0)).last();
+        let further = deepest.map(|bound| format!(", or {}{}", bound.delays, bound.scope("")));
+        Some(furthest.words() + &further.unwrap_or_default())
     }
 }
 
 impl Bounded {
+    /// Whether all schedules of the other bound are within this one.
+    fn includes(&self, other: &Self) -> bool {
+        let extent = |bound: &Self| bound.reach.map_or((u64::MAX, u64::MAX), |time| (time, bound.steps));
+        self.delays >= other.delays && extent(self) >= extent(other)
+    }
+
     pub(super) fn words(&self) -> String {
-        let Self { delays, states, steps, idle } = *self;
-        let length = match idle {
-            Some(idle) => {
-                format!(", in executions of up to {}, the last {idle} with nothing new", count(steps, "step"))
-            }
-            // Each has come back to a state that was visited.
-            None if steps == 0 => String::new(),
-            None => format!(", in executions of up to {}", count(steps, "step")),
-        };
-        format!("no failure found within {}: {}{length}", count(delays.into(), "delay"), count(states, "state"))
+        format!("any schedule with up to {}{}", count(self.delays.into(), "delay"), self.scope(" of virtual time"))
+    }
+
+    fn scope(&self, unit: &str) -> String {
+        match self.reach {
+            None => String::new(),
+            Some(0) => format!(" in the first {}", count(self.steps, "step")),
+            Some(nanos) => format!(" in the first {:?}{unit}", rounded_down(nanos)),
+        }
+    }
+}
+
+impl Baseline {
+    /// Whether all its schedules ran far enough.
+    pub fn is_complete(&self) -> bool {
+        self.pending == 0 && self.cut == 0
+    }
+
+    /// How far it has come, if it is not complete.
+    pub(super) fn progress(&self) -> String {
+        let all = count(self.schedules + self.pending + self.cut, "schedule");
+        match self.schedules {
+            0 => "the default schedule did not run far enough".to_owned(),
+            done => format!("the baseline has {done} of its {all}"),
+        }
+    }
+}
+
+impl LongWait {
+    pub(super) fn words(&self) -> String {
+        let (time, steps) = (rounded_down(self.nanos), count(RUN_ON_STEPS.into(), "step"));
+        match &self.place {
+            Some(place) => format!("the wait of {time:?} at {place} was not outlived in {steps}"),
+            None => format!("a deadline {time:?} ahead was not outlived in {steps}"),
+        }
+    }
+}
+
+/// A time with four significant digits at most.
+fn rounded_down(nanos: u64) -> Duration {
+    let unit = 10_u64.pow(nanos.max(1).ilog10().saturating_sub(3));
+    Duration::from_nanos(nanos / unit * unit)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::settings::Settings;
+
+    #[test]
+    fn only_bounds_that_no_other_includes_are_kept() {
+        let mut coverage = Coverage::new(&Settings::default());
+        for (delays, millis) in [(1, 500), (3, 200), (2, 100), (1, 12_345), (2, 900)] {
+            coverage.add_bound(Bounded { delays, states: 1, steps: 64, reach: Some(millis * 1_000_001), idle: None });
+        }
+        assert_eq!(coverage.bounds().map(|bound| bound.delays).collect::<Vec<_>>(), [1, 2, 3]);
+        assert_eq!(
+            coverage.main_bounds().unwrap(),
+            "any schedule with up to 1 delay in the first 12.34s of virtual time, or 3 in the first 200ms"
+        );
+        coverage.add_bound(Bounded { delays: 2, states: 1, steps: 9, reach: None, idle: None });
+        assert_eq!(coverage.main_bounds().unwrap(), "any schedule with up to 2 delays");
     }
 }

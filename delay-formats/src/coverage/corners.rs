@@ -42,7 +42,7 @@ pub enum Corner {
     Locals,
     /// The body has returned in no execution.
     NoReturn,
-    /// It takes more steps in the first schedule than a bound can cover.
+    /// The same, and nothing says that the body is meant to run for ever.
     LongBody,
     /// std or a lock crate is not as watching assumes.
     Unfamiliar,
@@ -122,7 +122,7 @@ impl Corner {
             Self::Hashed => "still open: other orders of std's `HashMap` than that of this seed",
             Self::Locals => "still open: tasks change thread-locals, and none was moved to another thread",
             Self::NoReturn => "the body never returned",
-            Self::LongBody => "the body takes very many steps",
+            Self::LongBody => "it may hang, or need more steps",
             Self::Stuck => "still open: a task spins or blocks in code that delay does not control, and was cut off",
         }
     }
@@ -153,9 +153,8 @@ impl Coverage {
                 (Corner::Statics, _) if let Some(statics) = &self.totals.statics => {
                     add(format!("{}; {FRESH_STATICS}", corner.line().replace("a static", statics)));
                 }
-                (Corner::SetOnce, _) => {}
+                (Corner::SetOnce | Corner::LongBody, _) => {}
                 (Corner::Unsteady, _) if self.has_met(Corner::Unfamiliar) => {}
-                (Corner::LongBody, _) if self.has_met(Corner::NoReturn) || self.bounded.is_some() => {}
                 _ => add(corner.line().to_owned()),
             }
         }

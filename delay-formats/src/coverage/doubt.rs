@@ -1,6 +1,6 @@
 //! Why a search that found nothing is inconclusive.
 
-use super::{Bounded, Corner, Coverage};
+use super::{Corner, Coverage};
 use crate::verdict::Stop;
 
 /// A reason not to take a green test for a pass.
@@ -24,6 +24,10 @@ pub enum Doubt {
     OnlyFailures,
     /// A static can be set only once, so one order of the tasks that set it was tried.
     SetOnce,
+    /// The body has returned in no execution, so its last checks never ran.
+    NoReturn,
+    /// No message has matched a link with faults of its own.
+    UnmatchedLink,
 }
 
 impl Doubt {
@@ -42,6 +46,8 @@ impl Doubt {
             Self::Races => "some races were not explored",
             Self::Inputs => "some inputs were not tried",
             Self::SetOnce => "a static can be set only once",
+            Self::NoReturn => Corner::NoReturn.line(),
+            Self::UnmatchedLink => "the faults of a link were never tried",
             Self::NoChoice => "there was nothing to schedule",
             Self::OnlyFailures => "a task's sends and receives all failed",
         }
@@ -56,25 +62,32 @@ impl Doubt {
 impl Coverage {
     /// Returns the first doubt that follows from the numbers of a search that found nothing.
     pub fn doubt(&self, stop: &Stop) -> Option<Doubt> {
-        self.doubt_beside(stop, self.passing_bound(stop))
+        self.doubt_beside(stop, self.passes_by_baseline(stop))
     }
 
     /// The same for `inconclusive = "deny"`, which asks for a search that finished: only a bound that the test has set is an answer.
     pub fn strict_doubt(&self, stop: &Stop) -> Option<Doubt> {
-        self.doubt_beside(stop, self.passing_bound(stop).filter(|_| self.max_delays.is_some()))
+        self.doubt_beside(
+            stop,
+            self.passing_bound(stop).is_some()
+                || stop.is_end() && self.max_delays.is_some() && self.passes_by_baseline(stop),
+        )
     }
 
-    fn doubt_beside(&self, stop: &Stop, answer: Option<Bounded>) -> Option<Doubt> {
+    fn doubt_beside(&self, stop: &Stop, has_answer: bool) -> Option<Doubt> {
+        let is_waiting = self.has_met(Corner::LongBody) && self.baseline.as_ref().is_some_and(|it| it.pending == 0);
         let doubts = [
             (self.has_cut_off(), Doubt::CutOff),
-            (!stop.is_end() && answer.is_none(), Doubt::Unfinished),
+            (is_waiting && matches!(stop, Stop::Time | Stop::States), Doubt::NoReturn),
+            (!stop.is_end() && !has_answer, Doubt::Unfinished),
             (
-                self.is_all_cut() && answer.is_none() || self.vain_assumptions().is_some() && !self.is_partial(),
+                self.is_all_cut() && !has_answer || self.vain_assumptions().is_some() && !self.is_partial(),
                 Doubt::AllCut,
             ),
             (self.totals.foreign_wakes > 0, Doubt::Uncontrolled),
             (self.totals.merged_ops && *stop == Stop::Exhausted, Doubt::Races),
             (self.has_met(Corner::SetOnce), Doubt::SetOnce),
+            (self.unmatched_link().is_some(), Doubt::UnmatchedLink),
             (self.has_input_gaps(), Doubt::Inputs),
             // A shard's share may be empty.
             (!self.met_choice && !self.is_partial() && self.totals.inputs.is_none(), Doubt::NoChoice),

@@ -22,7 +22,7 @@ pub use crate::{
     numbers::{bytes, count, grouped, parse_bytes},
     protocol::covered::OutOfMemory,
 };
-pub use bounded::Bounded;
+pub use bounded::{Baseline, Bounded, LongWait};
 pub use corners::{Corner, FRESH_STATICS};
 pub use doubt::Doubt;
 pub use live_only::LiveOnlyReason;
@@ -71,13 +71,17 @@ pub struct Coverage {
     pub asleep: u64,
     /// Executions cut at `max_steps`.
     pub truncated: u64,
-    /// The number of steps after which they were cut, if the search did not get as far as `max_steps`.
+    /// Always `None`: [`Coverage::bounds`] says where executions were cut.
     pub cut_after: Option<u32>,
     /// The virtual time, in nanoseconds, before which every state was visited, and how many those are.
     pub proved: Option<(u64, u64)>,
-    /// The highest bound that is covered, where states are left.
+    /// The covered bound with the most delays, where states are left.
     pub bounded: Option<Bounded>,
-    /// The bound that makes a pass, if one does.
+    /// Covered bounds with fewer delays that reach further.
+    pub longer_bounds: Vec<Bounded>,
+    /// The baseline, if the mode has one.
+    pub baseline: Option<Baseline>,
+    /// Always `None`: a pass needs the [`Coverage::baseline`], not a number of delays.
     pub passing_delays: Option<u32>,
     /// Where the memory has gone, if its limit was reached.
     pub out_of_memory: Option<OutOfMemory>,
@@ -136,6 +140,8 @@ impl Coverage {
             cut_after: None,
             proved: None,
             bounded: None,
+            longer_bounds: Vec::new(),
+            baseline: None,
             passing_delays: None,
             out_of_memory: None,
             probed: 0,
@@ -449,6 +455,12 @@ impl Coverage {
         self.corners(is_claimed, &mut add);
     }
 
+    /// A link with faults of its own that no message has matched. Other shards may have seen such a message.
+    pub fn unmatched_link(&self) -> Option<&str> {
+        let unmatched = self.totals.links.iter().find(|(_, matched)| !matched && !self.is_partial());
+        unmatched.map(|(link, _)| link.as_str())
+    }
+
     /// What was noticed of the program.
     fn remarks(&self, mut add: impl FnMut(String)) {
         if self.totals.merged_ops {
@@ -464,6 +476,9 @@ impl Coverage {
         }
         if let Some(endpoint) = &self.totals.unbound {
             add(format!("warning: messages were left for endpoint {endpoint}, which nobody binds: is its name right?"));
+        }
+        if let Some(link) = self.unmatched_link() {
+            add(format!("warning: no message has matched the {link}: are its names right?"));
         }
         if self.totals.unheard > 0 {
             let events = count(self.totals.unheard, "event");

@@ -9,8 +9,14 @@ use crate::{
 
 impl Coverage {
     pub(super) fn left_open(&self, add: &mut impl FnMut(String)) {
-        if let Some(bounded) = self.bounded {
-            add(bounded.words());
+        for bounded in self.bounds() {
+            add(format!("no failure found in {}: {}", bounded.words(), count(bounded.states, "state")));
+        }
+        if let Some(baseline) = self.baseline.as_ref().filter(|baseline| !baseline.is_complete()) {
+            add(baseline.progress());
+        } else if let Some(baseline) = self.baseline.as_ref().filter(|baseline| baseline.schedules > 0) {
+            add(format!("the baseline is complete: {}", count(baseline.schedules, "schedule")));
+            baseline.long_wait.iter().for_each(|wait| add(wait.words()));
         }
         if let Some((time, states)) = self.proved {
             let (time, states) = (std::time::Duration::from_nanos(time), count(states, "state"));
@@ -22,10 +28,9 @@ impl Coverage {
         if self.truncated == 0 {
             return;
         }
-        let limit = match self.cut_after {
-            Some(steps) => format!("after {}", count(u64::from(steps), "step")),
-            None if self.algorithm == Algorithm::Irs => "at the depth bound, max_steps or the horizon".to_owned(),
-            None => "at max_steps or the horizon".to_owned(),
+        let limit = match self.algorithm {
+            Algorithm::Irs => "at the depth bound, max_steps or the horizon",
+            _ => "at max_steps or the horizon",
         };
         add(format!("{} cut {limit}: nothing is claimed of what follows", count(self.truncated, "execution")));
         if let Some(task) = &self.totals.still_running {

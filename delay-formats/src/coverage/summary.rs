@@ -25,7 +25,7 @@ impl Coverage {
             headline =
                 format!("{headline} (shard {} of {}; `cargo delay merge` joins them)", shard.number(), shard.of());
         }
-        if self.has_met(Corner::NoReturn) {
+        if self.has_met(Corner::NoReturn) && doubt != Some(Doubt::NoReturn) {
             headline.extend(["; ", Corner::NoReturn.line()]);
         }
         let advice = doubt.and_then(|doubt| self.advice(doubt, stop));
@@ -46,13 +46,6 @@ impl Coverage {
     }
 
     fn claim(&self, stop: &Stop, except: &str) -> String {
-        let sampled = match self.probed {
-            0 => String::new(),
-            samples => format!("; {} also sampled", count(samples, "execution")),
-        };
-        if let Some(bounded) = self.passing_bound(stop) {
-            return bounded.words() + &sampled;
-        }
         let (size, by) = (self.size(), self.by_whom());
         let is_ses = self.mode != Mode::Random && self.strata.is_empty();
         if is_ses && self.is_complete(stop) {
@@ -64,6 +57,9 @@ impl Coverage {
             let inputs = if self.totals.inputs.is_some() { ", for all values of the inputs" } else { "" };
             return format!("every {what}{by}{except}: {size}{inputs}");
         }
+        if self.passes_by_baseline(stop) {
+            return self.claim_with_baseline(stop);
+        }
         let length = match self.truncated {
             0 if self.longest == 0 => "in executions that never end".to_owned(),
             0 => format!("in executions of up to {}", count(self.longest, "step")),
@@ -72,10 +68,32 @@ impl Coverage {
         match self.algorithm {
             Algorithm::Pb => format!("no failure found within {}: {size}, {length}", self.preemptions()),
             Algorithm::Concolic => format!("no failure found in {size}, {length}"),
-            _ if is_ses => format!("no failure found within {}{by}: {size}, {length}", self.delays()),
+            _ if is_ses && let Some(bound) = self.exact_bound() => {
+                format!("no failure found in {}{by}: {size}", bound.words())
+            }
+            _ if is_ses => format!("no failure found in {size} visited{by} with up to {}, {length}", self.delays()),
             _ if self.truncated == 0 => format!("no failure found in {size}"),
             _ => format!("no failure found in {size}, {length}"),
         }
+    }
+
+    /// What is exhaustive, then what is not.
+    fn claim_with_baseline(&self, stop: &Stop) -> String {
+        let baseline = self.baseline.clone().unwrap_or_default();
+        let visited = match stop {
+            Stop::Delays if self.max_delays.is_some() && self.completed_bound == self.max_delays => {
+                Some(format!("{} with up to {}", self.size(), self.delays()))
+            }
+            _ => (self.executions > 0 || baseline.schedules == 0).then(|| self.size()),
+        };
+        let counted = [(baseline.schedules, "baseline schedule"), (self.probed, "sample")];
+        let counted = counted.into_iter().filter(|(number, _)| *number > 0).map(|(number, what)| count(number, what));
+        let others = visited.into_iter().chain(counted).collect::<Vec<_>>().join(", ");
+        let found = match self.main_bounds() {
+            Some(bounds) => format!("no failure found in {bounds}; also tried: {others}"),
+            None => format!("no failure found in {others}"),
+        };
+        found + &baseline.long_wait.map(|wait| format!("; {}", wait.words())).unwrap_or_default()
     }
 
     fn counts_states(&self) -> bool {
@@ -108,13 +126,9 @@ impl Coverage {
             _ => doubt.reason().to_owned(),
         };
         let sampled = if self.probed == 0 { String::new() } else { format!(" and {}", count(self.probed, "sample")) };
-        let bound = match (self.bounded, self.passing_delays) {
-            (Some(bounded), Some(least)) if bounded.delays < least => {
-                format!("; covered {} of the {least} delays that a pass needs", bounded.delays)
-            }
-            _ => String::new(),
-        };
-        format!("{why}; no failure found in {}{sampled}{bound}", self.size())
+        let baseline = self.baseline.as_ref().filter(|baseline| !baseline.is_complete());
+        let baseline = baseline.map(|baseline| format!("; {}", baseline.progress())).unwrap_or_default();
+        format!("{why}; no failure found in {}{sampled}{baseline}", self.size())
     }
 
     /// Which limit on memory was reached, and by what.
@@ -142,6 +156,7 @@ impl Coverage {
                 | Doubt::Uncontrolled
                 | Doubt::Races
                 | Doubt::Inputs
+                | Doubt::UnmatchedLink
                 | Doubt::OnlyFailures,
                 _,
             )
@@ -153,11 +168,14 @@ impl Coverage {
                 Some(_) => "raise `max_memory` (--max-memory for the whole run)",
                 None => "raise `max_cache`",
             },
-            _ if self.has_met(Corner::NoReturn) && self.bounded.is_none() => {
-                "it may hang in a loop that polls; if it is meant to run for ever, set `endless = true`"
-            }
-            _ if self.has_met(Corner::LongBody) && self.bounded.is_none() => {
+            (Doubt::NoReturn, _) if self.baseline.as_ref().is_some_and(|it| it.long_wait.is_some()) => {
                 "the body takes very many steps: shorten its waits, or let timers tick less often in the test"
+            }
+            (Doubt::Unfinished | Doubt::NoReturn, _) if self.baseline.as_ref().is_some_and(|it| it.cut > 0) => {
+                "raise `max_steps`"
+            }
+            (Doubt::Unfinished | Doubt::NoReturn, _) if self.has_met(Corner::LongBody) => {
+                "it may hang in a loop that polls; if it is meant to run for ever, set `endless = true`"
             }
             (_, Stop::States) => "raise `max_states`",
             (Doubt::AllCut, _) if self.truncated == 0 => "an `assume` ends every execution",
@@ -171,9 +189,7 @@ impl Coverage {
                 ));
             }
             _ if matches!(self.mode, Mode::Ss | Mode::Random) => "set `samples` to say how many are enough",
-            _ if self.passing_delays.is_none() && self.max_delays.is_none() => {
-                "set `max_delays` to say how far is enough"
-            }
+            _ if self.baseline.is_none() && self.max_delays.is_none() => "set `max_delays` to say how far is enough",
             _ => "raise `budget` (--budget for the whole run)",
         };
         Some(advice.to_owned())
@@ -189,8 +205,8 @@ impl Coverage {
         if self.lassos.is_some_and(|looked| looked.unconfirmed > 0) {
             add("still open: a loop seemed to go on for ever, and did not when it was run".to_owned());
         }
-        // The headline and the advice say these.
-        lines.retain(|line| ![Corner::NoReturn.line(), Corner::LongBody.line()].contains(&line.as_str()));
+        // The headline says this.
+        lines.retain(|line| line != Corner::NoReturn.line());
         // A search that has not finished claims nothing that they could limit.
         lines.retain(|line| doubt != Some(Doubt::Unfinished) || !line.starts_with("still open"));
         lines

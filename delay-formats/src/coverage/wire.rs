@@ -2,7 +2,7 @@
 //!
 //! Invariant: what comes back makes the same sentences.
 
-use super::{Coverage, Part, Shared, Stratum};
+use super::{Corner, Coverage, Part, Shared, Stratum};
 use crate::{
     coverage::{Alike, CycleSearchStats, InputTotals, Totals},
     protocol::{self, covered as wire},
@@ -25,6 +25,19 @@ impl fmt::Display for WireError {
 }
 
 impl std::error::Error for WireError {}
+
+/// In a report of version 5, a search passed by reaching `passing_delays`. The pass stays. The bound rested on a cache of states alone, so it is dropped.
+fn migrate(covered: &mut wire::Covered) {
+    if let Some(needed) = covered.passing_delays.take()
+        && covered.bounded.take().is_some_and(|bounded| bounded.delays >= needed)
+    {
+        covered.baseline = Some(wire::Baseline::default());
+        covered.noticed.corners &= !Corner::LongBody.bit();
+        if covered.settings.get(MAX_DELAYS).is_some_and(|delays| *delays == needed.to_string()) {
+            covered.stop = wire::Stop::Delays;
+        }
+    }
+}
 
 /// The settings that sentences need.
 const MODE: &str = "mode";
@@ -77,7 +90,9 @@ impl Coverage {
             met_choice: self.met_choice,
             noticed: noticed(&self.totals),
             bounded: self.bounded,
-            passing_delays: self.passing_delays,
+            longer_bounds: self.longer_bounds.clone(),
+            baseline: self.baseline.clone(),
+            passing_delays: None,
             out_of_memory: self.out_of_memory,
         }
     }
@@ -86,7 +101,8 @@ impl Coverage {
     ///
     /// # Errors
     /// Settings of another version.
-    pub fn from_wire(covered: wire::Covered) -> Result<(Self, Option<Stop>), WireError> {
+    pub fn from_wire(mut covered: wire::Covered) -> Result<(Self, Option<Stop>), WireError> {
+        migrate(&mut covered);
         let algorithm = setting(&covered, MODE, Algorithm::named)?;
         let cache = setting(&covered, CACHE, |word| Cache::ALL.into_iter().find(|cache| cache.name() == word))?;
         let fingerprints = setting(&covered, FINGERPRINTS, |word| {
@@ -117,7 +133,9 @@ impl Coverage {
             shared,
             unmet: covered.unmet,
             bounded: covered.bounded,
-            passing_delays: covered.passing_delays,
+            longer_bounds: covered.longer_bounds,
+            baseline: covered.baseline,
+            passing_delays: None,
             out_of_memory: covered.out_of_memory,
             // Shards and saved searches do none of this.
             cut_after: None,
@@ -342,6 +360,8 @@ mod tests {
             longest: 21,
             choices: 22,
             met_choice: true,
+            longer_bounds: vec![wire::Bounded { delays: 1, states: 25, steps: 26, reach: Some(27), idle: None }],
+            baseline: Some(wire::Baseline { schedules: 28, pending: 29, cut: 30, long_wait: None }),
             totals: Totals {
                 steps: 23,
                 woken_first: Some("a".to_owned()),
@@ -369,6 +389,20 @@ mod tests {
         }
         let judged = coverage.to_wire(&Stop::Unsound("main".to_owned()), settings("ses"));
         assert_eq!(Coverage::from_wire(judged).map(|(_, stop)| stop), Ok(None));
+    }
+
+    #[test]
+    fn a_search_of_version_5_keeps_its_verdict_and_loses_its_inexact_bound() {
+        let doubts = [2, 3].map(|delays| {
+            let stopped = Coverage { met_choice: true, ..Coverage::new(&Settings::default()) };
+            let mut saved = serde_json::to_value(stopped.to_wire(&Stop::Time, settings("ses"))).unwrap();
+            saved["bounded"] = serde_json::json!({ "delays": delays, "states": 78, "steps": 69, "idle": 64 });
+            saved["passing_delays"] = 3.into();
+            let (coverage, stop) = Coverage::from_wire(serde_json::from_value(saved).unwrap()).unwrap();
+            assert_eq!(coverage.bounded, None);
+            (coverage.doubt(stop.as_ref().unwrap()).is_some(), coverage.strict_doubt(&stop.unwrap()).is_some())
+        });
+        assert_eq!(doubts, [(true, true), (false, false)]);
     }
 
     #[test]

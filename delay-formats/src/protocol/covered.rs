@@ -53,10 +53,16 @@ pub struct Covered {
     pub met_choice: bool,
     /// What was noticed on the way.
     pub noticed: Noticed,
-    /// The highest bound that is covered, where states are left.
+    /// The covered bound with the most delays, where states are left.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub bounded: Option<Bounded>,
-    /// The bound that makes a pass, if one does.
+    /// Covered bounds with fewer delays that reach further.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub longer_bounds: Vec<Bounded>,
+    /// The baseline, if the mode has one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub baseline: Option<Baseline>,
+    /// Only in reports of version 5: the bound that made a pass.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub passing_delays: Option<u32>,
     /// Where the memory has gone, if its limit was reached.
@@ -64,7 +70,7 @@ pub struct Covered {
     pub out_of_memory: Option<OutOfMemory>,
 }
 
-/// A bound on delays that a search has completed.
+/// A bound on delays within which a search has covered every schedule.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Bounded {
@@ -74,8 +80,36 @@ pub struct Bounded {
     pub states: u64,
     /// Most steps of an execution.
     pub steps: u64,
-    /// If executions were cut there: for how many steps nothing new had happened in them.
+    /// If executions were cut after `steps`: the virtual time, in nanoseconds, before which none was.
+    #[serde(default)]
+    pub reach: Option<u64>,
+    /// Only in reports of version 5: for how many steps nothing new had happened in executions that were cut.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub idle: Option<u32>,
+}
+
+/// The work that a pass needs: the default schedule, and one deviation of each kind at each place in the code.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Baseline {
+    /// Schedules that ran far enough.
+    pub schedules: u64,
+    /// Schedules that are known and have not run.
+    pub pending: u64,
+    /// Schedules that `max_steps` cut too early.
+    pub cut: u64,
+    /// The longest wait that the limit on steps kept a schedule from outliving.
+    pub long_wait: Option<LongWait>,
+}
+
+/// A sleep, a timeout or a deadline.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct LongWait {
+    /// Its length.
+    pub nanos: u64,
+    /// Its file and line; none for a deadline that was only computed, or for the horizon.
+    pub place: Option<String>,
 }
 
 /// A test has reached its limit on memory.

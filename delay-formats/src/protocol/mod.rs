@@ -24,7 +24,7 @@ pub use request::{Command, Extent, INCONCLUSIVE, JOBS_MAX, MODES, Overrides, RED
 pub use shard::{Shard, ShardError};
 
 /// The version of requests and events. A record has its own, [`record::VERSION`], as it is read before anything runs.
-pub const VERSION: u32 = 7;
+pub const VERSION: u32 = 8;
 
 /// Names the JSON file with the [`Request`]. Without it a test runs by its attributes and its `DELAY_*` variables.
 pub const REQUEST_ENV: &str = "CARGO_DELAY_REQUEST";

@@ -287,14 +287,14 @@ mod tests {
     fn only_what_is_overridden_is_written() {
         let overrides = Overrides { seed: Some(7), ..Overrides::default() };
         let json = serde_json::to_string(&Request::new(Command::Test, overrides)).unwrap();
-        assert_eq!(json, r#"{"version":7,"command":"test","overrides":{"seed":7}}"#);
+        assert_eq!(json, r#"{"version":8,"command":"test","overrides":{"seed":7}}"#);
     }
 
     #[test]
     fn another_version_is_named_before_anything_else_is_looked_at() {
-        let error = Request::from_json(r#"{"version":8,"verb":"dance"}"#).unwrap_err();
+        let error = Request::from_json(r#"{"version":9,"verb":"dance"}"#).unwrap_err();
         let text = RequestError { path: "r.json".into(), kind: error }.to_string();
-        assert!(text.starts_with("the request r.json is of protocol version 8, this test understands 7"), "{text}");
+        assert!(text.starts_with("the request r.json is of protocol version 9, this test understands 8"), "{text}");
     }
 
     #[test]
@@ -302,7 +302,7 @@ mod tests {
         let directory = tempfile::tempdir().unwrap();
         let path = directory.path().join("request.json");
         assert!(Request::load(&path).unwrap_err().to_string().starts_with("cannot read the request "));
-        fs::write(&path, r#"{"version":7,"command":"test","overrides":{"max_delay":3}}"#).unwrap();
+        fs::write(&path, r#"{"version":8,"command":"test","overrides":{"max_delay":3}}"#).unwrap();
         let text = Request::load(&path).unwrap_err().to_string();
         assert!(text.contains("unknown field `max_delay`"), "{text}");
         assert!(text.contains("request.json"), "{text}");

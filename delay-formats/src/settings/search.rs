@@ -130,7 +130,7 @@ impl Delta {
     }
 }
 
-/// What a large exhaustive search does unless a test says otherwise (`harness/plan/`).
+/// What a large exhaustive search does unless a test says otherwise (`search/strategies/`).
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[expect(clippy::struct_excessive_bools, reason = "independent settings")]
 pub struct Plan {
@@ -231,8 +231,6 @@ pub struct Settings {
     pub shard: Shard,
     /// An exhaustive search leaves their parts to the other shards.
     pub divides: bool,
-    /// SES stops, as if out of states, at a path with this many choices.
-    pub depth_max: u32,
     /// What SES does if it is large.
     pub plan: Plan,
     /// When to stop.
@@ -272,7 +270,6 @@ impl Default for Settings {
             deterministic: false,
             shard: Shard::WHOLE,
             divides: true,
-            depth_max: u32::MAX,
             plan: Plan { movers: false, ..Plan::DEFAULT },
             limits: Limits::default(),
         }

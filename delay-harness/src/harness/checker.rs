@@ -65,7 +65,7 @@ impl Checker {
         self
     }
 
-    /// Whether random executions run beside the search. They do by default, and find races on memory that the search cannot see.
+    /// Whether the baseline and random executions run beside the search. They do by default; the latter find races on memory that the search cannot see.
     /// Turn them off to measure an algorithm alone.
     #[must_use]
     pub const fn probes(mut self, probes: bool) -> Self {
@@ -292,7 +292,7 @@ impl Checker {
     #[must_use]
     pub const fn mask(mut self, part: delay_core::world::Mask) -> Self {
         self.config.masked = Some(part);
-        self.config.phases = super::plan::table::SEARCH_ALONE;
+        self.config.plan.probes = false;
         self
     }
 
@@ -302,7 +302,7 @@ impl Checker {
     #[must_use]
     pub const fn search_from(mut self, splits: &'static delay_formats::settings::splits::Splits) -> Self {
         self.config.first_splits = Some(splits);
-        self.config.phases = super::plan::table::SEARCH_ALONE;
+        self.config.plan.probes = false;
         self
     }
 
@@ -312,6 +312,24 @@ impl Checker {
     #[must_use]
     pub const fn as_if_without_budget(mut self) -> Self {
         self.config.has_own_budget = false;
+        self
+    }
+
+    /// Measures the budget with this time since the start: for this repository's own tests.
+    #[doc(hidden)]
+    #[cfg(feature = "test-hooks")]
+    #[must_use]
+    pub const fn clock(mut self, clock: fn() -> Duration) -> Self {
+        self.config.clock = Some(super::config::Clock(clock));
+        self
+    }
+
+    /// Turns off one strategy of the default search: for this repository's scoreboard.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn without_strategy(mut self, name: &str) -> Self {
+        let at = delay_explorers::search::strategies::NAMES.iter().position(|known| *known == name);
+        self.config.without = Some(at.unwrap_or_else(|| panic!("there is no strategy {name}")) as u8);
         self
     }
 
@@ -329,7 +347,7 @@ impl Checker {
     #[must_use]
     pub const fn wire(mut self, wire: delay_core::world::rules::Wire) -> Self {
         self.config.wire = Some(wire);
-        self.config.phases = super::plan::table::SEARCH_ALONE;
+        self.config.plan.probes = false;
         self
     }
 

@@ -6,7 +6,6 @@
 use super::{
     Inconclusive,
     checkpoint::{self, Found, Place},
-    plan::table::{PHASES, Phase},
 };
 use delay_core::live::Options;
 use delay_formats::{
@@ -48,7 +47,8 @@ pub(super) struct Config {
     pub(super) seed: u64,
     pub(super) mode: Algorithm,
     pub(super) plan: Plan,
-    pub(super) phases: &'static [Phase],
+    /// The strategy that is turned off, by its index in `strategies::NAMES`.
+    pub(super) without: Option<u8>,
     pub(super) max_delays: Option<u32>,
     pub(super) delta: Delta,
     pub(super) max_steps: u32,
@@ -87,6 +87,20 @@ pub(super) struct Config {
     pub(super) masked: Option<delay_core::world::Mask>,
     #[cfg(feature = "test-hooks")]
     pub(super) wire: Option<delay_core::world::rules::Wire>,
+    #[cfg(feature = "test-hooks")]
+    pub(super) clock: Option<Clock>,
+}
+
+/// A test's replacement for the time since the start of a search.
+#[cfg(feature = "test-hooks")]
+#[derive(Clone, Copy, Eq, Debug)]
+pub(super) struct Clock(pub(super) fn() -> Duration);
+
+#[cfg(feature = "test-hooks")]
+impl PartialEq for Clock {
+    fn eq(&self, other: &Self) -> bool {
+        std::ptr::fn_addr_eq(self.0, other.0)
+    }
 }
 
 impl Config {
@@ -95,7 +109,7 @@ impl Config {
         seed: 0,
         mode: Algorithm::Ses,
         plan: Plan::DEFAULT,
-        phases: PHASES,
+        without: None,
         max_delays: None,
         delta: Delta::Rising,
         max_steps: limits::STEPS_DEFAULT,
@@ -133,6 +147,8 @@ impl Config {
         first_splits: None,
         #[cfg(feature = "test-hooks")]
         wire: None,
+        #[cfg(feature = "test-hooks")]
+        clock: None,
     };
 
     /// The error that it is to end early without a finding.
@@ -143,8 +159,13 @@ impl Config {
         }
     }
 
-    /// Whether a search may end as soon as it has an answer. Who sets a limit wants it used, and `deny` asks for a search that finished.
-    pub(super) fn is_hurried(&self) -> bool {
+    /// The time that the baseline may take before the budget begins. It counts against a budget that the user has set.
+    pub(super) fn baseline_time(&self) -> Option<Duration> {
+        (!self.has_own_budget).then(|| Duration::from_secs(limits::BASELINE_SECONDS).max(self.budget))
+    }
+
+    /// Whether a search may end before its time is up. A test that sets a limit wants it used, and `deny` asks for a search that finished.
+    pub(super) fn may_end_early(&self) -> bool {
         let has_limit = self.has_own_budget || self.max_states.is_some() || self.max_steps != limits::STEPS_DEFAULT;
         !has_limit && (self.inconclusive != Some(Inconclusive::Deny) || self.max_delays.is_some())
     }
@@ -227,7 +248,6 @@ impl Resolved {
         Options {
             seeds_hashers: false,
             max_choices: u64::MAX,
-            uncut_steps: None,
             granularity,
             end,
             waiting,
@@ -270,7 +290,6 @@ impl Resolved {
         let limits = Limits { time: Some(budget), states: max_states, cache: max_cache, memory, run_memory, processes };
         Settings {
             divides: true,
-            depth_max: u32::MAX,
             plan: self.config.plan,
             mode: mode.mode(),
             variant: mode.variant(),

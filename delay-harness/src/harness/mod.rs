@@ -50,6 +50,7 @@ use delay_explorers::{
         Program,
         budget::{Budget, Progress},
         room::Room,
+        strategies,
     },
 };
 use delay_formats::{
@@ -234,18 +235,22 @@ fn work(setup: &Setup<'_, '_>, own: Option<&dyn OwnExplorer>, explorer: &str, wo
     quiet::install_hook();
     on_own_thread(|| {
         let budget = Budget::start(settings.limits, setup.interrupted, setup.progress).within(Room::new(&settings));
+        #[cfg(feature = "test-hooks")]
+        let budget = budget.with_clock(resolved.config.clock.map(|clock| clock.0));
         let body = Counted::new(setup.body);
         let is_portfolio = settings.variant == Some(Algorithm::Portfolio);
         let others = PORTFOLIO.into_iter().filter(|other| is_portfolio && *other != explorer);
         let mut session = Session {
             program: Program { body: &body, options },
             executions: &|| body.effort().executions,
-            phases: resolved.config.phases,
-            is_hurried: resolved.config.is_hurried(),
+            may_end_early: resolved.config.may_end_early(),
+            wants_proof: resolved.config.inconclusive == Some(Inconclusive::Deny),
+            baseline_time: resolved.config.baseline_time(),
+            without: resolved.config.without.map(|at| strategies::NAMES[usize::from(at)]),
             settings,
             test: setup.test.clone(),
             explorer: explorer.to_owned(),
-            budget: &budget,
+            budget,
             on_failure: setup.on_failure,
             prints: setup.prints,
             checkpoint: setup.checkpoint,

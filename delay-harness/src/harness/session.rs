@@ -4,7 +4,7 @@ use super::{
     Checkpoint, Expect, Report,
     checkpoint::Assumptions,
     inspect::{Counting, Inspected},
-    plan::{self, table::Phase},
+    plan,
     quiet::{self, Prints},
     stepper,
 };
@@ -15,12 +15,7 @@ use delay_core::{
 };
 use delay_explorers::{
     any::AnyExplorer,
-    search::{
-        self, Outcome, Program, Ran,
-        budget::Budget,
-        room, run,
-        saved::{Keep, Saved},
-    },
+    search::{Program, Ran, budget::Budget, room, run, saved::Saved},
 };
 use delay_formats::{
     coverage::OutOfMemory,
@@ -29,6 +24,7 @@ use delay_formats::{
     trace::{TestName, Trace, Verdict},
     verdict::{Divergence, Finding, Forever, Stop, Violation},
 };
+use std::time::Duration;
 
 /// What is asked for.
 #[derive(Debug, Clone)]
@@ -95,16 +91,21 @@ pub(super) enum Done {
 pub(super) struct Session<'s, 'b> {
     pub(super) program: Program<'b>,
     pub(super) settings: Settings,
-    pub(super) phases: &'static [Phase],
-    /// The search may end as soon as it has an answer.
-    pub(super) is_hurried: bool,
-    /// How often the phases that are over have started the body.
+    /// The search may end before its time is up.
+    pub(super) may_end_early: bool,
+    /// The test asks for a search that finishes.
+    pub(super) wants_proof: bool,
+    /// The time that the baseline may take before the budget begins; none if it counts against the budget.
+    pub(super) baseline_time: Option<Duration>,
+    /// A strategy that is turned off.
+    pub(super) without: Option<&'static str>,
+    /// How often the searches that are over have started the body.
     pub(super) executions: &'s dyn Fn() -> u64,
     pub(super) test: TestName,
     pub(super) explorer: String,
     /// The other explorers of the portfolio.
     pub(super) others: Vec<AnyExplorer>,
-    pub(super) budget: &'s Budget<'s>,
+    pub(super) budget: Budget<'s>,
     /// Called with each form of a failure, before it is minimised and after.
     pub(super) on_failure: &'s (dyn Fn(&Failure) + Sync),
     pub(super) work: Work,
@@ -204,18 +205,12 @@ impl<'b> Session<'_, 'b> {
             .then_some(OutOfMemory { limit, leaked })
     }
 
-    pub(super) fn search(&self, explorer: &AnyExplorer, from: Option<Saved>) -> Outcome {
+    /// Writes a search to the checkpoint, if there is one.
+    pub(super) fn save(&self, saved: &Saved) {
         let assumptions = Assumptions { premises: self.program.options.premises, splits: self.program.options.splits };
-        let save = |saved: &Saved| {
-            if let Some(checkpoint) = self.checkpoint {
-                checkpoint.save(&assumptions, saved);
-            }
-        };
-        let keep = match self.checkpoint {
-            Some(checkpoint) => Keep::by(&save, checkpoint.every, from),
-            None => Keep::nowhere(),
-        };
-        search::search(self.program, explorer, &self.settings.with_movers(false), self.budget, &keep)
+        if let Some(checkpoint) = self.checkpoint {
+            checkpoint.save(&assumptions, saved);
+        }
     }
 
     /// What was asked for though there is nothing it could happen to: the test does not test what it seems to.
@@ -231,6 +226,10 @@ impl<'b> Session<'_, 'b> {
         if let Some(places) = outcome.coverage.vain_assumptions().filter(|_| outcome.stop == Stop::Exhausted) {
             return Some(format!("`assume` ends every execution, so nothing is tested: {places}"));
         }
+        // How far an unfinished search has come depends on the machine. It has seen the whole set-up once its baseline is complete.
+        if !outcome.stop.is_end() && !outcome.coverage.passes_by_baseline(&outcome.stop) {
+            return None;
+        }
         let (faults, totals) = (self.program.options.faults, &outcome.coverage.totals);
         // Where not everything was seen, a message may still come that something can happen to.
         let had = if outcome.stop == Stop::Exhausted { totals.met_faults } else { totals.possible_faults };
@@ -238,7 +237,7 @@ impl<'b> Session<'_, 'b> {
         if let Some(kind) = Kind::ALL.into_iter().find(is_idle) {
             return Some(format!("faults({} = ..) can never happen: {}", kind.name(), missing(kind)));
         }
-        let (link, _) = totals.links.iter().find(|(_, matched)| !matched)?;
+        let (link, _) = totals.links.iter().find(|(_, matched)| !matched && outcome.stop.is_end())?;
         Some(format!("the faults of a {link} can never happen: no message matched it; are its names right?"))
     }
 

@@ -7,6 +7,7 @@ mod once_stable;
 
 use crate::bugs::{Family, Row, Version};
 use delay::{Algorithm, Cache, Measured, Reduction};
+use delay_explorers::search::strategies;
 use newest_first::NewestFirst;
 use once_stable::OnceStable;
 use std::time::Duration;
@@ -36,6 +37,8 @@ pub(crate) enum Column {
     Portfolio,
     /// What `#[delay_test]` does.
     Default,
+    /// The same without one of its strategies.
+    Without(&'static str),
     /// Visits all executions within `DEPTH_MAX` delays, fewest first.
     Depth(&'static str),
 }
@@ -89,7 +92,7 @@ impl Column {
 
     /// Those that the scoreboard can be asked for. One that is here and not in `all` is on no page.
     pub(crate) fn selectable() -> impl Iterator<Item = Self> {
-        Self::all().into_iter()
+        Self::all().into_iter().chain(strategies::NAMES.map(Self::Without))
     }
 
     pub(crate) fn name(self) -> String {
@@ -100,6 +103,7 @@ impl Column {
             Self::Patient => "patient ses".to_owned(),
             Self::Portfolio => "portfolio".to_owned(),
             Self::Default => "default".to_owned(),
+            Self::Without(strategy) => format!("without {strategy}"),
             Self::Depth(explorer) => format!("depth {explorer}"),
         }
     }
@@ -140,6 +144,7 @@ impl Column {
             Self::Patient => base.algorithm(Algorithm::Ses).probes(false).measure(body),
             Self::Portfolio => base.algorithm(Algorithm::Portfolio).measure(body),
             Self::Default => base.measure(body),
+            Self::Without(strategy) => base.without_strategy(strategy).measure(body),
             Self::Depth(explorer) => {
                 alone(Algorithm::Ses).explorer(explorer).cache(Cache::StateExplorer).max_delays(DEPTH_MAX).measure(body)
             }

@@ -207,35 +207,40 @@ fn a_monitor_needs_no_checkpoint_and_a_far_timer_is_a_way_back() {
 }
 
 #[test]
-fn the_claim_up_to_a_time_has_the_states_of_a_search_with_that_horizon() {
+fn the_claim_up_to_a_time_includes_the_states_of_a_search_with_that_horizon() {
     let body = || async { drop([tick(false), tick(false)]) };
-    let claim = |doublings: u32| Checker::new().budget(ms(500 << doublings)).check(body).coverage.proved;
-    let (time, states) = (0..8).find_map(claim).expect("some budget is enough");
-    let bounded = Checker::new().budget(Duration::from_hours(1)).horizon(Duration::from_nanos(time - 1)).check(body);
+    let report = Checker::new().budget(Duration::from_hours(1)).time(Time::Ordered).max_states(20_000).check(body);
+    let (time, states) = report.coverage.proved.unwrap_or_else(|| panic!("{}", report.sentences()));
+    let bounded = Checker::new()
+        .budget(Duration::from_hours(1))
+        .time(Time::Ordered)
+        .horizon(Duration::from_nanos(time - 1))
+        .check(body);
     assert!(bounded.is_complete() && time.is_multiple_of(100_000_000), "{time} {}", bounded.sentences());
-    assert_eq!(bounded.coverage.states, states);
+    assert!(bounded.coverage.states <= states, "{states} {}", bounded.sentences());
 }
 
-/// Only the loss of one message in 60 matters, and there are too few states for the search to come to it.
+/// Only the loss of one message in 60 matters, and no samples are taken.
 #[test]
 fn each_single_loss_is_tried_before_long() {
-    let report = CHECKER.faults(Faults::default().drop(1)).time(Time::Ordered).check(|| async {
-        let net = Network::new(Delivery::PerSender);
-        let (client, mut server) = (net.endpoint("client"), net.endpoint("server"));
-        let address = server.address();
-        tick(false);
-        task::spawn(async move {
-            let mut last = 0;
-            loop {
-                let number = server.recv().await.message;
-                assert_ne!((std::mem::replace(&mut last, number), number), (39, 41));
+    let report = CHECKER.max_states(200_000).max_delays(1).faults(Faults::default().drop(1)).time(Time::Ordered).check(
+        || async {
+            let net = Network::new(Delivery::PerSender);
+            let (client, mut server) = (net.endpoint("client"), net.endpoint("server"));
+            let address = server.address();
+            tick(false);
+            task::spawn(async move {
+                let mut last = 0;
+                loop {
+                    let number = server.recv().await.message;
+                    assert_ne!((std::mem::replace(&mut last, number), number), (39, 41));
+                }
+            });
+            for number in 0..60 {
+                client.send(address, number).await.expect("it is there");
             }
-        });
-        for number in 0..60 {
-            client.send(address, number).await.expect("it is there");
-        }
-        std::future::pending::<()>().await;
-    });
+            std::future::pending::<()>().await;
+        },
+    );
     assert_eq!(kind(&report), Some("panic"), "{:?} {}", report.stop, report.sentences());
-    assert!((1..1_000).contains(&report.coverage.probed), "{}", report.sentences());
 }

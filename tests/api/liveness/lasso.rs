@@ -182,14 +182,14 @@ async fn crowded() {
 #[test]
 fn a_stopped_search_looks_at_what_it_knows() {
     // The second bound begins with the loop and goes on with the crowd, until there are too many states.
-    let found = exhaustive().max_states(60).check(crowded);
+    let found = exhaustive().probes(false).max_states(60).check(crowded);
     finds(&found, "monitor Answers can stay hot for ever");
     assert_eq!(found.coverage.completed_bound, Some(0));
 }
 
 #[test]
 fn a_stopped_search_claims_nothing_of_what_it_does_not_know() {
-    let report = exhaustive().endless(true).max_states(3).check(|| token(false));
+    let report = exhaustive().probes(false).max_steps(1_000).endless(true).max_states(3).check(|| token(false));
     assert_eq!(report.stop, Stop::States);
     assert!(report.sentences().contains("nothing is claimed of others"), "{}", report.sentences());
     assert!(!report.sentences().contains("no fair loop stays hot:"), "{}", report.sentences());

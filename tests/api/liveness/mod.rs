@@ -1,6 +1,7 @@
 //! Liveness: what must happen at last. At an end, in a loop that is fair, and, as a heuristic, for too long.
 
 mod answers;
+mod baseline;
 mod ending;
 mod endless;
 mod events;

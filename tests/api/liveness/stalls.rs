@@ -41,10 +41,10 @@ fn text(report: &Report) -> String {
 }
 
 #[test]
-fn a_long_stall_is_found_by_the_sweep_and_leads_the_report() {
+fn a_long_stall_is_found_by_the_baseline_and_leads_the_report() {
     let report = CHECKER.check(failover);
     let (text, lasts) = (text(&report), TICK * SILENT_TICKS);
-    assert_eq!(report.coverage.probed, 1, "no guided sample is needed");
+    assert_eq!(report.coverage.probed, 1, "the baseline finds it");
     let lead = text.split("schedule:").next().unwrap_or_default();
     assert!(lead.contains(&format!("stall: leader stands still for {lasts:?} ")), "{text}");
     assert!(lead.contains("  after:   step ") && lead.contains("  before:  step "), "{text}");

@@ -86,7 +86,8 @@ fn a_search_that_grows_says_so_or_turns_to_samples() {
     alone(&[], || {
         let (before, checker) = (peak(), PATIENT.max_memory(24 * MIB));
         let check = |mode| checker.mode(mode).check(|| async { assert!(heads().await < 9) });
-        assert!(check(Mode::Ses).summary().contains("memory limit of 24 MiB, as the search has grown"));
+        let summary = check(Mode::Ses).summary();
+        assert!(summary.contains("memory limit of 24 MiB, as the search has grown"), "{summary}");
         assert!(check(Mode::SesSs).is_failure());
         assert!(peak() - before < 48 * MIB);
     });

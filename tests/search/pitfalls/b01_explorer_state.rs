@@ -28,7 +28,7 @@ async fn late() {
 }
 
 fn run(cache: Cache) -> impl Fn(u32) -> Report {
-    move |delays| exhaustive().explorer("rr").cache(cache).max_delays(delays).check(late)
+    move |delays| exhaustive().probes(false).explorer("rr").cache(cache).max_delays(delays).check(late)
 }
 
 #[test]
@@ -44,4 +44,9 @@ fn without_it_the_bug_is_found_late_and_no_bound_is_claimed() {
     assert!(!report.is_failure());
     assert!(!report.sentences().contains("every"), "{}", report.sentences());
     finds(&run(Cache::State)(2), "m2");
+}
+
+#[test]
+fn the_bounded_strategy_finds_what_that_cache_leaves_out() {
+    finds(&exhaustive().without_strategy("deviations").explorer("rr").max_delays(1).check(late), "m2");
 }

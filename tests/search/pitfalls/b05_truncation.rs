@@ -19,7 +19,7 @@ async fn detour() {
 #[test]
 fn a_cut_search_may_miss_a_bug_and_says_so() {
     for max_steps in [3, 4] {
-        let report = exhaustive().max_steps(max_steps).check(detour);
+        let report = exhaustive().probes(false).max_steps(max_steps).check(detour);
         assert!(!report.is_failure(), "the state is in the cache");
         assert!(!report.is_complete());
         let sentences = report.sentences();

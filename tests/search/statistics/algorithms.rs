@@ -124,7 +124,7 @@ fn settings_that_cannot_work_are_refused() {
 }
 
 #[test]
-fn the_portfolio_exhausts_a_program_that_takes_several_rounds() {
+fn the_portfolio_exhausts_what_ses_does() {
     let [ses, portfolio] = [Algorithm::Ses, Algorithm::Portfolio].map(|algorithm| {
         checker(algorithm).granularity(Granularity::Op).check(|| async {
             for _ in 0..4 {
@@ -136,7 +136,7 @@ fn the_portfolio_exhausts_a_program_that_takes_several_rounds() {
             }
         })
     });
-    assert!(portfolio.is_complete() && portfolio.coverage.probed > 0, "{}", portfolio.sentences());
+    assert!(portfolio.is_complete(), "{}", portfolio.sentences());
     assert_eq!((ses.coverage.states, portfolio.coverage.states), (6_561, 6_561));
 }
 

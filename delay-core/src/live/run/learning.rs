@@ -133,7 +133,7 @@ impl Live<'_> {
     }
 
     /// Whether the futures stand where the World does.
-    pub(super) fn is_attached(&self) -> bool {
+    pub fn is_attached(&self) -> bool {
         self.learning.as_ref().is_none_or(|learning| learning.attached)
     }
 

@@ -416,8 +416,8 @@ impl<'b> Live<'b> {
         result
     }
 
-    /// Drops what is left of the execution. Destructors may perform ops; the World they act on is about to be reset.
-    fn tear_down(&mut self) {
+    /// Drops what is left of the execution, which cannot go on afterwards. Destructors may perform ops on the World.
+    pub fn tear_down(&mut self) {
         self.run_out();
         let Context { wakers, .. } = self.outside_mut();
         // A poll that was cut off has not taken its own back.

@@ -35,8 +35,6 @@ pub struct Options {
     pub max_steps: u32,
     /// Most choices of one execution.
     pub max_choices: u64,
-    /// The test's own `max_steps`, while a search has lowered that.
-    pub uncut_steps: Option<u32>,
     /// Seed of `delay::rng`.
     pub seed: u64,
     /// std's maps have one order. They always have under `cargo delay`, and when a trace is replayed.
@@ -84,7 +82,6 @@ impl Default for Options {
             inputs: Inputs::Delays,
             max_steps: limits::STEPS_DEFAULT,
             max_choices: u64::MAX,
-            uncut_steps: None,
             seed: 0,
             seeds_hashers: false,
             faults: Faults::NONE,

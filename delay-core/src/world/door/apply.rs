@@ -143,6 +143,7 @@ impl World {
             }
             Op::Clock(op) => {
                 let mut time = state.time(ledger);
+                time.note_wait(op, site);
                 let Some(deadline) = time.deadline_of(op).map(|shown| time.when_shown(shown)) else {
                     return time.apply(op);
                 };

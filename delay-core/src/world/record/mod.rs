@@ -38,6 +38,8 @@ pub struct Recorder {
     pub possible_faults: u8,
     /// Those for which there was something to happen to: a message, a node.
     pub met_faults: u8,
+    /// The longest duration that any execution has used: a sleep, a timeout, or a deadline computed from an `Instant`.
+    pub longest_wait: Wait,
     #[cfg(feature = "test-hooks")]
     pub(crate) mask: Option<Mask>,
 }
@@ -127,4 +129,13 @@ pub enum Mask {
     Violations,
     /// The fewest delays a state was met with: it is not expanded again.
     Delays,
+}
+
+/// A span of virtual time that the program has used.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Wait {
+    /// Its length.
+    pub nanos: u64,
+    /// The sleep or timeout; none for a deadline that was only computed.
+    pub site: Option<delay_formats::site::Site>,
 }

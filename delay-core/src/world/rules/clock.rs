@@ -16,13 +16,18 @@ use crate::{
         assume::Assumption,
         cell::{EnvironmentEvent, Ledger, Var},
         op::{Answer, ClockOp, Place, Slots},
-        record::undo::{Kept, clone_in_place},
+        record::{
+            Wait,
+            undo::{Kept, clone_in_place},
+        },
     },
 };
 use delay_formats::{
     coverage::LiveOnlyReason,
     hash::{Domain, Fingerprint},
+    limits::NEVER_NANOS,
     settings::splits::{Class, Origin},
+    site::Site,
 };
 use std::collections::VecDeque;
 
@@ -192,6 +197,18 @@ impl Time<'_> {
             ClockOp::Sleep(shown) => Some(shown),
             ClockOp::SleepFor(span) => Some(self.shown().saturating_add(span)),
             _ => None,
+        }
+    }
+
+    /// Records how far ahead the deadline of an op lies, if no earlier one lay further.
+    pub(in crate::world) fn note_wait(&mut self, op: ClockOp, site: Site) {
+        let (deadline, site) = match op {
+            ClockOp::Compute(shown) => (shown, None),
+            op => (self.deadline_of(op).unwrap_or(0), Some(site)),
+        };
+        let (nanos, longest) = (deadline.saturating_sub(self.shown()), &mut self.ledger.recorder.longest_wait);
+        if nanos < NEVER_NANOS && (nanos, site.is_some()) > (longest.nanos, longest.site.is_some()) {
+            *longest = Wait { nanos, site };
         }
     }
 

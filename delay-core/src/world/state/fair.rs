@@ -23,7 +23,7 @@ use crate::{
         },
     },
 };
-use delay_formats::{hash::Fingerprint, verdict::Goal};
+use delay_formats::{hash::Fingerprint, settings::fault::Kind, verdict::Goal};
 
 /// Something that must not stay open for ever without being met.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
@@ -50,6 +50,14 @@ impl Demand {
     pub fn is_strong(self) -> bool {
         matches!(self, Self::Message(..) | Self::Op(..))
     }
+}
+
+/// What a choice makes go wrong.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct Fault {
+    pub kind: Kind,
+    /// The node that crashes, or that is cut off alone.
+    pub node: Option<Process>,
 }
 
 /// What a loop that is being gone around still lacks to be fair. States are told apart by an `S`.
@@ -218,6 +226,28 @@ impl Fairness<'_> {
             },
             task => self.state.tasks.is_live(task).then_some(Demand::Process(task)),
         }
+    }
+
+    /// The fault that a choice injects, if it injects one. A recovery is no fault.
+    pub fn fault_of(self, choice: Choice) -> Option<Fault> {
+        let State { tasks, mailboxes, environment, .. } = self.state;
+        if !environment.is_hostile() || !self.state.is_settled() || choice.process == Process::CLOCK {
+            return None;
+        }
+        if choice.process == Process::FAULTS {
+            return match self.state.faults().nth(choice.alternative as usize)? {
+                Move::Crash(root) => Some(Fault { kind: Kind::Crash, node: Some(root) }),
+                Move::Cut(side) => {
+                    let alone = environment.nodes.all.get(side.ilog2() as usize).filter(|_| side.is_power_of_two());
+                    Some(Fault { kind: Kind::Partition, node: alone.map(|node| node.root) })
+                }
+                Move::Heal | Move::Restart(_) | Move::Nothing => None,
+            };
+        }
+        let (slot, alternative) = self.state.locate(choice, &self.ledger.names)?;
+        let Op::Mailbox(object, op) = &tasks[choice.process].pending[slot.index()].op else { return None };
+        let kind = mailboxes[*object].fault_of(op, choice.process, alternative, environment)?;
+        Some(Fault { kind, node: None })
     }
 
     /// What the last step met, given what its choice moved; ascending.

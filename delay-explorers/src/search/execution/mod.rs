@@ -2,7 +2,9 @@
 
 pub mod cursor;
 pub mod driven;
+pub(crate) mod places;
 pub mod retrace;
 pub mod run;
+pub(crate) mod run_on;
 pub mod scout;
 pub mod script;

@@ -22,7 +22,7 @@ use delay_core::{
 };
 use delay_formats::{
     settings::{
-        Settings,
+        Premises, Settings,
         splits::{Class, Splits},
     },
     verdict::{DeadEnd, Deviation, Finding, Forever, Goal, Violation},
@@ -38,24 +38,54 @@ const NEAR_STEPS_MAX: u64 = 1 << 14;
 /// Most steps of one execution, so that one that never ends leaves some to others.
 const STEPS_MAX: u32 = 1 << 10;
 
-fn scout<'b, 'm>(program: Program<'b>, settings: &Settings, budget: &'m Budget<'_>) -> Worker<'b, 'm> {
-    scout_up_to(STEPS_MAX, program, settings, budget)
-}
-
-pub(crate) fn scout_up_to<'b, 'm>(
-    steps: u32,
-    mut program: Program<'b>,
-    settings: &Settings,
-    budget: &'m Budget<'_>,
-) -> Worker<'b, 'm> {
-    program.options.max_steps = program.options.max_steps.min(steps);
+fn scout<'b, 'm>(mut program: Program<'b>, settings: &Settings, budget: &Budget<'m>) -> Worker<'b, 'm> {
+    program.options.max_steps = program.options.max_steps.min(STEPS_MAX);
     // It counts steps, of which these executions have others.
     program.options.temperature = None;
     Worker::new(program, settings, budget)
 }
 
+/// Adds splits to programs. Before a program's first split it is surveyed, once.
+#[derive(Clone, Debug, Default)]
+pub struct Splitter {
+    /// What the survey has found, under these premises and with memory watched or not.
+    surveyed: Option<((Premises, bool), Splits)>,
+}
+
+impl Splitter {
+    /// The program with these splits too.
+    pub fn split<'b>(
+        &mut self,
+        mut program: Program<'b>,
+        more: &Splits,
+        explorer: &AnyExplorer,
+        settings: &Settings,
+        budget: &Budget<'_>,
+    ) -> Program<'b> {
+        if program.options.splits.is_empty() {
+            program.options.splits = self.survey(program, explorer, settings, budget);
+            program.options.patience /= 8;
+        }
+        program.options.splits.extend(more);
+        program
+    }
+
+    /// The splits that the program needs, and those that rule others out.
+    pub fn survey(
+        &mut self,
+        program: Program<'_>,
+        explorer: &AnyExplorer,
+        settings: &Settings,
+        budget: &Budget<'_>,
+    ) -> Splits {
+        let under = (program.options.premises, program.options.watches);
+        self.surveyed.take_if(|(before, _)| *before != under);
+        self.surveyed.get_or_insert_with(|| (under, survey(program, explorer, settings, &budget.extended()))).1
+    }
+}
+
 /// Looks at the program without splits. Returns those that it needs, and those that rule others out.
-pub fn survey(mut program: Program<'_>, explorer: &AnyExplorer, settings: &Settings, budget: &Budget<'_>) -> Splits {
+fn survey(mut program: Program<'_>, explorer: &AnyExplorer, settings: &Settings, budget: &Budget<'_>) -> Splits {
     // These interrupt no poll.
     (program.options.splits, program.options.premises_are_given) = (program.options.splits.only(Class::Begin), true);
     let mut worker = scout(program, settings, budget);
@@ -86,6 +116,26 @@ pub fn changes_locals(
     program.options.splits = Splits::NONE;
     let mut worker = scout(program, settings, budget);
     matches!(sample(&mut worker, explorer, settings, 0), Sample::Taken) && worker.live.changes_locals()
+}
+
+/// Looks for a failure in uniformly random executions, for about so many steps. They can show races on memory that no search sees.
+pub fn probe(
+    program: Program<'_>,
+    explorer: &AnyExplorer,
+    settings: &Settings,
+    budget: &Budget<'_>,
+    steps: u64,
+) -> Option<Finding> {
+    let mut worker = scout(program, settings, budget);
+    for number in 0.. {
+        match sample(&mut worker, explorer, settings, number) {
+            Sample::Found(deviations) => return Some(finding(&worker.live, deviations)),
+            // An execution without steps never asks the meter.
+            Sample::Taken if worker.coverage.transitions + number < steps && !budget.is_spent() => {}
+            _ => break,
+        }
+    }
+    None
 }
 
 /// Whether the program does the same when it is given the same choices.

@@ -11,6 +11,8 @@ pub(super) enum Halt {
     Memory,
     /// It can, after it was saved.
     Save,
+    /// It can, in its next turn.
+    Pause,
     Found,
     Diverged(Divergence),
     Unsound(Unsound),

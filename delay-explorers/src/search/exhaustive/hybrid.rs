@@ -5,7 +5,7 @@
 //! spends further delays from there; an execution that extends it by b delays is drawn with probability at least
 //! 1/(|F| U^b).
 
-use super::{frontier::Frontier, ses};
+use super::{frontier::Frontier, turns};
 use crate::{
     any::AnyExplorer,
     search::{
@@ -60,7 +60,7 @@ fn exhaustive(
 ) -> Result<Sampled, Outcome> {
     // Half of the time each, unless a budget of states or memory ends the first part earlier.
     let half = budget.until(50);
-    let (Outcome { mut coverage, stop }, frontiers) = ses::explore(program, explorer, settings, &half, keep);
+    let (Outcome { mut coverage, stop }, frontiers) = turns::explore(program, explorer, settings, &half, keep);
     if !matches!(stop, Finished(Stop::Time | Stop::States | Stop::Memory)) {
         return Err(Outcome { coverage, stop });
     }

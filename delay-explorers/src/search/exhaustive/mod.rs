@@ -1,6 +1,6 @@
 //! Searches that visit states or executions systematically.
 //!
-//! Reading order: `ses.rs` (strata), `worker.rs` (Figure 5 of the paper), `trail.rs`, `walk.rs`.
+//! Reading order: `turns.rs` (how SES starts, pauses and ends), `ses.rs` (strata), `worker.rs` (Figure 5 of the paper), `trail.rs`, `walk.rs`.
 
 mod audit;
 pub mod cache;
@@ -12,9 +12,11 @@ mod halt;
 pub(crate) mod hybrid;
 mod paths;
 mod resume;
-pub(crate) mod round;
-pub(crate) mod ses;
+mod round;
+mod ses;
 mod trail;
+pub(crate) mod turns;
 pub mod visited;
 mod walk;
+pub(crate) mod window;
 mod worker;

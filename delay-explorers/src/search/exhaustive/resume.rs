@@ -23,7 +23,7 @@ impl<V: Visited> Search<'_, '_, V> {
         let keep = keep.filter(|keep| !keep.is_nowhere());
         // Where loops are looked for, the graph of all that was visited would have to be saved too.
         let Some(keep) = keep.filter(|_| coverage.lassos.is_none()) else { return };
-        keep.save(self.budget, || {
+        keep.save(&self.budget, || {
             let entries =
                 |frontiers: &Mutex<Vec<Frontier>>| locked(frontiers).iter().flat_map(entries).collect::<Vec<_>>();
             let (now, next) = (entries(&self.unfinished), entries(&self.frontiers));

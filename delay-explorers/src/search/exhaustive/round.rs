@@ -34,6 +34,8 @@ pub(super) struct Round {
     /// Ranges that were taken and not searched.
     left: Mutex<Vec<(u32, Range<usize>)>>,
     halted: AtomicBool,
+    /// The first worker has used up its turn.
+    paused: AtomicBool,
     executions: AtomicU64,
     transitions: AtomicU64,
 }
@@ -54,7 +56,7 @@ impl Round {
 
     /// Entries to search on from: of which frontier, and which.
     pub(super) fn take(&self) -> Option<(u32, Range<usize>)> {
-        self.chunks.get(self.next.fetch_add(1, Relaxed)).cloned()
+        locked(&self.left).pop().or_else(|| self.chunks.get(self.next.fetch_add(1, Relaxed)).cloned())
     }
 
     /// These were taken and not searched.
@@ -88,6 +90,17 @@ impl Round {
     /// A worker was halted: the others are not to go on.
     pub(super) fn halt(&self) {
         self.halted.store(true, Relaxed);
+    }
+
+    /// Tells the workers beside the first whether to leave after their present entry.
+    pub(super) fn set_paused(&self, is_paused: bool) {
+        self.paused.store(is_paused, Relaxed);
+    }
+
+    /// Whether they are to leave.
+    #[inline]
+    pub(super) fn is_paused(&self) -> bool {
+        self.paused.load(Relaxed)
     }
 
     /// What was counted until now.

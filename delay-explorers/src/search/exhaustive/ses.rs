@@ -16,7 +16,8 @@ use super::{
     frontier::Frontier,
     halt::Halt,
     round::{Round, Sums, locked},
-    visited::{Nothing, Pairs, States, Visited},
+    visited::Visited,
+    window::Cuts,
     worker::Worker,
 };
 use crate::{
@@ -24,9 +25,9 @@ use crate::{
     search::{Outcome, Program, budget::Budget, execution::cursor::Unsound, sampling::parallel, saved::Keep},
 };
 use delay_core::{
-    live::{Effort, Live, Options},
+    live::{Live, Options},
     name::Order,
-    world::assume::{Copies, Races, Refuted, refine},
+    world::assume::{Copies, Races},
 };
 use delay_formats::{
     coverage::Coverage,
@@ -42,98 +43,8 @@ use std::{
     sync::{Arc, Barrier, Mutex, PoisonError},
 };
 
-/// Runs SES.
-pub(crate) fn search(
-    program: Program<'_>,
-    explorer: &AnyExplorer,
-    settings: &Settings,
-    budget: &Budget<'_>,
-    keep: &Keep<'_>,
-) -> Outcome {
-    explore(program, explorer, settings, budget, keep).0
-}
-
-/// Runs SES and hands out what is left in the frontiers.
-pub(super) fn explore(
-    program: Program<'_>,
-    explorer: &AnyExplorer,
-    settings: &Settings,
-    budget: &Budget<'_>,
-    keep: &Keep<'_>,
-) -> (Outcome, Vec<Frontier>) {
-    let budget = &budget.for_states();
-    match settings.cache {
-        Cache::State => sweep::<States>(program, explorer, settings, budget, keep),
-        Cache::StateExplorer => sweep::<Pairs>(program, explorer, settings, budget, keep),
-        Cache::Off => sweep::<Nothing>(program, explorer, settings, budget, keep),
-    }
-}
-
-fn sweep<V: Visited>(
-    program: Program<'_>,
-    explorer: &AnyExplorer,
-    settings: &Settings,
-    budget: &Budget<'_>,
-    keep: &Keep<'_>,
-) -> (Outcome, Vec<Frontier>) {
-    let mut live = program.live();
-    let mut settings = *settings;
-    // What several threads have found, while one looks for what it finds first.
-    let mut found: Option<(Outcome, Vec<Frontier>)> = None;
-    let nowhere = Keep::nowhere();
-    let mut apart = no_exchange(&program.options, &settings, keep);
-    let mut racy = settings.plan.movers.then(Vec::new);
-    refine(|| {
-        // What was found is not saved, nor what was visited since then.
-        let keep = if found.is_some() { &nowhere } else { keep };
-        let mut search = Search::<V>::new(program, &settings, budget);
-        search.apart = apart;
-        search.racy.clone_from(&racy);
-        locked(&search.seen_racy).clone_from(&racy);
-        let stop = match keep.position().map_or(Ok(()), |saved| search.take_up(saved)) {
-            Ok(()) => search.run(&mut live, explorer, keep),
-            // What was saved stays as it is.
-            Err(coverage) => return Ok((Outcome { coverage: *coverage, stop: Stop::Memory.into() }, Vec::new())),
-        };
-        program.body.count(Effort { states: V::of(&search.visited).count(), ..Effort::default() });
-        let is_found = matches!(
-            stop,
-            Ok(Finished(Stop::Found(_) | Stop::Nondeterministic(_))
-                | Conclusion::Refuted(_)
-                | Conclusion::Unsupported(_))
-        );
-        let seen_apart = locked(&search.seen_apart).take();
-        racy = locked(&search.seen_racy).take();
-        match stop {
-            // That can be said to all workers.
-            Err(Halt::Refuted) if racy != search.racy => {}
-            Err(Halt::Refuted) if apart.is_none() && seen_apart.is_some() => apart = seen_apart,
-            // Learnt that states were told apart too little: all of it again. What one worker has learnt the others do not know.
-            Err(Halt::Refuted) => settings.jobs = 1,
-            // Which one is found first depends on who was faster.
-            Ok(stop) if is_found && settings.deterministic && settings.jobs > 1 => {
-                found = Some(search.outcome(stop));
-                settings.jobs = 1;
-            }
-            Err(halt) => crate::bug!("a search ends with {halt:?}"),
-            Ok(stop) => {
-                // Its time may be up before it comes to anything: what was found was found.
-                if let Some(found) = found.take_if(|_| !is_found) {
-                    return Ok(found);
-                }
-                if stop.is_open() {
-                    let coverage = locked(&search.coverage).clone();
-                    search.save(Some(keep), coverage, live.names());
-                }
-                return Ok(search.outcome(stop));
-            }
-        }
-        Err(Refuted)
-    })
-}
-
 /// Why copies of a task are told apart, whatever they do.
-fn no_exchange(options: &Options, settings: &Settings, keep: &Keep<'_>) -> Option<&'static str> {
+pub(super) fn no_exchange(options: &Options, settings: &Settings, keep: Option<&Keep<'_>>) -> Option<&'static str> {
     #[cfg(feature = "test-hooks")]
     if options.masked.is_some() || options.wire.is_some() {
         return Some("a test looks at other states");
@@ -144,7 +55,7 @@ fn no_exchange(options: &Options, settings: &Settings, keep: &Keep<'_>) -> Optio
         Some("the search samples, too (mode)")
     } else if !settings.shard.is_whole() {
         Some("the search is divided into shards, which would not notice the same")
-    } else if !keep.is_nowhere() {
+    } else if keep.is_some_and(|keep| !keep.is_nowhere()) {
         Some("the search is saved, without what was noticed of them (checkpoint)")
     } else if options.temperature.is_some() {
         Some("how a state was reached counts (temperature)")
@@ -160,18 +71,20 @@ fn caught<R>(f: impl FnOnce() -> R) -> Result<R, Box<dyn Any + Send>> {
 /// A search and what its workers share.
 pub(super) struct Search<'a, 'b, V: Visited> {
     program: Program<'b>,
-    pub(super) settings: &'a Settings,
-    pub(super) budget: &'a Budget<'a>,
+    pub(super) settings: Settings,
+    pub(super) budget: Budget<'a>,
+    /// How many workers take part; 0 before the search has begun.
+    jobs: u32,
     pub(super) visited: V::Set,
     /// The ids that a search has given to names from which this one goes on.
     pub(super) names: Option<Order>,
     /// Why copies of a task are told apart, if they are.
-    apart: Option<&'static str>,
+    pub(super) apart: Option<&'static str>,
     /// Some worker has seen what tells them apart.
-    seen_apart: Mutex<Option<&'static str>>,
+    pub(super) seen_apart: Mutex<Option<&'static str>>,
     /// The places without movers, as assumed and as seen by now; `None` for all places.
-    racy: Option<Vec<Key>>,
-    seen_racy: Mutex<Option<Vec<Key>>>,
+    pub(super) racy: Option<Vec<Key>>,
+    pub(super) seen_racy: Mutex<Option<Vec<Key>>>,
     /// The tables of the workers beside the first, once a round is over.
     races: Mutex<Vec<Races>>,
     pub(super) round: Mutex<Arc<Round>>,
@@ -199,14 +112,17 @@ enum Then {
     End(Stop),
     /// Some worker could not go on.
     Halt,
+    /// The round goes on in the next turn.
+    Pause,
 }
 
 impl<'a, 'b, V: Visited> Search<'a, 'b, V> {
-    fn new(program: Program<'b>, settings: &'a Settings, budget: &'a Budget<'a>) -> Self {
+    pub(super) fn new(program: Program<'b>, settings: &Settings, budget: &Budget<'a>) -> Self {
         Self {
             program,
-            settings,
-            budget,
+            settings: *settings,
+            budget: *budget,
+            jobs: 0,
             visited: V::nothing(settings.fingerprints, budget.cache_max()),
             names: None,
             apart: None,
@@ -225,20 +141,24 @@ impl<'a, 'b, V: Visited> Search<'a, 'b, V> {
         }
     }
 
-    fn run(&self, live: &mut Live<'b>, explorer: &AnyExplorer, keep: &Keep<'_>) -> Result<Conclusion, Halt> {
-        self.prepare(live);
-        let mut worker = Worker::new(live, explorer, self.settings, self.budget);
-        worker.keep = Some(keep);
-        let jobs = self.begin(&mut worker);
+    /// Searches until the first worker pauses, or the search cannot go on.
+    pub(super) fn run(&mut self, worker: &mut Worker<'_, '_>, explorer: &AnyExplorer) -> Result<Conclusion, Halt> {
+        if self.jobs == 0 {
+            self.jobs = self.begin(worker);
+        }
         if locked(&self.ended).is_empty() {
-            let barrier = Barrier::new(jobs as usize);
+            locked(&self.round).set_paused(false);
+            let barrier = Barrier::new(self.jobs as usize);
             let other = || self.beside(explorer, &barrier);
-            parallel::threads(jobs - 1, other, || self.rounds(Some(&mut worker), explorer, &barrier, true));
+            parallel::threads(self.jobs - 1, other, || self.rounds(Some(worker), explorer, &barrier, true));
         }
         if let Some(panic) = locked(&self.panicked).take() {
             resume_unwind(panic);
         }
         let stop = self.stop();
+        if stop == Err(Halt::Pause) {
+            return stop;
+        }
         // One that its budget has stopped looks once more at what it knows.
         let stop = match stop {
             Ok(Finished(Stop::Time | Stop::Interrupted | Stop::States | Stop::Memory)) => {
@@ -253,7 +173,8 @@ impl<'a, 'b, V: Visited> Search<'a, 'b, V> {
         stop
     }
 
-    fn prepare(&self, live: &mut Live<'_>) {
+    /// Makes a worker of a live execution.
+    pub(super) fn worker(&self, mut live: Box<Live<'b>>, explorer: &AnyExplorer, cuts: Option<Cuts>) -> Worker<'a, 'b> {
         if let Some(names) = &self.names {
             live.follow_names(names);
         }
@@ -263,6 +184,7 @@ impl<'a, 'b, V: Visited> Search<'a, 'b, V> {
         if V::MERGES && live.is_unmasked() && self.settings.execution == Execution::Learned {
             live.learn();
         }
+        Worker::new(live, explorer, &self.settings, &self.budget, cuts)
     }
 
     /// Comes to where the search begins, and says how many workers take part.
@@ -284,13 +206,12 @@ impl<'a, 'b, V: Visited> Search<'a, 'b, V> {
 
     /// A worker beside the first.
     fn beside(&self, explorer: &AnyExplorer, barrier: &Barrier) {
-        let mut live = self.program.live();
-        self.prepare(&mut live);
-        let begun = caught(|| Worker::new(&mut live, explorer, self.settings, self.budget));
+        let begun = caught(|| self.worker(Box::new(self.program.live()), explorer, None));
         let mut worker = begun.map_err(|panic| self.panicked(panic)).ok();
         self.rounds(worker.as_mut(), explorer, barrier, false);
         if let Some(mut worker) = worker {
             locked(&self.coverage).join(&worker.covered());
+            drop(worker.trail.walk.into_live());
         }
     }
 
@@ -342,17 +263,26 @@ impl<'a, 'b, V: Visited> Search<'a, 'b, V> {
     fn stratum(&self, worker: &mut Worker<'_, '_>, is_first: bool) -> Result<(), Halt> {
         let round = Arc::clone(&locked(&self.round));
         let searched = worker.stratum(&round, &mut V::of(&self.visited));
+        if searched == Err(Halt::Pause) {
+            round.set_paused(true);
+            return Ok(());
+        }
+        self.collect(worker);
+        if !is_first {
+            locked(&self.others).push(worker.covered());
+            locked(&self.races).push(worker.live().world().ledger.assumptions.races().clone());
+        }
+        searched
+    }
+
+    /// Takes over what a worker has left for this bound and for the next.
+    fn collect(&self, worker: &mut Worker<'_, '_>) {
         let [unfinished, next] = worker.take_frontiers();
         for (frontier, of) in [(unfinished, &self.unfinished), (next, &self.frontiers)] {
             if !frontier.entries.is_empty() {
                 locked(of).push(frontier);
             }
         }
-        if !is_first {
-            locked(&self.others).push(worker.covered());
-            locked(&self.races).push(worker.live().world().ledger.assumptions.races().clone());
-        }
-        searched
     }
 
     /// A worker cannot go on.
@@ -374,7 +304,7 @@ impl<'a, 'b, V: Visited> Search<'a, 'b, V> {
                 }
                 None
             }
-            Halt::Save => None,
+            Halt::Save | Halt::Pause => None,
             Halt::Other => return,
         };
         locked(&self.ended).push((halt, stop));
@@ -383,6 +313,16 @@ impl<'a, 'b, V: Visited> Search<'a, 'b, V> {
 
     /// A round is over: what comes next. No other worker is at work.
     fn meet(&self, worker: &mut Worker<'_, '_>, explorer: &AnyExplorer) -> Result<(), Halt> {
+        if locked(&self.round).is_paused() {
+            if !locked(&self.round).is_halted() {
+                locked(&self.others).clear();
+                *locked(&self.then) = Then::Pause;
+                return Ok(());
+            }
+            // Another worker was halted meanwhile, so the first puts its work aside too.
+            worker.put_aside(&locked(&self.round));
+            self.collect(worker);
+        }
         let round = std::mem::take(&mut *locked(&self.round));
         let Ok(round) = Arc::try_unwrap(round) else { crate::bug!("a round that is over is somebody's") };
         let mut so_far = self.so_far(worker);
@@ -405,7 +345,7 @@ impl<'a, 'b, V: Visited> Search<'a, 'b, V> {
     fn stopped(&self, worker: &Worker<'_, '_>, round: Round, so_far: Coverage) {
         let (bound, sums) = (round.bound, round.sums());
         locked(&self.unfinished).extend(round.left());
-        let is_paused = self.is_paused();
+        let is_paused = self.is_due_to_save();
         *locked(&self.then) = if is_paused { Then::Round } else { Then::Halt };
         if is_paused {
             self.save(worker.keep, so_far, worker.names());
@@ -448,7 +388,7 @@ impl<'a, 'b, V: Visited> Search<'a, 'b, V> {
     }
 
     /// What all have covered so far. No other worker is at work.
-    fn so_far(&self, worker: &mut Worker<'_, '_>) -> Coverage {
+    pub(super) fn so_far(&self, worker: &mut Worker<'_, '_>) -> Coverage {
         let mut coverage = locked(&self.coverage).clone();
         for other in std::mem::take(&mut *locked(&self.others)) {
             coverage.join(&other);
@@ -458,7 +398,7 @@ impl<'a, 'b, V: Visited> Search<'a, 'b, V> {
     }
 
     /// Whether the round ended for nothing but to be saved.
-    fn is_paused(&self) -> bool {
+    fn is_due_to_save(&self) -> bool {
         let mut ended = locked(&self.ended);
         let is_paused = locked(&self.panicked).is_none() && ended.iter().all(|(halt, _)| *halt == Halt::Save);
         if is_paused {
@@ -478,7 +418,7 @@ impl<'a, 'b, V: Visited> Search<'a, 'b, V> {
             Halt::Spent(_) => 4,
             Halt::Memory => 5,
             Halt::States => 6,
-            Halt::Save | Halt::Other => 7,
+            Halt::Save | Halt::Pause | Halt::Other => 7,
         };
         let least = |stop: &Option<Conclusion>| match stop {
             Some(Finished(Stop::Found(finding))) => (finding.delays(), finding.steps),
@@ -489,12 +429,13 @@ impl<'a, 'b, V: Visited> Search<'a, 'b, V> {
             Some((_, Some(stop))) => Ok(stop),
             None => match std::mem::take(&mut *locked(&self.then)) {
                 Then::Check(stop) | Then::End(stop) => Ok(stop.into()),
+                Then::Pause => Err(Halt::Pause),
                 then => crate::bug!("a search ends with {then:?}"),
             },
         }
     }
 
-    fn outcome(self, stop: Conclusion) -> (Outcome, Vec<Frontier>) {
+    pub(super) fn outcome(self, stop: Conclusion) -> (Outcome, Vec<Frontier>) {
         let mut frontiers = self.unfinished.into_inner().unwrap_or_else(PoisonError::into_inner);
         frontiers.extend(self.frontiers.into_inner().unwrap_or_else(PoisonError::into_inner));
         let mut coverage = self.coverage.into_inner().unwrap_or_else(PoisonError::into_inner);

@@ -9,7 +9,7 @@ use super::{
     frontier::Frontier,
     halt::Halt,
     paths::{Node, Paths},
-    walk::Walk,
+    walk::{Reads, Walk},
 };
 use crate::{
     any::AnyExplorer,
@@ -30,8 +30,8 @@ const MOVERS_MAX: u32 = 256;
 
 /// See the module.
 #[derive(Debug)]
-pub(super) struct Trail<'s, 'b> {
-    pub(super) walk: Walk<'s, 'b>,
+pub(super) struct Trail<'b> {
+    pub(super) walk: Walk<'b>,
     /// The states of the path, the initial one first.
     places: Vec<Place>,
     /// The explorer at each of them. What lies beyond is there to be used again.
@@ -77,12 +77,12 @@ impl Place {
     const FIRST: Self = Self { node: Paths::ROOT, before: None, is_turned: false, choices: 0 };
 }
 
-impl<'s, 'b> Trail<'s, 'b> {
+impl<'b> Trail<'b> {
     /// Stands at the initial state.
-    pub(super) fn begin(live: &'s mut Live<'b>, explorer: &AnyExplorer) -> Self {
+    pub(super) fn begin(mut live: Box<Live<'b>>, explorer: &AnyExplorer, reads: Reads) -> Self {
         let learns = live.is_learning();
         live.tell_sent(explorer.hears_sent());
-        let walk = Walk::begin(live);
+        let walk = Walk::begin(live, reads);
         let mut first = explorer.clone();
         first.tell(walk.events());
         Self {

@@ -26,10 +26,23 @@ use delay_formats::{
     verdict::Divergence,
 };
 
+/// About so many known steps take as long as one that is executed, and as one that is learnt and made on the World.
+pub(super) const LIVE_COST: u64 = 32;
+const LEARNED_COST: u64 = 8;
+
+/// What a search reads of the states that it comes to.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Reads {
+    /// Their fingerprints and choices, which known steps provide.
+    Fingerprints,
+    /// Also the clock, which only the World has.
+    World,
+}
+
 /// See the module.
 #[derive(Debug)]
-pub(super) struct Walk<'s, 'b> {
-    live: &'s mut Live<'b>,
+pub(super) struct Walk<'b> {
+    live: Box<Live<'b>>,
     /// The choices that lead here.
     path: Vec<Choice>,
     /// What each process looked like after them, where they were executed. None where steps are made by numbers.
@@ -42,10 +55,10 @@ pub(super) struct Walk<'s, 'b> {
     steps: u64,
     /// Copies of a task are exchanged.
     exchanges: bool,
-    /// Executions are cut so many steps after the body has returned.
-    pub(super) tail: Option<u32>,
-    /// Then: the choices and the steps up to where it has.
-    returned: Option<(usize, u64)>,
+    /// How many of `steps` were reported to the body.
+    reported: u64,
+    /// The estimated cost of all steps, without re-executions, in known steps.
+    pub(super) cost: u64,
 }
 
 /// A state by numbers, and what is known of steps.
@@ -59,9 +72,9 @@ struct CachedState {
     apart: usize,
 }
 
-impl<'s, 'b> Walk<'s, 'b> {
+impl<'b> Walk<'b> {
     /// From the initial state on.
-    pub(super) fn begin(live: &'s mut Live<'b>) -> Self {
+    pub(super) fn begin(live: Box<Live<'b>>, reads: Reads) -> Self {
         let mut walk = Self {
             live,
             path: Vec::new(),
@@ -70,8 +83,8 @@ impl<'s, 'b> Walk<'s, 'b> {
             numbers: None,
             steps: 0,
             exchanges: false,
-            tail: None,
-            returned: None,
+            reported: 0,
+            cost: 0,
         };
         let live = &mut *walk.live;
         // The first execution may show that nothing can be learnt.
@@ -85,6 +98,7 @@ impl<'s, 'b> Walk<'s, 'b> {
         if status == Ok(Status::Running)
             && live.is_learning()
             && is_counted
+            && reads == Reads::Fingerprints
             && !mechanism::is_off("known-steps")
             && live.world().parts().are_all()
         {
@@ -108,7 +122,7 @@ impl<'s, 'b> Walk<'s, 'b> {
     /// The live execution, wherever it stands.
     #[inline]
     pub(super) fn live(&self) -> &Live<'b> {
-        self.live
+        &self.live
     }
 
     /// Does something else with the live execution, and comes back when it has to.
@@ -117,6 +131,18 @@ impl<'s, 'b> Walk<'s, 'b> {
         let result = self.live.without_learning(f);
         self.forget_if_apart();
         result
+    }
+
+    /// Ends the live execution, so that another search can run the program. The next step executes the path again.
+    pub(super) fn suspend(&mut self) {
+        self.live.count_steps(self.steps - std::mem::replace(&mut self.reported, self.steps));
+        self.aside(Live::tear_down);
+    }
+
+    /// Gives the live execution back, with all that it has learnt of the program.
+    pub(super) fn into_live(self) -> Box<Live<'b>> {
+        self.live.count_steps(self.steps - self.reported);
+        self.live
     }
 
     /// Forgets the known steps, if an execution has shown since that some point must be a step of its own.
@@ -135,7 +161,7 @@ impl<'s, 'b> Walk<'s, 'b> {
             self.live.go_to(&self.path, 0, &self.footprints)?;
             self.is_here = true;
         }
-        Ok(self.live)
+        Ok(&mut self.live)
     }
 
     /// Whether what makes steps stands here.
@@ -169,33 +195,23 @@ impl<'s, 'b> Walk<'s, 'b> {
     /// The program does not come here any more.
     #[inline]
     pub(super) fn step(&mut self, choice: Choice) -> Result<Status, Divergence> {
-        let status = self.make(choice)?;
-        let Some(tail) = self.tail.filter(|_| status == Status::Running) else { return Ok(status) };
-        Ok(if self.steps_since_return() >= u64::from(tail) { Status::Truncated } else { status })
-    }
-
-    fn steps_since_return(&mut self) -> u64 {
-        let here = (self.path.len(), self.ops());
-        self.returned = self.returned.filter(|(choices, _)| *choices < here.0).or(self.has_returned().then_some(here));
-        self.returned.map_or(0, |(_, steps)| here.1 - steps)
-    }
-
-    #[inline]
-    fn make(&mut self, choice: Choice) -> Result<Status, Divergence> {
         if let Some(numbers) = &mut self.numbers {
             let before = numbers.state.steps();
             numbers.was_known = numbers.steps.make(&mut numbers.state, choice, self.live.world());
             if numbers.was_known {
                 self.path.push(choice);
                 self.is_here = false;
+                self.cost += 1;
                 self.steps += numbers.state.steps() - before;
                 return self.status();
             }
+            self.cost += LIVE_COST;
             return self.step_unknown(choice);
         }
         let live = self.here()?;
         let status = live.step(choice);
         let footprint = (!live.is_learning()).then(|| live.footprint(choice));
+        self.cost += if live.is_attached() { LIVE_COST } else { LEARNED_COST };
         self.path.push(choice);
         self.footprints.push(footprint);
         Ok(status)
@@ -256,7 +272,7 @@ impl<'s, 'b> Walk<'s, 'b> {
 
     /// About what the learnt steps and the symbolic terms take.
     pub(super) fn learnt_bytes(&self) -> usize {
-        delay_core::live::learnt_bytes(self.live) + self.numbers.as_ref().map_or(0, |numbers| numbers.steps.bytes())
+        delay_core::live::learnt_bytes(&self.live) + self.numbers.as_ref().map_or(0, |numbers| numbers.steps.bytes())
     }
 
     /// Whether the body has returned here.
@@ -450,7 +466,7 @@ impl CachedState {
     }
 }
 
-impl Choices for Walk<'_, '_> {
+impl Choices for Walk<'_> {
     #[inline]
     fn choosing(&self) -> Option<(Process, u32)> {
         match self.numbers.as_deref() {
@@ -478,11 +494,5 @@ impl Choices for Walk<'_, '_> {
             None => self.live.world().sum_enabled(mark),
             Some(numbers) => numbers.state.enabled_processes().fold(0, |sum, p| sum.wrapping_add(mark(p))),
         }
-    }
-}
-
-impl Drop for Walk<'_, '_> {
-    fn drop(&mut self) {
-        self.live.count_steps(self.steps);
     }
 }

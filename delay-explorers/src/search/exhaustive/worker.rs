@@ -17,12 +17,13 @@ use super::{
     round::{Round, Sums},
     trail::Trail,
     visited::Visited,
+    walk::{LIVE_COST, Reads},
+    window::Cuts,
 };
 use crate::{
     any::AnyExplorer,
     search::{
         budget::{Budget, Meter, Progress},
-        execution::driven::Position,
         lack_of_splits,
         liveness::lasso::Lassos,
         saved::Keep,
@@ -36,10 +37,11 @@ use delay_core::{
 use delay_formats::{
     coverage::Coverage,
     hash::Fingerprint,
+    limits::LONG_STEPS,
     settings::{Mode, Settings},
     verdict::Conclusion,
 };
-use std::sync::Arc;
+use std::{ops::Range, sync::Arc};
 
 /// Steps between two looks at memory, and at whether it is time to save.
 const LOOK: u64 = 1 << 10;
@@ -49,16 +51,22 @@ const OTHERWISE: &str = "an execution went on otherwise than one in which they h
 
 /// See the module.
 pub(super) struct Worker<'s, 'b> {
-    pub(super) trail: Trail<'s, 'b>,
-    settings: &'s Settings,
-    budget: &'s Budget<'s>,
+    pub(super) trail: Trail<'b>,
+    settings: Settings,
     meter: Meter<'s>,
     states_max: u64,
     /// Where the search is saved, if this worker says when.
     pub(super) keep: Option<&'s Keep<'s>>,
     /// States on the way down, each below the one before. The trail ends at the last.
     stack: Vec<Frame>,
-
+    /// The entries that it had taken and not begun when it paused: of which frontier, and which.
+    taken: Option<(u32, Range<usize>)>,
+    /// It pauses once its cost has reached this.
+    cost_max: u64,
+    /// The cost of re-executions, and how many of those are in it.
+    repeated: (u64, u64),
+    /// Where executions were cut, if the search has a window.
+    pub(super) cuts: Option<Cuts>,
     bound: u32,
     waiting: Vec<Entry>,
     /// What was on the stack when it was halted.
@@ -79,16 +87,20 @@ pub(super) struct Worker<'s, 'b> {
 
 impl<'s, 'b> Worker<'s, 'b> {
     pub(super) fn new(
-        live: &'s mut Live<'b>,
+        live: Box<Live<'b>>,
         explorer: &AnyExplorer,
-        settings: &'s Settings,
-        budget: &'s Budget<'s>,
+        settings: &Settings,
+        budget: &Budget<'s>,
+        cuts: Option<Cuts>,
     ) -> Self {
-        let trail = Trail::begin(live, explorer);
+        let trail = Trail::begin(live, explorer, if cuts.is_some() { Reads::World } else { Reads::Fingerprints });
         Self {
             trail,
-            settings,
-            budget,
+            settings: *settings,
+            taken: None,
+            cost_max: u64::MAX,
+            repeated: (0, 0),
+            cuts,
             meter: budget.meter(),
             states_max: budget.states_max(),
             keep: None,
@@ -107,17 +119,24 @@ impl<'s, 'b> Worker<'s, 'b> {
         }
     }
 
+    /// The estimated work so far, in live steps.
+    pub(super) fn steps(&self) -> u64 {
+        (self.trail.walk.cost + self.repeated.0) / LIVE_COST
+    }
+
+    /// Begins a turn of about so many live steps.
+    pub(super) fn begin_turn(&mut self, budget: &Budget<'s>, steps: u64) {
+        (self.meter, self.states_max) = (budget.meter(), budget.states_max());
+        self.cost_max = self.steps().saturating_add(steps).saturating_mul(LIVE_COST);
+    }
+
     /// The frontier that the initial state is, if the search can go on from there.
     ///
     /// # Errors
     /// The initial state violates something.
     pub(super) fn first<V: Visited>(&mut self, visited: &mut V) -> Result<Frontier, Halt> {
-        if let Some(cuts) = self.keep.and_then(|keep| keep.cuts.as_ref()) {
-            cuts.borrow_mut().clear();
-        }
-        self.trail.walk.tail = self.keep.and_then(|keep| keep.tail);
         let state = self.trail.walk.fingerprint();
-        self.lassos = Lassos::begin(state, self.trail.walk.live().world());
+        self.lassos = Lassos::begin(state, self.trail.walk.live().world()).filter(|_| self.cuts.is_none());
         let key = self.key(state)?;
         self.is_new(key, 0, visited);
         let status = self.trail.walk.live().status();
@@ -125,6 +144,7 @@ impl<'s, 'b> Worker<'s, 'b> {
             return Err(self.violated());
         }
         if self.ended(status) {
+            self.note_cut(status, 0);
             return Ok(Frontier::default());
         }
         let first = self.arrived(state, 0);
@@ -134,18 +154,33 @@ impl<'s, 'b> Worker<'s, 'b> {
     /// Takes up entries of the frontier until none is left. What is left for the next is added to its own.
     pub(super) fn stratum<V: Visited>(&mut self, round: &Round, visited: &mut V) -> Result<(), Halt> {
         self.bound = round.bound;
-        while let Some((number, mut entries)) = round.take() {
+        while let Some((number, mut entries)) = self.taken.take().or_else(|| round.take()) {
             let frontier = &round.frontiers[number as usize];
-            while let Some(index) = entries.next() {
-                let searched = self.resume(frontier, number, index).and_then(|()| self.search(round, visited));
-                if let Err(halt) = searched {
-                    self.flush();
-                    round.give_back(number, entries);
-                    return Err(halt);
+            // The stack is empty unless the worker has paused.
+            let mut searched = self.search(round, visited);
+            while searched.is_ok()
+                && !round.is_paused()
+                && let Some(index) = entries.next()
+            {
+                searched = self.resume(frontier, number, index).and_then(|()| self.search(round, visited));
+            }
+            if searched.is_err() || round.is_paused() {
+                self.taken = Some((number, entries));
+                if searched != Err(Halt::Pause) {
+                    self.put_aside(round);
                 }
+                return searched;
             }
         }
         Ok(())
+    }
+
+    /// Gives up the stack and the entries that it has taken, so that any worker can go on with them.
+    pub(super) fn put_aside(&mut self, round: &Round) {
+        self.flush();
+        if let Some((number, entries)) = self.taken.take() {
+            round.give_back(number, entries);
+        }
     }
 
     /// What it was at when it was halted, and what waits for a larger bound.
@@ -183,10 +218,6 @@ impl<'s, 'b> Worker<'s, 'b> {
                 continue;
             }
             if visited.count() >= self.states_max {
-                return Err(Halt::States);
-            }
-            if self.trail.walk.path().len() >= self.settings.depth_max as usize {
-                self.coverage.longest = self.coverage.longest.max(u64::from(self.settings.depth_max));
                 return Err(Halt::States);
             }
             if !visited.has_room() {
@@ -276,8 +307,8 @@ impl<'s, 'b> Worker<'s, 'b> {
             self.verify_if_due()?;
         }
         let ended = self.ended(status);
-        if status == Status::Truncated && is_new {
-            self.note_cut();
+        if ended && is_new {
+            self.note_cut(status, delays);
         }
         if !self.has_returned && self.trail.walk.has_returned() {
             self.has_returned = true;
@@ -304,11 +335,11 @@ impl<'s, 'b> Worker<'s, 'b> {
         self.tick(round, visited)
     }
 
-    #[cold]
-    fn note_cut(&self) {
-        if let Some(cuts) = self.keep.and_then(|keep| keep.cuts.as_ref()) {
-            let (deviations, steps) = (self.trail.spent().to_vec(), self.trail.walk.path().len() as u32);
-            cuts.borrow_mut().push(Position { deviations, steps });
+    /// An execution with so many delays has ended where the trail does.
+    #[inline]
+    fn note_cut(&mut self, status: Status, delays: u32) {
+        if let Some(cuts) = self.cuts.as_mut().filter(|_| status == Status::Truncated) {
+            cuts.note(self.trail.walk.live(), self.trail.spent(), delays);
         }
     }
 
@@ -328,7 +359,7 @@ impl<'s, 'b> Worker<'s, 'b> {
     /// Has the search begin anew with a graph, which shards and saved searches do without.
     fn look_for_stuck(&mut self, may_be_stuck: bool) -> Result<(), Halt> {
         let is_alone = self.settings.shard.is_whole() && self.keep.is_none_or(Keep::is_nowhere);
-        if may_be_stuck && is_alone && self.lassos.is_none() {
+        if may_be_stuck && is_alone && self.lassos.is_none() && self.cuts.is_none() {
             self.trail.walk.aside(|live| live.assumptions().refute(Assumption::NeverHot));
         }
         self.trail.is_current()
@@ -349,6 +380,11 @@ impl<'s, 'b> Worker<'s, 'b> {
         let delays =
             if walk.live().world().ledger.recorder.masks(delay_core::world::Mask::Delays) { 0 } else { delays };
         let explorer = self.trail.told();
+        if V::ORDERED && self.cuts.is_some() {
+            // A state that was reached later, or after more steps, has less of its future within the window.
+            let when = (walk.world().state.clock.now(), walk.ops());
+            return visited.insert(state, &(explorer, walk.arrivals(), when), delays);
+        }
         if V::ORDERED {
             // Pitfall B.1: how many delays a choice costs is decided by the explorer and, within a receive, by arrival.
             return visited.insert(state, &(explorer, walk.arrivals()), delays);
@@ -400,6 +436,15 @@ impl<'s, 'b> Worker<'s, 'b> {
             self.found = Some(lack_of_splits(self.live()));
             return Err(Halt::Found);
         }
+        let executions = self.live().executions();
+        if std::mem::replace(&mut self.repeated.1, executions) != executions {
+            self.repeated.0 += LIVE_COST * (self.trail.walk.path().len() as u64 + 1);
+        }
+        let is_due = self.coverage.transitions.is_multiple_of(LOOK);
+        if is_due && self.trail.walk.ops() >= LONG_STEPS.into() {
+            // It may never end.
+            self.coverage.longest = self.coverage.longest.max(self.trail.walk.ops());
+        }
         let Self { meter, coverage, told, waiting, .. } = self;
         let progress = || {
             let Sums { executions, transitions } = round.tell(coverage, told);
@@ -408,9 +453,9 @@ impl<'s, 'b> Worker<'s, 'b> {
         };
         match meter.tick(progress) {
             Some(spent) => Err(Halt::Spent(spent)),
-            None if !self.coverage.transitions.is_multiple_of(LOOK) => Ok(()),
-            None if self.kept_bytes(round) > self.budget.kept_max() => Err(Halt::Memory),
-            None if self.is_save_due() => Err(Halt::Save),
+            None if is_due && self.kept_bytes(round) > self.meter.budget().kept_max() => Err(Halt::Memory),
+            None if is_due && self.is_save_due() => Err(Halt::Save),
+            None if self.trail.walk.cost + self.repeated.0 >= self.cost_max => Err(Halt::Pause),
             None => Ok(()),
         }
     }
@@ -438,7 +483,7 @@ impl<'s, 'b> Worker<'s, 'b> {
     fn is_save_due(&self) -> bool {
         // Where loops are looked for, the graph of all that was visited would have to be saved too.
         let keep = self.keep.filter(|_| self.lassos.is_none());
-        keep.is_some_and(|keep| keep.is_due(self.budget))
+        keep.is_some_and(|keep| keep.is_due(self.meter.budget()))
     }
 
     /// A state was reached for the first time: the trail ends there.
@@ -539,7 +584,7 @@ impl<'s, 'b> Worker<'s, 'b> {
     /// Looks for a loop in which a monitor stays hot in what is known so far.
     pub(super) fn look_for_lassos(&mut self, explorer: &AnyExplorer) -> Result<(), Halt> {
         let Some(lassos) = &mut self.lassos else { return Ok(()) };
-        let extended = self.budget.extended();
+        let extended = self.meter.budget().extended();
         self.found =
             self.trail.walk.aside(|live| lassos.find(live, explorer, &mut extended.meter())).map(Conclusion::from);
         if self.found.is_some() { Err(Halt::Found) } else { Ok(()) }

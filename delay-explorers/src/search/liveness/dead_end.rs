@@ -33,6 +33,12 @@ const CONFIRM: Effort = &[(48, 256), (16, 1 << 10), (1, 1 << 13), (1, u32::MAX)]
 /// A walk that `max_steps` cuts sooner says nothing.
 const STEPS_MIN: u32 = 1 << 12;
 
+/// Timers are collected over so many steps, since a loop waits for its timer only in a part of each round.
+const ROUND: u32 = 32;
+
+/// Most explicit choices in a row that a walk makes while another task could run.
+const UNFAIR_MAX: u32 = 128;
+
 /// How often a step is blamed that more walks then clear.
 const BISECTIONS_MAX: u32 = 3;
 
@@ -97,15 +103,8 @@ impl Walks<'_, '_, '_> {
                 return if is_locked_out { self.confirm(end, goal) } else { self.hang(end) };
             }
         }
-        if !self.all_stay(end, goal, SCREEN) {
-            return None;
-        }
         for _ in 0..BISECTIONS_MAX {
-            let mut dead = end.steps;
-            while from < dead {
-                let middle = from.midpoint(dead);
-                if self.all_stay(&end.until(middle), goal, SCREEN) { dead = middle } else { from = middle + 1 }
-            }
+            let dead = self.first_dead(end, from, goal)?;
             let found = self.confirm(&end.until(dead), goal);
             if found.is_some() || dead == end.steps {
                 return found;
@@ -113,6 +112,23 @@ impl Walks<'_, '_, '_> {
             from = dead + 1;
         }
         self.confirm(end, goal)
+    }
+
+    /// The first step on the way to `end`, from `from` on, after which some walks all fail to reach the goal.
+    fn first_dead(&mut self, end: &Position, mut from: u32, goal: Goal) -> Option<u32> {
+        // Each walk repeats the steps before it, so the search starts where they are few.
+        let (mut dead, mut stride) = (from.min(end.steps), 16);
+        while !self.all_stay(&end.until(dead), goal, SCREEN) {
+            if dead == end.steps {
+                return None;
+            }
+            (from, dead, stride) = (dead + 1, end.steps.min(dead + stride), 2 * stride);
+        }
+        while from < dead {
+            let middle = from.midpoint(dead);
+            if self.all_stay(&end.until(middle), goal, SCREEN) { dead = middle } else { from = middle + 1 }
+        }
+        Some(dead)
     }
 }
 
@@ -126,8 +142,9 @@ pub(crate) fn owed(world: &World) -> Vec<Goal> {
 pub(crate) fn stays(driven: &mut Driven<'_, '_>, goal: Goal, steps: u32, number: u64, meter: &mut Meter<'_>) -> bool {
     let (random, began) = (&mut generator(0, u32::MAX - 2, number), driven.live.world().choices());
 
-    // The timers of some thousand steps ago, and later ones.
-    let (mut far, mut later) = (Vec::new(), Vec::new());
+    // The timers of some thousand steps ago, later ones, and those of the last steps.
+    let (mut far, mut later, mut last) = (Vec::new(), Vec::new(), Vec::new());
+    let mut unfair = 0;
     for walked in 0..=steps {
         let world = driven.live.world();
         let has_cooled = |(monitor, since)| goal == Goal::Monitor(monitor as u32) && since > began;
@@ -135,16 +152,29 @@ pub(crate) fn stays(driven: &mut Driven<'_, '_>, goal: Goal, steps: u32, number:
             return false;
         }
         // Where time is ordered no walk can fire a far timer early.
-        if walked % (STEPS_MIN / 2) == 0 && !world.state.environment.plan.lets_time_pass() {
-            far = std::mem::replace(&mut later, timers(world));
+        if !world.state.environment.plan.lets_time_pass() {
+            if walked % (STEPS_MIN / 2) == 0 {
+                far = std::mem::take(&mut later);
+            }
+            later.extend((walked % (STEPS_MIN / 2) < ROUND).then(|| timers(world)).into_iter().flatten());
+            let is_near_cut = world.steps() + u64::from(ROUND) >= driven.live.options().max_steps.into();
+            last.extend(is_near_cut.then(|| timers(world)).into_iter().flatten());
         }
         let Some(first) = driven.first() else {
             let is_cut =
                 driven.live.status() == Status::Truncated && world.steps() >= driven.live.options().max_steps.into();
-            return is_cut && walked >= STEPS_MIN && !timers(world).iter().any(|timer| far.contains(timer));
+            return is_cut && walked >= STEPS_MIN && !last.iter().any(|timer| far.contains(timer));
         };
         if walked == steps {
             break;
+        }
+        // A loop of explicit choices gives the other tasks no turn, so the walk is not fair.
+        let starves = |(chooser, _)| {
+            world.state.tasks.present().iter().any(|it| *it != chooser && world.state.alternatives_of(*it) > 0)
+        };
+        unfair = if world.state.choosing().is_some_and(starves) { unfair + 1 } else { 0 };
+        if unfair > UNFAIR_MAX {
+            return false;
         }
         let choice = fair_choice(world, goal, number % 2 == 1, random).unwrap_or(first);
         if driven.step(choice).is_none() || meter.tick(Progress::default).is_some() {

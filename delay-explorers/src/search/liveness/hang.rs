@@ -13,7 +13,7 @@ use crate::{
 use delay_core::{ids::Process, live::Live, world::rules::NEVER};
 use delay_formats::{
     limits::{LONG_STEPS, WARM_UP_STEPS_MAX},
-    verdict::{Conclusion, Finding, Goal, Violation},
+    verdict::{Finding, Goal, Violation},
 };
 
 /// A task that counts ticks has no far timer that would speak for it. So a body is given two virtual hours, in up to so many times `max_steps`.
@@ -21,19 +21,19 @@ const WAIT_NANOS: u64 = 2 * 3_600 * 1_000_000_000;
 const WAIT_LENGTHS: u32 = 8;
 
 /// Looks for a hang in the explorer's own schedule.
-pub fn search(program: Program<'_>, explorer: &AnyExplorer, budget: &Budget<'_>) -> Option<Conclusion> {
+pub fn search(program: Program<'_>, explorer: &AnyExplorer, budget: &Budget<'_>) -> Option<Finding> {
     let mut walks = Walks { live: &mut program.live(), explorer, meter: &mut budget.meter() };
     let Some(at) = walks.last_wait(&Position::default()) else {
-        return walks.live.violation().map(|_| crate::search::finding(walks.live, Vec::new()).into());
+        return walks.live.violation().map(|_| crate::search::finding(walks.live, Vec::new()));
     };
     if is_meant(walks.live) || !walks.seems_dead(&at, Goal::Body) {
         return None;
     }
-    walks.hang(&at).map(Conclusion::from)
+    walks.hang(&at)
 }
 
 /// Whether the test says that the body is endless, or the body waits in `pending()` or for a time that never comes.
-pub(crate) fn is_meant(live: &Live<'_>) -> bool {
+pub fn is_meant(live: &Live<'_>) -> bool {
     let mut waits = live.world().task(Process::BODY).waiting();
     waits.all(|pending| pending.op.deadline() == Some(NEVER))
         || live.options().is_endless && !live.world().fairness().is_body_locked_out()

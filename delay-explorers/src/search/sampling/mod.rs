@@ -2,7 +2,7 @@
 
 pub(crate) mod baselines;
 pub(crate) mod guided;
-pub mod lanes;
 pub(crate) mod parallel;
 pub(crate) mod random;
 pub(crate) mod ss;
+pub(crate) mod swarm;

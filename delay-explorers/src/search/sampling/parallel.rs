@@ -42,7 +42,7 @@ pub(crate) struct Worker<'b, 'm> {
 
 impl<'b, 'm> Worker<'b, 'm> {
     /// One that has taken no sample yet.
-    pub(crate) fn new(program: Program<'b>, settings: &Settings, budget: &'m Budget<'_>) -> Self {
+    pub(crate) fn new(program: Program<'b>, settings: &Settings, budget: &Budget<'m>) -> Self {
         let mut live = program.live();
         live.keep_histories(Histories::IfNeeded);
         Self {
@@ -65,7 +65,7 @@ impl<'b, 'm> Worker<'b, 'm> {
     }
 
     /// Why the search stops after this sample, if it does.
-    fn stop(&self, sample: Sample) -> Option<Conclusion> {
+    pub(crate) fn stop(&self, sample: Sample) -> Option<Conclusion> {
         Some(match sample {
             Sample::Taken if self.live.wants_splits(0) => lack_of_splits(&self.live),
             Sample::Taken => return None,

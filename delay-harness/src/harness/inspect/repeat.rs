@@ -1,9 +1,7 @@
 //! Runs a schedule more than once, to tell a bug that the schedule causes from a test that is not deterministic.
 
 use super::sampler::Sampler;
-use crate::harness::{
-    Expect, Failure, Resolved, Session, Shown, pins::is_setup_mistake, plan::table::WARM_UP_PARTS, test::Run,
-};
+use crate::harness::{Expect, Failure, Resolved, Session, Shown, pins::is_setup_mistake, test::Run};
 use delay_core::live::{Status, event::Event};
 use delay_explorers::{
     any::AnyExplorer,
@@ -26,8 +24,7 @@ impl Session<'_, '_> {
         let mut program = *program;
         program.options.max_steps = program.options.max_steps.min(limits::LONG_STEPS);
         let mut live = program.live();
-        let glance = self.budget.part(WARM_UP_PARTS);
-        match run(&mut live, explorer, &[], None, &mut glance.meter()) {
+        match run(&mut live, explorer, &[], None, &mut self.budget.extended().meter()) {
             Ran::Through(Status::Violated) => Conclusion::from(finding(&live, Vec::new())).finding().map(|_| false),
             Ran::Through(_) => Some(true),
             _ => None,

@@ -1,219 +1,171 @@
-//! The one loop that runs the phases of a test.
+//! One search from start to end: a warm-up, the search that the settings ask for, and the closing checks.
 //!
-//! Reading order: `table.rs` (the phases), `facts.rs` (what decides between them), this loop, `work.rs` (what each does), `refine.rs`
-//! (what follows when one refutes an assumption).
+//! Reading order: this file, `warm_up.rs` (the facts that decide which strategies run), `refine.rs` (what follows when a search
+//! refutes an assumption), `closing.rs`. The strategies and their scheduler are in `delay_explorers::search::strategies`.
 
-mod facts;
+mod closing;
 mod refine;
-pub(super) mod table;
-#[cfg(test)]
-mod tests;
-mod work;
+mod warm_up;
 
-use super::{Failure, Report, session::Session};
+use super::{
+    Failure, Report,
+    session::{Session, Work},
+};
 use delay_core::{
-    live::has_ever_returned,
+    live::{Options, has_ever_returned},
     world::assume::{Refuted, refine},
 };
 use delay_explorers::{
     any::AnyExplorer,
-    search::{Outcome, budget::Budget, saved::Saved},
+    search::{
+        self, Outcome,
+        execution::scout::Splitter,
+        exhaustive::concolic,
+        liveness::hang,
+        saved::{Keep, Saved},
+        strategies::{self, Ended, Resources},
+    },
 };
 use delay_formats::{
-    coverage::{Bounded, Corner, Coverage, LiveOnlyReason},
-    settings::{
-        Cache, Premises,
-        splits::{Class, Splits},
-    },
-    verdict::{Conclusion, Stop, Unsupported},
+    coverage::{Corner, Coverage, LiveOnlyReason},
+    settings::{Algorithm, Cache, Reduction, Settings},
+    verdict::{Conclusion, Stop, Unsupported, Violation},
 };
-use facts::{Fact, Facts, WarmUp};
 use refine::{Change, Doubted};
-use table::{More, Phase, Share, Stage};
-use work::Came;
+use warm_up::WarmUp;
 
-/// A test on its way through the table.
+/// A test on its way to a report.
 struct Run<'r, 's, 'b> {
     session: &'r mut Session<'s, 'b>,
     explorer: &'r AnyExplorer,
     first: WarmUp,
-    facts: Facts,
-    /// The present row, and its time once it has begun. That is not renewed when it begins anew.
-    row: usize,
-    time: Option<Budget<'s>>,
+    /// The options with which the next attempt starts. The session has those of the strategy that ended the last one.
+    base: Options,
+    resources: Resources<'s>,
     /// The saved search to go on from.
     from: Option<Saved>,
-    /// The cache that the test asked for.
+    /// The cache and the cores that the test asked for.
     cache: Cache,
-    /// The cores that it was given.
     jobs: u32,
-    /// What gives back the splits of the phases aside.
-    give_back: Option<Change>,
-    /// What the survey has found, under these premises and with memory watched or not.
-    surveyed: Option<((Premises, bool), Splits)>,
     doubted: Option<Doubted>,
-    /// The search that the test would report now, and its failure.
-    outcome: Outcome,
+    /// The search that has found nothing, and how many closing checks have followed it.
+    searched: Option<Outcome>,
+    checks_done: usize,
     failure: Option<Failure>,
-    /// The highest bound that any phase has covered, and what those phases could not look into.
-    bounded: Option<Bounded>,
-    corners: u32,
-    merged_ops: bool,
 }
 
-/// Runs the phases. A failure is recorded, and not yet minimised.
+/// Runs the search. A failure is recorded, and not yet minimised.
 pub(super) fn run(session: &mut Session<'_, '_>, explorer: &AnyExplorer) -> Report {
-    let outcome = Outcome { coverage: Coverage::new(&session.settings), stop: Stop::Memory.into() };
+    let has_baseline = session.takes_turns() && session.has_probes(session.settings.cache);
     let mut run = Run {
         first: WarmUp::default(),
+        base: session.program.options,
+        resources: Resources {
+            budget: session.budget,
+            baseline_budget: session.baseline_time.filter(|_| has_baseline).map(|time| session.budget.lasting(time)),
+            baseline: None,
+            splitter: Splitter::default(),
+            others: session.others.clone(),
+            without: session.without,
+        },
         cache: session.settings.cache,
         jobs: session.settings.jobs,
         session,
         explorer,
-        facts: Facts::default(),
-        row: 0,
-        time: None,
         from: None,
-        give_back: None,
-        surveyed: None,
         doubted: None,
-        outcome,
+        searched: None,
+        checks_done: 0,
         failure: None,
-        bounded: None,
-        corners: 0,
-        merged_ops: false,
     };
     if !run.session.budget.room().stays_full() {
         run.first = refine(|| run.warm_up());
     }
     run.session.settings.plan.cuts_samples = run.session.cuts_samples(run.first);
-    run.facts.set(Fact::Long, run.first.is_long);
     run.assume(&Change::Begin);
-    refine(|| run.go_on());
-    run.report()
+    let outcome = refine(|| run.attempt());
+    run.report(outcome)
 }
 
-impl<'s> Run<'_, 's, '_> {
-    /// Runs phases until one ends the test, or none is left.
-    fn go_on(&mut self) -> Result<(), Refuted> {
+impl Run<'_, '_, '_> {
+    /// Goes on under the present assumptions, until the test has a result or one of them is refuted.
+    fn attempt(&mut self) -> Result<Outcome, Refuted> {
         if let Some(outcome) = self.retrace() {
-            self.outcome = self.judge(outcome)?;
-            return Ok(());
+            return self.judge(outcome);
         }
-        while let Some(phase) = self.next_phase() {
-            let budget = self.enter(phase);
-            let (outcome, is_main) = match self.perform(phase.work, &budget) {
-                Came::Nothing => (None, false),
-                Came::Main(outcome) => (Some(outcome), true),
-                Came::Other(outcome) => (Some(outcome), false),
-            };
-            if let Some(outcome) = outcome {
-                let outcome = self.judge(outcome)?;
-                if is_main || phase.stage != Stage::Early {
-                    self.check_splits(&outcome, is_main)?;
-                }
-                if !outcome.stop.is_open() || outcome.stop == Stop::Interrupted {
-                    self.outcome = outcome;
-                    break;
-                }
-                if is_main {
-                    self.adopt(outcome);
-                }
+        if self.searched.is_none() {
+            self.session.program.options = self.base;
+            let outcome = self.search();
+            let mut outcome = self.judge(outcome)?;
+            self.check_splits(&outcome)?;
+            if !outcome.stop.is_open() {
+                return Ok(outcome);
             }
-            (self.row, self.time) = (self.row + 1, None);
-        }
-        Ok(())
-    }
-
-    fn next_phase(&mut self) -> Option<&'static Phase> {
-        if self.session.budget.room().stays_full() {
-            if !self.outcome.stop.is_end() {
-                self.outcome.stop = Stop::Memory.into();
+            let totals = &mut outcome.coverage.totals;
+            totals.merged_ops |= !totals.lacks.is_empty();
+            if self.session.settings.cache != self.cache {
+                totals.beyond_learning |= LiveOnlyReason::Differences.bit();
             }
-            return None;
+            self.base = Options { premises_are_given: true, ..self.session.program.options };
+            self.searched = Some(outcome);
         }
-        if !self.facts.has(Fact::Searched) {
-            self.session.note_settings(self.first, self.cache, &mut self.facts);
-        }
-        let skipped = self.session.phases[self.row..].iter().position(|phase| phase.applies(self.facts))?;
-        self.row += skipped;
-        self.time.take_if(|_| skipped > 0);
-        Some(&self.session.phases[self.row])
+        self.close()
     }
 
-    /// Gives a phase its splits and its time.
-    fn enter(&mut self, phase: &Phase) -> Budget<'s> {
-        let options = &self.session.program.options;
-        if phase.stage == Stage::Aside {
-            self.give_back.get_or_insert(Change::GiveBack(options.splits, options.patience));
-        } else if let Some(change) = self.give_back.take() {
-            self.assume(&change);
+    fn search(&mut self) -> Outcome {
+        let (session, explorer) = (&*self.session, self.explorer);
+        let (program, settings) = (session.program, &session.settings);
+        let alone = |stop| Outcome { coverage: Coverage::new(settings), stop };
+        if session.budget.room().stays_full() {
+            return alone(Stop::Memory.into());
         }
-        let budget = self.time.unwrap_or_else(|| self.budget(phase.share));
-        self.time = Some(budget);
-        if let Stage::Late(more) = phase.stage {
-            self.assume(&Change::Claim);
-            let splits = match more {
-                More::None => Splits::NONE,
-                More::Lacking => self.outcome.coverage.totals.lacks,
-                More::Eager => {
-                    Splits::NONE.everywhere(Class::Poll).everywhere(Class::Attempt).everywhere(Class::Select)
-                }
-                More::All => Splits::ALL,
-            };
-            if !splits.is_empty() {
-                self.assume(&Change::Split(splits));
-            }
+        if session.takes_turns() {
+            return self.take_turns();
         }
-        budget
-    }
-
-    fn budget(&self, share: Share) -> Budget<'s> {
-        let whole = self.session.budget;
-        match share {
-            Share::Until(percent) if self.facts.has(Fact::Default) => whole.until(percent),
-            Share::Until(_) => *whole,
-            Share::Part(parts) => whole.part(parts),
-            Share::PartUntil(parts, percent) => {
-                std::cmp::min_by_key(whole.part(parts), whole.until(percent), |it| it.limits().time)
-            }
-            Share::Most => whole.until(table::MOST_PERCENT),
-            Share::Overtime => whole.overtime(),
-            Share::Extended => whole.extended(),
-        }
-    }
-
-    /// This is the search that the test reports.
-    fn adopt(&mut self, mut outcome: Outcome) {
-        let coverage = &mut outcome.coverage;
-        let bounds = coverage.bounded.into_iter().chain(coverage.exact_bound());
-        coverage.bounded = bounds.max_by_key(|bound| bound.delays).filter(|_| self.facts.has(Fact::Default));
-        self.note_bound(coverage);
-        // The phase that has covered a bound had the splits for it.
-        let is_covered = self.facts.has(Fact::Passed) && !outcome.stop.is_end();
-        coverage.totals.merged_ops |= !coverage.totals.lacks.is_empty() && !is_covered;
-        if self.session.settings.cache != self.cache {
-            coverage.totals.beyond_learning |= LiveOnlyReason::Differences.bit();
-        }
-        self.session.note_search(&outcome, &mut self.facts);
-        self.outcome = outcome;
-    }
-
-    fn note_bound(&mut self, coverage: &Coverage) {
-        // Who names a mode and no bound asks for all states.
-        let counts = self.facts.has(Fact::Default) || self.session.settings.max_delays.is_some();
-        if let Some(bounded) = coverage
-            .bounded
-            .filter(|new| counts && self.bounded.is_none_or(|old| (new.delays, new.idle) > (old.delays, old.idle)))
+        if self.first.is_unreturned
+            && session.has_probes(self.cache)
+            && let Some(finding) = hang::search(program, explorer, &session.budget.extended())
         {
-            (self.bounded, self.corners, self.merged_ops) =
-                (Some(bounded), coverage.totals.corners, coverage.totals.merged_ops);
-            self.facts.set(Fact::Passed, bounded.delays >= self.session.passing_delays(self.first));
+            return alone(finding.into());
         }
+        if settings.variant == Some(Algorithm::Concolic) && settings.reduction == Reduction::None {
+            return concolic::search(program, explorer, settings, &session.budget);
+        }
+        let save = |saved: &Saved| session.save(saved);
+        let keep = session.checkpoint.map_or_else(Keep::nowhere, |it| Keep::by(&save, it.every, self.from.take()));
+        search::search(program, explorer, &settings.with_movers(false), &session.budget, &keep)
     }
 
-    fn report(self) -> Report {
-        let Outcome { mut coverage, stop } = self.outcome;
+    /// Runs the strategies. The session gets the options of the one that has ended the search.
+    fn take_turns(&mut self) -> Outcome {
+        let (program, explorer, facts) =
+            (self.session.program, self.explorer, self.session.facts(self.first, self.cache));
+        let settings = Settings { jobs: self.jobs, ..self.session.settings.with_movers(self.session.takes_movers()) };
+        let mut ended = strategies::search(program, explorer, &settings, facts, &mut self.resources);
+        if settings.deterministic && settings.jobs > 1 && !ended.outcome.stop.is_open() {
+            // Which failure several threads find first depends on their speed.
+            let resources = &mut Resources { baseline: None, ..self.resources.clone() };
+            let again = strategies::search(program, explorer, &Settings { jobs: 1, ..settings }, facts, resources);
+            ended = Some(again).filter(|again| !again.outcome.stop.is_open()).unwrap_or(ended);
+        }
+        if self.may_have_simpler_failure(&ended.outcome) {
+            ended =
+                strategies::find_with_few_delays(program, explorer, &settings, facts, &self.resources).unwrap_or(ended);
+        }
+        let Ended { outcome, options } = ended;
+        (self.session.program.options, self.session.budget) = (options, self.resources.budget);
+        outcome
+    }
+
+    /// Samples and movers spend needless delays, and a dead end may be a fair loop, which is a proof.
+    fn may_have_simpler_failure(&self, Outcome { coverage, stop }: &Outcome) -> bool {
+        let Some(finding) = stop.finding() else { return false };
+        let may_be_loop = self.first.repeats && matches!(finding.violation, Violation::DeadEnd { .. });
+        let is_wanted = !matches!(self.session.work, Work::Find) && !self.first.is_endless;
+        is_wanted && (coverage.probed > 0 || coverage.has_movers || may_be_loop)
+    }
+
+    fn report(self, Outcome { mut coverage, stop }: Outcome) -> Report {
         let stop = match stop {
             Conclusion::Finished(stop) => stop,
             Conclusion::Unsupported(why) => {
@@ -227,17 +179,9 @@ impl<'s> Run<'_, 's, '_> {
             }
             Conclusion::Refuted(_) => crate::bug!("a refuted search is reported"),
         };
-        let is_open = stop.is_open() && !self.facts.has(Fact::Exhausted);
-        coverage.bounded = self.bounded.filter(|_| is_open);
-        let has_aim = self.facts.has(Fact::Default) || self.bounded.is_some();
-        coverage.passing_delays = (is_open && has_aim).then(|| self.session.passing_delays(self.first));
-        coverage.totals.merged_ops |= is_open && self.merged_ops;
-        coverage.totals.corners |= if is_open { self.corners } else { 0 };
-        if self.facts.has(Fact::Unreturned) && stop.is_open() && !self.facts.has(Fact::Exhausted) {
-            coverage.totals.corners |= Corner::LongBody.bit();
-        }
-        if self.facts.has(Fact::Unreturned) && coverage.executions == 0 && !has_ever_returned() {
+        if self.first.is_unreturned && stop.is_open() && coverage.executions == 0 && !has_ever_returned() {
             coverage.totals.corners |= Corner::NoReturn.bit();
+            coverage.totals.corners |= if self.first.is_meant { 0 } else { Corner::LongBody.bit() };
         }
         Report { coverage, stop, failure: self.failure }
     }

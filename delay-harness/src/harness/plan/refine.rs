@@ -1,14 +1,13 @@
-//! Assume, notice, begin anew: a phase has the cheapest assumptions first, until it has broken none of its own.
+//! Assume, notice, begin anew: a search has the cheapest assumptions first, until it has broken none of its own.
 //!
-//! Invariants: only [`Run::assume`] changes an assumption; a phase that begins anew has given one up, and a program has finitely many.
+//! Invariants: only [`Run::assume`] changes an assumption; a search that begins anew has given one up, and a program has finitely many.
 
-use super::{
-    Run,
-    facts::{Fact, WarmUp},
-    table::{GLANCE_SHARE, SURVEY_SHARE, Stage},
-};
+use super::{Run, warm_up::WarmUp};
 use crate::harness::{Checkpoint, Expect, quiet, session::Recorded};
-use delay_core::{live::statics, world::assume::Refuted};
+use delay_core::{
+    live::{Options, statics},
+    world::assume::Refuted,
+};
 use delay_explorers::search::{
     Outcome, Program,
     execution::{retrace::Lead, scout},
@@ -29,13 +28,11 @@ pub(super) enum Change {
     /// The first assumptions, or those of the saved search.
     Begin,
     Premises(Premises),
-    /// The premises stay from now on, right or wrong.
-    Claim,
     Split(Splits),
     /// The same for a finding that is in doubt. It was made without watching memory, and needs none.
     Doubt(Splits),
-    /// Just these splits and this patience.
-    GiveBack(Splits, u64),
+    /// The starts of these tasks are steps. That needs no survey.
+    Starts(Splits),
     /// States are no longer merged.
     NoCache,
     /// Memory is no longer watched.
@@ -51,68 +48,64 @@ pub(super) struct Doubted {
 }
 
 impl Run<'_, '_, '_> {
+    /// Changes the present options and those of the next attempt alike.
     pub(super) fn assume(&mut self, change: &Change) {
-        let (mut options, mut settings) = (self.session.program.options, self.session.settings);
+        let saved =
+            matches!(change, Change::Begin).then(|| self.session.checkpoint.and_then(Checkpoint::take)).flatten();
+        (self.session.program.options, self.base) =
+            (self.changed(self.session.program.options, change), self.changed(self.base, change));
+        if let Some((assumed, saved)) = saved {
+            (self.base.premises, self.base.splits, self.from) = (assumed.premises, assumed.splits, Some(saved));
+        }
+        let settings = &mut self.session.settings;
+        match change {
+            // The reduction knows neither gates, nor a clock that moves by itself, nor a poll that races with the drop of a sender.
+            Change::Split(more) | Change::Doubt(more)
+                if more.watches_memory()
+                    || [Class::Poll, Class::Deadline, Class::Stamp].into_iter().any(|class| more.has_class(class)) =>
+            {
+                settings.reduction = Reduction::None;
+            }
+            Change::NoCache => settings.cache = Cache::Off,
+            Change::Unbounded => (settings.max_delays, self.resources.baseline) = (None, None),
+            _ => {}
+        }
+        // Watched memory includes the statics of std, such as the lock of standard output.
+        if statics::changed().is_some() || self.base.splits.watches_memory() {
+            settings.jobs = 1;
+        }
+    }
+
+    fn changed(&mut self, mut options: Options, change: &Change) -> Options {
+        let (mut program, settings) = (Program { options, ..self.session.program }, &self.session.settings);
+        let (splitter, budget) = (&mut self.resources.splitter, &self.session.budget);
         match *change {
             Change::Begin => {
-                options.patience = self.patience();
                 #[cfg(feature = "test-hooks")]
                 options.splits.extend(options.first_splits.unwrap_or(&Splits::NONE));
                 if !options.splits.is_empty() {
-                    options.splits.extend(&self.survey(true));
+                    options.splits.extend(&splitter.survey(program, self.explorer, settings, budget));
                 }
-                if let Some((assumed, saved)) = self.session.checkpoint.and_then(Checkpoint::take) {
-                    (options.premises, options.splits, self.from) = (assumed.premises, assumed.splits, Some(saved));
-                }
+                options.patience = self.patience();
             }
             Change::Premises(premises) => options.premises = premises,
-            Change::Claim => options.premises_are_given = true,
             Change::Split(more) | Change::Doubt(more) => {
-                if options.splits.is_empty() {
-                    (options.splits, options.patience) = (
-                        self.survey(matches!(change, Change::Split(_)) || more.watches_memory()),
-                        options.patience / 8,
-                    );
-                }
-                options.splits.extend(&more);
-                // The reduction knows neither gates, nor a clock that moves by itself, nor a poll that races with the drop of a sender.
-                if more.watches_memory()
-                    || [Class::Poll, Class::Deadline, Class::Stamp].into_iter().any(|class| more.has_class(class))
-                {
-                    settings.reduction = Reduction::None;
-                }
+                program.options.watches &= matches!(change, Change::Split(_)) || more.watches_memory();
+                options = Options {
+                    watches: options.watches,
+                    ..splitter.split(program, &more, self.explorer, settings, budget).options
+                };
             }
-            Change::GiveBack(splits, patience) => {
-                (options.splits, options.patience) =
-                    (if options.watches { splits } else { splits.unwatched() }, patience);
-            }
-            Change::NoCache => settings.cache = Cache::Off,
+            Change::Starts(splits) => options.splits = splits,
             Change::Unwatched => (options.splits, options.watches) = (options.splits.unwatched(), false),
-            Change::Unbounded => settings.max_delays = None,
+            Change::NoCache | Change::Unbounded => {}
         }
-        // Watched memory includes the statics of std, such as the lock of standard output.
-        if statics::changed().is_some() || options.splits.watches_memory() {
-            settings.jobs = 1;
-        }
-        (self.session.program.options, self.session.settings) = (options, settings);
-    }
-
-    fn survey(&mut self, watches: bool) -> Splits {
-        let (session, budget) = (&*self.session, self.budget(SURVEY_SHARE));
-        let mut program = session.program;
-        program.options.watches &= watches;
-        let under = (program.options.premises, program.options.watches);
-        self.surveyed.take_if(|(before, _)| *before != under);
-        self.surveyed
-            .get_or_insert_with(|| (under, scout::survey(program, self.explorer, &session.settings, &budget)))
-            .1
+        options
     }
 
     pub(super) fn warm_up(&mut self) -> Result<WarmUp, Refuted> {
-        self.session.warm_up(self.explorer).map_err(|splits| {
-            self.assume(&Change::GiveBack(*splits, self.session.program.options.patience));
-            Refuted
-        })
+        let budget = self.resources.baseline_budget.unwrap_or(self.session.budget);
+        self.session.warm_up(self.explorer, &budget).map_err(|splits| self.begin_anew(&Change::Starts(*splits)))
     }
 
     /// For how many steps a search goes on although it lacks splits.
@@ -131,21 +124,12 @@ impl Run<'_, '_, '_> {
         }
     }
 
-    fn begin_anew(&mut self, change: &Change) -> Refuted {
+    pub(super) fn begin_anew(&mut self, change: &Change) -> Refuted {
         self.assume(change);
-        self.facts.set(Fact::Sampled, false);
-        // Other settings may ask for other phases.
-        let stage = self.session.phases[self.row].stage;
-        if stage == Stage::Early
-            || stage == Stage::Main && !self.facts.has(Fact::Outgrown) && !self.facts.has(Fact::Long)
-        {
-            (self.row, self.time) = (0, None);
-            self.facts.set(Fact::Ticks, false);
-        }
         Refuted
     }
 
-    /// The outcome of a phase, unless it has broken an assumption. A finding that stands is recorded.
+    /// The outcome of a search, unless it has broken an assumption. A finding that stands is recorded.
     pub(super) fn judge(&mut self, mut outcome: Outcome) -> Result<Outcome, Refuted> {
         // If there is another attempt, the other shards have divided another search.
         self.session.settings.divides &= outcome.coverage.shared.is_none();
@@ -161,7 +145,7 @@ impl Run<'_, '_, '_> {
                 Some(Change::Premises(premises))
             }
             Conclusion::Refuted(_) => Some(Change::Split(outcome.coverage.totals.lacks)),
-            Conclusion::Finished(Stop::Nondeterministic(_)) if !self.is_late() => {
+            Conclusion::Finished(Stop::Nondeterministic(_)) if self.searched.is_none() => {
                 self.explain_difference(&outcome.coverage)
             }
             _ => None,
@@ -170,19 +154,14 @@ impl Run<'_, '_, '_> {
     }
 
     /// Has a search that found nothing begin anew, if it has lacked splits or was too short for those that it had.
-    pub(super) fn check_splits(&mut self, outcome: &Outcome, is_main: bool) -> Result<(), Refuted> {
-        let (lacks, splits) = (outcome.coverage.totals.lacks, self.session.program.options.splits);
-        let is_full =
-            outcome.stop == Stop::States || outcome.stop == Stop::Memory && !self.session.budget.room().stays_full();
-        let mut all = splits;
-        all.extend(&lacks);
-        if all != splits && (outcome.stop.is_end() || is_main && is_full) {
+    pub(super) fn check_splits(&mut self, outcome: &Outcome) -> Result<(), Refuted> {
+        let splits = self.session.program.options.splits;
+        if let Some(lacks) = outcome.missing_splits(&self.session.program, &self.session.budget) {
             return Err(self.begin_anew(&Change::Split(lacks)));
         }
         // The bound was chosen for longer steps.
-        let is_missed = is_main && outcome.stop == Stop::Delays && self.session.expect == Expect::Fail;
+        let is_missed = outcome.stop == Stop::Delays && self.session.expect == Expect::Fail;
         if is_missed && !splits.is_empty() && self.session.settings.max_delays.is_some() {
-            (self.row, self.time) = (0, None);
             return Err(self.begin_anew(&Change::Unbounded));
         }
         Ok(())
@@ -245,14 +224,13 @@ impl Run<'_, '_, '_> {
         Ok(finding.into())
     }
 
-    /// The finding that was in doubt, again: a search from the start might take long to come there. If it is gone, its phase begins anew.
+    /// The finding that was in doubt, again: a search from the start might take long to come there. If it is gone, the search begins anew.
     pub(super) fn retrace(&mut self) -> Option<Outcome> {
         let Doubted { lead, coverage } = self.doubted.take()?;
         let found = lead.and_then(|lead| self.follow(&lead));
-        if found.is_none() && !self.is_late() {
-            self.begin_anew(&Change::Split(coverage.totals.lacks));
+        if found.is_none() && self.searched.is_none() {
+            self.assume(&Change::Split(coverage.totals.lacks));
         }
-        self.facts.set(Fact::Sampled, false);
         found.map(|finding| Outcome { coverage, stop: finding.into() })
     }
 
@@ -269,10 +247,6 @@ impl Run<'_, '_, '_> {
                 self.assume(&Change::Split(Splits::NONE.everywhere(Class::Attempt)));
                 Some(found)
             })
-            .or_else(|| scout::look_near(program, explorer, &lead.path, &lead.violation, &self.budget(GLANCE_SHARE)))
-    }
-
-    fn is_late(&self) -> bool {
-        matches!(self.session.phases[self.row].stage, Stage::Late(_))
+            .or_else(|| scout::look_near(program, explorer, &lead.path, &lead.violation, &extended))
     }
 }

@@ -73,7 +73,8 @@ async fn coordinator(net: Network<Message>, variant: Variant) {
                     }
                 }
                 Message::Buffering { shard, region } => {
-                    if moving.get_mut(&shard).is_some_and(|waiting| waiting.remove(&region) && waiting.is_empty()) {
+                    let is_last = moving.get_mut(&shard).is_some_and(|waiting| waiting.remove(&region) && waiting.is_empty());
+                    if is_last {
                         let _ = me.send(regions[homes[&shard]], Message::HandOff(shard)).await;
                     }
                 }

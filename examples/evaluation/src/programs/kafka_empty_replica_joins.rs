@@ -54,7 +54,7 @@ impl Monitor for NothingIsLost {
                 return Err(format!("{:?} was acknowledged, and epoch {epoch} begins with {log:?}", self.1));
             }
             Seen::Leads { epoch, .. } => self.0 = self.0.max(*epoch),
-            _ => {}
+            Seen::Acknowledged(_) => {}
         }
         Ok(())
     }

@@ -11,7 +11,7 @@ use crate::{
     world::{
         assume::Assumption,
         cell::{Cx, Effects, EnvironmentEvent, Look},
-        op::Answer,
+        op::{Answer, MailboxOp},
         record::read_set::Queued,
         rules::faults::{Environment, Wire},
     },
@@ -137,12 +137,7 @@ impl Mailbox {
             cx.ledger().recorder.met_faults |=
                 kinds.into_iter().map(|(kind, can)| u8::from(can) << kind as u8).sum::<u8>();
         }
-        let (kind, costs) = match fate {
-            Fate::AheadOf(others) => (Kind::Reorder, others > 0 && others > self.queue.peek().passable(sender)),
-            Fate::Lost => (Kind::Drop, true),
-            Fate::Late => (Kind::Delay, true),
-            Fate::AgainLater(_) | Fate::Twice(..) => (Kind::Duplicate, true),
-        };
+        let (kind, costs) = self.price_of(fate, sender);
         if let Fate::AheadOf(place) | Fate::AgainLater(place) | Fate::Twice(place, _) = fate {
             self.arrive(queued, place, environment, cx);
         }
@@ -216,6 +211,38 @@ impl Mailbox {
             alternative.checked_sub(self.receivable(&mut Look::default()))
         } else {
             None
+        }
+    }
+
+    /// The kind of fault that an alternative of a task's op is, if it is one.
+    pub(in crate::world) fn fault_of(
+        &self,
+        op: &MailboxOp,
+        task: Process,
+        alternative: u32,
+        environment: &Environment,
+    ) -> Option<Kind> {
+        match op {
+            MailboxOp::Receive => {
+                let fault = self.fault_behind(alternative, environment)?;
+                self.faults(environment).nth(fault as usize).map(|(kind, _)| kind)
+            }
+            MailboxOp::Send(letter) if self.decides_at_send(environment) => {
+                let sender = letter.by.unwrap_or(task);
+                let fate = self.fates(sender, letter.budget, environment).nth(alternative as usize)?;
+                Some(self.price_of(fate, sender)).filter(|(_, costs)| *costs).map(|(kind, _)| kind)
+            }
+            _ => None,
+        }
+    }
+
+    /// The kind of a fate, and whether it is paid for from the budget.
+    fn price_of(&self, fate: Fate, sender: Process) -> (Kind, bool) {
+        match fate {
+            Fate::AheadOf(others) => (Kind::Reorder, others > 0 && others > self.queue.peek().passable(sender)),
+            Fate::Lost => (Kind::Drop, true),
+            Fate::Late => (Kind::Delay, true),
+            Fate::AgainLater(_) | Fate::Twice(..) => (Kind::Duplicate, true),
         }
     }
 

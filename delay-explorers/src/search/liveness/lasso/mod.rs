@@ -20,7 +20,7 @@ mod walk;
 use super::dead_end::Walks;
 use crate::{any::AnyExplorer, search::budget::Meter};
 use delay_core::{
-    live::{Live, Options},
+    live::Live,
     world::{Choice, Demand, World},
 };
 use delay_formats::{
@@ -103,10 +103,7 @@ impl Lassos {
         let way = stuck::way(&self.graph, &self.bodies)?;
         let at = concrete::position(live, explorer, &self.graph, &way);
         // A replay has no graph, so walks have to agree.
-        let Options { max_steps, uncut_steps, .. } = *live.options();
-        live.cut_after(uncut_steps.unwrap_or(max_steps));
         let found = at.and_then(|at| Walks { live, explorer, meter }.confirm(&at, Goal::Body));
-        live.cut_after(max_steps);
         self.unconfirmed += u64::from(found.is_none());
         found
     }

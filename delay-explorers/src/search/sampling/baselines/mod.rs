@@ -20,6 +20,7 @@ use super::{
     parallel::{Sample, Worker},
     random::{self, Walk},
     ss::generator,
+    swarm::Swarm,
 };
 use crate::any::AnyExplorer;
 use delay_formats::settings::{Algorithm, Settings};
@@ -32,19 +33,21 @@ use surw::Surw;
 use urw::Urw;
 
 /// A sampling algorithm, ready to run. A sample depends only on the seed and its number.
-pub(crate) struct Sampler<'a> {
+pub(crate) struct Sampler {
     algorithm: Algorithm,
-    explorer: &'a AnyExplorer,
-    settings: &'a Settings,
+    explorer: AnyExplorer,
+    settings: Settings,
     profile: Profile,
+    /// Each sample turns off some kinds of faults, or early timers.
+    is_swarm: bool,
 }
 
-impl<'a> Sampler<'a> {
+impl Sampler {
     /// Profiles the program if the algorithm needs that. The error is the trial run that ends the search.
     pub(crate) fn new(
         algorithm: Algorithm,
-        explorer: &'a AnyExplorer,
-        settings: &'a Settings,
+        explorer: &AnyExplorer,
+        settings: &Settings,
         worker: &mut Worker<'_, '_>,
     ) -> Result<Self, Sample> {
         let profile = match algorithm {
@@ -53,12 +56,19 @@ impl<'a> Sampler<'a> {
             }
             _ => Profile::default(),
         };
-        Ok(Self { algorithm, explorer, settings, profile })
+        Ok(Self { algorithm, explorer: explorer.clone(), settings: *settings, profile, is_swarm: false })
+    }
+
+    /// The same algorithm with swarm testing. The walks that go by the explorer's order have none.
+    pub(crate) fn with_swarm(self) -> Self {
+        Self { is_swarm: true, ..self }
     }
 
     pub(crate) fn sample(&self, worker: &mut Worker<'_, '_>, number: u64) -> Sample {
-        let Self { algorithm, explorer, settings, ref profile } = *self;
+        let Self { algorithm, ref explorer, ref settings, ref profile, is_swarm } = *self;
         let random = &mut generator(settings.seed, u32::MAX, number);
+        let steps = profile.longest.min(worker.length as usize);
+        let swarm = is_swarm.then(|| Swarm::draw(steps, random));
         let executed = match algorithm {
             Algorithm::Random => return random::walk(Walk::UNIFORM, worker, explorer, settings, number),
             Algorithm::Irs => {
@@ -73,12 +83,12 @@ impl<'a> Sampler<'a> {
             Algorithm::Sparse => {
                 return random::walk(sparse::walk(profile, number), worker, explorer, settings, number);
             }
-            Algorithm::Pct => execute(worker, explorer, &mut Pct::estimated(profile, random), random),
-            Algorithm::Pct5000 => execute(worker, explorer, &mut Pct::new(5_000, random), random),
-            Algorithm::Pos => execute(worker, explorer, &mut Pos::default(), random),
-            Algorithm::Pctcp => execute(worker, explorer, &mut Pctcp::new(profile, random), random),
-            Algorithm::Urw => execute(worker, explorer, &mut Urw::new(profile, None), random),
-            Algorithm::Surw => execute(worker, explorer, &mut Surw::new(profile, random), random),
+            Algorithm::Pct => execute(worker, explorer, swarm, &mut Pct::estimated(steps, random), random),
+            Algorithm::Pct5000 => execute(worker, explorer, swarm, &mut Pct::new(5_000, random), random),
+            Algorithm::Pos => execute(worker, explorer, swarm, &mut Pos::default(), random),
+            Algorithm::Pctcp => execute(worker, explorer, swarm, &mut Pctcp::new(steps, random), random),
+            Algorithm::Urw => execute(worker, explorer, swarm, &mut Urw::new(profile, None), random),
+            Algorithm::Surw => execute(worker, explorer, swarm, &mut Surw::new(profile, random), random),
             _ => crate::bug!("{algorithm:?} has a search of its own"),
         };
         executed.err().unwrap_or_else(|| worker.taken(number))

@@ -8,10 +8,7 @@
 //! - The clock and the faults draw a new priority after each move, as if each timer and each fault were a thread.
 //! - An execution that is much longer than k goes on as a random walk.
 
-use super::{
-    profile::Profile,
-    scheduler::{Scheduler, highest},
-};
+use super::scheduler::{Scheduler, highest};
 use delay_core::{ids::Process, random::SplitMix64, world::World};
 use delay_formats::hash::IdMap;
 
@@ -37,8 +34,8 @@ impl Pct {
         Self { priorities: IdMap::default(), changes, step: 0, steps }
     }
 
-    pub(super) fn estimated(profile: &Profile, random: &mut SplitMix64) -> Self {
-        Self::new(profile.longest.max(CHANGES), random)
+    pub(super) fn estimated(steps: usize, random: &mut SplitMix64) -> Self {
+        Self::new(steps.max(CHANGES), random)
     }
 
     /// Picks a process by the priority of the thread that its next step belongs to.

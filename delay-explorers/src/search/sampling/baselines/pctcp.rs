@@ -7,7 +7,7 @@
 //! - An event is a step of a task, not a message. It follows the task's previous step and the step that enabled it.
 //! - A chain's priority drops after the step at a change point, not before it.
 
-use super::{pct::Pct, profile::Profile, scheduler::Scheduler};
+use super::{pct::Pct, scheduler::Scheduler};
 use delay_core::{ids::Process, random::SplitMix64, world::World};
 use delay_formats::hash::IdMap;
 
@@ -23,8 +23,8 @@ pub(super) struct Pctcp {
 }
 
 impl Pctcp {
-    pub(super) fn new(profile: &Profile, random: &mut SplitMix64) -> Self {
-        let pct = Pct::estimated(profile, random);
+    pub(super) fn new(steps: usize, random: &mut SplitMix64) -> Self {
+        let pct = Pct::estimated(steps, random);
         Self { pct, chains: Chains::default(), pending: IdMap::default(), clocks: IdMap::default(), last: Vec::new() }
     }
 }

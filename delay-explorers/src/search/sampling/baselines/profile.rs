@@ -32,7 +32,7 @@ impl Profile {
         let (mut profile, mut uses) = (Self::default(), BTreeMap::new());
         for number in 0..TRIALS {
             let mut trial = Trial { is_calm: number % 2 == 0, steps: 0, counts: Counts::new(), uses: &mut uses };
-            execute(worker, explorer, &mut trial, &mut generator(seed, u32::MAX - 1, number))?;
+            execute(worker, explorer, None, &mut trial, &mut generator(seed, u32::MAX - 1, number))?;
             profile.longest = profile.longest.max(trial.steps);
             for (key, count) in trial.counts {
                 let most = profile.counts.entry(key).or_default();

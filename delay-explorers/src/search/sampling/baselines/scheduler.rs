@@ -4,7 +4,10 @@ use crate::{
     any::AnyExplorer,
     search::{
         execution::run::{adopt, progress},
-        sampling::parallel::{Sample, Worker},
+        sampling::{
+            parallel::{Sample, Worker},
+            swarm::Swarm,
+        },
     },
 };
 use delay_core::{
@@ -33,6 +36,7 @@ pub(super) trait Scheduler {
 pub(super) fn execute(
     worker: &mut Worker<'_, '_>,
     explorer: &AnyExplorer,
+    swarm: Option<Swarm>,
     scheduler: &mut impl Scheduler,
     random: &mut SplitMix64,
 ) -> Result<(), Sample> {
@@ -46,12 +50,18 @@ pub(super) fn execute(
         let (process, alternatives) = world.state.choosing().unwrap_or_else(|| {
             processes.clear();
             processes.extend(enabled(world));
+            swarm.inspect(|swarm| swarm.restrict(world, &mut processes));
             steps += 1;
             let process =
                 if steps > fair_after { any(&processes, random) } else { scheduler.pick(world, &processes, random) };
             (process, world.state.alternatives_of(process))
         });
-        live.step(Choice { process, alternative: random.below(alternatives as usize) as u32 });
+        let drawn = Choice { process, alternative: random.below(alternatives as usize) as u32 };
+        live.step(if swarm.is_none_or(|swarm| swarm.allows(world, drawn)) {
+            drawn
+        } else {
+            Choice { process, alternative: 0 }
+        });
         if let Some(spent) = worker.meter.tick(|| progress(live)) {
             return Err(Sample::Spent(spent));
         }

@@ -1,12 +1,13 @@
 //! What counts as new. States never repeat in a program that never ends, so it goes by places in the code, of which there are few: where
 //! a task has waited, whom it has woken, and where it waits now. That stands for the outcome of an op, and for a message at a place.
 
+use crate::search::execution::places::who;
 use delay_core::{
     explorer::Event,
     ids::Process,
     world::{Choice, World},
 };
-use delay_formats::hash::{Domain, Fingerprint, IdMap, IdSet};
+use delay_formats::hash::{Fingerprint, IdMap, IdSet};
 
 /// A step counts as new the first so many times that an execution makes it: a second election is not the first again.
 const TIMES_MAX: u8 = 4;
@@ -86,13 +87,4 @@ impl Novelty {
         }
         step.with(self.places.insert(actor.number(), place).unwrap_or(0)).with(place)
     }
-}
-
-/// Tasks of one node that were spawned in one place count as one.
-pub(crate) fn who(world: &World, process: Process) -> Fingerprint {
-    if process.is_environment() {
-        return Fingerprint::default().with(process.number().into());
-    }
-    let node = world.state.tasks.node_of(process).map(Process::number);
-    Fingerprint::of_value(Domain::Part, &(world.task(process).origin(), node))
 }

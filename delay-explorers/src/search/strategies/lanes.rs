@@ -1,0 +1,223 @@
+//! Samples on every core. Each further *lane* runs the strategies that sample, with another seed, for as long as the first does.
+//!
+//! A lane is a thread, or a copy of the process where executions would meet in statics.
+//!
+//! Invariant: the failure of a further lane counts only if it shows again in the first.
+
+use super::{
+    Ended, Resources, Samplers, sampling,
+    scheduler::{Scheduler, shares_statics},
+    shared::{Grain, Shared},
+};
+use crate::search::{
+    budget::Budget,
+    execution::run::{Ran, run as execute},
+    finding,
+};
+use delay_core::live::{Status, native::platform::Fork, traced};
+use delay_formats::{
+    hash::Fingerprint,
+    settings::Settings,
+    verdict::{DeadEnd, Deviation, Forever, Goal},
+};
+use std::{
+    sync::{
+        atomic::{AtomicU64, Ordering::Relaxed},
+        mpsc,
+    },
+    thread,
+    time::Duration,
+};
+
+/// For so long the first lane goes on whatever the others find, so that an easy bug has the same report in every run.
+const HEAD_START: Duration = Duration::from_secs(1);
+
+/// How long the copies of the process are given to answer.
+const GRACE: Duration = Duration::from_secs(1);
+
+/// How many further lanes there are.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Lanes {
+    /// Each is a thread.
+    Threads(u32),
+    /// Each is a process, as far as there is memory.
+    Processes(u32),
+}
+
+/// What a further lane has come to.
+#[derive(PartialEq, Eq, Debug, Default)]
+struct Answer {
+    samples: u64,
+    failure: Option<Failure>,
+}
+
+/// A failing execution of the program with the grain at this index.
+#[derive(PartialEq, Eq, Debug)]
+struct Failure {
+    grain: u32,
+    deviations: Vec<Deviation>,
+    dead_end: Option<DeadEnd>,
+}
+
+/// The further lanes of a search. It has none if the exhaustive search uses the cores, or if its result must not depend on them.
+pub(super) fn count(shared: &mut Shared<'_, '_>) -> Option<Lanes> {
+    let Settings { jobs, deterministic, limits, .. } = shared.settings;
+    if jobs <= 1
+        || shared.lead.is_some()
+        || deterministic
+        || limits.states.is_some()
+        || shared.facts.samplers == Samplers::None
+    {
+        return None;
+    }
+    if Grain::ALL.into_iter().any(|grain| shares_statics(&shared.program_of(grain))) {
+        return Some(Lanes::Processes(jobs - 1));
+    }
+    shared.facts.is_endless.then_some(Lanes::Threads(jobs - 1))
+}
+
+/// Runs the `first` lane here, and the others beside it. Setting `end` ends the budget of all.
+pub(super) fn run<'s, 'b>(
+    lanes: Lanes,
+    shared: &mut Shared<'s, 'b>,
+    end: &AtomicU64,
+    resources: &Resources<'_>,
+    first: impl FnOnce(&mut Shared<'s, 'b>) -> Box<Ended>,
+) -> Box<Ended> {
+    let programs = Grain::ALL.map(|grain| shared.program_of(grain));
+    let resources = Resources { splitter: shared.splitter.clone(), ..resources.clone() };
+    let (program, explorer, settings) = (shared.program, shared.explorer.clone(), shared.settings);
+    let (facts, lacked, budget) = (shared.facts, shared.lacked, shared.budget);
+    let further = |number: u32, budget: &Budget<'_>| {
+        let seed = Fingerprint::default().with(settings.seed).with(number.into()).short();
+        let mut own = Shared::new(program, &explorer, &Settings { seed, ..settings }, facts, &resources);
+        (own.budget, own.lacked, own.is_further_lane) = (budget.silent(), lacked, true);
+        let mut entries = sampling(&own, &resources.others);
+        entries.retain(|entry| Some(entry.name) != resources.without);
+        let Ended { outcome, options } = *Scheduler { entries }.run(&mut own);
+        let grain = programs.iter().position(|program| program.options == options);
+        let failure = outcome.stop.finding().zip(grain).map(|(finding, grain)| Failure {
+            grain: grain as u32,
+            deviations: finding.deviations.clone(),
+            dead_end: if let Some(Forever::DeadEnd(at)) = finding.violation.forever() { Some(at) } else { None },
+        });
+        Answer { samples: own.coverage.probed, failure }
+    };
+    let (ended, answers) = side_by_side(lanes, &budget, end, &further, || first(shared));
+    end.store(u64::MAX, Relaxed);
+    shared.coverage.probed += answers.iter().map(|answer| answer.samples).sum::<u64>();
+    let confirm = |Failure { grain, deviations, dead_end }| {
+        let program = programs.get(grain as usize)?;
+        let mut live = program.live();
+        live.watch(dead_end.map(Forever::DeadEnd));
+        let ran = execute(&mut live, &explorer, &deviations, None, &mut budget.unlimited().meter());
+        (ran == Ran::Through(Status::Violated)).then(|| shared.found(program, finding(&live, deviations), &mut live))
+    };
+    let failures = answers.into_iter().filter_map(|answer| answer.failure).filter(|_| ended.outcome.stop.is_open());
+    failures.into_iter().find_map(confirm).unwrap_or(ended)
+}
+
+#[expect(clippy::disallowed_methods, reason = "the lanes are joined here")]
+fn side_by_side<T>(
+    lanes: Lanes,
+    budget: &Budget<'_>,
+    end: &AtomicU64,
+    further: &(dyn Fn(u32, &Budget<'_>) -> Answer + Sync),
+    first: impl FnOnce() -> T,
+) -> (T, Vec<Answer>) {
+    let (listener, earliest) = (traced::listener(), (budget.elapsed() + HEAD_START).as_nanos() as u64);
+    let lane = |number: u32, budget: &Budget<'_>| traced::silenced(listener.clone(), || further(number, budget));
+    let stop = || end.store(0, Relaxed);
+    let (threads, (copies, room)) = match lanes {
+        Lanes::Threads(count) => (count, (0, *budget.room())),
+        Lanes::Processes(count) => (0, budget.room().for_copies(count)),
+    };
+    let forks: Vec<Fork> =
+        (0..copies).filter_map(|number| Fork::start(&|| lane(number, &budget.within(room)).encode(), &stop)).collect();
+    let (sender, answers) = mpsc::channel();
+    let tell = |answer: Answer| {
+        end.fetch_min(if answer.failure.is_some() { earliest } else { u64::MAX }, Relaxed);
+        _ = sender.send(answer);
+    };
+    let (ended, mut all) = thread::scope(|scope| {
+        let (lane, tell, budget) = (&lane, &tell, budget);
+        for number in 0..threads {
+            scope.spawn(move || tell(lane(number, budget)));
+        }
+        for fork in &forks {
+            scope.spawn(move || tell(Answer::decode(&fork.answer()).unwrap_or_default()));
+        }
+        let ended = first();
+        stop();
+        forks.iter().for_each(Fork::stop);
+        let all: Vec<Answer> = forks.iter().map_while(|_| answers.recv_timeout(GRACE).ok()).collect();
+        forks.iter().for_each(Fork::give_up);
+        (ended, all)
+    });
+    all.extend(answers.try_iter());
+    (ended, all)
+}
+
+impl Answer {
+    /// Its numbers in a row. A failure begins with its grain and a 0. Its goal is 0 for none, 1 for the body, and a monitor's number from 2.
+    fn encode(&self) -> Vec<u8> {
+        let mut words = Vec::new();
+        if let Some(Failure { grain, deviations, dead_end }) = &self.failure {
+            words.extend([*grain, 0]);
+            words.extend(match *dead_end {
+                None => [0, 0],
+                Some(DeadEnd { step, goal: Goal::Body }) => [step, 1],
+                Some(DeadEnd { step, goal: Goal::Monitor(number) }) => [step, number + 2],
+            });
+            words.extend(deviations.iter().flat_map(|deviation| [deviation.step, deviation.delays]));
+        }
+        self.samples.to_ne_bytes().into_iter().chain(words.into_iter().flat_map(u32::to_ne_bytes)).collect()
+    }
+
+    fn decode(bytes: &[u8]) -> Option<Self> {
+        let (samples, rest) = bytes.split_first_chunk()?;
+        let mut pairs = rest.as_chunks().0.as_chunks::<2>().0.iter().map(|pair| pair.map(u32::from_ne_bytes));
+        let failure = pairs.next().zip(pairs.next()).map(|([grain, _], [step, goal])| {
+            let dead_end =
+                (goal > 0).then(|| DeadEnd { step, goal: goal.checked_sub(2).map_or(Goal::Body, Goal::Monitor) });
+            Failure { grain, deviations: pairs.map(|[step, delays]| Deviation { step, delays }).collect(), dead_end }
+        });
+        Some(Self { samples: u64::from_ne_bytes(*samples), failure })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use delay_formats::settings::Limits;
+    use std::sync::atomic::AtomicBool;
+
+    #[test]
+    fn an_answer_comes_through_whole() {
+        let ends =
+            [None, Some(Goal::Body), Some(Goal::Monitor(0))].map(|goal| goal.map(|goal| DeadEnd { step: 9, goal }));
+        let failures = ends
+            .map(|dead_end| Some(Failure { grain: 2, deviations: vec![Deviation { step: 4, delays: 2 }], dead_end }));
+        for failure in
+            failures.into_iter().chain([None, Some(Failure { grain: 0, deviations: Vec::new(), dead_end: None })])
+        {
+            let answer = Answer { samples: 1 << 40, failure };
+            assert_eq!(Answer::decode(&answer.encode()), Some(answer));
+        }
+        assert_eq!(Answer::decode(&[]), None);
+    }
+
+    #[test]
+    fn each_lane_has_its_own_number_and_ends_with_the_first() {
+        let (end, interrupted) = (AtomicU64::new(u64::MAX), AtomicBool::new(false));
+        let further = |number: u32, budget: &Budget<'_>| {
+            while !budget.is_spent() {
+                thread::yield_now();
+            }
+            Answer { samples: number.into(), failure: None }
+        };
+        let budget = Budget::start(Limits::default(), &interrupted, &|_, _| ()).ending_at(&end);
+        let ((), answers) = side_by_side(Lanes::Threads(2), &budget, &end, &further, || ());
+        assert!(matches!(&answers[..], [one, other] if one.samples != other.samples), "{answers:?}");
+    }
+}

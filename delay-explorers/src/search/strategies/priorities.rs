@@ -1,0 +1,90 @@
+//! The published samplers as strategies. The default search has PCTCP and POS, which schedule by random priorities, with swarm testing.
+
+use super::{
+    samples::{Drawn, Sampler},
+    shared::Shared,
+};
+use crate::{
+    any::AnyExplorer,
+    search::{
+        execution::run::adopt,
+        sampling::{
+            baselines,
+            parallel::{Sample, Worker},
+            ss,
+        },
+    },
+};
+use delay_formats::{limits::WARM_UP_STEPS_MAX, settings::Algorithm};
+
+/// The shortest and the longest sample of a program that never ends. Samples twice as long are half as many.
+const ENDLESS_STEPS: (u32, u32) = (128, 1 << 10);
+
+/// Stratified samples have up to so many delays.
+const DELAYS_MAX: u64 = 8;
+
+/// See the module.
+pub(super) struct Priorities {
+    algorithm: Algorithm,
+    is_swarm: bool,
+    /// The explorer of stratified samples, unless it is the test's own.
+    explorer: Option<AnyExplorer>,
+}
+
+impl Priorities {
+    pub(super) fn with_swarm(algorithm: Algorithm) -> Self {
+        Self { algorithm, is_swarm: true, explorer: None }
+    }
+
+    pub(super) fn as_published(algorithm: Algorithm, explorer: Option<AnyExplorer>) -> Self {
+        Self { algorithm, is_swarm: false, explorer }
+    }
+
+    pub(super) fn name(&self) -> &'static str {
+        self.algorithm.name()
+    }
+
+    fn stratified(&self, worker: &mut Worker<'_, '_>, shared: &Shared<'_, '_>, number: u64) -> Sample {
+        let (explorer, delays) = (self.explorer.as_ref().unwrap_or(&shared.explorer), 1 + number % DELAYS_MAX);
+        worker.live.cut_after(worker.length.min(shared.program.options.max_steps));
+        match ss::sample(worker, explorer, &shared.settings, &[ss::Start::default()], delays as u32, number) {
+            Sample::Found(_) => {
+                adopt(&mut worker.live, &shared.explorer).map_or_else(Sample::Uncontrolled, Sample::Found)
+            }
+            sample => sample,
+        }
+    }
+}
+
+/// Most steps of the sample with this number.
+fn length(shared: &Shared<'_, '_>, number: u64) -> u32 {
+    let (shortest, longest) = ENDLESS_STEPS;
+    match shared.facts.default_steps {
+        WARM_UP_STEPS_MAX.. => (shortest << number.trailing_ones().min(8)).min(longest),
+        steps => (4 * steps).max(longest),
+    }
+}
+
+impl Sampler for Priorities {
+    type State = baselines::Sampler;
+
+    fn prepare(&self, worker: &mut Worker<'_, '_>, shared: &mut Shared<'_, '_>) -> Result<Self::State, Sample> {
+        worker.length = length(shared, u64::MAX);
+        let sampler = baselines::Sampler::new(self.algorithm, &shared.explorer, &shared.settings, worker)?;
+        Ok(if self.is_swarm { sampler.with_swarm() } else { sampler })
+    }
+
+    fn sample(
+        &self,
+        sampler: &mut Self::State,
+        worker: &mut Worker<'_, '_>,
+        shared: &mut Shared<'_, '_>,
+        number: u64,
+    ) -> Drawn {
+        worker.length = length(shared, number);
+        Drawn::Sample(match self.algorithm {
+            Algorithm::Ss => self.stratified(worker, shared, number),
+            _ => sampler.sample(worker, number),
+        })
+    }
+}

@@ -1,0 +1,176 @@
+//! What the strategies of one search have in common.
+
+use super::{Ended, Facts};
+use crate::{
+    any::AnyExplorer,
+    search::{Outcome, Program, budget::Budget, execution::scout::Splitter, liveness::detector::Detector},
+};
+use delay_core::live::Live;
+use delay_formats::{
+    coverage::{Baseline, Corner, Coverage, Totals},
+    limits::LONG_STEPS,
+    settings::{Settings, splits::Splits},
+    verdict::{Conclusion, Finding},
+};
+
+/// What outlasts a search that starts again under other assumptions.
+#[derive(Clone, Debug)]
+pub struct Resources<'s> {
+    /// The test's budget.
+    pub budget: Budget<'s>,
+    /// The budget of the baseline, if it has its own and has not run yet. The test's begins after it.
+    pub baseline_budget: Option<Budget<'s>>,
+    /// The baseline, once all of it has run.
+    pub baseline: Option<Baseline>,
+    /// Adds splits to the program.
+    pub splitter: Splitter,
+    /// The other explorers of the portfolio.
+    pub others: Vec<AnyExplorer>,
+    /// A strategy that is turned off, to measure what it adds.
+    pub without: Option<&'static str>,
+}
+
+/// See the module.
+pub(super) struct Shared<'s, 'b> {
+    /// The program with as few splits as all strategies need. Most bugs are found soonest in it.
+    pub(super) program: Program<'b>,
+    pub(super) explorer: AnyExplorer,
+    pub(super) settings: Settings,
+    pub(super) facts: Facts,
+    pub(super) budget: Budget<'s>,
+    pub(super) splitter: Splitter,
+    /// The splits that some strategy has lacked.
+    pub(super) lacked: Splits,
+    /// `lacked` no longer grows, since the first lane has to know the programs of the others.
+    pub(super) is_further_lane: bool,
+    pub(super) detector: Detector,
+    /// What the strategies other than the lead have covered.
+    pub(super) coverage: Coverage,
+    /// What the exhaustive search with the test's explorer, the *lead*, has covered so far.
+    pub(super) lead_so_far: Coverage,
+    /// How the lead has ended.
+    pub(super) lead: Option<Ended>,
+}
+
+/// Which splits a sample is taken with.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Grain {
+    /// Those that all strategies have.
+    Coarse,
+    /// Also those that some strategy has lacked.
+    Racing,
+    /// A step for every op, which can show races on memory that the World does not see.
+    Fine,
+}
+
+impl Grain {
+    pub(super) const ALL: [Self; 3] = [Self::Coarse, Self::Racing, Self::Fine];
+}
+
+impl<'s, 'b> Shared<'s, 'b> {
+    pub(super) fn new(
+        program: Program<'b>,
+        explorer: &AnyExplorer,
+        settings: &Settings,
+        facts: Facts,
+        resources: &Resources<'s>,
+    ) -> Self {
+        Self {
+            program,
+            explorer: explorer.clone(),
+            settings: *settings,
+            facts,
+            budget: resources.budget,
+            splitter: resources.splitter.clone(),
+            lacked: Splits::NONE,
+            is_further_lane: false,
+            detector: Detector::default(),
+            coverage: Coverage { baseline: resources.baseline.clone(), ..Coverage::new(settings) },
+            lead_so_far: Coverage::new(settings),
+            lead: None,
+        }
+    }
+
+    /// Whether the default schedule is long, or an execution of the lead.
+    pub(super) fn has_long_execution(&self) -> bool {
+        self.lead_so_far.longest.max(self.facts.default_steps.into()) >= LONG_STEPS.into()
+    }
+
+    /// A program with these splits too.
+    pub(super) fn split(&mut self, program: Program<'b>, more: &Splits) -> Program<'b> {
+        self.splitter.split(program, more, &self.explorer, &self.settings, &self.budget)
+    }
+
+    /// The program with the splits of a grain. It does not ask for further ones by itself.
+    pub(super) fn program_of(&mut self, grain: Grain) -> Program<'b> {
+        let (mut program, mut more) = (self.program, self.lacked);
+        if grain == Grain::Fine {
+            more.extend(&Splits::ALL);
+            program.options.premises_are_given = true;
+        }
+        if grain != Grain::Coarse && !more.is_empty() {
+            program = self.split(program, &more);
+        }
+        program.options.patience = u64::MAX;
+        program
+    }
+
+    /// Takes note of what the executions of a strategy have shown of the program.
+    ///
+    /// # Errors
+    /// Memory cannot be watched in this build, so the search has to start again without.
+    pub(super) fn learn(&mut self, program: &Program<'b>, totals: &Totals) -> Result<(), Box<Ended>> {
+        if !self.is_further_lane {
+            self.lacked.extend(&totals.lacks);
+        }
+        let known = &mut self.coverage.totals;
+        known.add(&Totals { executions: 0, steps: 0, unheard: 0, unseen: 0, foreign_wakes: 0, ..totals.clone() });
+        known.foreign_wakes = known.foreign_wakes.max(totals.foreign_wakes);
+        if program.options.splits.watches_memory() && totals.corners & Corner::Unfamiliar.bit() != 0 {
+            return Err(self.end(program, Conclusion::Refuted(program.options.premises), totals));
+        }
+        Ok(())
+    }
+
+    /// Ends the turn of a strategy that runs whole executions. Returns the steps of the turn; `counted` has those of earlier ones.
+    ///
+    /// # Errors
+    /// As [`Shared::learn`].
+    pub(super) fn end_turn(
+        &mut self,
+        program: &Program<'b>,
+        live: &mut Live<'_>,
+        counted: &mut Totals,
+    ) -> Result<u64, Box<Ended>> {
+        let mut totals = live.totals();
+        live.tear_down();
+        let (executions, steps) = (totals.executions - counted.executions, totals.steps - counted.steps);
+        self.coverage.totals.executions += executions;
+        self.coverage.totals.steps += steps;
+        counted.clone_from(&totals);
+        if program.options.premises_are_given && !self.program.options.premises_are_given {
+            // What only steps of single ops run into limits no claim.
+            totals = Totals { links: totals.links, possible_faults: totals.possible_faults, ..Totals::default() };
+        }
+        self.learn(program, &totals)?;
+        Ok(executions + steps)
+    }
+
+    /// The end of the search for a reason that a strategy other than the lead has met.
+    pub(super) fn end(&self, program: &Program<'b>, stop: Conclusion, totals: &Totals) -> Box<Ended> {
+        let coverage = Coverage { totals: totals.clone(), probed: self.coverage.probed, ..self.lead_so_far.clone() };
+        Box::new(Ended { outcome: Outcome { coverage, stop }, options: program.options })
+    }
+
+    /// The same for a failure in a sample.
+    pub(super) fn found(&mut self, program: &Program<'b>, finding: Finding, live: &mut Live<'_>) -> Box<Ended> {
+        self.coverage.probed += u64::from(!finding.deviations.is_empty() || self.lead_so_far.states > 0);
+        self.end(program, finding.into(), &live.totals())
+    }
+}
+
+/// The work that a live execution has done. An execution without steps counts as one.
+pub(super) fn steps_of(live: &mut Live<'_>) -> u64 {
+    let totals = live.totals();
+    totals.steps + totals.executions
+}

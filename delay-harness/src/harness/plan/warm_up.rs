@@ -1,0 +1,170 @@
+//! The first execution of a test, and the facts that follow from it and from the settings.
+
+use crate::harness::session::Session;
+use delay_core::{
+    explorer::Event,
+    ids::Process,
+    live::{Live, mechanism},
+    world::{Choice, World},
+};
+use delay_explorers::{
+    any::AnyExplorer,
+    search::{
+        budget::{Budget, Progress},
+        execution::driven::Driven,
+        liveness::hang,
+        strategies::{Facts, Samplers},
+    },
+};
+use delay_formats::{
+    limits,
+    settings::{
+        Algorithm, Cache, End, Execution, Granularity, Mode, Reduction,
+        splits::{Class, Splits},
+    },
+    verdict::Goal,
+};
+
+/// After so many executions that began anew for the start of a task, all starts at those places are steps.
+const RESTARTS_MAX: u32 = 32;
+
+/// What the first schedule has shown.
+#[derive(Clone, Copy, Debug, Default)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
+pub(super) struct WarmUp {
+    steps: u32,
+    /// It does not end, and no `checkpoint` makes its states repeat.
+    pub(super) is_endless: bool,
+    /// It calls `checkpoint`.
+    pub(super) repeats: bool,
+    /// It was cut before the body returned.
+    pub(super) is_unreturned: bool,
+    /// The test says that the body is endless, or the body waits in `pending()` or beyond the horizon.
+    pub(super) is_meant: bool,
+    /// The search may end early, and could never finish.
+    pub(super) ends_early: bool,
+}
+
+impl Session<'_, '_> {
+    /// One execution that counts for nothing: lazy initialisation differs in the first execution only.
+    ///
+    /// An execution begins anew for each task whose start turns out to be a step, which is quadratic where each request has a task.
+    /// The error has the splits that make those starts steps beforehand.
+    pub(super) fn warm_up(&self, explorer: &AnyExplorer, budget: &Budget<'_>) -> Result<WarmUp, Box<Splits>> {
+        let (mut restarts, mut starts) = (0, self.program.options.splits);
+        let mut program = self.program;
+        program.options.max_steps = program.options.max_steps.min(limits::WARM_UP_STEPS_MAX);
+        program.options.premises_are_given = true;
+        let (mut live, mut meter) = (program.live(), budget.meter());
+        let mut driven = Driven::begin(&mut live, explorer);
+        while let Some(first) = driven.first().filter(|_| meter.tick(Progress::default).is_none()) {
+            let executions = driven.live.executions();
+            driven.step(first);
+            if driven.live.executions() > executions && add_starts(driven.live.world(), &mut starts) {
+                restarts += 1;
+            }
+            if restarts > RESTARTS_MAX && starts != program.options.splits {
+                return Err(Box::new(starts));
+            }
+        }
+        let (world, is_long) = (live.world(), live.path().len() >= limits::LONG_STEPS as usize);
+        let mut first = WarmUp {
+            ends_early: false,
+            steps: world.steps() as u32,
+            repeats: world.ledger.has_checkpoints(),
+            is_endless: world.steps() >= u64::from(program.options.max_steps)
+                && is_long
+                && !world.ledger.has_checkpoints(),
+            is_unreturned: live.violation().is_none() && world.fairness().owes(Goal::Body),
+            is_meant: program.options.is_endless
+                || world.steps() < u64::from(program.options.max_steps)
+                || world.fairness().owes(Goal::Body) && hang::is_meant(&live),
+        };
+        let is_wanted = self.may_end_early && self.takes_turns() && self.has_probes(self.settings.cache);
+        first.ends_early =
+            is_wanted && (first.is_endless || !is_long && can_poll_for_ever(&mut live, explorer, budget));
+        Ok(first)
+    }
+
+    /// Who asks for a number of samples, or for a temperature, gets whole executions. Shards and saved searches must agree on theirs.
+    pub(super) fn cuts_samples(&self, first: WarmUp) -> bool {
+        let settings = &self.settings;
+        let wants_whole = settings.samples.is_some() || self.program.options.temperature.is_some();
+        let is_alone = settings.shard.is_whole() && self.checkpoint.is_none();
+        settings.mode == Mode::Random && first.is_endless && !wants_whole && is_alone
+    }
+
+    /// Whether executions may run beside the search. A test that asks for each execution once, live, gets no others.
+    pub(super) fn has_probes(&self, cache: Cache) -> bool {
+        let settings = &self.settings;
+        settings.plan.probes && (settings.mode, cache, settings.execution) != (Mode::Ses, Cache::Off, Execution::Live)
+    }
+
+    /// What decides which strategies run.
+    pub(super) fn facts(&self, first: WarmUp, cache: Cache) -> Facts {
+        let (settings, has_probes) = (&self.settings, self.has_probes(cache));
+        let is_default =
+            settings.plan.samples && settings.max_delays.is_none() && settings.execution == Execution::Learned;
+        Facts {
+            samplers: match settings.algorithm() {
+                Algorithm::Portfolio => Samplers::Portfolio,
+                _ if is_default && has_probes => Samplers::Default,
+                _ => Samplers::None,
+            },
+            has_probes,
+            wants_proof: self.wants_proof,
+            may_end_early: first.ends_early,
+            default_steps: first.steps,
+            is_endless: first.is_endless,
+            has_checkpoints: first.repeats,
+        }
+    }
+
+    /// Movers change what a delay is, rest on the state cache, and could come after the end of the body.
+    pub(super) fn takes_movers(&self) -> bool {
+        let (settings, options) = (&self.settings, &self.program.options);
+        settings.plan.movers
+            && !mechanism::is_off("movers")
+            && settings.max_delays.is_none()
+            && (settings.cache, settings.execution) == (Cache::State, Execution::Learned)
+            && options.granularity != Granularity::Op
+            && options.end == End::Quiescent
+    }
+
+    /// Whether the search is a list of strategies: it is plain SES or the portfolio, and no file or other shard depends on it.
+    pub(super) fn takes_turns(&self) -> bool {
+        let settings = &self.settings;
+        matches!(settings.algorithm(), Algorithm::Ses | Algorithm::Portfolio)
+            && settings.reduction == Reduction::None
+            && settings.shard.is_whole()
+            && self.checkpoint.is_none()
+    }
+}
+
+/// Whether a ticker or a loop that polls can keep the program going while the other tasks wait, without its states repeating.
+fn can_poll_for_ever(live: &mut Live<'_>, explorer: &AnyExplorer, budget: &Budget<'_>) -> bool {
+    let mut meter = budget.meter();
+    live.cut_after(limits::RUN_ON_STEPS);
+    // The loop may be the body's, or one that the body would stop.
+    [true, false].into_iter().any(|favours_body| {
+        let mut driven = Driven::begin(live, explorer);
+        while let Some(first) = driven.first().filter(|_| meter.tick(Progress::default).is_none()) {
+            let state = &driven.live.world().state;
+            let favoured =
+                state.tasks.present().iter().copied().filter(|task| (*task == Process::BODY) == favours_body);
+            let mut movers = [Process::CLOCK].into_iter().chain(favoured);
+            let process = movers.find(|process| state.choosing().is_none() && state.alternatives_of(*process) > 0);
+            if driven.step(process.map_or(first, |process| Choice { process, alternative: 0 })).is_none() {
+                break;
+            }
+        }
+        live.world().steps() >= u64::from(limits::RUN_ON_STEPS) && !live.world().ledger.has_checkpoints()
+    })
+}
+
+/// Adds the starts of the tasks that the last step has spawned. Returns whether there are any.
+fn add_starts(world: &World, splits: &mut Splits) -> bool {
+    let spawned =
+        world.events().iter().filter_map(|event| if let Event::Start(task) = event { Some(*task) } else { None });
+    spawned.inspect(|task| splits.insert(Class::Begin.at(world.task(*task).origin()))).count() > 0
+}

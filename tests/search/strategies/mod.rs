@@ -1,0 +1,4 @@
+//! The default search: what it claims of programs that never end, and how its strategies take turns.
+
+mod claims;
+mod turns;
