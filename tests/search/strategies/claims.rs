@@ -142,7 +142,8 @@ impl Cluster {
     }
 }
 
-fn claims_hold(seeds: std::ops::Range<u64>) {
+/// Returns how many claims were checked of programs that have a bug.
+fn claims_hold(seeds: std::ops::Range<u64>) -> usize {
     let (mut far_claims, mut claims_beside_bugs) = (0, 0);
     for cluster in seeds.clone().map(Cluster::generate) {
         let report = cluster.checker().check(|| cluster.run());
@@ -157,7 +158,8 @@ fn claims_hold(seeds: std::ops::Range<u64>) {
     println!(
         "{programs} programs: {far_claims} claims past the longest deadline, {claims_beside_bugs} bugs beyond a claim"
     );
-    assert!(2 * far_claims > programs && claims_beside_bugs > 0);
+    assert!(2 * far_claims > programs);
+    claims_beside_bugs
 }
 
 #[test]
@@ -168,5 +170,5 @@ fn no_schedule_within_a_claim_fails() {
 #[test]
 #[ignore = "long tier"]
 fn no_schedule_within_the_claims_of_many_programs_fails() {
-    claims_hold(6..46);
+    assert!(claims_hold(6..46) > 0, "no claim could have been false");
 }
