@@ -16,6 +16,7 @@ use delay_formats::{
     settings::Settings,
     verdict::{Conclusion, Deviation},
 };
+use serde::{Deserialize, Serialize};
 use std::{
     cell::{Cell, RefCell},
     sync::Arc,
@@ -49,7 +50,7 @@ pub struct Position {
 }
 
 /// A state with choices left.
-#[derive(Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Entry {
     /// The delays on the way to it.
     pub deviations: Vec<Deviation>,

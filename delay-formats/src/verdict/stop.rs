@@ -1,9 +1,10 @@
 //! Why a search stopped, and what it found.
 
 use super::{Divergence, Violation};
+use serde::{Deserialize, Serialize};
 
 /// Delays spent at one step of an execution.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Hash)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Hash, Serialize, Deserialize)]
 pub struct Deviation {
     /// Which choice of the execution, from 0.
     pub step: u32,

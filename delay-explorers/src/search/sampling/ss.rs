@@ -35,6 +35,7 @@ use delay_formats::{
     settings::{Inputs, Settings, Shard},
     verdict::{Conclusion, Deviation, Stop},
 };
+use serde::{Deserialize, Serialize};
 use std::sync::OnceLock;
 
 /// Samples per stratum in the paper.
@@ -57,7 +58,7 @@ pub(crate) fn search(
 }
 
 /// Where samples start: a state reached with these deviations, the last of them at the state itself.
-#[derive(Clone, PartialEq, Eq, Debug, Default)]
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct Start {
     /// The delays on the way.
     pub deviations: Vec<Deviation>,
