@@ -241,8 +241,7 @@ impl Run<'_, '_> {
         let Some(place) = &resolved.place else { return Ok(None) };
         let shard = resolved.config.shard.into();
         let subject = Subject { test: self.name.clone(), settings: resolved.words(), shard };
-        let opened = Checkpoint::open(place, &subject);
-        let checkpoint = opened.map_err(|error| error.to_string())?;
+        let checkpoint = Checkpoint::open(place, &subject)?;
         if let Some(text) = checkpoint.greeting(place) {
             self.say(&format!("note: {text}"));
             self.emitter.send(Event::Note { text });

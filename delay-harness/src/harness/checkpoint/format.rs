@@ -35,7 +35,7 @@ const HEADER_BYTES: u64 = 8 + 4 + 8 + 4;
 
 /// What a checkpoint is of.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub(in crate::harness) struct Head {
+pub(super) struct Head {
     /// Package, crate, path.
     pub(super) test: [String; 3],
     pub(super) settings: BTreeMap<String, String>,
@@ -244,7 +244,7 @@ fn read_word(from: &mut impl Read) -> io::Result<u64> {
 
 /// A file that is no checkpoint of this version.
 #[derive(Debug)]
-pub(in crate::harness) enum FormatError {
+pub(super) enum FormatError {
     /// It cannot be read.
     Read(io::Error),
     /// It is something else.

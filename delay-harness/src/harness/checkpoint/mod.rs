@@ -17,11 +17,11 @@ use delay_formats::{
     settings::{Premises, Reduction, splits::Splits},
     trace::{TestName, pin, temporary},
 };
-pub(super) use format::{FormatError, Head};
+use format::Head;
 use std::{
     collections::BTreeMap,
-    env, fmt, io,
-    path::PathBuf,
+    env, io,
+    path::{Path, PathBuf},
     sync::{Mutex, PoisonError},
     time::Duration,
 };
@@ -81,22 +81,29 @@ impl Checkpoint {
     ///
     /// # Errors
     /// It cannot be gone on from, or nothing can be saved there.
-    pub(super) fn open(place: &Place, subject: &Subject) -> Result<Self, CheckpointError> {
+    pub(super) fn open(place: &Place, subject: &Subject) -> Result<Self, String> {
         let path = place.directory.join(&subject.test.package).join(file_name(subject));
-        let at = |kind| CheckpointError { path: path.clone(), kind };
+        let shown = path.display();
         let found = match (place.found, path.exists()) {
-            (Found::Refused, true) => return Err(at(Kind::Exists)),
+            (Found::Refused, true) => {
+                return Err(format!(
+                    "there is a checkpoint of this test already: {shown}\n  --resume (DELAY_RESUME=1) goes on from it; to begin anew, remove it"
+                ));
+            }
             (Found::Refused | Found::Resumed, false) => None,
-            (Found::Resumed, true) => Some(format::load(&path).map_err(|error| at(Kind::Format(error)))?),
+            (Found::Resumed, true) => Some(
+                format::load(&path).map_err(|error| format!("cannot go on from the checkpoint {shown}: {error}"))?,
+            ),
         };
-        let binary = format::Binary::own().map_err(|error| at(Kind::Binary(error)))?;
+        let binary = format::Binary::own()
+            .map_err(|error| format!("cannot save a checkpoint to {shown}: the test binary cannot be read: {error}"))?;
         let head = Head::of(subject, binary);
         if let Some((then, _, _)) = &found {
-            is_of(then, &head).map_err(at)?;
+            is_of(&path, then, &head)?;
         }
         let found = found.map(|(_, assumptions, saved)| (assumptions, saved));
         // Made for the sake of its directory, and gone at once.
-        temporary::beside(&path).map_err(|error| at(Kind::Write(error)))?;
+        temporary::beside(&path).map_err(|error| format!("cannot save a checkpoint to {shown}: {error}"))?;
         let (found, problem) = (Mutex::new(found), Mutex::new(None));
         Ok(Self { path, every: place.every, head, found, problem })
     }
@@ -153,8 +160,13 @@ fn file_name(subject: &Subject) -> String {
 }
 
 /// Whether a checkpoint is of this search.
-fn is_of(then: &Head, now: &Head) -> Result<(), Kind> {
-    let other = |what: &str, then: String, now: String| Err(Kind::Other { what: what.to_owned(), then, now });
+fn is_of(path: &Path, then: &Head, now: &Head) -> Result<(), String> {
+    let path = path.display();
+    let other = |what: &str, then: String, now: String| {
+        Err(format!(
+            "the checkpoint {path} is of another search: {what} was {then}, now it is {now}\n  search with what it was, or remove the file to begin anew"
+        ))
+    };
     if then.test != now.test {
         return other("the test", then.test.join("::"), now.test.join("::"));
     }
@@ -169,58 +181,13 @@ fn is_of(then: &Head, now: &Head) -> Result<(), Kind> {
             return other(&format!("the setting {name}"), was, is);
         }
     }
-    if then.binary == now.binary { Ok(()) } else { Err(Kind::OtherProgram) }
-}
-
-/// A checkpoint that cannot be used.
-#[derive(Debug)]
-pub(super) struct CheckpointError {
-    path: PathBuf,
-    kind: Kind,
-}
-
-#[derive(Debug)]
-enum Kind {
-    /// There is one, and nobody said to go on from it.
-    Exists,
-    /// It cannot be read.
-    Format(FormatError),
-    /// None can be written.
-    Write(io::Error),
-    /// The test binary cannot be read.
-    Binary(io::Error),
-    /// It is of another search.
-    Other { what: String, then: String, now: String },
-    /// It is of another binary.
-    OtherProgram,
-}
-
-impl fmt::Display for CheckpointError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let path = self.path.display();
-        match &self.kind {
-            Kind::Exists => write!(
-                f,
-                "there is a checkpoint of this test already: {path}\n  --resume (DELAY_RESUME=1) goes on from it; to begin anew, remove it"
-            ),
-            Kind::Format(error) => write!(f, "cannot go on from the checkpoint {path}: {error}"),
-            Kind::Write(error) => write!(f, "cannot save a checkpoint to {path}: {error}"),
-            Kind::Binary(error) => {
-                write!(f, "cannot save a checkpoint to {path}: the test binary cannot be read: {error}")
-            }
-            Kind::Other { what, then, now } => write!(
-                f,
-                "the checkpoint {path} is of another search: {what} was {then}, now it is {now}\n  search with what it was, or remove the file to begin anew"
-            ),
-            Kind::OtherProgram => write!(
-                f,
-                "the test binary is another one than when the checkpoint {path} was saved: what was visited then says nothing of it\n  go on with that binary, or remove the file to begin anew"
-            ),
-        }
+    if then.binary != now.binary {
+        return Err(format!(
+            "the test binary is another one than when the checkpoint {path} was saved: what was visited then says nothing of it\n  go on with that binary, or remove the file to begin anew"
+        ));
     }
+    Ok(())
 }
-
-impl std::error::Error for CheckpointError {}
 
 /// The directory of a place that was given as text; a relative one is below the present directory.
 pub(super) fn directory(text: &str) -> PathBuf {

@@ -11,7 +11,6 @@ use delay_formats::{
     settings::{Fates, Fingerprints, Settings},
     verdict::Deviation,
 };
-use std::path::Path;
 
 fn subject() -> Subject {
     let words = [
@@ -86,7 +85,7 @@ const ASSUMPTIONS: Assumptions =
 
 /// Opens a checkpoint in a directory, to go on from it.
 fn open(directory: &Path, subject: &Subject) -> Result<Checkpoint, String> {
-    Checkpoint::open(&place(directory, Found::Resumed), subject).map_err(|error| error.to_string())
+    Checkpoint::open(&place(directory, Found::Resumed), subject)
 }
 
 /// The file of a checkpoint that was saved in a directory.
@@ -207,8 +206,7 @@ fn a_checkpoint_of_another_binary_is_refused() {
 #[test]
 fn what_took_long_is_not_overwritten_by_mistake() {
     let directory = tempfile::tempdir().unwrap();
-    let anew =
-        || Checkpoint::open(&place(directory.path(), Found::Refused), &subject()).map_err(|error| error.to_string());
+    let anew = || Checkpoint::open(&place(directory.path(), Found::Refused), &subject());
     assert!(!anew().unwrap().is_resumed());
     saved(directory.path(), &sampling());
     let error = anew().unwrap_err();
