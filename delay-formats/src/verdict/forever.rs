@@ -1,5 +1,7 @@
 //! How an execution that ends stands for one that does not.
 
+use serde::{Deserialize, Serialize};
+
 /// The two ways.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Forever {
@@ -19,7 +21,7 @@ pub struct Lasso {
 }
 
 /// The last state of an execution, from which a goal is out of reach.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct DeadEnd {
     /// Choices before it.
     pub step: u32,
@@ -28,7 +30,7 @@ pub struct DeadEnd {
 }
 
 /// What has to happen in the end.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum Goal {
     /// The test body returns.
     Body,

@@ -18,8 +18,9 @@ use delay_core::live::{Status, native::platform::Fork, traced};
 use delay_formats::{
     hash::Fingerprint,
     settings::Settings,
-    verdict::{DeadEnd, Deviation, Forever, Goal},
+    verdict::{DeadEnd, Deviation, Forever},
 };
+use serde::{Deserialize, Serialize};
 use std::{
     sync::{
         atomic::{AtomicU64, Ordering::Relaxed},
@@ -45,14 +46,14 @@ pub(super) enum Lanes {
 }
 
 /// What a further lane has come to.
-#[derive(PartialEq, Eq, Debug, Default)]
+#[derive(Debug, Default, Serialize, Deserialize)]
 struct Answer {
     samples: u64,
     failure: Option<Failure>,
 }
 
 /// A failing execution of the program with the grain at this index.
-#[derive(PartialEq, Eq, Debug)]
+#[derive(Debug, Serialize, Deserialize)]
 struct Failure {
     grain: u32,
     deviations: Vec<Deviation>,
@@ -132,8 +133,8 @@ fn side_by_side<T>(
         Lanes::Threads(count) => (count, (0, *budget.room())),
         Lanes::Processes(count) => (0, budget.room().for_copies(count)),
     };
-    let forks: Vec<Fork> =
-        (0..copies).filter_map(|number| Fork::start(&|| lane(number, &budget.within(room)).encode(), &stop)).collect();
+    let encoded = |number| postcard::to_allocvec(&lane(number, &budget.within(room))).unwrap_or_default();
+    let forks: Vec<Fork> = (0..copies).filter_map(|number| Fork::start(&|| encoded(number), &stop)).collect();
     let (sender, answers) = mpsc::channel();
     let tell = |answer: Answer| {
         end.fetch_min(if answer.failure.is_some() { earliest } else { u64::MAX }, Relaxed);
@@ -145,7 +146,7 @@ fn side_by_side<T>(
             scope.spawn(move || tell(lane(number, budget)));
         }
         for fork in &forks {
-            scope.spawn(move || tell(Answer::decode(&fork.answer()).unwrap_or_default()));
+            scope.spawn(move || tell(postcard::from_bytes(&fork.answer()).unwrap_or_default()));
         }
         let ended = first();
         stop();
@@ -158,54 +159,11 @@ fn side_by_side<T>(
     (ended, all)
 }
 
-impl Answer {
-    /// Its numbers in a row. A failure begins with its grain and a 0. Its goal is 0 for none, 1 for the body, and a monitor's number from 2.
-    fn encode(&self) -> Vec<u8> {
-        let mut words = Vec::new();
-        if let Some(Failure { grain, deviations, dead_end }) = &self.failure {
-            words.extend([*grain, 0]);
-            words.extend(match *dead_end {
-                None => [0, 0],
-                Some(DeadEnd { step, goal: Goal::Body }) => [step, 1],
-                Some(DeadEnd { step, goal: Goal::Monitor(number) }) => [step, number + 2],
-            });
-            words.extend(deviations.iter().flat_map(|deviation| [deviation.step, deviation.delays]));
-        }
-        self.samples.to_ne_bytes().into_iter().chain(words.into_iter().flat_map(u32::to_ne_bytes)).collect()
-    }
-
-    fn decode(bytes: &[u8]) -> Option<Self> {
-        let (samples, rest) = bytes.split_first_chunk()?;
-        let mut pairs = rest.as_chunks().0.as_chunks::<2>().0.iter().map(|pair| pair.map(u32::from_ne_bytes));
-        let failure = pairs.next().zip(pairs.next()).map(|([grain, _], [step, goal])| {
-            let dead_end =
-                (goal > 0).then(|| DeadEnd { step, goal: goal.checked_sub(2).map_or(Goal::Body, Goal::Monitor) });
-            Failure { grain, deviations: pairs.map(|[step, delays]| Deviation { step, delays }).collect(), dead_end }
-        });
-        Some(Self { samples: u64::from_ne_bytes(*samples), failure })
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
     use delay_formats::settings::Limits;
     use std::sync::atomic::AtomicBool;
-
-    #[test]
-    fn an_answer_comes_through_whole() {
-        let ends =
-            [None, Some(Goal::Body), Some(Goal::Monitor(0))].map(|goal| goal.map(|goal| DeadEnd { step: 9, goal }));
-        let failures = ends
-            .map(|dead_end| Some(Failure { grain: 2, deviations: vec![Deviation { step: 4, delays: 2 }], dead_end }));
-        for failure in
-            failures.into_iter().chain([None, Some(Failure { grain: 0, deviations: Vec::new(), dead_end: None })])
-        {
-            let answer = Answer { samples: 1 << 40, failure };
-            assert_eq!(Answer::decode(&answer.encode()), Some(answer));
-        }
-        assert_eq!(Answer::decode(&[]), None);
-    }
 
     #[test]
     fn each_lane_has_its_own_number_and_ends_with_the_first() {
