@@ -13,7 +13,7 @@ use delay_explorers::{
     any::AnyExplorer,
     search::{
         budget::{Meter, Progress},
-        execution::cursor::Cursor,
+        execution::driven::{Driven, Position},
     },
 };
 use delay_formats::{
@@ -71,8 +71,7 @@ fn follow(live: &mut Live<'_>, explorer: &AnyExplorer, trace: &Trace, meter: &mu
     live.set_recording(true);
     live.watch(None);
     live.follow_splits(&trace.splits);
-    live.tell_sent(explorer.hears_sent());
-    let mut walker = Walker { live, explorer, cursor: Cursor::before(explorer.clone()), at: None, steps: 0 };
+    let mut walker = Walker { driven: Driven::begin(live, explorer), explorer, is_lost: false, steps: 0 };
     let (prefix, Alignment { next, unmatched, .. }) = walker.closest(&Wanted::new(&lines), meter)?;
     walker.go_to(&prefix)?;
     let dead_end = trace.dead_end.map(|at| DeadEnd { step: prefix.steps, ..at });
@@ -118,29 +117,21 @@ fn outcome(violation: &str) -> Line {
     Line { step: 0, process: String::new(), text: violation.lines().next().unwrap_or_default().to_owned() }
 }
 
-/// The first steps of an execution.
-#[derive(Clone, Default, PartialEq)]
-struct Prefix {
-    deviations: Vec<Deviation>,
-    steps: u32,
-}
-
 /// Moves a live execution between prefixes.
 struct Walker<'w, 'b> {
-    live: &'w mut Live<'b>,
+    driven: Driven<'w, 'b>,
     explorer: &'w AnyExplorer,
-    cursor: Cursor,
-    /// Where `live` and `cursor` stand, if that is known.
-    at: Option<Prefix>,
+    /// A step has failed, after which the explorer's state is of no use.
+    is_lost: bool,
     steps: u64,
 }
 
 impl Walker<'_, '_> {
     /// The prefix whose events are closest to the wanted ones.
-    fn closest(&mut self, wanted: &Wanted<'_>, meter: &mut Meter<'_>) -> Option<(Prefix, Alignment)> {
-        let mut best = (Prefix::default(), Alignment::default());
+    fn closest(&mut self, wanted: &Wanted<'_>, meter: &mut Meter<'_>) -> Option<(Position, Alignment)> {
+        let mut best = (Position::default(), Alignment::default());
         // Each entry has the alignments from before its last step.
-        let mut open = BTreeMap::from([((0, Reverse(0), 0), (Prefix::default(), vec![Alignment::default()]))]);
+        let mut open = BTreeMap::from([((0, Reverse(0), 0), (Position::default(), vec![Alignment::default()]))]);
         let (mut tries, mut furthest, mut serial) = (BTreeMap::<usize, u32>::new(), 0, 0_u64);
         while let Some(((cost, Reverse(next), _), (prefix, before))) = open.pop_first() {
             if cost >= wanted.total(&best.1) || self.steps > STEPS_MAX {
@@ -162,10 +153,13 @@ impl Walker<'_, '_> {
                     best = (prefix.clone(), alignment.clone());
                 }
             }
-            let choices =
-                if self.live.status() == Status::Running { self.live.world().state.choice_count() } else { 0 };
+            let choices = if self.driven.live.status() == Status::Running {
+                self.driven.live.world().state.choice_count()
+            } else {
+                0
+            };
             for delays in 0..choices.min(TRIES_MAX) {
-                let mut longer = Prefix { steps: prefix.steps + 1, ..prefix.clone() };
+                let mut longer = Position { steps: prefix.steps + 1, ..prefix.clone() };
                 longer.deviations.extend((delays > 0).then_some(Deviation { step: prefix.steps, delays }));
                 serial += 1;
                 open.insert((after[0].cost, Reverse(after[0].next), serial), (longer, after.clone()));
@@ -175,34 +169,21 @@ impl Walker<'_, '_> {
     }
 
     fn last_events(&self) -> Vec<Line> {
-        let events = self.live.events();
-        let first = events.partition_point(|event| event.step < self.live.path().len() as u64);
-        let violation = self.live.violation().map(|violation| outcome(&violation.to_string()));
+        let events = self.driven.live.events();
+        let first = events.partition_point(|event| event.step < self.driven.live.path().len() as u64);
+        let violation = self.driven.live.violation().map(|violation| outcome(&violation.to_string()));
         events[first..].iter().map(Line::from).filter(is_followed).chain(violation).collect()
     }
 
     /// Executes a prefix, from the present position if that lies on it. Returns `None` if the program has no such execution.
-    fn go_to(&mut self, prefix: &Prefix) -> Option<()> {
-        let before = |step| prefix.deviations.partition_point(|deviation| deviation.step < step);
-        let at = self.at.take();
-        let at = at.filter(|at| at.steps <= prefix.steps && at.deviations == prefix.deviations[..before(at.steps)]);
-        if at.is_none() {
-            self.live.restart();
-            self.cursor.begin(self.explorer);
-            self.cursor.tell(self.live.world().events());
+    fn go_to(&mut self, prefix: &Position) -> Option<()> {
+        let at = &self.driven.at;
+        if self.is_lost || at.steps > prefix.steps || *at != prefix.until(at.steps) {
+            self.driven.restart(self.explorer);
         }
-        for step in at.map_or(0, |at| at.steps)..prefix.steps {
-            (self.live.status() == Status::Running).then_some(())?;
-            self.cursor.come_to(self.live.world()).ok()?;
-            let deviation = prefix.deviations.get(before(step)).filter(|deviation| deviation.step == step);
-            for _ in 0..deviation.map_or(0, |deviation| deviation.delays) {
-                self.cursor.delay(self.live.world()).ok()?.then_some(())?;
-            }
-            self.live.step(self.cursor.choice());
-            self.cursor.tell(self.live.world().events());
-            self.steps += 1;
-        }
-        self.at = Some(prefix.clone());
-        Some(())
+        let from = self.driven.at.steps;
+        self.is_lost = self.driven.go_to(prefix).is_none();
+        self.steps += u64::from(self.driven.at.steps - from);
+        (!self.is_lost).then_some(())
     }
 }

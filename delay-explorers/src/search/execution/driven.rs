@@ -1,6 +1,6 @@
 //! An execution whose choices are made one by one by some other rule than the explorer's, and written down as deviations from that.
 
-use super::cursor::Cursor;
+use super::cursor::{Cursor, Unsound};
 use crate::{any::AnyExplorer, search::finding};
 use delay_core::{
     ids::Process,
@@ -46,11 +46,22 @@ pub struct Driven<'l, 'b> {
 impl<'l, 'b> Driven<'l, 'b> {
     /// Starts an execution.
     pub fn begin(live: &'l mut Live<'b>, explorer: &AnyExplorer) -> Self {
-        live.tell_sent(explorer.hears_sent());
-        live.restart();
-        let mut cursor = Cursor::before(explorer.clone());
-        cursor.tell(live.world().events());
-        Self { live, at: Position::default(), cursor }
+        let mut driven = Self { live, at: Position::default(), cursor: Cursor::before(explorer.clone()) };
+        driven.start();
+        driven
+    }
+
+    /// Starts another one.
+    pub fn restart(&mut self, explorer: &AnyExplorer) {
+        self.at = Position::default();
+        self.cursor.begin(explorer);
+        self.start();
+    }
+
+    fn start(&mut self) {
+        self.live.tell_sent(self.cursor.explorer().hears_sent());
+        self.live.restart();
+        self.cursor.tell(self.live.world().events());
     }
 
     /// The explorer's own choice; none if the execution is over.
@@ -72,30 +83,41 @@ impl<'l, 'b> Driven<'l, 'b> {
             self.make(choice, 0);
             return Some(());
         }
-        self.delay_until(|cursor| cursor.choice() == choice)
+        self.cursor.come_to(self.live.world()).ok()?;
+        while self.cursor.choice() != choice {
+            self.cursor.delay(self.live.world()).ok()?.then_some(())?;
+        }
+        self.make(choice, self.cursor.spent());
+        Some(())
+    }
+
+    /// Makes the choice that so many delays lead to, in an execution that is running. Returns false if there are not so many.
+    pub fn step_after(&mut self, delays: u32) -> Result<bool, Unsound> {
+        let world = self.live.world();
+        if delays == 0 {
+            self.make(self.cursor.first(world)?, 0);
+            return Ok(true);
+        }
+        self.cursor.come_to(world)?;
+        for _ in 0..delays {
+            if !self.cursor.delay(world)? {
+                return Ok(false);
+            }
+        }
+        self.make(self.cursor.choice(), delays);
+        Ok(true)
     }
 
     /// Makes the next step of a position.
     pub fn follow(&mut self, position: &Position) -> Option<()> {
-        let first = self.first()?;
-        match position.deviations.get(self.at.deviations.len()).filter(|next| next.step == self.at.steps) {
-            Some(next) => self.delay_until(|cursor| cursor.spent() == next.delays),
-            None => self.step(first),
-        }
+        let next = position.deviations.get(self.at.deviations.len()).filter(|next| next.step == self.at.steps);
+        let is_running = self.live.status() == Status::Running;
+        (is_running && self.step_after(next.map_or(0, |next| next.delays)) == Ok(true)).then_some(())
     }
 
     /// Makes all of them.
     pub fn go_to(&mut self, position: &Position) -> Option<()> {
         (self.at.steps..position.steps).try_for_each(|_| self.follow(position))
-    }
-
-    fn delay_until(&mut self, is_there: impl Fn(&Cursor) -> bool) -> Option<()> {
-        self.cursor.come_to(self.live.world()).ok()?;
-        while !is_there(&self.cursor) {
-            self.cursor.delay(self.live.world()).ok()?.then_some(())?;
-        }
-        self.make(self.cursor.choice(), self.cursor.spent());
-        Some(())
     }
 
     fn make(&mut self, choice: Choice, delays: u32) {

@@ -1,6 +1,6 @@
 //! One execution along the explorer, with given deviations: the ExecutePath of Figure 7.
 
-use super::cursor::{Cursor, Unsound};
+use super::{cursor::Unsound, driven::Driven};
 use crate::{
     any::AnyExplorer,
     search::budget::{Meter, Progress, Spent},
@@ -8,7 +8,7 @@ use crate::{
 use delay_core::{
     live::{Live, Status},
     name::Histories,
-    world::{Choice, World},
+    world::Choice,
 };
 use delay_formats::verdict::{Deviation, Divergence};
 use std::ops::Range;
@@ -67,32 +67,15 @@ pub fn run(
     mut positions: Option<&mut Positions>,
     meter: &mut Meter<'_>,
 ) -> Ran {
-    live.tell_sent(explorer.hears_sent());
-    live.restart();
-    let mut cursor = Cursor::before(explorer.clone());
-    cursor.tell(live.world().events());
-    let mut deviations = deviations;
-    let mut step = 0;
+    let mut driven = Driven::begin(live, explorer);
+    let mut ahead = deviations.iter().peekable();
     if let Some(positions) = &mut positions {
         positions.open.clear();
         positions.choices = 0;
     }
-    while live.status() == Status::Running {
-        let world = live.world();
-        let (choice, spent) = match deviations {
-            [deviation, later @ ..] if deviation.step == step => {
-                deviations = later;
-                match delayed(&mut cursor, world, deviation.delays) {
-                    Ok(true) => (cursor.choice(), deviation.delays),
-                    Ok(false) => return Ran::Missing(step),
-                    Err(unsound) => return Ran::Unsound(unsound),
-                }
-            }
-            _ => match cursor.first(world) {
-                Ok(choice) => (choice, 0),
-                Err(unsound) => return Ran::Unsound(unsound),
-            },
-        };
+    while driven.live.status() == Status::Running {
+        let (world, step) = (driven.live.world(), driven.at.steps);
+        let spent = ahead.next_if(|next| next.step == step).map_or(0, |next| next.delays);
         if let Some(positions) = &mut positions {
             let choices = world.state.choice_count();
             let unusual =
@@ -100,54 +83,38 @@ pub fn run(
             let unusual = Some(unusual).filter(|unusual| !unusual.is_empty() && world.state.choosing().is_none());
             positions.choices += u32::from(choices > 1) + u32::from(unusual.is_some());
             // Pitfall B.16: of the present segment, where another choice is left.
-            if choices > spent + 1 && deviations.is_empty() {
+            if choices > spent + 1 && ahead.peek().is_none() {
                 let kind = if world.state.choosing().is_some() { Kind::Outcome } else { Kind::Order };
                 positions.open.push(Departure { step, delays: spent + 1..spent + 2, kind });
                 let unusual = unusual.filter(|_| spent == 0);
                 positions.open.extend(unusual.map(|delays| Departure { step, delays, kind: Kind::Environment }));
             }
         }
-        live.step(choice);
-        cursor.tell(live.world().events());
-        step += 1;
-        if let Some(spent) = meter.tick(|| progress(live)) {
+        match driven.step_after(spent) {
+            Ok(true) => {}
+            Ok(false) => return Ran::Missing(step),
+            Err(unsound) => return Ran::Unsound(unsound),
+        }
+        if let Some(spent) = meter.tick(|| progress(driven.live)) {
             return Ran::Spent(spent);
         }
     }
-    match deviations.first() {
+    match ahead.next() {
         Some(deviation) => Ran::Missing(deviation.step),
         None => Ran::Through(live.status()),
     }
 }
 
-/// Comes to a state and spends so many delays. Returns false if there are not so many.
-fn delayed(cursor: &mut Cursor, world: &World, delays: u32) -> Result<bool, Unsound> {
-    cursor.come_to(world)?;
-    for _ in 0..delays {
-        if !cursor.delay(world)? {
-            return Ok(false);
-        }
-    }
-    Ok(true)
-}
-
 /// Executes the present path again, and returns the delays with which the explorer takes it.
 pub(crate) fn deviations_of(live: &mut Live<'_>, explorer: &AnyExplorer) -> Result<Vec<Deviation>, Divergence> {
-    let (path, mut cursor, mut deviations) = (live.path().to_vec(), Cursor::before(explorer.clone()), Vec::new());
-    live.restart();
-    for (step, choice) in (0..).zip(path) {
-        cursor.tell(live.world().events());
-        let mut has_choice = live.status() == Status::Running && cursor.come_to(live.world()).is_ok();
-        while has_choice && cursor.choice() != choice {
-            has_choice = cursor.delay(live.world()) == Ok(true);
-        }
-        if !has_choice {
-            return Err(live.divergence_here("a choice that it had before", "no such choice"));
-        }
-        deviations.extend((cursor.spent() > 0).then_some(Deviation { step, delays: cursor.spent() }));
-        live.step(choice);
+    let path = live.path().to_vec();
+    let mut driven = Driven::begin(live, explorer);
+    for choice in path {
+        driven
+            .step(choice)
+            .ok_or_else(|| driven.live.divergence_here("a choice that it had before", "no such choice"))?;
     }
-    Ok(deviations)
+    Ok(driven.at.deviations)
 }
 
 /// Most steps of an execution that are repeated: what differs, differs early.
@@ -187,7 +154,6 @@ pub(crate) fn progress(live: &mut Live<'_>) -> Progress {
 
 /// Runs the present, failing execution again, and returns its deviations from this explorer.
 pub(crate) fn adopt(live: &mut Live<'_>, explorer: &AnyExplorer) -> Result<Vec<Deviation>, Divergence> {
-    live.tell_sent(true);
     let deviations = deviations_of(live, explorer)?;
     live.violation().map(|_| deviations).ok_or_else(|| live.divergence_here("a violation, as before", "none"))
 }

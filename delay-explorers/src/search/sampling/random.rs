@@ -11,16 +11,12 @@ use crate::{
     search::{
         Outcome, Program,
         budget::Budget,
-        execution::{cursor::Cursor, run::progress},
+        execution::{driven::Driven, run::progress},
         saved::{Keep, Sampled, Saved},
     },
 };
 use delay_core::live::Status;
-use delay_formats::{
-    coverage::Coverage,
-    settings::Settings,
-    verdict::{Deviation, Stop},
-};
+use delay_formats::{coverage::Coverage, settings::Settings, verdict::Stop};
 
 /// The shape of a random walk.
 #[derive(Clone, Copy, Debug)]
@@ -89,39 +85,26 @@ pub(crate) fn walk(
     number: u64,
 ) -> Sample {
     let mut random = ss::generator(settings.seed, u32::MAX, number);
-    let mut deviations = Vec::new();
     let mut choices = 0;
-    let mut step = 0;
-    worker.live.restart();
-    let mut cursor = Cursor::before(explorer.clone());
-    cursor.tell(worker.live.world().events());
-    while worker.live.status() == Status::Running && step < depth.min(worker.length) {
-        let count = worker.live.world().state.choice_count();
+    let mut driven = Driven::begin(&mut worker.live, explorer);
+    while driven.live.status() == Status::Running && driven.at.steps < depth.min(worker.length) {
+        let count = driven.live.world().state.choice_count();
         let delays = if count > 1 && (one_in == 1 || random.below(one_in) == 0) {
             random.below(count as usize) as u32
         } else {
             0
         };
         choices += u32::from(count > 1);
-        if let Err(unsound) = cursor.come_to(worker.live.world()) {
-            return Sample::Unsound(unsound);
+        match driven.step_after(delays) {
+            Ok(true) => {}
+            Ok(false) => return Sample::Diverged(driven.at.steps),
+            Err(unsound) => return Sample::Unsound(unsound),
         }
-        for _ in 0..delays {
-            if let Err(unsound) = cursor.delay(worker.live.world()) {
-                return Sample::Unsound(unsound);
-            }
-        }
-        if delays > 0 {
-            deviations.push(Deviation { step, delays });
-        }
-        worker.live.step(cursor.choice());
-        cursor.tell(worker.live.world().events());
-        step += 1;
-        let live = &mut worker.live;
-        if let Some(spent) = worker.meter.tick(|| progress(live)) {
+        if let Some(spent) = worker.meter.tick(|| progress(driven.live)) {
             return Sample::Spent(spent);
         }
     }
+    let deviations = driven.at.deviations;
     worker.note(worker.live.status(), choices);
     if worker.live.status() == Status::Violated { Sample::Found(deviations) } else { worker.taken(number) }
 }

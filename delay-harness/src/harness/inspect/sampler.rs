@@ -9,7 +9,7 @@ use delay_explorers::{
     search::{
         Program,
         budget::{Meter, Progress},
-        execution::cursor::Cursor,
+        execution::driven::Driven,
     },
 };
 use delay_formats::{
@@ -65,56 +65,53 @@ impl<'s, 'b> Sampler<'s, 'b> {
 
     pub(super) fn follow(&mut self, schedule: &[Deviation]) -> Option<()> {
         let mut ahead = schedule.iter().peekable();
-        self.run(|step, _, _| ahead.next_if(|next| next.step == step).map_or(0, |next| next.delays))
+        self.run(|step, _, _| ahead.next_if(|next| next.step == step).map_or(0, |next| next.delays)).map(drop)
     }
 
     /// Runs a random schedule and returns it.
     pub(super) fn sample(&mut self) -> Option<Vec<Deviation>> {
-        let (points, mut left, mut schedule) = (self.points, self.max_delays.unwrap_or(u32::MAX), Vec::new());
+        let (points, mut left) = (self.points, self.max_delays.unwrap_or(u32::MAX));
         // Deviating at every step would spend all faults and delays at the start, so low rates are favoured.
         let most = 1 + self.random.below(points);
         let rate = (1 + self.random.below(most)).min(left as usize);
-        self.run(|step, choices, random| {
+        self.run(|_, choices, random| {
             let room = (choices - 1).min(left);
             if room == 0 || random.below(points + 1) >= rate {
                 return 0;
             }
             let delays = 1 + random.below(room as usize) as u32;
             left -= delays;
-            schedule.push(Deviation { step, delays });
             delays
-        })?;
-        Some(schedule)
+        })
     }
 
-    fn run(&mut self, mut delays: impl FnMut(u32, u32, &mut SplitMix64) -> u32) -> Option<()> {
-        let mut cursor = Cursor::before(self.explorer.clone());
+    /// Runs an execution with these delays for a step and its number of choices. Returns its schedule.
+    fn run(&mut self, mut delays: impl FnMut(u32, u32, &mut SplitMix64) -> u32) -> Option<Vec<Deviation>> {
         self.choices.clear();
         self.waits.clear();
-        self.live.restart();
+        let mut driven = Driven::begin(&mut self.live, self.explorer);
         loop {
-            let world = self.live.world();
+            let world = driven.live.world();
             let tasks =
                 world.state.tasks.present().iter().filter(|it| !it.is_environment() && world.state.tasks.is_live(**it));
             for task in tasks {
-                self.waits.extend(world.task(*task).waiting().map(|pending| self.live.awaited_at(*task, pending.site)));
+                self.waits
+                    .extend(world.task(*task).waiting().map(|pending| driven.live.awaited_at(*task, pending.site)));
             }
             self.steps += 1;
             if self.meter.tick(|| Progress { steps: self.steps, ..Progress::default() }).is_some() {
                 return None;
             }
-            if self.live.status() != Status::Running {
+            if driven.live.status() != Status::Running {
                 self.points = self.points.max(self.choices.iter().filter(|choices| **choices > 1).count());
-                return Some(());
+                return Some(driven.at.deviations);
             }
-            cursor.tell(world.events());
-            cursor.come_to(world).ok()?;
             let choices = world.state.choice_count();
-            for _ in 0..delays(self.choices.len() as u32, choices, &mut self.random).min(choices - 1) {
-                cursor.delay(world).ok()?;
-            }
+            driven
+                .step_after(delays(driven.at.steps, choices, &mut self.random).min(choices - 1))
+                .ok()?
+                .then_some(())?;
             self.choices.push(choices);
-            self.live.step(cursor.choice());
         }
     }
 }
