@@ -25,7 +25,7 @@ use crate::{
     search::{
         budget::{Budget, Meter, Progress},
         lack_of_splits,
-        liveness::lasso::Lassos,
+        liveness::{dead_end::Walks, lasso::Lassos},
         saved::Keep,
     },
 };
@@ -584,9 +584,9 @@ impl<'s, 'b> Worker<'s, 'b> {
     /// Looks for a loop in which a monitor stays hot in what is known so far.
     pub(super) fn look_for_lassos(&mut self, explorer: &AnyExplorer) -> Result<(), Halt> {
         let Some(lassos) = &mut self.lassos else { return Ok(()) };
-        let extended = self.meter.budget().extended();
+        let meter = &mut self.meter.budget().extended().meter();
         self.found =
-            self.trail.walk.aside(|live| lassos.find(live, explorer, &mut extended.meter())).map(Conclusion::from);
+            self.trail.walk.aside(|live| lassos.find(&mut Walks { live, explorer, meter })).map(Conclusion::from);
         if self.found.is_some() { Err(Halt::Found) } else { Ok(()) }
     }
 

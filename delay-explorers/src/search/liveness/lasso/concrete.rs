@@ -9,7 +9,7 @@ use super::{
 use crate::{
     any::AnyExplorer,
     search::{
-        execution::{cursor::Cursor, driven::Position},
+        execution::driven::{Driven, Position},
         finding,
     },
 };
@@ -17,84 +17,45 @@ use delay_core::{
     live::{Live, Status},
     world::Choice,
 };
-use delay_formats::verdict::{Deviation, Finding, Forever, Lasso};
+use delay_formats::verdict::{Finding, Forever, Lasso};
+use std::iter::once;
 
 /// Goes along a walk. None if the program does not do what the graph says: two states shared a fingerprint.
 pub(super) fn confirm(live: &mut Live<'_>, explorer: &AnyExplorer, graph: &Graph, walk: &Walk) -> Option<Finding> {
     live.watch(Some(Forever::Loop(Lasso { start: walk.stem.len() as u32, length: walk.around.len() as u32 })));
-    live.restart();
-    let mut explorer = explorer.clone();
-    explorer.tell(live.world().events());
-    let mut way = Way { live, graph, explorer, path: Vec::new(), deviations: Vec::new() };
-    let edges = walk.stem.iter().chain(&walk.around).chain(&walk.around);
-    let arrived = edges.into_iter().try_for_each(|edge| way.follow(edge));
-    let deviations = way.deviations;
-    let confirmed = arrived.is_some() && live.violation().is_some_and(|violation| violation.forever().is_some());
-    let found = confirmed.then(|| finding(live, deviations));
+    let end = position(live, explorer, graph, &[&walk.stem[..], &walk.around, &walk.around].concat());
+    let is_loop = live.violation().is_some_and(|violation| violation.forever().is_some());
+    let found = end.filter(|_| is_loop).map(|end| finding(live, end.deviations));
     live.watch(None);
     found
 }
 
 /// Goes along edges from the initial state.
 pub(super) fn position(live: &mut Live<'_>, explorer: &AnyExplorer, graph: &Graph, edges: &[Edge]) -> Option<Position> {
-    live.restart();
-    let mut explorer = explorer.clone();
-    explorer.tell(live.world().events());
-    let mut way = Way { live, graph, explorer, path: Vec::new(), deviations: Vec::new() };
-    edges.iter().try_for_each(|edge| way.follow(edge))?;
-    Some(Position { deviations: way.deviations, steps: edges.len() as u32 })
+    let mut driven = Driven::begin(live, explorer);
+    edges.iter().try_for_each(|edge| follow(&mut driven, explorer, graph, edge))?;
+    Some(driven.at)
 }
 
-struct Way<'x, 'b> {
-    live: &'x mut Live<'b>,
-    graph: &'x Graph,
-    explorer: AnyExplorer,
-    path: Vec<Choice>,
-    deviations: Vec<Deviation>,
-}
-
-impl Way<'_, '_> {
-    /// Makes the step that an edge stands for. Where the order of arrival orders the alternatives, its choice may stand at
-    /// another place now; then it is the one that leads to the same state by the same messages.
-    fn follow(&mut self, edge: &Edge) -> Option<()> {
-        for (number, cursor) in self.choices(edge.choice)?.into_iter().enumerate() {
-            if number > 0 {
-                self.live.go_to(&self.path, 0, &[]).ok()?;
-            }
-            if self.is(edge, cursor.choice()) {
-                let step = self.path.len() as u32;
-                if cursor.spent() > 0 {
-                    self.deviations.push(Deviation { step, delays: cursor.spent() });
-                }
-                self.path.push(cursor.choice());
-                self.explorer = cursor.into_explorer();
-                self.explorer.tell(self.live.world().events());
-                return Some(());
-            }
+/// Makes the step that an edge stands for. Where the order of arrival orders the alternatives, its choice may stand at
+/// another place now; then it is the one that leads to the same state by the same messages.
+fn follow(driven: &mut Driven<'_, '_>, explorer: &AnyExplorer, graph: &Graph, edge: &Edge) -> Option<()> {
+    let before = driven.at.clone();
+    let mut choices: Vec<Choice> = once(driven.first()?).chain(driven.others()).collect();
+    choices.sort_by_key(|choice| *choice != edge.choice);
+    for (number, choice) in choices.into_iter().enumerate() {
+        if number > 0 {
+            driven.restart(explorer);
+            driven.go_to(&before)?;
         }
-        None
-    }
-
-    /// Makes a choice; says whether it is the edge's.
-    fn is(&mut self, edge: &Edge, choice: Choice) -> bool {
-        let moved = self.live.world().fairness().moved_by(choice);
-        self.live.step(choice) != Status::Diverged
-            && self.live.fingerprint() == self.graph.state(edge.to).print
-            && self.live.world().fairness().met(moved) == self.graph.demands(edge.met)
-    }
-
-    /// Choices(s), the wanted one first.
-    fn choices(&self, wanted: Choice) -> Option<Vec<Cursor>> {
-        if self.live.status() != Status::Running {
-            return None;
+        let moved = driven.live.world().fairness().moved_by(choice);
+        driven.step(choice)?;
+        if driven.live.status() != Status::Diverged
+            && driven.live.fingerprint() == graph.state(edge.to).print
+            && driven.live.world().fairness().met(moved) == graph.demands(edge.met)
+        {
+            return Some(());
         }
-        let world = self.live.world();
-        let mut cursor = Cursor::at(world, self.explorer.clone()).ok()?;
-        let mut all = vec![cursor.clone()];
-        while cursor.delay(world).ok()? {
-            all.push(cursor.clone());
-        }
-        all.sort_by_key(|cursor| cursor.choice() != wanted);
-        Some(all)
     }
+    None
 }

@@ -18,11 +18,7 @@ mod tests;
 mod walk;
 
 use super::dead_end::Walks;
-use crate::{any::AnyExplorer, search::budget::Meter};
-use delay_core::{
-    live::Live,
-    world::{Choice, Demand, World},
-};
+use delay_core::world::{Choice, Demand, World};
 use delay_formats::{
     coverage::CycleSearchStats,
     hash::Fingerprint,
@@ -79,12 +75,7 @@ impl Lassos {
     }
 
     /// Searches what is known, if there is more than the last time.
-    pub(crate) fn find(
-        &mut self,
-        live: &mut Live<'_>,
-        explorer: &AnyExplorer,
-        meter: &mut Meter<'_>,
-    ) -> Option<Finding> {
+    pub(crate) fn find(&mut self, walks: &mut Walks<'_, '_, '_>) -> Option<Finding> {
         if std::mem::replace(&mut self.searched, self.graph.edges()) == self.graph.edges() {
             return None;
         }
@@ -93,7 +84,7 @@ impl Lassos {
         for monitor in (0..u64::BITS).map(|bit| 1 << bit).filter(|monitor| hot & monitor != 0) {
             for component in scc::fair_components(&self.graph, monitor) {
                 let walk = walk::walk(&component);
-                let found = walk.and_then(|walk| concrete::confirm(live, explorer, &self.graph, &walk));
+                let found = walk.and_then(|walk| concrete::confirm(walks.live, walks.explorer, &self.graph, &walk));
                 if found.is_some() {
                     return found;
                 }
@@ -101,9 +92,9 @@ impl Lassos {
             }
         }
         let way = stuck::way(&self.graph, &self.bodies)?;
-        let at = concrete::position(live, explorer, &self.graph, &way);
+        let at = concrete::position(walks.live, walks.explorer, &self.graph, &way);
         // A replay has no graph, so walks have to agree.
-        let found = at.and_then(|at| Walks { live, explorer, meter }.confirm(&at, Goal::Body));
+        let found = at.and_then(|at| walks.confirm(&at, Goal::Body));
         self.unconfirmed += u64::from(found.is_none());
         found
     }
