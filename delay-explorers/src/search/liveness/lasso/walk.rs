@@ -9,7 +9,6 @@ use super::{
 };
 use delay_core::world::Lacking;
 use delay_formats::hash::IdSet;
-use std::collections::VecDeque;
 
 /// The choices to a loop, and around it.
 #[derive(Debug)]
@@ -28,60 +27,32 @@ pub(super) fn walk(component: &Component<'_>) -> Option<Walk> {
         nearest(0, |from| graph.state(from).edges.iter(), |_, edge| is_there(edge.to))?
     };
     let begin = stem.last().map_or(0, |edge| edge.to);
-    Some(Walk { around: Loop::new(component, begin).close()?, stem })
+    Some(Walk { around: fair_loop(component, begin)?, stem })
 }
 
-/// A loop under construction.
-struct Loop<'c, 'g> {
-    component: &'c Component<'g>,
-    begin: Number,
-    at: Number,
-    edges: Vec<Edge>,
-    lacking: Lacking<Number>,
-}
-
-impl<'c, 'g> Loop<'c, 'g> {
-    fn new(component: &'c Component<'g>, begin: Number) -> Self {
-        let graph = component.graph;
-        let state = graph.state(begin);
-        let lacking = Lacking::at(begin, graph.demands(state.open), state.outcomes);
-        Self { component, begin, at: begin, edges: Vec::new(), lacking }
-    }
-
-    /// Whether an edge gives the loop something it lacks.
-    fn is_helped_by(&self, from: Number, edge: &Edge) -> bool {
-        let graph = self.component.graph;
-        let (met, open) = (graph.demands(edge.met), graph.demands(graph.state(edge.to).open));
-        self.lacking.is_helped_by(from, edge.choice.alternative, met, open)
-    }
-
-    fn take(&mut self, edge: Edge) {
-        let graph = self.component.graph;
-        let to = graph.state(edge.to);
-        self.lacking.leave(self.at, edge.choice.alternative, graph.demands(edge.met));
-        self.lacking.come_to(edge.to, graph.demands(to.open), to.outcomes);
-        self.edges.push(edge);
-        self.at = edge.to;
-    }
-
-    /// Goes on until nothing is lacking. None if that cannot be: then the component is not fair.
-    fn close(mut self) -> Option<Vec<Edge>> {
-        let (component, begin) = (self.component, self.begin);
-        loop {
-            let is_complete = self.lacking.is_nothing();
-            if is_complete && self.at == begin && !self.edges.is_empty() {
-                return Some(self.edges);
+/// Goes on from a state until nothing is lacking, and back. None if that cannot be: then the component is not fair.
+fn fair_loop(component: &Component<'_>, begin: Number) -> Option<Vec<Edge>> {
+    let graph = component.graph;
+    let open = |state: Number| graph.demands(graph.state(state).open);
+    let mut lacking = Lacking::at(begin, open(begin), graph.state(begin).outcomes);
+    let (mut at, mut edges) = (begin, Vec::new());
+    while !lacking.is_nothing() || at != begin || edges.is_empty() {
+        let is_complete = lacking.is_nothing();
+        let is_goal = |from, edge: &Edge| {
+            if is_complete {
+                edge.to == begin
+            } else {
+                lacking.is_helped_by(from, edge.choice.alternative, graph.demands(edge.met), open(edge.to))
             }
-            let way = nearest(
-                self.at,
-                |from| component.edges(from),
-                |from, edge| if is_complete { edge.to == begin } else { self.is_helped_by(from, edge) },
-            )?;
-            for edge in way {
-                self.take(edge);
-            }
+        };
+        for edge in nearest(at, |from| component.edges(from), is_goal)? {
+            lacking.leave(at, edge.choice.alternative, graph.demands(edge.met));
+            lacking.come_to(edge.to, open(edge.to), graph.state(edge.to).outcomes);
+            edges.push(edge);
+            at = edge.to;
         }
     }
+    Some(edges)
 }
 
 /// The shortest way from a state whose last edge is a goal.
@@ -94,9 +65,8 @@ pub(super) fn nearest<'g, I: Iterator<Item = &'g Edge>>(
     seen.insert(from);
     // Each state met, with the edge it was met by and the place of the state before.
     let mut met: Vec<(Number, Option<(usize, Edge)>)> = vec![(from, None)];
-    let mut queue: VecDeque<usize> = VecDeque::from([0]);
-    while let Some(place) = queue.pop_front() {
-        let state = met[place].0;
+    let mut place = 0;
+    while let Some(&(state, _)) = met.get(place) {
         for edge in edges(state) {
             if is_goal(state, edge) {
                 let before = std::iter::successors(met[place].1, |(place, _)| met[*place].1);
@@ -106,9 +76,9 @@ pub(super) fn nearest<'g, I: Iterator<Item = &'g Edge>>(
             }
             if seen.insert(edge.to) {
                 met.push((edge.to, Some((place, *edge))));
-                queue.push_back(met.len() - 1);
             }
         }
+        place += 1;
     }
     None
 }
