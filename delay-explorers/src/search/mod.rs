@@ -81,6 +81,19 @@ impl<'b> Program<'b> {
     }
 }
 
+/// What a search is given.
+#[derive(Clone, Copy, Debug)]
+pub struct Context<'s, 'b> {
+    /// What is searched.
+    pub program: Program<'b>,
+    /// What orders its choices.
+    pub explorer: &'s AnyExplorer,
+    /// How it is searched.
+    pub settings: &'s Settings,
+    /// When to stop.
+    pub budget: Budget<'s>,
+}
+
 /// Runs the search the settings ask for, or goes on with it.
 pub fn search(
     program: Program<'_>,
@@ -89,15 +102,14 @@ pub fn search(
     budget: &Budget<'_>,
     keep: &Keep<'_>,
 ) -> Outcome {
+    let context = &Context { program, explorer, settings, budget: *budget };
     match settings.mode {
-        Mode::Ses if settings.variant == Some(Algorithm::Pb) => {
-            baselines::pb::search(program, explorer, settings, budget)
-        }
-        Mode::Ses if settings.reduction == Reduction::Dpor => dpor::search(program, explorer, settings, budget),
-        Mode::Ses => turns::search(program, explorer, settings, budget, keep),
-        Mode::Ss => ss::search(program, explorer, settings, budget, keep),
-        Mode::SesSs => hybrid::search(program, explorer, settings, budget, keep),
-        Mode::Random => random::search(program, explorer, settings, budget, keep),
+        Mode::Ses if settings.variant == Some(Algorithm::Pb) => baselines::pb::search(context),
+        Mode::Ses if settings.reduction == Reduction::Dpor => dpor::search(context),
+        Mode::Ses => turns::search(context, keep).0,
+        Mode::Ss => ss::search(context, keep),
+        Mode::SesSs => hybrid::search(context, keep),
+        Mode::Random => random::search(context, keep),
     }
 }
 

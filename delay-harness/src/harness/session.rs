@@ -15,7 +15,7 @@ use delay_core::{
 };
 use delay_explorers::{
     any::AnyExplorer,
-    search::{Program, Ran, budget::Budget, room, run, saved::Saved},
+    search::{Context, Program, Ran, budget::Budget, room, run, saved::Saved},
 };
 use delay_formats::{
     coverage::OutOfMemory,
@@ -203,6 +203,11 @@ impl<'b> Session<'_, 'b> {
         let has_room_for = |cache: u64| cache.saturating_mul(2 * limits::KEPT_PER_CACHE) <= limit;
         (leaked.is_some() || !self.settings.limits.cache.is_some_and(has_room_for))
             .then_some(OutOfMemory { limit, leaked })
+    }
+
+    /// What a search of the present program is given.
+    pub(super) fn context<'c>(&'c self, explorer: &'c AnyExplorer, budget: &Budget<'c>) -> Context<'c, 'b> {
+        Context { program: self.program, explorer, settings: &self.settings, budget: *budget }
     }
 
     /// Writes a search to the checkpoint, if there is one.

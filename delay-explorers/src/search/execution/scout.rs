@@ -4,7 +4,7 @@ use super::{cursor::Cursor, driven::Position, run::again};
 use crate::{
     any::AnyExplorer,
     search::{
-        Program,
+        Context, Program,
         budget::Budget,
         finding,
         liveness::dead_end::Walks,
@@ -22,7 +22,7 @@ use delay_core::{
 };
 use delay_formats::{
     settings::{
-        Premises, Settings,
+        Premises,
         splits::{Class, Splits},
     },
     verdict::{DeadEnd, Deviation, Finding, Forever, Goal, Violation},
@@ -38,11 +38,11 @@ const NEAR_STEPS_MAX: u64 = 1 << 14;
 /// Most steps of one execution, so that one that never ends leaves some to others.
 const STEPS_MAX: u32 = 1 << 10;
 
-fn scout<'b, 'm>(mut program: Program<'b>, settings: &Settings, budget: &Budget<'m>) -> Worker<'b, 'm> {
+fn scout<'b, 's>(mut program: Program<'b>, context: &Context<'s, '_>) -> Worker<'b, 's> {
     program.options.max_steps = program.options.max_steps.min(STEPS_MAX);
     // It counts steps, of which these executions have others.
     program.options.temperature = None;
-    Worker::new(program, settings, budget)
+    Worker::new(program, context.settings, &context.budget)
 }
 
 /// Adds splits to programs. Before a program's first split it is surveyed, once.
@@ -54,16 +54,10 @@ pub struct Splitter {
 
 impl Splitter {
     /// The program with these splits too.
-    pub fn split<'b>(
-        &mut self,
-        mut program: Program<'b>,
-        more: &Splits,
-        explorer: &AnyExplorer,
-        settings: &Settings,
-        budget: &Budget<'_>,
-    ) -> Program<'b> {
+    pub fn split<'b>(&mut self, context: &Context<'_, 'b>, more: &Splits) -> Program<'b> {
+        let mut program = context.program;
         if program.options.splits.is_empty() {
-            program.options.splits = self.survey(program, explorer, settings, budget);
+            program.options.splits = self.survey(context);
             program.options.patience /= 8;
         }
         program.options.splits.extend(more);
@@ -71,24 +65,21 @@ impl Splitter {
     }
 
     /// The splits that the program needs, and those that rule others out.
-    pub fn survey(
-        &mut self,
-        program: Program<'_>,
-        explorer: &AnyExplorer,
-        settings: &Settings,
-        budget: &Budget<'_>,
-    ) -> Splits {
-        let under = (program.options.premises, program.options.watches);
+    pub fn survey(&mut self, context: &Context<'_, '_>) -> Splits {
+        let under = (context.program.options.premises, context.program.options.watches);
         self.surveyed.take_if(|(before, _)| *before != under);
-        self.surveyed.get_or_insert_with(|| (under, survey(program, explorer, settings, &budget.extended()))).1
+        self.surveyed
+            .get_or_insert_with(|| (under, survey(&Context { budget: context.budget.extended(), ..*context })))
+            .1
     }
 }
 
 /// Looks at the program without splits. Returns those that it needs, and those that rule others out.
-fn survey(mut program: Program<'_>, explorer: &AnyExplorer, settings: &Settings, budget: &Budget<'_>) -> Splits {
+fn survey(context: &Context<'_, '_>) -> Splits {
+    let Context { mut program, explorer, settings, ref budget } = *context;
     // These interrupt no poll.
     (program.options.splits, program.options.premises_are_given) = (program.options.splits.only(Class::Begin), true);
-    let mut worker = scout(program, settings, budget);
+    let mut worker = scout(program, context);
     let mut found = Splits::NONE;
     for number in 0..SURVEYED_MAX {
         let is_spent = matches!(sample(&mut worker, explorer, settings, number), Sample::Spent(_));
@@ -103,30 +94,21 @@ fn survey(mut program: Program<'_>, explorer: &AnyExplorer, settings: &Settings,
 }
 
 /// Whether polls of tasks leave thread-locals changed, as one execution shows.
-pub fn changes_locals(
-    mut program: Program<'_>,
-    explorer: &AnyExplorer,
-    settings: &Settings,
-    budget: &Budget<'_>,
-) -> bool {
+pub fn changes_locals(context: &Context<'_, '_>) -> bool {
+    let Context { mut program, explorer, settings, .. } = *context;
     if program.options.splits.is_current_thread() {
         return false;
     }
     // A poll that is interrupted would be compared with the start of another.
     program.options.splits = Splits::NONE;
-    let mut worker = scout(program, settings, budget);
+    let mut worker = scout(program, context);
     matches!(sample(&mut worker, explorer, settings, 0), Sample::Taken) && worker.live.changes_locals()
 }
 
 /// Looks for a failure in uniformly random executions, for about so many steps. They can show races on memory that no search sees.
-pub fn probe(
-    program: Program<'_>,
-    explorer: &AnyExplorer,
-    settings: &Settings,
-    budget: &Budget<'_>,
-    steps: u64,
-) -> Option<Finding> {
-    let mut worker = scout(program, settings, budget);
+pub fn probe(context: &Context<'_, '_>, steps: u64) -> Option<Finding> {
+    let Context { program, explorer, settings, ref budget } = *context;
+    let mut worker = scout(program, context);
     for number in 0.. {
         match sample(&mut worker, explorer, settings, number) {
             Sample::Found(deviations) => return Some(finding(&worker.live, deviations)),
@@ -139,8 +121,9 @@ pub fn probe(
 }
 
 /// Whether the program does the same when it is given the same choices.
-pub fn repeats(program: Program<'_>, explorer: &AnyExplorer, settings: &Settings, budget: &Budget<'_>) -> bool {
-    let mut worker = scout(program, settings, budget);
+pub fn repeats(context: &Context<'_, '_>) -> bool {
+    let Context { program, explorer, settings, .. } = *context;
+    let mut worker = scout(program, context);
     (0..SURVEYED_MAX).all(|number| {
         !matches!(sample(&mut worker, explorer, settings, number), Sample::Uncontrolled(_))
             && again(&mut worker.live).is_ok()
@@ -171,31 +154,21 @@ fn is_slow(live: &Live<'_>) -> bool {
 }
 
 /// Looks for a violation near a path that was found with fewer splits, and cannot be followed with these.
-pub fn look_near(
-    program: Program<'_>,
-    explorer: &AnyExplorer,
-    path: &[Choice],
-    like: &Violation,
-    budget: &Budget<'_>,
-) -> Option<Finding> {
-    let mut live = program.live();
+pub fn look_near(context: &Context<'_, '_>, path: &[Choice], like: &Violation) -> Option<Finding> {
+    let Context { program, explorer, ref budget, .. } = *context;
     if let Violation::DeadEnd { at, .. } = like {
-        return dead_end_near(&mut live, explorer, path, at.goal, budget);
+        return dead_end_near(context, path, at.goal);
     }
+    let mut live = program.live();
     (0..=NEAR_STEPS_MAX / (path.len() as u64 + 16)).take_while(|_| !budget.is_spent()).find_map(|number| {
         let deviations = walk_near(&mut live, explorer, path, &mut generator(0, 0, number))?;
         live.violation()?.is_like(like).then(|| finding(&live, deviations))
     })
 }
 
-fn dead_end_near(
-    live: &mut Live<'_>,
-    explorer: &AnyExplorer,
-    path: &[Choice],
-    goal: Goal,
-    budget: &Budget<'_>,
-) -> Option<Finding> {
-    let (meter, mut can_return) = (&mut budget.meter(), None);
+fn dead_end_near(context: &Context<'_, '_>, path: &[Choice], goal: Goal) -> Option<Finding> {
+    let (live, explorer) = (&mut context.program.live(), context.explorer);
+    let (meter, mut can_return) = (&mut context.budget.meter(), None);
     (0..SURVEYED_MAX).find_map(|number| {
         let steps = 2 * path.len() as u32 + 16;
         live.watch(Some(Forever::DeadEnd(DeadEnd { step: steps, goal })));

@@ -11,8 +11,8 @@ use super::dpor::trace::{Race, Stands, Trace};
 use crate::{
     any::AnyExplorer,
     search::{
-        Outcome, Program,
-        budget::{Budget, Meter, Progress},
+        Context, Outcome,
+        budget::{Meter, Progress},
         execution::cursor::Cursor,
         finding, lack_of_splits,
     },
@@ -24,12 +24,12 @@ use delay_core::{
 };
 use delay_formats::{
     coverage::Coverage,
-    settings::Settings,
     verdict::{Conclusion, Deviation, Stop},
 };
 
 /// Runs the efficient algorithm if `settings.plan.movers` allows a reduction and the program has one, else the simple one.
-pub fn search(program: Program<'_>, explorer: &AnyExplorer, settings: &Settings, budget: &Budget<'_>) -> Outcome {
+pub fn search(context: &Context<'_, '_>) -> Outcome {
+    let Context { program, explorer, settings, ref budget } = *context;
     let mut search = Search {
         live: program.live(),
         meter: budget.meter(),
@@ -44,7 +44,7 @@ pub fn search(program: Program<'_>, explorer: &AnyExplorer, settings: &Settings,
     search.live.note_accesses();
     match search.run(explorer.clone()).err().unwrap_or(Stop::Exhausted.into()) {
         Conclusion::Finished(Stop::Irreducible(_)) => {
-            self::search(program, explorer, &settings.with_movers(false), budget)
+            self::search(&Context { settings: &settings.with_movers(false), ..*context })
         }
         stop => {
             search.coverage.absorb(&search.live.totals());

@@ -52,7 +52,7 @@ impl Entry {
 
 /// States that wait, in the order in which they are taken up, and the paths that lead to them.
 #[derive(Debug, Default)]
-pub(super) struct Frontier {
+pub(in crate::search) struct Frontier {
     pub(super) entries: Vec<Entry>,
     pub(super) paths: Arc<Paths>,
 }

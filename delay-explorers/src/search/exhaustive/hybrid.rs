@@ -6,15 +6,10 @@
 //! 1/(|F| U^b).
 
 use super::{frontier::Frontier, turns};
-use crate::{
-    any::AnyExplorer,
-    search::{
-        Outcome, Program,
-        budget::Budget,
-        room,
-        sampling::ss,
-        saved::{Keep, Sampled},
-    },
+use crate::search::{
+    Context, Outcome, room,
+    sampling::ss,
+    saved::{Keep, Sampled},
 };
 use delay_formats::{
     settings::Settings,
@@ -22,16 +17,11 @@ use delay_formats::{
 };
 
 /// Runs SES, then SS.
-pub(crate) fn search(
-    program: Program<'_>,
-    explorer: &AnyExplorer,
-    settings: &Settings,
-    budget: &Budget<'_>,
-    keep: &Keep<'_>,
-) -> Outcome {
+pub(crate) fn search(context: &Context<'_, '_>, keep: &Keep<'_>) -> Outcome {
+    let settings = context.settings;
     let mut sampled = match keep.sampled(settings) {
         Some(sampled) => sampled,
-        None => match exhaustive(program, explorer, settings, budget, keep) {
+        None => match exhaustive(context, keep) {
             Ok(sampled) => sampled,
             Err(outcome) => return outcome,
         },
@@ -39,7 +29,7 @@ pub(crate) fn search(
     // What the statement says of states and transitions is the exhaustive part's.
     let Some(visited) = sampled.before.clone() else { crate::bug!("samples from a frontier that nobody left") };
     let beyond = Settings { max_delays: settings.max_delays.map(|max| max - visited.bound.min(max)), ..*settings };
-    let stop = ss::strata(program, explorer, &beyond, budget, keep, &mut sampled);
+    let stop = ss::strata(&Context { settings: &beyond, ..*context }, keep, &mut sampled);
     let mut coverage = sampled.coverage;
     (coverage.bound, coverage.completed_bound) = (visited.bound, visited.completed_bound);
     (coverage.transitions, coverage.executions) = (visited.transitions, visited.executions);
@@ -51,16 +41,10 @@ pub(crate) fn search(
 /// # Errors
 /// There is no second part: nothing is left, or what was found or noticed ends it.
 #[expect(clippy::result_large_err, reason = "there is one a search, handed on by value")]
-fn exhaustive(
-    program: Program<'_>,
-    explorer: &AnyExplorer,
-    settings: &Settings,
-    budget: &Budget<'_>,
-    keep: &Keep<'_>,
-) -> Result<Sampled, Outcome> {
+fn exhaustive(context: &Context<'_, '_>, keep: &Keep<'_>) -> Result<Sampled, Outcome> {
     // Half of the time each, unless a budget of states or memory ends the first part earlier.
-    let half = budget.until(50);
-    let (Outcome { mut coverage, stop }, frontiers) = turns::explore(program, explorer, settings, &half, keep);
+    let half = Context { budget: context.budget.until(50), ..*context };
+    let (Outcome { mut coverage, stop }, frontiers) = turns::search(&half, keep);
     if !matches!(stop, Finished(Stop::Time | Stop::States | Stop::Memory)) {
         return Err(Outcome { coverage, stop });
     }

@@ -15,7 +15,7 @@ use super::{
 };
 use crate::{
     any::AnyExplorer,
-    search::{Outcome, Program, budget::Budget, saved::Keep},
+    search::{Context, Outcome, Program, budget::Budget, saved::Keep},
 };
 use delay_core::live::{Effort, Live};
 use delay_formats::{
@@ -51,13 +51,8 @@ pub(crate) fn start<'s, 'b: 's>(
 }
 
 /// Runs SES to its end, and hands out what is left in the frontiers.
-pub(super) fn explore(
-    program: Program<'_>,
-    explorer: &AnyExplorer,
-    settings: &Settings,
-    budget: &Budget<'_>,
-    keep: &Keep<'_>,
-) -> (Outcome, Vec<Frontier>) {
+pub(in crate::search) fn search(context: &Context<'_, '_>, keep: &Keep<'_>) -> (Outcome, Vec<Frontier>) {
+    let Context { program, explorer, settings, ref budget } = *context;
     let run = |settings: &Settings, keep| match settings.cache {
         Cache::State => Ses::<States>::new(program, explorer, settings, keep, None).run_to_end(budget),
         Cache::StateExplorer => Ses::<Pairs>::new(program, explorer, settings, keep, None).run_to_end(budget),
@@ -69,17 +64,6 @@ pub(super) fn explore(
     }
     // Which failure several threads find first depends on their speed. The time may be up before one thread finds any.
     Some(run(&Settings { jobs: 1, ..*settings }, None)).filter(|again| !again.0.stop.is_open()).unwrap_or(first)
-}
-
-/// Runs SES to its end.
-pub(crate) fn search(
-    program: Program<'_>,
-    explorer: &AnyExplorer,
-    settings: &Settings,
-    budget: &Budget<'_>,
-    keep: &Keep<'_>,
-) -> Outcome {
-    explore(program, explorer, settings, budget, keep).0
 }
 
 /// One search, over all its attempts.

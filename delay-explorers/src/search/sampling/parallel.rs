@@ -3,7 +3,7 @@
 //! Invariant: which finding is reported depends on the numbers only, never on how many threads there are.
 
 use crate::search::{
-    Outcome, Program,
+    Context, Outcome, Program,
     budget::{Budget, Meter, Spent},
     execution::{cursor::Unsound, run, run::Positions},
     finding, lack_of_splits,
@@ -132,12 +132,11 @@ pub(crate) struct Numbers {
 
 /// Takes the samples with these numbers. Says why to stop, if the search has to.
 pub(crate) fn sample(
-    program: Program<'_>,
-    settings: &Settings,
-    budget: &Budget<'_>,
+    context: &Context<'_, '_>,
     numbers: Numbers,
     sampler: &(impl Fn(&mut Worker<'_, '_>, u64) -> Sample + Sync),
 ) -> (Coverage, Option<Conclusion>) {
+    let Context { program, settings, ref budget, .. } = *context;
     let shared = Shared {
         next: AtomicU64::new(numbers.shard.first_from(numbers.from)),
         stride: u64::from(numbers.shard.of()),

@@ -9,8 +9,7 @@ use super::{
 use crate::{
     any::AnyExplorer,
     search::{
-        Outcome, Program,
-        budget::Budget,
+        Context, Outcome,
         execution::{driven::Driven, run::progress},
         saved::{Keep, Sampled, Saved},
     },
@@ -44,13 +43,8 @@ fn length(settings: &Settings, number: u64) -> u32 {
 }
 
 /// Takes as many samples as asked for, or until the budget ends.
-pub(crate) fn search(
-    program: Program<'_>,
-    explorer: &AnyExplorer,
-    settings: &Settings,
-    budget: &Budget<'_>,
-    keep: &Keep<'_>,
-) -> Outcome {
+pub(crate) fn search(context: &Context<'_, '_>, keep: &Keep<'_>) -> Outcome {
+    let Context { program, explorer, settings, ref budget } = *context;
     let mut worker = Worker::new(program, settings, budget);
     worker.length = length(settings, 0);
     let sampler = match Sampler::new(settings.algorithm(), explorer, settings, &mut worker) {
@@ -62,7 +56,7 @@ pub(crate) fn search(
         worker.length = length(settings, number);
         sampler.sample(worker, number)
     };
-    let take = |numbers: Numbers| parallel::sample(program, settings, budget, numbers, &sampler);
+    let take = |numbers: Numbers| parallel::sample(context, numbers, &sampler);
     let begin = || Sampled::from_starts(Coverage::new(settings), []);
     let mut sampled = keep.sampled(settings).unwrap_or_else(begin);
     let samples = settings.samples.unwrap_or(u64::MAX);

@@ -21,8 +21,7 @@ use super::{
 use crate::{
     any::AnyExplorer,
     search::{
-        Outcome, Program,
-        budget::Budget,
+        Context, Outcome,
         execution::run::{Departure, Kind, Ran, run},
         saved::{Keep, Sampled, Saved},
     },
@@ -44,16 +43,10 @@ fn papers_samples(delays: u32) -> u64 {
 }
 
 /// Runs SS.
-pub(crate) fn search(
-    program: Program<'_>,
-    explorer: &AnyExplorer,
-    settings: &Settings,
-    budget: &Budget<'_>,
-    keep: &Keep<'_>,
-) -> Outcome {
-    let begin = || Sampled::from_starts(Coverage::new(settings), [Start::default()]);
-    let mut sampled = keep.sampled(settings).unwrap_or_else(begin);
-    let stop = strata(program, explorer, settings, budget, keep, &mut sampled);
+pub(crate) fn search(context: &Context<'_, '_>, keep: &Keep<'_>) -> Outcome {
+    let begin = || Sampled::from_starts(Coverage::new(context.settings), [Start::default()]);
+    let mut sampled = keep.sampled(context.settings).unwrap_or_else(begin);
+    let stop = strata(context, keep, &mut sampled);
     Outcome { coverage: sampled.coverage, stop }
 }
 
@@ -67,14 +60,8 @@ pub struct Start {
 }
 
 /// The loop over strata, from where it stands. It is saved at its end, and now and then on the way.
-pub(crate) fn strata(
-    program: Program<'_>,
-    explorer: &AnyExplorer,
-    settings: &Settings,
-    budget: &Budget<'_>,
-    keep: &Keep<'_>,
-    sampled: &mut Sampled,
-) -> Conclusion {
+pub(crate) fn strata(context: &Context<'_, '_>, keep: &Keep<'_>, sampled: &mut Sampled) -> Conclusion {
+    let Context { program, explorer, settings, ref budget } = *context;
     let starts = sampled.starts.clone();
     let has_root = starts.len() == 1 && program.options.inputs == Inputs::Delays;
     // The departures from the one execution without a delay.
@@ -93,7 +80,7 @@ pub(crate) fn strata(
         // Another shard has executed it, or the search that was saved.
         if has_root && delays > 0 && settings.samples.is_none() && root.get().is_none() {
             let only = Numbers { from: 0, to: 1, shard: Shard::WHOLE };
-            if let (_, Some(stop)) = parallel::sample(program, settings, budget, only, &visit_root) {
+            if let (_, Some(stop)) = parallel::sample(context, only, &visit_root) {
                 break stop;
             }
         }
@@ -107,7 +94,7 @@ pub(crate) fn strata(
             0 if has_root => visit_root(worker, number),
             _ => sample_from(long.map(Vec::as_slice), worker, explorer, settings, &starts, delays, number),
         };
-        let take = |numbers: Numbers| parallel::sample(program, settings, budget, numbers, &sampler);
+        let take = |numbers: Numbers| parallel::sample(context, numbers, &sampler);
         if let Some(stop) = sampled.take(samples, settings, budget, keep, take) {
             return stop;
         }

@@ -3,7 +3,7 @@
 use super::{Ended, Facts};
 use crate::{
     any::AnyExplorer,
-    search::{Outcome, Program, budget::Budget, execution::scout::Splitter, liveness::detector::Detector},
+    search::{Context, Outcome, Program, budget::Budget, execution::scout::Splitter, liveness::detector::Detector},
 };
 use delay_core::live::Live;
 use delay_formats::{
@@ -98,7 +98,8 @@ impl<'s, 'b> Shared<'s, 'b> {
 
     /// A program with these splits too.
     pub(super) fn split(&mut self, program: Program<'b>, more: &Splits) -> Program<'b> {
-        self.splitter.split(program, more, &self.explorer, &self.settings, &self.budget)
+        let context = Context { program, explorer: &self.explorer, settings: &self.settings, budget: self.budget };
+        self.splitter.split(&context, more)
     }
 
     /// The program with the splits of a grain. It does not ask for further ones by itself.

@@ -73,8 +73,7 @@ impl Run<'_, '_, '_> {
                 return if is_lazy && self.session.takes_turns() { self.search_eagerly() } else { Ok(None) };
             }
             Check::Locals => {
-                let (program, settings) = (self.session.program, &self.session.settings);
-                if is_exhausted(searched) && scout::changes_locals(program, self.explorer, settings, &budget) {
+                if is_exhausted(searched) && scout::changes_locals(&self.session.context(self.explorer, &budget)) {
                     self.change_corners(|corners| corners | Corner::Locals.bit());
                 }
                 return Ok(None);
@@ -83,8 +82,7 @@ impl Run<'_, '_, '_> {
             Check::FineProbes => self.assume(&Change::Split(Splits::ALL)),
         }
         let steps = (coverage.transitions + 4).saturating_mul(PROBE_STEPS.0).min(PROBE_STEPS.1);
-        Ok(scout::probe(self.session.program, self.explorer, &self.session.settings, &budget, steps)
-            .map(Conclusion::from))
+        Ok(scout::probe(&self.session.context(self.explorer, &budget), steps).map(Conclusion::from))
     }
 
     /// Closes what lazy futures have left open.

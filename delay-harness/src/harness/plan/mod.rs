@@ -129,7 +129,7 @@ impl Run<'_, '_, '_> {
             return alone(finding.into());
         }
         if settings.variant == Some(Algorithm::Concolic) && settings.reduction == Reduction::None {
-            return concolic::search(program, explorer, settings, &session.budget);
+            return concolic::search(&session.context(explorer, &session.budget));
         }
         let save = |saved: &Saved| session.save(saved);
         let keep = session.checkpoint.map_or_else(Keep::nowhere, |it| Keep::by(&save, it.every, self.from.take()));

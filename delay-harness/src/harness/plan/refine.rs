@@ -9,7 +9,7 @@ use delay_core::{
     world::assume::Refuted,
 };
 use delay_explorers::search::{
-    Outcome, Program,
+    Context, Outcome, Program,
     execution::{retrace::Lead, scout},
 };
 use delay_formats::{
@@ -77,24 +77,22 @@ impl Run<'_, '_, '_> {
     }
 
     fn changed(&mut self, mut options: Options, change: &Change) -> Options {
-        let (mut program, settings) = (Program { options, ..self.session.program }, &self.session.settings);
-        let (splitter, budget) = (&mut self.resources.splitter, &self.session.budget);
+        let mut context = self.session.context(self.explorer, &self.session.budget);
+        context.program.options = options;
+        let splitter = &mut self.resources.splitter;
         match *change {
             Change::Begin => {
                 #[cfg(feature = "test-hooks")]
                 options.splits.extend(options.first_splits.unwrap_or(&Splits::NONE));
                 if !options.splits.is_empty() {
-                    options.splits.extend(&splitter.survey(program, self.explorer, settings, budget));
+                    options.splits.extend(&splitter.survey(&context));
                 }
                 options.patience = self.patience();
             }
             Change::Premises(premises) => options.premises = premises,
             Change::Split(more) | Change::Doubt(more) => {
-                program.options.watches &= matches!(change, Change::Split(_)) || more.watches_memory();
-                options = Options {
-                    watches: options.watches,
-                    ..splitter.split(program, &more, self.explorer, settings, budget).options
-                };
+                context.program.options.watches &= matches!(change, Change::Split(_)) || more.watches_memory();
+                options = Options { watches: options.watches, ..splitter.split(&context, &more).options };
             }
             Change::Starts(splits) => options.splits = splits,
             Change::Unwatched => (options.splits, options.watches) = (options.splits.unwatched(), false),
@@ -183,7 +181,7 @@ impl Run<'_, '_, '_> {
             && settings.cache != Cache::Off
             && settings.reduction == Reduction::None;
         let may_unmerge = merges && session.checkpoint.is_none() && !totals.has_checkpoints;
-        if may_unmerge && scout::repeats(session.program, self.explorer, settings, &session.budget.overtime()) {
+        if may_unmerge && scout::repeats(&session.context(self.explorer, &session.budget.overtime())) {
             return Some(Change::NoCache);
         }
         // A `select!` of another crate that the survey did not reach.
@@ -247,6 +245,12 @@ impl Run<'_, '_, '_> {
                 self.assume(&Change::Split(Splits::NONE.everywhere(Class::Attempt)));
                 Some(found)
             })
-            .or_else(|| scout::look_near(program, explorer, &lead.path, &lead.violation, &extended))
+            .or_else(|| {
+                scout::look_near(
+                    &Context { program, ..self.session.context(explorer, &extended) },
+                    &lead.path,
+                    &lead.violation,
+                )
+            })
     }
 }

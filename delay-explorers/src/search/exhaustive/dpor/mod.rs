@@ -25,7 +25,7 @@ mod wants;
 use crate::{
     any::AnyExplorer,
     search::{
-        Outcome, Program,
+        Context, Outcome,
         budget::{Budget, Meter, Progress},
         execution::cursor::{Cursor, Unsound},
         finding, lack_of_splits,
@@ -53,12 +53,8 @@ use tree::{NEVER, Node, Tree, What};
 use wants::{cost_of, want};
 
 /// Runs SES with partial-order reduction.
-pub(crate) fn search(
-    program: Program<'_>,
-    explorer: &AnyExplorer,
-    settings: &Settings,
-    budget: &Budget<'_>,
-) -> Outcome {
+pub(crate) fn search(context: &Context<'_, '_>) -> Outcome {
+    let Context { program, explorer, settings, ref budget } = *context;
     let mut live = program.live();
     live.note_accesses();
     let mut dpor = Dpor::new(&mut live, explorer, settings, budget);

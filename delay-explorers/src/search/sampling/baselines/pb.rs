@@ -10,7 +10,7 @@ use super::scheduler::enabled;
 use crate::{
     any::AnyExplorer,
     search::{
-        Outcome, Program,
+        Context, Outcome,
         budget::{Budget, Progress},
         execution::run::{adopt, progress},
         exhaustive::visited::{Pairs, Visited},
@@ -27,17 +27,13 @@ use delay_core::{
 };
 use delay_formats::{
     coverage::Coverage,
-    settings::{Cache, Execution, Settings},
+    settings::{Cache, Execution},
     verdict::{Conclusion, Stop},
 };
 use std::iter::successors;
 
-pub(in crate::search) fn search(
-    program: Program<'_>,
-    explorer: &AnyExplorer,
-    settings: &Settings,
-    budget: &Budget<'_>,
-) -> Outcome {
+pub(in crate::search) fn search(context: &Context<'_, '_>) -> Outcome {
+    let Context { program, explorer, settings, ref budget } = *context;
     let mut live = program.live();
     refine(|| {
         // The other half is for the tree.
