@@ -20,3 +20,5 @@ pub mod visited;
 mod walk;
 pub(crate) mod window;
 mod worker;
+
+pub(crate) use round::locked;

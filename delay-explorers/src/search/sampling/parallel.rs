@@ -6,6 +6,7 @@ use crate::search::{
     Context, Outcome, Program,
     budget::{Budget, Meter, Spent},
     execution::{cursor::Unsound, run, run::Positions},
+    exhaustive::locked,
     finding, lack_of_splits,
 };
 use delay_core::{
@@ -22,7 +23,7 @@ use delay_formats::{
 };
 use std::sync::{
     Mutex, PoisonError,
-    atomic::{AtomicBool, AtomicU64, Ordering},
+    atomic::{AtomicU64, Ordering},
 };
 
 /// Samples whose last execution is repeated: the first few, then one of so many.
@@ -114,12 +115,6 @@ pub(crate) enum Sample {
     Unsound(Unsound),
 }
 
-/// What ended a worker, by sample number.
-struct Ended {
-    number: u64,
-    stop: Conclusion,
-}
-
 /// Which samples are to be taken.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Numbers {
@@ -137,22 +132,32 @@ pub(crate) fn sample(
     sampler: &(impl Fn(&mut Worker<'_, '_>, u64) -> Sample + Sync),
 ) -> (Coverage, Option<Conclusion>) {
     let Context { program, settings, ref budget, .. } = *context;
-    let shared = Shared {
-        next: AtomicU64::new(numbers.shard.first_from(numbers.from)),
-        stride: u64::from(numbers.shard.of()),
-        first: AtomicU64::new(numbers.to),
-        spent: AtomicBool::new(false),
-        ended: Mutex::new(Vec::new()),
-        coverage: Mutex::new(Coverage::new(settings)),
+    let next = AtomicU64::new(numbers.shard.first_from(numbers.from));
+    // Samples from this number on are not needed.
+    let end = AtomicU64::new(numbers.to);
+    let (coverage, stops) = (Mutex::new(Coverage::new(settings)), Mutex::new(Vec::new()));
+    let work = || {
+        let mut worker = Worker::new(program, settings, budget);
+        loop {
+            let number = next.fetch_add(numbers.shard.of().into(), Ordering::Relaxed);
+            if number >= end.load(Ordering::Relaxed) {
+                break;
+            }
+            let sample = sampler(&mut worker, number);
+            let Some(stop) = worker.stop(sample) else { continue };
+            let is_spent = matches!(stop, Finished(Stop::Time | Stop::Memory | Stop::Interrupted));
+            end.fetch_min(if is_spent { 0 } else { number }, Ordering::Relaxed);
+            // Findings come before running out, whatever their number.
+            locked(&stops).push((if is_spent { u64::MAX } else { number }, stop));
+        }
+        worker.coverage.absorb(&worker.live.totals());
+        locked(&coverage).merge(&worker.coverage);
     };
     let jobs = u64::from(settings.jobs.max(1)).min(numbers.to - numbers.from);
-    let work = || shared.work(program, settings, budget, sampler);
     threads(jobs.saturating_sub(1) as u32, work, work);
-    let ended = shared.ended.into_inner().unwrap_or_else(PoisonError::into_inner);
     // Pitfall B.17: not the worker that was first.
-    let first = ended.into_iter().min_by_key(|ended| ended.number);
-    let coverage = shared.coverage.into_inner().unwrap_or_else(PoisonError::into_inner);
-    (coverage, first.map(|ended| ended.stop))
+    let first = locked(&stops).drain(..).min_by_key(|(number, _)| *number);
+    (coverage.into_inner().unwrap_or_else(PoisonError::into_inner), first.map(|(_, stop)| stop))
 }
 
 /// Works here, and on so many threads beside.
@@ -165,51 +170,6 @@ pub(crate) fn threads(beside: u32, work: impl Fn() + Sync, work_here: impl FnOnc
         }
         work_here();
     });
-}
-
-struct Shared {
-    next: AtomicU64,
-    /// From one number to the next.
-    stride: u64,
-    /// The lowest sample number that ended the search; samples past it are not needed.
-    first: AtomicU64,
-    spent: AtomicBool,
-    ended: Mutex<Vec<Ended>>,
-    coverage: Mutex<Coverage>,
-}
-
-impl Shared {
-    fn work(
-        &self,
-        program: Program<'_>,
-        settings: &Settings,
-        budget: &Budget<'_>,
-        sampler: &impl Fn(&mut Worker<'_, '_>, u64) -> Sample,
-    ) {
-        let mut worker = Worker::new(program, settings, budget);
-        loop {
-            let number = self.next.fetch_add(self.stride, Ordering::Relaxed);
-            if number >= self.first.load(Ordering::Relaxed) || self.spent.load(Ordering::Relaxed) {
-                break;
-            }
-            let sample = sampler(&mut worker, number);
-            let Some(stop) = worker.stop(sample) else { continue };
-            if matches!(stop, Finished(Stop::Time | Stop::Memory | Stop::Interrupted)) {
-                self.spent.store(true, Ordering::Relaxed);
-                // Findings come before running out, whatever their number.
-                self.end(u64::MAX, stop);
-                break;
-            }
-            self.first.fetch_min(number, Ordering::Relaxed);
-            self.end(number, stop);
-        }
-        worker.coverage.absorb(&worker.live.totals());
-        self.coverage.lock().unwrap_or_else(PoisonError::into_inner).merge(&worker.coverage);
-    }
-
-    fn end(&self, number: u64, stop: Conclusion) {
-        self.ended.lock().unwrap_or_else(PoisonError::into_inner).push(Ended { number, stop });
-    }
 }
 
 fn diverged(live: &Live<'_>, step: u32) -> Divergence {
