@@ -67,7 +67,7 @@ pub(crate) fn strata(context: &Context<'_, '_>, keep: &Keep<'_>, sampled: &mut S
     // The departures from the one execution without a delay.
     let root = OnceLock::new();
     let visit_root = |worker: &mut Worker<'_, '_>, number: u64| {
-        let taken = sample(worker, explorer, settings, &starts, 0, number);
+        let taken = sample(None, worker, explorer, settings, &starts, 0, number);
         root.get_or_init(|| worker.positions.open.clone());
         taken
     };
@@ -92,7 +92,7 @@ pub(crate) fn strata(context: &Context<'_, '_>, keep: &Keep<'_>, sampled: &mut S
         };
         let sampler = |worker: &mut Worker<'_, '_>, number: u64| match delays {
             0 if has_root => visit_root(worker, number),
-            _ => sample_from(long.map(Vec::as_slice), worker, explorer, settings, &starts, delays, number),
+            _ => sample(long.map(Vec::as_slice), worker, explorer, settings, &starts, delays, number),
         };
         let take = |numbers: Numbers| parallel::sample(context, numbers, &sampler);
         if let Some(stop) = sampled.take(samples, settings, budget, keep, take) {
@@ -138,20 +138,8 @@ fn goes_on(
     Ok(goes_on)
 }
 
-/// Takes one sample.
+/// Takes one sample. If the departures of the run without a delay are given, that is left out.
 pub(crate) fn sample(
-    worker: &mut Worker<'_, '_>,
-    explorer: &AnyExplorer,
-    settings: &Settings,
-    starts: &[Start],
-    delays: u32,
-    number: u64,
-) -> Sample {
-    sample_from(None, worker, explorer, settings, starts, delays, number)
-}
-
-/// If the departures of the run without a delay are given, that is left out.
-fn sample_from(
     root: Option<&[Departure]>,
     worker: &mut Worker<'_, '_>,
     explorer: &AnyExplorer,

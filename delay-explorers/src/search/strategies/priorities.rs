@@ -47,7 +47,7 @@ impl Priorities {
     fn stratified(&self, worker: &mut Worker<'_, '_>, shared: &Shared<'_, '_>, number: u64) -> Sample {
         let (explorer, delays) = (self.explorer.as_ref().unwrap_or(&shared.explorer), 1 + number % DELAYS_MAX);
         worker.live.cut_after(worker.length.min(shared.program.options.max_steps));
-        match ss::sample(worker, explorer, &shared.settings, &[ss::Start::default()], delays as u32, number) {
+        match ss::sample(None, worker, explorer, &shared.settings, &[ss::Start::default()], delays as u32, number) {
             Sample::Found(_) => {
                 adopt(&mut worker.live, &shared.explorer).map_or_else(Sample::Uncontrolled, Sample::Found)
             }

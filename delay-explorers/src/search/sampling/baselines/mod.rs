@@ -69,21 +69,12 @@ impl Sampler {
         let random = &mut generator(settings.seed, u32::MAX, number);
         let steps = profile.longest.min(worker.length as usize);
         let swarm = is_swarm.then(|| Swarm::draw(steps, random));
+        let mut walk = |shape| random::walk(shape, worker, explorer, settings, number);
         let executed = match algorithm {
-            Algorithm::Random => return random::walk(Walk::UNIFORM, worker, explorer, settings, number),
-            Algorithm::Irs => {
-                return random::walk(
-                    Walk { depth: irs::depth(number), ..Walk::UNIFORM },
-                    worker,
-                    explorer,
-                    settings,
-                    number,
-                );
-            }
-            Algorithm::Sparse => {
-                return random::walk(sparse::walk(profile, number), worker, explorer, settings, number);
-            }
-            Algorithm::Pct => execute(worker, explorer, swarm, &mut Pct::estimated(steps, random), random),
+            Algorithm::Random => return walk(Walk::UNIFORM),
+            Algorithm::Irs => return walk(Walk { depth: irs::depth(number), ..Walk::UNIFORM }),
+            Algorithm::Sparse => return walk(sparse::walk(profile, number)),
+            Algorithm::Pct => execute(worker, explorer, swarm, &mut Pct::new(steps, random), random),
             Algorithm::Pct5000 => execute(worker, explorer, swarm, &mut Pct::new(5_000, random), random),
             Algorithm::Pos => execute(worker, explorer, swarm, &mut Pos::default(), random),
             Algorithm::Pctcp => execute(worker, explorer, swarm, &mut Pctcp::new(steps, random), random),

@@ -26,16 +26,13 @@ pub(super) struct Pct {
 
 impl Pct {
     pub(super) fn new(steps: usize, random: &mut SplitMix64) -> Self {
+        let steps = steps.max(CHANGES);
         let (mut changes, mut drawn) = ([0; CHANGES], 0);
         while drawn < CHANGES {
             changes[drawn] = random.below(steps);
             drawn += usize::from(!changes[..drawn].contains(&changes[drawn]));
         }
         Self { priorities: IdMap::default(), changes, step: 0, steps }
-    }
-
-    pub(super) fn estimated(steps: usize, random: &mut SplitMix64) -> Self {
-        Self::new(steps.max(CHANGES), random)
     }
 
     /// Picks a process by the priority of the thread that its next step belongs to.

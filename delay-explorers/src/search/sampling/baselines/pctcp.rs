@@ -24,7 +24,7 @@ pub(super) struct Pctcp {
 
 impl Pctcp {
     pub(super) fn new(steps: usize, random: &mut SplitMix64) -> Self {
-        let pct = Pct::estimated(steps, random);
+        let pct = Pct::new(steps, random);
         Self { pct, chains: Chains::default(), pending: IdMap::default(), clocks: IdMap::default(), last: Vec::new() }
     }
 }
