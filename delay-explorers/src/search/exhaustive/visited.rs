@@ -56,68 +56,75 @@ pub trait Visited: Sized {
     fn count(&self) -> u64;
 }
 
-/// The program states that were visited.
+/// A table with the fingerprints that the settings ask for. Its slots have `SHORT` or `WIDE` words.
 #[derive(Debug)]
-pub enum StateSet {
+pub enum AnyTable<const SHORT: usize, const WIDE: usize> {
     /// By fingerprints of 64 bits.
-    Short(Table<1, 1>),
+    Short(Table<1, SHORT>),
     /// By fingerprints of 128 bits.
-    Wide(Table<2, 2>),
+    Wide(Table<2, WIDE>),
 }
 
-/// `cache = "state"`: program states.
+/// One thread's access to it.
 #[derive(Debug)]
-pub enum States {
+pub enum AnyAccess<const SHORT: usize, const WIDE: usize> {
     /// By fingerprints of 64 bits.
-    Short(Access<1, 1>),
+    Short(Access<1, SHORT>),
     /// By fingerprints of 128 bits.
-    Wide(Access<2, 2>),
+    Wide(Access<2, WIDE>),
 }
 
-impl StateSet {
-    fn within(fingerprints: Fingerprints, memory: &Arc<Memory>) -> Self {
+impl<const SHORT: usize, const WIDE: usize> AnyTable<SHORT, WIDE> {
+    fn new(fingerprints: Fingerprints, memory: &Arc<Memory>) -> Self {
         match fingerprints {
             Fingerprints::Bits64 => Self::Short(Table::new(memory)),
             Fingerprints::Bits128 => Self::Wide(Table::new(memory)),
         }
     }
 
-    fn again(prints: &Prints, memory: &Arc<Memory>) -> Option<Self> {
-        Some(match prints.fingerprints {
-            Fingerprints::Bits64 => Self::Short(Table::again(&prints.states, memory)?),
-            Fingerprints::Bits128 => Self::Wide(Table::again(&prints.states, memory)?),
-        })
+    fn again(fingerprints: Fingerprints, words: &[u64], memory: &Arc<Memory>) -> Option<Self> {
+        match fingerprints {
+            Fingerprints::Bits64 => Table::again(words, memory).map(Self::Short),
+            Fingerprints::Bits128 => Table::again(words, memory).map(Self::Wide),
+        }
     }
 
-    fn prints(&self) -> Prints {
-        let (fingerprints, states) = match self {
+    fn words(&self) -> (Fingerprints, Vec<u64>) {
+        match self {
             Self::Short(table) => (Fingerprints::Bits64, table.words()),
             Self::Wide(table) => (Fingerprints::Bits128, table.words()),
-        };
-        Prints { fingerprints, states, ..Prints::default() }
+        }
+    }
+
+    fn access(&self) -> AnyAccess<SHORT, WIDE> {
+        match self {
+            Self::Short(table) => AnyAccess::Short(table.access()),
+            Self::Wide(table) => AnyAccess::Wide(table.access()),
+        }
     }
 }
 
+/// `cache = "state"`: program states.
+pub type States = AnyAccess<1, 2>;
+
 impl Visited for States {
-    type Set = StateSet;
+    type Set = AnyTable<1, 2>;
 
-    fn nothing(fingerprints: Fingerprints, bytes_max: u64) -> StateSet {
-        StateSet::within(fingerprints, &Arc::new(Memory::new(bytes_max)))
+    fn nothing(fingerprints: Fingerprints, bytes_max: u64) -> Self::Set {
+        AnyTable::new(fingerprints, &Arc::new(Memory::new(bytes_max)))
     }
 
-    fn again(prints: &Prints, bytes_max: u64) -> Option<StateSet> {
-        StateSet::again(prints, &Arc::new(Memory::new(bytes_max)))
+    fn again(prints: &Prints, bytes_max: u64) -> Option<Self::Set> {
+        AnyTable::again(prints.fingerprints, &prints.states, &Arc::new(Memory::new(bytes_max)))
     }
 
-    fn prints(set: &StateSet) -> Prints {
-        set.prints()
+    fn prints(set: &Self::Set) -> Prints {
+        let (fingerprints, states) = set.words();
+        Prints { fingerprints, states, ..Prints::default() }
     }
 
-    fn of(set: &StateSet) -> Self {
-        match set {
-            StateSet::Short(table) => Self::Short(table.access()),
-            StateSet::Wide(table) => Self::Wide(table.access()),
-        }
+    fn of(set: &Self::Set) -> Self {
+        set.access()
     }
 
     #[inline]
@@ -155,74 +162,40 @@ impl Visited for States {
 /// `cache = "state+explorer"`: program and explorer states, with the fewest delays each was reached with.
 #[derive(Debug)]
 pub struct Pairs {
-    delays: Delays,
+    /// The pairs, each with a value that is the larger the fewer delays it was reached with.
+    delays: AnyAccess<2, 3>,
     states: States,
 }
 
-/// The pairs, each with a value that is the larger the fewer delays it was reached with.
-#[derive(Debug)]
-enum Delays {
-    Short(Access<1, 2>),
-    Wide(Access<2, 3>),
-}
-
-/// The pairs of program and explorer states that were visited.
-#[derive(Debug)]
-pub struct PairSet {
-    delays: DelaySet,
-    states: StateSet,
-}
-
-#[derive(Debug)]
-enum DelaySet {
-    Short(Table<1, 2>),
-    Wide(Table<2, 3>),
-}
-
 impl Visited for Pairs {
-    type Set = PairSet;
+    type Set = (AnyTable<2, 3>, AnyTable<1, 2>);
 
     const ORDERED: bool = true;
 
-    fn nothing(fingerprints: Fingerprints, bytes_max: u64) -> PairSet {
+    fn nothing(fingerprints: Fingerprints, bytes_max: u64) -> Self::Set {
         let memory = Arc::new(Memory::new(bytes_max));
-        let delays = match fingerprints {
-            Fingerprints::Bits64 => DelaySet::Short(Table::new(&memory)),
-            Fingerprints::Bits128 => DelaySet::Wide(Table::new(&memory)),
-        };
-        PairSet { delays, states: StateSet::within(fingerprints, &memory) }
+        (AnyTable::new(fingerprints, &memory), AnyTable::new(fingerprints, &memory))
     }
 
-    fn again(prints: &Prints, bytes_max: u64) -> Option<PairSet> {
+    fn again(prints: &Prints, bytes_max: u64) -> Option<Self::Set> {
         let memory = Arc::new(Memory::new(bytes_max));
-        let delays = match prints.fingerprints {
-            Fingerprints::Bits64 => DelaySet::Short(Table::again(&prints.pairs, &memory)?),
-            Fingerprints::Bits128 => DelaySet::Wide(Table::again(&prints.pairs, &memory)?),
-        };
-        Some(PairSet { delays, states: StateSet::again(prints, &memory)? })
+        let delays = AnyTable::again(prints.fingerprints, &prints.pairs, &memory)?;
+        Some((delays, AnyTable::again(prints.fingerprints, &prints.states, &memory)?))
     }
 
-    fn prints(set: &PairSet) -> Prints {
-        let pairs = match &set.delays {
-            DelaySet::Short(table) => table.words(),
-            DelaySet::Wide(table) => table.words(),
-        };
-        Prints { pairs, ..set.states.prints() }
+    fn prints((delays, states): &Self::Set) -> Prints {
+        Prints { pairs: delays.words().1, ..States::prints(states) }
     }
 
-    fn of(set: &PairSet) -> Self {
-        let delays = match &set.delays {
-            DelaySet::Short(table) => Delays::Short(table.access()),
-            DelaySet::Wide(table) => Delays::Wide(table.access()),
-        };
-        Self { delays, states: States::of(&set.states) }
+    fn of((delays, states): &Self::Set) -> Self {
+        Self { delays: delays.access(), states: states.access() }
     }
 
     fn has_room(&mut self) -> bool {
         self.states.has_room()
             && match &mut self.delays {
-                Delays::Short(delays) => delays.has_room(),
-                Delays::Wide(delays) => delays.has_room(),
+                AnyAccess::Short(delays) => delays.has_room(),
+                AnyAccess::Wide(delays) => delays.has_room(),
             }
     }
 
@@ -232,8 +205,8 @@ impl Visited for Pairs {
         let key = state.and(Fingerprint::of_value(Domain::Explorer, explorer));
         let value = u64::from(u32::MAX - delays) + 1;
         is_new(match &mut self.delays {
-            Delays::Short(delays) => delays.raise([key.short()], value),
-            Delays::Wide(delays) => delays.raise(key.words(), value),
+            AnyAccess::Short(delays) => delays.raise([key.short()], value),
+            AnyAccess::Wide(delays) => delays.raise(key.words(), value),
         })
     }
 
