@@ -1,7 +1,7 @@
 //! Why a worker of SES does not go on.
 
 use crate::search::{budget::Spent, execution::cursor::Unsound};
-use delay_formats::verdict::Divergence;
+use delay_formats::verdict::{Conclusion, Divergence};
 
 /// Why the search cannot go on.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -13,7 +13,8 @@ pub(super) enum Halt {
     Save,
     /// It can, in its next turn.
     Pause,
-    Found,
+    /// A violation, or a lack of splits.
+    Found(Box<Conclusion>),
     Diverged(Divergence),
     Unsound(Unsound),
     /// An assumption of the search was refuted.

@@ -163,8 +163,8 @@ impl<'a, 'b, V: Visited> Search<'a, 'b, V> {
         let stop = match stop {
             Ok(Finished(Stop::Time | Stop::Interrupted | Stop::States | Stop::Memory)) => {
                 match worker.look_for_lassos(explorer) {
-                    Ok(()) => stop,
-                    Err(_) => worker.take_found().map_or(stop, Ok),
+                    Err(Halt::Found(found)) => Ok(*found),
+                    _ => stop,
                 }
             }
             stop => stop,
@@ -286,12 +286,12 @@ impl<'a, 'b, V: Visited> Search<'a, 'b, V> {
     }
 
     /// A worker cannot go on.
-    fn end(&self, halt: Halt, worker: &mut Worker<'_, '_>) {
+    fn end(&self, halt: Halt, worker: &Worker<'_, '_>) {
         let stop = match &halt {
             Halt::Spent(spent) => Some((*spent).into()),
             Halt::States => Some(Stop::States.into()),
             Halt::Memory => Some(Stop::Memory.into()),
-            Halt::Found => worker.take_found(),
+            Halt::Found(found) => Some(Conclusion::clone(found)),
             Halt::Diverged(divergence) => Some(Stop::Nondeterministic(divergence.clone()).into()),
             Halt::Unsound(Unsound(process)) => Some(Stop::Unsound(worker.live().label(*process)).into()),
             Halt::Refuted => {
@@ -411,7 +411,7 @@ impl<'a, 'b, V: Visited> Search<'a, 'b, V> {
     fn stop(&self) -> Result<Conclusion, Halt> {
         let ended = std::mem::take(&mut *locked(&self.ended));
         let rank = |halt: &Halt| match halt {
-            Halt::Found => 0,
+            Halt::Found(_) => 0,
             Halt::Refuted => 1,
             Halt::Unsound(_) => 2,
             Halt::Diverged(_) => 3,

@@ -39,7 +39,6 @@ use delay_formats::{
     hash::Fingerprint,
     limits::LONG_STEPS,
     settings::{Mode, Settings},
-    verdict::Conclusion,
 };
 use std::{ops::Range, sync::Arc};
 
@@ -82,7 +81,6 @@ pub(super) struct Worker<'s, 'b> {
     coverage: Coverage,
     /// What of the coverage was told already.
     told: Sums,
-    found: Option<Conclusion>,
 }
 
 impl<'s, 'b> Worker<'s, 'b> {
@@ -115,7 +113,6 @@ impl<'s, 'b> Worker<'s, 'b> {
             lassos: None,
             coverage: Coverage::new(settings),
             told: Sums::default(),
-            found: None,
         }
     }
 
@@ -433,8 +430,7 @@ impl<'s, 'b> Worker<'s, 'b> {
     #[inline]
     fn tick<V: Visited>(&mut self, round: &Round, visited: &V) -> Result<(), Halt> {
         if self.live().wants_splits(self.coverage.transitions) {
-            self.found = Some(lack_of_splits(self.live()));
-            return Err(Halt::Found);
+            return Err(Halt::Found(Box::new(lack_of_splits(self.live()))));
         }
         let executions = self.live().executions();
         if std::mem::replace(&mut self.repeated.1, executions) != executions {
@@ -512,10 +508,7 @@ impl<'s, 'b> Worker<'s, 'b> {
             return self.trail.diverged(divergence);
         }
         match self.trail.walk.aside(|live| Trail::finding(live, &self.trail.blank, spent)) {
-            Ok(finding) => {
-                self.found = Some(finding.into());
-                Halt::Found
-            }
+            Ok(finding) => Halt::Found(Box::new(finding.into())),
             Err(halt) => halt,
         }
     }
@@ -569,9 +562,8 @@ impl<'s, 'b> Worker<'s, 'b> {
                     .transpose()
             });
             self.trail.is_current()?;
-            self.found = found?.map(Conclusion::from);
-            if self.found.is_some() {
-                return Err(Halt::Found);
+            if let Some(finding) = found? {
+                return Err(Halt::Found(Box::new(finding.into())));
             }
             self.meter.look_next();
             if let Some(spent) = self.meter.tick(Progress::default) {
@@ -585,9 +577,8 @@ impl<'s, 'b> Worker<'s, 'b> {
     pub(super) fn look_for_lassos(&mut self, explorer: &AnyExplorer) -> Result<(), Halt> {
         let Some(lassos) = &mut self.lassos else { return Ok(()) };
         let meter = &mut self.meter.budget().extended().meter();
-        self.found =
-            self.trail.walk.aside(|live| lassos.find(&mut Walks { live, explorer, meter })).map(Conclusion::from);
-        if self.found.is_some() { Err(Halt::Found) } else { Ok(()) }
+        let found = self.trail.walk.aside(|live| lassos.find(&mut Walks { live, explorer, meter }));
+        found.map_or(Ok(()), |finding| Err(Halt::Found(Box::new(finding.into()))))
     }
 
     /// The live execution, wherever it stands.
@@ -598,11 +589,6 @@ impl<'s, 'b> Worker<'s, 'b> {
     /// The names it knows.
     pub(super) fn names(&self) -> Order {
         self.trail.walk.live().names()
-    }
-
-    /// What it found, if it did.
-    pub(super) fn take_found(&mut self) -> Option<Conclusion> {
-        self.found.take()
     }
 
     /// What it has covered so far.
