@@ -49,7 +49,7 @@ use delay_formats::{
     },
 };
 use trace::{Race, Stands, Trace};
-use tree::{NEVER, Node, Tree, What};
+use tree::{NEVER, Node, State, Tree, What};
 use wants::{cost_of, want};
 
 /// Runs SES with partial-order reduction.
@@ -58,7 +58,7 @@ pub(crate) fn search(context: &Context<'_, '_>) -> Outcome {
     let mut live = program.live();
     live.note_accesses();
     let mut dpor = Dpor::new(&mut live, explorer, settings, budget);
-    let (Ok(stop) | Err(Halt(stop))) = dpor.strata().map(Finished);
+    let (Ok(stop) | Err(stop)) = dpor.strata().map(Finished);
     // What is found is real. But classes can be left out there, so nothing is claimed.
     let stop = match (stop, dpor.doubtful) {
         (Finished(Stop::Exhausted | Stop::Delays), Some(what)) => {
@@ -71,9 +71,6 @@ pub(crate) fn search(context: &Context<'_, '_>) -> Outcome {
 
 /// Why nothing is promised where it has found nothing.
 const CROWDS: &str = "sends that may wait for room for ever";
-
-/// Why the search cannot go on.
-struct Halt(Conclusion);
 
 struct Dpor<'s, 'b> {
     live: &'s mut Live<'b>,
@@ -108,7 +105,7 @@ impl<'s, 'b> Dpor<'s, 'b> {
             settings,
             meter: budget.meter(),
             states_max: budget.states_max(),
-            tree: Tree::new(),
+            tree: Tree::default(),
             stack: Vec::new(),
             path: Vec::new(),
             spent: Vec::new(),
@@ -124,7 +121,7 @@ impl<'s, 'b> Dpor<'s, 'b> {
     }
 
     /// Bound after bound, all that is within it.
-    fn strata(&mut self) -> Result<Stop, Halt> {
+    fn strata(&mut self) -> Result<Stop, Conclusion> {
         self.live.restart();
         self.check_reducible()?;
         let mut first = self.spare.take().unwrap_or_else(|| crate::bug!("no explorer"));
@@ -159,7 +156,7 @@ impl<'s, 'b> Dpor<'s, 'b> {
     }
 
     /// All that is within the bound, depth first, below the root on the stack.
-    fn visit(&mut self) -> Result<(), Halt> {
+    fn visit(&mut self) -> Result<(), Conclusion> {
         while let Some(&top) = self.stack.last() {
             let state = self.tree.at(top);
             if state.least_below <= self.bound {
@@ -186,16 +183,13 @@ impl<'s, 'b> Dpor<'s, 'b> {
     }
 
     /// Goes down to a state below that was left unfinished and has something within the bound.
-    fn go_on(&mut self, top: Node) -> Result<(), Halt> {
+    fn go_on(&mut self, top: Node) -> Result<(), Conclusion> {
         let within = |node: &Node| self.tree.at(*node).least_of_all() <= self.bound;
         let Some(at) = self.tree.at(top).below.iter().position(within) else { crate::bug!("nothing is left below") };
         let below = self.tree.at_mut(top).below.remove(at);
         let left = self.tree.at(top).below.iter().map(|node| self.tree.at(*node).least_of_all()).min();
         self.tree.at_mut(top).least_below = left.unwrap_or(NEVER);
-        let (choice, key, spent) = {
-            let state = self.tree.at(below);
-            (state.choice, state.key, state.spent)
-        };
+        let State { choice, key, spent, .. } = *self.tree.at(below);
         self.come_back()?;
         let status = self.make(choice, key, spent, false)?;
         self.check_state(status, below)?;
@@ -204,9 +198,9 @@ impl<'s, 'b> Dpor<'s, 'b> {
     }
 
     /// Makes a step that was not made from the top state. False if there is none within the bound.
-    fn begin(&mut self, top: Node) -> Result<bool, Halt> {
+    fn begin(&mut self, top: Node) -> Result<bool, Conclusion> {
         if self.coverage.states >= self.states_max {
-            return Err(Halt(Stop::States.into()));
+            return Err(Stop::States.into());
         }
         self.come_back()?;
         let Some((cursor, key)) = self.choose(top)? else { return Ok(false) };
@@ -264,11 +258,11 @@ impl<'s, 'b> Dpor<'s, 'b> {
             self.end(status);
         }
         self.spare = Some(explorer);
-        self.tick().map_or(Ok(true), |stop| Err(Halt(stop)))
+        self.tick().map_or(Ok(true), Err)
     }
 
     /// The next step to make from the top state, which the live execution stands at: where nothing is wanted, the first that does not sleep.
-    fn choose(&mut self, top: Node) -> Result<Option<(Cursor, u64)>, Halt> {
+    fn choose(&mut self, top: Node) -> Result<Option<(Cursor, u64)>, Conclusion> {
         let mut explorer = self.spare.take().unwrap_or_else(|| crate::bug!("no explorer"));
         explorer.clone_from(&self.tree.at(top).explorer);
         let mut cursor = Cursor::at(self.live.world(), explorer).map_err(|unsound| self.unsound(unsound))?;
@@ -329,12 +323,12 @@ impl<'s, 'b> Dpor<'s, 'b> {
     }
 
     /// Makes a step, the live execution standing at the top state. Its races stand in `races`.
-    fn make(&mut self, choice: Choice, key: u64, spent: u32, is_new: bool) -> Result<Status, Halt> {
+    fn make(&mut self, choice: Choice, key: u64, spent: u32, is_new: bool) -> Result<Status, Conclusion> {
         let stands = if self.live.world().state.choosing().is_some() { Stands::Chosen } else { Stands::Alone };
         let status = self.live.step(choice);
         if status == Status::Diverged {
             let divergence = self.live.divergence_here("a choice", "no such choice");
-            return Err(Halt(Stop::Nondeterministic(divergence).into()));
+            return Err(Stop::Nondeterministic(divergence).into());
         }
         self.check_reducible()?;
         self.races.clear();
@@ -347,7 +341,7 @@ impl<'s, 'b> Dpor<'s, 'b> {
     }
 
     /// Brings the live execution to the top state.
-    fn come_back(&mut self) -> Result<(), Halt> {
+    fn come_back(&mut self) -> Result<(), Conclusion> {
         let depth = self.stack.len() - 1;
         if self.path.len() == depth {
             return Ok(());
@@ -355,8 +349,7 @@ impl<'s, 'b> Dpor<'s, 'b> {
         self.path.truncate(depth);
         self.spent.truncate(depth);
         self.trace.back_to_step(depth as u32);
-        let came_to = self.live.come_back_to(&self.path);
-        let status = came_to.map_err(|divergence| Halt(Stop::Nondeterministic(divergence).into()))?;
+        let status = self.live.come_back_to(&self.path).map_err(Stop::Nondeterministic)?;
         self.check_state(status, self.stack[depth])
     }
 
@@ -368,10 +361,8 @@ impl<'s, 'b> Dpor<'s, 'b> {
     }
 
     #[inline]
-    fn check_state(&self, status: Status, node: Node) -> Result<(), Halt> {
-        self.live
-            .check_seen(status, self.tree.at(node).seen)
-            .map_err(|divergence| Halt(Stop::Nondeterministic(divergence).into()))
+    fn check_state(&self, status: Status, node: Node) -> Result<(), Conclusion> {
+        Ok(self.live.check_seen(status, self.tree.at(node).seen).map_err(Stop::Nondeterministic)?)
     }
 
     /// Wants a step where one has kept a process from making it: in the other order it may be made.
@@ -451,18 +442,18 @@ impl<'s, 'b> Dpor<'s, 'b> {
         }
     }
 
-    fn check_reducible(&self) -> Result<(), Halt> {
+    fn check_reducible(&self) -> Result<(), Conclusion> {
         let Some(what) = self.live.world().reduction().irreducible() else { return Ok(()) };
-        Err(Halt(Stop::Irreducible(what.to_owned()).into()))
+        Err(Stop::Irreducible(what.to_owned()).into())
     }
 
-    fn violated(&self) -> Halt {
-        Halt(finding(self.live, Deviation::along(self.spent.iter().copied())).into())
+    fn violated(&self) -> Conclusion {
+        finding(self.live, Deviation::along(self.spent.iter().copied())).into()
     }
 
     #[cold]
-    fn unsound(&self, Unsound(process): Unsound) -> Halt {
-        Halt(Stop::Unsound(self.live.label(process)).into())
+    fn unsound(&self, Unsound(process): Unsound) -> Conclusion {
+        Stop::Unsound(self.live.label(process)).into()
     }
 
     fn tick(&mut self) -> Option<Conclusion> {

@@ -136,17 +136,13 @@ pub(super) struct State {
 }
 
 /// See the module.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(super) struct Tree {
     states: Vec<State>,
     free: Vec<Node>,
 }
 
 impl Tree {
-    pub(super) const fn new() -> Self {
-        Self { states: Vec::new(), free: Vec::new() }
-    }
-
     #[inline]
     pub(super) fn at(&self, node: Node) -> &State {
         &self.states[node.0 as usize]
