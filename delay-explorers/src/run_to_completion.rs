@@ -11,11 +11,14 @@ use delay_core::{
     ids::Process,
 };
 
-/// The stack, its top last.
-#[derive(Clone, Hash, Debug, Default)]
-struct Stack(Vec<Process>);
+/// `rtc`: run to completion, as the paper's tool ran it.
+#[derive(Hash, Debug, Default)]
+pub struct RunToCompletion(
+    /// The stack, its top last.
+    Vec<Process>,
+);
 
-impl Stack {
+impl RunToCompletion {
     fn push(&mut self, process: Process) {
         debug_assert!(!self.0.contains(&process), "told as enabled twice");
         self.0.push(process);
@@ -38,22 +41,7 @@ impl Stack {
             }
         }
     }
-
-    fn top(&self) -> Process {
-        self.0.last().copied().unwrap_or(Process::BODY)
-    }
-
-    fn sink(&mut self) {
-        // `rotate_right` is slower on so few.
-        if let Some(top) = self.0.pop() {
-            self.0.insert(0, top);
-        }
-    }
 }
-
-/// `rtc`: run to completion, as the paper's tool ran it.
-#[derive(Hash, Debug, Default)]
-pub struct RunToCompletion(Stack);
 
 // A search copies explorers at every step: into what is there already, which a derived `clone_from` does not do.
 impl Clone for RunToCompletion {
@@ -63,7 +51,7 @@ impl Clone for RunToCompletion {
 
     #[inline]
     fn clone_from(&mut self, other: &Self) {
-        self.0.0.clone_from(&other.0.0);
+        self.0.clone_from(&other.0);
     }
 }
 
@@ -72,25 +60,28 @@ impl Explorer for RunToCompletion {
 
     fn step(&mut self, event: Event) {
         match event {
-            Event::Enabled { process, .. } => self.0.push(process),
-            Event::Blocked(process) => self.0.remove(process),
+            Event::Enabled { process, .. } => self.push(process),
+            Event::Blocked(process) => self.remove(process),
             Event::Start(_) | Event::Finish(_) | Event::Sent { .. } | Event::Call { .. } => {}
         }
     }
 
     #[inline]
     fn next(&self) -> Process {
-        self.0.top()
+        self.0.last().copied().unwrap_or(Process::BODY)
     }
 
     fn delay(&mut self) {
-        self.0.sink();
+        // `rotate_right` is slower on so few.
+        if let Some(top) = self.0.pop() {
+            self.0.insert(0, top);
+        }
     }
 }
 
 /// `rtc-recv`: as `rtc`, and every send moves its enabled receiver to the top.
 #[derive(Hash, Debug, Default)]
-pub struct RunToReceiver(Stack);
+pub struct RunToReceiver(RunToCompletion);
 
 // As above.
 impl Clone for RunToReceiver {
@@ -100,31 +91,27 @@ impl Clone for RunToReceiver {
 
     #[inline]
     fn clone_from(&mut self, other: &Self) {
-        self.0.0.clone_from(&other.0.0);
+        self.0.clone_from(&other.0);
     }
 }
 
 impl Explorer for RunToReceiver {
     fn step(&mut self, event: Event) {
         match event {
-            Event::Enabled { process, .. } => self.0.push(process),
-            Event::Blocked(process) => self.0.remove(process),
-            Event::Sent { to, .. } => {
-                if self.0.0.contains(&to) {
-                    self.0.remove(to);
-                    self.0.push(to);
-                }
+            Event::Sent { to, .. } if self.0.0.contains(&to) => {
+                self.0.remove(to);
+                self.0.push(to);
             }
-            Event::Start(_) | Event::Finish(_) | Event::Call { .. } => {}
+            _ => self.0.step(event),
         }
     }
 
     #[inline]
     fn next(&self) -> Process {
-        self.0.top()
+        self.0.next()
     }
 
     fn delay(&mut self) {
-        self.0.sink();
+        self.0.delay();
     }
 }
