@@ -66,7 +66,7 @@ pub use observe::observe;
 pub use outcome::Outcome;
 use quiet::Prints;
 pub use session::Failure;
-use session::{Done, Session, Shown, Work};
+use session::{Session, Shown, Work};
 use std::{any::type_name, fmt, future::Future, sync::atomic::AtomicBool, time::Duration};
 pub use test::{Pin, Test, run};
 
@@ -207,6 +207,7 @@ struct Setup<'s, 'b> {
     body: &'b Body<'b>,
     test: TestName,
     resolved: &'s Resolved,
+    own_explorer: Option<&'s dyn OwnExplorer>,
     interrupted: &'s AtomicBool,
     progress: &'s (dyn Fn(Duration, &Progress) + Sync),
     prints: Prints,
@@ -214,16 +215,20 @@ struct Setup<'s, 'b> {
     checkpoint: Option<&'s Checkpoint>,
 }
 
-/// Does the work with the explorer of that name. None if there is none.
-fn work(setup: &Setup<'_, '_>, own: Option<&dyn OwnExplorer>, explorer: &str, work: Work) -> Option<Done> {
+/// Starts a session for the work, and hands it to `run` with its explorer. Fails if that is unknown.
+fn with_session<T: Send>(
+    setup: &Setup<'_, '_>,
+    work: Work<'_>,
+    run: impl FnOnce(&mut Session<'_, '_>, &AnyExplorer) -> T + Send,
+) -> Result<T, ConfigError> {
     let resolved = setup.resolved;
     let settings = resolved.settings();
-    let seed = match &work {
-        Work::Replay(trace, _) => trace.seed,
-        Work::Explore | Work::Find | Work::Inspect(_) => settings.seed,
+    let (explorer, seed) = match work {
+        Work::Replay(trace) => (trace.explorer.as_str(), trace.seed),
+        Work::Explore | Work::Find => (resolved.explorer.as_str(), settings.seed),
     };
     let mut options = resolved.options();
-    if let Work::Replay(trace, _) = &work {
+    if let Work::Replay(trace) = work {
         options.granularity = trace.granularity;
         (options.end, options.waiting, options.max_steps, options.seed) =
             (trace.end, trace.waiting, trace.max_steps, trace.seed);
@@ -258,54 +263,49 @@ fn work(setup: &Setup<'_, '_>, own: Option<&dyn OwnExplorer>, explorer: &str, wo
             others: others.filter_map(|other| registry::by_name(other, seed)).collect(),
             expect: resolved.config.expect,
         };
-        let explorer = match own.filter(|own| own.name() == explorer) {
+        let explorer = match setup.own_explorer.filter(|own| own.name() == explorer) {
             Some(own) => own.make(seed),
-            None => registry::by_name(explorer, seed)?,
+            None => registry::by_name(explorer, seed).ok_or_else(|| unknown_explorer(explorer))?,
         };
-        Some(session.run(&explorer))
+        Ok(run(&mut session, &explorer))
     })
 }
 
-fn check<'b>(checker: &Checker, own: Option<&dyn OwnExplorer>, body: &'b Body<'b>, todo: Work) -> Report {
-    let explorer = own.map_or(checker.config.explorer, OwnExplorer::name);
-    match by_itself(checker, own, explorer, body, todo) {
-        Some(Done::Explored(report)) => report,
-        Some(Done::Replayed(_) | Done::Inspected(_)) => crate::bug!("explored, got something else"),
-        None => panic!("{}", unknown_explorer(explorer)),
-    }
+#[expect(clippy::redundant_closure_for_method_calls, reason = "the method would fix the lifetimes of the session")]
+fn check<'b>(checker: &Checker, own: Option<&dyn OwnExplorer>, body: &'b Body<'b>, work: Work<'_>) -> Report {
+    by_itself(checker, own, body, work, |session, explorer| session.explore(explorer))
 }
 
 fn replay<'b>(checker: &Checker, trace: &Trace, body: &'b Body<'b>) -> Trace {
-    let todo = Work::Replay(Box::new(trace.clone()), Shown::No);
     // An expected failure is not explained, which would take many more runs.
-    match by_itself(&checker.expect(Expect::Fail), None, &trace.explorer, body, todo) {
-        Some(Done::Replayed(now)) => now.trace,
-        Some(Done::Explored(_) | Done::Inspected(_)) => crate::bug!("replayed, got an exploration"),
-        None => panic!("{}", unknown_explorer(&trace.explorer)),
-    }
+    by_itself(&checker.expect(Expect::Fail), None, body, Work::Replay(trace), |session, explorer| {
+        session.replay(explorer, trace, &Shown::No).trace
+    })
 }
 
 /// Work outside a test: nothing is told to anybody, nothing is saved.
-fn by_itself<'b>(
+fn by_itself<'b, T: Send>(
     checker: &Checker,
-    own: Option<&dyn OwnExplorer>,
-    explorer: &str,
+    own_explorer: Option<&dyn OwnExplorer>,
     body: &'b Body<'b>,
-    todo: Work,
-) -> Option<Done> {
+    work: Work<'_>,
+    run: impl FnOnce(&mut Session<'_, '_>, &AnyExplorer) -> T + Send,
+) -> T {
+    let explorer = own_explorer.map_or(checker.config.explorer, OwnExplorer::name);
     let resolved = Resolved::as_written(explorer, checker.config).unwrap_or_else(|error| panic!("{error}"));
     resolved.fits().unwrap_or_else(|error| panic!("{error}"));
     let setup = Setup {
         body,
         test: TestName { package: "none".to_owned(), krate: "none".to_owned(), path: "checker".to_owned() },
         resolved: &resolved,
+        own_explorer,
         interrupted: &AtomicBool::new(false),
         progress: &|_, _| {},
         prints: Prints::Unwanted,
         on_failure: &|_| {},
         checkpoint: None,
     };
-    work(&setup, own, explorer, todo)
+    with_session(&setup, work, run).unwrap_or_else(|error| panic!("{error}"))
 }
 
 fn unknown_explorer(name: &str) -> ConfigError {

@@ -91,7 +91,7 @@ impl Run<'_, '_> {
 
     /// Finds the execution that a trace stands for in the current program.
     fn follow(&self, resolved: &Resolved, trace: &Trace) -> Result<Replayed, (ErrorKind, String)> {
-        let replay = |trace: &Trace| self.replay(resolved, trace, Shown::No).map_err(|why| (ErrorKind::Invalid, why));
+        let replay = |trace: &Trace| self.replay(resolved, trace, &Shown::No).map_err(|why| (ErrorKind::Invalid, why));
         let mut now = replay(trace)?;
         if let Some(mistake) = now.violation.as_ref().and_then(Violation::own_mistake) {
             return Err((ErrorKind::Invalid, mistake));

@@ -19,7 +19,7 @@ impl Run<'_, '_> {
     /// Answers a replay request.
     pub(super) fn replay_file(&self, resolved: &Resolved, path: &Path) -> Ended {
         let loaded = pin::load(path).map_err(|error| error.to_string());
-        let (now, trace) = match loaded.and_then(|trace| Ok((self.show(resolved, &trace, Shown::Yes)?, trace))) {
+        let (now, trace) = match loaded.and_then(|trace| Ok((self.show(resolved, &trace, &Shown::Yes)?, trace))) {
             Ok(both) => both,
             Err(message) => return self.error(ErrorKind::Invalid, message, None),
         };
@@ -57,7 +57,7 @@ impl Run<'_, '_> {
             Err(error) => return invalid(error.to_string()),
         };
         let stop = variable("DELAY_STOP_AT");
-        let now = match self.show(resolved, &trace, stop.clone().map_or(Shown::Once, Shown::Until)) {
+        let now = match self.show(resolved, &trace, &stop.clone().map_or(Shown::Once, Shown::Until)) {
             Ok(now) => now,
             Err(message) => return invalid(message),
         };
@@ -102,7 +102,7 @@ impl Run<'_, '_> {
         candidates.find(|path| path.exists()).unwrap_or_else(|| path.into())
     }
 
-    fn show(&self, resolved: &Resolved, trace: &Trace, shown: Shown) -> Result<Replayed, String> {
+    fn show(&self, resolved: &Resolved, trace: &Trace, shown: &Shown) -> Result<Replayed, String> {
         let now = self.replay(resolved, trace, shown)?;
         if let Some(repaired) = &now.repaired {
             let problem = repaired.problem().map(|problem| format!("; {problem}")).unwrap_or_default();

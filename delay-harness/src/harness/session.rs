@@ -1,13 +1,6 @@
 //! What a test does with an explorer at hand: explore, confirm, minimise; or replay a trace.
 
-use super::{
-    Checkpoint, Expect, Report,
-    checkpoint::Assumptions,
-    inspect::{Counting, Inspected},
-    plan,
-    quiet::{self, Prints},
-    stepper,
-};
+use super::{Checkpoint, Expect, Report, checkpoint::Assumptions, plan, quiet, quiet::Prints, stepper};
 use crate::replay::{self, Replayed, minimise, repair, story::Story};
 use delay_core::{
     live::{Live, Status, inputs, relies_on_waker, traced},
@@ -27,14 +20,12 @@ use delay_formats::{
 use std::time::Duration;
 
 /// What is asked for.
-#[derive(Debug, Clone)]
-pub(super) enum Work {
+#[derive(Debug, Clone, Copy)]
+pub(super) enum Work<'t> {
     Explore,
     /// Explore, and leave a failure as it was found.
     Find,
-    /// Explore, and check the test itself.
-    Inspect(Counting),
-    Replay(Box<Trace>, Shown),
+    Replay(&'t Trace),
 }
 
 /// Whether a person is to see what a replayed execution prints.
@@ -79,14 +70,6 @@ pub(super) struct Recorded {
     pub(super) relies_on_waker: Option<String>,
 }
 
-/// What came of it.
-#[derive(Debug)]
-pub(super) enum Done {
-    Explored(Report),
-    Inspected(Inspected),
-    Replayed(Replayed),
-}
-
 /// Everything that the work needs but the explorer.
 pub(super) struct Session<'s, 'b> {
     pub(super) program: Program<'b>,
@@ -108,29 +91,15 @@ pub(super) struct Session<'s, 'b> {
     pub(super) budget: Budget<'s>,
     /// Called with each form of a failure, before it is minimised and after.
     pub(super) on_failure: &'s (dyn Fn(&Failure) + Sync),
-    pub(super) work: Work,
+    pub(super) work: Work<'s>,
     pub(super) expect: Expect,
     pub(super) prints: Prints,
     /// Where the search is saved, and what it goes on from.
     pub(super) checkpoint: Option<&'s Checkpoint>,
 }
 
-impl std::fmt::Debug for Session<'_, '_> {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("Session").field("test", &self.test).finish_non_exhaustive()
-    }
-}
-
 impl<'b> Session<'_, 'b> {
-    pub(super) fn run(&mut self, explorer: &AnyExplorer) -> Done {
-        match self.work.clone() {
-            Work::Explore | Work::Find => Done::Explored(self.explore(explorer)),
-            Work::Inspect(counting) => Done::Inspected(self.inspect(explorer, counting)),
-            Work::Replay(trace, shown) => Done::Replayed(self.replay(explorer, &trace, &shown)),
-        }
-    }
-
-    fn replay(&self, explorer: &AnyExplorer, trace: &Trace, shown: &Shown) -> Replayed {
+    pub(super) fn replay(&self, explorer: &AnyExplorer, trace: &Trace, shown: &Shown) -> Replayed {
         let unlimited = self.budget.unlimited();
         let meter = &mut unlimited.meter();
         if *shown == Shown::Once {

@@ -1,17 +1,18 @@
 //! What `#[delay_test]` expands to: replay the pins, explore, save, report, and end as libtest wants.
 
 use super::{
-    Checker, Checkpoint, Done, Failure, Inconclusive, NONDETERMINISM, OwnExplorer, Report, Resolved, Setup, Work,
+    Checker, Checkpoint, Failure, Inconclusive, NONDETERMINISM, OwnExplorer, Report, Resolved, Setup, Work,
     checkpoint::Subject,
-    config::{self, Config, Expect},
+    config,
+    config::{Config, Expect},
     failure,
-    inspect::{Counting, Inspected},
+    inspect::Inspected,
     pins::Pins,
-    problem,
-    quiet::{self, Prints},
+    problem, quiet,
+    quiet::Prints,
     schedule,
     session::Shown,
-    unknown_explorer, warn, work,
+    unknown_explorer, warn, with_session,
 };
 use crate::replay::{Replayed, story::Story};
 use delay_core::live::{Body, statics};
@@ -85,6 +86,7 @@ pub fn run<'b>(test: &Test<'_>, checker: &Checker, pin: &(dyn Fn(&Pin<'_>) + Syn
         manifest_dir: env::var_os("CARGO_MANIFEST_DIR").map_or_else(|| test.manifest_dir.into(), PathBuf::from),
         emitter: &emitter,
         interrupted: &interrupted,
+        progress: &|elapsed, progress| tell_progress(&emitter, &interrupted, elapsed, progress),
         pin,
         own_explorer: test.own_explorer,
         body,
@@ -111,6 +113,7 @@ pub(super) struct Run<'r, 'b> {
     pub(super) manifest_dir: PathBuf,
     pub(super) emitter: &'r Emitter,
     interrupted: &'r AtomicBool,
+    progress: &'r (dyn Fn(Duration, &Progress) + Sync),
     pub(super) pin: &'r (dyn Fn(&Pin<'_>) + Sync),
     own_explorer: Option<&'r dyn OwnExplorer>,
     body: &'b Body<'b>,
@@ -142,7 +145,20 @@ pub(super) fn finished(verdict: VerdictEvent, report: Option<&Report>) -> Finish
     }
 }
 
-impl Run<'_, '_> {
+fn tell_progress(emitter: &Emitter, interrupted: &AtomicBool, elapsed: Duration, progress: &Progress) {
+    if !emitter.is_heard() {
+        return;
+    }
+    // cargo-delay takes the request away to ask for an early end.
+    if env::var_os(REQUEST_ENV).is_some_and(|path| !Path::new(&path).exists()) {
+        interrupted.store(true, Ordering::Relaxed);
+    }
+    let Progress { executions, steps, states, frontier, delays } = *progress;
+    let elapsed_ms = milliseconds(elapsed);
+    emitter.send(Event::Progress(ProgressEvent { executions, steps, states, frontier, delays, elapsed_ms }));
+}
+
+impl<'b> Run<'_, 'b> {
     /// Tells a person, unless cargo-delay does: what it needs for that is in the events.
     pub(super) fn say(&self, text: &str) {
         if !self.emitter.is_heard() {
@@ -176,11 +192,11 @@ impl Run<'_, '_> {
             Err(message) => return self.error(ErrorKind::Invalid, message, None),
         };
         self.tell_terms(&resolved, Some(ErrorKind::Invalid));
-        let counting = match request.map(|request| request.command) {
+        let counts = match request.map(|request| request.command) {
             Some(Command::Replay { trace }) => return self.replay_file(&resolved, Path::new(&trace)),
             Some(Command::Follow { trace, to }) => return self.follow_file(&resolved, trace.as_ref(), to.as_ref()),
-            Some(Command::Reach) => Counting::Yes,
-            Some(Command::Test | Command::Check { .. }) | None => Counting::No,
+            Some(Command::Reach) => true,
+            Some(Command::Test | Command::Check { .. }) | None => false,
         };
         if !self.emitter.is_heard()
             && let Some(ended) = self.replay_by_variable(&resolved)
@@ -199,7 +215,7 @@ impl Run<'_, '_> {
         self.warn_of_unused_pins();
         let pins = self.replay_pins(&resolved);
         self.tell_terms(&resolved, pins.error_if_open(&resolved));
-        let ended = self.explore(&resolved, &pins, checkpoint.as_ref(), counting);
+        let ended = self.explore(&resolved, &pins, checkpoint.as_ref(), counts);
         match pins.problem {
             Some((verdict, message)) if ended.panics_with.is_none() => {
                 Ended { finished: Finished { verdict, ..ended.finished }, panics_with: Some(message) }
@@ -250,48 +266,28 @@ impl Run<'_, '_> {
     }
 
     /// Replays a trace. Fails if its explorer is unknown.
-    pub(super) fn replay(&self, resolved: &Resolved, trace: &Trace, shown: Shown) -> Result<Replayed, String> {
-        match self.work(resolved, &trace.explorer, Work::Replay(Box::new(trace.clone()), shown), &|_| {}, None) {
-            Some(Done::Replayed(now)) => Ok(now),
-            _ => Err(unknown_explorer(&trace.explorer).to_string()),
-        }
+    pub(super) fn replay(&self, resolved: &Resolved, trace: &Trace, shown: &Shown) -> Result<Replayed, String> {
+        with_session(&self.setup(resolved), Work::Replay(trace), |session, explorer| {
+            session.replay(explorer, trace, shown)
+        })
+        .map_err(|error| error.to_string())
     }
 
-    fn work(
-        &self,
-        resolved: &Resolved,
-        explorer: &str,
-        todo: Work,
-        on_failure: &(dyn Fn(&Failure) + Sync),
-        checkpoint: Option<&Checkpoint>,
-    ) -> Option<Done> {
-        let setup = Setup {
+    fn setup<'s>(&'s self, resolved: &'s Resolved) -> Setup<'s, 'b> {
+        Setup {
             body: self.body,
             test: self.name.clone(),
             resolved,
+            own_explorer: self.own_explorer,
             interrupted: self.interrupted,
             prints: self.prints,
-            progress: &|elapsed, progress| self.progress(elapsed, progress),
-            on_failure,
-            checkpoint,
-        };
-        work(&setup, self.own_explorer, explorer, todo)
+            progress: self.progress,
+            on_failure: &|_| {},
+            checkpoint: None,
+        }
     }
 
-    fn progress(&self, elapsed: Duration, progress: &Progress) {
-        if !self.emitter.is_heard() {
-            return;
-        }
-        // cargo-delay takes the request away to ask for an early end.
-        if env::var_os(REQUEST_ENV).is_some_and(|path| !Path::new(&path).exists()) {
-            self.interrupted.store(true, Ordering::Relaxed);
-        }
-        let Progress { executions, steps, states, frontier, delays } = *progress;
-        let elapsed_ms = milliseconds(elapsed);
-        self.emitter.send(Event::Progress(ProgressEvent { executions, steps, states, frontier, delays, elapsed_ms }));
-    }
-
-    fn explore(&self, resolved: &Resolved, pins: &Pins, checkpoint: Option<&Checkpoint>, counting: Counting) -> Ended {
+    fn explore(&self, resolved: &Resolved, pins: &Pins, checkpoint: Option<&Checkpoint>, counts: bool) -> Ended {
         let file = self.trace_file();
         let saved = AtomicBool::new(false);
         let path = || saved.load(Ordering::Relaxed).then_some(file.as_path());
@@ -300,10 +296,12 @@ impl Run<'_, '_> {
             self.tell(failure, &format!("mode {}", resolved.config.mode.name()), path(), pins);
         };
         let is_resumed = checkpoint.is_some_and(Checkpoint::is_resumed);
-        let done = self.work(resolved, &resolved.explorer, Work::Inspect(counting), &on_failure, checkpoint);
-        let Some(Done::Inspected(mut inspected)) = done else {
-            return self.error(ErrorKind::Invalid, unknown_explorer(&resolved.explorer).to_string(), None);
-        };
+        let setup = Setup { on_failure: &on_failure, checkpoint, ..self.setup(resolved) };
+        let mut inspected =
+            match with_session(&setup, Work::Explore, |session, explorer| session.inspect(explorer, counts)) {
+                Ok(inspected) => inspected,
+                Err(error) => return self.error(ErrorKind::Invalid, error.to_string(), None),
+            };
         if let Some(reach) = inspected.reach.take() {
             self.emitter.send(Event::Reach(reach));
         }

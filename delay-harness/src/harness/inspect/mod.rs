@@ -14,13 +14,6 @@ use sampler::Sampler;
 
 const HASH_ORDER: &str = "the cause is the order of a std HashMap or HashSet: use `delay::collections`, or `cargo delay test`, which seeds them";
 
-/// Whether to count what a test reaches.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum Counting {
-    No,
-    Yes,
-}
-
 /// A search, and what the checks around it have shown.
 #[derive(Debug)]
 pub(super) struct Inspected {
@@ -35,7 +28,8 @@ pub(super) struct Inspected {
 }
 
 impl Session<'_, '_> {
-    pub(super) fn inspect(&mut self, explorer: &AnyExplorer, counting: Counting) -> Inspected {
+    /// Explores and checks the test. If it `counts`, it also finds out what the test reaches.
+    pub(super) fn inspect(&mut self, explorer: &AnyExplorer, counts: bool) -> Inspected {
         let initial = self.program;
         let passed_at_first = self.passes_by_default(&initial, explorer) == Some(true);
         let report = self.explore(explorer);
@@ -48,7 +42,7 @@ impl Session<'_, '_> {
         let sampler = || Sampler::new(&self.program, explorer, &self.settings, budget.meter());
         let looks_passed = self.expect == Expect::Pass && report.coverage.doubt(&report.stop).is_none();
         let is_nondeterministic = matches!(report.stop, Stop::Nondeterministic(_));
-        let counts = counting == Counting::Yes && !keeps_state && super::problem(&report.stop).is_none();
+        let counts = counts && !keeps_state && super::problem(&report.stop).is_none();
         let mut seeded = self.program;
         seeded.options.seeds_hashers = true;
         let with_cause = |difference: String| {

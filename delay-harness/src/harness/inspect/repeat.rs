@@ -44,7 +44,7 @@ impl Run<'_, '_> {
         let mut resolved = resolved.clone();
         resolved.config.expect = Expect::Fail;
         for _ in 0..(REPEATED_STEPS_MAX / (trace.steps + 1)).clamp(1, REPEATS_MAX) {
-            let Ok(now) = self.replay(&resolved, trace, Shown::No) else { break };
+            let Ok(now) = self.replay(&resolved, trace, &Shown::No) else { break };
             if now.trace.verdict == Verdict::Pass {
                 return true;
             }
