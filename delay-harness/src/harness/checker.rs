@@ -320,7 +320,7 @@ impl Checker {
     #[cfg(feature = "test-hooks")]
     #[must_use]
     pub const fn clock(mut self, clock: fn() -> Duration) -> Self {
-        self.config.clock = Some(super::config::Clock(clock));
+        self.config.clock = Some(clock);
         self
     }
 

@@ -13,7 +13,7 @@ use delay_formats::{
     protocol::{ErrorKind, INCONCLUSIVE, JOBS_MAX, MODES, Overrides, REDUCTIONS, shard},
     settings::{
         Algorithm, Cache, Clocks, ConfigError, Delta, End, Execution, Fingerprints, Granularity, Inputs, Limits,
-        Panics, Plan, Premises, Reduction, Settings, Shard, Waiting, either,
+        Panics, Plan, Reduction, Settings, Shard, Waiting, either,
         fault::{Faults, Time},
         splits::Splits,
     },
@@ -41,7 +41,7 @@ pub enum Flavor {
 }
 
 /// The settings of one test.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, Copy, Debug)]
 pub(super) struct Config {
     pub(super) explorer: &'static str,
     pub(super) seed: u64,
@@ -88,19 +88,7 @@ pub(super) struct Config {
     #[cfg(feature = "test-hooks")]
     pub(super) wire: Option<delay_core::world::rules::Wire>,
     #[cfg(feature = "test-hooks")]
-    pub(super) clock: Option<Clock>,
-}
-
-/// A test's replacement for the time since the start of a search.
-#[cfg(feature = "test-hooks")]
-#[derive(Clone, Copy, Eq, Debug)]
-pub(super) struct Clock(pub(super) fn() -> Duration);
-
-#[cfg(feature = "test-hooks")]
-impl PartialEq for Clock {
-    fn eq(&self, other: &Self) -> bool {
-        std::ptr::fn_addr_eq(self.0, other.0)
-    }
+    pub(super) clock: Option<fn() -> Duration>,
 }
 
 impl Config {
@@ -246,15 +234,12 @@ impl Resolved {
         let Config { granularity, end, waiting, max_steps, seed, faults, time, skew, temperature, .. } = self.config;
         let nanos = |time: Duration| u64::try_from(time.as_nanos()).unwrap_or(u64::MAX);
         Options {
-            seeds_hashers: false,
-            max_choices: u64::MAX,
             granularity,
             end,
             waiting,
             panics: self.config.panics,
             is_endless: self.config.endless,
             preempts: self.config.reduction == Reduction::None,
-            watches: true,
             poll_seconds: self.settings().limits.time.map_or(limits::POLL_SECONDS_DEFAULT, |time| {
                 ((time.as_secs() / 3).min(1 << 20) as u32).max(limits::POLL_SECONDS_MIN)
             }),
@@ -262,13 +247,10 @@ impl Resolved {
             max_steps,
             seed,
             faults,
-            premises: Premises::default(),
-            premises_are_given: false,
             splits: match self.config.flavor {
                 Flavor::MultiThread => Splits::NONE,
                 Flavor::CurrentThread => Splits::CURRENT_THREAD,
             },
-            patience: u64::MAX,
             time,
             skew: nanos(skew),
             clocks: Clocks { drift: self.config.drift, horizon: self.config.horizon.map(nanos) },
@@ -279,6 +261,7 @@ impl Resolved {
             first_splits: self.config.first_splits,
             #[cfg(feature = "test-hooks")]
             wire: self.config.wire,
+            ..Options::default()
         }
     }
 

@@ -241,7 +241,7 @@ fn with_session<T: Send>(
     on_own_thread(|| {
         let budget = Budget::start(settings.limits, setup.interrupted, setup.progress).within(Room::new(&settings));
         #[cfg(feature = "test-hooks")]
-        let budget = budget.with_clock(resolved.config.clock.map(|clock| clock.0));
+        let budget = budget.with_clock(resolved.config.clock);
         let body = Counted::new(setup.body);
         let is_portfolio = settings.variant == Some(Algorithm::Portfolio);
         let others = PORTFOLIO.into_iter().filter(|other| is_portfolio && *other != explorer);
