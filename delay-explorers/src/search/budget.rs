@@ -246,6 +246,7 @@ impl<'a> Budget<'a> {
 }
 
 /// One worker's view of the budget.
+#[derive(Debug)]
 pub struct Meter<'a> {
     budget: Budget<'a>,
     left: u32,
@@ -255,12 +256,6 @@ pub struct Meter<'a> {
     /// When memory was last looked at, and whether there was too much.
     weighed: Duration,
     is_full: bool,
-}
-
-impl std::fmt::Debug for Meter<'_> {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("Meter").finish_non_exhaustive()
-    }
 }
 
 /// How long the loop may go without looking at the clock and at memory, and how often progress is told.

@@ -41,6 +41,7 @@ use std::{
 ///     checker.check(|| implementation(allowed.clone())).assert_passed();
 /// }
 /// ```
+#[derive(Debug)]
 pub struct Traces<E> {
     graph: Arc<Graph<E>>,
 }
@@ -48,12 +49,6 @@ pub struct Traces<E> {
 impl<E> Clone for Traces<E> {
     fn clone(&self) -> Self {
         Self { graph: Arc::clone(&self.graph) }
-    }
-}
-
-impl<E: fmt::Debug> fmt::Debug for Traces<E> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Traces").field("graph", &self.graph).finish()
     }
 }
 

@@ -237,7 +237,6 @@ fn dependency(file: &str) -> Option<&OsStr> {
 mod tests {
     use super::*;
     use delay_core::live::event::Subject;
-    use std::collections::BTreeSet;
 
     #[test]
     fn long_texts_are_wrapped_and_long_paths_shortened() {
@@ -250,20 +249,7 @@ mod tests {
             site: None,
             subject: Subject::default(),
         };
-        let story = Story {
-            slow: None,
-            stall: None,
-            is_timed_out: false,
-            round: Vec::new(),
-            waits: Vec::new(),
-            violation: None,
-            events: vec![event],
-            turns: Vec::new(),
-            chain: BTreeSet::new(),
-            nearest: None,
-            failing: 0,
-            monitors: Vec::new(),
-        };
+        let story = Story { events: vec![event], ..Story::default() };
         let files = ["src/a/net.rs", "src/b/net.rs", "src/a/mod.rs", "tests/subnet.rs"];
         let table = Table { files: files.map(|file| (file, file)).into(), ..Table::of(&story, 80) };
         assert_eq!(files.map(|file| table.shortest(file)), ["a/net.rs", "b/net.rs", "a/mod.rs", "subnet.rs"]);

@@ -28,7 +28,7 @@ const ROUND_MAX: usize = 12;
 const DEVIATIONS_MAX: usize = 12;
 
 /// An execution with the names and events of a report.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub struct Story {
     /// What was violated.
     pub violation: Option<Violation>,
@@ -107,17 +107,13 @@ impl Story {
         Self {
             is_timed_out: matches!(violation, Some(Violation::Panic { .. } | Violation::Error { .. }))
                 && has_body_timed_out(live),
-            round: Vec::new(),
-            waits: Vec::new(),
             violation,
             events,
             turns: turns.collect(),
             chain,
-            nearest: None,
             slow: live.world().ledger.first_slow_step(),
-            stall: None,
-            failing: 0,
             monitors: live.monitor_states(),
+            ..Self::default()
         }
     }
 
