@@ -3,13 +3,12 @@
 //! Invariant: without a request nothing is claimed. The test is ignored then, and run all the same it makes its observer, so that mistakes in
 //! that show, and says how it is meant to be run.
 
+use super::test::{finished, milliseconds, start};
 use delay_api::record::{self, Checked, Extent, Observer, Verdict};
 use delay_explorers::search::budget::Budget;
 use delay_formats::{
-    protocol::{
-        self, Command, Emitter, ErrorKind, Event, Finding, Finished, REQUEST_ENV, Request, Started, TestRecord,
-        Verdict as VerdictEvent,
-    },
+    protocol,
+    protocol::{Command, Emitter, ErrorKind, Event, Finding, Finished, REQUEST_ENV, Request, Verdict as VerdictEvent},
     settings::Limits,
 };
 use std::{env, panic::resume_unwind, path::Path, sync::atomic::AtomicBool};
@@ -19,14 +18,11 @@ use std::{env, panic::resume_unwind, path::Path, sync::atomic::AtomicBool};
 /// # Panics
 /// If a monitor objects, or nothing could be checked; the payload says so.
 pub fn observe(record: &str, make: fn() -> Observer) {
-    let record = TestRecord::from_text(record).unwrap_or_else(|error| crate::bug!("{error}"));
-    let emitter = Emitter::from_env();
+    let (record, emitter) = start(record);
     let interrupted = AtomicBool::new(false);
     let clock = Budget::start(Limits::default(), &interrupted, &|_, _| {});
-    let test = record.path.clone();
-    emitter.send(Event::Started(Started { version: protocol::VERSION, test, file: record.file, line: record.line }));
     let (verdict, coverage) = answer(&emitter, make);
-    let elapsed_ms = u64::try_from(clock.elapsed().as_millis()).unwrap_or(u64::MAX);
+    let elapsed_ms = milliseconds(clock.elapsed());
     if !emitter.is_heard() {
         println!("{}: {coverage}", record.path);
     }
@@ -35,16 +31,7 @@ pub fn observe(record: &str, make: fn() -> Observer) {
         VerdictEvent::Failed => Some(coverage.clone()),
         VerdictEvent::Passed | VerdictEvent::Unfinished | VerdictEvent::Risk(_) | VerdictEvent::ExpectedFailure => None,
     };
-    emitter.send(Event::Finished(Finished {
-        verdict,
-        coverage,
-        executions: 0,
-        steps: 0,
-        states: 0,
-        elapsed_ms,
-        summary: None,
-        covered: None,
-    }));
+    emitter.send(Event::Finished(Finished { coverage, elapsed_ms, ..finished(verdict, None) }));
     if let Some(message) = message {
         // Not `panic!`: everything a person needs was told; the payload is for libtest.
         resume_unwind(Box::new(format!("{}: {message}", record.path)));

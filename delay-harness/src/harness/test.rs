@@ -25,7 +25,7 @@ use delay_formats::{
     memory,
     protocol::{
         Command, Emitter, ErrorKind, Event, Finding, Finished, Overrides, Progress as ProgressEvent, REQUEST_ENV,
-        Request, Started, Terms, TestRecord, Verdict as VerdictEvent, quoted, suggested,
+        Request, Started, Terms, TestRecord, VERSION, Verdict as VerdictEvent, quoted, suggested,
     },
     settings::{Algorithm, Limits},
     trace::{TestName, Trace, pin, text},
@@ -68,20 +68,12 @@ pub struct Test<'a> {
 /// # Panics
 /// If it fails; the payload holds the violation's text.
 pub fn run<'b>(test: &Test<'_>, checker: &Checker, pin: &(dyn Fn(&Pin<'_>) + Sync), body: &'b Body<'b>) {
-    let record = TestRecord::from_text(test.record).unwrap_or_else(|error| crate::bug!("{error}"));
-    let emitter = Emitter::from_env();
+    let (record, emitter) = start(test.record);
     let interrupted = AtomicBool::new(false);
     let clock = Budget::start(Limits::default(), &interrupted, &|_, _| {});
-    let path = record.path.clone();
-    let prints = Prints::of_test(&path);
-    emitter.send(Event::Started(Started {
-        version: delay_formats::protocol::VERSION,
-        test: path.clone(),
-        file: record.file.clone(),
-        line: record.line,
-    }));
+    let prints = Prints::of_test(&record.path);
     let run = Run {
-        name: TestName { package: record.package, krate: record.krate, path },
+        name: TestName { package: record.package, krate: record.krate, path: record.path },
         place: format!("{}:{}", record.file, record.line),
         manifest_dir: env::var_os("CARGO_MANIFEST_DIR").map_or_else(|| test.manifest_dir.into(), PathBuf::from),
         emitter: &emitter,
@@ -106,6 +98,15 @@ pub fn run<'b>(test: &Test<'_>, checker: &Checker, pin: &(dyn Fn(&Pin<'_>) + Syn
     }
 }
 
+/// Reads the record of a test, and tells cargo-delay that it has started.
+pub(super) fn start(record: &str) -> (TestRecord, Emitter) {
+    let record = TestRecord::from_text(record).unwrap_or_else(|error| crate::bug!("{error}"));
+    let emitter = Emitter::from_env();
+    let (test, file) = (record.path.clone(), record.file.clone());
+    emitter.send(Event::Started(Started { version: VERSION, test, file, line: record.line }));
+    (record, emitter)
+}
+
 pub(super) struct Run<'r, 'b> {
     pub(super) name: TestName,
     /// `file:line` of the test.
@@ -126,7 +127,7 @@ pub(super) struct Ended {
     pub(super) panics_with: Option<String>,
 }
 
-fn milliseconds(time: Duration) -> u64 {
+pub(super) fn milliseconds(time: Duration) -> u64 {
     u64::try_from(time.as_millis()).unwrap_or(u64::MAX)
 }
 
