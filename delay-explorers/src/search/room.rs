@@ -69,15 +69,10 @@ impl Room {
     /// Whether no further search has room, although the last one has been freed.
     pub fn stays_full(&self) -> bool {
         if self.is_beyond(2) {
-            give_back();
+            platform::trim_heap();
         }
         self.is_beyond(3)
     }
-}
-
-/// Hands freed memory back to the system.
-pub fn give_back() {
-    platform::trim_heap();
 }
 
 /// The minor page faults of this process or thread; 0 where they are unknown.

@@ -22,6 +22,7 @@ use std::{
     sync::Once,
     time::Duration,
 };
+pub(super) use streams::aloud;
 
 /// Most of what an execution prints that is shown, in bytes.
 const SHOWN_BYTES_MAX: u64 = 64 << 10;
@@ -119,11 +120,6 @@ pub(super) fn unprinted<R>(f: impl FnOnce() -> R) -> std::thread::Result<R> {
     let result = catch_unwind(AssertUnwindSafe(f));
     MUTED.set(false);
     result
-}
-
-/// Runs `f` with the streams as they were before they were silenced.
-pub(super) fn aloud<R>(f: impl FnOnce() -> R) -> R {
-    streams::aloud(f)
 }
 
 /// Puts a hook below that of live executions, which keeps the panics of quiet ones to itself and passes on the rest: they

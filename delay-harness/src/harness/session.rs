@@ -3,12 +3,12 @@
 use super::{Checkpoint, Expect, Report, checkpoint::Assumptions, plan, quiet, quiet::Prints, stepper};
 use crate::replay::{self, Replayed, minimise, repair, story::Story};
 use delay_core::{
-    live::{Live, Status, inputs, relies_on_waker, traced},
+    live::{Live, Status, inputs, native::platform, relies_on_waker, traced},
     world::Choice,
 };
 use delay_explorers::{
     any::AnyExplorer,
-    search::{Context, Program, Ran, budget::Budget, room, run, saved::Saved},
+    search::{Context, Program, Ran, budget::Budget, run, saved::Saved},
 };
 use delay_formats::{
     coverage::OutOfMemory,
@@ -165,7 +165,7 @@ impl<'b> Session<'_, 'b> {
 
     /// Where the memory has gone; none if it was `max_cache` that stopped the search. The search is freed by now, so what stays is the program's.
     fn out_of_memory(&self) -> Option<OutOfMemory> {
-        room::give_back();
+        platform::trim_heap();
         let (room, executions) = (self.budget.room(), (self.executions)().max(1));
         let (limit, left) = (room.bytes()?, room.taken().saturating_sub(inputs::term_bytes() as u64));
         let leaked = (left > limit / 3).then_some(left / executions);

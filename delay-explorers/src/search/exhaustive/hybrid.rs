@@ -7,10 +7,11 @@
 
 use super::{frontier::Frontier, turns};
 use crate::search::{
-    Context, Outcome, room,
+    Context, Outcome,
     sampling::ss,
     saved::{Keep, Sampled},
 };
+use delay_core::live::native::platform;
 use delay_formats::{
     settings::Settings,
     verdict::{Conclusion::Finished, Stop},
@@ -54,7 +55,7 @@ fn exhaustive(context: &Context<'_, '_>, keep: &Keep<'_>) -> Result<Sampled, Out
         return Err(Outcome { coverage, stop });
     }
     drop(frontiers);
-    room::give_back();
+    platform::trim_heap();
     coverage.sampled_frontier = starts.len() as u64;
     let before = Some(Box::new(coverage.clone()));
     Ok(Sampled { before, ..Sampled::from_starts(coverage, starts) })
