@@ -26,6 +26,7 @@ use crate::{
     verdict::{DeadEnd, Forever, Lasso},
 };
 pub use error::{TraceError, TraceErrorKind};
+use serde::{Deserialize, Serialize};
 use std::fmt;
 pub use value::{end_word, granularity_word, waiting_word};
 
@@ -94,7 +95,7 @@ impl Trace {
 }
 
 /// What people and tools call a test.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 pub struct TestName {
     /// The package that holds it.
     pub package: String,

@@ -3,10 +3,7 @@
 //! Precedence: flag (through the request) > `DELAY_*` variable > attribute > default. For `inconclusive` the attribute comes
 //! first, as with lints.
 
-use super::{
-    Inconclusive,
-    checkpoint::{self, Found, Place},
-};
+use super::{Inconclusive, checkpoint, checkpoint::Place};
 use delay_core::live::Options;
 use delay_formats::{
     limits, numbers,
@@ -307,7 +304,7 @@ fn place(variables: &Overrides, overrides: &Overrides) -> Result<Option<Place>, 
     Ok(Some(Place {
         directory: checkpoint::directory(directory),
         every: every.unwrap_or(Duration::from_secs(limits::CHECKPOINT_DEFAULT_SECONDS)),
-        found: if is_resumed { Found::Resumed } else { Found::Refused },
+        resumes: is_resumed,
     }))
 }
 

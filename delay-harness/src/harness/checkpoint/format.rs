@@ -15,7 +15,7 @@ use delay_explorers::search::{
 };
 use delay_formats::{
     coverage::Coverage,
-    protocol::{Covered, Shard},
+    protocol::Covered,
     settings::{Fates, Fingerprints, Premises, splits::Splits},
     trace::temporary,
     verdict::Stop,
@@ -23,9 +23,8 @@ use delay_formats::{
 use serde::{Deserialize, Serialize};
 use std::{
     borrow::Cow,
-    collections::BTreeMap,
-    env, fmt, fs,
-    io::{self, BufReader, BufWriter, Read, Seek, SeekFrom, Write},
+    env, fmt, fs, io,
+    io::{BufReader, BufWriter, Read, Seek, SeekFrom, Write},
     path::Path,
 };
 
@@ -34,41 +33,29 @@ const VERSION: u32 = 9;
 const HEADER_BYTES: u64 = 8 + 4 + 8 + 4;
 
 /// What a checkpoint is of.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 pub(super) struct Head {
-    /// Package, crate, path.
-    pub(super) test: [String; 3],
-    pub(super) settings: BTreeMap<String, String>,
-    pub(super) shard: Shard,
-    pub(super) binary: Binary,
+    pub(super) subject: Subject,
+    pub(super) binary: Digest,
 }
 
-impl Head {
-    pub(super) fn of(subject: &Subject, binary: Binary) -> Self {
-        let Subject { test, settings, shard } = subject.clone();
-        Self { test: [test.package, test.krate, test.path], settings, shard, binary }
-    }
-}
-
-/// What tells test binaries apart.
+/// What tells test binaries apart, and a checkpoint from a damaged one.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub(super) struct Binary {
+pub(super) struct Digest {
     bytes: u64,
     pub(super) checksum: u32,
 }
 
-impl Binary {
-    /// Of the running one.
+impl Digest {
+    /// Of the running binary.
     pub(super) fn own() -> io::Result<Self> {
-        let (bytes, checksum) = digest(fs::File::open(env::current_exe()?)?)?;
-        Ok(Self { bytes, checksum })
+        Self::of(fs::File::open(env::current_exe()?)?)
     }
-}
 
-/// The number of bytes that are left, and their checksum.
-fn digest(from: impl Read) -> io::Result<(u64, u32)> {
-    let mut from = Crc32cReader::new(from);
-    Ok((io::copy(&mut from, &mut io::sink())?, from.crc32c()))
+    fn of(from: impl Read) -> io::Result<Self> {
+        let mut from = Crc32cReader::new(from);
+        Ok(Self { bytes: io::copy(&mut from, &mut io::sink())?, checksum: from.crc32c() })
+    }
 }
 
 /// A checkpoint but for its fingerprints, which may take too much memory to be copied.
@@ -173,7 +160,7 @@ impl<'s> Front<'s> {
 
 fn to_json(coverage: &Coverage, head: &Head) -> Json {
     // Why it stopped is not known: it goes on.
-    let covered = coverage.to_wire(&Stop::Interrupted, head.settings.clone());
+    let covered = coverage.to_wire(&Stop::Interrupted, head.subject.settings.clone());
     serde_json::to_string(&covered).unwrap_or_else(|error| crate::bug!("what was covered is no JSON: {error}"))
 }
 
@@ -222,10 +209,10 @@ fn verify(from: &mut impl Read) -> Result<(), FormatError> {
         return Err(FormatError::Version(word(8)));
     }
     let bytes = u64::from(word(12)) | u64::from(word(16)) << 32;
-    match digest(from)? {
-        (length, _) if length < bytes => Err(FormatError::CutShort),
-        found if found != (bytes, word(20)) => Err(FormatError::Damaged),
-        _ => Ok(()),
+    match Digest::of(from)? {
+        found if found.bytes < bytes => Err(FormatError::CutShort),
+        found if found == (Digest { bytes, checksum: word(20) }) => Ok(()),
+        _ => Err(FormatError::Damaged),
     }
 }
 

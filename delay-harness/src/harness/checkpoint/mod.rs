@@ -18,6 +18,7 @@ use delay_formats::{
     trace::{TestName, pin, temporary},
 };
 use format::Head;
+use serde::{Deserialize, Serialize};
 use std::{
     collections::BTreeMap,
     env, io,
@@ -36,21 +37,12 @@ pub(super) struct Place {
     pub(super) directory: PathBuf,
     /// How often.
     pub(super) every: Duration,
-    /// What to do with what lies there.
-    pub(super) found: Found,
-}
-
-/// What to do with a checkpoint that lies where one is to be saved.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum Found {
-    /// It is gone on from; without one, the search begins.
-    Resumed,
-    /// It is an error: a search that took long is not to be lost by a mistake.
-    Refused,
+    /// A checkpoint that lies there is gone on from. Otherwise it is an error: a search that took long is not to be lost by a mistake.
+    pub(super) resumes: bool,
 }
 
 /// What a checkpoint must be of.
-#[derive(Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub(super) struct Subject {
     pub(super) test: TestName,
     pub(super) settings: BTreeMap<String, String>,
@@ -84,20 +76,17 @@ impl Checkpoint {
     pub(super) fn open(place: &Place, subject: &Subject) -> Result<Self, String> {
         let path = place.directory.join(&subject.test.package).join(file_name(subject));
         let shown = path.display();
-        let found = match (place.found, path.exists()) {
-            (Found::Refused, true) => {
-                return Err(format!(
-                    "there is a checkpoint of this test already: {shown}\n  --resume (DELAY_RESUME=1) goes on from it; to begin anew, remove it"
-                ));
-            }
-            (Found::Refused | Found::Resumed, false) => None,
-            (Found::Resumed, true) => Some(
-                format::load(&path).map_err(|error| format!("cannot go on from the checkpoint {shown}: {error}"))?,
-            ),
-        };
-        let binary = format::Binary::own()
+        let exists = path.exists();
+        if exists && !place.resumes {
+            return Err(format!(
+                "there is a checkpoint of this test already: {shown}\n  --resume (DELAY_RESUME=1) goes on from it; to begin anew, remove it"
+            ));
+        }
+        let found = exists.then(|| format::load(&path)).transpose();
+        let found = found.map_err(|error| format!("cannot go on from the checkpoint {shown}: {error}"))?;
+        let binary = format::Digest::own()
             .map_err(|error| format!("cannot save a checkpoint to {shown}: the test binary cannot be read: {error}"))?;
-        let head = Head::of(subject, binary);
+        let head = Head { subject: subject.clone(), binary };
         if let Some((then, _, _)) = &found {
             is_of(&path, then, &head)?;
         }
@@ -111,11 +100,10 @@ impl Checkpoint {
     /// What a person has to know before the search.
     pub(super) fn greeting(&self, place: &Place) -> Option<String> {
         let path = self.path.display();
-        match (place.found, self.is_resumed()) {
-            (Found::Resumed, true) => Some(format!("goes on from the checkpoint {path}")),
-            (Found::Resumed, false) => Some(format!("begins: there is no checkpoint {path} yet")),
-            (Found::Refused, _) => None,
+        if self.is_resumed() {
+            return Some(format!("goes on from the checkpoint {path}"));
         }
+        place.resumes.then(|| format!("begins: there is no checkpoint {path} yet"))
     }
 
     /// Whether there is something to go on from.
@@ -161,27 +149,29 @@ fn file_name(subject: &Subject) -> String {
 
 /// Whether a checkpoint is of this search.
 fn is_of(path: &Path, then: &Head, now: &Head) -> Result<(), String> {
-    let path = path.display();
+    let (path, is_same_binary) = (path.display(), then.binary == now.binary);
+    let (then, now) = (&then.subject, &now.subject);
     let other = |what: &str, then: String, now: String| {
         Err(format!(
             "the checkpoint {path} is of another search: {what} was {then}, now it is {now}\n  search with what it was, or remove the file to begin anew"
         ))
     };
     if then.test != now.test {
-        return other("the test", then.test.join("::"), now.test.join("::"));
+        let name = |test: &TestName| format!("{}::{}::{}", test.package, test.krate, test.path);
+        return other("the test", name(&then.test), name(&now.test));
     }
     if then.shard != now.shard {
         return other("the shard", then.shard.to_string(), now.shard.to_string());
     }
     let names = then.settings.keys().chain(now.settings.keys()).filter(|name| !FREE.contains(&name.as_str()));
-    let value = |head: &Head, name: &String| head.settings.get(name).map_or("not set", String::as_str).to_owned();
+    let value = |of: &Subject, name: &String| of.settings.get(name).map_or("not set", String::as_str).to_owned();
     for name in names {
         let (was, is) = (value(then, name), value(now, name));
         if was != is {
             return other(&format!("the setting {name}"), was, is);
         }
     }
-    if then.binary != now.binary {
+    if !is_same_binary {
         return Err(format!(
             "the test binary is another one than when the checkpoint {path} was saved: what was visited then says nothing of it\n  go on with that binary, or remove the file to begin anew"
         ));

@@ -28,8 +28,8 @@ fn subject() -> Subject {
     }
 }
 
-fn place(directory: &Path, found: Found) -> Place {
-    Place { directory: directory.to_owned(), every: Duration::ZERO, found }
+fn place(directory: &Path, resumes: bool) -> Place {
+    Place { directory: directory.to_owned(), every: Duration::ZERO, resumes }
 }
 
 fn entry(number: u32) -> Entry {
@@ -85,7 +85,7 @@ const ASSUMPTIONS: Assumptions =
 
 /// Opens a checkpoint in a directory, to go on from it.
 fn open(directory: &Path, subject: &Subject) -> Result<Checkpoint, String> {
-    Checkpoint::open(&place(directory, Found::Resumed), subject)
+    Checkpoint::open(&place(directory, true), subject)
 }
 
 /// The file of a checkpoint that was saved in a directory.
@@ -196,9 +196,9 @@ fn a_checkpoint_of_another_search_is_refused() {
 fn a_checkpoint_of_another_binary_is_refused() {
     let directory = tempfile::tempdir().unwrap();
     let path = saved(directory.path(), &sampling());
-    let mut binary = Binary::own().unwrap();
+    let mut binary = Digest::own().unwrap();
     binary.checksum ^= 1;
-    save(&path, &Head::of(&subject(), binary), &ASSUMPTIONS, &sampling()).unwrap();
+    save(&path, &Head { subject: subject(), binary }, &ASSUMPTIONS, &sampling()).unwrap();
     let error = open(directory.path(), &subject()).unwrap_err();
     assert!(error.starts_with("the test binary is another one than when the checkpoint"), "{error}");
 }
@@ -206,7 +206,7 @@ fn a_checkpoint_of_another_binary_is_refused() {
 #[test]
 fn what_took_long_is_not_overwritten_by_mistake() {
     let directory = tempfile::tempdir().unwrap();
-    let anew = || Checkpoint::open(&place(directory.path(), Found::Refused), &subject());
+    let anew = || Checkpoint::open(&place(directory.path(), false), &subject());
     assert!(!anew().unwrap().is_resumed());
     saved(directory.path(), &sampling());
     let error = anew().unwrap_err();
