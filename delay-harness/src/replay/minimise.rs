@@ -3,14 +3,16 @@
 //! Source: delta debugging over the deviations, after a search that is exact where it fits its bound: SES below the
 //! finding's number of delays.
 
-use super::{confirm, reorder::reorder, untangle::untangle};
-use delay_core::live::Options;
+use super::{reorder::reorder, untangle::untangle};
+use delay_core::live::{Options, Status};
 use delay_explorers::{
     any::AnyExplorer,
     search::{
-        Program,
+        Program, Ran,
         budget::{Budget, Meter},
+        finding,
         liveness::dead_end::Walks,
+        run,
         saved::Keep,
         search,
     },
@@ -74,11 +76,14 @@ struct Smaller<'x, 'b> {
 }
 
 impl Smaller<'_, '_> {
+    /// Runs a candidate. None if it does not show the same violation.
     fn attempt(&mut self, deviations: &[Deviation]) -> Option<Finding> {
         if self.meter.is_spent() {
             return None;
         }
-        confirm(&mut self.live, self.explorer, deviations, &self.best, &mut self.meter)
+        let ran = run(&mut self.live, self.explorer, deviations, None, &mut self.meter);
+        let violation = self.live.violation().filter(|_| ran == Ran::Through(Status::Violated))?;
+        violation.is_like(&self.best.violation).then(|| finding(&self.live, deviations.to_vec()))
     }
 
     /// Leaves out deviations, ever fewer at a time.

@@ -12,11 +12,12 @@ mod untangle;
 use delay_core::live::{Live, Status};
 use delay_explorers::{
     any::AnyExplorer,
-    search::{Ran, budget::Meter, execution::driven::Position, finding, liveness::dead_end::Walks, run},
+    search::{Ran, budget::Meter, execution::driven::Position, liveness::dead_end::Walks, run},
 };
 use delay_formats::{
-    trace::{self, Line, Trace, Verdict},
-    verdict::{DeadEnd, Deviation, Finding, Violation},
+    trace,
+    trace::{Line, Trace, Verdict},
+    verdict::{DeadEnd, Deviation, Violation},
 };
 use story::Story;
 
@@ -157,17 +158,4 @@ pub fn first_event_difference(then: &[Line], now: &[Line]) -> Option<(u64, Strin
     let at = (0..then.len().max(now.len())).find(|at| then.get(*at) != now.get(*at))?;
     let step = now.get(at).or(then.get(at)).map_or(0, |line| line.step);
     Some((step, words(then.get(at)), words(now.get(at))))
-}
-
-/// Runs a finding once more. None if it does not show the same violation again.
-pub fn confirm(
-    live: &mut Live<'_>,
-    explorer: &AnyExplorer,
-    deviations: &[Deviation],
-    like: &Finding,
-    meter: &mut Meter<'_>,
-) -> Option<Finding> {
-    let ran = run(live, explorer, deviations, None, meter);
-    let violation = live.violation().filter(|_| ran == Ran::Through(Status::Violated))?;
-    violation.is_like(&like.violation).then(|| finding(live, deviations.to_vec()))
 }
