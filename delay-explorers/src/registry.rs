@@ -23,34 +23,13 @@ pub fn by_name(name: &str, seed: u64) -> Option<AnyExplorer> {
     })
 }
 
-const fn same(a: &str, b: &str) -> bool {
-    let (a, b) = (a.as_bytes(), b.as_bytes());
-    if a.len() != b.len() {
-        return false;
-    }
-    let mut at = 0;
-    while at < a.len() {
-        if a[at] != b[at] {
-            return false;
-        }
-        at += 1;
-    }
-    true
-}
-
 /// Checks an explorer's name at compile time.
 ///
 /// # Panics
 /// If there is no such explorer.
 pub const fn known_explorer(name: &str) {
-    let mut at = 0;
-    while at < NAMES.len() {
-        if same(name, NAMES[at]) {
-            return;
-        }
-        at += 1;
-    }
-    panic!(
+    assert!(
+        matches!(name.as_bytes(), b"rtc" | b"rr" | b"prr" | b"ordered" | b"rtc-recv"),
         "unknown explorer: expected one of \"rtc\", \"rr\", \"prr\", \"ordered\", \"rtc-recv\", or an expression of your own type"
     );
 }

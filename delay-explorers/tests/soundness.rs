@@ -2,6 +2,7 @@
 
 use delay_core::{explorer::Explorer, soundness};
 use delay_explorers::{
+    known_explorer,
     ordered::Ordered,
     probabilistic::ProbabilisticRoundRobin,
     registry::NAMES,
@@ -19,6 +20,7 @@ fn is_sound<E: Explorer>(make: impl Fn() -> E) {
 #[test]
 fn every_explorer_of_the_registry_is_sound() {
     for name in NAMES {
+        known_explorer(name);
         match name {
             "rtc" => is_sound(RunToCompletion::default),
             "rr" => is_sound(RoundRobin::default),
