@@ -129,11 +129,7 @@ impl Audit {
 
     fn keep(&mut self, hit: Hit) {
         if self.hits.len() == HITS_MAX {
-            let mut kept = 0;
-            self.hits.retain(|_| {
-                kept += 1;
-                kept % 2 == 0
-            });
+            self.hits = self.hits.drain(..).skip(1).step_by(2).collect();
             self.stride *= 2;
         }
         self.hits.push(hit);

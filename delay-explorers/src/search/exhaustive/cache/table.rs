@@ -42,14 +42,8 @@ impl Memory {
 
     /// Takes the bytes of so many slots, or what is left. In slots.
     fn take(&self, slots: u64, bytes: u64) -> u64 {
-        let mut left = self.0.load(Relaxed);
-        loop {
-            let taken = slots.min(left / bytes);
-            match self.0.compare_exchange(left, left - taken * bytes, Relaxed, Relaxed) {
-                Ok(_) => return taken,
-                Err(other) => left = other,
-            }
-        }
+        let taken = |left: u64| slots.min(left / bytes);
+        self.0.fetch_update(Relaxed, Relaxed, |left| Some(left - taken(left) * bytes)).map_or(0, taken)
     }
 }
 
@@ -227,16 +221,10 @@ impl<const KEY: usize, const WORDS: usize> Access<KEY, WORDS> {
                 return true;
             }
             let limit = held(self.slots.as_ref()).limit();
-            let mut claimed = self.shared.claimed.load(Relaxed);
-            while claimed < limit {
-                let more = CLAIM.min(limit - claimed);
-                match self.shared.claimed.compare_exchange(claimed, claimed + more, Relaxed, Relaxed) {
-                    Ok(_) => {
-                        self.claims = more;
-                        return true;
-                    }
-                    Err(other) => claimed = other,
-                }
+            let raised = |claimed: u64| (claimed < limit).then(|| limit.min(claimed + CLAIM));
+            if let Ok(claimed) = self.shared.claimed.fetch_update(Relaxed, Relaxed, raised) {
+                self.claims = CLAIM.min(limit - claimed);
+                return true;
             }
             if !self.grow() {
                 return false;
