@@ -3,7 +3,7 @@
 //! Precedence: flag (through the request) > `DELAY_*` variable > attribute > default. For `inconclusive` the attribute comes
 //! first, as with lints.
 
-use super::{Inconclusive, checkpoint, checkpoint::Place};
+use super::{Inconclusive, checkpoint, checkpoint::Place, test::milliseconds};
 use delay_core::live::Options;
 use delay_formats::{
     limits, numbers,
@@ -358,20 +358,10 @@ pub(super) fn variable(name: &str) -> Option<String> {
 
 fn from_env() -> Result<Overrides, ConfigError> {
     let time = |name: &str| {
-        let milliseconds = |time: Duration| u64::try_from(time.as_millis()).unwrap_or(u64::MAX);
-        let read = |text: String| {
-            let parsed = parse_duration(&text).map(milliseconds);
-            parsed.ok_or_else(|| ConfigError::new(name, &text, "a time such as \"500ms\", \"10s\", \"5m\" or \"1h\""))
-        };
-        variable(name).map(read).transpose()
+        let expected = "a time such as \"500ms\", \"10s\", \"5m\" or \"1h\"";
+        parsed(name, expected, |text| parse_duration(text).map(milliseconds))
     };
-    let resume = variable("DELAY_RESUME").map(|text| match text.as_str() {
-        "1" => Ok(true),
-        "0" => Ok(false),
-        _ => Err(ConfigError::new("DELAY_RESUME", &text, "1 to go on from a checkpoint, or 0")),
-    });
-    let shard = variable("DELAY_SHARD")
-        .map(|text| text.parse().map_err(|_| ConfigError::new("DELAY_SHARD", &text, shard::EXPECTED)));
+    let switch = |text: &str| matches!(text, "0" | "1").then_some(text == "1");
     Ok(Overrides {
         explorer: variable("DELAY_EXPLORER"),
         mode: word("DELAY_MODE", &MODES)?,
@@ -387,18 +377,21 @@ fn from_env() -> Result<Overrides, ConfigError> {
         fingerprints: number("DELAY_FINGERPRINTS", 0, u64::from(u32::MAX))?,
         max_steps: number("DELAY_MAX_STEPS", 1, u64::from(u32::MAX))?,
         jobs: number("DELAY_JOBS", 1, u64::from(JOBS_MAX))?,
-        shard: shard.transpose()?,
+        shard: parsed("DELAY_SHARD", shard::EXPECTED, |text| text.parse().ok())?,
         checkpoint: variable("DELAY_CHECKPOINT"),
         checkpoint_every_ms: time("DELAY_CHECKPOINT_EVERY")?,
-        resume: resume.transpose()?,
+        resume: parsed("DELAY_RESUME", "1 to go on from a checkpoint, or 0", switch)?,
         inconclusive: word("DELAY_INCONCLUSIVE", &INCONCLUSIVE)?,
     })
 }
 
 fn size(name: &str) -> Result<Option<u64>, ConfigError> {
-    let wanted = "a size such as \"64KiB\", \"512MiB\" or \"2GiB\"";
-    let read = |text: String| numbers::parse_bytes(&text).ok_or_else(|| ConfigError::new(name, &text, wanted));
-    variable(name).map(read).transpose()
+    parsed(name, "a size such as \"64KiB\", \"512MiB\" or \"2GiB\"", numbers::parse_bytes)
+}
+
+/// The value of a variable, if it is set.
+fn parsed<T>(name: &str, expected: &str, parse: impl Fn(&str) -> Option<T>) -> Result<Option<T>, ConfigError> {
+    variable(name).map(|text| parse(&text).ok_or_else(|| ConfigError::new(name, &text, expected))).transpose()
 }
 
 fn processes() -> Option<u32> {
@@ -413,8 +406,7 @@ fn nextest_processes(test_threads: Option<&str>) -> u32 {
 }
 
 fn word(name: &str, words: &[&str]) -> Result<Option<String>, ConfigError> {
-    let Some(text) = variable(name) else { return Ok(None) };
-    if words.contains(&text.as_str()) { Ok(Some(text)) } else { Err(ConfigError::new(name, &text, &either(words))) }
+    parsed(name, &either(words), |text| words.contains(&text).then(|| text.to_owned()))
 }
 
 fn number<N: FromStr + TryInto<u64> + Copy>(name: &str, least: u64, most: u64) -> Result<Option<N>, ConfigError> {
