@@ -10,7 +10,7 @@ use crate::{
         liveness::dead_end::Walks,
         sampling::{
             parallel::{Sample, Worker},
-            random::sample,
+            random::{Walk, walk},
             ss::generator,
         },
     },
@@ -45,6 +45,10 @@ fn scout<'b, 's>(mut program: Program<'b>, context: &Context<'s, '_>) -> Worker<
     Worker::new(program, context.settings, &context.budget)
 }
 
+fn sample(worker: &mut Worker<'_, '_>, context: &Context<'_, '_>, number: u64) -> Sample {
+    walk(Walk::UNIFORM, worker, context.explorer, context.settings.seed, number)
+}
+
 /// Adds splits to programs. Before a program's first split it is surveyed, once.
 #[derive(Clone, Debug, Default)]
 pub struct Splitter {
@@ -76,13 +80,13 @@ impl Splitter {
 
 /// Looks at the program without splits. Returns those that it needs, and those that rule others out.
 fn survey(context: &Context<'_, '_>) -> Splits {
-    let Context { mut program, explorer, settings, ref budget } = *context;
+    let Context { mut program, ref budget, .. } = *context;
     // These interrupt no poll.
     (program.options.splits, program.options.premises_are_given) = (program.options.splits.only(Class::Begin), true);
     let mut worker = scout(program, context);
     let mut found = Splits::NONE;
     for number in 0..SURVEYED_MAX {
-        let is_spent = matches!(sample(&mut worker, explorer, settings, number), Sample::Spent(_));
+        let is_spent = matches!(sample(&mut worker, context, number), Sample::Spent(_));
         found.extend(&worker.live.survey());
 
         if is_spent || budget.is_spent() || is_slow(&worker.live) || worker.coverage.transitions > SURVEYED_STEPS_MAX {
@@ -95,25 +99,24 @@ fn survey(context: &Context<'_, '_>) -> Splits {
 
 /// Whether polls of tasks leave thread-locals changed, as one execution shows.
 pub fn changes_locals(context: &Context<'_, '_>) -> bool {
-    let Context { mut program, explorer, settings, .. } = *context;
+    let mut program = context.program;
     if program.options.splits.is_current_thread() {
         return false;
     }
     // A poll that is interrupted would be compared with the start of another.
     program.options.splits = Splits::NONE;
     let mut worker = scout(program, context);
-    matches!(sample(&mut worker, explorer, settings, 0), Sample::Taken) && worker.live.changes_locals()
+    matches!(sample(&mut worker, context, 0), Sample::Taken) && worker.live.changes_locals()
 }
 
 /// Looks for a failure in uniformly random executions, for about so many steps. They can show races on memory that no search sees.
 pub fn probe(context: &Context<'_, '_>, steps: u64) -> Option<Finding> {
-    let Context { program, explorer, settings, ref budget } = *context;
-    let mut worker = scout(program, context);
+    let mut worker = scout(context.program, context);
     for number in 0.. {
-        match sample(&mut worker, explorer, settings, number) {
+        match sample(&mut worker, context, number) {
             Sample::Found(deviations) => return Some(finding(&worker.live, deviations)),
             // An execution without steps never asks the meter.
-            Sample::Taken if worker.coverage.transitions + number < steps && !budget.is_spent() => {}
+            Sample::Taken if worker.coverage.transitions + number < steps && !context.budget.is_spent() => {}
             _ => break,
         }
     }
@@ -122,11 +125,9 @@ pub fn probe(context: &Context<'_, '_>, steps: u64) -> Option<Finding> {
 
 /// Whether the program does the same when it is given the same choices.
 pub fn repeats(context: &Context<'_, '_>) -> bool {
-    let Context { program, explorer, settings, .. } = *context;
-    let mut worker = scout(program, context);
+    let mut worker = scout(context.program, context);
     (0..SURVEYED_MAX).all(|number| {
-        !matches!(sample(&mut worker, explorer, settings, number), Sample::Uncontrolled(_))
-            && again(&mut worker.live).is_ok()
+        !matches!(sample(&mut worker, context, number), Sample::Uncontrolled(_)) && again(&mut worker.live).is_ok()
     })
 }
 

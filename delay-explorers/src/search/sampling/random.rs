@@ -47,7 +47,7 @@ pub(crate) fn search(context: &Context<'_, '_>, keep: &Keep<'_>) -> Outcome {
     let Context { program, explorer, settings, ref budget } = *context;
     let mut worker = Worker::new(program, settings, budget);
     worker.length = length(settings, 0);
-    let sampler = match Sampler::new(settings.algorithm(), explorer, settings, &mut worker) {
+    let sampler = match Sampler::new(settings.algorithm(), explorer, settings.seed, &mut worker) {
         Ok(sampler) => sampler,
         Err(trial) => return worker.outcome(trial),
     };
@@ -67,18 +67,9 @@ pub(crate) fn search(context: &Context<'_, '_>, keep: &Keep<'_>) -> Outcome {
     Outcome { coverage: sampled.coverage, stop }
 }
 
-pub(crate) fn sample(worker: &mut Worker<'_, '_>, explorer: &AnyExplorer, settings: &Settings, number: u64) -> Sample {
-    walk(Walk::UNIFORM, worker, explorer, settings, number)
-}
-
-pub(crate) fn walk(
-    Walk { depth, one_in }: Walk,
-    worker: &mut Worker<'_, '_>,
-    explorer: &AnyExplorer,
-    settings: &Settings,
-    number: u64,
-) -> Sample {
-    let mut random = ss::generator(settings.seed, u32::MAX, number);
+pub(crate) fn walk(shape: Walk, worker: &mut Worker<'_, '_>, explorer: &AnyExplorer, seed: u64, number: u64) -> Sample {
+    let Walk { depth, one_in } = shape;
+    let mut random = ss::generator(seed, u32::MAX, number);
     let mut choices = 0;
     let mut driven = Driven::begin(&mut worker.live, explorer);
     while driven.live.status() == Status::Running && driven.at.steps < depth.min(worker.length) {

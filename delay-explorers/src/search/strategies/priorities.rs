@@ -70,7 +70,7 @@ impl Sampler for Priorities {
 
     fn prepare(&self, worker: &mut Worker<'_, '_>, shared: &mut Shared<'_, '_>) -> Result<Self::State, Sample> {
         worker.length = length(shared, u64::MAX);
-        let sampler = baselines::Sampler::new(self.algorithm, &shared.explorer, &shared.settings, worker)?;
+        let sampler = baselines::Sampler::new(self.algorithm, &shared.explorer, shared.settings.seed, worker)?;
         Ok(if self.is_swarm { sampler.with_swarm() } else { sampler })
     }
 

@@ -23,7 +23,7 @@ use super::{
     swarm::Swarm,
 };
 use crate::any::AnyExplorer;
-use delay_formats::settings::{Algorithm, Settings};
+use delay_formats::settings::Algorithm;
 use pct::Pct;
 use pctcp::Pctcp;
 use pos::Pos;
@@ -36,7 +36,7 @@ use urw::Urw;
 pub(crate) struct Sampler {
     algorithm: Algorithm,
     explorer: AnyExplorer,
-    settings: Settings,
+    seed: u64,
     profile: Profile,
     /// Each sample turns off some kinds of faults, or early timers.
     is_swarm: bool,
@@ -47,16 +47,16 @@ impl Sampler {
     pub(crate) fn new(
         algorithm: Algorithm,
         explorer: &AnyExplorer,
-        settings: &Settings,
+        seed: u64,
         worker: &mut Worker<'_, '_>,
     ) -> Result<Self, Sample> {
         let profile = match algorithm {
             Algorithm::Pct | Algorithm::Pctcp | Algorithm::Urw | Algorithm::Surw | Algorithm::Sparse => {
-                Profile::of(worker, explorer, settings.seed)?
+                Profile::of(worker, explorer, seed)?
             }
             _ => Profile::default(),
         };
-        Ok(Self { algorithm, explorer: explorer.clone(), settings: *settings, profile, is_swarm: false })
+        Ok(Self { algorithm, explorer: explorer.clone(), seed, profile, is_swarm: false })
     }
 
     /// The same algorithm with swarm testing. The walks that go by the explorer's order have none.
@@ -65,11 +65,11 @@ impl Sampler {
     }
 
     pub(crate) fn sample(&self, worker: &mut Worker<'_, '_>, number: u64) -> Sample {
-        let Self { algorithm, ref explorer, ref settings, ref profile, is_swarm } = *self;
-        let random = &mut generator(settings.seed, u32::MAX, number);
+        let Self { algorithm, ref explorer, seed, ref profile, is_swarm } = *self;
+        let random = &mut generator(seed, u32::MAX, number);
         let steps = profile.longest.min(worker.length as usize);
         let swarm = is_swarm.then(|| Swarm::draw(steps, random));
-        let mut walk = |shape| random::walk(shape, worker, explorer, settings, number);
+        let mut walk = |shape| random::walk(shape, worker, explorer, seed, number);
         let executed = match algorithm {
             Algorithm::Random => return walk(Walk::UNIFORM),
             Algorithm::Irs => return walk(Walk { depth: irs::depth(number), ..Walk::UNIFORM }),
