@@ -334,7 +334,7 @@ impl<'a, 'b, V: Visited> Search<'a, 'b, V> {
         }
         self.completed(round.bound, &mut so_far);
         *locked(&self.then) = Then::Halt;
-        locked(&self.races).drain(..).for_each(|races| worker.trail.walk.merge_races(&races));
+        locked(&self.races).drain(..).for_each(|races| worker.trail.walk.assumptions().merge_races(&races));
         worker.trail.is_current()?;
         worker.look_for_lassos(explorer)?;
         *locked(&self.then) = self.next(&round, &so_far);
@@ -348,7 +348,7 @@ impl<'a, 'b, V: Visited> Search<'a, 'b, V> {
         let is_paused = self.is_due_to_save();
         *locked(&self.then) = if is_paused { Then::Round } else { Then::Halt };
         if is_paused {
-            self.save(worker.keep, so_far, worker.names());
+            self.save(worker.keep, so_far, worker.live().names());
             let left = std::mem::take(&mut *locked(&self.unfinished));
             *locked(&self.round) = Arc::new(Round::new(bound, left, sums));
         }

@@ -192,7 +192,7 @@ impl<'b> Trail<'b> {
                 || !self.walk.live().is_learning()
                 || self.walk.live().world().ledger.assumptions.sees_heat()
             {
-                self.walk.assume_no_movers();
+                self.walk.assumptions().assume_movers(None);
                 return Err(Halt::Refuted);
             }
             self.is_current()?;

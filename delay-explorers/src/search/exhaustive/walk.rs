@@ -14,7 +14,7 @@ use delay_core::{
     live::{Footprint, Live, Status, mechanism},
     world::{
         Choice, World,
-        assume::Races,
+        assume::Assumptions,
         state::parts::{Rest, Unit},
     },
 };
@@ -293,14 +293,9 @@ impl<'b> Walk<'b> {
             .map_or_else(|| world.reduction().next_mover(), |numbers| numbers.steps.next_mover(&numbers.state, world))
     }
 
-    /// Adds the uses that another worker has seen.
-    pub(super) fn merge_races(&mut self, races: &Races) {
-        self.live.assumptions().merge_races(races);
-    }
-
-    /// No step is taken for a mover any more.
-    pub(super) fn assume_no_movers(&mut self) {
-        self.live.assumptions().assume_movers(None);
+    /// What the search assumes, which holds wherever the live execution stands.
+    pub(super) fn assumptions(&mut self) -> &mut Assumptions {
+        self.live.assumptions()
     }
 
     /// Whether the last step has left all as it was, as far as that is known.

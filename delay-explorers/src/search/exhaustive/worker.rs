@@ -31,7 +31,6 @@ use crate::{
 };
 use delay_core::{
     live::{Live, Status},
-    name::Order,
     world::assume::Assumption,
 };
 use delay_formats::{
@@ -584,11 +583,6 @@ impl<'s, 'b> Worker<'s, 'b> {
     /// The live execution, wherever it stands.
     pub(super) fn live(&self) -> &Live<'b> {
         self.trail.walk.live()
-    }
-
-    /// The names it knows.
-    pub(super) fn names(&self) -> Order {
-        self.trail.walk.live().names()
     }
 
     /// What it has covered so far.
