@@ -23,7 +23,7 @@ use delay_formats::{
 use serde::{Deserialize, Serialize};
 use std::{
     borrow::Cow,
-    env, fmt, fs, io,
+    env, fs, io,
     io::{BufReader, BufWriter, Read, Seek, SeekFrom, Write},
     path::Path,
 };
@@ -31,6 +31,7 @@ use std::{
 const MAGIC: [u8; 8] = *b"\xdd\x02dlysav";
 const VERSION: u32 = 9;
 const HEADER_BYTES: u64 = 8 + 4 + 8 + 4;
+const CUT_SHORT: &str = "its end is missing";
 
 /// What a checkpoint is of.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -164,19 +165,26 @@ fn to_json(coverage: &Coverage, head: &Head) -> Json {
     serde_json::to_string(&covered).unwrap_or_else(|error| crate::bug!("what was covered is no JSON: {error}"))
 }
 
-fn from_json(text: &str) -> Result<Coverage, FormatError> {
-    let covered: Covered = serde_json::from_str(text).map_err(|_| FormatError::Damaged)?;
-    Coverage::from_wire(covered).map(|(coverage, _)| coverage).map_err(|_| FormatError::Damaged)
+fn from_json(text: &str) -> io::Result<Coverage> {
+    let covered: Covered = serde_json::from_str(text).map_err(|_| damaged())?;
+    Coverage::from_wire(covered).map(|(coverage, _)| coverage).map_err(|_| damaged())
 }
 
 /// Reads a checkpoint: what it is of, what it took for granted, and how far it had come.
-pub(super) fn load(path: &Path) -> Result<(Head, Assumptions, Saved), FormatError> {
+pub(super) fn load(path: &Path) -> Result<(Head, Assumptions, Saved), String> {
+    read(path).map_err(|error| match error.kind() {
+        io::ErrorKind::InvalidData => error.to_string(),
+        _ => format!("it cannot be read: {error}"),
+    })
+}
+
+fn read(path: &Path) -> io::Result<(Head, Assumptions, Saved)> {
     let mut from = BufReader::new(fs::File::open(path)?);
     verify(&mut from)?;
     from.seek(SeekFrom::Start(HEADER_BYTES))?;
     let length = read_word(&mut from)?;
     let Front { head, at_send, reads_clock, splits, covered, search } =
-        postcard::from_bytes(&read_up_to(&mut from, length)?).map_err(|_| FormatError::Damaged)?;
+        postcard::from_bytes(&read_up_to(&mut from, length)?).map_err(|_| damaged())?;
     let coverage = from_json(&covered)?;
     let saved = match search {
         Search::Exhaustive { bound, now, next, names, wide, states, pairs, forgotten } => {
@@ -191,28 +199,32 @@ pub(super) fn load(path: &Path) -> Result<(Head, Assumptions, Saved), FormatErro
         }
     };
     let premises = Premises { fates: if at_send { Fates::AtSend } else { Fates::AtReceive }, reads_clock };
-    let splits = Splits::from_words(&splits).ok_or(FormatError::Damaged)?;
+    let splits = Splits::from_words(&splits).ok_or_else(damaged)?;
     Ok((head, Assumptions { premises, splits }, saved))
 }
 
 /// Reads a whole file, and compares it with its header.
-fn verify(from: &mut impl Read) -> Result<(), FormatError> {
+fn verify(from: &mut impl Read) -> io::Result<()> {
     let header = read_up_to(from, HEADER_BYTES)?;
     if !header.starts_with(&MAGIC) {
-        return Err(FormatError::Foreign);
+        return Err(invalid("it is no checkpoint of delay"));
     }
     if header.len() < HEADER_BYTES as usize {
-        return Err(FormatError::CutShort);
+        return Err(invalid(CUT_SHORT));
     }
     let word = |at: usize| u32::from_le_bytes([header[at], header[at + 1], header[at + 2], header[at + 3]]);
     if word(8) != VERSION {
-        return Err(FormatError::Version(word(8)));
+        let writer = if word(8) > VERSION { "a newer" } else { "another" };
+        return Err(invalid(&format!(
+            "it was written by {writer} delay: version {}; this one reads {VERSION}",
+            word(8)
+        )));
     }
     let bytes = u64::from(word(12)) | u64::from(word(16)) << 32;
     match Digest::of(from)? {
-        found if found.bytes < bytes => Err(FormatError::CutShort),
+        found if found.bytes < bytes => Err(invalid(CUT_SHORT)),
         found if found == (Digest { bytes, checksum: word(20) }) => Ok(()),
-        _ => Err(FormatError::Damaged),
+        _ => Err(damaged()),
     }
 }
 
@@ -229,40 +241,11 @@ fn read_word(from: &mut impl Read) -> io::Result<u64> {
     Ok(u64::from_le_bytes(bytes))
 }
 
-/// A file that is no checkpoint of this version.
-#[derive(Debug)]
-pub(super) enum FormatError {
-    /// It cannot be read.
-    Read(io::Error),
-    /// It is something else.
-    Foreign,
-    /// Written by another version.
-    Version(u32),
-    /// Its end is missing.
-    CutShort,
-    /// It is not what was written.
-    Damaged,
+/// The error for a file that can be read, and is no checkpoint of this version.
+fn invalid(why: &str) -> io::Error {
+    io::Error::new(io::ErrorKind::InvalidData, why)
 }
 
-impl From<io::Error> for FormatError {
-    fn from(error: io::Error) -> Self {
-        Self::Read(error)
-    }
-}
-
-impl fmt::Display for FormatError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Read(error) => write!(f, "it cannot be read: {error}"),
-            Self::Foreign => f.write_str("it is no checkpoint of delay"),
-            Self::Version(found) if *found > VERSION => {
-                write!(f, "it was written by a newer delay: version {found}; this one reads {VERSION}")
-            }
-            Self::Version(found) => {
-                write!(f, "it was written by another delay: version {found}; this one reads {VERSION}")
-            }
-            Self::CutShort => f.write_str("its end is missing"),
-            Self::Damaged => f.write_str("it is damaged: its checksum or its structure is wrong"),
-        }
-    }
+fn damaged() -> io::Error {
+    invalid("it is damaged: its checksum or its structure is wrong")
 }
