@@ -77,6 +77,11 @@ impl<'l, 'b> Driven<'l, 'b> {
         std::iter::from_fn(move || (has_any && cursor.delay(world) == Ok(true)).then(|| cursor.choice()))
     }
 
+    /// All choices, by the delays that they take.
+    pub(crate) fn choices(&self) -> impl Iterator<Item = Choice> {
+        self.first().into_iter().flat_map(|first| std::iter::once(first).chain(self.others()))
+    }
+
     /// Makes a choice; none if there is no such.
     pub fn step(&mut self, choice: Choice) -> Option<()> {
         if self.first()? == choice {

@@ -1,6 +1,9 @@
 //! A few executions at random that tell a search what to assume. They are bounded by counts, so they are the same on every machine.
 
-use super::{cursor::Cursor, driven::Position, run::again};
+use super::{
+    driven::{Driven, Position},
+    run::again,
+};
 use crate::{
     any::AnyExplorer,
     search::{
@@ -187,16 +190,12 @@ fn walk_near(
     path: &[Choice],
     random: &mut SplitMix64,
 ) -> Option<Vec<Deviation>> {
-    let (mut cursor, mut deviations, mut ahead) = (Cursor::before(explorer.clone()), Vec::new(), path.iter().copied());
-    let persists = random.below(5);
-    live.restart();
-    for step in 0..8 * path.len() as u32 + 64 {
-        if live.status() != Status::Running {
-            return Some(deviations);
+    let (mut driven, mut ahead, persists) = (Driven::begin(live, explorer), path.iter().copied(), random.below(5));
+    for _ in 0..8 * path.len() + 64 {
+        if driven.live.status() != Status::Running {
+            return Some(driven.at.deviations);
         }
-        let world = live.world();
-        cursor.tell(world.events());
-        cursor.come_to(world).ok()?;
+        let world = driven.live.world();
         let actor = world.actor();
         let is_interrupted = world.state.tasks.is_live(actor) && world.task(actor).is_interrupted();
         let wanted = match world.state.choosing() {
@@ -206,10 +205,13 @@ fn walk_near(
             None if is_interrupted && random.below(4) < persists => Some(Choice { process: actor, alternative: 0 }),
             None => ahead.find(|choice| choice.alternative < world.state.alternatives_of(choice.process)),
         };
-        let most = if wanted.is_some() { u32::MAX } else { random.below(world.state.choice_count() as usize) as u32 };
-        while Some(cursor.choice()) != wanted && cursor.spent() < most && cursor.delay(world).ok()? {}
-        deviations.extend((cursor.spent() > 0).then_some(Deviation { step, delays: cursor.spent() }));
-        live.step(cursor.choice());
+        match wanted {
+            Some(wanted) => {
+                let choice = driven.choices().find(|it| *it == wanted).or_else(|| driven.choices().last())?;
+                driven.step(choice)?;
+            }
+            None => driven.step_after(random.below(world.state.choice_count() as usize) as u32).ok()?.then_some(())?,
+        }
     }
     None
 }

@@ -51,21 +51,14 @@ pub type Played = (Cue, Cue);
 
 /// Goes to a position.
 pub fn write(driven: &mut Driven<'_, '_>, position: &Position) -> Option<Vec<Cue>> {
-    let mut cues = Vec::new();
-    for _ in 0..position.steps {
-        let world = driven.live.world();
-        let (is_outcome, all) = (world.state.choosing().is_some(), environments_moves(world));
-        driven.follow(position)?;
-        let choice = *driven.live.path().last()?;
-        cues.push(all.into_iter().find(|cue| cue.choice == choice).unwrap_or(Cue { choice, is_outcome, meets: None }));
+    let (mut cues, mut ahead) = (Vec::new(), position.deviations.iter().peekable());
+    for step in 0..position.steps {
+        let delays = ahead.next_if(|next| next.step == step).map_or(0, |next| next.delays);
+        let choice = driven.choices().nth(delays as usize)?;
+        cues.push(Cue::of(driven.live.world(), choice));
+        driven.step(choice)?;
     }
     Some(cues)
-}
-
-fn environments_moves(world: &World) -> Vec<Cue> {
-    let of =
-        |process| (0..world.state.alternatives_of(process)).map(move |alternative| Choice { process, alternative });
-    [Process::CLOCK, Process::FAULTS].into_iter().flat_map(of).map(|choice| Cue::of(world, choice)).collect()
 }
 
 /// Makes the steps that are possible, in order. An explicit choice that has no cue takes its first outcome.

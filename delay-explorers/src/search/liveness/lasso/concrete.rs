@@ -18,7 +18,6 @@ use delay_core::{
     world::Choice,
 };
 use delay_formats::verdict::{Finding, Forever, Lasso};
-use std::iter::once;
 
 /// Goes along a walk. None if the program does not do what the graph says: two states shared a fingerprint.
 pub(super) fn confirm(live: &mut Live<'_>, explorer: &AnyExplorer, graph: &Graph, walk: &Walk) -> Option<Finding> {
@@ -41,7 +40,7 @@ pub(super) fn position(live: &mut Live<'_>, explorer: &AnyExplorer, graph: &Grap
 /// another place now; then it is the one that leads to the same state by the same messages.
 fn follow(driven: &mut Driven<'_, '_>, explorer: &AnyExplorer, graph: &Graph, edge: &Edge) -> Option<()> {
     let before = driven.at.clone();
-    let mut choices: Vec<Choice> = once(driven.first()?).chain(driven.others()).collect();
+    let mut choices: Vec<Choice> = driven.choices().collect();
     choices.sort_by_key(|choice| *choice != edge.choice);
     for (number, choice) in choices.into_iter().enumerate() {
         if number > 0 {
