@@ -260,14 +260,9 @@ impl<'b> Trail<'b> {
         Hit { path: self.walk.path().into(), spent: self.spent.as_slice().into(), explorer }
     }
 
-    /// The last step is kept: so many delays have led to another state. The explorer was told.
+    /// The last step is kept: so many delays have led to another state, which may be on a frontier already. The explorer was told.
     #[inline]
-    pub(super) fn arrive(&mut self, delays: u32) {
-        self.come_to(delays, None);
-    }
-
-    #[inline]
-    fn come_to(&mut self, delays: u32, before: Option<(u32, Node)>) {
+    pub(super) fn arrive(&mut self, delays: u32, before: Option<(u32, Node)>) {
         let length = self.places.len();
         if length == self.explorers.len() {
             self.explorers.push(self.blank.clone());
@@ -282,16 +277,7 @@ impl<'b> Trail<'b> {
     /// The last step is not kept.
     #[inline]
     pub(super) fn undo(&mut self) {
-        let length = self.length();
-        self.walk.back_to(self.places[length].choices as usize);
-        self.forget_spent(length);
-    }
-
-    #[inline]
-    fn forget_spent(&mut self, length: usize) {
-        while self.spent.last().is_some_and(|deviation| deviation.step as usize >= length) {
-            self.spent.pop();
-        }
+        self.back_to(self.length());
     }
 
     /// Takes kept steps back, until so many are left.
@@ -303,7 +289,9 @@ impl<'b> Trail<'b> {
                 self.paths.leave(place.node);
             }
         }
-        self.forget_spent(length);
+        while self.spent.last().is_some_and(|deviation| deviation.step as usize >= length) {
+            self.spent.pop();
+        }
     }
 
     /// A frontier entry will stand here.
@@ -352,7 +340,7 @@ impl<'b> Trail<'b> {
                 return Err(self.diverged_here("a step that it made before", "that it cannot make it"));
             }
             self.tell();
-            self.come_to(delays, Some((number, node)));
+            self.arrive(delays, Some((number, node)));
         }
         self.way = way;
         Ok(())

@@ -488,7 +488,7 @@ impl<'s, 'b> Worker<'s, 'b> {
             self.bound > 0 && self.settings.delta.after(self.bound - 1) > 1 || delays == self.bound,
             "found with exactly the bound's delays"
         );
-        self.trail.arrive(spent);
+        self.trail.arrive(spent, None);
         let frame = self.arrived(state, delays);
         self.stack.push(frame);
     }
