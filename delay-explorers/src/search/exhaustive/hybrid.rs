@@ -20,12 +20,22 @@ use delay_formats::{
 /// Runs SES, then SS.
 pub(crate) fn search(context: &Context<'_, '_>, keep: &Keep<'_>) -> Outcome {
     let settings = context.settings;
-    let mut sampled = match keep.sampled(settings) {
-        Some(sampled) => sampled,
-        None => match exhaustive(context, keep) {
-            Ok(sampled) => sampled,
-            Err(outcome) => return outcome,
-        },
+    let mut sampled = if let Some(sampled) = keep.sampled(settings) {
+        sampled
+    } else {
+        // Half of the time each, unless a budget of states or memory ends the first part earlier.
+        let half = Context { budget: context.budget.until(50), ..*context };
+        let (Outcome { mut coverage, stop }, frontiers) = turns::search(&half, keep);
+        let is_left = frontiers.iter().any(|frontier| !frontier.entries.is_empty());
+        if !is_left || !matches!(stop, Finished(Stop::Time | Stop::States | Stop::Memory)) {
+            return Outcome { coverage, stop };
+        }
+        let waiting = frontiers.iter().flat_map(Frontier::deviations);
+        let starts: Vec<ss::Start> = waiting.map(|(deviations, from)| ss::Start { deviations, from }).collect();
+        drop(frontiers);
+        platform::trim_heap();
+        coverage.sampled_frontier = starts.len() as u64;
+        Sampled { before: Some(Box::new(coverage.clone())), ..Sampled::from_starts(coverage, starts) }
     };
     // What the statement says of states and transitions is the exhaustive part's.
     let Some(visited) = sampled.before.clone() else { crate::bug!("samples from a frontier that nobody left") };
@@ -35,28 +45,4 @@ pub(crate) fn search(context: &Context<'_, '_>, keep: &Keep<'_>) -> Outcome {
     (coverage.bound, coverage.completed_bound) = (visited.bound, visited.completed_bound);
     (coverage.transitions, coverage.executions) = (visited.transitions, visited.executions);
     Outcome { coverage, stop }
-}
-
-/// The first part, and where the second starts.
-///
-/// # Errors
-/// There is no second part: nothing is left, or what was found or noticed ends it.
-#[expect(clippy::result_large_err, reason = "there is one a search, handed on by value")]
-fn exhaustive(context: &Context<'_, '_>, keep: &Keep<'_>) -> Result<Sampled, Outcome> {
-    // Half of the time each, unless a budget of states or memory ends the first part earlier.
-    let half = Context { budget: context.budget.until(50), ..*context };
-    let (Outcome { mut coverage, stop }, frontiers) = turns::search(&half, keep);
-    if !matches!(stop, Finished(Stop::Time | Stop::States | Stop::Memory)) {
-        return Err(Outcome { coverage, stop });
-    }
-    let waiting = frontiers.iter().flat_map(Frontier::deviations);
-    let starts: Vec<ss::Start> = waiting.map(|(deviations, from)| ss::Start { deviations, from }).collect();
-    if starts.is_empty() {
-        return Err(Outcome { coverage, stop });
-    }
-    drop(frontiers);
-    platform::trim_heap();
-    coverage.sampled_frontier = starts.len() as u64;
-    let before = Some(Box::new(coverage.clone()));
-    Ok(Sampled { before, ..Sampled::from_starts(coverage, starts) })
 }
