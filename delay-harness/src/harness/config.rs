@@ -203,7 +203,9 @@ impl Resolved {
             (config.mode, config.plan.samples) = (mode.parse()?, false);
         }
         if let Some(reduction) = reduction {
-            (config.reduction, config.plan.movers) = (parse_reduction(reduction)?, false);
+            let known = Reduction::ALL.into_iter().find(|known| known.name() == reduction);
+            config.reduction = known.ok_or_else(|| ConfigError::new("reduction", reduction, &either(&REDUCTIONS)))?;
+            config.plan.movers = false;
         }
         config.max_delays = max_delays.or(config.max_delays);
         config.seed = seed.unwrap_or(config.seed);
@@ -215,7 +217,9 @@ impl Resolved {
         self.run_memory = max_memory.or(self.run_memory);
         self.processes = processes.or(self.processes);
         if let Some(bits) = fingerprints {
-            config.fingerprints = parse_fingerprints(*bits)?;
+            let known = Fingerprints::ALL.into_iter().find(|known| known.bits() == *bits);
+            config.fingerprints =
+                known.ok_or_else(|| ConfigError::new("fingerprints", &bits.to_string(), "64 or 128"))?;
         }
         if let Some(steps) = max_steps {
             let steps = u32::try_from(*steps).ok().filter(|steps| *steps > 0);
@@ -306,16 +310,6 @@ fn place(variables: &Overrides, overrides: &Overrides) -> Result<Option<Place>, 
         every: every.unwrap_or(Duration::from_secs(limits::CHECKPOINT_DEFAULT_SECONDS)),
         resumes: is_resumed,
     }))
-}
-
-fn parse_fingerprints(bits: u32) -> Result<Fingerprints, ConfigError> {
-    let fingerprints = Fingerprints::ALL.into_iter().find(|fingerprints| fingerprints.bits() == bits);
-    fingerprints.ok_or_else(|| ConfigError::new("fingerprints", &bits.to_string(), "64 or 128"))
-}
-
-fn parse_reduction(text: &str) -> Result<Reduction, ConfigError> {
-    let reduction = Reduction::ALL.into_iter().find(|reduction| reduction.name() == text);
-    reduction.ok_or_else(|| ConfigError::new("reduction", text, &either(&REDUCTIONS)))
 }
 
 /// The variables that work without the command line tool.

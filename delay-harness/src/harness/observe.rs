@@ -4,7 +4,10 @@
 //! that show, and says how it is meant to be run.
 
 use super::test::{finished, milliseconds, start};
-use delay_api::record::{self, Checked, Extent, Observer, Verdict};
+use delay_api::{
+    record,
+    record::{Extent, Observer, Verdict},
+};
 use delay_explorers::search::budget::Budget;
 use delay_formats::{
     protocol,
@@ -61,7 +64,12 @@ fn answer(emitter: &Emitter, make: fn() -> Observer) -> (VerdictEvent, String) {
         Ok(checked) => checked,
         Err(unreadable) => return error(ErrorKind::Invalid, unreadable.to_string()),
     };
-    tell(emitter, &checked);
+    for (title, report) in checked.findings() {
+        emitter.send(Event::Finding(Finding { title, report, trace_path: None, replay: String::new() }));
+    }
+    for text in checked.warnings() {
+        emitter.send(Event::Warning { text });
+    }
     match checked.verdict() {
         Verdict::Holds => (VerdictEvent::Passed, checked.sentences()),
         Verdict::Violated => (VerdictEvent::Failed, checked.sentences()),
@@ -69,14 +77,5 @@ fn answer(emitter: &Emitter, make: fn() -> Observer) -> (VerdictEvent, String) {
             let message = format!("nothing was checked: {}", checked.sentences());
             (VerdictEvent::Error { kind: ErrorKind::Unheard, message }, checked.sentences())
         }
-    }
-}
-
-fn tell(emitter: &Emitter, checked: &Checked) {
-    for (title, report) in checked.findings() {
-        emitter.send(Event::Finding(Finding { title, report, trace_path: None, replay: String::new() }));
-    }
-    for text in checked.warnings() {
-        emitter.send(Event::Warning { text });
     }
 }

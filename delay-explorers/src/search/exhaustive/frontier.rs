@@ -34,7 +34,8 @@ impl Entry {
         Self { node, executed, check: Self::check(state) }
     }
 
-    fn check(state: Fingerprint) -> u32 {
+    /// What an entry keeps of a state's fingerprint.
+    pub(super) fn check(state: Fingerprint) -> u32 {
         (state.short() >> 32) as u32
     }
 
@@ -42,11 +43,6 @@ impl Entry {
     pub(super) fn delays(&self, spent: &[Deviation], live: &Live<'_>) -> u32 {
         let free = live.free_steps().iter().map(|step| live.path()[*step as usize].alternative).sum::<u32>();
         Deviation::sum(spent) - free + if live.is_free_choice() { 0 } else { self.executed.saturating_sub(1) }
-    }
-
-    /// Whether this may be the state that waits.
-    pub(super) fn may_be(&self, state: Fingerprint) -> bool {
-        self.check == Self::check(state)
     }
 }
 

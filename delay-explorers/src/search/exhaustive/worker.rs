@@ -192,7 +192,7 @@ impl<'s, 'b> Worker<'s, 'b> {
         self.trail.go_to(frontier, number, entry.node)?;
         self.stand()?;
         let state = self.trail.walk.fingerprint();
-        if !entry.may_be(state) {
+        if entry.check != Entry::check(state) {
             return Err(self.trail.diverged_here("the state it came to before", "another state"));
         }
         let choices = self.trail.walk.choice_count();

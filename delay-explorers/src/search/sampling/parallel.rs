@@ -3,7 +3,7 @@
 //! Invariant: which finding is reported depends on the numbers only, never on how many threads there are.
 
 use crate::search::{
-    Context, Outcome, Program,
+    Context, Program,
     budget::{Budget, Meter, Spent},
     execution::{cursor::Unsound, run, run::Positions},
     exhaustive::locked,
@@ -71,17 +71,14 @@ impl<'b, 'm> Worker<'b, 'm> {
             Sample::Taken if self.live.wants_splits(0) => lack_of_splits(&self.live),
             Sample::Taken => return None,
             Sample::Found(deviations) => finding(&self.live, deviations).into(),
-            Sample::Diverged(step) => Stop::Nondeterministic(diverged(&self.live, step)).into(),
+            Sample::Diverged(step) => {
+                let here = self.live.divergence_here("another choice, as before", "no further choice");
+                Stop::Nondeterministic(Divergence { step: step as usize + 1, ..here }).into()
+            }
             Sample::Uncontrolled(divergence) => Stop::Nondeterministic(divergence).into(),
             Sample::Unsound(Unsound(process)) => Stop::Unsound(self.live.label(process)).into(),
             Sample::Spent(spent) => spent.into(),
         })
-    }
-
-    /// The result of a worker that sampled alone.
-    pub(crate) fn outcome(mut self, last: Sample) -> Outcome {
-        self.coverage.absorb(&self.live.totals());
-        Outcome { stop: self.stop(last).unwrap_or(Stop::Samples.into()), coverage: self.coverage }
     }
 
     /// Counts an execution.
@@ -170,10 +167,4 @@ pub(crate) fn threads(beside: u32, work: impl Fn() + Sync, work_here: impl FnOnc
         }
         work_here();
     });
-}
-
-fn diverged(live: &Live<'_>, step: u32) -> Divergence {
-    let mut divergence = live.divergence_here("another choice, as before", "no further choice");
-    divergence.step = step as usize + 1;
-    divergence
 }

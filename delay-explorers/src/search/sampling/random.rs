@@ -49,7 +49,10 @@ pub(crate) fn search(context: &Context<'_, '_>, keep: &Keep<'_>) -> Outcome {
     worker.length = length(settings, 0);
     let sampler = match Sampler::new(settings.algorithm(), explorer, settings.seed, &mut worker) {
         Ok(sampler) => sampler,
-        Err(trial) => return worker.outcome(trial),
+        Err(trial) => {
+            worker.coverage.absorb(&worker.live.totals());
+            return Outcome { stop: worker.stop(trial).unwrap_or(Stop::Samples.into()), coverage: worker.coverage };
+        }
     };
     drop(worker);
     let sampler = |worker: &mut Worker<'_, '_>, number: u64| {

@@ -26,14 +26,6 @@ struct Tally {
 }
 
 impl Tally {
-    fn line(&mut self, (file, line): (&'static str, u32)) -> &mut ReachedLine {
-        self.lines.entry((file, line)).or_insert_with(|| ReachedLine {
-            file: file.to_owned(),
-            line,
-            ..ReachedLine::default()
-        })
-    }
-
     /// Adds the sampler's last execution.
     fn add(&mut self, sampler: &Sampler<'_, '_>) {
         self.executions += 1;
@@ -46,8 +38,9 @@ impl Tally {
                 outcomes.entry(key).or_default().insert(action::outcome(&event.text));
             }
         }
-        for (key, outcomes) in outcomes {
-            let line = self.line(key);
+        for ((file, line), outcomes) in outcomes {
+            let unreached = || ReachedLine { file: file.to_owned(), line, ..ReachedLine::default() };
+            let line = self.lines.entry((file, line)).or_insert_with(unreached);
             line.executions += u64::from(!outcomes.is_empty());
             for outcome in outcomes {
                 match outcome {

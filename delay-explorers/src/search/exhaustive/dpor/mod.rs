@@ -66,7 +66,9 @@ pub(crate) fn search(context: &Context<'_, '_>) -> Outcome {
         }
         (stop, _) => stop,
     };
-    Outcome { coverage: dpor.finish(), stop }
+    let mut coverage = Coverage { bound: dpor.bound, frontier: dpor.tree.unfinished(), ..dpor.coverage };
+    coverage.absorb(&dpor.live.totals());
+    Outcome { coverage, stop }
 }
 
 /// Why nothing is promised where it has found nothing.
@@ -464,12 +466,5 @@ impl<'s, 'b> Dpor<'s, 'b> {
         let delays = self.bound;
         let progress = || Progress { executions, steps: transitions, states, frontier: 0, delays };
         self.meter.tick(progress).map(Conclusion::from)
-    }
-
-    fn finish(mut self) -> Coverage {
-        self.coverage.bound = self.bound;
-        self.coverage.frontier = self.tree.unfinished();
-        self.coverage.absorb(&self.live.totals());
-        self.coverage
     }
 }

@@ -81,11 +81,6 @@ impl Graph {
         &self.sets[set.0 as usize]
     }
 
-    /// Whether a set holds a demand.
-    pub(super) fn holds(&self, set: Set, demand: &Demand) -> bool {
-        self.demands(set).binary_search(demand).is_ok()
-    }
-
     /// The number of a set; the demands must be ascending.
     pub(super) fn set(&mut self, demands: Vec<Demand>) -> Set {
         debug_assert!(demands.is_sorted_by(|a, b| a < b), "a set is ascending, without repetition");

@@ -65,7 +65,7 @@ impl<'g> Component<'g> {
         let Some(first) = opens.next() else { return false };
         let mut starved: Vec<&Demand> = graph.demands(first).iter().filter(|demand| !met.contains(demand)).collect();
         for open in opens {
-            starved.retain(|demand| graph.holds(open, demand));
+            starved.retain(|demand| graph.demands(open).binary_search(demand).is_ok());
         }
         !starved.is_empty()
     }
