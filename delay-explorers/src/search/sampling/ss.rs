@@ -71,7 +71,7 @@ pub(crate) fn strata(context: &Context<'_, '_>, keep: &Keep<'_>, sampled: &mut S
         root.get_or_init(|| worker.positions.open.clone());
         taken
     };
-    let stop = loop {
+    let stop = 'strata: loop {
         let delays = sampled.delays;
         if settings.max_delays.is_some_and(|max| delays > max) {
             break Stop::Samples.into();
@@ -99,43 +99,27 @@ pub(crate) fn strata(context: &Context<'_, '_>, keep: &Keep<'_>, sampled: &mut S
             return stop;
         }
         sampled.coverage.completed_bound = Some(delays);
-        match goes_on(&mut sampled.coverage, samples, settings, delays, take) {
-            Ok(true) => (sampled.delays, sampled.next) = (delays + 1, 0),
-            // Every sample ran out of choices before it had spent so many delays: larger strata are as empty.
-            Ok(false) => {
-                break Conclusion::Finished(if sampled.coverage.met_choice { Stop::Samples } else { Stop::Exhausted });
+        // Whether any sample has just so many delays: one of this shard, or of another. Those of others count for nothing else.
+        let mut goes_on = sampled.coverage.exact(delays) > 0;
+        let mut others = settings.shard.others();
+        while !goes_on && let Some(shard) = others.next() {
+            let (covered, stop) = take(Numbers { from: 0, to: samples, shard });
+            if let Some(stop) = stop {
+                break 'strata stop;
             }
-            Err(stop) => break stop,
+            sampled.coverage.met_choice |= covered.met_choice;
+            goes_on = covered.exact(delays) > 0;
         }
+        // Every sample ran out of choices before it had spent so many delays: larger strata are as empty.
+        if !goes_on {
+            break Conclusion::Finished(if sampled.coverage.met_choice { Stop::Samples } else { Stop::Exhausted });
+        }
+        (sampled.delays, sampled.next) = (delays + 1, 0);
     };
     if stop.is_open() {
         keep.save(budget, || Saved::Sampling(sampled.clone()));
     }
     stop
-}
-
-/// Whether any sample of a stratum has just so many delays: one of this shard, or of another. Those of others count for nothing else.
-///
-/// # Errors
-/// Something stops the search on the way.
-fn goes_on(
-    coverage: &mut Coverage,
-    samples: u64,
-    settings: &Settings,
-    delays: u32,
-    take: impl Fn(Numbers) -> (Coverage, Option<Conclusion>),
-) -> Result<bool, Conclusion> {
-    let mut goes_on = coverage.exact(delays) > 0;
-    let mut others = settings.shard.others();
-    while !goes_on && let Some(shard) = others.next() {
-        let (covered, stop) = take(Numbers { from: 0, to: samples, shard });
-        if let Some(stop) = stop {
-            return Err(stop);
-        }
-        coverage.met_choice |= covered.met_choice;
-        goes_on = covered.exact(delays) > 0;
-    }
-    Ok(goes_on)
 }
 
 /// Takes one sample. If the departures of the run without a delay are given, that is left out.
