@@ -5,7 +5,7 @@
 //! 3. Add [faults] and [specifications].
 //! 4. [Run in CI](running_in_ci), [tune the search](explorers_and_searches) and [deploy].
 //!
-//! Look things up in [messages], the [glossary] and the [options](mod@reference).
+//! Look things up in [results], the [glossary] and the [options](mod@reference).
 //!
 //! # Other pages
 //!
@@ -22,6 +22,9 @@ macro_rules! page {
 }
 
 page!(tokio_tests, "../docs/guide/unchanged-tests.md");
+page!(http_services, "../docs/guide/http-services.md");
+page!(databases, "../docs/guide/databases.md");
+page!(crashes, "../docs/guide/crashes.md");
 page!(first_test, "../docs/guide/first-test.md");
 page!(from_tokio, "../docs/guide/from-tokio.md");
 page!(failures, "../docs/guide/failures.md");
@@ -40,15 +43,23 @@ page!(threads, "../docs/guide/threads.md");
 page!(consensus_libraries, "../docs/guide/consensus-libraries.md");
 #[cfg(any(feature = "inputs", not(doctest)))]
 page!(symbolic_inputs, "../docs/guide/symbolic-inputs.md");
-page!(from_p, "../docs/guide/from-p.md");
 page!(what_is_controlled, "../docs/guide/what-is-controlled.md");
 page!(results, "../docs/results.md");
-page!(messages, "../docs/messages.md");
 page!(glossary, "../docs/glossary.md");
 page!(reference, "../docs/reference.md");
-page!(caches, "../docs/caches.md");
 page!(limits, "../docs/limits.md");
-page!(ci, "../docs/ci.md");
 
 /// See [Moving a crate](from_tokio#moving-a-crate).
 pub mod migrations {}
+
+/// See [Results and messages](results).
+pub mod messages {}
+
+/// See [What the search does by itself](state_caching#what-the-search-does-by-itself).
+pub mod caches {}
+
+/// See [JUnit, JSON and annotations](running_in_ci#junit-json-and-annotations).
+pub mod ci {}
+
+/// See [Coming from P](specifications#coming-from-p).
+pub mod from_p {}

@@ -1,4 +1,4 @@
-//! A run as other programs read it: JSON lines, JUnit, GitHub annotations. `docs/ci.md` is their prose.
+//! A run as other programs read it: JSON lines, JUnit, GitHub annotations. `docs/guide/running-in-ci.md` is their prose.
 //!
 //! Invariants: standard output holds JSON only; in no format does a search that ran out of budget look like a pass.
 
