@@ -1,7 +1,7 @@
 //! `cargo delay`: builds test binaries, finds the delay tests and observers in them, runs each in a process of its own and reports.
 //!
 //! Invariants: nothing here but `unchanged` explores, replays or judges a property; the test does, and this side starts it and shows what it
-//! says (`docs/protocol.md`). Text for people goes to standard error, what was asked for (a list, help) to standard output.
+//! says (`docs/design/protocol.md`). Text for people goes to standard error, what was asked for (a list, help) to standard output.
 //! One run: `cli` -> `workspace` -> `build` -> `discover` -> `filter` -> `run` -> `report` -> `exit_code`; where a run is divided,
 //! `saved_report` -> `merge`.
 

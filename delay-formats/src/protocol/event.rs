@@ -399,9 +399,9 @@ mod tests {
     #[test]
     fn the_wire_form_is_the_documented_one() {
         let lines: String = (0..).zip(one_of_each()).map(|(seq, event)| Envelope { seq, event }.to_line()).collect();
-        let document = include_str!("../../../docs/protocol.md");
+        let document = include_str!("../../../docs/design/protocol.md");
         for line in lines.lines() {
-            assert!(document.contains(line), "docs/protocol.md lacks the line\n{line}");
+            assert!(document.contains(line), "docs/design/protocol.md lacks the line\n{line}");
         }
     }
 
