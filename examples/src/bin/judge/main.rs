@@ -1,6 +1,6 @@
 //! The judge of the deployed services: starts their processes, lets clients ask, kills replicas, and says whether what clients saw can be.
 //!
-//! `judge rounds` is about correctness, `judge figures` about speed; `docs/services.md` has the commands and what came of them.
+//! `judge rounds` is about correctness, `judge figures` about speed; `examples/services.md` has the commands and what came of them.
 
 mod chart;
 mod deployment;
