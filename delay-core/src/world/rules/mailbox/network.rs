@@ -21,6 +21,9 @@ use delay_formats::settings::{
     fault::{BudgetId, Kind, Mail},
 };
 
+/// The faults that can happen to a message which could be received next.
+const OF_HEADS: [Kind; 3] = [Kind::Drop, Kind::Duplicate, Kind::Delay];
+
 /// What becomes of a message, decided when it is sent. What arrives lands ahead of so many others.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Fate {
@@ -190,8 +193,10 @@ impl Mailbox {
     /// What can happen to its messages, and to which, by place.
     fn faults<'m>(&'m self, environment: &'m Environment) -> impl Iterator<Item = (Kind, usize)> {
         let buffer = self.queue.peek();
-        let of_heads =
-            buffer.heads().flat_map(|place| [Kind::Drop, Kind::Duplicate, Kind::Delay].map(|kind| (kind, place)));
+        // A backlog can be long. It is searched only while a fault is left, and only up to the last message that can be received.
+        let has_faults = OF_HEADS.into_iter().any(|kind| environment.allows(kind));
+        let heads = buffer.heads().take(if has_faults { buffer.takeable() as usize } else { 0 });
+        let of_heads = heads.flat_map(|place| OF_HEADS.map(|kind| (kind, place)));
         // The read set is spared messages to which nothing can happen, and whose budget it is where there is only one.
         let others = if environment.allows(Kind::Reorder) { 0..buffer.messages.len() } else { 0..0 };
         let others = others.filter(|place| !buffer.is_takeable(*place)).map(|place| (Kind::Reorder, place));
