@@ -1,6 +1,6 @@
 //! SES with the test's own settings: the only strategy that can visit every state, and that finds fair loops.
 //!
-//! It starts with the cheapest assumptions. It starts again with the splits that it has lacked, and with movers once the program turns out to be large.
+//! It starts with the cheapest assumptions. It starts again with the splits that it found missing, and with movers once the program turns out to be large.
 
 use super::{Ended, Facts, Resources, Strategy, Turn, scheduler::shares_statics, shared::Shared};
 use crate::{
@@ -82,8 +82,9 @@ impl<'s, 'b: 's> Exhaustive<'s, 'b> {
     }
 
     fn start(&self, shared: &Shared<'s, 'b>) -> Box<dyn Resumable<'s> + 's> {
-        let is_alone =
-            self.is_small || self.other.is_some() || shared.facts.is_endless || shares_statics(&self.program);
+        // Several workers stop near a limit on states and not at it, so a small search has one worker.
+        let is_small = self.budget(shared).states_max() <= SMALL_STATES;
+        let is_alone = is_small || self.other.is_some() || shared.facts.is_endless || shares_statics(&self.program);
         let jobs = if is_alone { 1 } else { shared.settings.jobs };
         let settings = Settings { jobs, ..shared.settings.with_movers(self.has_movers) };
         turns::start(self.program, self.other.as_ref().unwrap_or(&shared.explorer), &settings, None)
