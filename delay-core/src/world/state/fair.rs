@@ -259,11 +259,6 @@ impl Fairness<'_> {
         sorted(moved.into_iter().chain(taken).chain(ended.flatten()).collect())
     }
 
-    /// The messages that the last step took, as one number; 0 for none.
-    pub fn taken(self) -> u64 {
-        self.ledger.taken.iter().fold(0, |all, (_, message)| all ^ message.short())
-    }
-
     /// The number of outcomes of the fair choice that is being resolved; 0 if none is.
     pub fn fair_outcomes(self) -> u32 {
         let first = self.state.tasks.choosing.first();

@@ -1,8 +1,8 @@
-//! The default schedule, and every single deviation from it: another order, a fault, an early timer, or a stall.
+//! The default schedule, and schedules with a single deviation from it: another order, a fault, an early timer, or a stall.
 //!
 //! Its first part is the *baseline*, the work that a pass needs: one deviation of each kind at each place in the code (`candidates.rs`).
 //! Each execution goes on after its deviation as `execution/run_on.rs` says, and is then checked for a dead end.
-//! If these executions lack splits, the baseline is repeated with them for the places that the splits add.
+//! If these executions find splits missing, the baseline is repeated with those splits, for the new places only.
 
 use super::{
     Ended, Strategy, Turn,

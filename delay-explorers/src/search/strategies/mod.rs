@@ -2,7 +2,7 @@
 //!
 //! | strategy | what it runs |
 //! |---|---|
-//! | `deviations.rs` | the baseline, then every other single deviation from the default schedule |
+//! | `deviations.rs` | the baseline, then further single deviations from the default schedule |
 //! | `exhaustive.rs` | SES, which can visit every state |
 //! | `bounded.rs` | every schedule with few delays, up to a virtual time |
 //! | `guided.rs` | samples that continue earlier ones |
@@ -10,6 +10,13 @@
 //!
 //! `scheduler.rs` hands out the turns, and `shared.rs` is what the strategies have in common. `mode = "portfolio"` has a longer list,
 //! and `mode = "ses"` a shorter one.
+//!
+//! Terms:
+//! - The *lead* is the exhaustive search with the test's own explorer. The result describes its coverage first.
+//! - A *split* is a preemption point inside a poll. Searches start without any, and report the ones that they find missing.
+//! - A *grain* is one set of splits with which samples run (`shared.rs`).
+//! - A *mover* is a step that commutes with all others, so the exhaustive search tries no other order before it.
+//! - A *lane* is a further core that takes samples (`lanes.rs`).
 //!
 //! Invariants:
 //! - Turns are counted in steps. The clock only ends the search, so a longer budget runs every schedule that a shorter one does.
@@ -149,10 +156,10 @@ fn sampling<'s, 'b: 's>(shared: &Shared<'s, 'b>, others: &[AnyExplorer]) -> Vec<
     if shared.facts.samplers != Samplers::None {
         entries.push(entry(
             "guided",
-            if shared.facts.default_steps >= WARM_UP_STEPS_MAX { 48 } else { 4 },
+            if shared.facts.default_steps >= WARM_UP_STEPS_MAX { 32 } else { 4 },
             Samples::new(Guided),
         ));
-        entries.extend([Algorithm::Pctcp, Algorithm::Pos].map(|it| sampler(3, Priorities::with_swarm(it))));
+        entries.extend([Algorithm::Pctcp, Algorithm::Pos].map(|it| sampler(4, Priorities::with_swarm(it))));
     }
     if shared.facts.samplers == Samplers::Portfolio {
         let published = [Algorithm::Ss, Algorithm::Random, Algorithm::Pct, Algorithm::Urw, Algorithm::Sparse];

@@ -1,5 +1,5 @@
-//! What counts as new. States never repeat in a program that never ends, so it goes by places in the code, of which there are few: where
-//! a task has waited, whom it has woken, and where it waits now. That stands for the outcome of an op, and for a message at a place.
+//! Decides whether a step is new behavior. States never repeat in a program that never ends, so a step is described by places in the code:
+//! where the task has waited, which tasks it has woken, and where it waits now.
 
 use crate::search::execution::places::who;
 use delay_core::{
@@ -15,16 +15,14 @@ const TIMES_MAX: u8 = 4;
 /// Most states of monitors that count: they may hold a time or a counter.
 const MONITOR_STATES_MAX: usize = 256;
 
-/// Most messages that count at one step, for the same reason.
-const MESSAGES_MAX: u8 = 12;
+/// Most steps that are remembered. Their number grows with every new sequence of faults.
+const SEEN_MAX: usize = 1 << 20;
 
 /// See the module.
 #[derive(Debug, Default)]
 pub(super) struct Novelty {
     seen: IdSet<u64>,
     monitors: IdSet<u64>,
-    /// How many messages have counted at each step.
-    messages: IdMap<u64, u8>,
     /// Of the present execution: where each task waits, and how often each step was made.
     places: IdMap<u32, u64>,
     times: IdMap<u64, u8>,
@@ -64,16 +62,10 @@ impl Novelty {
         let times = self.times.entry(step).or_default();
         *times = times.saturating_add(1);
         let feature = Fingerprint::default().with(step).with(self.faults).with(world.state.environment.faults().into());
-        let mut is_new = self.seen.insert(feature.with((*times).min(TIMES_MAX).into()).short());
+        let is_new =
+            self.seen.len() < SEEN_MAX && self.seen.insert(feature.with((*times).min(TIMES_MAX).into()).short());
         let monitors = world.state.specifications.monitors();
         self.changes += u32::from(std::mem::replace(&mut self.monitored, monitors) != monitors);
-        let message = world.fairness().taken();
-        if message != 0 {
-            let messages = self.messages.entry(feature.short()).or_default();
-            if *messages < MESSAGES_MAX && self.seen.insert(feature.with(message).short()) {
-                (*messages, is_new) = (*messages + 1, true);
-            }
-        }
         is_new | (self.monitors.len() < MONITOR_STATES_MAX && self.monitors.insert(monitors))
     }
 

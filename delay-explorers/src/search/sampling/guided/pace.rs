@@ -34,7 +34,8 @@ pub(super) struct Pace {
 
 impl Pace {
     /// For so many steps from this one on.
-    pub(super) fn new(from: u32, length: u32, shuffles: bool, random: &mut SplitMix64) -> Self {
+    pub(super) fn new(from: u32, length: u32, random: &mut SplitMix64) -> Self {
+        let shuffles = random.below(2) == 0;
         let one_in = length as usize / (1 + random.below(DEPARTURES_MAX));
         // What is left broken, later samples build on.
         let (heals, recovers_at) = (random.below(3) == 0, u64::from(from) + span(length, random));
