@@ -64,11 +64,11 @@ impl Column {
     }
 
     /// Those of the paper's Table 1.
-    pub(crate) fn of_paper() -> Vec<Self> {
+    fn of_paper() -> Vec<Self> {
         Self::BASELINES.into_iter().chain(Self::delaying()).collect()
     }
 
-    pub(crate) fn beyond_paper() -> Vec<Self> {
+    fn beyond_paper() -> Vec<Self> {
         let algorithms =
             [Algorithm::Pos, Algorithm::Pctcp, Algorithm::Urw, Algorithm::Surw, Algorithm::Sparse, Algorithm::SesSs];
         algorithms.map(Self::plain).into_iter().chain([Self::Portfolio, Self::Default]).collect()

@@ -1,8 +1,7 @@
-//! Writes the pages. Their prose is kept; what stands between `<!-- name -->` and `<!-- /name -->` is replaced.
+//! Writes the page, its figures and the costs of each bug. The prose is kept; what stands between `<!-- name -->` and `<!-- /name -->` is replaced.
 
 use crate::{
     cell::Cost,
-    columns::Column,
     curves, inputs, ladders,
     tables::{self, Results},
 };
@@ -11,15 +10,14 @@ use std::{error::Error, fs, path::Path};
 /// The pages with their prose.
 pub(crate) const DOCS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs");
 
+const PAGE: &str = "evaluation.md";
+
 pub(crate) fn write(results: &Results<'_>, out: &Path) -> Result<(), Box<dyn Error>> {
-    let (of_paper, beyond, all) = (Column::of_paper(), Column::beyond_paper(), Column::ranked());
     let (protocols, compositions) = (ladders::protocols(), ladders::compositions());
-    let main = [
+    let sections = [
         ("machine", machine(results)),
         ("ranking", results.ranking()),
         ("claims", results.claims()),
-        ("paper", results.medians(&of_paper)),
-        ("beyond", results.medians(&beyond)),
         ("depths", results.depths()),
         ("hybrid", results.hybrid()),
         ("correct", results.correct()),
@@ -28,16 +26,10 @@ pub(crate) fn write(results: &Results<'_>, out: &Path) -> Result<(), Box<dyn Err
         ("inputs", inputs::results(results.journal, results.options)),
         ("lines", tables::sizes(&protocols.into_iter().chain(compositions).collect::<Vec<_>>())?),
     ];
-    let costs = [("tries", Cost::Tries), ("steps", Cost::Steps), ("time", Cost::Seconds)];
-    let details = costs.map(|(name, cost)| (name, results.quartiles(&all, cost)));
     fs::create_dir_all(out.join("figures"))?;
-    for (page, sections) in [("evaluation.md", &main[..]), ("evaluation-quartiles.md", &details)] {
-        let prose = fs::read_to_string(Path::new(DOCS).join(page))?;
-        fs::write(
-            out.join(page),
-            filled(prose, sections).map_err(|name| format!("{page} lacks the marks of `{name}`"))?,
-        )?;
-    }
+    let prose = fs::read_to_string(Path::new(DOCS).join(PAGE))?;
+    fs::write(out.join(PAGE), filled(prose, &sections).map_err(|name| format!("{PAGE} lacks the marks of `{name}`"))?)?;
+    fs::write(out.join("evaluation.csv"), results.costs())?;
     curves::draw(results, Cost::Steps, &out.join("figures/survival-steps.svg"))?;
     curves::draw(results, Cost::Seconds, &out.join("figures/survival-time.svg"))
 }

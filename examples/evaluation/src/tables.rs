@@ -1,4 +1,4 @@
-//! The results as Markdown tables.
+//! The results as Markdown tables, and as CSV.
 
 use crate::{
     Options,
@@ -43,28 +43,25 @@ impl Results<'_> {
         columns.into_iter().map(|column| self.cell(row, column).median(Cost::Steps)).fold(f64::INFINITY, f64::min)
     }
 
-    /// The medians of these searches' steps; the least is bold.
-    pub(crate) fn medians(&self, columns: &[Column]) -> String {
-        self.by_bug(columns, |row, cell| {
-            let median = cell.median(Cost::Steps);
-            let is_best = median.is_finite() && median <= self.fewest_steps(row, Column::ranked());
-            if is_best { format!("**{}**", short(Cost::Steps, median)) } else { short(Cost::Steps, median) }
-        })
-    }
-
-    pub(crate) fn quartiles(&self, columns: &[Column], cost: Cost) -> String {
-        self.by_bug(columns, |_, cell| {
-            let [lower, median, upper] = cell.quartiles(cost).map(|value| short(cost, value));
-            if lower == upper { median } else { format!("{median} ({lower}–{upper})") }
-        })
-    }
-
-    fn by_bug(&self, columns: &[Column], text: impl Fn(&Row, &Cell) -> String) -> String {
-        let line = |row: &Row| {
-            let cells = columns.iter().map(|column| self.cell(row, *column));
-            once(row.name()).chain(cells.map(|cell| text(row, &cell) + &mishaps(&cell.runs))).collect()
-        };
-        table(once("bug".to_owned()).chain(columns.iter().map(|column| column.name())), self.rows.iter().map(line))
+    /// The quartiles of each cost for every bug and search, as CSV. A miss counts as `inf`.
+    pub(crate) fn costs(&self) -> String {
+        let costs = [("tries", Cost::Tries, 0), ("steps", Cost::Steps, 0), ("seconds", Cost::Seconds, 4)];
+        let quartiles = costs.map(|(name, ..)| format!("{name} lower,{name} median,{name} upper"));
+        let mut lines = vec![format!("bug,search,{},remark\n", quartiles.join(","))];
+        for (row, column) in self.rows.iter().flat_map(|row| Column::ranked().into_iter().map(move |it| (row, it))) {
+            let cell = self.cell(row, column);
+            let values =
+                costs.map(|(_, cost, digits)| cell.quartiles(cost).map(|it| format!("{it:.digits$}")).join(","));
+            let remark = mishaps(&cell.runs);
+            lines.push(format!(
+                "{},{},{},\"{}\"\n",
+                row.name(),
+                column.name(),
+                values.join(","),
+                remark.trim_start_matches("; ")
+            ));
+        }
+        lines.concat()
     }
 
     /// The searches, by the share of their runs that found the bug within the budget.

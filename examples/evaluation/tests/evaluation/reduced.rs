@@ -19,20 +19,27 @@ fn it_fills_the_tables_and_goes_on_after_a_kill() {
         assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
         fs::read_to_string(runs.path().join("evaluation.md")).unwrap()
     };
-    let table = |page: &str| page.split("<!-- paper -->").nth(1).unwrap().lines().nth(4).unwrap().to_owned();
+    // The bug, the search, and the quartiles of tries and of steps. The times that follow differ from run to run.
+    let counts = || -> Vec<String> {
+        let costs = fs::read_to_string(runs.path().join("evaluation.csv")).unwrap();
+        costs.lines().skip(1).map(|line| line.split(',').take(8).collect::<Vec<_>>().join(",")).collect()
+    };
     let page = run();
     assert!(
         page.contains("finds it | 1 of 1 |") && page.contains("Without their bugs, 1 rows have no finding"),
         "{page}"
     );
-    assert!(table(&page).starts_with("| reported/rumqtt_blocked_loop |") && !table(&page).contains("| * |"), "{page}");
+    let first = counts();
+    assert!(first.iter().any(|line| line.starts_with("reported/rumqtt_blocked_loop,default,")), "{first:?}");
+    assert!(first.iter().all(|line| !line.contains(",inf")), "{first:?}");
     assert!(fs::read_to_string(runs.path().join("figures/survival-steps.svg")).unwrap().contains("portfolio"));
 
     let path = runs.path().join("runs-600s-10s-2.jsonl");
     let whole = fs::read_to_string(&path).unwrap();
     let kept = whole[..whole.len() / 2].rfind('\n').unwrap() + 1;
     fs::write(&path, &whole[..kept + 10]).unwrap();
-    assert_eq!(table(&run()), table(&page));
+    run();
+    assert_eq!(counts(), first);
     let resumed = fs::read_to_string(&path).unwrap();
     assert!(resumed.starts_with(&whole[..kept]) && resumed.lines().count() == whole.lines().count());
 }
