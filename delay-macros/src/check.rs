@@ -267,9 +267,9 @@ fn together(given: &[Given], settings: &Settings, errors: &mut Vec<Error>) {
         return;
     }
     match written(settings, "mode", &MODES) {
-        Some((mode, _)) => fit_the_mode(mode, "", settings, errors),
+        Some((mode, _)) => fit_the_mode(mode, &format!("mode \"{mode}\""), settings, errors),
         // A flag or a variable may name another mode, and can bring what that needs.
-        None if !is_given("mode") => fit_the_mode("ses", ", the default", settings, errors),
+        None if !is_given("mode") => fit_the_mode("ses", "the default search", settings, errors),
         None => {}
     }
     if let Some(("off", _)) = written(settings, "cache", &CACHES) {
@@ -286,15 +286,13 @@ fn written(settings: &Settings, key: &str, words: &Words) -> Option<(&'static st
     words.variants.iter().find(|(_, variant)| variant == name).map(|(word, _)| (*word, call.span))
 }
 
-fn fit_the_mode(mode: &str, by: &str, settings: &Settings, errors: &mut Vec<Error>) {
+/// Checks the keys against a mode, which errors call `search`.
+fn fit_the_mode(mode: &str, search: &str, settings: &Settings, errors: &mut Vec<Error>) {
     for Call { method: key, .. } in &settings.calls {
         let needs = NEEDS_MODE.iter().find(|(name, _)| key == name);
         if let Some((_, modes)) = needs.filter(|(_, modes)| !modes.contains(&mode)) {
             let modes = value::either(modes.iter().map(|mode| format!("\"{mode}\"")).collect());
-            errors.push(Error::new(
-                key.span(),
-                format!("`{key}` has no meaning in mode \"{mode}\"{by}; it needs mode {modes}"),
-            ));
+            errors.push(Error::new(key.span(), format!("`{key}` has no meaning in {search}; it needs mode {modes}")));
         }
     }
 }

@@ -260,7 +260,7 @@ fn keys_must_fit_the_mode_written_beside_them() {
             "it needs mode \"ss\", \"ses+ss\", \"random\", \"irs\", \"pct\", \"pct-5000\", \"pos\", \"pctcp\", \"urw\", \"surw\" or \"sparse\"",
         ],
     );
-    refuses("samples = 10", &["`samples` has no meaning in mode \"ses\", the default; it needs mode \"ss\""]);
+    refuses("samples = 10", &["`samples` has no meaning in the default search; it needs mode \"ss\""]);
     refuses("samples = 10, mode = \"sess\"", &["`mode` cannot be \"sess\""]);
     refuses(r#"mode = "pb", max_delays = 2"#, &["`max_delays` has no meaning in mode \"pb\""]);
     accepts("samples = 10, config = SHARED");

@@ -48,7 +48,7 @@ pub(crate) struct SearchArgs {
     /// The most steps of one execution.
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]
     pub(crate) max_steps: Option<u64>,
-    /// Threads that search in each test [default: all cores, shared between the tests that run at a time].
+    /// Threads that search in each test [default: all cores, shared between the tests that run at a time]. For unchanged tests, the number of tests that run at a time.
     #[arg(short, long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=i64::from(JOBS_MAX)))]
     pub(crate) jobs: Option<u32>,
     /// Search the i-th of n parts only, such as 2/4: for several machines at once. See `cargo delay merge`.

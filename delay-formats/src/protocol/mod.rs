@@ -1,7 +1,7 @@
 //! What cargo-delay and a test binary say to each other: records in a link section, a request file, a file of events.
 //!
-//! Mirror types only: nothing here decides, and no other room's type crosses the process border. `docs/design/protocol.md` is the
-//! same in prose. Invariants: every message carries or is preceded by its version; a reader refuses a version it does not
+//! Mirror types only: nothing here decides, and no other room's type crosses the process border. `docs/design/protocol.md` has a
+//! summary. Invariants: every message carries or is preceded by its version; a reader refuses a version it does not
 //! know instead of guessing; a change of any field is a new [`VERSION`].
 
 pub mod covered;
