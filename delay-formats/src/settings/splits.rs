@@ -97,11 +97,13 @@ pub enum Class {
     Fresh,
     /// The token made at this place cancels its children one by one. Not among [`Splits::ALL`].
     Spread,
+    /// An op that is ready when the task reaches it, such as a receive from a backlog, is always a step. Not among [`Splits::ALL`].
+    Ready,
 }
 
 impl Class {
     /// All classes in order, with their names in traces.
-    pub const ALL: [(Self, &'static str); 42] = [
+    pub const ALL: [(Self, &'static str); 43] = [
         (Self::Send, "send"),
         (Self::Signal, "signal"),
         (Self::Look, "look"),
@@ -144,6 +146,7 @@ impl Class {
         (Self::Mover, "mover"),
         (Self::Fresh, "fresh"),
         (Self::Spread, "spread"),
+        (Self::Ready, "ready"),
     ];
 
     /// Its name in traces.
@@ -283,11 +286,11 @@ impl Splits {
         self.has_class(Class::Memory) || self.has_class(Class::Share)
     }
 
-    /// Those of one class that have a place.
+    /// Those that make a start or a ready op a step of its own. They interrupt no poll.
     #[must_use]
-    pub fn only(&self, class: Class) -> Self {
-        let mut some = Self::NONE;
-        self.keys().iter().map(|key| Key(*key)).filter(|key| key.class() == class).for_each(|key| some.insert(key));
+    pub fn boundaries(&self) -> Self {
+        let (mut some, is_boundary) = (Self::NONE, |key: &Key| matches!(key.class(), Class::Begin | Class::Ready));
+        self.keys().iter().map(|key| Key(*key)).filter(is_boundary).for_each(|key| some.insert(key));
         some
     }
 

@@ -231,3 +231,64 @@ fn a_task_for_each_request_costs_no_execution_for_each() {
     let starts = starts.into_inner();
     assert!(starts < 500, "{starts}");
 }
+
+/// A server that is slower than its two clients, so that a request is always waiting. It fails if a client is served twice in a row.
+async fn server_with_a_backlog(is_strict: bool) {
+    let (requests, mut backlog) = mpsc::unbounded_channel();
+    let mut replies = Vec::new();
+    for client in 0..2 {
+        let (requests, (reply, mut replied)) = (requests.clone(), mpsc::unbounded_channel());
+        replies.push(reply);
+        task::spawn(async move {
+            while requests.send(client).is_ok() && replied.recv().await.is_some() {
+                time::sleep(Duration::from_millis(300)).await;
+            }
+        });
+    }
+    task::spawn(async move {
+        let mut served = Vec::new();
+        while let Some(client) = backlog.recv().await {
+            assert!(!is_strict || served.len() < 4 || served.last() != Some(&client), "served twice");
+            served.push(client);
+            _ = replies[client].send(());
+            time::sleep(Duration::from_millis(400)).await;
+        }
+    });
+}
+
+#[test]
+fn a_backlog_of_requests_costs_no_execution_for_each() {
+    let checker = Checker::new().mode(Mode::Ss).max_delays(0).max_steps(8_000).budget(Duration::from_hours(1));
+    let measured = checker.measure(|| server_with_a_backlog(false));
+    assert!(!measured.report.is_failure());
+    assert!(measured.executions < 500, "{}", measured.executions);
+}
+
+#[test]
+fn a_failure_behind_a_backlog_is_found_and_replays() {
+    let checker = Checker::new().max_states(100_000).budget(Duration::from_hours(1));
+    let failure = checker.check(|| server_with_a_backlog(true)).failure.expect("it fails");
+    let saved = text::print(&failure.trace);
+    assert!(saved.contains("served twice") && saved.contains("ready 1"), "{saved}");
+    assert_eq!(Checker::new().replay(&text::parse(&saved).unwrap(), || server_with_a_backlog(true)), failure.trace);
+}
+
+#[test]
+fn a_backlog_after_a_stall_costs_no_execution_for_each_message() {
+    let checker = Checker::new().mode(Mode::Ses).max_states(1).budget(Duration::from_hours(1));
+    let measured = checker.measure(async || {
+        let ((ticks, mut backlog), (forwarded, mut received)) = (mpsc::unbounded_channel(), mpsc::unbounded_channel());
+        task::spawn(async move {
+            while ticks.send(()).is_ok() {
+                time::sleep(Duration::from_millis(100)).await;
+            }
+        });
+        task::spawn(async move { while backlog.recv().await.is_some() && forwarded.send(()).is_ok() {} });
+        task::spawn(async move { while received.recv().await.is_some() {} });
+        // A stall has to outlast the longest wait.
+        task::spawn(time::sleep(Duration::from_hours(1)));
+    });
+    assert!(!measured.report.is_failure());
+    assert_eq!(measured.report.coverage.baseline.map(|baseline| baseline.pending), Some(0));
+    assert!(measured.executions < 600, "{}", measured.executions);
+}

@@ -429,6 +429,11 @@ impl World {
     #[inline]
     pub(crate) fn go_on(&mut self, Further(slot, from): Further) -> Option<Next> {
         let Self { state, ledger, .. } = self;
+        if ledger.assumptions.splits.may_split(Class::Ready)
+            && ledger.splits(Class::Ready.at(state.tasks[ledger.actor()].origin))
+        {
+            return None;
+        }
         let local = ledger.local(ledger.actor());
         let point = Point::Op(from.map_or(local, |from| {
             Mailbox::after_receive(

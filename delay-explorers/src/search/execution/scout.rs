@@ -24,10 +24,7 @@ use delay_core::{
     world::Choice,
 };
 use delay_formats::{
-    settings::{
-        Premises,
-        splits::{Class, Splits},
-    },
+    settings::{Premises, splits::Splits},
     verdict::{DeadEnd, Deviation, Finding, Forever, Goal, Violation},
 };
 
@@ -84,8 +81,7 @@ impl Splitter {
 /// Looks at the program without splits. Returns those that it needs, and those that rule others out.
 fn survey(context: &Context<'_, '_>) -> Splits {
     let Context { mut program, ref budget, .. } = *context;
-    // These interrupt no poll.
-    (program.options.splits, program.options.premises_are_given) = (program.options.splits.only(Class::Begin), true);
+    (program.options.splits, program.options.premises_are_given) = (program.options.splits.boundaries(), true);
     let mut worker = scout(program, context);
     let mut found = Splits::NONE;
     for number in 0..SURVEYED_MAX {
@@ -137,7 +133,7 @@ pub fn repeats(context: &Context<'_, '_>) -> bool {
 /// A survey near a failing path, which may lead where no random execution did. Returns only what rules splits out.
 pub fn survey_near(mut program: Program<'_>, explorer: &AnyExplorer, path: &[Choice], budget: &Budget<'_>) -> Splits {
     program.options.watches &= program.options.splits.watches_memory();
-    (program.options.splits, program.options.premises_are_given) = (program.options.splits.only(Class::Begin), true);
+    (program.options.splits, program.options.premises_are_given) = (program.options.splits.boundaries(), true);
     let (mut live, mut found) = (program.live(), Splits::NONE);
     for number in 0..(SURVEYED_STEPS_MAX / (path.len() as u64 + 1)).clamp(1, SURVEYED_MAX) {
         walk_near(&mut live, explorer, path, &mut generator(0, 0, number));

@@ -15,6 +15,7 @@ use crate::search::{
     execution::{
         driven::{Driven, recovery},
         places::Places,
+        restarts::Restarts,
         run_on::{RanOn, RunOn},
     },
     liveness::hang,
@@ -28,7 +29,8 @@ use delay_formats::{
     coverage::{Baseline, LongWait, Totals},
     hash::IdSet,
     limits::{LONG_STEPS, RUN_ON_STEPS, WARM_UP_STEPS_MAX},
-    verdict::{Deviation, Finding, Goal, place},
+    settings::splits::Splits,
+    verdict::{Conclusion, Deviation, Finding, Goal, place},
 };
 
 /// Most steps of other tasks during a stall.
@@ -62,6 +64,8 @@ struct Pass<'b> {
 enum Interruption {
     Spent(Spent),
     Found(Finding),
+    /// It restarts too often without these splits, for example in the backlog after a stall.
+    Restarts(Box<Splits>),
 }
 
 impl From<Spent> for Interruption {
@@ -205,7 +209,12 @@ impl<'b> Pass<'b> {
         // A program that ends runs to its end, unless the deviation has made it much longer.
         run_on.until_step = self.length.map_or(0, |length| 2 * length);
         (run_on.steps_max, run_on.awaits_body) = (RUN_ON_STEPS.into(), self.has_returned);
-        let ran_on = run_on.run(&mut driven, meter)?;
+        let mut restarts = Restarts::new(driven.live);
+        let ran_on = run_on
+            .run_with(&mut driven, meter, |driven| driven.first().filter(|_| restarts.check(driven.live).is_none()))?;
+        if let Some(needed) = restarts.check(driven.live) {
+            return Err(Interruption::Restarts(Box::new(*needed)));
+        }
         // Beside a ticker the explorer never gets to a restart, the end of a partition, or a message that was held back.
         if let Some(choice) = driven.first().and_then(|_| recovery(driven.live.world()))
             && affordable(&driven, delays_max).any(|other| other == choice)
@@ -250,6 +259,10 @@ impl<'s, 'b> Strategy<'s, 'b> for Deviations<'b> {
             if is_new { self.run_default(&mut pass, shared) } else { self.run_candidates(&mut pass, shared, steps) };
         let ran = match ran {
             Err(Interruption::Found(finding)) => return Err(shared.found(&pass.program, finding, &mut pass.live)),
+            Err(Interruption::Restarts(needed)) => {
+                let stop = Conclusion::Refuted(pass.program.options.premises);
+                return Err(shared.end(&pass.program, stop, &Totals { lacks: *needed, ..Totals::default() }));
+            }
             Err(Interruption::Spent(spent)) => Err(spent),
             Ok(()) => Ok(()),
         };

@@ -31,8 +31,8 @@ pub(super) enum Change {
     Split(Splits),
     /// The same for a finding that is in doubt. It was made without watching memory, and needs none.
     Doubt(Splits),
-    /// The starts of these tasks are steps. That needs no survey.
-    Starts(Splits),
+    /// These starts and ready ops are steps. That needs no survey.
+    Boundaries(Splits),
     /// States are no longer merged.
     NoCache,
     /// Memory is no longer watched.
@@ -94,7 +94,7 @@ impl Run<'_, '_, '_> {
                 context.program.options.watches &= matches!(change, Change::Split(_)) || more.watches_memory();
                 options = Options { watches: options.watches, ..splitter.split(&context, &more).options };
             }
-            Change::Starts(splits) => options.splits = splits,
+            Change::Boundaries(more) => options.splits.extend(&more),
             Change::Unwatched => (options.splits, options.watches) = (options.splits.unwatched(), false),
             Change::NoCache | Change::Unbounded => {}
         }
@@ -103,7 +103,7 @@ impl Run<'_, '_, '_> {
 
     pub(super) fn warm_up(&mut self) -> Result<WarmUp, Refuted> {
         let budget = self.resources.baseline_budget.unwrap_or(self.session.budget);
-        self.session.warm_up(self.explorer, &budget).map_err(|splits| self.begin_anew(&Change::Starts(*splits)))
+        self.session.warm_up(self.explorer, &budget).map_err(|splits| self.begin_anew(&Change::Boundaries(*splits)))
     }
 
     /// For how many steps a search goes on although it lacks splits.

@@ -2,31 +2,24 @@
 
 use crate::harness::session::Session;
 use delay_core::{
-    explorer::Event,
     ids::Process,
     live::{Live, mechanism},
-    world::{Choice, World},
+    world::Choice,
 };
 use delay_explorers::{
     any::AnyExplorer,
     search::{
         budget::{Budget, Progress},
-        execution::driven::Driven,
+        execution::{driven::Driven, restarts::Restarts},
         liveness::hang,
         strategies::{Facts, Samplers},
     },
 };
 use delay_formats::{
     limits,
-    settings::{
-        Algorithm, Cache, End, Execution, Granularity, Mode, Reduction,
-        splits::{Class, Splits},
-    },
+    settings::{Algorithm, Cache, End, Execution, Granularity, Mode, Reduction, splits::Splits},
     verdict::Goal,
 };
-
-/// After so many executions that began anew for the start of a task, all starts at those places are steps.
-const RESTARTS_MAX: u32 = 32;
 
 /// What the first schedule has shown.
 #[derive(Clone, Copy, Debug, Default)]
@@ -48,23 +41,18 @@ pub(super) struct WarmUp {
 impl Session<'_, '_> {
     /// One execution that counts for nothing: lazy initialisation differs in the first execution only.
     ///
-    /// An execution begins anew for each task whose start turns out to be a step, which is quadratic where each request has a task.
-    /// The error has the splits that make those starts steps beforehand.
+    /// The error has the splits without which the execution restarts too often.
     pub(super) fn warm_up(&self, explorer: &AnyExplorer, budget: &Budget<'_>) -> Result<WarmUp, Box<Splits>> {
-        let (mut restarts, mut starts) = (0, self.program.options.splits);
         let mut program = self.program;
         program.options.max_steps = program.options.max_steps.min(limits::WARM_UP_STEPS_MAX);
         program.options.premises_are_given = true;
         let (mut live, mut meter) = (program.live(), budget.meter());
         let mut driven = Driven::begin(&mut live, explorer);
+        let mut restarts = Restarts::new(driven.live);
         while let Some(first) = driven.first().filter(|_| meter.tick(Progress::default).is_none()) {
-            let executions = driven.live.executions();
             driven.step(first);
-            if driven.live.executions() > executions && add_starts(driven.live.world(), &mut starts) {
-                restarts += 1;
-            }
-            if restarts > RESTARTS_MAX && starts != program.options.splits {
-                return Err(Box::new(starts));
+            if let Some(needed) = restarts.check(driven.live) {
+                return Err(Box::new(*needed));
             }
         }
         let (world, is_long) = (live.world(), live.path().len() >= limits::LONG_STEPS as usize);
@@ -160,11 +148,4 @@ fn can_poll_for_ever(live: &mut Live<'_>, explorer: &AnyExplorer, budget: &Budge
         }
         live.world().steps() >= u64::from(limits::RUN_ON_STEPS) && !live.world().ledger.has_checkpoints()
     })
-}
-
-/// Adds the starts of the tasks that the last step has spawned. Returns whether there are any.
-fn add_starts(world: &World, splits: &mut Splits) -> bool {
-    let spawned =
-        world.events().iter().filter_map(|event| if let Event::Start(task) = event { Some(*task) } else { None });
-    spawned.inspect(|task| splits.insert(Class::Begin.at(world.task(*task).origin()))).count() > 0
 }

@@ -14,7 +14,11 @@ use crate::{
         rules::task::Tasks,
     },
 };
-use delay_formats::{hash::Fingerprint, settings::fault::BudgetId, site::Site};
+use delay_formats::{
+    hash::Fingerprint,
+    settings::{fault::BudgetId, splits::Class},
+    site::Site,
+};
 
 /// By which slot a task waits in the fast path.
 pub const FAST_SLOT: Slot = Slot(0);
@@ -182,7 +186,8 @@ impl FastPath<'_> {
             has_message || mailbox.is_over_once_empty()
         });
         if has_message && !buffer.is_bounded() && state.handles == 0 && !self.tasks.are_many() {
-            let Some(first) = self.first(from) else { return After::Outside };
+            let may_split = self.ledger.assumptions.splits.may_split(Class::Ready);
+            let Some(first) = self.first(from).filter(|_| !may_split) else { return After::Outside };
             if self.receive(task, from, first, true) {
                 return After::Took;
             }
