@@ -233,7 +233,7 @@ fn a_task_for_each_request_costs_no_execution_for_each() {
 }
 
 /// A server that is slower than its two clients, so that a request is always waiting. It fails if a client is served twice in a row.
-async fn server_with_a_backlog(is_strict: bool) {
+fn server_with_a_backlog(is_strict: bool) {
     let (requests, mut backlog) = mpsc::unbounded_channel();
     let mut replies = Vec::new();
     for client in 0..2 {
@@ -259,7 +259,7 @@ async fn server_with_a_backlog(is_strict: bool) {
 #[test]
 fn a_backlog_of_requests_costs_no_execution_for_each() {
     let checker = Checker::new().mode(Mode::Ss).max_delays(0).max_steps(8_000).budget(Duration::from_hours(1));
-    let measured = checker.measure(|| server_with_a_backlog(false));
+    let measured = checker.measure(async || server_with_a_backlog(false));
     assert!(!measured.report.is_failure());
     assert!(measured.executions < 500, "{}", measured.executions);
 }
@@ -267,10 +267,13 @@ fn a_backlog_of_requests_costs_no_execution_for_each() {
 #[test]
 fn a_failure_behind_a_backlog_is_found_and_replays() {
     let checker = Checker::new().max_states(100_000).budget(Duration::from_hours(1));
-    let failure = checker.check(|| server_with_a_backlog(true)).failure.expect("it fails");
+    let failure = checker.check(async || server_with_a_backlog(true)).failure.expect("it fails");
     let saved = text::print(&failure.trace);
     assert!(saved.contains("served twice") && saved.contains("ready 1"), "{saved}");
-    assert_eq!(Checker::new().replay(&text::parse(&saved).unwrap(), || server_with_a_backlog(true)), failure.trace);
+    assert_eq!(
+        Checker::new().replay(&text::parse(&saved).unwrap(), async || server_with_a_backlog(true)),
+        failure.trace
+    );
 }
 
 #[test]
