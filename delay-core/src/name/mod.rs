@@ -3,6 +3,9 @@
 //! A process is named by its spawn path (parent, k-th spawn), an object by its creator and k-th creation, never by a
 //! global order of creation. [`Names`] lives as long as a search: the first execution that meets a name gives it an
 //! id, every later one gets the same.
+//!
+//! Ids therefore stay dense. Comparisons and fingerprints use the name and not the id, so the order in which a search
+//! discovers names does not matter.
 
 use crate::ids::{FIRST_ENDPOINT, Object, Process};
 use delay_formats::{

@@ -2,6 +2,13 @@
 //!
 //! Data alone; how it is written to a file is the harness's business. Paths stand here as delays, which the explorer turns into choices again.
 //!
+//! The graph for liveness is not saved either, so a search that needs the graph cannot be saved. Ids are saved in the
+//! order in which they were assigned, because cached explorer states contain them.
+//!
+//! A search saves by stopping: it turns its stack back into pending work, top first, and continues in that order. With
+//! one worker, a saved, a resumed and an uninterrupted search are therefore identical. Several workers meet for the
+//! save, and their totals agree at exhaustion because a saved search uses no movers.
+//!
 //! Invariants: what is saved is a whole search: everything that was not visited is reachable from an entry, or among the samples that
 //! were not taken. Going on from it comes to what the search would have come to that was never stopped.
 //!

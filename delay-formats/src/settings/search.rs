@@ -94,6 +94,7 @@ pub enum Execution {
 pub enum Delta {
     /// By one, and from 8 delays on by a quarter of the bound. A state with many choices waits in the frontier for each stratum in which it
     /// makes some of them, and is gone to again each time: so most of a search without a bound would be ways.
+    /// Most bugs need fewer than 8 delays, so each bound up to 8 is still completed separately.
     #[default]
     Rising,
     /// By so many.

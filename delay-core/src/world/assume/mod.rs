@@ -1,6 +1,20 @@
 //! Assume, notice, begin anew. A search begins with the cheapest assumptions about the program. A rule that sees one broken refutes it,
 //! and the work that rested on it is done again without it.
 //!
+//! A program thus pays only for what it uses. The `Scope` of the refuted assumption says what starts again:
+//!
+//! - The path starts again if a first poll, or an op that was taken inside a step, has an effect that others can see.
+//! - The search starts again if the order of arrival in a mailbox matters, a monitor can be hot, tasks are copies of
+//!   one another, or a step that was taken for a mover races.
+//! - The run starts again if a premise is wrong: the program reads the clock, or faults must be chosen at the send.
+//!   Traces record the premises.
+//! - The run also starts again if two ops race, so that a step must be split, but only once the search has had its
+//!   time. Traces record the splits.
+//!
+//! If the choices of a path depended on other paths, traces would not replay and samples would not be independent. For
+//! example, a task can be aborted exactly while an abort handle exists, and the engine reads that from the state
+//! instead of learning it from earlier executions.
+//!
 //! Invariant: the choices of a path never depend on what other executions of the same search have shown.
 
 mod races;

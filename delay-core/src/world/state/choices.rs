@@ -3,6 +3,10 @@
 //! Tasks come in the explorer's order; within a task its ready ops by canonical name; within an op its messages by arrival. Last come
 //! the moves of the environment: timers that may fire, messages that were held back, time that passes, then what may go wrong. An explicit
 //! choice is resolved as soon as its task has reached it: it is a state of its own whose outcomes come in order.
+//!
+//! No other process moves while an explicit choice is open. That loses no outcome, because a choice commutes with every
+//! other step. Two pending choices in one task are refused, because their order would depend on how a `select!` polls
+//! them.
 
 use super::State;
 use crate::{

@@ -1,4 +1,7 @@
 //! Places in the program's code, as hashes. A program has few of them, however long it runs and however many tasks it spawns.
+//!
+//! A place consists of a task's last two waits, its next wait, and the kinds of tasks that it woke. The wait before the
+//! last one tells apart two callers of one function, such as the first request for a lease and its renewal.
 
 use delay_core::{
     explorer::Event,

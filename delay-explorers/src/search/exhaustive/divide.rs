@@ -1,5 +1,8 @@
 //! SES in shards: all do the same until the frontier has enough states, then each goes on from its own.
 //!
+//! The shards divide the frontier by entry number at the end of a bound. They need not communicate, and share no cache.
+//! The audit and the absence of loops both need all states, so a shard claims neither.
+//!
 //! Invariants: the part that all do is a function of the settings, so that the frontier is the same list in each: one worker does it. Every
 //! entry goes to just one shard. What is reachable and not visited by then is reachable from some entry through states that were not: so the
 //! shards together visit every state that a search which is not divided would.

@@ -3,6 +3,11 @@
 //! Stratum by stratum: the workers take up the entries of the frontier and search on from them within the delay bound
 //! (`worker.rs`); what exceeds it is the next frontier. Between two strata all workers meet.
 //!
+//! Workers do not share what they learn. Each has its own execution, reactions and transition cache, because these are
+//! small and sharing them would add a lock or an indirection to every step. So when a worker finds that states must be
+//! told apart more finely, the search restarts with one worker. Other restarts keep all workers, because a racing
+//! mover, a broken symmetry, a premise or a split can be passed to each of them.
+//!
 //! Invariants:
 //! - The frontier is a list: without a cache two entries may share a state, and both matter. One worker takes it up in order.
 //! - A state is expanded by the worker that was the first to insert it. So at exhaustion, without movers, the totals do not depend on

@@ -2,6 +2,12 @@
 //!
 //! A search that refutes one of its assumptions starts again here, with what its live execution has learnt.
 //!
+//! A search that pauses keeps its stack and its cache. It ends its live execution, because two executions could meet in
+//! the program's statics. When a turn is measured, a learned step counts as a fraction of a live one.
+//!
+//! With `deterministic`, a search that fails is repeated with one worker. The alternative, a barrier at each level and
+//! an ordered merge, would slow every search for the sake of those that fail.
+//!
 //! Invariant: with one worker, a search that pauses visits the same states in the same order as one that does not.
 
 use super::{

@@ -3,6 +3,10 @@
 //! SES runs in several *windows*, which cut executions after different numbers of steps. A long window gets to few delays, a short one to many.
 //! If a window has completed d delays, and no execution with up to d delays was cut before time T, then all of them are covered up to T.
 //!
+//! This search needs a finer cache than the exhaustive strategy. What a delay costs depends on the explorer's state,
+//! and how much of a state's future fits into a window depends on its clock and its depth. A `horizon` could not
+//! replace the windows, because it removes timers from the choices and so changes what a delay is.
+//!
 //! Invariants:
 //! - Two executions are merged only if their states, explorers, clocks and numbers of steps are equal.
 //! - Splits change what a delay is. A bound counts only if it is covered both without them and with all that the program needs.

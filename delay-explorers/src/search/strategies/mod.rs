@@ -21,6 +21,34 @@
 //! Invariants:
 //! - Turns are counted in steps. The clock only ends the search, so a longer budget runs every schedule that a shorter one does.
 //! - No execution is under way between two turns, since executions can meet in the program's statics.
+//!
+//! # Which strategies run
+//!
+//! The [`Facts`] of a test decide which strategies run, and which share of the steps each one gets:
+//!
+//! - If the test names `mode = "ses"`, `max_delays` or `execution = "live"`, the search takes no random samples.
+//!   `mode = "portfolio"` adds samplers and explorers instead.
+//! - If the test turns off `Checker::probes`, only the exhaustive strategy runs, and the bounded one joins it once an
+//!   execution is long.
+//! - If the test sets `inconclusive = "deny"`, the exhaustive strategy gets most of the steps.
+//! - If a loop can go on for ever and the test sets no `budget`, `max_states` or `max_steps`, the search may end early.
+//!   It first runs the single deviations, and all schedules of up to 4,096 steps with up to 8 delays (or `max_delays`).
+//! - The length of the default schedule sets the lengths of samples and of the bounded strategy's executions. If that
+//!   schedule is long, guided samples get most of the steps.
+//! - If the default schedule does not end and has no `checkpoint`, the exhaustive strategy gets few steps, and further
+//!   cores take samples.
+//! - If the default schedule is long and has a `checkpoint`, a short search for a fair loop comes before the baseline.
+//! - Once the exhaustive strategy has finished, the search ends with the harness's closing checks.
+//!
+//! In the portfolio, each further explorer has a state cache of its own. A shared cache would hide states from the
+//! lead, whose coverage the result claims.
+//!
+//! # Splits
+//!
+//! Each strategy has its own splits, because most bugs are found soonest without any. The exhaustive strategy starts
+//! without splits, and samplers divide their steps among three grains: no splits, those that some strategy has lacked,
+//! and all splits. A refuted premise, or a finding that tokio cannot show, starts all strategies again
+//! (`delay-harness/src/harness/plan/refine.rs`).
 
 mod bounded;
 mod candidates;

@@ -7,6 +7,11 @@
 //! Memory: a slot is as many words of 8 bytes as a key has, and 7 of 8 slots are used before a table grows: to twice its size while it is below 1 GiB,
 //! then by 3 in 10. So a key of 64 bits takes 9.1 bytes in a full table, 18.3 in one that has just doubled, and at most 11.9 in one above 1 GiB: 100 million keys
 //! are in 1 GiB, 10.7 bytes each.
+//!
+//! A probe of a large table costs one load from memory, which bounds the speed of a search. The table has no `unsafe`
+//! and so cannot prefetch, but `GLIBC_TUNABLES=glibc.malloc.hugetlb=1` gives it huge pages.
+//!
+//! A full cache stops the search, because going on without inserting would expand the same states for ever.
 
 pub mod slots;
 mod sync;

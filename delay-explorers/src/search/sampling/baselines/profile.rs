@@ -1,6 +1,9 @@
 //! Estimates of how many steps a program makes, from a few trial runs.
 //!
 //! The estimates are fixed before the first sample, so that samples do not depend on each other. A trial run that fails is reported.
+//!
+//! The counts come from four trial runs and then stay fixed. An estimate that improved during the search would make a
+//! sample depend on earlier ones, and therefore on threads, on shards and on where a search was resumed.
 
 use super::scheduler::{Scheduler, Target, any, execute, targets};
 use crate::{

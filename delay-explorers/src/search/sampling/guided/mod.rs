@@ -1,6 +1,9 @@
 //! Samples that continue earlier ones. A sample runs at a natural pace with a few deviations (`pace.rs`). An execution that reaches new
 //! behavior (`novelty.rs`) is kept (`archive.rs`), and half of the later samples start from a kept execution. A bug that needs an election,
 //! a crash and a second election is then found in three small steps.
+//!
+//! Executions are grouped by their faults and by how often the monitors have changed. Longer samples, adaptive shares,
+//! the contents of messages, and stalls that outlast a sample found no more bugs on the scoreboard.
 
 mod archive;
 mod novelty;
