@@ -1,6 +1,8 @@
 //! A value that only the execution it was made in gets at. The execution is the key, so no lock is needed: handles can be sent to other threads,
 //! and shared with them, but who has no execution at hand gets nothing.
 //!
+//! Handles must be `Send` and `Sync`, but one thread runs an execution, and a lock would be most of the cost of a send.
+//!
 //! Invariant: a borrow ends before user code runs, as one of the context does.
 
 use delay_core::live::context::Context;

@@ -1,6 +1,14 @@
-//! Builds delay tests so that std's locks and atomics can be watched. See `docs/design/memory.md`.
+//! Builds delay tests so that std's locks and atomics can be watched.
 //!
 //! Cargo calls this program in place of rustc, which adds the flags. The build has a directory of its own.
+//!
+//! LLVM's `tsan` pass turns each atomic operation into a call of a hook, and the linker does the same for each
+//! allocation. `delay-core/src/live/memory/` handles the calls, and checks that both kinds of hook are reached.
+//!
+//! Watched code is built with line tables, and without optimisation, LTO or remapped paths, because an optimiser would
+//! merge the calls that tell a lock from an atomic. Coverage stays on, and the hooks skip its counters. The engine
+//! itself has no hooks and is always optimised, because below level 2 a crate shares its generic code with other
+//! crates.
 
 mod map;
 

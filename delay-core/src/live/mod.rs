@@ -8,6 +8,9 @@
 //! | `run` | [`Live`], which polls the tasks step by step, and what searches and reports ask of it |
 //!
 //! Each layer uses only those before it. Other crates use the names below.
+//!
+//! The search has a thread of its own, from which the program cannot reach the caller's runtime. A raw `tokio::spawn`
+//! therefore fails with a hint instead of escaping the search.
 
 mod memory;
 pub mod native;

@@ -1,6 +1,14 @@
 //! What an atomic operation is part of, by the functions that have called it. They are looked up once for each path of calls.
 //!
 //! What is not recognised is a plain atomic. That is always right, and costs more steps.
+//!
+//! A task that finds a known lock taken waits in the World. It therefore never enters the lock's slow path, which spins
+//! and reads the clock.
+//!
+//! Nothing is recognised by a fragment of a path. A frame belongs to the package whose directory holds its file, and a
+//! lock crate is known only up to the version whose source was read. `trial.rs` first checks that std's locks, `Arc`
+//! and `Once` look as expected, and each use of a known lock is checked too. If a check fails, the result says "not
+//! watched".
 
 use super::{
     frames::{self, Frame, Owner},

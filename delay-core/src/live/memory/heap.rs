@@ -1,4 +1,6 @@
 //! What an execution has allocated, and by whom. That names a word of memory in every execution, which its address does not.
+//!
+//! The name of a word consists of the task that allocated it, a hash of the calls that led there, and its offset.
 
 use crate::ids::Process;
 use std::collections::BTreeMap;

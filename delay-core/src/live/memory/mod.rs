@@ -3,6 +3,16 @@
 //! A search assumes that no word is shared, and notes who uses which in the table of races. Once two tasks race for one, the memory that
 //! is allocated at its place is *watched*: each word in it is a gate of the World, and each use an op (`word.rs`).
 //!
+//! Watching is a split. A trace lists which first uses were watched, so it holds no address. If watching makes
+//! executions differ, the search restarts without it and says so.
+//!
+//! An `Arc` is watched only if the program reads its count or its destructor performs an op. `delay`'s own atomics,
+//! those inside tokio's locks, and the bookkeeping of a few crates are left out.
+//!
+//! Memory that outlives a node is watched once a task that may crash changes it. A crash unwinds that task, or a
+//! destructor of the user's, before its next lock or atomic, and poisons nothing. A destructor that runs while its task
+//! is already unwinding cannot be stopped, and the result says so.
+//!
 //! Invariant: this code runs in a hook, and unwinds only where its caller can.
 
 mod caller;

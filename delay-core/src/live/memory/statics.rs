@@ -1,6 +1,9 @@
 //! The user's statics that tests change. They outlive an execution, so a result has to name them.
 //!
 //! What is known here is of the whole process, as they are: a static may change in its very first execution alone.
+//!
+//! Static counters are reset between executions only if executions turn out to differ. Resetting is not the default,
+//! because a counter may name files or ports that outlive an execution.
 
 use super::{
     caller::{Caller, Role},

@@ -3,6 +3,12 @@
 //! Who will end the wait cannot be seen. So the first wait of a search is a real one, in case it is a thread outside the test. If it is not,
 //! the task blocks in the World, at a gate that the wake of another task opens.
 //!
+//! The timeout of a wait becomes a timer, and when that fires, std's clock is put forward for the tasks. With watched
+//! memory, std's clock moves only through waits, because `parking_lot` reads it to decide when to hand over a lock.
+//!
+//! A wait in `futex` cannot unwind. When the search abandons an execution, the destructors of other tasks may still
+//! wake such a poll. Otherwise the poll and its stack are leaked.
+//!
 //! Invariant: this code runs in a hook, and never unwinds.
 
 use crate::{

@@ -1,5 +1,8 @@
 //! Each poll runs on a stack of its own, which is kept until its process goes on.
 //!
+//! If a task would block on a lock of std or `parking_lot`, the engine pauses it and runs all interrupted polls to
+//! their ends. If that does not free the lock, the task waits in the World (`memory/waits.rs`).
+//!
 //! Invariant: an interrupted poll is run to its end while the World still stands where it does. Unwinding it is the last resort:
 //! that poisons locks, and a destructor that panics then aborts the test.
 

@@ -2,6 +2,8 @@
 //!
 //! On a machine no two maps have the same keys. Here they are a function of the task, and of how many maps it has made since it
 //! began or passed a checkpoint, so the order of steps does not change them.
+//!
+//! A sharded map therefore uses the same locks in each execution.
 
 use super::context::Context;
 use crate::{ids::Process, live::native::platform, world::op::Hint};

@@ -2,6 +2,9 @@
 //!
 //! All tasks share one thread's thread-locals. A task that changes one, performs an op and changes it back (`task_local!`, a borrowed
 //! `RefCell`) would show its value to others if it were interrupted there.
+//!
+//! Tasks cannot get copies of the thread-locals, because their bytes may own memory. So the survey compares those bytes
+//! before, during and after each poll.
 
 use super::context::Context;
 use crate::{ids::Process, live::native::platform::thread_locals, world::op::Op};

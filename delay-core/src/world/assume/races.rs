@@ -2,6 +2,30 @@
 //!
 //! The table lives as long as the search and ignores the order of uses. Each distinct step is made on the World at least once,
 //! so the table is whole even where steps are looked up and states are merged.
+//!
+//! # When an op races
+//!
+//! A step may hold right-movers, then one other op that *commits* it, and then left-movers (Lipton, 1975). An op after
+//! the commit is *joined* to the step. A joined op races if another task has a use of the same part of an object that
+//! could have come first with a different result:
+//!
+//! - A write, such as a send, `notify_one`, `try_lock` or an announcement, races with any use.
+//! - A read, such as an empty `try_recv`, `borrow`, `is_finished` or a look at the clock, races with a change.
+//! - A give, such as an unlock, a dropped handle or the end of a task, races with a read or a write, but not with an op
+//!   that waits for it.
+//! - A settled read, such as a refused send or a `try_recv` that finds a message, races with nothing.
+//!
+//! The right-movers are a start, a yield, a join, a receive from an unbounded mailbox, and a timer if the program reads
+//! no clock. An abort, a second run of `observe`s, and a send or announcement on a node that may crash are never
+//! joined.
+//!
+//! A send that waits for capacity counts as a use, because an early `try_send` could keep it waiting for good. If
+//! another task takes permits, a give also races with a read by its own task, because a waiter may be handed the permit
+//! and give up later.
+//!
+//! Because the table ignores order, it may split more steps than necessary, and it is complete only when the search is.
+//! The workers of a search merge their tables after each bound. A resumed search fills a new table from the paths that
+//! it walks.
 
 use super::{Assumption, Assumptions};
 use crate::{

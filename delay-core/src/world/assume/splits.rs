@@ -1,7 +1,22 @@
 //! Splits: where a step ends before an op that does not wait, and which futures are polled exactly as tokio polls them.
 //!
 //! A search begins with no splits: a step runs from one await to the next. That loses nothing as long as the ops inside a step are
-//! left-movers (Lipton 1975). `races.rs` notices those that are not. `docs/design/steps.md` has the argument.
+//! left-movers (Lipton 1975). `races.rs` notices those that are not, and has the argument.
+//!
+//! On tokio's multi-threaded runtime, another task can run between any two ops. Making each op a step would be exact,
+//! but far too expensive. So when a search sees that a long step matters, it adds a split and restarts. A split is a
+//! class of ops at a place in the code, such as the sends of the tasks spawned at line 12.
+//!
+//! Starting with a step for each op and then joining steps would give the same outcomes. With splitting, however, a
+//! program without races needs no extra stacks, and traces of version 1 replay unchanged.
+//!
+//! A task's start, and a receive whose message is already there, join the step before them unless something visible
+//! follows. An execution restarts to find that out, once for each such point. If the default schedule, or the part of a
+//! schedule after its single deviation, restarts more than 32 times, the search adds the splits `begin` and `ready`.
+//! These make every start and every such receive of the affected tasks a step of its own. Samples do not count their
+//! restarts.
+//!
+//! `tests/api/exact/` compares the outcomes with those of a reference interpreter, and the interpreter with tokio.
 //!
 //! Invariant: splits never change during a search.
 

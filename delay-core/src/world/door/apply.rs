@@ -1,6 +1,14 @@
 //! What a task does while it is polled. The door writes the op into the journal, lends its object to the rule, and wakes the tasks that
 //! can tell. How ops wait is the same for all rules, and stands here.
 //!
+//! A granted op that is never polled, as in an abandoned branch of a `select!`, is undone at the end of the step. As in
+//! tokio, the message returns to its place and a send keeps its capacity. A send whose fault was already chosen is
+//! granted again.
+//!
+//! An op that is ready when it is polled wins against those polled later, such as the timer of a `timeout`. An op that
+//! becomes ready while the task waits races with the others, because the step that enabled it may have enabled them
+//! first.
+//!
 //! Invariant: a granted op whose future is dropped, or kept and not polled, gives back what it took.
 
 use super::{Next, World};

@@ -2,6 +2,15 @@
 //!
 //! A step is: [`World::grant`], then its task is polled, then [`World::go_on`] as long as the granularity lets the step go on, then
 //! [`World::settle`]. The tasks that it spawned are polled to their first op, each within the step.
+//!
+//! With the granularity `send`, a receive is taken inside the running step if it is the task's only op, the mailbox is
+//! an unbounded FIFO, and no abort, fault or overtaking message could come first. If other tasks turn out to see the
+//! rest of the step, the receive becomes a step of its own and the path runs again. The granularity `macro` treats
+//! sends and yields in the same way. The World decides all this, so that the futures in `delay-api` do not depend on
+//! the granularity.
+//!
+//! Dropping one end of a channel counts as visible even if other ends remain. Whether it is the last end depends on
+//! other tasks, and the steps of a path must not change with what the search has seen elsewhere.
 
 use super::World;
 use crate::{

@@ -3,6 +3,10 @@
 //! A fault that may happen does not keep an execution from ending: where nothing else can happen, the first move is that nothing does. A
 //! recovery (a restart that the budget allows, the end of a partition) happens at the latest then.
 //!
+//! This process and the clock rank after all tasks, unless the explorer says otherwise. A budget that applies to
+//! nothing is an error, because the test would otherwise pass without having tried the fault. The search knows that
+//! only at its end.
+//!
 //! Invariant: what is left of each budget is part of the state.
 
 use super::node::{Node, Nodes};

@@ -2,6 +2,8 @@
 //!
 //! A node is named by its first task, its root, which keeps its name when it starts again. What counts the names that a task has given
 //! goes on counting: a channel of before the crash is never taken for one of after it.
+//!
+//! Because the root keeps its name, a restart can reach the same states as a start.
 
 use super::faults::Plan;
 use crate::{

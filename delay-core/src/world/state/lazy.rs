@@ -2,6 +2,19 @@
 //!
 //! A future is lazy by default: it is pending first, and its op is granted in a later step. A task that waits for nothing else cannot
 //! tell the difference.
+//!
+//! A `select!` or `timeout` whose branches only wait cannot tell the difference either. An *eager* future takes what is
+//! ready in the middle of a poll, as tokio's futures do, and in a `select!` over eager futures the search chooses which
+//! branch is polled first. That costs states, so a future becomes eager only through a split:
+//!
+//! - The split is *needed* if the task acts on the pending result in the same poll, as `now_or_never` does. The search
+//!   would otherwise miss executions.
+//! - The split is *doubted* if the task only waits for more futures, as `join!` does. Lazy futures then have all of
+//!   tokio's orders and some more, so a failure is reported only after it was found again with eager futures
+//!   (`search/execution/retrace.rs` in `delay-explorers`).
+//!
+//! Plain code can still notice that two lazy futures were never ready in one poll. A small search is therefore repeated
+//! with eager futures, and a large one reports the gap.
 
 use super::State;
 use crate::{

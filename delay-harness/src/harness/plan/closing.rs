@@ -1,4 +1,8 @@
 //! The closing checks, which follow a search that has finished without a finding. They look at what its claim takes for granted.
+//!
+//! The last checks are two rounds of random executions. They are needed because memory that only assertions read
+//! changes no learned reaction. The second round can switch tasks at every op and in the plain code between two ops,
+//! which finds races on memory that the engine does not see. Shards, `ss` and `"dpor"` omit these rounds.
 
 use super::{Run, refine::Change};
 use delay_core::world::assume::Refuted;

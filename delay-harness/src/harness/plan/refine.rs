@@ -1,5 +1,12 @@
 //! Assume, notice, begin anew: a search has the cheapest assumptions first, until it has broken none of its own.
 //!
+//! An exhaustive search continues without the splits that it lacks for two million steps, or for a sixteenth of that
+//! without `max_delays`. Most bugs need no splits, and their schedules then stay short. Shards and saved searches split
+//! at once, and so do sampling and `"dpor"` if the test expects a pass.
+//!
+//! Before the first split, and for a failing path, a survey of 32 random executions finds the places that must not be
+//! split (`delay-core/src/live/task/survey.rs`). If merged states turn out to differ, the next search merges none.
+//!
 //! Invariants: only [`Run::assume`] changes an assumption; a search that begins anew has given one up, and a program has finitely many.
 
 use super::{Run, warm_up::WarmUp};

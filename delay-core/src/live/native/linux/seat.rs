@@ -4,6 +4,9 @@
 //! A *lender* is a thread that sleeps in the kernel, with all signals blocked, until its seat is dropped. Meanwhile the exploring thread
 //! can point its thread register at the lender's storage.
 //!
+//! Tasks get seats once one of them has waited in std, or once memory is watched. The body always keeps the same
+//! thread-locals, as it does on tokio.
+//!
 //! Invariant: a call that has begun on a seat is only ever resumed on it, so the addresses that it has computed stay right.
 
 use super::raw;

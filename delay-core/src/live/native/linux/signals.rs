@@ -1,6 +1,8 @@
 //! Two signals that cut a call off: the alarm, for one that does not return, and the abort that follows a panic within a panic.
 //!
 //! A handler runs on the stack of the call, and leaves it for good. No signal is blocked meanwhile, since it never returns to unblock it.
+//!
+//! A panic within a panic is a failure in a running task, but is ignored at a crash and in an abandoned execution.
 
 use super::{executable, locals, raw};
 use crate::live::native::{

@@ -1,6 +1,9 @@
 //! The rule of a channel with one reader and room, while nothing is recorded. It does what the general rule and the door do, but does
 //! not ask what has only one answer. The tests `ground_truth` compare the two.
 //!
+//! The duplicated logic skips dozens of checks in each step. Learned steps never take the fast path, so every test that
+//! compares live with learned execution also checks it.
+//!
 //! Invariant: a task that has a mailbox as its fast path waits for nothing but to receive from it or to send to it, by its first slot.
 
 use super::{Mailbox, kind_now, kind_of};

@@ -4,6 +4,9 @@
 //! Such a fault is a later alternative of the receive that waits for the message. A task that looks without waiting has no receive to
 //! choose. In a program that has one, what becomes of a message is chosen when it is sent, its place among the others too. No task can
 //! tell the difference, since none sees the message before that; there are more states.
+//!
+//! Faults come after all messages that can be delivered, so allowing faults does not change how many delays an order of
+//! messages costs.
 
 use super::Mailbox;
 use crate::{

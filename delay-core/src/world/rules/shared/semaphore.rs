@@ -2,6 +2,12 @@
 //!
 //! As in tokio, the head of the queue takes what permits there are until it has all it wants, and no task passes it.
 //! Invariant: while a task is queued, no permit is free.
+//!
+//! A contended acquire takes two grants, one to join the queue and one to take the permits. The position in the queue
+//! is thus part of the schedule, as in tokio.
+//!
+//! The World knows the value in a lock or a `watch` only by its version. That is the fingerprint of its content, or
+//! else a hash of the previous version and the writer's history.
 
 use super::{Rule, Wait};
 use crate::{
