@@ -1,4 +1,7 @@
 //! Channels, locks and notifications, with tokio's names and semantics.
+//!
+//! In a test, the internals of barriers, cells, tokens and trackers are dropped without an operation. No history says
+//! which task drops their last `Arc`, and no task is left to observe the drop.
 
 mod barrier;
 pub mod broadcast;

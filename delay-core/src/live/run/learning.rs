@@ -3,6 +3,17 @@
 //! While it is detached, the futures stand somewhere else than the World. A step that is not known attaches it: the path is
 //! executed again, which checks all that was learnt on the way, and goes on from there live until the search turns back.
 //!
+//! The execution stays live because the next reaction is often unknown too, and each unknown one would otherwise cost
+//! the whole path again. Learning is part of `Live`, and not behind a trait, because a search makes the same calls
+//! whether a step is learned or live.
+//!
+//! There is only one World, which undoes steps to return to a state. The futures are dropped before the World leaves
+//! their state, in a step that is then undone, because their destructors may send messages.
+//!
+//! Each live execution compares all reactions on its path with what was learned. The paths to the first 64 states run
+//! live, and then one more whenever the number of states has grown by 1/64. A mismatch restarts the search live. It is
+//! not an error, because a correct program may drop a sender with the last clone of an `Arc`.
+//!
 //! Invariant: while it is in place, the World can take back as many steps as the path has.
 
 use super::{Divergence, Live, Status};

@@ -2,6 +2,9 @@
 //!
 //! It stands apart from the rest of the task's state, which others look at and change: whether they wake it does not depend on what it has
 //! seen, and steps are known by what they look at.
+//!
+//! Sampling does not hash histories until an op must become a step of its own, because nothing else in a sample depends
+//! on them. The runs that check determinism do hash them.
 
 use delay_formats::hash::{Domain, Fingerprint};
 

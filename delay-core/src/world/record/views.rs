@@ -25,6 +25,19 @@
 //! - Whatever goes into a state as a print was followed, or noted as a value that mentions no name; what was not has no look, and copies are told apart.
 //! - A copy knows nothing that another could not know in its place. What would tell it (its id, numbers drawn by its name) tells
 //!   copies apart, and so does one that waits for something else than another did who had seen the same.
+//!
+//! # Design
+//!
+//! Copies come from one call that passes them no index, because users who listed symmetric tasks could easily list some
+//! that are not. A closure without arguments has few ways to tell its copies apart, and the engine notices each.
+//!
+//! The looks live in a side table, so programs without copies pay almost nothing. They are found by fingerprint, so the
+//! transition cache keeps working.
+//!
+//! Symmetry applies to all states or to none. With a fallback for single states, the visited set would depend on which
+//! of two symmetric states came first, so the first asymmetry restarts the search without symmetry. Symmetry is off
+//! from the start where the path to a state matters or where parts of a search cannot inform each other, as with loops,
+//! shards and saved searches.
 
 use super::history::History;
 use crate::{

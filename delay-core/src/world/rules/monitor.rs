@@ -1,6 +1,9 @@
 //! What a program is checked by: the states of monitors, the values that it shows to invariants, and the conditions on its inputs.
 //!
 //! A monitor is *hot* while something good is owed and has not happened. That is a function of its state, so the fingerprint has it.
+//!
+//! An invariant runs once for each combination of observed values. Only a live execution has the values, so a learned
+//! step that reaches an unchecked combination counts as unknown.
 
 use crate::world::{
     assume::Assumption,

@@ -3,6 +3,18 @@
 //! A step is a function of the parts that it looks at and changes only such parts; so what it did once, it does wherever these are
 //! the same ([`crate::learned::steps`]).
 //!
+//! The less a step reads, the more often the cache can reuse it. That decides how a state is divided:
+//!
+//! - A task is two parts, its history and what it waits for, because few steps need both.
+//! - Message ids are not read. They only link messages to values, and a cached step has no values.
+//! - The alternatives of an unordered receive are "as many as are queued". Every send would otherwise read the length
+//!   of the queue.
+//! - A lock or another shared object is one part together with its waiters, because it has few states.
+//! - Timers, by their remaining time, and fault budgets are one part together, because any step may touch them.
+//!
+//! Held-back messages, nodes, stores, the time of day, ordered waits and late set-up belong to no part, so searches
+//! with them do not use the cache.
+//!
 //! Invariant: two parts with one [`PartState::identity`] are the same to every step, but for the numbers of messages, which only tie
 //! values to them. So it has every field that is not a copy of others; the fingerprint leaves more out.
 

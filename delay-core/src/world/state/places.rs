@@ -1,4 +1,12 @@
 //! Where a task stands, for learned execution: what it does next is a function of its place.
+//!
+//! The place must hold everything that the task can know. Besides its history, that is the time and the task's
+//! deadlines if the program reads a clock, and the endpoints, monitors and budgets that steps have created. On a node,
+//! it also includes what the node saw before its restarts, because tests often keep a disk in shared memory.
+//!
+//! A handle with an identity, such as a `watch` receiver, is named by its creator and the creator's count of handles.
+//! Unlike a counter in the object, that name is a function of the creator's history. If `checkpoint` erases histories,
+//! users of the handle other than the creator and the tasks that it spawns must run live.
 
 use super::State;
 use crate::{

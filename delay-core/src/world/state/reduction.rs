@@ -2,7 +2,19 @@
 //!
 //! A *mover* is a step that commutes with all that other tasks can do before it, so a search loses no failure by making it at once. A step
 //! is assumed to be one by its op and its place in the code. Its uses go into the table of races under that place; if one of them races,
-//! the assumption is refuted. `docs/design/reduction.md` has the argument.
+//! the assumption is refuted.
+//!
+//! A candidate is a start, yield, join, channel receive, send or store access that is the only op of a task that no
+//! crash or partition can hit. Its place is its line and the line that spawned its task. A race rules out that place
+//! and restarts the search, so only a finished search has checked all candidates.
+//!
+//! The search stores only the state after the last mover and tries all its choices, as in two-phase search (Nalumasu
+//! and Gopalakrishnan, 2002). A cycle of movers therefore cannot hide other tasks. After 256 movers in a row the next
+//! one is ruled out, and a mover may not lead to an explicit choice after a `checkpoint`.
+//!
+//! Movers belong to the search: steps and traces are the same without them, and a failing path is converted to ordinary
+//! delays. That usually gives too many delays, so a short search without movers follows. Small searches use no movers,
+//! because they are quick anyway and then try more orders of the memory that the engine does not see.
 
 use super::State;
 use crate::{

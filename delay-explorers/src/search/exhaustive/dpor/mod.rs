@@ -17,6 +17,29 @@
 //!
 //! Source: Abdulla, Aronis, Jonsson, Sagonas, "Source sets: a foundation for optimal dynamic partial order reduction" (JACM 2017), source-DPOR
 //! with sleep sets. Differs: the delay bound above; several alternatives of one process (`trace/mod.rs`).
+//!
+//! # Design
+//!
+//! This search executes live. In each class some task sees something new, so learned execution would have to run every
+//! class anyway. Where classes do look alike to the tasks, undoing learned steps costs as much as the executions that
+//! it saves.
+//!
+//! It uses source sets instead of wakeup trees, so that a state that waits for a higher bound stores processes instead
+//! of sequences. The price is that an execution may be abandoned midway. Do not use weak initials of sleeping steps to
+//! reverse a race, because without wakeup trees that loses classes (`last_zero` in `tests/search/reduction/bounds.rs`).
+//!
+//! A message that would have added an alternative to a choice counts as a race although the two steps commute, unless
+//! it has to stay behind its sender's previous message.
+//!
+//! A step and the choices that it leads to sleep together, and whether they sleep is known only when the last outcome
+//! is drawn. The search does not see the races of such a step, so it tries all processes from where the step began.
+//!
+//! Some uses of bounded channels are refused, because the search can lose classes there. A restriction can be lifted
+//! once the comparison of random programs with `tests/search/reduction/model.rs` passes without it:
+//!
+//! ```text
+//! REDUCTION_PROGRAMS=10000 cargo test --release --test search reduction::programs -- --ignored
+//! ```
 
 pub(crate) mod trace;
 mod tree;
