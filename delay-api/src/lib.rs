@@ -7,6 +7,10 @@
 //! Without the feature `controlled` nothing is left to choose: what stands in `plain/` takes the place of what is controlled, and the
 //! types of `sync`, `task` and `time`, and of `tokio_util` and `tokio_stream`, are tokio's own. Where a whole module is exchanged, it is here; of a module of which one side is
 //! shared, the other side is its file `controlled.rs`, exchanged at the module's top.
+//!
+//! No feature removes the engine, because cargo unifies features across a build. Such a feature would break
+//! `--all-features`, and the tests of every crate that is built together with a deployed one. With a feature that adds
+//! code, the worst case is an unused engine.
 
 #[cfg_attr(not(feature = "controlled"), path = "plain/backend.rs")]
 pub(crate) mod backend;

@@ -6,6 +6,9 @@
 //! state and the results of the calls that have taken effect and not returned. A set, sorted, and not the history: histories
 //! that leave the same possibilities are one state.
 //!
+//! The checkers of todc-utils, lincheck and stateright do not fit here, because they search a complete or growing
+//! history. A monitor's state must be small, hashable, and equal whenever the same continuations are allowed.
+//!
 //! Source: Wing and Gong, "Testing and verifying concurrent objects" (1993), with the just-in-time linearization and the
 //! memoised configurations of Lowe, "Testing for linearizability" (2017), and the partition of Horn and Kroening,
 //! "Faster linearizability checking via P-compositionality" (2015). Differs from all three: they search a finished history,

@@ -1,5 +1,7 @@
 //! Monitors in production: told what every thread announces, in the order in which it arrives.
 //!
+//! Monitors and the recording share one lock, so a violation that a monitor sees live is also found in the recording.
+//!
 //! Invariants: one lock gives the order, and what is recorded has the same; under it nothing of the user's runs but his monitors and his
 //! events' `Debug`; what is to be done about an objection is done after it. A monitor that has objected hears nothing more, since
 //! what its state says then is nobody's promise.

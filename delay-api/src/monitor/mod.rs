@@ -3,6 +3,9 @@
 //! In a test [`register`] hands monitors to the execution. In production they hear nothing unless a [`Watch`] is installed, and what is
 //! announced can be recorded (`record/`). As long as nobody listens an announcement is one relaxed load.
 //!
+//! The word that [`announce`] loads has one bit each for controlled executions, watches and recording. The first bit is
+//! never cleared, so a test process pays for a thread-local lookup and a deployed process does not.
+//!
 //! Source: the spec machines of P, "Compositional programming and testing of dynamic distributed systems" (OOPSLA 2018).
 
 #[cfg_attr(not(feature = "controlled"), path = "../plain/monitor.rs")]

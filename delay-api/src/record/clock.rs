@@ -1,5 +1,8 @@
 //! The time of a recording: a hybrid logical clock, one a process, that messages between nodes carry along.
 //!
+//! One such number respects causality and stays close to wall time, so files can be merged while they are read, without
+//! vector clocks. Nodes that do not record still pass the clock on.
+//!
 //! Source: Kulkarni, Demirbas, Madappa, Avva and Leone, "Logical physical clocks" (OPODIS 2014), Figure 5. A time is (l, c): l the
 //! largest physical time heard of, c what tells events of one l apart. Differs from Figure 5: both are packed into one number, 52 bits of
 //! microseconds and 12 of c, so that (l, c) + 1 is an addition and an overflow of c carries into l instead of being an error.

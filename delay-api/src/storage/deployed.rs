@@ -4,6 +4,9 @@
 //! hands records of a log to the operating system soon after. What a sync must make durable is thus fixed when it is asked
 //! for, and a task that is aborted leaves no write behind that comes later.
 //!
+//! Only a sync waits for the disk, as in a test. The whole log is held in memory, because `read` returns all of it
+//! anyway.
+//!
 //! Invariant: after a file could not be written the store never says again that anything is durable. What a failed `fdatasync` left
 //! on disk is not known, and the next one may succeed without it.
 

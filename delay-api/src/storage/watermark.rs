@@ -1,5 +1,19 @@
 //! How many bytes of a log are known to be synced, in a file beside it: the number, then its checksum.
 //!
+//! The watermark separates damage from a torn end. A disk writes unsynced pages in any order, so a power loss can leave
+//! whole records after a bad one, just as corruption does. Using a second file leaves the log's own format unchanged.
+//! What happens depends on where the first bad record is:
+//!
+//! - At or above the watermark, the log ends there.
+//! - Below the watermark it is an error, because synced records must not vanish silently.
+//! - If it is the last record of a file that is shorter than its watermark, the log ends there, because the file was
+//!   cut by hand or restored from a copy.
+//! - Without a readable watermark, as in a store from 0.1.0, it is an error if a whole record follows. Otherwise the
+//!   log ends there.
+//!
+//! If the watermark lags after a power loss and the disk also corrupts a record in the lagging part, that damage is
+//! taken for a torn end.
+//!
 //! Invariant: the number is written after the log's sync, so it is never too high. It is not synced each time, which would
 //! double the cost of a sync, so after a power loss it may be too low. Whole records above it are still read.
 

@@ -1,5 +1,15 @@
 //! Inputs under test. A condition that can come out either way is a choice in the middle of a poll. Its first outcome is the one for the
 //! present values, so an execution without delays has the inputs nearest to zero.
+//!
+//! A comparison cannot be awaited, so the engine interrupts the poll on its own stack, as at any other split. Searches,
+//! the minimiser and traces then treat inputs like `choose`, and never have to predict a path. Programs with inputs are
+//! executed live, because the possible outcomes of a comparison depend on other tasks.
+//!
+//! Comparisons of different tasks commute, because both orders allow the same pairs of outcomes. An `assume` does not
+//! commute, because it takes inputs away from the other tasks.
+//!
+//! Invariants and assumptions run once for each path through them. An invariant is not a poll and cannot be
+//! interrupted, and the branches of an assumption should cost no delays.
 
 use delay_core::{
     live::{

@@ -4,6 +4,8 @@
 //! implementation. What is shown so is the inclusion of finite traces: safety. That the implementation does anything at all is
 //! not shown.
 //!
+//! The check compares traces because a product of both programs would need two Worlds in one execution.
+//!
 //! Invariant: the set is closed under prefixes, and complete: it is taken from an exploration that left nothing out.
 
 use super::{Checker, Outcome};

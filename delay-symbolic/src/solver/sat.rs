@@ -1,4 +1,7 @@
 //! The built-in solver: each term becomes a circuit, and a SAT solver looks for its inputs.
+//!
+//! The solver keeps gates, learned clauses and answers between queries, and a query gets only the conditions that share
+//! inputs with it. Its limit counts conflicts instead of time, so a verdict does not depend on the machine's speed.
 
 use super::{Answer, Solver, circuit::Circuit};
 use crate::{Op, Sort, Term, term::Kind};

@@ -1,5 +1,8 @@
 //! What waits to be sent to another node: bounded by bytes, in order.
 //!
+//! The queue behaves like this because protocols are tested in a model where sends do not block for ever and partitions
+//! lose messages.
+//!
 //! Invariant: a send waits only while the node is connected, and a connection through which nothing can be written is given up; so no
 //! send waits for ever. What finds no room in the queue of a node that is not connected is lost, as a partition loses it.
 

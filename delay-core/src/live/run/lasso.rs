@@ -2,6 +2,8 @@
 //!
 //! The same watch confirms what a search has found and judges a saved trace that is replayed. Invariant: the loop is gone
 //! around twice; while an execution is watched, the watch alone decides when it is cut.
+//!
+//! Because every replay judges the loop again, a trace passes once a fix has made its loop unfair.
 
 use super::{Live, Status};
 use crate::{

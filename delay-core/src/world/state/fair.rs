@@ -8,6 +8,9 @@
 //!
 //! Of faults nothing is demanded: no environment has to do its worst. That it recovers, as far as its budget goes, is demanded
 //! weakly, and so is that a message that was held back arrives.
+//!
+//! Fairness for messages has to be strong. A server that receives and then sends is not waiting in every state of its
+//! loop, so weak fairness would let it ignore a message for ever.
 
 use super::{State, choices::Tick};
 use crate::{

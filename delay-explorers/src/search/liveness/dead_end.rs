@@ -4,6 +4,10 @@
 //! the step between is the one to blame. That is evidence and no proof, so whatever speaks against it counts: one walk that gets there, a
 //! walk that is cut short, a timer that has yet to fire.
 //!
+//! Where states repeat, the search's graph already shows from which states the body cannot return. The walks must still
+//! agree, because a replay has no graph. Walks that check the body also inject faults, because the body may be waiting
+//! for a crash.
+//!
 //! Source: Killian, Anderson, Jhala, Vahdat, "Life, death, and the critical transition" (MaceMC), NSDI'07.
 
 use crate::{

@@ -1,5 +1,9 @@
 //! The path condition of an execution, and the questions that extend it.
 //!
+//! Two tasks may decide the same condition in either order, and both orders must reach one state. The state also holds
+//! the set of chosen conditions, because a `checkpoint` forgets histories. Equivalent sets that are written differently
+//! count as different states, which costs time but hides nothing.
+//!
 //! Invariant: a history has each condition with its outcome, and does not say whether that was chosen or forced by the path.
 
 use crate::{

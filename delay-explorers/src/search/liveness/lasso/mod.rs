@@ -4,6 +4,9 @@
 //! concrete: the way to the loop, and twice around it, live. A lasso that is found is real however little of the graph is
 //! known; that there is none can be said of the whole graph only.
 //!
+//! The graph is built on demand, so that other programs do not pay for it. The search restarts with a graph when it
+//! learns that a monitor can be hot, or that the program can loop while the body waits.
+//!
 //! Source: Emerson and Lei, "Modalities for model checking" (1987), for fairness; Desai, Qadeer and Seshia leave liveness to
 //! P, whose hot and cold states these are.
 //!
