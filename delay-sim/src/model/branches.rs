@@ -3,6 +3,9 @@
 //! A long delay before a step does the same as one before the next step of that turn, unless the step makes a process
 //! ready, or conflicts with what the others do meanwhile. The execution with the later delay shows which is so. So
 //! the last step of each turn is a branch, and each that wakes or races, also before the execution's own deviations.
+//!
+//! Short reads and faults count as delays. `cargo-delay/tests/e2e/bound.rs` compares the outcomes with those of an
+//! interpreter that delays everywhere.
 
 use super::{Model, log::Entry};
 use crate::wire::{Branch, Kind, delay};

@@ -3,6 +3,10 @@
 //! A test gives up if a timeout expires and it fails without going on. It has gone on if the failing task has since
 //! made a call that it never made before, or if the same timeout was set again, as in a retry. Drops and joins do not
 //! count: they only pass the timeout on.
+//!
+//! Every timeout that guards against a hang expires under some lateness, so a test that only gives up counts as passed.
+//! A failure also counts as a pass if the test did not wait for a task that is over 100 ms late, or if it slept for its
+//! tasks in a way that is safe on a single thread.
 
 use super::{BODY, Model, lateness::ROUNDING, table::Table};
 use crate::wire::{Fact, LATENESS, MILLISECOND};

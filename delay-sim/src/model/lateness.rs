@@ -1,4 +1,11 @@
 //! One process of an execution may be late: it stands still for a span of time, while the others and their timers go on.
+//!
+//! A lateness is offered at each step that races, also across waits of up to 100 ms, before a wake-up that beats a
+//! timeout, and while a wait backs out of its timeout. Ordinary delays may follow it.
+//!
+//! Cancellation is a lateness too: the task stands still after its future has returned `Pending`, until its timer is
+//! due. So no timer fires early. Cancellation is not offered where the timeout expires in any case, nor for a long
+//! timeout within a shorter one.
 
 use super::{Model, Wait, log::Entry};
 use crate::wire::{Fact, Kind, LATENESS, MILLISECOND, Site, Switch};

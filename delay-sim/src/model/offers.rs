@@ -1,6 +1,11 @@
 //! The deviations that an execution offers to the search, one for each place that races.
 //!
 //! A place is known by its address, which differs from build to build. So no lot and no order depends on it.
+//!
+//! A place is a line of the user's code or a call of another crate in which a step races, or such a step within a call.
+//! The step to delay is drawn by *kind* first, where processes that begin at the same line are of one kind. If a delay
+//! shows that an earlier step races too, the simulator offers that step instead. The log of a long execution keeps a
+//! sample of the calls that repeat, so it still has every place.
 
 use super::{Model, lateness, log::Entry, table::Table};
 use crate::wire::{Candidate, Deviation, Kind, Reply, Site, WITHIN_CALL, delay, mix};

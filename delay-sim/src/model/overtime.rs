@@ -2,6 +2,10 @@
 //!
 //! The timers of a runtime cannot be seen from here. So the execution goes on for a while, and its clock leaps as on
 //! a machine that is suspended again and again. Whatever waits for a timer is then woken.
+//!
+//! The clock leaps up to a year. If the execution then passes, it was only a long wait, and if it fails, it has no
+//! verdict. It "does not end" if it still runs, and either other schedules end far sooner or nothing has woken its body
+//! after at least ten minutes of virtual time.
 
 use super::{BODY, Model};
 use crate::wire::{Fact, IDLE_STEPS};

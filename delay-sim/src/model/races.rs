@@ -2,6 +2,10 @@
 //!
 //! Vector clocks follow spawns, joins and wake-ups. A lock that was free orders nothing, since the other could have
 //! come first (as in Sen's RaceFuzzer). Invariant: where room is saved, an order is forgotten and never a race.
+//!
+//! A moment at which all processes wait orders everything, unless a late task can outlast it. Two changes of an `Arc`'s
+//! count do not conflict unless one is the last drop. Accesses by the runtime and by std's compiled code count as part
+//! of the preceding step.
 
 use super::table::Table;
 

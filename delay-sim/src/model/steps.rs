@@ -1,4 +1,20 @@
 //! The steps of the running process, and what the schedule does at them.
+//!
+//! A deviation names a task, one of its steps by operation and function (`labels.rs`), and what happens there. The task
+//! may wait until all others wait, for one turn, until another task has used the same word, or past the next timer. A
+//! deviation can also be a short read or a fault. A delayed task keeps its thread and its locks.
+//!
+//! Three more deviations are offered only where they help:
+//!
+//! - std's compiled code has no steps. So where an operation is followed by a futex, as before `Condvar::wait`, the
+//!   delay can come *after* the operation.
+//! - Where several processes of one kind pass one line, a delay can hold *all* of them there, since otherwise the next
+//!   one would do the same.
+//! - At a line of the user's code, a task can let its rival pass *each time*, which uses up retries.
+//!
+//! So that spin loops end, a process that reads the same few words 200 times gives way, and a ready process waits for
+//! about 100,000 steps at most. Once a process has starved like that, the simulator switches processes about every
+//! 1,500 steps, and a delay lasts about 10,000 steps. The starved process also runs at once when it is next woken.
 
 use super::{Model, log::Entry, queue::Turn, races::Use};
 use crate::wire::{Fault, Kind, Label, Site, Switch, Taken, delay, mix_bytes};

@@ -2,6 +2,10 @@
 //!
 //! A task that a task spawns or wakes goes into the LIFO slot of that worker, where no other can steal it. It stays
 //! there until the poll ends or the next one takes its place.
+//!
+//! A poll begins only when its runtime has a free worker. Whether the LIFO slot can be stolen from, and whether
+//! `block_in_place` wakes the tasks that have yielded, is read from the source of the user's tokio. Traces without the
+//! setting `workers` replay without these rules.
 
 use super::{Model, queue::Turn};
 use crate::wire::{Site, Switch};

@@ -1,4 +1,14 @@
 //! One test from its first execution to its verdict: first as it is written, then with what it does not promise to bear.
+//!
+//! A finding is minimised first, and is a `RISK` if it still needs a harsher condition. The search then goes on without
+//! that condition, so that the risk hides no failure. A task's panic counts as intended if eight plain schedules have
+//! it too when the tasks are left to finish.
+//!
+//! Every finding is run again before it is reported, and so is one in 64 passing schedules. A failure that does not
+//! repeat leaves the test `OPEN`.
+//!
+//! A default search ends by counted work and not by the clock, so its result is the same on every machine that is fast
+//! enough.
 
 use super::{
     Ended, Session,
