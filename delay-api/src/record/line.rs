@@ -1,4 +1,5 @@
-//! The text of a recording: one JSON object a line. `docs/recording-format.md` is its prose.
+//! The text of a recording: one JSON object a line. `mod.rs` describes it, and
+//! `docs/recording-format.md` has an example.
 //!
 //! Invariants: a line is whole only with its line end, so that a torn one is recognised; numbers of lines start at 0 and have no gap; a
 //! field this version does not know is an error, and another version is named before anything else in it is looked at.

@@ -1,12 +1,39 @@
 //! Recordings: what a production run announced and sent, in a file a process, to be checked against the monitors later.
 //!
 //! A [`Vocabulary`] gives the types of events and messages names that last. [`start`] records them; [`check`] reads the files of all
-//! processes of a run, merges them by their clocks (`clock.rs`) and tells the monitors of an [`Observer`]. `docs/recording-format.md` is about
-//! the files.
+//! processes of a run, merges them by their clocks (`clock.rs`) and tells the monitors of an [`Observer`]. `docs/recording-format.md` has an
+//! example of a file.
 //!
 //! Source: PObserve of P, which checks the logs of services against specifications.
 //!
 //! Invariant: inside a controlled execution nothing is recorded.
+//!
+//! # The format
+//!
+//! A recording consists of JSON lines in UTF-8. `seq` numbers the lines from 0, without a gap, and `at` is the time.
+//! The other fields depend on the line's `type`. A field that is missing, or does not belong to the type, makes the
+//! line unreadable. Any change of a field is a new `version`, and readers refuse unknown ones.
+//!
+//! - `recording` is the first line. `version` is the format's, `process` is the name that the program gave itself, and
+//!   `run` is a random number that tells recordings apart.
+//! - `event` is an announcement. `name` is the vocabulary's name of its type, and `data` is the event as serde writes
+//!   it.
+//! - `sent` and `received` are messages. `name` is the vocabulary's name of their type, and `from` and `to` are
+//!   endpoints.
+//! - `lost` says that `count` lines were dropped since the previous one, because the disk was too slow.
+//! - `unwritable` says that an event or message could not be written as JSON, and `why` is serde's reason.
+//! - `skew` says that `count` messages came from nodes whose clocks are more than an hour ahead. Their times were
+//!   ignored.
+//! - `end` is the last line, which says that the program ended its recording.
+//!
+//! Each start of the process locks the file and appends a recording. The file is synced only at `end`, so a kill can
+//! lose the last lines or tear one, and a power loss may lose more. A whole line ends with a newline. An unreadable
+//! line counts as torn at the end of the file or before another recording, and as damage elsewhere.
+//!
+//! `at` is the time of a hybrid logical clock: microseconds since 1970, and a number from 0 to 4,095 that tells the
+//! events of one microsecond apart. Times grow within a recording. A node's clock is never behind a time that it has
+//! received, so merging by `at` puts causes before effects. Unrelated events come in any order. Every message between
+//! nodes carries its time in 8 bytes, which are zero while nothing is recorded.
 
 mod check;
 pub(crate) mod clock;

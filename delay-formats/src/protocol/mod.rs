@@ -1,8 +1,43 @@
 //! What cargo-delay and a test binary say to each other: records in a link section, a request file, a file of events.
 //!
-//! Mirror types only: nothing here decides, and no other room's type crosses the process border. `docs/design/protocol.md` has a
-//! summary. Invariants: every message carries or is preceded by its version; a reader refuses a version it does not
+//! Mirror types only: nothing here decides, and no other room's type crosses the process border. `docs/design/protocol.md` has
+//! examples. Invariants: every message carries or is preceded by its version; a reader refuses a version it does not
 //! know instead of guessing; a change of any field is a new [`VERSION`].
+//!
+//! `cargo test` and nextest use none of this. An unchanged test has no record, and a second `cargo-delay` process reads
+//! the request and writes the events for it.
+//!
+//! # One test, one process
+//!
+//! The command finds tests by their records, and scans the whole binary if it has lost the link section. A record
+//! counts only if the binary also lists its test under `--list --format terse`. The command starts each test as
+//! `BIN --exact NAME --nocapture`, and adds `--ignored` for an ignored test.
+//!
+//! - The test runs in its package's directory, with the environment and `runner` that cargo would give it, and with
+//!   `INSTA_WORKSPACE_ROOT`. A runner must pass the environment on and share the temporary directory.
+//! - [`REQUEST_ENV`] names the request file, and [`EVENTS_ENV`] the file to which the test appends its events.
+//! - Standard output and error belong to the test, and the command shows their last 64 KiB after a failure or replay.
+//!   The harness sends its own messages as events, and the command sets `INSTA_OUTPUT=none` by default.
+//! - The arguments tell a test that it is alone in its process, so it silences its prints while it explores. If it dies
+//!   they may be lost, but `cargo test -- NAME --nocapture` without `--exact` shows them.
+//! - A process that ends without the event `finished` has died, unless the command killed it for exceeding its `terms`.
+//!   An exit code of 0 does not make it pass.
+//! - To stop a test, the command deletes the request file. The test notices that at its next `progress` event, about
+//!   once a second. It has its own process group, and is killed after 5 seconds or a second Ctrl-C. If the command
+//!   itself is killed, a shell in that group cleans up, on unix only.
+//!
+//! With `--step`, `--stop-at` or `--debugger`, `cargo delay replay` sends no request. It sets `DELAY_REPLAY`,
+//! `DELAY_STOP_AT` and [`ATTACHED_ENV`] instead.
+//!
+//! # The order of events
+//!
+//! A test sends `terms` once its settings are known, and again for each pin and for the search. It sends `finding` as
+//! soon as a failure is saved, again when the failure is minimised, and when the search ends. Of several `terms`, or of
+//! findings with the same title or file, the last one counts.
+//!
+//! After a replay request, the event `replayed` decides the command's exit code. After a check request, there is a
+//! `finding` for each violation and a `warning` for each gap in the recordings. `--report` saves the field `covered` of
+//! `finished`, which `cargo delay merge` reads.
 
 pub mod covered;
 mod emit;

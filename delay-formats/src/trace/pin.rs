@@ -3,6 +3,18 @@
 //! A pin is an insta snapshot in `<package>/delay-snapshots/`, written by `cargo delay pin` or by insta. Here pins are named,
 //! found and read, and plain copies of traces are saved.
 //!
+//! The trace follows insta's header, which stands between two lines `---`. A replay does not depend on the header, but
+//! `cargo delay` reads its `source:` to find the test.
+//!
+//! A pin is named `CRATE__TEST@DIGEST.snap`, with `__` for each `::`. insta adds `.new` to a pin that waits for review.
+//! The crate tells apart equally named tests of two files in `tests/`. Letters, digits, `_`, `-` and `.` of the test's
+//! name are kept, and all other characters become `-`. Beyond 200 bytes, the rest of the name is replaced by a digest
+//! of all of it.
+//!
+//! The eight hexadecimal digits of DIGEST cover what steers the execution: the lines from `explorer` to `splits` except
+//! `waiting` and `max_steps`, the loop or dead end, and the schedule. So an execution that is found again is the same
+//! pin even if its verdict has changed. `cargo delay pin --update` keeps the name.
+//!
 //! Invariants:
 //! - One file a pin, named after its test and a digest of its decisions: two people's pins never clash in a merge, and
 //!   the same execution found twice is the same pin.

@@ -1,5 +1,14 @@
 //! How names and texts stand on a trace's lines: as they are where that is safe, else between quotes.
 //!
+//! The escapes are `\"`, `\\`, `\n`, `\r`, `\t` and `\u{hex}`. These texts are quoted:
+//!
+//! - the empty text, except as a line of a violation;
+//! - a text that begins with a quote or a space, or ends with a space, although a line of a violation may begin with
+//!   spaces;
+//! - a text with control characters, invisible characters, or white space other than a space;
+//! - a package or crate with a space, a process's name with two spaces in a row, and a divergence's `expected` that
+//!   holds `, saw `.
+//!
 //! Invariants:
 //! - A written text holds no character a person would not see, no line break, and neither begins nor ends with a space
 //!   (the lines of a violation, which stand behind a bar, may be indented): editors, insta and git keep it as it is.

@@ -1,10 +1,58 @@
-//! The text of a trace: grammar, writing, reading. `docs/trace-format.md` is its prose.
+//! The text of a trace: grammar, writing, reading. `docs/trace-format.md` has an example.
 //!
 //! Invariants:
 //! - `parse(print(t)) == t`, for any names and texts in `t`; the printed text has no trailing spaces, and no line that
 //!   insta's header could be confused with.
 //! - Reading never panics, and never takes a truncated file for a whole one: a trace closes with a line of its own.
 //! - A change of the grammar is a new version. A reader looks at the version first.
+//!
+//! # Lines
+//!
+//! The lines come in this order, each at most once. Blank lines, trailing spaces, Windows line endings and a byte-order
+//! mark are ignored. `quote.rs` says which names and texts are quoted.
+//!
+//! - `delay trace 1` gives the version of the format. It is 3 if there is a line `dead end`, 2 if there is a line
+//!   `drift`, `horizon` or `splits`, and otherwise 1.
+//! - `test: PACKAGE CRATE PATH` names the test's package, its crate (the package's library or one of its test
+//!   binaries), and its modules and function joined by `::`. This line stands second in every version.
+//! - `explorer: NAME` names the explorer from whose order the schedule deviates.
+//! - `seed: N` is the seed of the explorer and of `delay::rng`.
+//! - `granularity:`, `end:`, `waiting:` and `max_steps:` hold the test's options of the same names.
+//! - `faults: KIND N, ..` gives the limit for each kind of fault, if any is allowed. The kinds are `drop`, `duplicate`,
+//!   `reorder`, `delay`, `partition`, `crash` and `restart`.
+//! - `time: ordered`, `skew: N`, `drift: N` and `horizon: N` appear only if those options are set. `drift` is in parts
+//!   per million, and the other two numbers are in nanoseconds.
+//! - `fates: at_send` appears only if a message's fault was chosen at the send instead of the receive, because the
+//!   program looks for messages without waiting.
+//! - `clock: read` appears only if the program looked at the clock.
+//! - `splits: CLASS FROM-TO, ..` appears only if steps were split. It says at which occasions of each class that
+//!   happened, counted from 1 over the execution.
+//! - `verdict:` is `fail`, `pass`, or `diverged at step K: expected WHAT, saw WHAT`.
+//! - `violation:` is followed by the lines of the violation's text, if any, each indented and behind a bar.
+//! - `delays: N` is the sum of the schedule's delays, and `steps: N` is the number of steps.
+//! - `loop: L after step S` appears only if the execution goes around a loop. After S steps, L steps lead back to the
+//!   same state. They are made twice, and the execution ends there.
+//! - `dead end: GOAL after step S` appears only if the execution ends in a dead end. GOAL is `body` or `monitor N`,
+//!   counted from 0 in order of registration.
+//! - `schedule:` is followed by the deviations from the explorer's order, if any, in the order of their steps.
+//! - `events:` is followed by the events.
+//! - `end of trace` shows that the file is complete.
+//!
+//! The deviation `delay D @ step S: PROCESS.N` means that D delays were spent at choice S, counted from 0, so that
+//! PROCESS took its step N. All other choices take the first alternative. D and S steer a replay, while PROCESS and N
+//! detect a changed program.
+//!
+//! An event `STEP  PROCESS  WHAT` has two or more spaces between its columns. Step 0 is the set-up before the first
+//! choice. In a trace with a loop, the events of the process `--` say where the loop starts and where it is back. A
+//! replay ends after the second time around. It fails if the state was the same each time, a monitor was hot all along,
+//! and the loop was fair.
+//!
+//! # Unchanged tests
+//!
+//! The trace of an unchanged test has the same grammar. Its line `explorer:` holds all its settings, as in
+//! `tokio rr real-time drop=1`, and `granularity`, `end` and `waiting` mean nothing there. D says what happens to a
+//! task, and PROCESS and N say where. `task 1, at Mutex::lock in Cart::add.2` is the second step of task 1 within that
+//! function's calls of `Mutex::lock`. If PROCESS is a task alone, N counts all its steps.
 
 use super::{
     Deviation, Line, TestName, Trace,
