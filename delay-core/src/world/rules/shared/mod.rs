@@ -1,4 +1,103 @@
-//! What tasks share other than mailboxes. `CONTRIBUTING.md` shows how to add a kind.
+//! What tasks share other than mailboxes.
+//!
+//! # Adding a primitive
+//!
+//! A primitive is a *rule* in the engine, and a type in `delay-api` that calls it. The rule keeps its state in *cells*,
+//! and a cell reports each use of it. Undo, the journal, races, reduction, waking and the fingerprint follow from those
+//! reports, so you write none of them.
+//!
+//! ## 1. Name its ops
+//!
+//! In `world/op/shared.rs`, add an enum of the ops, a line in `shared_ops!`, and a variant of `Blueprint` with what a
+//! new object needs. Ops hold numbers and fingerprints, never a user's value.
+//!
+//! ## 2. Write its rule
+//!
+//! Put the rule into a new file of this directory, and add it to `kinds!` and to `Kind::new` below. This is the whole
+//! rule of a counter that tasks can wait for:
+//!
+//! ```text
+//! use super::{Rule, Wait};
+//! use crate::world::{cell::{Cx, Look, Var}, op::{Answer, CounterOp}};
+//! use std::fmt;
+//!
+//! #[derive(Clone, Debug, Default, Hash)]
+//! pub(in crate::world) struct Counter {
+//!     count: Var<u64>,
+//! }
+//!
+//! impl Rule for Counter {
+//!     type Op = CounterOp;
+//!
+//!     fn waits(op: CounterOp) -> Option<Wait> {
+//!         matches!(op, CounterOp::Reach(_)).then_some(Wait::Condition)
+//!     }
+//!
+//!     fn is_ready(&self, op: CounterOp, look: &mut Look) -> bool {
+//!         matches!(op, CounterOp::Reach(goal) if *self.count.look(look) >= goal)
+//!     }
+//!
+//!     fn apply(&mut self, op: CounterOp, cx: &mut Cx<'_>) -> Answer {
+//!         match op {
+//!             CounterOp::Set(count) => *self.count.write(cx) = count,
+//!             CounterOp::Reach(_) => _ = self.count.read(cx),
+//!             CounterOp::Get => return Answer::Value(*self.count.read(cx)),
+//!         }
+//!         Answer::Done
+//!     }
+//!
+//!     fn describe(&self, _: CounterOp, object: &str, out: &mut dyn fmt::Write) -> fmt::Result {
+//!         write!(out, "{object} to count further")
+//!     }
+//! }
+//! ```
+//!
+//! - Everything that an op can change must be in a cell: a `Var`, a `Roster` of handles, or `Senders`. An op that has
+//!   waited must still read what it waited for.
+//! - Begin with `read`, `write` and `Wait::Condition`. The other verbs of `world/cell/var.rs` promise more, and save
+//!   the search steps. The comments of `Wait` say when an op waits in another way.
+//! - Answer `Value` with a number that the task sees. For misuse, answer `Empty`, `Full` or `Closed`, and let the type
+//!   of step 4 panic.
+//! - A rule that holds tasks, handles or messages writes its own `fingerprint`, as `notify.rs` does. No test notices a
+//!   cell that this method leaves out.
+//!
+//! ## 3. Let the access test try it
+//!
+//! Add a row with its ops to `kinds` in `world/door/tests/program.rs`, and run
+//! `cargo test -p delay-core --lib door -- --include-ignored`. The test tries pairs of ops on random states. A failure
+//! names both ops and the law that they break.
+//!
+//! ## 4. Give it a type
+//!
+//! Write the type in `delay-api/src/sync/`, and export it from `mod.rs` there. The type has two sides, because the same
+//! program also runs outside a delay test: `backend::choose` makes either the controlled object or an ordinary *twin*.
+//! `delay-api/src/sync/notify.rs` shows both. On the controlled side:
+//!
+//! - To make the object, call `context.apply(Op::NewShared(..))` and then `context.labels.name_object`.
+//! - For an op that does not wait, first write `let _op = point::op(class)`, so that a step can end before the op. Then
+//!   call `context.apply` inside `backend::within`.
+//! - If a destructor, yours or the user's, may perform the op, use `backend::within_if` instead, because the execution
+//!   may be over by then.
+//! - To wait, call `Leaf::poll_with`, as `acquire` in `delay-api/src/sync/permits.rs` does.
+//! - To show the op in a schedule, call `backend::note`, which adds the object's name to your text. Inside `poll_with`,
+//!   call `context.record` instead.
+//!
+//! The class is `Class::Look` for a read, `Signal` for a change, and `Release` for giving something back.
+//! `delay-formats/src/settings/splits.rs` has the others. The class decides only which ops get steps of their own
+//! together.
+//!
+//! Mark the public functions `#[track_caller]`, so that reports name the user's line. That does not work on an
+//! `async fn`, so write a plain function that takes `Location::caller()` and returns the future.
+//!
+//! Without the feature `controlled`, `delay-api/src/plain/sync.rs` takes the place of all of `sync`, so export the twin
+//! from there. If the twin is tokio's type, add a line to `plain/tests/plain/identity.rs`. If tokio has no such type,
+//! write it in a module of its own that `delay-api/src/lib.rs` declares for both builds. Check the result with
+//! `cargo build -p delay-api --no-default-features`.
+//!
+//! ## 5. Test it as a user would
+//!
+//! Write a program with a bug that the search must find, and its fix, which must pass.
+//! `tests/api/shared_state/signals.rs` has examples. Name the new type in `CHANGELOG.md`.
 
 mod broadcast;
 mod gate;
