@@ -3,6 +3,18 @@
 //! It takes on the roles that the two files give to the names it hosts, says `NAME is ready` when it accepts connections, and runs until it
 //! gets ctrl-c or SIGTERM. What must outlast that, or a `kill -9`, is in the directory: start it again in the same way, and it goes on.
 //! The protocols are those that the tests explore: `delay_examples::services`.
+//!
+//! ```text
+//! cargo run --release -p delay-examples --bin services -- \
+//!     node --cluster cluster.toml --services services.toml --node r1 --data /var/lib/r1
+//! ```
+//!
+//! `delay_examples::services::deploy` describes the services file. Multi-Paxos has no master, and needs 2n + 1 replicas
+//! to tolerate n failures.
+//!
+//! **Do not change the list of replicas while their directories exist.** Nothing compares the list with what is stored,
+//! so a replica that is added, moved or started without its directory can undo acknowledged writes. The master needs
+//! its directory too, and a chain tolerates no lost directory before its master has founded the first view.
 
 use clap::{Parser, Subcommand};
 use delay::{net::cluster::Cluster, storage};

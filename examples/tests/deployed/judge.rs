@@ -1,6 +1,6 @@
 //! The services are judged between processes: replicas are killed in mid-load, and what clients saw must be linearizable.
 //!
-//! A few rounds of what `examples/services.md` does for hundreds.
+//! A few rounds of what `judge rounds` does for hundreds.
 
 use std::process::Command;
 

@@ -1,6 +1,12 @@
 //! The judge of the deployed services: starts their processes, lets clients ask, kills replicas, and says whether what clients saw can be.
 //!
-//! `judge rounds` is about correctness, `judge figures` about speed; `examples/services.md` has the commands and what came of them.
+//! `judge rounds` is about correctness (`rounds.rs`), and `judge figures` is about speed (`figures.rs`).
+//!
+//! ```text
+//! cargo build --release -p delay-examples --bins
+//! target/release/judge rounds --protocol chain        # or paxos; --service table, lists or commit
+//! target/release/judge figures                        # docs/figures/*.svg and *.csv, in four minutes
+//! ```
 
 mod chart;
 mod deployment;

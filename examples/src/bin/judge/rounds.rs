@@ -3,6 +3,14 @@
 //! A round kills one replica; sometimes again as soon as it runs, before it can have caught up; sometimes all of a group at once. They start
 //! again as they were, at once or when the others have gone on without. At the end each replica in turn is one of those that are left when
 //! as many are down as may be, and everything is read: so every replica is back, with all it should have.
+//!
+//! By default, three clients run against three replicas for 200 rounds. Of ten rounds, about four restart one replica
+//! after the others have gone on without it, and three restart it at once. Two kill it again before it has caught up,
+//! and one kills all replicas of a group.
+//!
+//! All replicas must have executed the same operations with the same results, and `delay::linearizability` checks each
+//! answer. A transfer must happen in both groups or in neither, never overdraw, and match the final balances. A failed
+//! run keeps its output, its stores and `history.jsonl`, which `judge check FILE` checks again.
 
 use crate::{
     deployment::{Deployment, Shape},
