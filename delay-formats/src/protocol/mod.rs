@@ -21,7 +21,7 @@
 //! - The arguments tell a test that it is alone in its process, so it silences its prints while it explores. If it dies
 //!   they may be lost, but `cargo test -- NAME --nocapture` without `--exact` shows them.
 //! - A process that ends without the event `finished` has died, unless the command killed it for exceeding its `terms`.
-//!   An exit code of 0 does not make it pass.
+//!   A test passes only if both that event and its exit code say so.
 //! - To stop a test, the command deletes the request file. The test notices that at its next `progress` event, about
 //!   once a second. It has its own process group, and is killed after 5 seconds or a second Ctrl-C. If the command
 //!   itself is killed, a shell in that group cleans up, on unix only.
