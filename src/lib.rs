@@ -23,6 +23,17 @@
 //! [the tests you have](guide::tokio_tests) without changing them.
 //!
 //! Without the default feature `controlled` the search is left out, and channels, locks and timers are tokio's own.
+//!
+//! A build without that feature differs in these ways:
+//!
+//! - `#[delay_test]` and `Checker` do not compile. `Payload`s, task names, `checkpoint`, `observe` and invariants
+//!   compile and cost nothing.
+//! - Monitors work in production as usual. `cargo delay check` needs the feature, because it finds observers through
+//!   tests. Without it, `#[delay::observer]` does nothing, and is a compile error under `#[cfg(test)]`.
+//! - The types of `delay::{sync, task, time}` are tokio's, so you can pass them to other crates. Only the items that
+//!   spawn (`task::spawn`, `spawn_blocking`, `JoinSet`, `TaskTracker` and its token, `JoinSetStream`) wrap tokio's, so
+//!   that a task belongs to its parent's node. A task from `tokio::spawn` belongs to no node.
+//! - `task::Id::rank` is missing, and so are the names of futures that tokio leaves unnamed, such as `mpsc::Recv`.
 #![warn(missing_docs)]
 
 // Not `std`: beside `use delay::*` that name would make each `use std::..` ambiguous.

@@ -75,6 +75,7 @@ use writer::Writer;
 /// torn when the process was killed stays recognisable. Messages are recorded of the networks given to [`Recording::network`].
 ///
 /// Announcing waits for no disk: lines are written by a thread. Past 8 MiB that wait to be written they are lost, and their number is recorded.
+/// An event that JSON cannot hold, such as a map whose keys are structs, is left out with a note.
 ///
 /// ```
 /// use delay_api::{
@@ -172,6 +173,10 @@ pub struct Recorded {
 
 impl Recording {
     /// Records the messages of a network too: when they are sent, and when they are received.
+    ///
+    /// Name their type in the vocabulary with `.messages::<Message>("name")`. Monitors receive them as
+    /// `record::Sent<Message>` and `record::Received<Message>`. Tests do not announce messages, so a monitor that you
+    /// also use in tests should not depend on them.
     ///
     /// # Panics
     /// If the vocabulary has no name for them.

@@ -21,6 +21,9 @@
 //! Operations return plain values, in a test and on disk. Where the disk fails they panic, with the file and what to do: `open` if the file
 //! cannot be read, is damaged or holds another type; the future of `sync` if something could not be written, now or earlier. After that no
 //! sync of this store succeeds until the process is started again.
+//!
+//! A log's file is `DIRECTORY/NODE/NAME.log`. [`keep_in`] returns an error if another process is using the directory.
+//! Nodes work as in a test, except that `node.crash()` loses no writes, because the process lives on.
 
 #[cfg_attr(not(feature = "controlled"), path = "../plain/storage.rs")]
 mod controlled;

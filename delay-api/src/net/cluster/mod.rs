@@ -34,6 +34,35 @@
 //! # Ok(())
 //! # }
 //! ```
+//!
+//! # Sending
+//!
+//! A send never waits for ever. It waits only for a node that is connected but slow, and that node is disconnected if
+//! it accepts nothing for `write_ms`. `Ok` means that the message is on its way or lost, and the sender cannot tell
+//! that an endpoint on another node was dropped. An error returns the message with one of these reasons:
+//!
+//! - `Unsent::Oversized` means that the message exceeds `frame_bytes_max` here or on the receiving node. If it was
+//!   queued before the nodes exchanged their limits, it is lost instead.
+//! - `Unsent::Unencodable` means that its `Serialize` implementation failed.
+//! - `Unsent::Dropped` means that the endpoint is hosted in this process and was dropped.
+//!
+//! # Memory
+//!
+//! Memory is bounded by `queue_bytes_max` for each peer, `inbox_bytes_max` for each endpoint, and `newcomers_max` for
+//! connections that have not introduced themselves (see [`Limits`]). A full inbox holds up all messages from the
+//! sending node. Messages within a process are not bounded.
+//!
+//! # Input
+//!
+//! A malformed or oversized frame, another version or an unknown node closes the connection. A message for a name that
+//! is not hosted here is dropped. These cases cause `tracing` events, and so do messages that are lost to a full queue
+//! or to their size. A peer must introduce itself within `connect_ms`, and after that each frame must arrive whole
+//! within `silence_ms`. On a slow link, lower `frame_bytes_max` to fit.
+//!
+//! # One process for each node
+//!
+//! If two processes use the same node name, each peer listens only to the one that connected last, and never lets the
+//! older one in again. Both sides report that in a `tracing` event. A restarted process counts as a new one.
 
 mod arrivals;
 mod error;
