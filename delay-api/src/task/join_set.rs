@@ -260,6 +260,21 @@ where
 /// `count`! times fewer are visited. It says so in its coverage statement; and where something does tell the tasks apart, it says what, and
 /// visits all states. Outside a test it is a loop of [`JoinSet::spawn`]s.
 ///
+/// Only the tasks of the first such call are interchangeable. Reach them through channels that they create themselves,
+/// because an endpoint's name would tell them apart. In the following cases the search cannot merge them, and visits
+/// slightly more states than with separate spawns:
+///
+/// - There are more than two tasks, and one has received something that depends on another. A reply from a server
+///   depends on everything that the server has received, unless it has `Payload::visible()` or the server calls
+///   `checkpoint`.
+/// - The program asks for the `id` of such a task or calls `try_join_next`, or such a task draws random numbers.
+/// - The program uses timers, types of `delay::sync` other than channels, `delay::stdlib`, symbolic inputs, nodes,
+///   storage, faults or liveness monitors.
+/// - Two tasks with the same history behave differently, for example because the closure shares a counter. The search
+///   checks this partly by sampling, so it can miss a bug that depends on such a counter.
+/// - The test sets another `cache` than `"state"`, another `mode` than `"ses"`, or `reduction = "dpor"`, or it uses
+///   shards or a saved search.
+///
 /// ```
 /// use delay_api::{payload::Payload, sync::mpsc, task};
 /// async fn body() {

@@ -62,6 +62,24 @@ pub enum Reduction {
     #[default]
     None,
     /// Of those that differ only in the order of steps that commute, all but one: partial-order reduction.
+    ///
+    /// These pairs of steps do not commute:
+    ///
+    /// - two sends to one FIFO queue, or two events for one monitor;
+    /// - a `try_recv` that finds nothing, and the send that it missed;
+    /// - inspecting a channel and changing it, or closing a channel and sending to it;
+    /// - any two operations on one lock, `Notify`, `broadcast` or `watch`, except two reads of a `watch`.
+    ///
+    /// This search always runs your code, uses one thread, and cannot be saved or sharded. It refuses:
+    ///
+    /// - `observe` and liveness monitors, which need every state, and `end = "body"`;
+    /// - faults, nodes, storage, timers, `delay::stdlib` and wakes by uncontrolled code;
+    /// - a biased `select!` whose branches are ready at once;
+    /// - `try_recv` on an endpoint whose messages may overtake each other;
+    /// - `try_send` and `try_reserve` on a bounded channel, and a bounded send inside `select!` or `join!`.
+    ///
+    /// It falls back to the ordinary search if futures must be ready in their first poll, as for `now_or_never`. If a
+    /// send to a bounded channel may wait for ever, it can miss schedules, so it ends with an error instead of passing.
     Dpor,
 }
 
@@ -83,6 +101,15 @@ impl Reduction {
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Hash, Default)]
 pub enum Execution {
     /// By what it was seen doing before; live where that is not known, or the program does not lend itself to it.
+    ///
+    /// The search falls back to live execution when the program:
+    ///
+    /// - has more than 512 tasks, in which case live execution is faster;
+    /// - uses `delay::stdlib`, symbolic inputs or shared memory, or is woken by uncontrolled code;
+    /// - abandons and resumes a wait for an `Interval`, with ordered time and without reading the clock;
+    /// - loses a message that holds a handle such as a `Sender`, or drops a future that another task has polled;
+    /// - registers its first invariant or counts weak senders after its first step;
+    /// - calls `checkpoint`, and uses a `watch` or `broadcast` receiver in another task than the one that created it.
     #[default]
     Learned,
     /// By executing it, each time.

@@ -134,6 +134,10 @@ impl Checker {
     /// Which executions an exhaustive search leaves out because others stand for them. See [`Reduction`].
     ///
     /// Unless this is set, a large search makes independent steps in one order only.
+    ///
+    /// It does not do so with `max_delays`, `granularity = "op"`, `end = "body"`, a `cache` other than `"state"`, a
+    /// `mode` other than `"ses"` or `"portfolio"`, live execution, shards, saved searches, liveness monitors, or
+    /// executions that are cut.
     #[must_use]
     pub const fn reduction(mut self, reduction: Reduction) -> Self {
         self.config.reduction = reduction;
@@ -215,6 +219,14 @@ impl Checker {
 
     /// Only one of several parts of the search, by its number from 1: all together come to the whole. In mode `ses` by the frontier, in
     /// the others by the number of the sample.
+    ///
+    /// Shards of the exhaustive search have these limits:
+    ///
+    /// - Each uses one thread and its own cache, so the merged count of states is only an upper bound.
+    /// - They do not merge identical tasks, skip independent steps, recheck skipped states, or end with random
+    ///   schedules.
+    /// - A shard that discovers a new race after the division does the whole search by itself.
+    /// - They find a liveness loop only if it lies within one shard.
     ///
     /// # Panics
     /// If there is no such part.
