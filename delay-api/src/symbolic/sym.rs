@@ -13,9 +13,37 @@ use std::{
 
 /// An integer that may depend on [inputs](super::input). It has the operators of `T`, with either on each side.
 ///
-/// Arithmetic panics on overflow in every profile. [`Sym::get`], `Display`, serde and hashing for a `HashMap` need a plain value, and
-/// so may lose inputs; hashing for delay's own states does not. `Debug` writes the expression, so the program must not decide
-/// anything by that text.
+/// Arithmetic panics on overflow in every profile, also outside a test. To deploy plain integers, use a type alias that
+/// depends on `cfg(test)`. Because integers can be compared with a `Sym`, `a == b.into()` may need a type annotation.
+///
+/// | to do this | write |
+/// |---|---|
+/// | convert a number | `Sym::new(5)`, `5.into()` |
+/// | compute without a branch | `wrapping_add`, `saturating_sub`, `min`, `max`, bit operators |
+/// | `as u32`, `u32::try_from` | `cast::<u32>()`, `try_cast::<u32>()` |
+/// | `match` on it | guards, as in `n if n == 0 => ..` |
+/// | get a plain integer | [`Sym::get`], which may lose values |
+///
+/// # Values that the search leaves out
+///
+/// In the following cases the test is `OPEN`, and the result names the line:
+///
+/// - The value becomes a plain integer, through [`Sym::get`], `Display`, `Debug`, serde, a `HashMap` key or
+///   `let n: u64 = input("n")`. The search still tries all values of an 8-bit type, and 16 values of a wider one, at
+///   its extremes and near zero. Keep the `Sym`, use a `BTreeMap`, or `assume` a small range first. Hashing for
+///   `delay`'s own states loses no values.
+/// - The value indexes more than 256 elements. The search tries 256 positions, so `assume` a range.
+/// - The solver gives up, as on products of wide inputs or long sums. The search then tries only the outcome for the
+///   current values. Use narrower types, or the feature `z3`, which runs the program `z3` from your `PATH`.
+/// - The comparison is in a destructor of a panicking or aborted task, in a poll with a pending `choose` or `flip`, or
+///   next to a contended std lock. Here too the search tries only the outcome for the current values.
+/// - One `assume` or invariant has more than 4,096 paths. The search tries the first 4,096, so use several `assume`s.
+///
+/// # Other limits
+///
+/// The abstraction of a conformance test cannot announce a `Sym` that depends on an input. `KeyValue` checks keys that
+/// differ only in their `Sym`s together, which is slow for long histories. Each distinct expression stays in memory
+/// until the process ends.
 #[derive(Clone, Copy)]
 pub struct Sym<T>(Value<T>);
 
