@@ -9,6 +9,9 @@ type Predicate<M> = dyn Fn(Address, Address, &M) -> bool + Send + Sync;
 
 /// Some of the messages of a network, and what may happen to them: with a budget of their own, instead of the test's.
 ///
+/// The first link that matches a message applies, and its predicate must depend only on its arguments. A last
+/// `Link::any()` without faults lets all other messages arrive.
+///
 /// ```
 /// use delay_api::net::{Delivery, Faults, Link, Network};
 ///

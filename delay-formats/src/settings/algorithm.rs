@@ -10,6 +10,11 @@ pub enum Mode {
     #[default]
     Ses,
     /// Stratified sampling, Figure 7 corrected.
+    ///
+    /// With n samples, it misses a bug that needs d delays with probability at most (1 - 1/U^d)^n. U is the largest
+    /// number of choice points that an execution had, and a point that also offers a timer or a fault counts twice.
+    /// Above 32 points, half of the random draws favour early points and rare kinds of choice, so the formula uses 2U
+    /// instead of U.
     Ss,
     /// Exhaustive until its budget, then sampling from the frontier.
     SesSs,

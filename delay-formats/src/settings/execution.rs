@@ -3,12 +3,17 @@
 /// Which awaited ops have a scheduling point before them. With each, an op that does not wait gets one where it races with another task.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Hash, Default)]
 pub enum Granularity {
-    /// Before each awaited op but a receive that finds a message in an unbounded FIFO mailbox (P's).
+    /// Before each awaited op, except a receive that finds a message in an unbounded FIFO queue, where no other task
+    /// can tell the difference. This is the granularity of P.
     #[default]
     Send,
     /// Before each awaited op.
     Op,
-    /// At receives, joins, timers, choices and what tasks share only (jCUTE's macro-step). Refuses FIFO mailboxes.
+    /// Before receives, joins, timers, choices, announcements and uses of locks and stores (jCUTE's macro-step). Sends
+    /// count too if some task uses `try_recv` or drops an endpoint.
+    ///
+    /// This suits tasks that mostly receive, compute and send. It refuses a program with an `mpsc` channel or a `Fifo`
+    /// network.
     Macro,
 }
 

@@ -35,6 +35,7 @@ impl Cache {
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Hash, Default)]
 pub enum Fingerprints {
     /// 64 bits: 9 to 18 bytes a state, 1 GiB for a hundred million. Among a million states two share one with a probability of 3 in a hundred million.
+    /// Among n states, the probability is at most n²/2⁶⁵.
     #[default]
     Bits64,
     /// 128 bits, and twice the memory.

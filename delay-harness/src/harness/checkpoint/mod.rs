@@ -1,5 +1,11 @@
 //! Checkpoints: a long search is saved to a file now and then, and a later run goes on from it.
 //!
+//! A save needs memory for 8 more bytes per state (16 with `fingerprints = 128`), and for the path to each unfinished
+//! state. The file is replaced atomically, a damaged file is refused, and shards can share a directory.
+//!
+//! A resumed search finds a failure again, rechecks only the states that it has skipped itself, and may repeat up to
+//! 4,096 samples.
+//!
 //! Invariants:
 //! - A file holds all of a checkpoint or all of the one before it; a search that was stopped or killed leaves one of the two.
 //! - A checkpoint is gone on from only by the search that it is of: the same test of the same binary, the same settings but for how far to
