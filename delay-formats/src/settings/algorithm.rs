@@ -46,6 +46,10 @@ impl Mode {
 ///
 /// assert_eq!("pct-5000".parse(), Ok(Algorithm::Pct5000));
 /// ```
+///
+/// If a program does not end, the samplers that exist for comparison, such as `random` and `pct`, cut half of their
+/// executions after 512 steps, a quarter after 1,024, and so on. With `samples`, `temperature`, shards or a saved
+/// search, they run each execution to `max_steps`.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Hash)]
 #[non_exhaustive]
 pub enum Algorithm {
