@@ -1,8 +1,8 @@
 //! Recordings: what a production run announced and sent, in a file a process, to be checked against the monitors later.
 //!
-//! A [`Vocabulary`] gives the types of events and messages names that last. [`start`] records them; [`check`] reads the files of all
-//! processes of a run, merges them by their clocks (`clock.rs`) and tells the monitors of an [`Observer`]. `docs/recording-format.md` has an
-//! example of a file.
+//! A [`Vocabulary`] gives the types of events and messages names that last. [`start`] records them; [`check`] reads the
+//! files of all processes of a run, merges them by their clocks (`clock.rs`) and tells the monitors of an [`Observer`].
+//! `docs/recording-format.md` has an example of a file.
 //!
 //! Source: PObserve of P, which checks the logs of services against specifications.
 //!

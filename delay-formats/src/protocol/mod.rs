@@ -1,8 +1,8 @@
 //! What cargo-delay and a test binary say to each other: records in a link section, a request file, a file of events.
 //!
-//! Mirror types only: nothing here decides, and no other room's type crosses the process border. `docs/design/protocol.md` has
-//! examples. Invariants: every message carries or is preceded by its version; a reader refuses a version it does not
-//! know instead of guessing; a change of any field is a new [`VERSION`].
+//! Mirror types only: nothing here decides, and no other room's type crosses the process border.
+//! `docs/design/protocol.md` has examples. Invariants: every message carries or is preceded by its version; a reader
+//! refuses a version it does not know instead of guessing; a change of any field is a new [`VERSION`].
 //!
 //! `cargo test` and nextest use none of this. An unchanged test has no record, and a second `cargo-delay` process reads
 //! the request and writes the events for it.

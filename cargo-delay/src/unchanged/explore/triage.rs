@@ -1,7 +1,7 @@
 //! The default schedule does not pass. That is the test's fault only if another passes, or if it also fails outside the simulator.
 //!
-//! Otherwise the cause may be something that is not simulated. A test that starts a `Node` cannot run outside the
-//! simulator, so its failure counts. A failure outside does not count where tokio was updated for the run.
+//! In all other cases the cause may be something that is not simulated. A test that starts a `Node` cannot run outside
+//! the simulator, so its failure counts. A failure outside does not count where tokio was updated for the run.
 
 use super::{
     Ended, Session,

@@ -5,9 +5,9 @@
 //! - A task that polls two timers in order sees the first if both have run out.
 //! - Time passes without a timer, up to a deadline that the program only compares.
 //!
-//! A timer that may fire late saves a step for each deadline. The split for two timers puts timers in order only once a
-//! failure has depended on a later timer firing first. So `"real"` starts out as `"any"`, and a trace needs no word for
-//! it, because it lists its splits.
+//! `"real"` therefore starts out as `"any"`, which saves a step for each deadline. The first of these splits is added
+//! only once a failure has depended on a later timer firing first. A trace lists its splits, so it needs no word for
+//! `"real"`.
 
 use super::{
     faults::Environment,
