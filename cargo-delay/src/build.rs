@@ -77,6 +77,7 @@ pub(crate) fn build(
     let is_wanted = |package: &Package| can_hold_tests(package) || arguments.packages.is_explicit();
     let (mut optimised, words) = optimise::plan(workspace, arguments);
     if watch::applies(workspace, arguments) {
+        let words = [words, optimise::code_under_test(workspace, arguments)].concat();
         return Ok(binaries(
             workspace,
             &watch::build(workspace, packages, arguments, output, words)?,

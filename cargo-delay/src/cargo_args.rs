@@ -17,6 +17,9 @@ pub(crate) struct CargoArgs {
     /// Do not watch std's locks and atomics in delay tests; the build is then that of `cargo test`.
     #[arg(long, help_heading = None::<&str>)]
     pub(crate) unwatched: bool,
+    /// The tests are built for a debugger.
+    #[arg(skip)]
+    pub(crate) is_debugged: bool,
     #[command(flatten)]
     pub(crate) packages: PackageArgs,
     #[command(flatten)]
@@ -233,8 +236,18 @@ impl CargoArgs {
 
     /// The words for `cargo test`, but for the packages.
     pub(crate) fn build_words(&self) -> Vec<OsString> {
-        let Self { unchanged: _, tokio: _, unwatched: _, packages: _, targets, features, compilation, manifest, other } =
-            self;
+        let Self {
+            unchanged: _,
+            tokio: _,
+            unwatched: _,
+            is_debugged: _,
+            packages: _,
+            targets,
+            features,
+            compilation,
+            manifest,
+            other,
+        } = self;
         let mut words = Words::default();
         targets.add(&mut words);
         features.add(&mut words);
@@ -248,8 +261,18 @@ impl CargoArgs {
 
     /// The options that another command needs to build the same tests, for a shell.
     pub(crate) fn to_repeat(&self) -> String {
-        let Self { unchanged: _, tokio: _, unwatched, packages, targets, features, compilation, manifest, other } =
-            self;
+        let Self {
+            unchanged: _,
+            tokio: _,
+            unwatched,
+            is_debugged: _,
+            packages,
+            targets,
+            features,
+            compilation,
+            manifest,
+            other,
+        } = self;
         // A trace names its package, but the others may turn features on.
         let mut words = Words(packages.words());
         words.flag("--unwatched", *unwatched);

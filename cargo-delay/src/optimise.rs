@@ -1,7 +1,10 @@
-//! Has cargo optimise the engine in a debug build, unless the user has chosen a level for it.
+//! Has cargo optimise the engine and the code under test in a debug build, unless the user has chosen their level.
 
 use crate::{cargo_args::CargoArgs, workspace::Workspace};
-use delay_formats::profile::{ENGINE, KEYS, SOLVER};
+use delay_formats::{
+    profile::{ENGINE, KEYS, SOLVER},
+    site::PACKAGES,
+};
 use std::{env, ffi::OsString, fs, path::Path};
 use toml::{Table, Value};
 
@@ -12,6 +15,15 @@ pub(crate) fn plan(workspace: &Workspace, arguments: &CargoArgs) -> (Vec<&'stati
     let packages: Vec<&str> = ENGINE.into_iter().chain(SOLVER).filter(is_open).collect();
     let words = packages.iter().flat_map(|package| settings.words(package)).collect();
     (packages, words)
+}
+
+/// The words for cargo that optimise the code under test: the members of the workspace, and the API that they call at every step.
+/// Other dependencies keep their level, because most of them never run in a search. A debugger needs the members unoptimised.
+pub(crate) fn code_under_test(workspace: &Workspace, arguments: &CargoArgs) -> Vec<OsString> {
+    let settings = Settings::load(workspace.root().as_std_path(), arguments);
+    let members = workspace.members().into_iter().filter(|member| !arguments.is_debugged && !PACKAGES.contains(member));
+    let open = members.chain(["delay-api"]).filter(|package| settings.leaves_open(arguments.profile(), package));
+    open.map(|package| format!("--config=profile.dev.package.{package}.opt-level=2").into()).collect()
 }
 
 /// Every place where a profile can be set, the strongest first.
@@ -95,7 +107,9 @@ mod tests {
 
     #[test]
     fn so_does_another_key() {
-        let tables = vec!["profile.dev.package.batsat = { debug = true, incremental = true }".parse().unwrap()];
+        let tables = vec![
+            "profile.dev.package.batsat = { debug = true, incremental = true, codegen-units = 4 }".parse().unwrap(),
+        ];
         let settings = Settings { tables, variables: Vec::new() };
         assert_eq!(settings.words("batsat").collect::<Vec<_>>(), ["--config=profile.dev.package.batsat.opt-level=2"]);
     }

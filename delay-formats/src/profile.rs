@@ -5,8 +5,10 @@ pub const ENGINE: [&str; 2] = ["delay-core", "delay-explorers"];
 /// Those that solve conditions on symbolic inputs.
 pub const SOLVER: [&str; 2] = ["delay-symbolic", "batsat"];
 
-/// The keys of their profile, with values in TOML. Level 1 is no cheaper to build, and searches much more slowly.
-pub const KEYS: [(&str, &str); 3] = [("opt-level", "2"), ("debug", "false"), ("incremental", "false")];
+/// The keys of their profile, with values in TOML. Level 1 is no cheaper to build, and searches much more slowly. With several
+/// codegen units, the compiler optimises inline functions once for each unit, and everything again across the units.
+pub const KEYS: [(&str, &str); 4] =
+    [("opt-level", "2"), ("debug", "false"), ("incremental", "false"), ("codegen-units", "1")];
 
 /// What to put into a workspace's `Cargo.toml` for these packages.
 pub fn lines(packages: &[&str]) -> String {

@@ -41,7 +41,9 @@ pub(crate) fn replay(arguments: &ReplayArgs, output: &OutputArgs) -> Result<Code
         let text = format!("the trace is of the test `{test}` of package `{package}`, which is not in this workspace");
         return Err(Error::TraceTest(text));
     }
-    let tests = find_tests(&workspace, &for_trace(cargo, &header), output)?.tests;
+    let mut cargo = for_trace(cargo, &header);
+    cargo.is_debugged = attach.debugger()?.is_some();
+    let tests = find_tests(&workspace, &cargo, output)?.tests;
     let test = the_test(&tests, &header)?;
     if *attach != AttachArgs::default() {
         return attach::attach(test, &trace, attach);

@@ -16,7 +16,7 @@ use core::{
 };
 use shared::{stack::return_addresses, tsan::Verb};
 
-type OnAccess = fn(usize, usize, u8, &dyn Fn() -> u64, &mut dyn FnMut() -> bool);
+type OnAccess = unsafe fn(usize, usize, u8, &dyn Fn() -> u64, &mut dyn FnMut() -> bool);
 type OnAllocation = fn(usize, usize);
 type Walk = unsafe fn(Range<usize>, &mut [usize]) -> usize;
 
@@ -65,7 +65,8 @@ fn on_atomic<T: Into<u128>>(address: usize, verb: Verb, peek: impl Fn() -> T, mu
     };
     // Of a wide word the engine only asks whether it has changed.
     let fold = |value: u128| value as u64 ^ ((value >> 64) as u64).wrapping_mul(0x9E37_79B9_7F4A_7C15);
-    on_access(address, size_of::<T>(), kind, &|| fold(peek().into()), &mut perform);
+    // SAFETY: each caller stands for an atomic operation on a `T` at this address.
+    unsafe { on_access(address, size_of::<T>(), kind, &|| fold(peek().into()), &mut perform) };
 }
 
 // std's `Debug` for atomics is compiled already, and reads without a hook. Only the compiler knows its symbol.

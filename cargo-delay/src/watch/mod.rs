@@ -5,19 +5,19 @@
 //! LLVM's `tsan` pass turns each atomic operation into a call of a hook, and the linker does the same for each
 //! allocation. `delay-core/src/live/memory/` handles the calls, and checks that both kinds of hook are reached.
 //!
-//! Watched code is built with line tables, and without optimisation, LTO or remapped paths, because an optimiser would
-//! merge the calls that tell a lock from an atomic. Coverage stays on, and the hooks skip its counters. The engine
-//! itself has no hooks and is always optimised, because below level 2 a crate shares its generic code with other
-//! crates.
+//! Watched code is built with line tables, and without LTO or remapped paths. A crate that cargo wants optimised gets
+//! the passes of `passes.rs`. Coverage stays on, and the hooks skip its counters. The engine itself has no hooks and is
+//! always optimised, because below level 2 a crate shares its generic code with other crates.
 
 mod map;
+mod passes;
 
 use crate::{
     build::{self, Products},
     cargo_args::CargoArgs,
     cli::OutputArgs,
     error::Error,
-    instrument::{FRAME_POINTERS, HOOKED, READABLE},
+    instrument::{FRAME_POINTERS, READABLE},
     unchanged::{self, write},
     workspace::Workspace,
 };
@@ -37,9 +37,6 @@ pub(crate) const DIRECTORY_ENV: &str = "CARGO_DELAY_WATCH";
 /// For all crates under test. The hooks are an object of their own, which link-time optimisation would not see.
 const FLAGS: [&str; 2] = ["--cfg=delay_watched", "-Cprefer-dynamic=no"];
 const OVERRULED: [&str; 3] = ["-Clto", "-Clinker-plugin-lto", "--remap-path-prefix"];
-
-/// For those with hooks. An optimiser merges and drops the calls that tell a lock from a plain atomic.
-const UNOPTIMISED: &str = "-Copt-level=0";
 
 /// The paths and texts of the hooks.
 fn sources() -> Vec<(&'static str, &'static str)> {
@@ -64,7 +61,8 @@ pub(crate) fn build(
     let unusable = |error| Error::File { path: targets.to_owned(), error };
     // No package can have this name, and each has a directory beside it.
     let directory = path::absolute(targets.join("delay/.watched")).map_err(unusable)?;
-    let stamp = format!("{:?}", (FLAGS, OVERRULED, UNOPTIMISED, READABLE, HOOKED, sources()));
+    let passes: Vec<String> = passes::unoptimised().chain(passes::optimised()).collect();
+    let stamp = format!("{:?}", (FLAGS, OVERRULED, READABLE, passes, sources()));
     let _lock = unchanged::lock_build(targets, &directory, &stamp).map_err(unusable)?;
     for (path, text) in sources() {
         write(&directory.join(path), text.as_bytes()).map_err(unusable)?;
@@ -96,12 +94,14 @@ pub(crate) fn compile(directory: &Path) -> io::Result<ExitCode> {
     if !is_linked && ENGINE.into_iter().chain(SOLVER).any(|engine| engine == package) {
         // Below this level a crate lends its generic code to others, which would then have no hooks.
         words.extend((!has(&words, "opt-level=3")).then(|| "-Copt-level=2".into()));
-    } else {
-        // Assertions are on by default without optimisation.
-        if has(&words, "opt-level=") && !has(&words, "debug-assertions") {
-            words.push("-Cdebug-assertions=off".into());
+    } else if is_optimised(&words) {
+        words.extend(passes::optimised().map(Into::into));
+        // rustc's own inliner runs before the hooks exist, except in an incremental build.
+        if !has(&words, "incremental=") {
+            words.push(format!("-Cincremental={}", directory.join("build/incremental").display()).into());
         }
-        words.extend(HOOKED.into_iter().chain([UNOPTIMISED]).map(Into::into));
+    } else {
+        words.extend(passes::unoptimised().map(Into::into));
         words.push(if has(&words, "debuginfo=2") { "-Cdebuginfo=2" } else { "-Cdebuginfo=1" }.into());
     }
     if let Some(hooks) = &hooks {
@@ -116,6 +116,12 @@ pub(crate) fn compile(directory: &Path) -> io::Result<ExitCode> {
         map::save(directory, &words)?;
     }
     code
+}
+
+/// Whether the last level among these arguments of the compiler is above 0.
+fn is_optimised(words: &[OsString]) -> bool {
+    let mut levels = words.iter().filter_map(|word| word.to_str()?.trim_start_matches("-C").strip_prefix("opt-level="));
+    levels.next_back().is_some_and(|level| level != "0")
 }
 
 /// Takes out the flags that no later one can undo, whether their values are words of their own or not.
@@ -163,6 +169,13 @@ fn compile_hooks(words: &[OsString], directory: &Path, target: &str) -> io::Resu
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_last_level_decides_whether_a_crate_is_optimised() {
+        let lines = ["rustc", "rustc -C opt-level=s", "rustc -C opt-level=3 -Copt-level=0", "rustc -Copt-level=1"];
+        let verdicts = lines.map(|line| is_optimised(&line.split(' ').map(OsString::from).collect::<Vec<_>>()));
+        assert_eq!(verdicts, [false, true, false, true]);
+    }
 
     #[test]
     fn flags_are_overruled_however_they_are_written() {

@@ -16,6 +16,23 @@ fn everyday_bugs_are_found_and_their_fixes_pass() {
 }
 
 #[test]
+fn optimised_code_has_the_same_verdicts() {
+    let source = include_str!("../watched/everyday.rs");
+    let project = Project::depending("everyday_optimised", source, "parking_lot = '0.12'\n");
+    // Without a level in the profile, the command optimises this package. The others keep the build that all projects share.
+    let manifest = project.read("Cargo.toml").replace("opt-level = 0\n", "");
+    let shared = ["api", "core", "explorers"].map(|name| format!("package.delay-{name}.opt-level = 0\n")).concat();
+    project.write("Cargo.toml", &(manifest + &shared));
+    project
+        .write("build.rs", r#"fn main() { println!("cargo::warning=level {}", std::env::var("OPT_LEVEL").unwrap()) }"#);
+    project
+        .delay(&["test", "--lib"])
+        .ends_with(0)
+        .says(&["level 2", "18 passed, 16 failed as expected"])
+        .does_not_say("not watched:");
+}
+
+#[test]
 fn watching_changes_no_verdict_and_names_what_it_cannot_follow() {
     let project = Project::new("surroundings", include_str!("../watched/surroundings.rs"));
     let run = |filter| project.delay(&["test", "--lib", filter]);

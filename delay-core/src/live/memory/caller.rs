@@ -165,7 +165,7 @@ pub(super) fn open_role(near: &[Frame<'_>]) -> Role {
     }
 }
 
-/// The compiler takes a hook for a call that never unwinds. Unoptimised it stands in a function of its own, which has nothing to drop and
+/// The compiler takes a hook for a call that never unwinds. The command keeps it in a function of its own, which has nothing to drop and
 /// of which its callers assume nothing. A lock must not be taken yet, and a library's data may be half changed.
 fn may_unwind(frames: &[Frame<'_>], role: Role) -> bool {
     let stds = || frames.iter().take_while(|frame| frame.is_stds());

@@ -54,8 +54,9 @@ fn here<R>(f: impl FnOnce(&Current) -> R) -> R {
 /// Runs `f` on the current execution, if there is one on this thread.
 #[inline]
 pub fn with<R>(f: impl FnOnce(&mut Context) -> R) -> Option<R> {
-    // Generic code is compiled with its caller. In a debug build that is hundreds of copies, and none is optimised.
-    #[cfg(debug_assertions)]
+    // Generic code is compiled with its caller. In a debug build that is hundreds of copies, and none is optimised,
+    // unless the command makes the build.
+    #[cfg(all(debug_assertions, not(delay_watched)))]
     {
         let (mut f, mut result) = (Some(f), None);
         with_dyn(&mut |context| {
@@ -65,11 +66,11 @@ pub fn with<R>(f: impl FnOnce(&mut Context) -> R) -> Option<R> {
         });
         result
     }
-    #[cfg(not(debug_assertions))]
+    #[cfg(any(not(debug_assertions), delay_watched))]
     here(|current| current.context.borrow_mut().as_deref_mut().map(f))
 }
 
-#[cfg(debug_assertions)]
+#[cfg(all(debug_assertions, not(delay_watched)))]
 fn with_dyn(f: &mut dyn FnMut(&mut Context)) {
     here(|current| current.context.borrow_mut().as_deref_mut().map(f));
 }
