@@ -6,22 +6,23 @@
 //! Invariant: a borrow ends before user code runs, as one of the context does.
 
 use delay_core::live::context::Context;
-use qcell::{QCell, QCellOwnerID};
+use qcell::{QCell, QCellOwner, QCellOwnerID};
 use std::{
     fmt,
-    panic::RefUnwindSafe,
-    sync::{Mutex, PoisonError},
+    panic::{RefUnwindSafe, UnwindSafe},
 };
+use sync_wrapper::SyncWrapper;
 
 /// See the module.
 pub(crate) struct Owned<T> {
     owner: QCellOwnerID,
-    /// The mutex is never locked: what is only ever reached by `&mut` can be shared, whether or not its type can, and a mutex says so.
-    value: QCell<Mutex<T>>,
+    /// It is only ever reached by `&mut`, so it can be shared whether or not its type can.
+    value: QCell<SyncWrapper<T>>,
 }
 
 // Nothing can be seen half changed: no user code runs while it is borrowed.
 impl<T> RefUnwindSafe for Owned<T> {}
+impl<T> UnwindSafe for Owned<T> {}
 
 impl<T> fmt::Debug for Owned<T> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -32,16 +33,23 @@ impl<T> fmt::Debug for Owned<T> {
 impl<T> Owned<T> {
     pub(crate) fn new(context: &Context, value: T) -> Self {
         let owner = context.owner.id();
-        Self { owner, value: owner.cell(Mutex::new(value)) }
+        Self { owner, value: owner.cell(SyncWrapper::new(value)) }
     }
 
     /// The value, for who has its execution at hand.
     #[inline]
     pub(crate) fn of<'a>(&'a self, context: &'a mut Context) -> &'a mut T {
-        context.owner.rw(&self.value).get_mut().unwrap_or_else(PoisonError::into_inner)
+        self.open(&mut context.owner)
+    }
+
+    /// The same for a caller that also needs other parts of the execution.
+    #[inline]
+    pub(crate) fn open<'a>(&'a self, owner: &'a mut QCellOwner) -> &'a mut T {
+        owner.rw(&self.value).get_mut()
     }
 
     /// Whether it was made in an execution of the same engine.
+    #[inline]
     pub(crate) fn is_owned_by(&self, context: &Context) -> bool {
         context.owner.id() == self.owner
     }

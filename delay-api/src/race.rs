@@ -56,9 +56,64 @@ pub(crate) struct Round {
     has_code: bool,
 }
 
+/// The state of the task's poll before a branch is polled.
+#[derive(Clone, Copy)]
+struct Before {
+    asked: Slots,
+    ops: u32,
+    grants: u32,
+    is_biased: bool,
+    is_shuffled: bool,
+}
+
+/// What the search has to hear about the poll of a branch.
+#[derive(Clone, Copy, Default)]
+struct Findings {
+    /// The futures have to be eager, and an unbiased `select!` needs its split.
+    has_acted: bool,
+    /// tokio may not have this order of the branches.
+    is_doubtful: bool,
+    /// In tokio, the code of some branch might not have run.
+    may_be_skipped: bool,
+    /// The first of these ops were polled before the second.
+    in_order: Option<(Slots, Slots)>,
+}
+
+impl Findings {
+    #[inline]
+    fn report(self, order: Order, context: &mut Context) {
+        if self.has_acted | self.is_doubtful | self.may_be_skipped | self.in_order.is_some() {
+            self.report_each(order, context);
+        }
+    }
+
+    #[inline(never)]
+    fn report_each(self, order: Order, context: &mut Context) {
+        if self.has_acted {
+            context.hint(Hint::NeedEager);
+            if let Order::Open(key) = order {
+                context.hint(Hint::Need(key));
+            }
+        } else if self.is_doubtful {
+            context.hint(Hint::DoubtLazy);
+        }
+        if self.may_be_skipped {
+            context.meets(Corner::Together);
+        }
+        if let Some((first, then)) = self.in_order {
+            context.apply(Op::InOrder(first, then));
+        }
+    }
+}
+
 impl Round {
     pub(crate) fn new(order: Order) -> Self {
-        let outside = context::with(|context| context.polling.left).unwrap_or_default();
+        Self::after(context::with(|context| context.polling.left).unwrap_or_default(), order)
+    }
+
+    /// A round in a poll that has left this pending so far.
+    #[inline]
+    fn after(outside: Left, order: Order) -> Self {
         Self {
             order,
             outside,
@@ -74,54 +129,50 @@ impl Round {
 
     /// Polls the next branch.
     pub(crate) fn poll<T>(&mut self, poll: impl FnOnce() -> Poll<T>) -> Poll<T> {
-        let before = context::with(|context| {
-            let before = context.polling;
-            (context.polling.asked, context.polling.left) = (0, self.outside);
-            context.polling.is_biased |= self.order == Order::Biased && self.is_first;
-            context.polling.is_shuffled |= matches!(self.order, Order::Open(_));
-            before
-        });
+        let before = context::with(|context| self.prepare(&mut context.polling));
         let output = poll();
         if let Some(before) = before {
-            context::with(|context| self.polled(context, before, output.is_ready()));
+            context::with(|context| {
+                self.polled(&mut context.polling, before, output.is_ready()).report(self.order, context)
+            });
         }
         output
     }
 
-    fn polled(&mut self, context: &mut Context, before: Polling, is_ready: bool) {
-        let polling = context.polling;
-        let was_granted = polling.grants != before.grants;
-        self.has_acted |= !was_granted && (is_ready || polling.ops != before.ops);
+    #[inline]
+    fn prepare(&self, polling: &mut Polling) -> Before {
+        let Polling { asked, ops, grants, is_biased, is_shuffled, .. } = *polling;
+        (polling.asked, polling.left) = (0, self.outside);
+        polling.is_biased |= matches!(self.order, Order::Biased) && self.is_first;
+        polling.is_shuffled |= matches!(self.order, Order::Open(_));
+        Before { asked, ops, grants, is_biased, is_shuffled }
+    }
+
+    #[inline]
+    fn polled(&mut self, polling: &mut Polling, before: Before, is_ready: bool) -> Findings {
+        let Polling { asked, left, ops, grants, has_points, .. } = *polling;
+        let (was_granted, is_biased) = (grants != before.grants, matches!(self.order, Order::Biased));
+        self.has_acted |= !was_granted && (is_ready || ops != before.ops);
         self.has_advanced |= was_granted && !is_ready;
-        if matches!(self.order, Order::Biased | Order::Open(_)) && polling.has_points {
-            if self.has_acted {
-                context.hint(Hint::NeedEager);
-                if let Order::Open(key) = self.order {
-                    context.hint(Hint::Need(key));
-                }
-            } else if self.has_advanced || self.order == Order::Biased && self.asked != 0 {
-                context.hint(Hint::DoubtLazy);
-            }
+        let mut findings = Findings::default();
+        if matches!(self.order, Order::Biased | Order::Open(_)) && has_points {
+            findings.has_acted = self.has_acted;
+            findings.is_doubtful = self.has_advanced || is_biased && self.asked != 0;
             // Had an untried branch been ready, those after it would not have begun. Unless it is biased, any can come after it.
-            let may_be_skipped = match self.order {
-                Order::Biased => self.left == Left::Untried,
-                _ => self.has_code && self.left == Left::Untried || self.had_code && polling.left == Left::Untried,
-            };
-            if may_be_skipped {
-                context.meets(Corner::Together);
-            }
+            findings.may_be_skipped = (is_biased || self.has_code) && self.left == Left::Untried
+                || !is_biased && self.had_code && left == Left::Untried;
             self.had_code |= self.has_code;
         }
         if !is_ready {
-            if matches!(self.order, Order::Biased | Order::Timeout) && self.asked != 0 && polling.asked != 0 {
-                context.apply(Op::InOrder(self.asked, polling.asked));
-            }
-            self.asked |= polling.asked;
-            self.left = self.left.max(polling.left);
-            context.polling.left = self.left;
+            let is_ordered = matches!(self.order, Order::Biased | Order::Timeout);
+            findings.in_order = (is_ordered && self.asked != 0 && asked != 0).then_some((self.asked, asked));
+            self.asked |= asked;
+            self.left = self.left.max(left);
+            polling.left = self.left;
         }
-        context.polling.asked |= before.asked;
-        (context.polling.is_biased, context.polling.is_shuffled) = (before.is_biased, before.is_shuffled);
+        polling.asked |= before.asked;
+        (polling.is_biased, polling.is_shuffled) = (before.is_biased, before.is_shuffled);
+        findings
     }
 }
 
@@ -138,37 +189,62 @@ pub struct Select {
 impl Select {
     /// Of so many branches.
     #[track_caller]
+    #[inline]
     pub fn new(is_biased: bool, branches: u32) -> Self {
         let site = Site::caller();
         let order =
             if is_biased || branches < 2 { Order::Biased } else { Order::Open(Class::Select.at(Origin::of(site))) };
-        let round = Round::new(order);
-        Self { site, branches, round: context::with(|context| Owned::new(context, round)) }
+        let round = context::with(|context| Owned::new(context, Round::after(context.polling.left, order)));
+        Self { site, branches, round }
     }
 
-    fn with_round<R>(&self, f: impl FnOnce(&mut Round) -> R) -> Option<R> {
+    /// Runs `f` if the `select!` is polled in its own execution.
+    #[inline]
+    fn within<R>(&self, f: impl FnOnce(&Owned<Round>, &mut Context) -> R) -> Option<R> {
         let round = self.round.as_ref()?;
-        context::with(|context| round.is_owned_by(context).then(|| f(round.of(context))))?
+        context::with(|context| round.is_owned_by(context).then(|| f(round, context)))?
     }
 
     /// A poll begins: with which branch.
     pub fn start(&self) -> u32 {
-        let fresh = Round::new(Order::Biased);
-        let order = self.with_round(|round| {
-            *round = Round { is_first: round.asked == 0, order: round.order, ..fresh };
-            round.order
+        let split = self.within(|round, context| {
+            let round = round.open(&mut context.owner);
+            *round = Round { is_first: round.asked == 0, ..Round::after(context.polling.left, round.order) };
+            let Order::Open(key) = round.order else { return None };
+            Some((key, context.hint(Hint::Splits(key))))
         });
-        let Some(Order::Open(key)) = order else { return 0 };
-        if context::with(|context| context.hint(Hint::Splits(key))) != Some(true) {
-            point::spin(key);
-            return 0;
+        match split.flatten() {
+            Some((_, true)) => return self.choose_start(),
+            Some((key, false)) => point::spin(key),
+            None => {}
         }
+        0
+    }
+
+    #[inline(never)]
+    fn choose_start(&self) -> u32 {
         // tokio draws it, so no branch is put off for ever.
         let branch = point::choose(Outcomes::new(self.branches, true), self.site).unwrap_or(0);
         context::with(|context| {
             context.record(self.site, |_| format!("polls branch {} of its select! first", branch + 1));
         });
         branch
+    }
+
+    /// A branch with a future of this type is about to be polled. None outside the execution.
+    fn before_branch(&self, future: &'static str) -> Option<Before> {
+        self.within(|round, context| {
+            let round = round.open(&mut context.owner);
+            round.has_code = round.is_first && !context.tasks.only_waiting.get(future, only_waits);
+            round.prepare(&mut context.polling)
+        })
+    }
+
+    fn after_branch(&self, before: Before, is_ready: bool) {
+        self.within(|round, context| {
+            let round = round.open(&mut context.owner);
+            round.polled(&mut context.polling, before, is_ready).report(round.order, context);
+        });
     }
 }
 
@@ -204,10 +280,11 @@ impl<F: Future> Future for Racing<'_, F> {
 
     fn poll(self: Pin<&mut Self>, cx: &mut task::Context<'_>) -> Poll<F::Output> {
         let this = self.project();
-        let Some(mut round) = this.select.with_round(|round| *round) else { return this.future.poll(cx) };
-        round.has_code = round.is_first && !only_waits(type_name::<F>());
-        let output = round.poll(|| this.future.poll(cx));
-        this.select.with_round(|shared| *shared = round);
+        let before = this.select.before_branch(type_name::<F>());
+        let output = this.future.poll(cx);
+        if let Some(before) = before {
+            this.select.after_branch(before, output.is_ready());
+        }
         output
     }
 }

@@ -1,8 +1,9 @@
 //! A network under test: its endpoints are mailboxes of the World.
 
-use super::{Address, Delivery, Envelope, Link, Mail, Route, Routes, SendError, Unsent, route_to, routes_of};
+use super::{Address, Delivery, Envelope, Link, SendError, Unsent, unknown};
 use crate::{
     backend,
+    owned::Owned,
     payload::{Payload, View},
     sync::{
         mailbox::{Core, Kind},
@@ -19,13 +20,12 @@ use delay_core::{
     world::op::{MailboxOp, Op, Reception, Turn},
 };
 use delay_formats::{
-    hash::Fingerprint,
+    hash::{Fingerprint, IdMap},
     settings::{fault::BudgetId, splits::Class},
     site::Site,
 };
 use std::{
-    convert::Infallible,
-    sync::{Arc, Mutex},
+    sync::Arc,
     task::{self, Poll},
 };
 
@@ -78,8 +78,8 @@ pub(super) struct Controlled<M> {
     letter: Letter<M>,
     /// What may happen to which messages.
     links: Vec<Known<M>>,
-    /// The receiving end of an endpoint is its mailbox.
-    routes: Routes<Arc<Mailbox<M>>, Infallible>,
+    /// The mailbox of each endpoint, by the key of its address.
+    mailboxes: Owned<IdMap<usize, Arc<Mailbox<M>>>>,
 }
 
 impl<M> Controlled<M> {
@@ -95,27 +95,48 @@ impl<M> Controlled<M> {
             Known { link, budget, number }
         };
         let links = links.into_iter().map(known).collect();
-        let execution = context::with(|context| context.execution).unwrap_or_else(|| backend::misplaced());
-        Self { execution, delivery, letter: Letter(payload), links, routes: Mutex::default() }
+        let made = context::with(|context| (context.execution, Owned::new(context, IdMap::default())));
+        let (execution, mailboxes) = made.unwrap_or_else(|| backend::misplaced());
+        Self { execution, delivery, letter: Letter(payload), links, mailboxes }
     }
 
     /// Makes a name known.
     #[track_caller]
     pub(super) fn name(&self, address: Address) {
-        let make = |context: &mut Context| {
+        if self.find(address).is_some() {
+            return;
+        }
+        backend::within(self.execution, |context| {
             let delivery = self.delivery;
             let kind = Kind { delivery, capacity: u32::MAX, word: "endpoint", one_message: false, is_networked: true };
-            let to = Core::create(context, &kind, self.letter, Some(address.name()));
-            Route { to, unbound: None, mail: Mail::Kept, connection: None }
+            let mailbox = Core::create(context, &kind, self.letter, Some(address.name()));
+            self.mailboxes.of(context).insert(address.key(), mailbox);
+        });
+    }
+
+    /// None if the name is unknown, or if this is another search or no execution at all.
+    #[inline]
+    fn find(&self, address: Address) -> Option<Arc<Mailbox<M>>> {
+        context::with(|context| {
+            self.mailboxes.is_owned_by(context).then(|| self.mailboxes.of(context).get(&address.key()).cloned())?
+        })?
+    }
+
+    #[track_caller]
+    #[inline]
+    fn mailbox(&self, address: Address) -> Arc<Mailbox<M>> {
+        let Some(mailbox) = self.find(address) else {
+            // A network that is used outside its execution is reported as such.
+            backend::within(self.execution, |_| ());
+            unknown(address)
         };
-        let mut routes = routes_of(&self.routes);
-        routes.entry(address.key()).or_insert_with(|| backend::within(self.execution, make));
+        mailbox
     }
 
     /// Takes the receiving end of a name, if nobody has.
     #[track_caller]
     pub(super) fn bind(&self, address: Address) -> Option<Bound<M>> {
-        let mailbox = route_to(&self.routes, address);
+        let mailbox = self.mailbox(address);
         let is_free = backend::within(self.execution, |context| {
             context.apply(Op::Mailbox(mailbox.object, MailboxOp::Bind)).is_true()
         });
@@ -126,15 +147,15 @@ impl<M> Controlled<M> {
     #[inline]
     pub(super) fn send(&self, to: Address, envelope: Envelope<M>, site: Site) -> Sending<M> {
         let budget = self.budget_for(to, &envelope);
-        let by = (self.delivery == Delivery::PerSender)
-            .then(|| Process::of_endpoint(route_to(&self.routes, envelope.from).object));
-        let mailbox = route_to(&self.routes, to);
+        let by =
+            (self.delivery == Delivery::PerSender).then(|| Process::of_endpoint(self.mailbox(envelope.from).object));
+        let mailbox = self.mailbox(to);
         Sending { mailbox, leaf: Leaf::new(self.execution, site), parcel: Parcel::under(budget, by, envelope) }
     }
 
     #[track_caller]
     pub(super) fn watch(&self, peer: Address, site: Site) -> Watching {
-        let to = route_to(&self.routes, peer).object;
+        let to = self.mailbox(peer).object;
         let _op = point::op(Class::Look);
         let signal = backend::within(self.execution, |context| {
             let signal = context.apply(Op::NewMailbox(Delivery::Fifo, u32::MAX, true)).object();

@@ -1,12 +1,12 @@
 //! Points in time: virtual ones inside a controlled execution, tokio's outside.
 
-use super::{Duration, NEVER, nanos};
+use super::{Duration, NEVER};
 use delay_core::{
     ids::Process,
     live::{context, point},
     world::op::{ClockOp, Hint, Op},
 };
-use delay_formats::{settings::splits::Class, site::Site};
+use delay_formats::{limits::NEVER_NANOS, settings::splits::Class, site::Site};
 use std::{
     cmp::Ordering,
     fmt,
@@ -222,7 +222,7 @@ impl Instant {
 
 /// A time since the start as the World's clock has it.
 fn on_clock(since_start: i128) -> u64 {
-    u64::try_from(since_start.max(0)).map_or(NEVER, |time| nanos(Duration::from_nanos(time)))
+    u64::try_from(since_start.max(0)).ok().filter(|time| *time < NEVER_NANOS).unwrap_or(NEVER)
 }
 
 #[cold]

@@ -208,7 +208,13 @@ impl Names {
     }
 
     /// Canonical order of processes: ancestors first, then by k-th spawn.
+    #[inline]
     pub fn cmp_processes(&self, a: Process, b: Process) -> Ordering {
+        let (x, y) = (&self.processes[a.index()], &self.processes[b.index()]);
+        if (x.parent, x.depth) == (y.parent, y.depth) { x.k.cmp(&y.k) } else { self.cmp_by_ancestors(a, b) }
+    }
+
+    fn cmp_by_ancestors(&self, a: Process, b: Process) -> Ordering {
         let (mut x, mut y) = (a, b);
         while self.processes[x.index()].depth > self.processes[y.index()].depth {
             x = self.processes[x.index()].parent;

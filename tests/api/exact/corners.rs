@@ -419,6 +419,20 @@ mod below_std {
 
     #[test]
     #[ignore = "long tier"]
+    fn joined_futures_that_hold_one_std_lock_across_awaits_deadlock() {
+        #[expect(clippy::await_holding_lock, reason = "this is the bug")]
+        async fn hold(lock: &std::sync::Mutex<()>) {
+            let _guard = lock.lock().unwrap();
+            task::yield_now().await;
+        }
+        finds(&CHECKER, "deadlock", || async {
+            let lock = std::sync::Arc::new(std::sync::Mutex::new(()));
+            tokio::join!(hold(&lock), hold(&lock));
+        });
+    }
+
+    #[test]
+    #[ignore = "long tier"]
     fn a_loop_that_never_ends_is_named() {
         let report = CHECKER.budget(Duration::from_secs(12)).check(|| async {
             task::spawn_named("spinner", async { while std::hint::black_box(true) {} });

@@ -51,7 +51,9 @@ fn within<R>(f: impl FnOnce(&mut Context) -> R) -> R {
 }
 
 pub(super) fn wait(futex: &Futex<'_>) -> Waited {
-    let (waker, is_alone) = within(|context| (context.known.waker.get(), context.world.ledger.is_alone()));
+    // A task that is alone can only wait for a thread outside, unless another of its own futures is pending and may hold the lock.
+    let is_alone = within(|Context { world, .. }| world.ledger.is_alone() && !world.task(world.actor()).has_ops());
+    let waker = within(|context| context.known.waker.get());
     if within(|Context { threads, .. }| threads.is_doomed && std::mem::take(&mut threads.wakes_doomed)) {
         return Waited::Woken;
     }
@@ -94,7 +96,7 @@ pub(super) fn wait(futex: &Futex<'_>) -> Waited {
 
 fn block(futex: &Futex<'_>) -> Waited {
     // A condition variable has unlocked its mutex, in code without hooks. Until then other tasks could have come in.
-    let unlocked = memory::unlocked(futex.read);
+    let unlocked = memory::unlocked(futex.is_unlocked);
     let _op = (!unlocked.is_empty()).then(|| point::foreign(Class::Send));
     let Some(gate) = memory::futex(futex.address, true) else { crate::bug!("it was to be made") };
     let (actor, ops) = within(|context| {

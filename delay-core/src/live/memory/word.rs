@@ -308,7 +308,7 @@ fn turn(context: &mut Context) -> Vec<Op> {
 }
 
 /// The locks of the actor that are free although no hook has said so: a condition variable has unlocked them.
-pub(super) fn unlocked(read: fn(usize) -> u64) -> Vec<(usize, Site)> {
+pub(super) fn unlocked(is_unlocked: fn(usize) -> bool) -> Vec<(usize, Site)> {
     within(|memory, context| {
         // An op under the lock may have told another task to notify, which has to be tried before the wait.
         let taken = memory.taken.take_if(|(task, ..)| *task == context.world.actor());
@@ -318,7 +318,8 @@ pub(super) fn unlocked(read: fn(usize) -> u64) -> Vec<(usize, Site)> {
         if let Some(word) = told {
             context.hint(Hint::Need(word.key));
         }
-        let own = memory.held.iter().filter(|(task, address, _)| *task == context.world.actor() && read(*address) == 0);
+        let own =
+            memory.held.iter().filter(|(task, address, _)| *task == context.world.actor() && is_unlocked(*address));
         let own: Vec<_> = own.map(|(_, address, site)| (*address, *site)).collect();
         memory.leaving.extend(own.iter().map(|(address, _)| address));
         own

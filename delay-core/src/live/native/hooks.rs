@@ -36,8 +36,8 @@ pub struct Futex<'a> {
     pub is_static: bool,
     /// Really waits, for so long at most.
     pub ends_within: &'a dyn Fn(Duration) -> bool,
-    /// Reads a lock that the task holds.
-    pub read: fn(usize) -> u64,
+    /// Tells whether the std mutex at an address is free.
+    pub is_unlocked: fn(usize) -> bool,
 }
 
 pub enum Waited {

@@ -84,7 +84,9 @@ pub fn limit_polls(_: u64) {}
 pub enum Fork {}
 
 impl Fork {
-    pub fn start(_: &(dyn Fn() -> Vec<u8> + Sync), _: &(dyn Fn() + Sync)) -> Option<Self> {
+    /// # Safety
+    /// The same as on Linux, where a copy is made.
+    pub unsafe fn start(_: &(dyn Fn() -> Vec<u8> + Sync), _: &(dyn Fn() + Sync)) -> Option<Self> {
         None
     }
 

@@ -260,6 +260,12 @@ impl<'b, R> Stacked<'b, R> {
         self.fiber.as_ref().is_some_and(|fiber| fiber.seat.is_some())
     }
 
+    /// Whether it has the thread-locals of the thread that makes it.
+    #[inline]
+    pub(in crate::live) fn is_shared(&self) -> bool {
+        self.fiber.as_ref().is_some_and(|fiber| fiber.seat.is_none() && !fiber.is_main)
+    }
+
     /// Runs `f` with the thread-locals of this call. A call with a seat is only resumed in there.
     pub(in crate::live) fn seated<T>(&mut self, f: impl FnOnce(&mut Self) -> T) -> T {
         let Some(seat) = self.fiber().seat.take() else { return f(self) };
@@ -310,9 +316,11 @@ impl<'b, R> Stacked<'b, R> {
         pause
     }
 
-    /// Frees the stack of a call without a seat that was cut off in the destructors of a value. Such frames hold the rest of that value,
-    /// which is leaked, and nothing that is pinned.
-    pub(in crate::live) fn discard(mut self) {
+    /// Frees the stack of a call without a seat that was cut off. The values on it are leaked.
+    ///
+    /// # Safety
+    /// Nothing points into the stack any more: its frames have no scoped threads, and no pinned values that are linked elsewhere.
+    pub(in crate::live) unsafe fn discard(mut self) {
         self.fiber = None;
     }
 }

@@ -40,6 +40,8 @@ const RETRIES_APART: u32 = 16;
 #[derive(Default)]
 pub(super) struct Paused<'b> {
     pub(super) polls: Vec<(Process, Poll<'b>)>,
+    /// The stack of the last poll that returned, for the next poll with the thread's own thread-locals.
+    spare: Option<Poll<'b>>,
 }
 
 impl Paused<'_> {
@@ -80,7 +82,9 @@ impl Live<'_> {
             (self.paused.polls.remove(at).1, None)
         } else if let Some(task) = self.tasks.get_mut(process.index()).and_then(Option::take) {
             let waker = self.handles[process.index()].waker.clone();
-            (Stacked::new(self.outside().locals_of(process)), Some(move || whole_poll(task, &waker, further)))
+            let locals = self.outside().locals_of(process);
+            let spare = self.paused.spare.take_if(|_| locals == Locals::Shared);
+            (spare.unwrap_or_else(|| Stacked::new(locals)), Some(move || whole_poll(task, &waker, further)))
         } else {
             self.outside_mut().wakers.due = None;
             return (Ok(Polled::Gone), false);
@@ -98,6 +102,9 @@ impl Live<'_> {
         match (result, pause) {
             (Some((task, polled)), _) => {
                 self.tasks[process.index()] = Some(task);
+                if poll.is_shared() && self.paused.spare.is_none() {
+                    self.paused.spare = Some(poll);
+                }
                 (polled, self_woken)
             }
             (None, Some(Pause::Cut(why))) => {
@@ -238,7 +245,12 @@ impl Live<'_> {
             match self.installed(process, |_| call.resume(&mut f, &mut result, how)).0 {
                 None => return result,
                 Some(Pause::Cut(Cut::Aborts)) => {
-                    call.discard();
+                    #[expect(unsafe_code, reason = "its argument is beside it")]
+                    // SAFETY: the call was dropping a value, so its frames belong to destructors. That none of them has lent out
+                    // a local is an assumption about the program, which `docs/limits.md` states.
+                    unsafe {
+                        call.discard()
+                    };
                     self.outside_mut().cut_off(process, Cut::Aborts);
                     return None;
                 }

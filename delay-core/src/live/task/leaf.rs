@@ -289,20 +289,24 @@ impl Drop for Leaf {
 
 /// An op is waited for no more.
 fn give_up(execution: u64, process: Process, slot: Slot) {
-    let is_queued = handle::within_if(execution, |context| {
+    let release = |context: &mut Context| {
+        context.apply(Op::Task(process, TaskOp::GiveUp(slot)));
+        take_waker(&mut context.wakers.of_leaves, process, slot)
+    };
+    let released = handle::within_if(execution, |context| {
         if context.polling.has_points {
             context.acts();
         }
         if context.recorder.is_some() {
             context.drop_waker(process, slot);
         }
-        context.world.task(process).may_be_queued(slot)
+        (!context.world.task(process).may_be_queued(slot)).then(|| release(context))
     });
-    let _op = (is_queued == Some(true)).then(|| point::op(Class::Release));
-    let waker = handle::within_if(execution, |context| {
-        context.apply(Op::Task(process, TaskOp::GiveUp(slot)));
-        take_waker(&mut context.wakers.of_leaves, process, slot)
-    });
+    let (_op, waker) = match released {
+        // Others can tell that it leaves its queue.
+        Some(None) => (Some(point::op(Class::Release)), handle::within_if(execution, release).flatten()),
+        released => (None, released.flatten().flatten()),
+    };
     // Dropped outside the borrow: a waker's destructor is the user's code.
     drop(waker);
 }

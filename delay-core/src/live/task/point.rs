@@ -217,12 +217,21 @@ pub fn spawning() -> Atomic {
 }
 
 /// The task goes round once more. If it never stops, the execution is given up for a search with this split.
+#[cfg_attr(not(debug_assertions), inline)]
 pub fn spin(key: Key) {
+    const _: () = assert!(limits::POLL_BUDGET <= limits::LOOKS_MAX && limits::POLL_BUDGET <= limits::CLOCK_READS_MAX);
     let spins = context::with(|context| {
         context.polling.spins = context.polling.spins.saturating_add(1);
-        (context.polling.spins, context.world.ledger.is_draining)
+        context.polling.spins
     });
-    match spins {
+    if spins >= Some(limits::POLL_BUDGET) {
+        check_long_spin(key);
+    }
+}
+
+#[cold]
+fn check_long_spin(key: Key) {
+    match context::with(|context| (context.polling.spins, context.world.ledger.is_draining)) {
         // What it waits for may be up to a poll that is drained later.
         Some((limits::POLL_BUDGET, true)) if may_stall() => stall(),
         Some((limits::LOOKS_MAX, is_draining))

@@ -272,7 +272,7 @@ impl Buffer {
         !self.is_bounded() || self.room() > 0
     }
 
-    #[inline]
+    #[inline(always)]
     pub(in crate::world) fn room(&self) -> u32 {
         self.unused().saturating_sub(self.backlog.len() as u32)
     }

@@ -116,12 +116,18 @@ impl World {
                 Answer::Done
             }
             Op::Hint(Hint::Splits(key)) => Answer::Known(ledger.splits(key).into()),
-            op => self.dispatch_rest(op, site),
+            Op::Hint(hint) => Answer::Known(self.hint(hint).into()),
+            Op::Clock(op) => self.apply_to_clock(op, site),
+            Op::Keep(slot) => {
+                state.tasks[actor].pending[slot.index()].claim = Claim::Kept;
+                Answer::Done
+            }
+            op => self.dispatch_rest(op),
         }
     }
 
     #[inline(never)]
-    fn dispatch_rest(&mut self, op: Op, site: Site) -> Answer {
+    fn dispatch_rest(&mut self, op: Op) -> Answer {
         let Self { state, ledger, .. } = self;
         let actor = ledger.actor();
         match op {
@@ -149,14 +155,6 @@ impl World {
             Op::OpenStore(name, keeps) => {
                 return Answer::Store(state.stores.open(name, keeps, state.tasks.node_of(actor), ledger));
             }
-            Op::Clock(op) => {
-                let mut time = state.time(ledger);
-                time.note_wait(op, site);
-                let Some(deadline) = time.deadline_of(op).map(|shown| time.when_shown(shown)) else {
-                    return time.apply(op);
-                };
-                return Answer::Pending(self.wait(Op::Clock(ClockOp::Sleep(deadline)), site));
-            }
             Op::Node(root, op) => {
                 if let NodeOp::Start(..) = op {
                     state.tasks[root].node = Some(root);
@@ -171,18 +169,22 @@ impl World {
             }
             Op::Attempt(slot, budget) => self.attempt(slot, budget),
             Op::Expire(slot) => _ = self.perform(slot, 0),
-            Op::Keep(slot) => state.tasks[actor].pending[slot.index()].claim = Claim::Kept,
             Op::InOrder(first, then) => self.keep_order(first, then),
             Op::Interrupt => self.interrupt(),
-            Op::Hint(hint) => return Answer::Known(self.hint(hint).into()),
             op => crate::bug!("{op:?} is dispatched before"),
         }
         Answer::Done
     }
 
+    #[inline(never)]
+    fn apply_to_clock(&mut self, op: ClockOp, site: Site) -> Answer {
+        self.state.time(&mut self.ledger).apply(op, site)
+    }
+
+    #[inline(never)]
     fn hint(&mut self, hint: Hint) -> bool {
         let Self { state, ledger, .. } = self;
-        let class = ledger.assumptions.exchanged();
+        let class = || ledger.assumptions.exchanged();
         match hint {
             Hint::Splits(key) => return ledger.splits(key),
             Hint::Need(key) => ledger.refute(Assumption::Joined(key)),
@@ -199,10 +201,12 @@ impl World {
             Hint::Panicked => ledger.recorder.force_live(LiveOnlyReason::Panics),
             Hint::ResumeDeadline => state.time(ledger).resume_deadline(),
             Hint::TimeOfDay => state.time(ledger).need_time_of_day(),
-            Hint::TellApart(task) if class.is_some_and(|class| ledger.names.copy_of(class, task).is_some()) => {
+            Hint::TellApart(task) if class().is_some_and(|class| ledger.names.copy_of(class, task).is_some()) => {
                 ledger.refute(Assumption::Symmetric(ID));
             }
-            Hint::AskInOrder(task) if class.is_some_and(|class| ledger.names.place_of_copy(class, task).is_some()) => {
+            Hint::AskInOrder(task)
+                if class().is_some_and(|class| ledger.names.place_of_copy(class, task).is_some()) =>
+            {
                 ledger.refute(Assumption::Symmetric("try_join_next asks them in the order in which they were spawned"));
             }
             // From here on polls may be interrupted, and are executed. That changes no step.
@@ -337,7 +341,7 @@ impl World {
                 let is_committed = ledger.phase.is_committed || ledger.inside.is_some();
                 state.tasks.choosing.push((actor, slot, Outcomes { is_committed, ..outcomes }));
             }
-            op => _ = op.deadline().inspect(|deadline| state.time(ledger).begin_wait(slot, *deadline)),
+            _ => {}
         }
         slot
     }
@@ -457,7 +461,20 @@ impl World {
     }
 
     /// Undoes what an op has done so far. The rest takes effect only once it is polled, or is given back by its handle.
+    #[inline(always)]
     pub(super) fn withdraw(&mut self, task: Process, slot: Slot, was: &Pending) {
+        // A `select!` loop withdraws these two in each round.
+        match (was.stage, was.op) {
+            (Stage::Waiting, Op::Clock(ClockOp::Sleep(deadline))) => {
+                self.state.time(&mut self.ledger).remove(task, slot, deadline);
+            }
+            (Stage::Waiting, Op::Mailbox(from, MailboxOp::Receive)) => self.state.mailboxes[from].readers.forget(task),
+            _ => self.withdraw_other(task, slot, was),
+        }
+    }
+
+    #[inline(never)]
+    fn withdraw_other(&mut self, task: Process, slot: Slot, was: &Pending) {
         let Self { state, ledger, .. } = self;
         match (was.stage, was.op) {
             (Stage::Waiting | Stage::Granted(Answer::Done), Op::Shared(handle, op)) => {
@@ -480,9 +497,6 @@ impl World {
             }
             (Stage::Waiting, Op::Turn(Turn::Choose(_))) => {
                 state.tasks.choosing.retain(|choice| (choice.0, choice.1) != (task, slot));
-            }
-            (Stage::Waiting, op) => {
-                _ = op.deadline().inspect(|deadline| state.time(ledger).remove(task, slot, *deadline));
             }
             (Stage::Granted(Answer::Received(_)), Op::Mailbox(from, _)) => {
                 self.wake().on_mailbox(from, |mailbox, _, cx| {

@@ -159,6 +159,7 @@ impl World {
     }
 
     /// What the clock of the actor's node shows.
+    #[inline]
     pub fn actors_now(&self) -> u64 {
         let State { clock, environment, tasks, .. } = &self.state;
         environment.shown_to(self.actor(), tasks, clock.now())

@@ -412,7 +412,7 @@ impl Op {
     }
 
     /// The rank of an op that waits among those of its task, and its tag.
-    #[inline]
+    #[inline(always)]
     pub(super) const fn order(&self) -> (u32, u64) {
         match self {
             Self::Turn(Turn::Cancel) => (0, 11),

@@ -12,6 +12,7 @@
 use super::{
     faults::Environment,
     node::NodeClock,
+    sliding::Sliding,
     task::{Stage, Tasks},
 };
 use crate::{
@@ -19,7 +20,7 @@ use crate::{
     world::{
         assume::Assumption,
         cell::{EnvironmentEvent, Ledger, Var},
-        op::{Answer, ClockOp, Place, Slots},
+        op::{Answer, ClockOp, Op, Place, Slots},
         record::{
             Wait,
             undo::{Kept, clone_in_place},
@@ -33,10 +34,12 @@ use delay_formats::{
     settings::splits::{Class, Origin},
     site::Site,
 };
-use std::collections::VecDeque;
 
 /// How far the clock goes past a deadline, so that `>` holds as well as `>=`: the resolution of tokio's timers.
 const PAST: u64 = 1_000_000;
+
+/// Among at most this many timers, a linear search is faster than a binary search.
+const FEW_TIMERS: usize = 16;
 
 /// The deadline of a timer that does not fire.
 pub const NEVER: u64 = u64::MAX;
@@ -46,7 +49,7 @@ pub struct Clock {
     /// Virtual nanoseconds since the start.
     pub(in crate::world) now: Var<u64>,
     /// In the order in which they are offered: by deadline, then by the name of their task.
-    pub(in crate::world) timers: VecDeque<Timer>,
+    pub(in crate::world) timers: Sliding<Timer>,
     /// The sum of their names, and of each name times its deadline.
     sums: (Fingerprint, Fingerprint),
     /// Times still to come that the program compares, ascending.
@@ -79,13 +82,18 @@ impl Timer {
 
 impl Environment {
     /// The clock that a task goes by, where clocks differ.
-    #[inline]
+    #[inline(always)]
     pub(in crate::world) fn clock_of(&self, task: Process, tasks: &Tasks) -> Option<NodeClock> {
-        if self.plan.clock_settings() == 1 { None } else { tasks.node_of(task).map(|root| self.nodes[root].clock) }
+        if self.plan.clock_settings() == 1 { None } else { self.clock_of_node(task, tasks) }
+    }
+
+    #[cold]
+    fn clock_of_node(&self, task: Process, tasks: &Tasks) -> Option<NodeClock> {
+        tasks.node_of(task).map(|root| self.nodes[root].clock)
     }
 
     /// What that clock shows at a time.
-    #[inline]
+    #[inline(always)]
     pub(in crate::world) fn shown_to(&self, task: Process, tasks: &Tasks, now: u64) -> u64 {
         self.clock_of(task, tasks).map_or(now, |clock| clock.shows(now))
     }
@@ -105,19 +113,25 @@ impl Clock {
     }
 
     /// The timers that may fire next, in order. Where time is ordered, each is the first of its node, and none is before it for certain.
+    #[inline(always)]
     pub(in crate::world) fn due<'c>(
         &'c self,
         tasks: &'c Tasks,
         environment: &Environment,
     ) -> impl Iterator<Item = &'c Timer> + use<'c> {
-        let all = || self.timers.iter().filter(|timer| timer.may_fire(tasks));
-        let (node, skew) = (|timer: &Timer| tasks.unnoted(timer.task).node, environment.plan.skew);
-        let first = all().next().filter(|_| !environment.plan.lets_time_pass()).map(|timer| timer.deadline);
-        let near = all().take_while(move |timer| first.is_none_or(|first| timer.deadline - first <= skew));
-        near.filter(move |timer| {
-            first.is_none()
-                || all().take_while(|other| other.deadline < timer.deadline).all(|other| node(other) != node(timer))
-        })
+        let (is_ordered, skew) = (!environment.plan.lets_time_pass(), environment.plan.skew);
+        let first = is_ordered.then(|| self.timers.iter().find(|timer| timer.may_fire(tasks))).flatten();
+        let latest = first.map_or(u64::MAX, |timer| timer.deadline.saturating_add(skew));
+        let near = self.timers.iter().take_while(move |timer| timer.deadline <= latest);
+        near.filter(move |timer| timer.may_fire(tasks) && (!is_ordered || skew == 0 || self.leads_node(timer, tasks)))
+    }
+
+    /// Whether no timer of the same node that may fire has an earlier deadline.
+    #[cold]
+    fn leads_node(&self, timer: &Timer, tasks: &Tasks) -> bool {
+        let node = |timer: &Timer| tasks.unnoted(timer.task).node;
+        let mut earlier = self.timers.iter().take_while(|other| other.deadline < timer.deadline);
+        earlier.all(|other| !other.may_fire(tasks) || node(other) != node(timer))
     }
 
     /// How many of these may fire while a task can move, where time is ordered.
@@ -169,11 +183,13 @@ impl Time<'_> {
     }
 
     /// What the clock of the actor's node shows.
+    #[inline(always)]
     fn shown(&self) -> u64 {
         self.environment.shown_to(self.ledger.actor(), self.tasks, self.clock.now())
     }
 
     /// When it shows a time.
+    #[inline(always)]
     pub(in crate::world) fn when_shown(&self, shown: u64) -> u64 {
         if shown == NEVER {
             return NEVER;
@@ -195,66 +211,73 @@ impl Time<'_> {
         }
     }
 
-    /// When the timer of an op that waits runs out, by the actor's clock.
-    pub(in crate::world) fn deadline_of(&self, op: ClockOp) -> Option<u64> {
-        match op {
-            ClockOp::Sleep(shown) => Some(shown),
-            ClockOp::SleepFor(span) => Some(self.shown().saturating_add(span)),
-            _ => None,
-        }
-    }
-
-    /// Records how far ahead the deadline of an op lies, if no earlier one lay further.
-    pub(in crate::world) fn note_wait(&mut self, op: ClockOp, site: Site) {
-        let (deadline, site) = match op {
-            ClockOp::Compute(shown) => (shown, None),
-            op => (self.deadline_of(op).unwrap_or(0), Some(site)),
-        };
-        let (nanos, longest) = (deadline.saturating_sub(self.shown()), &mut self.ledger.recorder.longest_wait);
+    /// Records how far ahead a deadline lies, if no earlier one lay further. A deadline that was only computed has no site.
+    #[inline(always)]
+    fn note_wait(&mut self, shown: u64, site: Option<Site>) {
+        let (nanos, longest) = (shown.saturating_sub(self.shown()), &mut self.ledger.recorder.longest_wait);
         if nanos < NEVER_NANOS && (nanos, site.is_some()) > (longest.nanos, longest.site.is_some()) {
             *longest = Wait { nanos, site };
         }
     }
 
-    /// An op that does not wait.
-    pub(in crate::world) fn apply(&mut self, op: ClockOp) -> Answer {
+    /// Performs an op, or begins to wait for it.
+    #[inline(always)]
+    pub(in crate::world) fn apply(&mut self, op: ClockOp, site: Site) -> Answer {
         match op {
-            ClockOp::Now => {
-                self.clock.now.read(&mut self.ledger.at(Place::CLOCK));
-                if self.lets_time_pass() {
-                    self.ledger.rule_out_mover();
-                }
-                let shown = self.shown();
-                self.apply(ClockOp::See(shown));
-                if self.ledger.splits(Class::Stamp.key()) {
-                    self.advance(self.clock.now() + 1, true);
-                }
-                return Answer::Known(shown);
+            ClockOp::Sleep(shown) => return Answer::Pending(self.begin_wait(shown, site)),
+            ClockOp::SleepFor(span) => {
+                return Answer::Pending(self.begin_wait(self.shown().saturating_add(span), site));
             }
-            ClockOp::See(time) => {
-                self.need_time_of_day();
-                self.clock.now.notice(&mut self.ledger.at(Place::CLOCK));
-                // What the clock will show next is not a function of anything else.
-                self.ledger.refute(Assumption::ClockUnread);
-                self.ledger.observe_print(self.ledger.actor(), Fingerprint::of(Domain::Clock).with(time));
+            ClockOp::Now => return Answer::Known(self.read()),
+            ClockOp::See(time) => self.see(time),
+            ClockOp::Hold(time) if self.reads_clock() => self.hold(time),
+            ClockOp::Fix(shown) if self.ledger.splits(Class::Timers.key()) => self.compute(shown),
+            ClockOp::Compute(shown) => {
+                self.note_wait(shown, None);
+                self.compute(shown);
             }
-            ClockOp::Hold(time) if self.reads_clock() => {
-                self.meet_time();
-                self.ledger.observe_print(self.ledger.actor(), Fingerprint::of(Domain::Clock).with(time).with(1));
-            }
-            ClockOp::Fix(shown) if self.ledger.splits(Class::Timers.key()) => {
-                return self.apply(ClockOp::Compute(shown));
-            }
-            ClockOp::Compute(shown) if self.ledger.splits(Class::Deadline.key()) && self.reads_clock() => {
-                self.add_deadline(shown, shown.saturating_add(PAST));
-                if self.ledger.splits(Class::Brink.key()) {
-                    self.add_deadline(shown.saturating_sub(1), shown.saturating_sub(1));
-                }
-            }
-            ClockOp::Hold(_) | ClockOp::Fix(_) | ClockOp::Compute(_) => {}
-            ClockOp::Sleep(_) | ClockOp::SleepFor(_) => crate::bug!("{op:?} waits"),
+            ClockOp::Hold(_) | ClockOp::Fix(_) => {}
         }
         Answer::Done
+    }
+
+    #[inline(never)]
+    fn read(&mut self) -> u64 {
+        self.clock.now.read(&mut self.ledger.at(Place::CLOCK));
+        if self.lets_time_pass() {
+            self.ledger.rule_out_mover();
+        }
+        let shown = self.shown();
+        self.see(shown);
+        if self.ledger.splits(Class::Stamp.key()) {
+            self.advance(self.clock.now() + 1, true);
+        }
+        shown
+    }
+
+    #[inline(never)]
+    fn see(&mut self, time: u64) {
+        self.need_time_of_day();
+        self.clock.now.notice(&mut self.ledger.at(Place::CLOCK));
+        // What the clock will show next is not a function of anything else.
+        self.ledger.refute(Assumption::ClockUnread);
+        self.ledger.observe_print(self.ledger.actor(), Fingerprint::of(Domain::Clock).with(time));
+    }
+
+    #[inline(never)]
+    fn hold(&mut self, time: u64) {
+        self.meet_time();
+        self.ledger.observe_print(self.ledger.actor(), Fingerprint::of(Domain::Clock).with(time).with(1));
+    }
+
+    #[inline(always)]
+    fn compute(&mut self, shown: u64) {
+        if self.ledger.splits(Class::Deadline.key()) && self.reads_clock() {
+            self.add_deadline(shown, shown.saturating_add(PAST));
+            if self.ledger.splits(Class::Brink.key()) {
+                self.add_deadline(shown.saturating_sub(1), shown.saturating_sub(1));
+            }
+        }
     }
 
     /// What depends on the time of day can be learnt only where that is part of the state.
@@ -265,6 +288,7 @@ impl Time<'_> {
     }
 
     /// The actor takes up what time it is, without looking. That matters if others can let time pass before, and some task looks.
+    #[inline(always)]
     fn meet_time(&mut self) {
         // The rate of a clock is chosen after the step that starts its node.
         if self.reads_clock() && (self.lets_time_pass() || self.environment.plan.clocks.drift > 0) {
@@ -357,37 +381,45 @@ impl Time<'_> {
         self.ledger.histories.mark_dirty(actor);
     }
 
-    /// The actor begins to wait for the timer in a slot.
-    pub(in crate::world) fn begin_wait(&mut self, slot: Slot, deadline: u64) {
+    /// The actor begins to wait until its clock shows this time.
+    #[inline(never)]
+    fn begin_wait(&mut self, shown: u64, site: Site) -> Slot {
+        self.note_wait(shown, Some(site));
+        let deadline = self.when_shown(shown);
+        let task = &mut self.tasks[self.ledger.actor()];
+        let slot = task.insert(Op::Clock(ClockOp::Sleep(deadline)), site);
         self.ledger.recorder.accesses.refuse("timers (sleep, timeout, interval)");
-        if deadline != NEVER
-            && !self.tasks[self.ledger.actor()].is_aborted()
-            && !self.environment.plan.is_past_horizon(deadline)
-        {
+        if deadline != NEVER && !task.is_aborted() && !self.environment.plan.is_past_horizon(deadline) {
             self.set(slot, deadline);
         }
         self.meet_time();
+        slot
     }
 
     /// Where the timers of a task with this deadline begin.
+    #[inline(always)]
     fn first_of(&self, task: Process, deadline: u64) -> usize {
-        let names = &self.ledger.names;
-        self.clock.timers.partition_point(|other| {
-            other.deadline.cmp(&deadline).then_with(|| names.cmp_processes(other.task, task)).is_lt()
-        })
+        let (names, timers) = (&self.ledger.names, &*self.clock.timers);
+        let is_before = |other: &Timer| {
+            other.deadline < deadline || other.deadline == deadline && names.cmp_processes(other.task, task).is_lt()
+        };
+        if timers.len() > FEW_TIMERS {
+            return timers.partition_point(is_before);
+        }
+        timers.iter().position(|other| !is_before(other)).unwrap_or(timers.len())
     }
 
+    #[inline(always)]
     pub(in crate::world) fn set(&mut self, slot: Slot, deadline: u64) {
         let task = self.ledger.actor();
         let first = self.first_of(task, deadline);
         let is_before = |other: &&Timer| {
             (other.task, other.deadline) == (task, deadline) && self.tasks.cmp_slots(task, other.slot, slot).is_le()
         };
-        let at = first + self.clock.timers.range(first..).take_while(is_before).count();
+        let at = first + self.clock.timers[first..].iter().take_while(is_before).count();
         let (state, clock) = (&mut self.tasks[task], &mut **self.clock);
-        let name = Fingerprint::of(Domain::Clock)
-            .and(self.ledger.names.process_print(task))
-            .with(state.pending[slot.index()].mark());
+        let mark = state.pending[slot.index()].mark();
+        let name = self.ledger.names.process_print(task).with_added(Fingerprint::of(Domain::Clock), mark);
         state.timers |= slot.bit();
         clock.timers.insert(at, Timer { task, slot, deadline, name });
         clock.sums = (clock.sums.0.plus(name), clock.sums.1.plus(name.times(deadline)));
@@ -395,13 +427,14 @@ impl Time<'_> {
 
     /// A timer has fired, or was given up.
     pub(in crate::world) fn remove(&mut self, task: Process, slot: Slot, deadline: u64) {
-        let first = self.first_of(task, deadline);
-        let mut own = self.clock.timers.range(first..).take_while(|timer| timer.task == task);
-        let found = own.position(|timer| timer.slot == slot);
-        if let Some(Timer { name, deadline, .. }) = found.and_then(|at| self.clock.timers.remove(first + at)) {
-            self.clock.sums = (self.clock.sums.0.minus(name), self.clock.sums.1.minus(name.times(deadline)));
+        let from = if self.clock.timers.len() > FEW_TIMERS { self.first_of(task, deadline) } else { 0 };
+        let mut near = self.clock.timers[from..].iter().take_while(|timer| timer.task == task || from == 0);
+        if let Some(at) = near.position(|timer| (timer.task, timer.slot) == (task, slot)) {
+            let clock = &mut **self.clock;
+            let Timer { name, deadline, .. } = clock.timers.remove(from + at);
+            clock.sums = (clock.sums.0.minus(name), clock.sums.1.minus(name.times(deadline)));
+            clock.is_tied = clock.is_tied && clock.timers.first().is_some_and(|next| next.deadline <= clock.now());
             self.tasks[task].timers &= !slot.bit();
-            self.clock.is_tied &= self.clock.timers.front().is_some_and(|next| next.deadline <= self.clock.now());
         }
         if self.tasks.totals.has_order {
             self.tasks.keep_ahead(task, !slot.bit(), self.ledger);

@@ -261,12 +261,31 @@ impl Environment {
         let Nodes { all, is_cut, .. } = &*self.nodes;
         let restarts = all.iter().filter(|node| self.can_restart(node)).map(|node| Move::Restart(node.root));
         let recoveries = is_cut.then_some(Move::Heal).into_iter().chain(restarts);
-        let crashes = all.iter().filter(|node| *node.is_up.peek() && self.has_left(node.budget, Kind::Crash));
-        let may_cut = !is_cut && all.len() <= PARTITIONED_NODES_MAX && self.has_left(BudgetId::TEST, Kind::Partition);
-        let mut faults =
-            crashes.map(|node| Move::Crash(node.root)).chain(cuts(if may_cut { all.len() } else { 0 })).peekable();
+        let crashes = all.iter().filter(|node| self.can_crash(node)).map(|node| Move::Crash(node.root));
+        let mut faults = crashes.chain(cuts(self.nodes_to_cut())).peekable();
         let may_end = faults.peek().is_some() && recoveries.clone().next().is_none() && is_stuck();
         recoveries.chain(may_end.then_some(Move::Nothing)).chain(faults)
+    }
+
+    /// The number of [`Environment::moves`]. Every step asks for it, so it is computed without listing them.
+    pub(in crate::world) fn count_moves(&self, is_stuck: impl FnOnce() -> bool) -> u32 {
+        let (mut recoveries, mut faults) = (u32::from(self.nodes.is_cut), count_cuts(self.nodes_to_cut()));
+        for node in &self.nodes.all {
+            recoveries += u32::from(self.can_restart(node));
+            faults += u32::from(self.can_crash(node));
+        }
+        recoveries + u32::from(faults > 0 && recoveries == 0 && is_stuck()) + faults
+    }
+
+    fn can_crash(&self, node: &Node) -> bool {
+        *node.is_up.peek() && self.has_left(node.budget, Kind::Crash)
+    }
+
+    /// How many nodes a partition would divide; 0 if none can happen now.
+    fn nodes_to_cut(&self) -> usize {
+        let Nodes { all, is_cut, .. } = &*self.nodes;
+        let may_cut = !is_cut && all.len() <= PARTITIONED_NODES_MAX && self.has_left(BudgetId::TEST, Kind::Partition);
+        if may_cut { all.len() } else { 0 }
     }
 }
 
@@ -276,4 +295,20 @@ fn cuts(nodes: usize) -> impl Iterator<Item = Move> {
         let is_twin = move |cut: u32| size * 2 == nodes && cut & 1 == 0;
         (1..1u32 << nodes).filter(move |cut| cut.count_ones() as usize == size && !is_twin(*cut)).map(Move::Cut)
     })
+}
+
+fn count_cuts(nodes: usize) -> u32 {
+    (1 << nodes.saturating_sub(1)) - 1
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_number_of_cuts_is_the_length_of_their_list() {
+        for nodes in 0..=PARTITIONED_NODES_MAX {
+            assert_eq!(count_cuts(nodes) as usize, cuts(nodes).count(), "{nodes} nodes");
+        }
+    }
 }

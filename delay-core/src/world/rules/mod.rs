@@ -10,6 +10,7 @@ pub(super) mod monitor;
 pub(super) mod node;
 pub(super) mod point;
 pub mod shared;
+mod sliding;
 pub(super) mod store;
 pub mod task;
 

@@ -313,6 +313,12 @@ impl Task {
         (0..self.pending.len() as u32).map(Slot)
     }
 
+    /// Whether each of its ops can be granted as soon as that op is ready.
+    #[inline(always)]
+    pub(in crate::world) fn is_unhindered(&self) -> bool {
+        !(self.flags.is_held | self.flags.is_parked | self.is_interrupted | self.is_aborted())
+    }
+
     /// Whether it has several ops, its cancellation aside.
     #[inline]
     pub(in crate::world) fn waits_for_several(&self) -> bool {
@@ -365,7 +371,19 @@ impl Task {
     /// The first free slot, and the first number that no op has that waits in this place.
     #[inline(never)]
     fn free_slot(&self, site: Site) -> (usize, u32) {
-        let free = self.pending.iter().position(|pending| !pending.is_in_use()).unwrap_or(self.pending.len());
+        let (mut free, mut shares_line) = (self.pending.len(), false);
+        for (index, pending) in self.pending.iter().enumerate().rev() {
+            if pending.is_in_use() {
+                shares_line |= pending.site.line() == site.line();
+            } else {
+                free = index;
+            }
+        }
+        (free, if shares_line { self.free_number(site) } else { 0 })
+    }
+
+    #[inline(never)]
+    fn free_number(&self, site: Site) -> u32 {
         let is_there = |pending: &&Pending| pending.is_in_use() && pending.site == site;
         let mut from = 0;
         loop {
@@ -375,7 +393,7 @@ impl Task {
                 (count, end) = (count + 1, end.max(pending.number + 1));
             }
             if count == end || taken != u128::MAX {
-                return (free, if count == end { end } else { from + taken.trailing_ones() });
+                return if count == end { end } else { from + taken.trailing_ones() };
             }
             from += u128::BITS;
         }
@@ -614,7 +632,7 @@ impl Tasks {
     }
 
     /// Which of several ops was granted decides what is left: two may look alike otherwise.
-    #[cold]
+    #[inline(never)]
     pub(in crate::world) fn observe_which(&self, task: Process, slot: Slot, ledger: &mut Ledger) {
         let pending = &self[task].pending[slot.index()];
         ledger.follow(|views, names, _| views.mark(names, pending.mark(), pending.number, pending.op));

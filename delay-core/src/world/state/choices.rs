@@ -125,11 +125,25 @@ impl State {
 
     #[inline(never)]
     fn count_all(&self, task: Process, state: &Task) -> u32 {
-        state.waiting().map(|pending| self.ready(task, pending)).sum()
+        let mut count = 0;
+        for pending in &state.pending {
+            count += self.ready_of(task, state, pending);
+        }
+        count
+    }
+
+    /// [`State::ready`], for a caller that goes through all ops of a task.
+    #[inline(always)]
+    fn ready_of(&self, task: Process, state: &Task, pending: &Pending) -> u32 {
+        match pending.manner {
+            _ if !pending.is_waiting() || pending.behind != 0 => 0,
+            Manner::Lazy if state.is_unhindered() => self.ready_op(task, pending),
+            _ => self.ready(task, pending),
+        }
     }
 
     /// How many alternatives an op adds to its task's.
-    #[inline]
+    #[inline(never)]
     pub(in crate::world) fn ready(&self, task: Process, pending: &Pending) -> u32 {
         if !pending.is_waiting() || pending.behind != 0 {
             return 0;
@@ -173,6 +187,8 @@ impl State {
                 self.mailboxes[*object].alternatives(op, task, &self.environment, &mut Look::default())
             }
             Op::Turn(_) => 1,
+            // The clock grants it.
+            Op::Clock(_) => 0,
             _ if pending.queueing != Queueing::No => u32::from(pending.queueing == Queueing::Served),
             op => self.look_at(task, op).0,
         }
@@ -233,12 +249,22 @@ impl State {
 
     fn locate_among(&self, Choice { process: task, mut alternative }: Choice, names: &Names) -> Option<(Slot, u32)> {
         let (state, mut slots) = (&self.tasks[task], self.scratch.borrow_mut());
+        let mut count = 0;
+        slots.clear();
+        for (pending, slot) in state.pending.iter().zip(0..) {
+            let ready = self.ready_of(task, state, pending);
+            if ready > 0 {
+                slots.push(Slot(slot));
+                count += ready;
+            }
+        }
+        if let [only] = slots[..] {
+            return (alternative < count).then_some((only, alternative));
+        }
         let (op, ready) = (
             |slot: &Slot| state.pending[slot.index()].op,
             |slot: &Slot| self.ready(task, &state.pending[slot.index()]),
         );
-        slots.clear();
-        slots.extend(state.slots().filter(|slot| ready(slot) > 0));
         slots.sort_by(|a, b| self.cmp_ops(op(a), op(b), names).then_with(|| self.tasks.cmp_slots(task, *a, *b)));
         for slot in slots.iter() {
             let Some(rest) = alternative.checked_sub(ready(slot)) else { return Some((*slot, alternative)) };
@@ -303,12 +329,23 @@ impl State {
 
     #[inline]
     fn fault_choices(&self) -> u32 {
-        if self.environment.is_hostile() && self.environment.nodes.is_any() { self.faults().count() as u32 } else { 0 }
+        let has_faults = self.environment.is_hostile() && self.environment.nodes.is_any();
+        if has_faults { self.count_faults() } else { 0 }
+    }
+
+    #[inline(never)]
+    fn count_faults(&self) -> u32 {
+        if self.environment.budgets.is_over { 0 } else { self.environment.count_moves(|| self.is_stuck()) }
+    }
+
+    /// Whether nothing but a fault or a recovery can happen.
+    fn is_stuck(&self) -> bool {
+        self.enabled() == 0 && self.clock_choices() == 0
     }
 
     /// The moves of [`Process::FAULTS`], in order.
     pub(in crate::world) fn faults(&self) -> impl Iterator<Item = Move> {
-        let moves = self.environment.moves(|| self.enabled() == 0 && self.clock_choices() == 0);
+        let moves = self.environment.moves(|| self.is_stuck());
         moves.take_while(|_| !self.environment.budgets.is_over)
     }
 }

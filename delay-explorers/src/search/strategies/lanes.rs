@@ -134,7 +134,11 @@ fn side_by_side<T>(
         Lanes::Processes(count) => (0, budget.room().for_copies(count)),
     };
     let encoded = |number| postcard::to_allocvec(&lane(number, &budget.within(room))).unwrap_or_default();
-    let forks: Vec<Fork> = (0..copies).filter_map(|number| Fork::start(&|| encoded(number), &stop)).collect();
+    #[expect(unsafe_code, reason = "its argument is beside it")]
+    // SAFETY: a lane builds its own executions, and the threads of this search start only below. That the program shares no
+    // unprotected memory with other threads of the process is an assumption, which `docs/limits.md` states.
+    let fork = |number| unsafe { Fork::start(&|| encoded(number), &stop) };
+    let forks: Vec<Fork> = (0..copies).filter_map(fork).collect();
     let (sender, answers) = mpsc::channel();
     let tell = |answer: Answer| {
         end.fetch_min(if answer.failure.is_some() { earliest } else { u64::MAX }, Relaxed);

@@ -1,7 +1,7 @@
 //! Our end of the hooks that `cargo delay` links into a test binary (`cargo-delay/src/watch/hooks.rs`): each atomic operation and each
 //! allocation comes by here.
 
-use super::executable;
+use super::{executable, raw};
 use crate::live::native::{
     hooks::{Access, HANDLER, Kind},
     stack,
@@ -14,7 +14,7 @@ use std::{
     ptr,
     sync::{
         OnceLock,
-        atomic::{AtomicU8, AtomicU16, AtomicU32, AtomicU64, Ordering::Relaxed},
+        atomic::{AtomicU16, AtomicU32, AtomicU64, Ordering::Relaxed},
     },
 };
 
@@ -22,7 +22,7 @@ use std::{
 const ACCESS_FRAMES: usize = 14;
 const ALLOCATION_FRAMES: usize = 22;
 
-type OnAccess = fn(usize, usize, u8, &dyn Fn() -> u64, &mut dyn FnMut() -> bool);
+type OnAccess = unsafe fn(usize, usize, u8, &dyn Fn() -> u64, &mut dyn FnMut() -> bool);
 type OnAllocation = fn(usize, usize);
 /// Fills a slice with the return addresses on the present stack, and returns how many they are.
 type Walk = unsafe fn(Range<usize>, &mut [usize]) -> usize;
@@ -58,7 +58,15 @@ pub(in crate::live) fn watch_memory() -> Result<(), Corner> {
     })
 }
 
-fn on_access(address: usize, bytes: usize, kind: u8, value: &dyn Fn() -> u64, perform: &mut dyn FnMut() -> bool) {
+/// # Safety
+/// The program is about to use an atomic of this size at this address.
+unsafe fn on_access(
+    address: usize,
+    bytes: usize,
+    kind: u8,
+    value: &dyn Fn() -> u64,
+    perform: &mut dyn FnMut() -> bool,
+) {
     let kind = [Kind::Load, Kind::Store, Kind::Exchange, Kind::Update][usize::from(kind)];
     let watched = stack::from_foreign(|handler| {
         let executable = executable();
@@ -69,7 +77,8 @@ fn on_access(address: usize, bytes: usize, kind: u8, value: &dyn Fn() -> u64, pe
         }
         let mut frames = [0; ACCESS_FRAMES];
         let (is_on_stack, calls) = (stack::bounds().contains(&address), calls(&mut frames));
-        let set = &|value| write(address, value, bytes);
+        // SAFETY: the caller's. The closure does not outlive this call.
+        let set = &|value| unsafe { write(address, value, bytes) };
         (handler.access)(
             &Access { address, bytes, kind, offset, is_on_stack, calls, path: hash(calls), value, set },
             perform,
@@ -87,9 +96,11 @@ fn on_allocation(address: usize, bytes: usize) {
     HANDLER.get().inspect(|handler| (handler.allocated)(address, bytes, &|| hash(calls(&mut [0; ALLOCATION_FRAMES]))));
 }
 
-fn write(address: usize, value: u64, bytes: usize) {
+/// # Safety
+/// There is an atomic of this size at the address.
+unsafe fn write(address: usize, value: u64, bytes: usize) {
     let word = ptr::with_exposed_provenance_mut::<u64>(address);
-    // SAFETY: the program is about to use an atomic of this size there.
+    // SAFETY: the caller's.
     unsafe {
         match bytes {
             2 => AtomicU16::from_ptr(word.cast()).store(value as u16, Relaxed),
@@ -100,10 +111,11 @@ fn write(address: usize, value: u64, bytes: usize) {
     }
 }
 
-/// The lowest byte of a lock that is held, which is zero once a mutex is free.
-pub(super) fn read_lock(address: usize) -> u64 {
-    // SAFETY: the program holds a lock there.
-    unsafe { AtomicU8::from_ptr(ptr::with_exposed_provenance_mut(address)) }.load(Relaxed).into()
+/// Whether the word of a std mutex is zero, which means that it is free. The kernel reads it, because the mutex may be gone.
+pub(super) fn is_unlocked(address: usize) -> bool {
+    let (word, compare) = (address.cast_signed() as libc::c_long, libc::FUTEX_CMP_REQUEUE | libc::FUTEX_PRIVATE_FLAG);
+    // SAFETY: the kernel checks the address. With no waiter to wake or to move, the call only compares the word with zero.
+    unsafe { raw(libc::SYS_futex, [word, compare.into(), 0, 0, word, 0]) == 0 }
 }
 
 /// The calls that have led here within the running call, as places in the executable. They are the same in each run of it.
@@ -119,4 +131,16 @@ fn calls(frames: &mut [usize]) -> &[usize] {
 #[inline]
 fn hash(calls: &[usize]) -> u64 {
     calls.iter().fold(0, |hash: u64, call| (hash.rotate_left(23) ^ *call as u64).wrapping_mul(0x9E37_79B9_7F4A_7C15))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_word_of_zero_is_unlocked() {
+        let words = [0, 1, 2].map(AtomicU32::new);
+        assert_eq!(words.each_ref().map(|word| is_unlocked(word.as_ptr().expose_provenance())), [true, false, false]);
+        assert!(!is_unlocked(8), "nothing is mapped there");
+    }
 }

@@ -114,7 +114,7 @@ unsafe fn wait(handler: &Handler, word: c_long, op: c_int, expected: c_long, tim
         timeout,
         is_static,
         ends_within: &ends_within,
-        read: super::atomics::read_lock,
+        is_unlocked: super::atomics::is_unlocked,
     }) {
         // A wait may always end for no reason: the caller tries again.
         Waited::Woken => 0,

@@ -20,8 +20,11 @@ impl Fork {
     /// Has a copy run `work`, and call `stop` beside that when it is asked to. None if the system refuses.
     ///
     /// The copy has none of the other threads. If it needs one, or a lock that one held, it never answers.
+    ///
+    /// # Safety
+    /// `work` and `stop` use no memory that another thread may be changing now, unless a lock protects that memory.
     #[expect(clippy::disallowed_methods, reason = "the copy ends with these threads")]
-    pub fn start(work: &(dyn Fn() -> Vec<u8> + Sync), stop: &(dyn Fn() + Sync)) -> Option<Self> {
+    pub unsafe fn start(work: &(dyn Fn() -> Vec<u8> + Sync), stop: &(dyn Fn() + Sync)) -> Option<Self> {
         let ((socket, theirs), mut alarms) = (UnixStream::pair().ok()?, alarm::all());
         // SAFETY: glibc keeps its allocator and its threads usable in the copy, which never returns from this function.
         let id = unsafe { libc::fork() };

@@ -24,6 +24,7 @@ use crate::{
 pub use current::*;
 use delay_formats::{
     coverage::Corner,
+    hash::IdMap,
     settings::{Keeps, Panics, splits::Origin},
     site::Site,
     verdict::Violation,
@@ -68,6 +69,20 @@ pub struct Tasks {
     pub ops: u32,
     /// Counts the locks and writes that hooks have seen.
     pub(crate) writes: u32,
+    /// Which types of futures run no code of the user's when they are polled.
+    pub only_waiting: TypeFacts,
+}
+
+/// Remembers the answer to one question about types, which are given by their names.
+#[derive(Default)]
+pub struct TypeFacts(IdMap<(usize, usize), bool>);
+
+impl TypeFacts {
+    /// The answer for this type. `compute` is called only the first time.
+    pub fn get(&mut self, name: &'static str, compute: fn(&str) -> bool) -> bool {
+        let key = (name.as_ptr().addr(), name.len());
+        self.0.get(&key).copied().unwrap_or_else(|| *self.0.entry(key).or_insert(compute(name)))
+    }
 }
 
 /// Monitors and invariants, and what reached none of them.
@@ -115,7 +130,14 @@ impl Context {
             owner: QCellOwner::new(),
             seed,
             polling: Polling::default(),
-            tasks: Tasks { spawned: Vec::new(), panics, unjoined: Vec::new(), ops: 0, writes: 0 },
+            tasks: Tasks {
+                spawned: Vec::new(),
+                panics,
+                unjoined: Vec::new(),
+                ops: 0,
+                writes: 0,
+                only_waiting: TypeFacts::default(),
+            },
             wakers: Wakers::default(),
             threads: Threads::default(),
             cluster: Cluster::default(),

@@ -186,11 +186,29 @@ impl Mailbox {
     }
 
     /// How many alternatives a receive has beside taking a message.
-    #[inline(never)]
+    #[inline(always)]
     pub(in crate::world) fn mishaps(&self, environment: &Environment) -> u32 {
         let may_fail = self.is_networked && environment.is_hostile() && !self.queue.peek().messages.is_empty();
-        let losses = if environment.plan.wire == Some(Wire::LossyDuplicating) { self.queue.peek().len() } else { 0 };
-        losses + if may_fail { self.faults(environment).count() as u32 } else { 0 }
+        let is_lossy = environment.plan.is_carried() && environment.plan.wire == Some(Wire::LossyDuplicating);
+        let losses = if is_lossy { self.queue.peek().len() } else { 0 };
+        losses + if may_fail { self.count_faults(environment) } else { 0 }
+    }
+
+    /// The number of [`Mailbox::faults`] of a mailbox with messages. They are listed only if messages have different budgets.
+    #[inline(never)]
+    fn count_faults(&self, environment: &Environment) -> u32 {
+        if environment.budgets.left.len() > 1 {
+            return self.faults(environment).count() as u32;
+        }
+        let is_left = |kind| environment.has_left(BudgetId::TEST, kind) && (kind != Kind::Duplicate || self.copies);
+        let (of_head, may_reorder) =
+            (OF_HEADS.into_iter().map(|kind| u32::from(is_left(kind))).sum::<u32>(), is_left(Kind::Reorder));
+        if self.decides_at_send(environment) || of_head == 0 && !may_reorder {
+            return 0;
+        }
+        let buffer = self.queue.peek();
+        let heads = buffer.takeable();
+        of_head * heads + if may_reorder { buffer.len() - heads } else { 0 }
     }
 
     /// What can happen to its messages, and to which, by place.
