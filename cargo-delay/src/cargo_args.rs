@@ -7,6 +7,7 @@ use std::{ffi::OsString, path::Path};
 
 /// cargo's options.
 #[derive(Debug, Clone, Default, Args)]
+#[expect(clippy::struct_excessive_bools, reason = "independent options")]
 pub(crate) struct CargoArgs {
     /// Take the ordinary tests instead of the delay tests [default where there are no delay tests].
     #[arg(long, help_heading = None::<&str>)]

@@ -133,7 +133,7 @@ impl Round {
         let output = poll();
         if let Some(before) = before {
             context::with(|context| {
-                self.polled(&mut context.polling, before, output.is_ready()).report(self.order, context)
+                self.polled(&mut context.polling, before, output.is_ready()).report(self.order, context);
             });
         }
         output

@@ -426,7 +426,7 @@ mod below_std {
             task::yield_now().await;
         }
         finds(&CHECKER, "deadlock", || async {
-            let lock = std::sync::Arc::new(std::sync::Mutex::new(()));
+            let lock = Arc::new(std::sync::Mutex::new(()));
             tokio::join!(hold(&lock), hold(&lock));
         });
     }

@@ -249,8 +249,8 @@ impl Live<'_> {
                     // SAFETY: the call was dropping a value, so its frames belong to destructors. That none of them has lent out
                     // a local is an assumption about the program, which `docs/limits.md` states.
                     unsafe {
-                        call.discard()
-                    };
+                        call.discard();
+                    }
                     self.outside_mut().cut_off(process, Cut::Aborts);
                     return None;
                 }
