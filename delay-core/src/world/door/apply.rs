@@ -117,7 +117,7 @@ impl World {
             }
             Op::Hint(Hint::Splits(key)) => Answer::Known(ledger.splits(key).into()),
             Op::Hint(hint) => Answer::Known(self.hint(hint).into()),
-            Op::Clock(op) => self.apply_to_clock(op, site),
+            Op::Clock(op) => state.time(ledger).apply(op, site),
             Op::Keep(slot) => {
                 state.tasks[actor].pending[slot.index()].claim = Claim::Kept;
                 Answer::Done
@@ -174,11 +174,6 @@ impl World {
             op => crate::bug!("{op:?} is dispatched before"),
         }
         Answer::Done
-    }
-
-    #[inline(never)]
-    fn apply_to_clock(&mut self, op: ClockOp, site: Site) -> Answer {
-        self.state.time(&mut self.ledger).apply(op, site)
     }
 
     #[inline(never)]
@@ -461,22 +456,10 @@ impl World {
     }
 
     /// Undoes what an op has done so far. The rest takes effect only once it is polled, or is given back by its handle.
-    #[inline(always)]
     pub(super) fn withdraw(&mut self, task: Process, slot: Slot, was: &Pending) {
-        // A `select!` loop withdraws these two in each round.
-        match (was.stage, was.op) {
-            (Stage::Waiting, Op::Clock(ClockOp::Sleep(deadline))) => {
-                self.state.time(&mut self.ledger).remove(task, slot, deadline);
-            }
-            (Stage::Waiting, Op::Mailbox(from, MailboxOp::Receive)) => self.state.mailboxes[from].readers.forget(task),
-            _ => self.withdraw_other(task, slot, was),
-        }
-    }
-
-    #[inline(never)]
-    fn withdraw_other(&mut self, task: Process, slot: Slot, was: &Pending) {
         let Self { state, ledger, .. } = self;
         match (was.stage, was.op) {
+            (Stage::Waiting, Op::Clock(ClockOp::Sleep(deadline))) => state.time(ledger).remove(task, slot, deadline),
             (Stage::Waiting | Stage::Granted(Answer::Done), Op::Shared(handle, op)) => {
                 if was.is_waiting() {
                     leave(&mut state.shared[handle.object].waiters, task);

@@ -221,7 +221,7 @@ impl Time<'_> {
     }
 
     /// Performs an op, or begins to wait for it.
-    #[inline(always)]
+    #[inline(never)]
     pub(in crate::world) fn apply(&mut self, op: ClockOp, site: Site) -> Answer {
         match op {
             ClockOp::Sleep(shown) => return Answer::Pending(self.begin_wait(shown, site)),

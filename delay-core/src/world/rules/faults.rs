@@ -268,6 +268,7 @@ impl Environment {
     }
 
     /// The number of [`Environment::moves`]. Every step asks for it, so it is computed without listing them.
+    #[inline(never)]
     pub(in crate::world) fn count_moves(&self, is_stuck: impl FnOnce() -> bool) -> u32 {
         let (mut recoveries, mut faults) = (u32::from(self.nodes.is_cut), count_cuts(self.nodes_to_cut()));
         for node in &self.nodes.all {

@@ -329,23 +329,14 @@ impl State {
 
     #[inline]
     fn fault_choices(&self) -> u32 {
-        let has_faults = self.environment.is_hostile() && self.environment.nodes.is_any();
-        if has_faults { self.count_faults() } else { 0 }
-    }
-
-    #[inline(never)]
-    fn count_faults(&self) -> u32 {
-        if self.environment.budgets.is_over { 0 } else { self.environment.count_moves(|| self.is_stuck()) }
-    }
-
-    /// Whether nothing but a fault or a recovery can happen.
-    fn is_stuck(&self) -> bool {
-        self.enabled() == 0 && self.clock_choices() == 0
+        let environment = &self.environment;
+        let has_moves = environment.is_hostile() && environment.nodes.is_any() && !environment.budgets.is_over;
+        if has_moves { environment.count_moves(|| self.enabled() == 0 && self.clock_choices() == 0) } else { 0 }
     }
 
     /// The moves of [`Process::FAULTS`], in order.
     pub(in crate::world) fn faults(&self) -> impl Iterator<Item = Move> {
-        let moves = self.environment.moves(|| self.is_stuck());
+        let moves = self.environment.moves(|| self.enabled() == 0 && self.clock_choices() == 0);
         moves.take_while(|_| !self.environment.budgets.is_over)
     }
 }
