@@ -51,7 +51,7 @@ fn within<R>(f: impl FnOnce(&mut Context) -> R) -> R {
 }
 
 pub(super) fn wait(futex: &Futex<'_>) -> Waited {
-    // A task that is alone can only wait for a thread outside, unless another of its own futures is pending and may hold the lock.
+    // If the body has spawned no task and has no pending future that may hold the lock, only a thread outside can end the wait.
     let is_alone = within(|Context { world, .. }| world.ledger.is_alone() && !world.task(world.actor()).has_ops());
     let waker = within(|context| context.known.waker.get());
     if within(|Context { threads, .. }| threads.is_doomed && std::mem::take(&mut threads.wakes_doomed)) {

@@ -246,8 +246,8 @@ impl Live<'_> {
                 None => return result,
                 Some(Pause::Cut(Cut::Aborts)) => {
                     #[expect(unsafe_code, reason = "its argument is beside it")]
-                    // SAFETY: the call was dropping a value, so its frames belong to destructors. That none of them has lent out
-                    // a local is an assumption about the program, which `docs/limits.md` states.
+                    // SAFETY: the call was cut off by a panic in a destructor while it unwound. That none of its frames has lent
+                    // out a local is an assumption about the program, which `docs/limits.md` states.
                     unsafe {
                         call.discard();
                     }
