@@ -4,8 +4,7 @@
 
 use crate::{
     family::Family,
-    outcome::{End, Story},
-    report::progress,
+    outcome::{End, Story, progress_words},
 };
 use delay_formats::{
     numbers::grouped,
@@ -38,7 +37,7 @@ impl Excess {
         if story.finished.is_some() {
             story.warnings.push(format!("{cause}; it had given its verdict"));
         } else if let Some((terms, _)) = story.terms {
-            let covered = story.progress.as_ref().map_or("it had reported no progress".to_owned(), progress::words);
+            let covered = story.progress.as_ref().map_or("it had reported no progress".to_owned(), progress_words);
             let statement = format!("{cause}\n  until then: {covered}\n  {remedy}");
             let (verdict, coverage) = match (story.findings.is_empty(), terms.expects_failure) {
                 (true, _) => without_finding(terms, &statement),

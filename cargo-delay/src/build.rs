@@ -3,20 +3,17 @@
 //! Invariant: a test process started from here finds the same directory, variables and libraries as under `cargo test`.
 
 use crate::{
+    binary::TestBinary,
     cargo_args::CargoArgs,
-    cargo_config::CargoConfig,
     cli::OutputArgs,
     error::Error,
-    optimise,
     report::style::columns,
-    watch,
-    workspace::{Workspace, can_hold_tests, cargo},
+    workspace::{Workspace, cargo},
 };
 use cargo_metadata::{
     Artifact, Message, Package, TargetKind,
     camino::{Utf8Path, Utf8PathBuf},
 };
-use delay_formats::profile;
 use std::{
     collections::BTreeMap,
     env,
@@ -36,79 +33,6 @@ const LIBRARY_PATH: &str = if cfg!(windows) {
 
 /// How much insta prints.
 const INSTA_OUTPUT: &str = "INSTA_OUTPUT";
-
-/// A built test binary and how to start it.
-#[derive(Debug, Clone, Default)]
-pub(crate) struct TestBinary {
-    /// As cargo nextest names it: `package`, `package::test`, `package::bin/name`.
-    pub(crate) id: String,
-    /// The executable.
-    pub(crate) path: Utf8PathBuf,
-    /// The package's name.
-    pub(crate) package: String,
-    config: CargoConfig,
-    /// The package's directory.
-    pub(crate) directory: Utf8PathBuf,
-    variables: Vec<(String, OsString)>,
-}
-
-impl TestBinary {
-    /// A binary that is known by its name only.
-    pub(crate) fn named(id: &str, package: &str) -> Self {
-        Self { id: id.to_owned(), package: package.to_owned(), ..Self::default() }
-    }
-
-    /// A command that starts the binary as cargo would.
-    pub(crate) fn command(&self) -> Command {
-        let Self { id: _, path, package: _, config, directory, variables } = self;
-        let mut command = config.command(path.as_std_path());
-        command.current_dir(directory).envs(variables.iter().map(|(name, value)| (name, value)));
-        command
-    }
-}
-
-/// Builds what `arguments` select of `workspace`, `packages` being the words that select packages; binaries are sorted by id.
-pub(crate) fn build(
-    workspace: &Workspace,
-    packages: &[OsString],
-    arguments: &CargoArgs,
-    output: &OutputArgs,
-) -> Result<Vec<TestBinary>, Error> {
-    let is_wanted = |package: &Package| can_hold_tests(package) || arguments.packages.is_explicit();
-    let (mut optimised, words) = optimise::plan(workspace, arguments);
-    if watch::applies(workspace, arguments) {
-        let words = [words, optimise::code_under_test(workspace, arguments)].concat();
-        return Ok(binaries(
-            workspace,
-            &watch::build(workspace, packages, arguments, output, words)?,
-            arguments,
-            is_wanted,
-        ));
-    }
-    let mut command = command(packages, arguments, output);
-    command.args(words);
-    let products = run_cargo(command)?;
-    let was_fresh = |package: &str| products.libraries.get(&package.replace('-', "_")).copied();
-    optimised.retain(|package| was_fresh(package).is_some());
-    if !output.quiet && optimised.iter().any(|package| was_fresh(package) == Some(false)) {
-        eprintln!("note: delay's engine was optimised, in a second build beside that of `cargo test`");
-        eprintln!(
-            "      to share one build, put this into the workspace's Cargo.toml:\n{}",
-            profile::lines(&optimised)
-        );
-    }
-    Ok(binaries(workspace, &products, arguments, is_wanted))
-}
-
-/// A command that starts `program` in the directory and environment of `plain`.
-pub(crate) fn in_place_of(plain: &Command, program: &OsStr) -> Command {
-    let mut command = Command::new(program);
-    command.envs(plain.get_envs().filter_map(|(name, value)| Some((name, value?))));
-    if let Some(directory) = plain.get_current_dir() {
-        command.current_dir(directory);
-    }
-    command
-}
 
 /// The call of cargo that builds tests.
 pub(crate) fn command(packages: &[OsString], arguments: &CargoArgs, output: &OutputArgs) -> Command {
@@ -154,7 +78,7 @@ pub(crate) fn binaries(
 #[derive(Debug, Default)]
 pub(crate) struct Products {
     /// Each library by its name, and whether it was up to date.
-    libraries: BTreeMap<String, bool>,
+    pub(crate) libraries: BTreeMap<String, bool>,
     tests: Vec<Artifact>,
     /// Package and path of each program, for `CARGO_BIN_EXE_*`.
     programs: Vec<Artifact>,

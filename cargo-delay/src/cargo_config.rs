@@ -1,6 +1,6 @@
 //! What cargo's configuration says about starting a test: the table `[env]` and the target's runner.
 
-use crate::error::Error;
+use crate::{cargo_env, error::Error};
 use cargo_config2::{Config, PathAndArgs};
 use std::{
     env,
@@ -16,21 +16,25 @@ pub(crate) struct CargoConfig {
     runner: Option<PathAndArgs>,
     /// `build.rustc-wrapper`, or its variable.
     pub(crate) rustc_wrapper: Option<PathBuf>,
+    /// The flags with which `cargo test` compiles build scripts and macros: `rustflags`, unless the user names a target.
+    pub(crate) host_rustflags: Vec<String>,
     /// The triple that tests are built for.
     pub(crate) target: String,
 }
 
 impl CargoConfig {
-    /// Reads the configuration of the current directory; `target` is the value of `--target`.
-    pub(crate) fn load(target: Option<&str>) -> Result<Self, Error> {
+    /// Reads the configuration of the current directory. `target` and `overrides` are the values of `--target` and `--config`.
+    pub(crate) fn load(target: Option<&str>, overrides: &[String]) -> Result<Self, Error> {
         let config = Config::load().map_err(Error::Config)?;
+        let is_cross = !config.build_target_for_cli(target).map_err(Error::Config)?.is_empty();
         let (runner, target) = match config.build_target_for_config(target).map_err(Error::Config)?.as_slice() {
             [target] => (config.runner(target).map_err(Error::Config)?, target.triple().to_owned()),
             _ => return Err(Error::Usage("`build.target` names several targets: choose one with --target".to_owned())),
         };
-        let applied = config.env.into_iter().filter(|(name, entry)| entry.force || env::var_os(name).is_none());
+        let rustflags = if is_cross { None } else { config.rustflags(target.as_str()).map_err(Error::Config)? };
         Ok(Self {
-            variables: applied.map(|(name, entry)| (name, entry.value)).collect(),
+            variables: cargo_env::variables(config.current_dir(), overrides)?,
+            host_rustflags: rustflags.unwrap_or_default().flags,
             runner,
             rustc_wrapper: config.build.rustc_wrapper,
             target,

@@ -3,7 +3,7 @@
 //! Invariants: no test runs; a binary with a harness of its own is never started; a record whose test libtest does not list (a
 //! stale or foreign one) never becomes a test; a record of another version is an error, not a missing test.
 
-use crate::{build::TestBinary, error::Error};
+use crate::{binary::TestBinary, error::Error, job::Job};
 use delay_formats::protocol::{
     RecordError, TestRecord, parse_section,
     record::{SECTION_ELF, SECTION_MACH_O, SECTION_PE},
@@ -26,7 +26,7 @@ pub(crate) struct Test {
     /// Whether libtest ignores it unless asked.
     pub(crate) ignored: bool,
     /// Set for an ordinary test that the simulator explores.
-    pub(crate) unchanged: Option<crate::unchanged::Job>,
+    pub(crate) unchanged: Option<Job>,
 }
 
 impl Test {

@@ -2,7 +2,7 @@
 //!
 //! Invariant: a failing test is no error; it is an outcome and stands in `outcome.rs`.
 
-use crate::{exit_code::Code, saved_report::ReportError};
+use crate::exit_code::Code;
 use cargo_metadata::camino::Utf8PathBuf;
 use delay_formats::{
     protocol::{RecordError, RequestError},
@@ -48,6 +48,18 @@ pub(crate) enum Error {
     /// Standard output or error cannot be written.
     Output(io::Error),
 }
+
+/// A report that cannot be read, or does not fit the others.
+#[derive(Debug)]
+pub(crate) struct ReportError(pub(crate) String);
+
+impl fmt::Display for ReportError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.0)
+    }
+}
+
+impl std::error::Error for ReportError {}
 
 impl Error {
     /// The exit code that stands for it.

@@ -27,7 +27,7 @@ enum Comparison {
 impl Filter {
     /// The filter of the command line, with the words and options given behind `--`.
     pub(crate) fn new(arguments: &FilterArgs) -> Result<Self, Error> {
-        let FilterArgs { filters, exact, skip, run_ignored, behind } = arguments;
+        let FilterArgs { filters, filtersets: _, exact, skip, run_ignored, behind } = arguments;
         let mut filter = Self {
             words: filters.clone(),
             skipped: skip.clone(),

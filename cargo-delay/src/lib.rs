@@ -1,14 +1,17 @@
 //! `cargo delay`: builds test binaries, finds the delay tests and observers in them, runs each in a process of its own and reports.
 //!
-//! Invariants: nothing here but `unchanged` explores, replays or judges a property; the test does, and this side starts it and shows what it
+//! Invariants: no module imports one that imports it (`tests/tidy/cycles.rs`); nothing here but `unchanged` explores, replays or judges a property; the test does, and this side starts it and shows what it
 //! says (`docs/design/protocol.md`). Text for people goes to standard error, what was asked for (a list, help) to standard output.
 //! One run: `cli` -> `workspace` -> `build` -> `discover` -> `filter` -> `run` -> `report` -> `exit_code`; where a run is divided,
 //! `saved_report` -> `merge`.
 
+mod attach_args;
 mod backstop;
+mod binary;
 mod build;
 mod cargo_args;
 mod cargo_config;
+mod cargo_env;
 mod cli;
 mod command;
 mod diagram;
@@ -18,14 +21,18 @@ mod exit_code;
 mod export;
 mod family;
 mod filter;
+mod filterset;
 mod instrument;
 mod interrupt;
+mod job;
+mod model_build;
 mod optimise;
 mod outcome;
 mod output;
 mod partition;
 mod printable;
 mod report;
+mod roles;
 mod run;
 mod saved_report;
 mod saving;
@@ -35,16 +42,13 @@ mod watch;
 mod watchdog;
 mod workspace;
 
-use crate::{
-    cli::{Cargo, Subcommand},
-    error::Error,
-};
+use crate::cli::{Cargo, Subcommand};
 use clap::Parser as _;
-use std::{ffi::OsString, io::Write as _, process::ExitCode};
+use std::{ffi::OsString, process::ExitCode};
 
 /// Does what the command line `arguments` asks and returns the exit code, documented in `cargo delay help exit-codes`.
 pub fn run(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
-    if let Some(code) = unchanged::play_role() {
+    if let Some(code) = roles::play() {
         return code;
     }
     let Cargo::Delay(arguments) = match Cargo::try_parse_from(arguments) {
@@ -64,15 +68,5 @@ pub fn run(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
         Subcommand::Completions { shell } => command::completions::completions(shell),
         Subcommand::Help { topic } => command::help::help(topic),
     };
-    result.unwrap_or_else(|error| complain(&error)).into()
-}
-
-/// Says on standard error what stopped the command.
-fn complain(error: &Error) -> exit_code::Code {
-    if let Some(text) = error.text() {
-        let style = report::style::ERROR;
-        // Nobody is left to hear that standard error is gone.
-        let _ = writeln!(anstream::stderr(), "{style}error{style:#}: {text}");
-    }
-    error.code()
+    result.unwrap_or_else(|error| command::complain(&error)).into()
 }

@@ -3,21 +3,19 @@
 //! Invariants: events are folded in their order and a gap is noticed; what is kept is bounded, whatever a test sends; a test
 //! counts as passed only if it said so itself and its process agrees.
 
-use delay_formats::protocol::{
-    Envelope, ErrorKind, Event, Finding, Finished, Pin, Progress, Reach, Replayed, Terms, VERSION, Verdict,
+use delay_driver::statement::NO_CHOICE;
+use delay_formats::{
+    memory::KILLED,
+    numbers::grouped,
+    protocol::{
+        Envelope, ErrorKind, Event, Finding, Finished, Pin, Progress, Reach, Replayed, Terms, VERSION, Verdict,
+    },
 };
 use serde::{Deserialize, Serialize};
 use std::time::{Duration, Instant};
 
 /// How many findings, pins, warnings and notes are kept of one test.
 const KEPT_MAX: usize = 100;
-
-/// How the statement of such a test begins.
-pub(crate) const NO_CHOICE: &str = "its first schedule offers no choice";
-
-/// What is said of a process that got SIGKILL, and not from us.
-pub(crate) const KILLED: &str =
-    "the system killed it, most likely for want of memory: set --max-memory below what is free";
 
 /// What a test has told so far.
 #[derive(Debug, Clone, Default)]
@@ -109,6 +107,16 @@ impl Story {
             self.findings.insert(place, finding);
         }
     }
+}
+
+/// A search's position in words.
+pub(crate) fn progress_words(progress: &Progress) -> String {
+    let Progress { executions, steps, states, frontier, delays, elapsed_ms: _ } = *progress;
+    let counted = |number: u64, word: &str| {
+        if number == 0 { String::new() } else { format!(", {} {word}", grouped(number)) }
+    };
+    let (states, frontier) = (counted(states, "states"), counted(frontier, "waiting"));
+    format!("{} executions, {} steps{states}, bound {delays}{frontier}", grouped(executions), grouped(steps))
 }
 
 fn push_bounded<T>(kept: &mut Vec<T>, one: T) {

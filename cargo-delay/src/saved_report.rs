@@ -5,12 +5,13 @@
 
 use crate::{
     discover::Test,
+    error::ReportError,
     outcome::{Status, TestRun},
     partition::Partition,
 };
 use delay_formats::protocol::{Finding, Finished, Shard, TestRecord};
 use serde::{Deserialize, Serialize};
-use std::{fmt, fs, path::Path};
+use std::{fs, path::Path};
 
 /// The version of the file. A change of any field, here, of [`Status`] or in what the protocol says of a test, is a new one.
 const VERSION: u32 = 6;
@@ -129,18 +130,6 @@ impl SavedTest {
 struct Versioned {
     report_version: u32,
 }
-
-/// A report that cannot be read, or does not fit the others.
-#[derive(Debug)]
-pub(crate) struct ReportError(pub(crate) String);
-
-impl fmt::Display for ReportError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.0)
-    }
-}
-
-impl std::error::Error for ReportError {}
 
 #[cfg(test)]
 mod tests {

@@ -8,7 +8,7 @@ use crate::{
     cargo_config::CargoConfig,
     error::Error,
 };
-use cargo_metadata::{Metadata, MetadataCommand, Package, camino::Utf8Path};
+use cargo_metadata::{Metadata, MetadataCommand, Package, Target, camino::Utf8Path};
 use std::{
     cmp::Reverse,
     env,
@@ -44,7 +44,7 @@ impl Workspace {
             command.manifest_path(path);
         }
         let metadata = command.exec().map_err(Error::Metadata)?;
-        Ok(Self { metadata, config: CargoConfig::load(arguments.target())? })
+        Ok(Self { metadata, config: CargoConfig::load(arguments.target(), arguments.config())? })
     }
 
     /// The workspace's directory.
@@ -102,7 +102,8 @@ impl Workspace {
         self.dependencies(name).any(|dependency| dependency == "delay-tokio")
     }
 
-    fn dependencies(&self, name: &str) -> impl Iterator<Item = &str> {
+    /// The packages that the member `name` depends on directly.
+    pub(crate) fn dependencies(&self, name: &str) -> impl Iterator<Item = &str> {
         let package = self.metadata.packages.iter().find(|package| package.name == name);
         package.into_iter().flat_map(|package| &package.dependencies).map(|dependency| dependency.name.as_str())
     }
@@ -123,14 +124,12 @@ impl Workspace {
         self.metadata.packages.iter().map(|package| package.name.as_str()).collect()
     }
 
-    /// The names of the members' crates.
-    pub(crate) fn crates(&self) -> Vec<String> {
+    /// The targets of all members, each with the name of its package.
+    pub(crate) fn targets(&self) -> impl Iterator<Item = (&str, &Target)> {
         self.metadata
             .packages
             .iter()
-            .flat_map(|package| &package.targets)
-            .map(|target| target.name.replace('-', "_"))
-            .collect()
+            .flat_map(|package| package.targets.iter().map(|target| (package.name.as_str(), target)))
     }
 
     /// What cargo means without package options: the package of the nearest manifest, or the default members if that

@@ -16,9 +16,12 @@ pub mod profile;
 #[cfg(feature = "results")]
 pub mod protocol;
 pub mod settings;
+pub mod shrink;
 pub mod site;
 #[cfg(feature = "results")]
 pub mod trace;
+#[cfg(feature = "results")]
+pub mod variables;
 #[cfg(feature = "results")]
 pub mod verdict;
 #[cfg(feature = "results")]

@@ -11,6 +11,9 @@ use std::{
 /// The bytes that one test may add to its process, unless somebody sets a limit.
 pub const TEST_DEFAULT: u64 = 4 << 30;
 
+/// The message for a process that got SIGKILL from somebody else.
+pub const KILLED: &str = "the system killed it, most likely for want of memory: set --max-memory below what is free";
+
 const IS_KNOWN: bool = cfg!(all(target_os = "linux", not(delay_portable), not(miri)));
 
 /// The resident bytes of this process. It neither allocates nor locks, so a signal handler may call it.

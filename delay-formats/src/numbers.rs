@@ -16,6 +16,22 @@ pub fn parse_bytes(text: &str) -> Option<u64> {
     number.parse::<u64>().ok()?.checked_mul(bytes).filter(|bytes| *bytes > 0)
 }
 
+/// The milliseconds of `500ms`, `10s`, `5m` or `1h`. The error says what is wrong with the text.
+pub fn parse_milliseconds(text: &str) -> Result<u64, String> {
+    let text = text.trim();
+    let (number, unit) = text.split_at(text.bytes().take_while(u8::is_ascii_digit).count());
+    let number: u64 = number.parse().map_err(|_| "expected a number with a unit, such as 10s".to_owned())?;
+    let factor = match unit.trim_start() {
+        "ms" => 1,
+        "s" => 1_000,
+        "m" => 60_000,
+        "h" => 3_600_000,
+        "" => return Err(format!("a time needs a unit: {number}ms, {number}s, {number}m or {number}h")),
+        unit => return Err(format!("unknown unit `{unit}`, expected ms, s, m or h")),
+    };
+    number.checked_mul(factor).ok_or_else(|| "longer than can be counted".to_owned())
+}
+
 /// `512 MiB`, in the largest unit of which it is a whole number.
 pub fn bytes(n: u64) -> String {
     let unit = UNITS.into_iter().find(|(_, bytes)| n > 0 && n.is_multiple_of(*bytes));
@@ -45,6 +61,18 @@ pub fn about_bytes(n: u64) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn times_have_a_unit() {
+        for (text, milliseconds) in [("500ms", 500), ("10s", 10_000), (" 2 m ", 120_000), ("1h", 3_600_000)] {
+            assert_eq!(parse_milliseconds(text), Ok(milliseconds));
+        }
+        for bad in ["", "10", "s", "-1s", "1.5s", "1d", "18446744073709551615h", "99999999999999999999h"] {
+            assert!(parse_milliseconds(bad).is_err(), "{bad}");
+        }
+        assert!(parse_milliseconds("10").unwrap_err().contains("needs a unit: 10ms, 10s"));
+        assert!(parse_milliseconds("s").unwrap_err().contains("such as 10s"));
+    }
 
     #[test]
     fn bytes_have_a_unit() {

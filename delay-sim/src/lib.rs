@@ -2,11 +2,13 @@
 //!
 //! `cargo delay test` builds this crate as a shared library and links it into each test binary. There it preloads itself, and
 //! receives every atomic operation, the calls of libc that wait or reach outside, and tokio's tasks.
-//! cargo-delay itself uses only [`wire`] and [`SOURCES`].
+//! cargo-delay and its driver use only [`wire`] and [`SOURCES`].
 
 pub mod wire;
 
-#[cfg(all(feature = "simulator", target_os = "linux"))]
+// The unit tests need no `native`, whose functions would replace those of libc in their process.
+#[cfg(all(any(feature = "simulator", test), target_os = "linux"))]
+#[cfg_attr(not(feature = "simulator"), expect(dead_code, unused_imports, reason = "`native` is its only caller"))]
 mod model;
 #[cfg(all(feature = "simulator", target_os = "linux"))]
 mod native;

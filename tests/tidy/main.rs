@@ -4,6 +4,7 @@
 //! a file do not count where a rule is about its code.
 
 mod arrows;
+mod cycles;
 mod source;
 mod world;
 
@@ -39,11 +40,12 @@ const NOT_IN_THE_INNER_RING: [&str; 9] =
     ["String", "format!", "Box<dyn", "Rc<", "Arc<", "HashMap", "Mutex", "println!", "Instant"];
 
 /// The packages that are published, but for the facade at the root.
-const PUBLISHED: [&str; 10] = [
+const PUBLISHED: [&str; 11] = [
     "cargo-delay",
     "cargo-delay/tokio",
     "delay-api",
     "delay-core",
+    "delay-driver",
     "delay-explorers",
     "delay-formats",
     "delay-harness",

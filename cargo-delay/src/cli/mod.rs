@@ -5,12 +5,14 @@
 //! `--build-jobs`).
 
 mod search;
+mod unchanged;
 
-use crate::cargo_args::CargoArgs;
+use crate::{attach_args::AttachArgs, cargo_args::CargoArgs, filterset::Filterset};
 use anstyle::{AnsiColor, Effects};
 use clap::{ArgAction, Args, Parser, ValueEnum, builder::Styles};
-pub(crate) use search::{SearchArgs, parse_budget, parse_size};
+pub(crate) use search::{SearchArgs, parse_size};
 use std::path::PathBuf;
+pub(crate) use unchanged::{Flavor, RiskName, Time, UnchangedArgs};
 
 /// The styles of cargo's own help.
 const STYLES: Styles = Styles::styled()
@@ -210,7 +212,7 @@ pub(crate) struct TestArgs {
     #[command(flatten)]
     pub(crate) search: SearchArgs,
     #[command(flatten)]
-    pub(crate) unchanged: crate::unchanged::UnchangedArgs,
+    pub(crate) unchanged: UnchangedArgs,
     #[command(flatten)]
     pub(crate) runner: RunnerArgs,
     #[command(flatten)]
@@ -235,7 +237,7 @@ pub(crate) struct ReplayArgs {
     /// The file of the trace: a plain one, or a snapshot such as delay-snapshots/NAME.snap.
     pub(crate) trace: Option<PathBuf>,
     #[command(flatten)]
-    pub(crate) attach: crate::command::attach::AttachArgs,
+    pub(crate) attach: AttachArgs,
     #[command(flatten)]
     pub(crate) cargo: CargoArgs,
 }
@@ -311,6 +313,9 @@ pub(crate) struct FilterArgs {
     /// Tests whose `BINARY NAME` contains one of these words [default: all].
     #[arg(value_name = "FILTER", help_heading = None::<&str>)]
     pub(crate) filters: Vec<String>,
+    /// Only the tests that match this filterset of cargo nextest, such as 'test(cart) & package(shop)'; may be repeated.
+    #[arg(short = 'E', long = "filterset", alias = "filter-expr", value_name = "EXPR", action = ArgAction::Append)]
+    pub(crate) filtersets: Vec<Filterset>,
     /// Compare the filters with whole test names.
     #[arg(long)]
     pub(crate) exact: bool,

@@ -1,7 +1,10 @@
 //! The options that override the settings of a search.
 
 use clap::Args;
-use delay_formats::protocol::{INCONCLUSIVE, JOBS_MAX, MODES, Overrides, REDUCTIONS, Shard};
+use delay_formats::{
+    numbers::parse_milliseconds,
+    protocol::{INCONCLUSIVE, JOBS_MAX, MODES, Overrides, REDUCTIONS, Shard},
+};
 use std::path::PathBuf;
 
 /// The built-in explorers. Their crate holds the compiled searches, so a test compares the lists instead.
@@ -28,7 +31,7 @@ pub(crate) struct SearchArgs {
     #[arg(long, value_name = "N")]
     pub(crate) seed: Option<u64>,
     /// The time each test may search, such as 500ms, 10s, 5m, 1h.
-    #[arg(long, value_name = "TIME", value_parser = parse_budget)]
+    #[arg(long, value_name = "TIME", value_parser = parse_milliseconds)]
     pub(crate) budget: Option<u64>,
     /// How many executions to sample for each number of delays (random, pct and the like: in all; unchanged tests: for each flavor).
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]
@@ -58,7 +61,7 @@ pub(crate) struct SearchArgs {
     #[arg(long, value_name = "DIR")]
     pub(crate) checkpoint: Option<PathBuf>,
     /// How often to save a search, such as 30s [default: 30s, and not more than a twentieth of the time].
-    #[arg(long, value_name = "TIME", value_parser = parse_budget, requires = "checkpoint")]
+    #[arg(long, value_name = "TIME", value_parser = parse_milliseconds, requires = "checkpoint")]
     pub(crate) checkpoint_every: Option<u64>,
     /// Go on from what is saved there, with what was not finished.
     #[arg(long, requires = "checkpoint")]
@@ -97,22 +100,6 @@ impl SearchArgs {
             inconclusive: inconclusive.clone(),
         }
     }
-}
-
-/// The milliseconds of `10s` and the like.
-pub(crate) fn parse_budget(text: &str) -> Result<u64, String> {
-    let digits = text.bytes().take_while(u8::is_ascii_digit).count();
-    let (number, unit) = text.split_at(digits);
-    let number: u64 = number.parse().map_err(|_| "expected a number with a unit, such as 10s".to_owned())?;
-    let factor = match unit {
-        "ms" => 1,
-        "s" => 1_000,
-        "m" => 60_000,
-        "h" => 3_600_000,
-        "" => return Err(format!("a time needs a unit: {number}ms, {number}s, {number}m or {number}h")),
-        _ => return Err(format!("unknown unit `{unit}`, expected ms, s, m or h")),
-    };
-    number.checked_mul(factor).ok_or_else(|| "longer than can be counted".to_owned())
 }
 
 /// The bytes of `512MiB` and the like.

@@ -68,16 +68,6 @@ fn overrides_reach_the_request() {
 }
 
 #[test]
-fn budgets_have_units() {
-    assert_eq!(parse_budget("250ms"), Ok(250));
-    assert_eq!(parse_budget("1h"), Ok(3_600_000));
-    assert!(parse_budget("10").unwrap_err().contains("needs a unit: 10ms, 10s"));
-    assert!(parse_budget("s").unwrap_err().contains("such as 10s"));
-    assert!(parse_budget("-1s").is_err());
-    assert!(parse_budget("18446744073709551615h").is_err());
-}
-
-#[test]
 fn sizes_and_widths_are_checked() {
     for wrong in ["--max-cache 512", "--max-cache 0MiB", "--max-memory 512", "--fingerprints 32", "--fingerprints many"]
     {

@@ -7,6 +7,7 @@ use crate::{
     error::Error,
     exit_code::Code,
     filter::Filter,
+    filterset,
     report::style::{BINARY, NAME},
     workspace::Workspace,
 };
@@ -23,7 +24,8 @@ pub(crate) fn list(arguments: &ListArgs, output: &OutputArgs) -> Result<Code, Er
     let filter = Filter::new(filter)?;
     let workspace = Workspace::load(cargo)?;
     let found = find_tests(&workspace, cargo, output)?;
-    let tests = filter.select(&found.tests);
+    let mut tests = filter.select(&found.tests);
+    filterset::retain_matching(&arguments.filter.filtersets, &workspace, &mut tests);
     if found.tests.is_empty() {
         let text = if found.has_ordinary {
             "the selected packages have no tests"

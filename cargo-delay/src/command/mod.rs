@@ -13,17 +13,18 @@ pub(crate) mod test;
 mod unused_pins;
 
 use crate::{
-    build,
     cargo_args::CargoArgs,
     cli::OutputArgs,
     discover::{self, Found},
     error::Error,
-    report::Verbosity,
+    exit_code::Code,
+    model_build,
+    report::{Verbosity, style::ERROR},
     unchanged,
     workspace::{Workspace, can_hold_tests},
 };
 use delay_formats::protocol::Kind;
-use std::ffi::OsString;
+use std::{ffi::OsString, io::Write as _};
 
 /// Builds what `arguments` select of `workspace` and returns the tests to explore: the delay tests or, without any, the ordinary ones.
 fn find_tests(workspace: &Workspace, arguments: &CargoArgs, output: &OutputArgs) -> Result<Found, Error> {
@@ -49,7 +50,7 @@ fn find_tests(workspace: &Workspace, arguments: &CargoArgs, output: &OutputArgs)
 /// Builds what `arguments` select of `workspace` and returns what it has of this kind.
 fn find(kind: Kind, workspace: &Workspace, arguments: &CargoArgs, output: &OutputArgs) -> Result<Found, Error> {
     let Some(packages) = workspace.package_words(arguments) else { return Ok(Found::default()) };
-    let mut found = discover::discover(build::build(workspace, &packages, arguments, output)?)?;
+    let mut found = discover::discover(model_build::build(workspace, &packages, arguments, output)?)?;
     found.tests.retain(|test| test.record.kind == kind);
     Ok(found)
 }
@@ -60,4 +61,14 @@ fn verbosity(output: &OutputArgs) -> Verbosity {
         (false, true) => Verbosity::Verbose,
         (false, false) => Verbosity::Normal,
     }
+}
+
+/// Says on standard error what stopped the command.
+pub(crate) fn complain(error: &Error) -> Code {
+    if let Some(text) = error.text() {
+        let style = ERROR;
+        // Nobody is left to hear that standard error is gone.
+        let _ = writeln!(anstream::stderr(), "{style}error{style:#}: {text}");
+    }
+    error.code()
 }

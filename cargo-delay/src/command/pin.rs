@@ -136,7 +136,7 @@ impl Pinner<'_> {
                 Ok(Some(false)) => others += 1,
                 Ok(None) => {}
                 Err(error @ (Error::Interrupted | Error::Output(_))) => return Err(error),
-                Err(error) => code = crate::complain(&error),
+                Err(error) => code = super::complain(&error),
             }
         }
         say("Summary", GOOD, &format!("{} checked, {others} found out of date", count(current + others, "pin")))?;

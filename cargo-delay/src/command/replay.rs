@@ -2,11 +2,9 @@
 //!
 //! Invariant: whether the program follows the trace is judged by the test alone.
 
-use super::{
-    attach::{self, AttachArgs},
-    find_tests, verbosity,
-};
+use super::{attach, find_tests, verbosity};
 use crate::{
+    attach_args::AttachArgs,
     cargo_args::CargoArgs,
     cli::{OutputArgs, ReplayArgs},
     discover::Test,

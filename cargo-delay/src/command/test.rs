@@ -3,29 +3,31 @@
 use super::{find_tests, unused_pins, verbosity};
 use crate::{
     cargo_config::CargoConfig,
-    cli::{NoTests, OutputArgs, SearchArgs, TestArgs, parse_budget},
+    cli::{NoTests, OutputArgs, SearchArgs, TestArgs, UnchangedArgs},
     discover::{Found, Test},
     error::Error,
     exit_code::Code,
     export::Export,
     filter::Filter,
+    filterset,
     interrupt::Interrupt,
     partition,
     report::{Report, Summary, progress::Meter, reach::ReachTable, style::WARNING, terminal::Terminal},
     run::{OnFailure, Plan, RunEvent},
     saved_report::SavedReport,
     saving::Saving,
-    unchanged::{SettingsFile, UnchangedArgs, rounds},
+    unchanged::{SettingsFile, rounds},
     workspace::Workspace,
 };
-use delay_formats::protocol::{self, Command, Shard};
+use delay_formats::{
+    protocol::{self, Command, Shard},
+    variables::{BUDGET, SAMPLES},
+};
 use std::{io::Write as _, thread};
 
-/// The variables by which a person sets the threads of a search, its part and its length, without this command.
+/// The variables by which a person sets the threads of a search and its part, without this command.
 const JOBS_ENV: &str = "DELAY_JOBS";
 const SHARD_ENV: &str = "DELAY_SHARD";
-const SAMPLES_ENV: &str = "DELAY_SAMPLES";
-const BUDGET_ENV: &str = "DELAY_BUDGET";
 
 /// Runs the tests that the filter admits.
 pub(crate) fn test(arguments: &TestArgs, output: &OutputArgs) -> Result<Code, Error> {
@@ -43,6 +45,7 @@ pub(crate) fn test(arguments: &TestArgs, output: &OutputArgs) -> Result<Code, Er
     let found = find_tests(&workspace, cargo, output)?;
     let remarks = remarks(&workspace, arguments, &file, &found, output);
     let mut tests = filter.select(&found.tests);
+    filterset::retain_matching(&arguments.filter.filtersets, &workspace, &mut tests);
     unchanged.apply(&file, &mut tests);
     let (is_empty, whole) = (tests.is_empty(), partition::digest(&tests));
     runner.partition.inspect(|partition| partition.narrow(&mut tests));
@@ -63,14 +66,14 @@ pub(crate) fn test(arguments: &TestArgs, output: &OutputArgs) -> Result<Code, Er
     let plan = plan(&tests, arguments, &workspace.config, &interrupt);
     let terminal = Terminal::stderr(verbosity(output));
     let meter = Meter::new(runner.show_progress, tests.len());
-    let budget = search.budget.or_else(|| parse_budget(workspace.config.variable(BUDGET_ENV)?.to_str()?).ok());
+    let budget = search.budget.or_else(|| BUDGET.parse(workspace.config.variable(BUDGET.name)?.to_str()?).ok());
     let mut report = Report::new(&tests, skipped, terminal, meter).with_budget(budget);
     report.begin()?;
     let mut saved = SavedReport::of(shard, &tests);
     saved.partition = runner.partition.map(|partition| (partition, whole));
     let mut reach = ReachTable::default();
     let is_bounded =
-        budget.or(search.samples).is_some() || workspace.config.variable(SAMPLES_ENV).is_some_and(|it| !it.is_empty());
+        budget.or(search.samples).is_some() || workspace.config.variable(SAMPLES.name).is_some_and(|it| !it.is_empty());
     let result = rounds::run(&plan, unchanged, is_bounded, |happening| {
         if let RunEvent::Ended(index, run) = &happening {
             saved.tests[*index].end(run);

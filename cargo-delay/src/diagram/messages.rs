@@ -2,7 +2,7 @@
 //!
 //! Invariant: where several sends fit and the order of a channel does not decide, the oldest is taken and marked as a guess.
 
-use super::{Kind, Row};
+use super::row::{Kind, Row};
 use delay_formats::trace::action::{self, Action, Receipt};
 use std::collections::{BTreeMap, VecDeque};
 

@@ -6,6 +6,7 @@
 pub(crate) mod html;
 pub(crate) mod mermaid;
 mod messages;
+mod row;
 pub(crate) mod text;
 
 use crate::printable::printable;
@@ -18,6 +19,7 @@ use delay_formats::{
     },
 };
 use messages::Message;
+use row::{Kind, Row};
 
 /// Further tasks share one lane: a wider picture shows nothing, and each row names its task anyway.
 const LANES_MAX: usize = 40;
@@ -34,37 +36,6 @@ pub(crate) struct Diagram {
     rows: Vec<Row>,
     messages: Vec<Message>,
     monitors: Vec<MonitorState>,
-}
-
-/// An event, or a deviation from the explorer's order.
-#[derive(Debug)]
-struct Row {
-    step: u64,
-    /// Empty if no task did it.
-    actor: String,
-    text: String,
-    kind: Kind,
-    /// `file:line`.
-    place: Option<String>,
-    /// The step that sent its message, if the notes say so.
-    sent: Option<u64>,
-    /// None if it concerns all lanes.
-    lane: Option<usize>,
-    /// The message that is received or lost here.
-    message: Option<usize>,
-}
-
-/// How a row is marked.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Kind {
-    Event,
-    /// An event for monitors or invariants.
-    Announcement,
-    Delay,
-    Fault,
-    Loop,
-    /// The last event of a failing execution.
-    Failure,
 }
 
 impl Diagram {

@@ -2,7 +2,7 @@
 //!
 //! Invariant: an annotation is one line, whatever the test's text holds.
 
-use super::{description, word};
+use super::wording::{description, word};
 use crate::{
     discover::Test,
     outcome::{Status, TestRun},

@@ -2,7 +2,7 @@
 //!
 //! Invariant: every field is named here, so a new version of the protocol need not be one of this format.
 
-use super::{coverage, message, word};
+use super::wording::{coverage, message, word};
 use crate::{discover::Test, outcome::TestRun, report::Summary};
 use delay_formats::protocol::Finding;
 use serde_json::{Value, json};

@@ -1,9 +1,10 @@
 //! A run as JUnit XML: a suite for each binary, a case for each test that was meant to run.
 
-use super::{description, message, word};
+use super::wording::{description, message, word};
 use crate::{
     discover::Test,
     outcome::{Status, TestRun},
+    printable::without_control_characters,
 };
 use quick_junit::{NonSuccessKind, Report, TestCase, TestCaseStatus, TestSuite};
 use std::collections::BTreeMap;
@@ -22,11 +23,15 @@ impl Junit {
             Status::Failed => TestCaseStatus::non_success(NonSuccessKind::Failure),
             Status::Error(_) | Status::Stopped => TestCaseStatus::non_success(NonSuccessKind::Error),
         };
-        result.set_message(message(run)).set_description(description(run));
+        result.set_message(without_control_characters(&message(run))).set_description(description(run));
         let mut case = TestCase::new(&test.record.path, result);
         case.set_time(run.elapsed).add_property(("status", word(&status)));
         case.add_properties(run.story.findings.iter().map(|finding| ("replay", finding.replay.as_str())));
-        case.set_system_out(if status.is_success() { description(run) } else { run.output.clone() });
+        case.set_system_out(if status.is_success() {
+            description(run)
+        } else {
+            without_control_characters(&run.output)
+        });
         self.0.insert(index, case);
     }
 

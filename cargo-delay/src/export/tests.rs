@@ -4,7 +4,7 @@ use super::*;
 use crate::{
     discover::tests::test,
     outcome::{
-        End, Leave,
+        End, Leave, TestRun,
         tests::{exit_101, finding, finished, run},
     },
 };

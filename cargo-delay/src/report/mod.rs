@@ -8,6 +8,7 @@ pub(crate) mod progress;
 pub(crate) mod reach;
 mod schedule;
 pub(crate) mod style;
+mod summary;
 pub(crate) mod terminal;
 
 use crate::{
@@ -21,49 +22,9 @@ use delay_formats::protocol::Progress;
 use std::{
     collections::BTreeMap,
     io::{self, Write},
-    time::{Duration, Instant},
+    time::Instant,
 };
-
-/// How much to say.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Verbosity {
-    /// Failures and the summary.
-    Quiet,
-    /// Every test.
-    Normal,
-    /// Every test and its output.
-    Verbose,
-}
-
-/// How a run went.
-#[derive(Debug, Default)]
-pub(crate) struct Summary {
-    /// Tests that were meant to run.
-    pub(crate) meant: usize,
-    /// Tests that the filter left out.
-    pub(crate) skipped: usize,
-    /// Tests that passed.
-    pub(crate) passed: usize,
-    /// Those of them that offered no choice.
-    pub(crate) without_choice: usize,
-    /// Test, how long it took and its status, of those with a risk.
-    pub(crate) risks: Vec<(usize, Duration, Status)>,
-    /// Tests whose search was inconclusive.
-    pub(crate) unfinished: usize,
-    /// Tests that failed as expected.
-    pub(crate) expected: usize,
-    /// Test, how long it took and why it is here, of all that did not succeed; in the order they ended.
-    pub(crate) failures: Vec<(usize, Duration, Status)>,
-    /// Traces that wait to be accepted.
-    pub(crate) pending: usize,
-}
-
-impl Summary {
-    /// How many tests ended.
-    pub(crate) fn run(&self) -> usize {
-        self.passed + self.risks.len() + self.unfinished + self.expected + self.failures.len()
-    }
-}
+pub(crate) use summary::{Summary, Verbosity};
 
 /// Follows a run and shows it.
 #[derive(Debug)]

@@ -2,16 +2,8 @@
 //!
 //! Invariant: only a bar redraws; whatever else is written goes through [`Meter::hidden`], so that it never lands in one.
 
-use crate::{
-    cli::{ShowProgress, parse_budget},
-    discover::Test,
-    report::Summary,
-};
-use delay_formats::{
-    coverage::{count, grouped},
-    limits::BUDGET_DEFAULT_SECONDS,
-    protocol::Progress,
-};
+use crate::{cli::ShowProgress, discover::Test, report::summary::Summary};
+use delay_formats::{coverage::count, limits::BUDGET_DEFAULT_SECONDS, numbers::parse_milliseconds, protocol::Progress};
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 use std::{
     collections::BTreeMap,
@@ -120,7 +112,7 @@ pub(crate) fn line(
 fn own_budget(settings: &str) -> Option<u64> {
     let value = |key: &str| settings.split(';').find_map(|setting| setting.strip_prefix(key));
     match (value("budget="), value("config=")) {
-        (Some(budget), _) => parse_budget(budget).ok(),
+        (Some(budget), _) => parse_milliseconds(budget).ok(),
         (None, Some(_)) => None,
         (None, None) => Some(BUDGET_DEFAULT_SECONDS * 1_000),
     }
@@ -132,16 +124,6 @@ fn time(milliseconds: u64) -> String {
         seconds @ 60..3_600 => format!("{}m{:02}s", seconds / 60, seconds % 60),
         seconds => format!("{}h{:02}m", seconds / 3_600, seconds / 60 % 60),
     }
-}
-
-/// A search's position in words.
-pub(crate) fn words(progress: &Progress) -> String {
-    let Progress { executions, steps, states, frontier, delays, elapsed_ms: _ } = *progress;
-    let counted = |number: u64, word: &str| {
-        if number == 0 { String::new() } else { format!(", {} {word}", grouped(number)) }
-    };
-    let (states, frontier) = (counted(states, "states"), counted(frontier, "waiting"));
-    format!("{} executions, {} steps{states}, bound {delays}{frontier}", grouped(executions), grouped(steps))
 }
 
 /// insta's rule, so that both tools agree on where they are.

@@ -4,17 +4,18 @@
 
 use crate::{
     discover::Test,
-    outcome::{Leave, Status, TestRun},
-    printable::printable,
+    outcome::{Leave, Status, TestRun, progress_words},
+    printable::{printable, without_control_characters, without_workflow_commands},
     report::{
-        Summary, Verbosity,
         footnotes::Footnotes,
         libtest, schedule,
         style::{BINARY, COLUMNS, COUNT, ERROR, GOOD, NAME, WARNING, columns},
+        summary::{Summary, Verbosity},
     },
 };
 use anstyle::Style;
 use console::{Term, measure_text_width, truncate_str};
+use delay_driver::statement::CLAUSE_SEPARATOR;
 use delay_formats::{
     protocol::{Finding, Finished, Pin, PinVerdict, ReplayOutcome, Replayed, TestRecord},
     trace::wrap::wrap,
@@ -35,6 +36,10 @@ const ROOMY_TESTS_MAX: usize = 10;
 
 /// How much is shown of the title of an expected failure.
 const TITLE_COLUMNS_MAX: usize = 100;
+const TITLE_COLUMNS_MIN: usize = 16;
+
+/// The width of the result of an unchanged test.
+const RESULT_COLUMNS: usize = 120;
 
 /// Writes to `W`.
 #[derive(Debug)]
@@ -126,7 +131,15 @@ impl<W: Write> Terminal<W> {
     fn succeeded(&mut self, test: &Test, status: &Status, run: &TestRun) -> io::Result<()> {
         let head = head(test, status, run.elapsed);
         if let (Status::ExpectedFailure, Some(finding)) = (status, run.story.findings.last()) {
-            writeln!(self.out, "{head}: {}", truncate_str(&printable(&finding.title), TITLE_COLUMNS_MAX, ".."))?;
+            let title = without_workflow_commands(&printable(&finding.title));
+            let room = RESULT_COLUMNS.saturating_sub(measure_text_width(&head) + 2).max(TITLE_COLUMNS_MIN);
+            let room = if test.unchanged.is_some() { room } else { TITLE_COLUMNS_MAX };
+            writeln!(self.out, "{head}: {}", truncate_str(&title, room, ".."))?;
+            return self.notes(run, "");
+        }
+        // The simulator has no numbers for `covered`. Unlike `test.unchanged`, this also holds in a merged report.
+        if let Some(Finished { summary: Some(summary), covered: None, .. }) = &run.story.finished {
+            self.one_line(&head, status, summary)?;
             return self.notes(run, "");
         }
         let coverage = match &run.story.finished {
@@ -145,6 +158,19 @@ impl<W: Write> Terminal<W> {
         self.notes(run, "")
     }
 
+    /// The result of an unchanged test on the line of its name. A pass loses its last clauses to fit there. The cause of any other
+    /// result is never shortened, and moves below the name instead.
+    fn one_line(&mut self, head: &str, status: &Status, summary: &str) -> io::Result<()> {
+        let clause_ends = summary.rmatch_indices(CLAUSE_SEPARATOR).filter(|_| *status == Status::Passed);
+        let forms = [summary].into_iter().chain(clause_ends.map(|(end, _)| &summary[..end]));
+        let mut lines = forms.map(|form| format!("{head}: {form}"));
+        if let Some(line) = lines.find(|line| measure_text_width(line) <= RESULT_COLUMNS) {
+            return self.block(&line);
+        }
+        writeln!(self.out, "{head}")?;
+        self.details_within(summary, self.columns.min(RESULT_COLUMNS))
+    }
+
     fn status_line(&mut self, test: &Test, status: &Status, elapsed: Duration) -> io::Result<()> {
         writeln!(self.out, "{}", head(test, status, elapsed))
     }
@@ -160,7 +186,7 @@ impl<W: Write> Terminal<W> {
             }
             (Some(finished), _) if said.contains(&finished.coverage) => {}
             (Some(finished), _) => self.details(&finished.coverage)?,
-            (None, Some(progress)) => self.details(&format!("until then: {}", super::progress::words(progress)))?,
+            (None, Some(progress)) => self.details(&format!("until then: {}", progress_words(progress)))?,
             (None, None) => {}
         }
         Ok(())
@@ -204,7 +230,7 @@ impl<W: Write> Terminal<W> {
         let Finding { title, report, trace_path: _, replay } = finding;
         writeln!(self.out, "\n{ERROR}--- FINDING:{ERROR:#} {} {ERROR}---{ERROR:#}", name(test))?;
         if !report.contains(title.as_str()) {
-            writeln!(self.out, "{title}")?;
+            self.block(title)?;
         }
         self.block(&schedule::coloured(report))?;
         if !replay.is_empty() && !report.contains(replay.as_str()) {
@@ -291,14 +317,18 @@ impl<W: Write> Terminal<W> {
 
     /// `text`, each line indented under the test.
     fn details(&mut self, text: &str) -> io::Result<()> {
-        let room = self.columns.saturating_sub(INDENT.len());
-        let mut lines = text.lines().flat_map(|line| wrap(line, room, measure_text_width));
-        lines.try_for_each(|line| writeln!(self.out, "{INDENT}{line}"))
+        self.details_within(text, self.columns)
     }
 
-    /// `text` as it is, with a line end.
+    fn details_within(&mut self, text: &str, columns: usize) -> io::Result<()> {
+        let (text, room) = (without_control_characters(text), columns.saturating_sub(INDENT.len()));
+        let mut lines = text.lines().flat_map(|line| wrap(line, room, measure_text_width));
+        lines.try_for_each(|line| writeln!(self.out, "{INDENT}{}", without_workflow_commands(&line)))
+    }
+
+    /// `text` with a line end. It may hold what the test has printed.
     fn block(&mut self, text: &str) -> io::Result<()> {
-        writeln!(self.out, "{}", text.trim_end())
+        writeln!(self.out, "{}", without_workflow_commands(&without_control_characters(text.trim_end())))
     }
 }
 

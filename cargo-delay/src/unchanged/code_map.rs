@@ -1,5 +1,6 @@
 //! Tells by their symbols whose code the functions of a binary are. This says where delays may go, and what reports show.
 
+use super::own_code::OwnCode;
 use delay_sim::wire::{CODE_BYTES, Code};
 use object::{Object as _, ObjectSymbol as _, SymbolKind};
 use std::{collections::BTreeMap, io, ops::Range};
@@ -49,8 +50,7 @@ pub(super) fn demangle(symbol: &str) -> String {
 }
 
 /// The two files that the simulator reads: whose code is where, and the names of the functions that a site can be in.
-/// `own` are the crates of the workspace.
-pub(super) fn map(functions: &[Function], own: &[String]) -> (Vec<u8>, String) {
+pub(super) fn map(functions: &[Function], own: &OwnCode) -> (Vec<u8>, String) {
     let (mut map, mut names) = (Vec::new(), BTreeMap::new());
     for Function { name, addresses } in functions {
         let (start, end) = (addresses.start as usize / CODE_BYTES, (addresses.end as usize).div_ceil(CODE_BYTES));
@@ -69,13 +69,21 @@ pub(super) fn dropped_by(name: &str) -> Option<&str> {
     ["core::ptr::drop_in_place", "core::ptr::drop_glue"].iter().find_map(|glue| name.strip_prefix(glue))
 }
 
-fn classify(name: &str, own: &[String]) -> Code {
+/// Whether the classes give a meaning to a crate of this name, as they do to std's crates and to tokio.
+pub(super) fn is_known_crate(name: &str) -> bool {
+    CLASSES.iter().flat_map(|(_, starts)| starts.split(' ')).any(|start| start.split("::").next() == Some(name))
+}
+
+fn classify(name: &str, own: &OwnCode) -> Code {
     if let Some(dropped) = dropped_by(name) {
         let dropped = dropped.trim_start_matches([':', '<']);
         // Of tokio's own types only a `Stage` counts: it is a task's future or its output.
         let is_programs =
             dropped.starts_with("tokio::runtime::task::core::Stage<") || classify(dropped, own) >= Code::Crate;
         return if is_programs { Code::Drop } else { Code::Cleanup };
+    }
+    if own.has_function(name) {
+        return Code::Own;
     }
     let path = name.trim_start_matches(['<', '&']).trim_start_matches("mut ").trim_start_matches("dyn ");
     if path.starts_with("alloc::sync::") && (path.ends_with("::clone") || path.ends_with("::drop")) {
@@ -88,7 +96,7 @@ fn classify(name: &str, own: &[String]) -> Code {
             return Code::Glue;
         };
         let class = CLASSES.iter().find(|(_, starts)| starts.split(' ').any(|start| path.starts_with(start)));
-        if own.iter().any(|own| own == krate) { Code::Own } else { class.map_or(Code::Crate, |(code, _)| *code) }
+        if own.has_crate(krate) { Code::Own } else { class.map_or(Code::Crate, |(code, _)| *code) }
     };
     of_path(path).max(of_trait.map_or(Code::Glue, of_path))
 }
@@ -119,13 +127,35 @@ pub(super) fn short_name(name: &str) -> String {
 /// A source file from the workspace's `root`, or from the directory of its package.
 pub(super) fn short_path(file: &str, root: &str) -> String {
     let of_package = || Some(&file[file[..file.rfind("/src/")?].rfind('/')? + 1..]);
-    let own = file.strip_prefix(root).and_then(|rest| rest.strip_prefix('/')).filter(|rest| !rest.contains("/delay/"));
+    // The target directory is often within the workspace, and holds the copy of tokio.
+    let own =
+        file.strip_prefix(root).and_then(|rest| rest.strip_prefix('/')).filter(|rest| !rest.contains("delay/.tokio/"));
     own.or_else(of_package).unwrap_or(file).to_owned()
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::unchanged::own_code::OwnCrate;
+
+    fn own_crate(name: &str) -> OwnCrate {
+        OwnCrate { name: name.to_owned(), directory: "/w/tests".into(), is_ambiguous: is_known_crate(name) }
+    }
+
+    #[test]
+    fn a_target_with_the_name_of_another_crate_owns_only_its_functions() {
+        let functions = [
+            ("tokio::pays", "/w/tests/tokio.rs", Code::Own),
+            ("tokio::pays::{{closure}}::{{closure}}", "/c/tokio/src/macros/select.rs", Code::Own),
+            ("<tokio::Cart as core::ops::drop::Drop>::drop", "/w/tests/tokio.rs", Code::Own),
+            ("tokio::sync::mutex::Mutex<T>::lock", "/c/tokio/src/sync/mutex.rs", Code::Primitive),
+        ];
+        let names = functions.iter().map(|(name, ..)| *name).zip(0..);
+        let own = OwnCode::new(&[own_crate("tokio")], names, |address| Some(functions[address as usize].1.into()));
+        for (name, _, code) in functions {
+            assert_eq!(classify(name, &own), code, "{name}");
+        }
+    }
 
     #[test]
     fn symbols_have_an_owner_and_a_short_name() {
@@ -144,14 +174,20 @@ mod tests {
             ("tokio::task::spawn::spawn", Code::Primitive, "task::spawn"),
             ("tokio_util::sync::CancellationToken::cancel", Code::Crate, "CancellationToken::cancel"),
         ];
+        let own = OwnCode::new(&[own_crate("shop")], [].into_iter(), |_| None);
         for (name, code, short) in cases {
-            assert_eq!((classify(name, &["shop".to_owned()]), short_name(name).as_str()), (code, short), "{name}");
+            assert_eq!((classify(name, &own), short_name(name).as_str()), (code, short), "{name}");
         }
     }
 
     #[test]
     fn paths_do_not_depend_on_the_machine() {
         assert_eq!(short_path("/w/shop/cart/src/lib.rs", "/w/shop"), "cart/src/lib.rs");
+        assert_eq!(short_path("/w/shop/src/delay/mod.rs", "/w/shop"), "src/delay/mod.rs");
+        assert_eq!(
+            short_path("/w/target/delay/.tokio/build/patched/tokio-1.55.1/src/lib.rs", "/w"),
+            "tokio-1.55.1/src/lib.rs"
+        );
         assert_eq!(short_path("/c/registry/src/index/bb8-0.9.1/src/inner.rs", "/w/shop"), "bb8-0.9.1/src/inner.rs");
     }
 }

@@ -1,14 +1,20 @@
 //! Lists the tests of instrumented binaries. Whether a test has threads or tasks shows only when it runs, so each is taken unless it is a delay test.
 
-use super::{Job, UnchangedArgs, build, code_map};
+use super::{
+    build::{self, files::write},
+    code_map,
+    own_code::{OwnCode, OwnCrate},
+};
 use crate::{
-    build::TestBinary,
+    binary::TestBinary,
     cargo_args::CargoArgs,
-    cli::OutputArgs,
+    cli::{OutputArgs, UnchangedArgs},
     discover::{self, Test},
     error::Error,
+    job::Job,
     workspace::Workspace,
 };
+use cargo_metadata::Target;
 use delay_formats::protocol::{Kind, TestRecord};
 use delay_sim::wire::FUNCTIONS_EXTENSION;
 use std::{collections::HashMap, ffi::OsString, fs, io, sync::Arc};
@@ -35,6 +41,25 @@ pub(crate) fn find_tests(
     Ok(tests)
 }
 
+/// The crates of the workspace that can be part of `binary`: the libraries of the members, and its own crate `krate`.
+fn own_crates(workspace: &Workspace, binary: &TestBinary, krate: &str) -> Vec<OwnCrate> {
+    let crate_name = |name: &str| name.replace('-', "_");
+    let foreign = workspace.dependencies(&binary.package).filter(|name| !workspace.has_package(name));
+    let foreign: Vec<String> = foreign.map(crate_name).collect();
+    let own_crate = |(package, target): (&str, &Target)| {
+        let name = crate_name(&target.name);
+        let is_library = !(target.is_bin()
+            || target.is_test()
+            || target.is_example()
+            || target.is_bench()
+            || target.is_custom_build());
+        let is_linked = is_library || package == binary.package && name == krate;
+        let is_ambiguous = code_map::is_known_crate(&name) || foreign.contains(&name);
+        is_linked.then(|| OwnCrate { name, directory: target.src_path.with_file_name("").into(), is_ambiguous })
+    };
+    workspace.targets().filter_map(own_crate).collect()
+}
+
 /// `None` if the binary is not libtest's.
 fn tests_of(
     binary: &Arc<TestBinary>,
@@ -54,16 +79,21 @@ fn tests_of(
         return Ok(Some(Vec::new()));
     }
     let map = binary.path.with_extension("code-map").into_std_path_buf();
-    let (owners, short_names) = code_map::map(&functions, &workspace.crates());
-    build::write(&map, &owners).map_err(unreadable)?;
-    build::write(&map.with_extension(FUNCTIONS_EXTENSION), short_names.as_bytes()).map_err(unreadable)?;
     let lines =
         addr2line::Loader::new(&binary.path).map_err(|error| unreadable(io::Error::other(error.to_string())))?;
+    let (krate, _hash) = binary.path.file_name().and_then(|name| name.rsplit_once('-')).unwrap_or_default();
+    let own = OwnCode::new(
+        &own_crates(workspace, binary, krate),
+        functions.iter().map(|function| (function.name.as_str(), function.addresses.start)),
+        |address| Some(lines.find_location(address).ok()??.file?.into()),
+    );
+    let (owners, short_names) = code_map::map(&functions, &own);
+    write(&map, &owners).map_err(unreadable)?;
+    write(&map.with_extension(FUNCTIONS_EXTENSION), short_names.as_bytes()).map_err(unreadable)?;
     // Looking for records means reading all of the binary, if it has none.
     let has_delay = functions.iter().any(|function| function.name.starts_with("delay_harness::"));
     let delay_tests = if has_delay { discover::records(binary, &bytes)? } else { Vec::new() };
     let ignored = discover::list(binary, &["--ignored"])?;
-    let (krate, _hash) = binary.path.file_name().and_then(|name| name.rsplit_once('-')).unwrap_or_default();
     let starts: HashMap<&str, u64> = functions.iter().map(|it| (it.name.as_str(), it.addresses.start)).collect();
     let test = |path: String| {
         let place = starts.get(&*format!("{krate}::{path}")).and_then(|start| lines.find_location(*start).ok()?);

@@ -1,92 +1,30 @@
-//! The options of `cargo delay test` for unchanged tests, and what they come to for one test.
+//! What the options and the settings file come to for one unchanged test.
 
-use super::{
-    risk::{Named, Risk},
-    settings_file::{Entry, Expect, SettingsFile},
-};
+use super::settings_file::{Entry, Expect, SettingsFile};
 use crate::{
-    cli::{TestArgs, parse_budget},
+    cli::{Flavor, RiskName, TestArgs, Time, UnchangedArgs},
     discover::Test,
     error::Error,
+    job::Policy,
 };
-use clap::{Args, ValueEnum};
-use delay_sim::wire::{Explorer, Fault, Settings, Switch, parse_fault};
-use serde::{Deserialize, Serialize};
-use std::collections::BTreeSet;
-
-// No doc comment: clap would take it for the command's.
-#[derive(Debug, Default, PartialEq, Eq, Args)]
-#[command(next_help_heading = "Options for unchanged tests")]
-pub(crate) struct UnchangedArgs {
-    /// The risks that fail the run.
-    #[arg(long, value_enum, value_name = "KIND", value_delimiter = ',')]
-    deny: Vec<Named>,
-    /// The risks not to look for. This wins over --deny.
-    #[arg(long, value_enum, value_name = "KIND", value_delimiter = ',')]
-    without: Vec<Named>,
-    /// The runtimes that a `#[tokio::test]` is explored on [default: multi-thread].
-    #[arg(long, value_enum)]
-    flavor: Option<Flavor>,
-    /// When timers may fire, in place of the risks slow-tasks and cancellation.
-    #[arg(long, value_enum)]
-    time: Option<Time>,
-    /// The most faults in one execution, such as drop=1,crash=1; also duplicate and partition.
-    #[arg(long, value_name = "KIND=N", value_delimiter = ',', value_parser = parse_fault)]
-    faults: Vec<(Fault, u32)>,
-    /// The time that all tests share, after the build [default: 5m; with --budget or --samples, no limit].
-    #[arg(long, value_name = "TIME", value_parser = parse_budget)]
-    pub(super) run_budget: Option<u64>,
-}
-
-#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-pub(super) enum Flavor {
-    /// Its own, and then the multi-threaded one, unless it names its flavor or pauses time.
-    #[value(alias = "multi_thread")]
-    #[serde(alias = "multi_thread")]
-    MultiThread,
-    /// Only its own.
-    AsWritten,
-}
-
-#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-pub(super) enum Time {
-    /// Only when all tasks wait.
-    Ordered,
-    /// Also while a task is delayed.
-    Real,
-}
-
-/// What to try on one test, and what to make of a finding.
-#[derive(Debug, Clone, Serialize, Deserialize)]
-pub(super) struct Policy {
-    /// The text of [`Settings`].
-    pub(super) settings: String,
-    pub(super) denied: BTreeSet<Risk>,
-    /// From the settings file.
-    pub(super) accepted: BTreeSet<Risk>,
-    pub(super) budget_ms: Option<u64>,
-    pub(super) samples: Option<u64>,
-    pub(super) max_memory: Option<u64>,
-    pub(super) expects_failure: bool,
-}
+use delay_driver::risk::Risk;
+use delay_sim::wire::{Explorer, Settings, Switch};
 
 impl UnchangedArgs {
     /// `entries` are those of the settings file that match the test. The first that has a key counts, and a flag wins over all.
     pub(super) fn policy(&self, denies_all: bool, entries: &[&Entry]) -> Policy {
-        let accepted = Risk::named(entries.iter().flat_map(|entry| &entry.accept));
-        let mut without = &Risk::named(&self.without) | &accepted;
+        let accepted = RiskName::risks(entries.iter().flat_map(|entry| &entry.accept));
+        let mut without = &RiskName::risks(&self.without) | &accepted;
         if self.flavor.or(entries.iter().find_map(|entry| entry.flavor)) == Some(Flavor::AsWritten) {
             without.insert(Risk::Flavor);
         }
-        let mut denied = Risk::named(self.deny.iter().chain(entries.iter().flat_map(|entry| &entry.deny)));
+        let mut denied = RiskName::risks(self.deny.iter().chain(entries.iter().flat_map(|entry| &entry.deny)));
         let time = self.time.or(entries.iter().find_map(|entry| entry.time));
         without.extend(Risk::LATE.iter().filter(|risk| time.is_some() || denies_all && !denied.contains(risk)));
         denied.extend(Risk::ALL.iter().filter(|_| denies_all));
         let mut unwanted = self.without.iter().chain(entries.iter().flat_map(|entry| &entry.accept));
         let mut switches = vec![Switch::SlowTasks, Switch::Cancellation];
-        switches.extend((!unwanted.any(|name| *name == Named::Workers)).then_some(Switch::Workers));
+        switches.extend((!unwanted.any(|name| *name == RiskName::Workers)).then_some(Switch::Workers));
         switches.extend((time == Some(Time::Real)).then_some(Switch::RealTime));
         let all = Settings { explorer: Explorer::Rr, switches, faults: self.faults.clone() };
         Policy {

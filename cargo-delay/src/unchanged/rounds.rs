@@ -1,41 +1,23 @@
-//! Shares the time of a run: first a short look at every test, then the rest for those that want more.
+//! Shares the time of a run: first a short pass over every test, then the rest for those that want more.
 //!
 //! Until time runs short a search is a function of its seed, so the second round loses little by beginning it again.
 
-use super::UnchangedArgs;
 use crate::{
+    cli::UnchangedArgs,
     discover::Test,
     error::Error,
     interrupt::Wish,
+    job::Turn,
     outcome::{Leave, TestRun},
     run::{self, OnFailure, Plan, RunEvent},
 };
 use delay_formats::protocol::{ErrorKind, Verdict};
-use serde::{Deserialize, Serialize};
 use std::{
     collections::BTreeMap,
     time::{Duration, SystemTime},
 };
 
 const RUN_BUDGET: Duration = Duration::from_mins(5);
-
-/// The place of a test in its round.
-#[derive(Debug, Clone, Copy, Serialize, Deserialize)]
-pub(super) struct Turn {
-    pub(super) is_first_look: bool,
-    /// What its first look has taken of its budget.
-    pub(super) spent: Duration,
-    ends: SystemTime,
-    /// How many tests its thread of the runner has still to run, itself included.
-    sharers: u32,
-}
-
-impl Turn {
-    /// The test's part of what is left. What it does not use goes to those after it.
-    pub(super) fn share(&self) -> Duration {
-        self.ends.duration_since(SystemTime::now()).unwrap_or_default() / self.sharers
-    }
-}
 
 /// As [`run::run`]. `is_bounded` says that the user has given each test its length.
 pub(crate) fn run(
@@ -48,10 +30,10 @@ pub(crate) fn run(
     let Some(ends) = budget.and_then(|budget| SystemTime::now().checked_add(budget)) else {
         return run::run(plan, tell);
     };
-    let round = |indices: &[(usize, Duration)], is_first_look| -> Vec<Test> {
+    let round = |indices: &[(usize, Duration)], is_first_pass| -> Vec<Test> {
         let with_turn = |(at, &(index, spent)): (usize, &(usize, Duration))| {
             let (mut test, sharers) = (plan.tests[index].clone(), (indices.len() - at).div_ceil(plan.threads) as u32);
-            test.unchanged.iter_mut().for_each(|job| job.turn = Some(Turn { is_first_look, spent, ends, sharers }));
+            test.unchanged.iter_mut().for_each(|job| job.turn = Some(Turn { is_first_pass, spent, ends, sharers }));
             test
         };
         indices.iter().enumerate().map(with_turn).collect()
@@ -81,7 +63,7 @@ pub(crate) fn run(
             RunEvent::Started(_) | RunEvent::Postponed(_) | RunEvent::Quiet => tell(RunEvent::Quiet),
         })?;
     }
-    // The run was cut short. What the first look has covered stands.
+    // The run was cut short. What the first pass has covered stands.
     let is_interrupted = plan.interrupt.wish() != Wish::GoOn;
     postponed.into_iter().try_for_each(|(index, mut run)| {
         run.leave = if is_interrupted { Leave::Stopped } else { run.leave };

@@ -1,16 +1,13 @@
 //! The settings file: what holds for the unchanged tests that a filter chooses.
 
-use super::{
-    filterset::{Filterset, Subject},
-    options::{Flavor, Time},
-    risk::Named,
-};
 use crate::{
-    cli::{parse_budget, parse_size},
+    cli::{Flavor, RiskName, Time, parse_size},
     discover::Test,
     error::Error,
+    filterset::Filterset,
     workspace::Workspace,
 };
+use delay_formats::numbers::parse_milliseconds;
 use serde::Deserialize;
 use std::{fs, io, num::NonZeroU64};
 
@@ -35,9 +32,9 @@ pub(super) struct Entry {
     pub(super) flavor: Option<Flavor>,
     pub(super) time: Option<Time>,
     #[serde(default)]
-    pub(super) accept: Vec<Named>,
+    pub(super) accept: Vec<RiskName>,
     #[serde(default)]
-    pub(super) deny: Vec<Named>,
+    pub(super) deny: Vec<RiskName>,
     pub(super) expect: Option<Expect>,
 }
 
@@ -56,7 +53,7 @@ impl TryFrom<String> for Milliseconds {
     type Error = String;
 
     fn try_from(text: String) -> Result<Self, String> {
-        parse_budget(&text).map(Self)
+        parse_milliseconds(&text).map(Self)
     }
 }
 
@@ -91,15 +88,7 @@ impl<'a> SettingsFile<'a> {
     }
 
     fn matches(&self, entry: &Entry, test: &Test) -> bool {
-        let depends = |user: &str, used: &str| self.workspace.depends(user, used);
-        let members = &self.workspace.members();
-        test.unchanged.is_some()
-            && entry.filter.matches(&Subject {
-                binary_id: &test.binary.id,
-                test: &test.record.path,
-                members,
-                depends: &depends,
-            })
+        test.unchanged.is_some() && entry.filter.contains(self.workspace, test)
     }
 
     pub(super) fn of(&self, test: &Test) -> Vec<&Entry> {

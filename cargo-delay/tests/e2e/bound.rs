@@ -190,7 +190,7 @@ fn the_outcomes_within_a_bound_are_those_of_brute_force() {
     }
     let project = Project::without_delay("bounded", &library, "");
     for (delays, samples, claim) in [(1, "60", "complete up to 1 delay ("), (2, "600", "complete up to 2 delays (")] {
-        let words = ["test", "--max-delays", &delays.to_string(), "--budget", "1h"];
+        let words = ["test", "-v", "--max-delays", &delays.to_string(), "--budget", "1h"];
         let told = project.delay(&[&words[..], &["--samples", samples]].concat()).ends_with(0).stderr;
         // Samples would add outcomes. So it runs again, with no more schedules than it says that the bound took.
         let mut settings = String::new();
@@ -209,6 +209,6 @@ fn the_outcomes_within_a_bound_are_those_of_brute_force() {
             assert_eq!(outcomes, brute_force(program(seed), delays), "p{seed} with {delays} delays");
         }
     }
-    project.delay(&["test", "p0", "--samples", "3", "--max-delays", "2"]).says(&["complete up to 0 delays"]);
+    project.delay(&["test", "-v", "p0", "--samples", "3", "--max-delays", "2"]).says(&["complete up to 0 delays"]);
     project.delay(&["test", "p0", "--samples", "9", "--max-delays", "0"]).says(&["OPEN", "(see --max-delays)"]);
 }

@@ -65,7 +65,7 @@ fn sleeps_pipes_and_file_locks_race() {
 #[test]
 fn a_long_test_has_each_place_delayed_in_a_few_schedules() {
     explore(&GATE, "--samples 5 long::is_right --inconclusive deny").ends_with(0).says(&["PASS", "5 schedules"]);
-    explore(&GATE, "--samples 5 long::is_right --max-delays 1").ends_with(0).says(&["OPEN", "with up to 1 delay"]);
+    explore(&GATE, "--samples 5 long::is_right --max-delays 1 -v").ends_with(0).says(&["OPEN", "with up to 1 delay"]);
     explore(&GATE, "--samples 40 long::races").ends_with(100).says(&[
         "an end is lost",
         "and 1 delay",
@@ -91,20 +91,42 @@ fn a_risk_fails_the_run_only_if_it_is_denied() {
 fn what_is_right_passes_and_says_how_far() {
     GATE.cargo_test(&[], &["--lib", "--", "passes::", "risks::", "open::"]).ends_with(0);
     for tests in ["passes:: --skip outlasts", "outlasts --without slow-tasks"] {
-        explore(&GATE, &format!("--samples 150 {tests} --deny risks --inconclusive deny"))
+        explore(&GATE, &format!("-v --samples 150 {tests} --deny risks --inconclusive deny"))
             .ends_with(0)
             .does_not_say("warning");
     }
     // That one holds only while no thread is late.
     explore(&GATE, "--samples 150 outlasts").ends_with(0).says(&["RISK", "is 1 ms late"]);
     let once = GATE.delay(&["test", "passes::alone", "names_its_flavor"]).ends_with(0);
-    once.says(&["its first schedule offers no choice", "2 passed (2 had no choice)"]);
+    once.says(&["1 schedule; it offers no choice", "2 passed (2 had no choice)"]);
     let open = explore(&GATE, "open::").ends_with(0);
     open.says(&[
         "it calls `alarm`, which is not simulated",
         "it waits in the system call `rt_sigtimedwait`",
         "2 inconclusive",
     ]);
+}
+
+#[test]
+fn a_result_is_one_line_and_the_json_has_the_details() {
+    let words = "--samples 150 passes:: --skip outlasts --message-format json";
+    let told = explore(&GATE, words).ends_with(0);
+    let report = told.stderr.split_once("Starting").unwrap().1.split_once("-----").unwrap().0.trim_end();
+    assert!(report.lines().skip(1).all(|line| line.contains("PASS [") && line.len() <= 120), "{report}");
+    assert!(told.stdout.contains("schedules with up to") && !report.contains("schedules with up to"));
+}
+
+#[test]
+fn filtersets_and_variables_are_read_as_for_delay_tests() {
+    let listed =
+        |words: &[&str]| GATE.delay(&[&["list"], words].concat()).ends_with(0).stdout.matches("gate::").count();
+    assert_eq!(listed(&["-E", "test(risks::) - test(short_io)"]), 3);
+    assert_eq!(listed(&["-E", "test(risks::)", "-E", "package(gate) & test(/::open::/)"]), 6);
+    assert_eq!(listed(&["open::", "-E", "test(risks::)"]), 0);
+    GATE.delay(&["test", "-E", "tset(x)"]).ends_with(2).says(&["--filterset"]);
+    let mut command = GATE.command(&["test", "-E", "test(=gate::passes::alone)"]);
+    command.envs([("DELAY_MAX_STEPS", "1_000_000"), ("DELAY_BUDGET", "2 m"), ("DELAY_MODE", "for the model")]);
+    GATE.outcome(command).ends_with(0).says(&["1 test run: 1 passed"]);
 }
 
 #[test]
@@ -124,7 +146,7 @@ fn two_tests_draw_different_numbers() {
 fn a_run_shares_its_time() {
     // Each test gets its first schedule, whatever is left.
     let spent = GATE.delay(&["test", "-j1", "--run-budget", "0ms", "a_lock_spins", "passes::alone"]).ends_with(0);
-    spent.says(&["PASS", "OPEN", "1 schedule with", "(see --run-budget)"]);
+    spent.says(&["PASS", "OPEN", "0 of ", "tried in 1 schedule (see --run-budget)"]);
     let words =
         ["test", "-j1", "--run-budget", "1h", "--budget", "1h", "--samples", "200", "a_lock_spins", "passes::alone"];
     GATE.delay(&words).ends_with(0).says(&["passes::alone", "passes::a_lock_spins", "200 schedules"]);
@@ -177,6 +199,43 @@ fn wrappers_and_runners_are_used_and_checked() {
 }
 
 #[test]
+fn the_build_and_the_variables_are_those_of_cargo_test() {
+    let library = "#![allow(unexpected_cfgs)]\n#[test] fn sees() {\n\
+        let seen = [\"INCLUDED\", \"GIVEN\", \"OWN\"].map(|name| std::env::var(name).unwrap()).concat();\n\
+        std::fs::write(\"seen\", format!(\"{seen} {} {} {}\", env!(\"SCRIPT\"), cfg!(debug_assertions), shared::one())).unwrap() }";
+    let project = Project::without_delay("configured", library, "shared.path = 'shared'");
+    project.write("shared/Cargo.toml", "package = { name = 'shared', edition = '2024' }\nlib.crate-type = ['dylib']");
+    project.write("shared/src/lib.rs", "pub fn one() -> String { 1.to_string() }");
+    project.write("build.rs", r#"fn main() { println!("cargo::rustc-env=SCRIPT={}", cfg!(special)) }"#);
+    project.write(".cargo/more.toml", "env = { INCLUDED = 'a', GIVEN = '-', OWN = '-' }");
+    for (flags, seen) in [("'--cfg', 'special', '-Copt-level=0'", "abc true true 1"), ("", "abc false true 1")] {
+        let includes = "include = ['more.toml', { path = 'none.toml', optional = true }]";
+        project.write(".cargo/config.toml", &format!("{includes}\nenv.OWN = 'c'\nbuild.rustflags = [{flags}]"));
+        explore(&project, "--config env.GIVEN='b'").ends_with(0).says(&["1 passed"]);
+        assert_eq!(project.read("seen"), seen);
+    }
+}
+
+#[test]
+fn names_and_messages_of_the_user_do_not_disturb_a_report() {
+    let project = small("named");
+    let racy = project.read("src/lib.rs").replace("2); }", r#"2, "x\n::warning::y\n\u{1b}]open"); }"#);
+    project.write("tests/core.rs", "#[path = \"delay/mod.rs\"] mod delay;");
+    project.write("tests/delay/mod.rs", &racy);
+    let told =
+        explore(&project, "--samples 500 --test core races --annotations github --junit junit.xml").ends_with(100);
+    let told = told.says(&[
+        "\n\\::warning::y",
+        "::store",
+        " tests/delay/mod.rs:4",
+        "::error file=tests/delay/mod.rs,",
+        "is delayed",
+    ]);
+    told.does_not_say("\n::warning");
+    assert!(project.read("junit.xml").contains("is delayed"));
+}
+
+#[test]
 fn the_settings_file_takes_the_lines_of_a_finding() {
     let project = small("settled");
     let told = explore(&project, "--samples 500").ends_with(100).stderr;
@@ -187,7 +246,7 @@ fn the_settings_file_takes_the_lines_of_a_finding() {
     let known = explore(&project, "--samples 500").ends_with(0);
     known.says(&["XFAIL", "1 failed as expected, 1 skipped", "the filter `test(gone)` matches no"]);
     project.write(".config/delay.toml", "[[overrides]]\nfilter = 'all()'\naccept = ['flavor']");
-    explore(&project, "sums --deny risks")
+    explore(&project, "sums --deny risks -v")
         .ends_with(0)
         .says(&["`flavor` was not looked for: .config/delay.toml accepts it"]);
     project.write(".config/delay.toml", "[[overrides]]\nfilter = 'all()'\nacept = ['flavor']");

@@ -61,7 +61,7 @@ fn a_cancelled_future_counts_if_the_test_breaks_later() {
 #[test]
 fn a_test_that_only_gives_up_passes() {
     explore(&TIMED, "patient:: --deny risks").ends_with(0).says(&["13 passed"]);
-    explore(&TIMED, "paused").ends_with(0).does_not_say("slow task");
+    explore(&TIMED, "paused -v").ends_with(0).does_not_say("slow task");
 }
 
 #[test]

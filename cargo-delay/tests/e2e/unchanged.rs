@@ -29,7 +29,7 @@ fn explore(samples: &str, words: &str) -> Outcome {
 #[test]
 fn what_passes_on_tokio_passes_in_the_simulator() {
     SERVICE.cargo_test(&[], &["--lib", "--", "correct::", "bugs::"]).ends_with(0);
-    explore("100", "correct::")
+    explore("100", "correct:: -v")
         .ends_with(0)
         .does_not_say("not explored")
         .does_not_say("warning")

@@ -3,19 +3,20 @@
 //! Precedence: flag (through the request) > `DELAY_*` variable > attribute > default. For `inconclusive` the attribute comes
 //! first, as with lints.
 
-use super::{Inconclusive, checkpoint, checkpoint::Place, test::milliseconds};
+use super::{Inconclusive, checkpoint, checkpoint::Place};
 use delay_core::live::Options;
 use delay_formats::{
-    limits, numbers,
-    protocol::{ErrorKind, INCONCLUSIVE, JOBS_MAX, MODES, Overrides, REDUCTIONS, shard},
+    limits,
+    protocol::{ErrorKind, Overrides, REDUCTIONS},
     settings::{
         Algorithm, Cache, Clocks, ConfigError, Delta, End, Execution, Fingerprints, Granularity, Inputs, Limits,
         Panics, Plan, Reduction, Settings, Shard, Waiting, either,
         fault::{Faults, Time},
         splits::Splits,
     },
+    variables,
 };
-use std::{env, str::FromStr, thread, time::Duration};
+use std::{env, thread, time::Duration};
 
 /// What a test expects of itself.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Hash, Default)]
@@ -181,7 +182,7 @@ impl Resolved {
     /// A variable or flag with a value that cannot be, with what is allowed.
     pub(super) fn new(config: Config, overrides: &Overrides) -> Result<Self, ConfigError> {
         let mut resolved = Self::as_written(config.explorer, config)?;
-        let variables = from_env()?;
+        let variables = Overrides { processes: processes(), ..variables::read_all()? };
         resolved.apply(&variables)?;
         resolved.apply(overrides)?;
         let level = overrides.inconclusive.as_deref().or(variables.inconclusive.as_deref());
@@ -345,51 +346,8 @@ pub(super) fn unknown_variables() -> Vec<String> {
     unknown
 }
 
-/// What a variable holds; an empty one is not set.
-pub(super) fn variable(name: &str) -> Option<String> {
-    env::var(name).ok().filter(|value| !value.is_empty())
-}
-
-fn from_env() -> Result<Overrides, ConfigError> {
-    let time = |name: &str| {
-        let expected = "a time such as \"500ms\", \"10s\", \"5m\" or \"1h\"";
-        parsed(name, expected, |text| parse_duration(text).map(milliseconds))
-    };
-    let switch = |text: &str| matches!(text, "0" | "1").then_some(text == "1");
-    Ok(Overrides {
-        explorer: variable("DELAY_EXPLORER"),
-        mode: word("DELAY_MODE", &MODES)?,
-        reduction: word("DELAY_REDUCTION", &REDUCTIONS)?,
-        max_delays: number("DELAY_MAX_DELAYS", 0, u64::from(u32::MAX))?,
-        seed: number("DELAY_SEED", 0, u64::MAX)?,
-        budget_ms: time("DELAY_BUDGET")?,
-        samples: number("DELAY_SAMPLES", 1, u64::MAX)?,
-        max_states: number("DELAY_MAX_STATES", 1, u64::MAX)?,
-        max_cache: size("DELAY_MAX_CACHE")?,
-        max_memory: size("DELAY_MAX_MEMORY")?,
-        processes: processes(),
-        fingerprints: number("DELAY_FINGERPRINTS", 0, u64::from(u32::MAX))?,
-        max_steps: number("DELAY_MAX_STEPS", 1, u64::from(u32::MAX))?,
-        jobs: number("DELAY_JOBS", 1, u64::from(JOBS_MAX))?,
-        shard: parsed("DELAY_SHARD", shard::EXPECTED, |text| text.parse().ok())?,
-        checkpoint: variable("DELAY_CHECKPOINT"),
-        checkpoint_every_ms: time("DELAY_CHECKPOINT_EVERY")?,
-        resume: parsed("DELAY_RESUME", "1 to go on from a checkpoint, or 0", switch)?,
-        inconclusive: word("DELAY_INCONCLUSIVE", &INCONCLUSIVE)?,
-    })
-}
-
-fn size(name: &str) -> Result<Option<u64>, ConfigError> {
-    parsed(name, "a size such as \"64KiB\", \"512MiB\" or \"2GiB\"", numbers::parse_bytes)
-}
-
-/// The value of a variable, if it is set.
-fn parsed<T>(name: &str, expected: &str, parse: impl Fn(&str) -> Option<T>) -> Result<Option<T>, ConfigError> {
-    variable(name).map(|text| parse(&text).ok_or_else(|| ConfigError::new(name, &text, expected))).transpose()
-}
-
 fn processes() -> Option<u32> {
-    variable("NEXTEST").map(|_| nextest_processes(variable("NEXTEST_TEST_THREADS").as_deref()))
+    variables::text("NEXTEST").map(|_| nextest_processes(variables::text("NEXTEST_TEST_THREADS").as_deref()))
 }
 
 /// How many tests nextest runs at a time. A negative number counts back from the number of cores, which is its default.
@@ -399,52 +357,10 @@ fn nextest_processes(test_threads: Option<&str>) -> u32 {
     if threads > 0 { threads.unsigned_abs() } else { cores.saturating_add_signed(threads).max(1) }
 }
 
-fn word(name: &str, words: &[&str]) -> Result<Option<String>, ConfigError> {
-    parsed(name, &either(words), |text| words.contains(&text).then(|| text.to_owned()))
-}
-
-fn number<N: FromStr + TryInto<u64> + Copy>(name: &str, least: u64, most: u64) -> Result<Option<N>, ConfigError> {
-    variable(name).map(|text| parse_number(name, &text, least, most)).transpose()
-}
-
-fn parse_number<N>(name: &str, text: &str, least: u64, most: u64) -> Result<N, ConfigError>
-where
-    N: FromStr + TryInto<u64> + Copy,
-{
-    let is_within = |number: &N| (*number).try_into().is_ok_and(|number| (least..=most).contains(&number));
-    let number = text.replace('_', "").parse().ok().filter(is_within);
-    let to = if most == u64::MAX { "or more".to_owned() } else { format!("to {most}") };
-    number.ok_or_else(|| ConfigError::new(name, text, &format!("a whole number, {least} {to}")))
-}
-
-/// A time such as `500ms`, `10s`, `5m` or `1h`.
-pub fn parse_duration(text: &str) -> Option<Duration> {
-    let digits = text.trim().find(|c: char| !c.is_ascii_digit())?;
-    let (number, unit) = text.trim().split_at(digits);
-    let number: u64 = number.parse().ok()?;
-    let unit = match unit.trim() {
-        "ms" => 1,
-        "s" => 1_000,
-        "m" => 60_000,
-        "h" => 3_600_000,
-        _ => return None,
-    };
-    number.checked_mul(unit).map(Duration::from_millis)
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn times_have_a_unit() {
-        assert_eq!(parse_duration("500ms"), Some(Duration::from_millis(500)));
-        assert_eq!(parse_duration("10s"), Some(Duration::from_secs(10)));
-        assert_eq!(parse_duration("2 m"), Some(Duration::from_mins(2)));
-        for bad in ["", "10", "s", "-1s", "1.5s", "1d", "99999999999999999999h"] {
-            assert_eq!(parse_duration(bad), None, "{bad}");
-        }
-    }
+    use delay_formats::protocol::MODES;
 
     #[test]
     fn a_flag_wins_over_the_attribute() {
@@ -477,12 +393,6 @@ mod tests {
     fn a_variable_takes_what_its_flag_takes() {
         assert_eq!(MODES.map(|name| name.parse::<Algorithm>().unwrap()), Algorithm::ALL);
         assert_eq!(REDUCTIONS, Reduction::ALL.map(Reduction::name));
-        let jobs = |text| parse_number::<u32>("DELAY_JOBS", text, 1, 1024).map_err(|error| error.to_string());
-        assert_eq!((jobs("1"), jobs("1_024")), (Ok(1), Ok(1024)));
-        for bad in ["0", "1025", "-1", "two", ""] {
-            let text = format!("DELAY_JOBS is \"{bad}\", expected a whole number, 1 to 1024");
-            assert_eq!(jobs(bad), Err(text));
-        }
     }
 
     #[test]

@@ -34,7 +34,7 @@ mod warn;
 pub use checker::Checker;
 use checkpoint::Checkpoint;
 use config::Resolved;
-pub use config::{Expect, Flavor, parse_duration};
+pub use config::{Expect, Flavor};
 use delay_core::{
     explorer::Explorer,
     live::{

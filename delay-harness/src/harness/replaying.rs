@@ -1,9 +1,7 @@
 //! Replays one trace for a person: at the request of `cargo delay replay`, or of the variable `DELAY_REPLAY`.
 
 use super::{
-    Expect, Failure, Resolved,
-    config::variable,
-    failure,
+    Expect, Failure, Resolved, failure,
     schedule::{Table, columns},
     session::Shown,
     test::{Ended, Run, finished},
@@ -12,6 +10,7 @@ use crate::replay::{self, Replayed};
 use delay_formats::{
     protocol::{ATTACHED_ENV, ErrorKind, Event, ReplayOutcome, Replayed as ReplayedEvent, Verdict as VerdictEvent},
     trace::{TestName, Trace, Verdict, pin},
+    variables,
 };
 use std::path::{Path, PathBuf};
 
@@ -43,8 +42,8 @@ impl Run<'_, '_> {
 
     /// Does what `DELAY_REPLAY` asks for. `None` if the test is to search as usual.
     pub(super) fn replay_by_variable(&self, resolved: &Resolved) -> Option<Ended> {
-        let Some(value) = variable("DELAY_REPLAY") else {
-            if variable("DELAY_STOP_AT").is_some() {
+        let Some(value) = variables::text("DELAY_REPLAY") else {
+            if variables::text("DELAY_STOP_AT").is_some() {
                 self.warn("DELAY_STOP_AT has no effect without DELAY_REPLAY".to_owned());
             }
             return None;
@@ -56,7 +55,7 @@ impl Run<'_, '_> {
             Ok(trace) => Some(trace).filter(|trace| self.is_called(&trace.test))?,
             Err(error) => return invalid(error.to_string()),
         };
-        let stop = variable("DELAY_STOP_AT");
+        let stop = variables::text("DELAY_STOP_AT");
         let now = match self.show(resolved, &trace, &stop.clone().map_or(Shown::Once, Shown::Until)) {
             Ok(now) => now,
             Err(message) => return invalid(message),
@@ -64,7 +63,7 @@ impl Run<'_, '_> {
         let closest = now.closest();
         if stop.is_none() {
             self.say(&report(closest));
-        } else if variable(ATTACHED_ENV).is_some() {
+        } else if variables::text(ATTACHED_ENV).is_some() {
             let (outcome, seen) = compare(&trace, &now);
             let (how, code) = match outcome {
                 ReplayOutcome::AsRecorded => ("as recorded", 0),

@@ -22,8 +22,10 @@ use delay_explorers::{
 };
 use delay_formats::{
     settings::{Cache, Limits, Mode, Settings},
+    shrink::remove_unneeded,
     verdict::{Conclusion, Deviation, Finding, Stop, Violation},
 };
+use std::convert::Infallible;
 
 /// States the exact search for fewer delays may visit; a count, so that the result is the same on every machine that has the time.
 const STATES_MAX: u64 = 20_000;
@@ -91,19 +93,9 @@ impl Smaller<'_, '_> {
 
     /// Leaves out deviations, ever fewer at a time.
     fn drop_deviations(&mut self) {
-        let mut chunk = self.best.deviations.len();
-        while chunk > 0 {
-            let mut at = 0;
-            while at < self.best.deviations.len() {
-                let mut fewer = self.best.deviations.clone();
-                fewer.drain(at..(at + chunk).min(fewer.len()));
-                match self.attempt(&fewer) {
-                    Some(found) => self.best = found,
-                    None => at += chunk,
-                }
-            }
-            chunk /= 2;
-        }
+        let Ok(_) = remove_unneeded(self.best.deviations.clone(), |fewer| {
+            Ok::<_, Infallible>(self.attempt(fewer).map(|found| self.best = found).is_some())
+        });
     }
 
     /// Spends fewer delays at each deviation.

@@ -124,3 +124,107 @@ impl Races {
         }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::wire::mix;
+    use std::collections::BTreeSet;
+
+    #[derive(Clone, Copy, Debug)]
+    enum Step {
+        Access {
+            address: usize,
+            usage: Use,
+        },
+        /// The process wakes another, which orders the past of the waker before the future of the other.
+        Wake(u32),
+    }
+
+    /// The indices of the steps that the detector reports. Each step comes with its process.
+    fn detected(steps: &[(u32, Step)]) -> BTreeSet<usize> {
+        let (mut races, mut pasts, mut found) = (Races::default(), [Past::default(); 2 * SLOTS], BTreeSet::new());
+        for (index, &(process, step)) in steps.iter().enumerate() {
+            let (moment, past) = (Moment { step: index as u32 + 1, process }, pasts[process as usize]);
+            match step {
+                Step::Wake(other) => pasts[other as usize].follow(moment, past),
+                Step::Access { address, usage } => {
+                    races.check(address, usage, process, &past, |entry| assert!(found.insert(entry as usize)));
+                    races.keep(address, usage, moment, index as u32);
+                }
+            }
+        }
+        found
+    }
+
+    /// The same by the definition, with the whole set of steps that happen before each step.
+    fn racing(steps: &[(u32, Step)]) -> BTreeSet<usize> {
+        let (mut before, mut found) = (vec![BTreeSet::new(); 2 * SLOTS], BTreeSet::new());
+        for (index, &(process, step)) in steps.iter().enumerate() {
+            before[process as usize].insert(index);
+            let past = before[process as usize].clone();
+            match step {
+                Step::Wake(other) => before[other as usize].extend(past),
+                Step::Access { address, usage } => found.extend((0..index).filter(|earlier| {
+                    let Step::Access { address: theirs, usage: their_usage } = steps[*earlier].1 else { return false };
+                    theirs == address && [usage, their_usage].contains(&Use::Write) && !past.contains(earlier)
+                })),
+            }
+        }
+        found
+    }
+
+    fn random_steps(seed: u64, processes: &[u32]) -> Vec<(u32, Step)> {
+        let step = |index| {
+            let draw = |salt, limit: usize| mix(mix(seed, index), salt) as usize % limit;
+            let step = match draw(0, 2) {
+                0 => Step::Wake(processes[draw(1, processes.len())]),
+                _ => Step::Access { address: draw(2, 3), usage: [Use::Read, Use::Write][draw(3, 2)] },
+            };
+            (processes[draw(4, processes.len())], step)
+        };
+        (0..30).map(step).collect()
+    }
+
+    #[test]
+    fn the_races_are_those_of_happens_before() {
+        for seed in 0..500 {
+            let steps = random_steps(seed, &[0, 1, 2, 3]);
+            assert_eq!(detected(&steps), racing(&steps), "{steps:?}");
+        }
+    }
+
+    #[test]
+    fn processes_that_share_a_slot_lose_orders_and_never_a_race() {
+        let mut extra = 0;
+        for seed in 0..500 {
+            let steps = random_steps(seed, &[1, 2, SLOTS as u32 + 1, SLOTS as u32 + 2]);
+            let (detected, racing) = (detected(&steps), racing(&steps));
+            assert!(detected.is_superset(&racing), "{steps:?}");
+            extra += detected.len() - racing.len();
+        }
+        assert!(extra > 0, "the slots were never shared");
+    }
+
+    #[test]
+    fn changes_of_a_reference_count_race_only_with_other_uses() {
+        let [count, write] = [Use::Count, Use::Write].map(|usage| Step::Access { address: 8, usage });
+        assert_eq!(detected(&[(1, count), (2, count)]), BTreeSet::new());
+        assert_eq!(detected(&[(1, count), (1, count), (2, write)]), BTreeSet::from([1]));
+    }
+
+    #[test]
+    fn a_read_counts_as_a_write_if_the_value_changes_unseen() {
+        for (second_value, has_all_waited, is_race) in [(0, false, false), (1, false, true), (1, true, false)] {
+            let (mut races, mut found) = (Races::default(), false);
+            races.see(8, Some(0));
+            races.keep(8, Use::Read, Moment { step: 1, process: 1 }, 0);
+            if has_all_waited {
+                races.settle();
+            }
+            races.see(8, Some(second_value));
+            races.check(8, Use::Read, 2, &Past::default(), |_| found = true);
+            assert_eq!(found, is_race);
+        }
+    }
+}

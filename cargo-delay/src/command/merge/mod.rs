@@ -4,31 +4,30 @@
 //! out; what one of them found stands, whatever the others say.
 
 mod partitions;
+mod parts;
 
 use super::verbosity;
 use crate::{
-    build::TestBinary,
+    binary::TestBinary,
     cli::{MergeArgs, OutputArgs},
     discover::Test,
-    error::Error,
+    error::{Error, ReportError},
     exit_code::Code,
     export::Export,
     outcome::{End, Leave, Status, Story, TestRun},
     report::{Report, progress::Meter, terminal::Terminal},
     run::RunEvent,
-    saved_report::{ReportError, SavedReport, SavedTest},
+    saved_report::{SavedReport, SavedTest},
 };
 use delay_formats::{
     coverage::Doubt,
     protocol::{Covered, ErrorKind, Finished, Kind, Shard, TestRecord, Verdict},
 };
+use parts::{Read, each_once};
 use std::{collections::BTreeMap, path::PathBuf, sync::Arc, time::Duration};
 
 /// Where the settings say that a test expects a failure.
 const EXPECT: &str = "expect";
-
-/// A report and where it came from.
-type Read = (PathBuf, SavedReport);
 
 /// Puts the reports named on the command line together.
 pub(crate) fn merge(arguments: &MergeArgs, output: &OutputArgs) -> Result<Code, Error> {
@@ -98,20 +97,6 @@ fn fit(reports: &[Read]) -> Result<(), String> {
         }
     }
     each_once("shard", reports.iter().map(|(path, report)| (report.part(), path)))
-}
-
-/// Whether each part of a run is there, and only once. All are out of the same number.
-fn each_once<'a>(word: &str, parts: impl Iterator<Item = (Shard, &'a PathBuf)>) -> Result<(), String> {
-    let (mut paths, mut of) = (BTreeMap::new(), 0);
-    for (part, path) in parts {
-        of = part.of();
-        if let Some(other) = paths.insert(part.number(), path) {
-            return Err(format!("{word} {part} is there twice: {} and {}", other.display(), path.display()));
-        }
-    }
-    let missing: Vec<String> =
-        (1..=of).filter(|number| !paths.contains_key(number)).take(10).map(|number| format!("{number}/{of}")).collect();
-    if missing.is_empty() { Ok(()) } else { Err(format!("no report of {word} {}", missing.join(", "))) }
 }
 
 /// A setting that two shards of a test do not agree on.

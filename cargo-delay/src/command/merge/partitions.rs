@@ -1,6 +1,6 @@
 //! `cargo delay merge` for the partitions of one run: each test is in one report, and stays as that has it.
 
-use super::{Read, each_once};
+use super::parts::{Read, each_once};
 use crate::{
     outcome::{End, Leave, Status, Story, TestRun},
     saved_report::SavedTest,

@@ -2,7 +2,7 @@
 //!
 //! That libc's calls arrive shows only in an execution, and each one says so.
 
-use super::LIBRARY;
+use super::rustc::LIBRARY;
 use crate::unchanged::code_map::{self, Function};
 use object::{Object as _, ObjectSection as _};
 

@@ -2,7 +2,7 @@
 //!
 //! A second process does that if this one is killed, and the next run if both are.
 
-use super::{patch::OLDEST_MINOR, write};
+use super::{files::write, patch::OLDEST_MINOR};
 use crate::{cargo_args::CargoArgs, error::Error, interrupt::Interrupt, workspace::cargo};
 use serde::{Deserialize, Serialize};
 use std::{
@@ -15,7 +15,7 @@ use std::{
 };
 
 /// Holds [`Files`] as JSON.
-pub(in crate::unchanged) const GUARD_ENV: &str = "CARGO_DELAY_LOCKFILE";
+pub(crate) const GUARD_ENV: &str = "CARGO_DELAY_LOCKFILE";
 
 #[derive(Serialize, Deserialize)]
 struct Files {
@@ -35,7 +35,7 @@ pub(super) struct Lockfile {
 }
 
 /// Waits for the end of the process that has started this one, and of its calls of cargo.
-pub(in crate::unchanged) fn guard(files: &str) -> io::Result<ExitCode> {
+pub(crate) fn guard(files: &str) -> io::Result<ExitCode> {
     let files: Files = serde_json::from_str(files)?;
     io::copy(&mut io::stdin(), &mut io::sink())?;
     // Cargo may have written the file when nobody was left to note that.

@@ -1,19 +1,24 @@
 //! Builds the simulator, and the user's tests against it, in a target directory of their own.
 
 pub(super) mod check;
-pub(super) mod lockfile;
+mod dep_info;
+pub(super) mod files;
+pub(crate) mod lockfile;
 mod patch;
-pub(super) mod rustc;
+pub(crate) mod rustc;
 
 use crate::{
-    build::{self, TestBinary},
+    binary::TestBinary,
+    build,
     cargo_args::CargoArgs,
     cli::OutputArgs,
     error::Error,
     instrument::FRAME_POINTERS,
     workspace::{Workspace, cargo},
 };
+use files::{lock_build, write};
 use lockfile::Lockfile;
+use rustc::{DIRECTORY_ENV, LIBRARY};
 use std::{
     env,
     ffi::OsString,
@@ -23,14 +28,13 @@ use std::{
     process::Command,
 };
 
-/// Tells this program that cargo calls it as rustc, and where the simulator is.
-pub(super) const DIRECTORY_ENV: &str = "CARGO_DELAY_RUSTC";
-
 const TARGETS: [&str; 2] = ["x86_64-unknown-linux-gnu", "aarch64-unknown-linux-gnu"];
-const LIBRARY: &str = "libdelay_sim.so";
+
+/// The simulator is compiled by the user's toolchain, and may use all that this command does.
+const RUST_VERSION: &str = env!("CARGO_PKG_RUST_VERSION");
 
 const MANIFEST: &str = r#"
-package = { name = "delay-sim", version = "0.0.0", edition = "2024", rust-version = "1.88" }
+package = { name = "delay-sim", version = "0.0.0", edition = "2024" }
 lib.crate-type = ["cdylib"]
 features = { default = ["simulator"], simulator = [] }
 dependencies.libc = "0.2.150"
@@ -67,6 +71,7 @@ pub(super) fn build(
     let mut command = build::command(packages, &arguments.building_for(target, &directory.join("build")), output);
     command.env("RUSTC_WRAPPER", env::current_exe().map_err(unusable)?).env(DIRECTORY_ENV, &directory);
     command.env(rustc::WRAPPER_ENV, workspace.config.rustc_wrapper.clone().unwrap_or_default());
+    command.env(rustc::HOST_FLAGS_ENV, workspace.config.host_rustflags.join(rustc::FLAG_SEPARATOR));
     // A `build.build-dir` would mix these artifacts with ordinary ones.
     command.env("CARGO_BUILD_BUILD_DIR", directory.join("build"));
     let mut binaries = build::binaries(workspace, &build::run_cargo(command)?, arguments, |_| true);
@@ -79,29 +84,11 @@ pub(super) fn build(
     Ok((binaries, lockfile.replaced_tokio.clone()))
 }
 
-/// Makes a directory for a build through a wrapper, anew if its stamp has changed. Returns the lock that keeps other runs out.
-pub(crate) fn lock_build(targets: &Path, directory: &Path, stamp: &str) -> io::Result<File> {
-    if !targets.exists() {
-        write(&targets.join(".gitignore"), b"*\n")?;
-    }
-    fs::create_dir_all(directory)?;
-    let lock = File::create(directory.join("lock"))?;
-    if lock.try_lock().is_err() {
-        eprintln!("    Blocking waiting for another `cargo delay` to finish its build");
-        lock.lock()?;
-    }
-    // Cargo does not notice that a wrapper has changed.
-    if fs::read_to_string(directory.join("stamp")).is_ok_and(|old| old != stamp) && directory.join("build").exists() {
-        fs::remove_dir_all(directory.join("build"))?;
-    }
-    write(&directory.join("stamp"), stamp.as_bytes())?;
-    Ok(lock)
-}
-
 /// Writes the simulator's sources, and returns that lock.
 fn prepare(targets: &Path, directory: &Path) -> io::Result<File> {
     // Binaries name the simulator by its path.
-    let stamp = format!("{}\n{:?}\n{}", directory.display(), rustc::flags(directory), patch::stamp());
+    let stamp =
+        format!("{}\n{}\n{:?}\n{}", rustc::REVISION, directory.display(), rustc::flags(directory), patch::stamp());
     let lock = lock_build(targets, directory, &stamp)?;
     write(&directory.join("sim/Cargo.toml"), MANIFEST.as_bytes())?;
     for (path, text) in delay_sim::SOURCES {
@@ -128,14 +115,21 @@ fn build_simulator(directory: &Path, target: &str, arguments: &CargoArgs) -> Res
         let mut fetch = command("fetch", place.as_ref());
         fetch.envs(is_offline.then_some(("CARGO_NET_OFFLINE", "true"))).output().is_ok_and(|done| done.status.success())
     };
-    let (_, place) =
-        [(true, "."), (true, "/"), (false, "."), (false, "/")].into_iter().find(has_libc).unwrap_or((false, "."));
-    let mut build = command("build", place.as_ref());
+    let source = [(true, "."), (true, "/"), (false, "."), (false, "/")].into_iter().find(has_libc);
+    let mut build = command("build", source.map_or(".", |(_, place)| place).as_ref());
     build.args(["--release", "--target", target]).env("CARGO_ENCODED_RUSTFLAGS", FRAME_POINTERS);
-    if !build.status().map_err(failed)?.success() {
-        eprintln!(
-            "error: the simulator did not build. It needs the crate libc, from the project's sources or from crates.io"
-        );
+    let built = build.output().map_err(failed)?;
+    if !built.status.success() {
+        let messages = String::from_utf8_lossy(&built.stderr);
+        match too_old_compiler() {
+            Some(version) => eprintln!(
+                "error: the simulator needs Rust {RUST_VERSION} or newer, and this project is built with {version}"
+            ),
+            None if source.is_none() => eprintln!(
+                "{messages}error: the simulator did not build. It needs the crate libc, from the project's sources or from crates.io"
+            ),
+            None => eprintln!("{messages}error: the simulator did not build"),
+        }
         return Err(Error::BuildFailed);
     }
     let path = directory.join("sim/target").join(target).join("release").join(LIBRARY);
@@ -144,13 +138,9 @@ fn build_simulator(directory: &Path, target: &str, arguments: &CargoArgs) -> Res
         .map_err(|error| Error::File { path, error })
 }
 
-/// Replaces a file at once, and leaves it alone if nothing changes: cargo goes by its time.
-pub(crate) fn write(path: &Path, bytes: &[u8]) -> io::Result<()> {
-    if fs::read(path).is_ok_and(|old| old == bytes) {
-        return Ok(());
-    }
-    let mut file = delay_formats::trace::temporary::beside(path)?;
-    io::Write::write_all(&mut file, bytes)?;
-    file.persist(path)?;
-    Ok(())
+/// The version of the project's compiler, if that is older than [`RUST_VERSION`].
+fn too_old_compiler() -> Option<String> {
+    let version = cargo_config2::Config::load().ok()?.rustc_version().ok()?;
+    let needed_minor: u32 = RUST_VERSION.split('.').nth(1)?.parse().ok()?;
+    (version.minor < needed_minor).then(|| format!("{}.{}", version.major, version.minor))
 }

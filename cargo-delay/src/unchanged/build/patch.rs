@@ -1,10 +1,6 @@
 //! Copies tokio's sources from the user's machine and adds a module of hooks, which a few of its functions call first.
 
-use std::{
-    fs::{self, File},
-    io,
-    path::Path,
-};
+use std::{fs, io, path::Path};
 
 /// tokio 1.32 is the oldest version that the hooks are known to fit.
 pub(super) const OLDEST_MINOR: u32 = 32;
@@ -146,8 +142,7 @@ fn unknown(what: &str) -> io::Error {
 fn copy(from: &Path, to: &Path, below: &Path, hooks: &[Hook]) -> io::Result<()> {
     for entry in fs::read_dir(from.join(below))? {
         let file = below.join(entry?.file_name());
-        let metadata = fs::metadata(from.join(&file))?;
-        if metadata.is_dir() {
+        if fs::metadata(from.join(&file))?.is_dir() {
             copy(from, to, &file, hooks)?;
             continue;
         }
@@ -157,9 +152,7 @@ fn copy(from: &Path, to: &Path, below: &Path, hooks: &[Hook]) -> io::Result<()> 
                 if let At::Count(part) = at { format!("{};", text.matches(part).count()) } else { String::new() };
             text.insert_str(at.offset(&text)?, &format!("{addition}{count}"));
         }
-        super::write(&to.join(&file), text.as_bytes())?;
-        // Cargo would build again for a source that is newer than the start of its compilation.
-        File::open(to.join(&file))?.set_modified(metadata.modified()?)?;
+        super::files::write(&to.join(&file), text.as_bytes())?;
     }
     Ok(())
 }

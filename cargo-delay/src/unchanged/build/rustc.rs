@@ -2,9 +2,11 @@
 //!
 //! Cargo resolves and sees the same packages as always, so features, vendoring and `--locked` need no care. Only a tokio that is too old
 //! for the hooks is updated first, in `lockfile.rs`.
-//! It watches the copy, so it does not see edits to a tokio that is a path dependency.
 
-use super::{LIBRARY, patch};
+use super::{
+    dep_info::{self, Correction},
+    patch,
+};
 use crate::instrument::{HOOKED, READABLE};
 use std::{
     env,
@@ -13,6 +15,19 @@ use std::{
     path::{Path, PathBuf},
     process::{Command, ExitCode},
 };
+
+/// Tells this program that cargo calls it as rustc, and where the simulator is.
+pub(crate) const DIRECTORY_ENV: &str = "CARGO_DELAY_RUSTC";
+
+/// Holds the user's `rustflags`. Cargo keeps them from build scripts and macros because of the `--target` that we add.
+pub(super) const HOST_FLAGS_ENV: &str = "CARGO_DELAY_HOST_RUSTFLAGS";
+pub(super) const FLAG_SEPARATOR: &str = "\x1f";
+
+/// The file of the simulator.
+pub(super) const LIBRARY: &str = "libdelay_sim.so";
+
+/// Raise this when the wrapper builds differently with the same flags and hooks, so that earlier builds are discarded.
+pub(super) const REVISION: u32 = 2;
 
 /// From this minor version on, the multi-threaded runtime needs no further dependency, so it can be turned on here.
 const SELF_CONTAINED_MINOR: u32 = 39;
@@ -38,8 +53,26 @@ pub(crate) fn value<'a>(words: &'a [OsString], flag: &str) -> Option<&'a str> {
     words.windows(2).find(|pair| pair[0] == flag)?[1].to_str()
 }
 
-/// Puts a copy with hooks in the place of the sources, if they are tokio's.
-fn add_hooks(words: &mut Vec<OsString>, directory: &Path, is_under_test: bool) -> io::Result<()> {
+/// The value of the last `-C NAME=VALUE`, which is the one that counts. A flag without a value gives an empty text.
+fn codegen_option<'a>(words: &'a [OsString], name: &str) -> Option<&'a str> {
+    let option = |pair: &'a [OsString]| match (pair[0].to_str()?, pair[1].to_str()?) {
+        ("-C" | "--codegen", option) => Some(option),
+        (_, "-O") => Some("opt-level=3"),
+        (_, word) => word.strip_prefix("-C").or_else(|| word.strip_prefix("--codegen=")),
+    };
+    let mut options = words.windows(2).filter_map(option).map(|option| option.split_once('=').unwrap_or((option, "")));
+    options.rfind(|(key, _)| key.replace('_', "-") == name).map(|(_, value)| value)
+}
+
+/// Where rustc tells cargo which files it has read. `None` if the call only asks the compiler something.
+fn dep_info_file(words: &[OsString]) -> Option<PathBuf> {
+    let (name, suffix) = (value(words, "--crate-name")?, codegen_option(words, "extra-filename").unwrap_or_default());
+    let is_emitted = words.iter().any(|word| word.to_string_lossy().starts_with("--emit=dep-info"));
+    is_emitted.then_some(Path::new(value(words, "--out-dir")?).join(format!("{name}{suffix}.d")))
+}
+
+/// Puts a copy with hooks in the place of the sources, if they are tokio's. Returns the original directory and the copy.
+fn add_hooks(words: &mut Vec<OsString>, directory: &Path, is_under_test: bool) -> io::Result<Option<[PathBuf; 2]>> {
     let name = value(words, "--crate-name").unwrap_or_default().to_owned();
     let [major, minor] =
         ["MAJOR", "MINOR"].map(|part| env::var(format!("CARGO_PKG_VERSION_{part}")).ok()?.parse::<u32>().ok());
@@ -55,16 +88,32 @@ fn add_hooks(words: &mut Vec<OsString>, directory: &Path, is_under_test: bool) -
             (patch::TOKIO, "patched")
         }
         ("tokio_macros", Some(2..), _) => (patch::MACROS, "patched"),
-        _ => return Ok(()),
+        _ => return Ok(None),
     };
-    if let Some(root) = words.iter_mut().find(|word| Path::new(word).ends_with("src/lib.rs")) {
-        let package = format!("{name}-{}", env::var("CARGO_PKG_VERSION").unwrap_or_default());
-        let copy = directory.join("build").join(copy).join(&package).join("src");
-        patch::apply(&PathBuf::from(&root).with_file_name(""), &copy, hooks)
-            .map_err(|error| io::Error::other(format!("cannot add delay's hooks to a copy of {package}: {error}")))?;
-        *root = copy.join("lib.rs").into();
+    let Some(root) = words.iter_mut().find(|word| Path::new(word).ends_with("src/lib.rs")) else { return Ok(None) };
+    let package = format!("{name}-{}", env::var("CARGO_PKG_VERSION").unwrap_or_default());
+    let (original, copy) =
+        (Path::new(root).with_file_name(""), directory.join("build").join(copy).join(&package).join("src"));
+    patch::apply(&original, &copy, hooks)
+        .map_err(|error| io::Error::other(format!("cannot add delay's hooks to a copy of {package}: {error}")))?;
+    *root = copy.join("lib.rs").into();
+    Ok(Some([original, copy]))
+}
+
+/// Builds an rlib beside each `dylib`, and links that instead. The simulator knows only the code in the test binary itself.
+fn link_statically(words: &mut Vec<OsString>) {
+    let has_type = |kind: &str| words.windows(2).any(|pair| pair[0] == "--crate-type" && pair[1] == kind);
+    if has_type("dylib") && !has_type("rlib") && !has_type("lib") {
+        words.push("--crate-type=rlib".into());
     }
-    Ok(())
+    for at in 1..words.len() {
+        let library = words[at].to_str().and_then(|word| word.strip_suffix(".so")?.split_once('='));
+        if let Some((name, stem)) = library.filter(|_| words[at - 1] == "--extern")
+            && Path::new(&format!("{stem}.rlib")).exists()
+        {
+            words[at] = format!("{name}={stem}.rlib").into();
+        }
+    }
 }
 
 fn instrument(words: &mut Vec<OsString>, directory: &Path) {
@@ -73,7 +122,8 @@ fn instrument(words: &mut Vec<OsString>, directory: &Path) {
     // Inlined into the runtime, a task's code would count as tokio's and get no delays. Other dependencies stay optimised.
     if is_local || value(words, "--crate-name") == Some("tokio") || has(words, "/libtokio-") {
         // Assertions are on by default without optimisation. A flag of the profile still wins.
-        if has(words, "opt-level=") && !has(words, "debug-assertions") {
+        let is_optimised = codegen_option(words, "opt-level").is_some_and(|level| level != "0");
+        if is_optimised && codegen_option(words, "debug-assertions").is_none() {
             words.push("-Cdebug-assertions=off".into());
         }
         words.push("-Copt-level=0".into());
@@ -82,20 +132,29 @@ fn instrument(words: &mut Vec<OsString>, directory: &Path) {
     if !(is_local && has(words, "debuginfo=2")) {
         words.push("-Cdebuginfo=line-tables-only".into());
     }
+    link_statically(words);
     words.extend(flags(directory).into_iter().map(Into::into));
 }
 
 /// The arguments of this process are the compiler, perhaps behind a wrapper for the workspace, and its own.
-pub(in crate::unchanged) fn compile(directory: &Path) -> io::Result<ExitCode> {
+pub(crate) fn compile(directory: &Path) -> io::Result<ExitCode> {
     let mut words = compiler_words();
-    let is_under_test = value(&words, "--target").is_some();
-    if value(&words, "--crate-type").is_some_and(|kind| kind != "bin") {
-        add_hooks(&mut words, directory, is_under_test)?;
-    }
+    let (is_under_test, dep_info) = (value(&words, "--target").is_some(), dep_info_file(&words));
+    let is_library = value(&words, "--crate-type").is_some_and(|kind| kind != "bin");
+    let copied = if is_library { add_hooks(&mut words, directory, is_under_test)? } else { None };
+    let mut corrections: Vec<_> = copied.iter().map(|[original, copy]| Correction::Copied { original, copy }).collect();
+    let host_flags = env::var(HOST_FLAGS_ENV).unwrap_or_default();
     if is_under_test {
         instrument(&mut words, directory);
+    } else if dep_info.is_some() {
+        words.extend(host_flags.split_terminator(FLAG_SEPARATOR).map(Into::into));
+        corrections.push(Correction::Variable { name: HOST_FLAGS_ENV, value: &host_flags });
     }
-    run_compiler(&words)
+    let code = run_compiler(&words)?;
+    if let Some(file) = dep_info {
+        corrections.iter().try_for_each(|correction| dep_info::correct(&file, correction))?;
+    }
+    Ok(code)
 }
 
 /// The call that cargo has meant, behind the user's own wrapper.
@@ -109,4 +168,27 @@ pub(crate) fn run_compiler(words: &[OsString]) -> io::Result<ExitCode> {
     let status = Command::new(program).args(arguments).status();
     let status = status.map_err(|error| io::Error::other(format!("cannot run {}: {error}", program.display())))?;
     Ok(if status.success() { ExitCode::SUCCESS } else { ExitCode::FAILURE })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_last_flags_decide_about_assertions() {
+        for (flags, turns_off) in [
+            ("", false),
+            ("-C opt-level=3", true),
+            ("-O", true),
+            ("-Copt-level=0", false),
+            ("-C opt-level=3 --codegen opt_level=0", false),
+            ("-C opt-level=0 -Copt-level=s", true),
+            ("-C opt-level=3 -C debug-assertions", false),
+            ("-C opt-level=3 --cfg feature=debug-assertions", true),
+        ] {
+            let mut words: Vec<OsString> = format!("rustc {flags}").split_whitespace().map(Into::into).collect();
+            instrument(&mut words, Path::new("sim"));
+            assert_eq!(words.contains(&"-Cdebug-assertions=off".into()), turns_off, "{flags}");
+        }
+    }
 }

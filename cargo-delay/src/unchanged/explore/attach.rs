@@ -2,8 +2,13 @@
 //!
 //! A schedule repeats, so stepping reads an execution that has run already. Only a debugger gets a live one.
 
-use super::{Session, execution::Execution, server, story::Story};
-use crate::{command::attach::AttachArgs, exit_code::Code};
+use super::{
+    server::{self, print_output},
+    session::Session,
+    story::Story,
+};
+use crate::{attach_args::AttachArgs, exit_code::Code};
+use delay_driver::execution::Execution;
 use delay_formats::{protocol::ReplayOutcome, trace::notes::Note};
 use delay_sim::wire::{Kind, Limits, REQUEST_ENV, Schedule};
 use std::{
@@ -53,7 +58,8 @@ impl Session<'_> {
     }
 
     fn debug(&self, debugger: &[String], schedule: &Schedule, stop: u32) -> io::Result<ExitCode> {
-        let (temporary, limits) = (tempfile::tempdir()?, Limits { stop, ..self.budget.limits(self.time_left()) });
+        let (temporary, limits) =
+            (tempfile::tempdir()?, Limits { stop, ..self.driver.budget.limits(self.driver.time_left()) });
         let mut command = server::simulated(self.job, debugger, temporary.path());
         if stop > 0 {
             eprintln!(
@@ -81,10 +87,10 @@ impl Session<'_> {
             for (next, note) in (at + 1..).zip(&notes[at..stop]) {
                 writeln!(io::stdout(), "{}", line(note))?;
                 let until = if note.text.starts_with("panics") { shown } else { printed(next).max(shown) };
-                execution.print(self.job, std::mem::replace(&mut shown, until)..until)?;
+                print_output(execution, self.job, std::mem::replace(&mut shown, until)..until)?;
             }
             at = stop;
-            let Some(note) = notes.get(at) else { return execution.print(self.job, shown..) };
+            let Some(note) = notes.get(at) else { return print_output(execution, self.job, shown..) };
             eprint!("stopped before step {}\n(delay) ", line(note).trim_start());
             let Some(command) = commands.next().transpose()? else { return Ok(()) };
             match command.trim() {

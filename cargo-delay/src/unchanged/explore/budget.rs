@@ -1,153 +1,65 @@
-//! How long and how deep an unchanged test is searched: by flag, then `DELAY_*` variable, then settings file, then default.
+//! Settles the limits of an unchanged test: by flag, then `DELAY_*` variable, then settings file, then default.
 
-use super::Job;
-use crate::cli::{parse_budget, parse_size};
+use crate::job::Job;
+use delay_driver::budget::Budget;
 use delay_formats::{
-    protocol::{ErrorKind, INCONCLUSIVE, Overrides, Terms},
-    settings,
+    protocol::{ErrorKind, Overrides, Terms},
+    settings::{ConfigError, Limits, either},
+    variables,
 };
-use delay_sim::wire::{Explorer, Limits, mix, mix_bytes};
-use std::{env, fmt::Display, fs, io, num::NonZeroU64, time::Duration};
+use delay_sim::wire::{Explorer, mix, mix_bytes};
+use std::{fs, time::Duration};
 
-const TIME: Duration = Duration::from_secs(10);
+/// The executions that confirm a finding do not heed the budget. The runner's deadline allows for this many of them.
+const EXECUTIONS_AFTER_BUDGET: u32 = 10;
 
-/// The real time of one execution: at least this even if the budget is spent, and at most this unless the budget is larger.
-const EXECUTION_MIN: Duration = Duration::from_secs(2);
-const EXECUTION_MAX: Duration = Duration::from_secs(30);
+/// Seeds have this many bits, which keeps them short in reports.
+const SEED_BITS: u32 = 36;
 
-/// Executions that confirm a finding do not heed the budget. For the runner's deadline, so many count as a part of it.
-const LATE_EXECUTIONS: u32 = 10;
-
-/// The steps of the first schedule, and of the others unless it is long. They are about ten seconds, and a few.
-const STEPS_MAX: u32 = 20_000_000;
-const STEPS_MIN: u32 = 5_000_000;
-
-#[derive(Clone, Copy)]
-pub(super) struct Budget {
-    time: Option<Duration>,
-    /// Its part of the time of the run.
-    share: Duration,
-    spent: Duration,
-    /// The search is to stop early, and ask for another turn.
-    pub(super) is_first_look: bool,
-    pub(super) samples: Option<u64>,
-    pub(super) max_delays: Option<u32>,
-    pub(super) max_steps: u32,
-    has_default_steps: bool,
-    /// The resident bytes of one execution.
-    pub(super) memory: u64,
-    /// The test's share of the run's memory.
-    share_of_memory: u64,
-    /// Of the first schedule. It differs from test to test, or two would draw the same names for their files.
-    pub(super) seed: u64,
-    pub(super) explorer: Option<Explorer>,
-    pub(super) denies_inconclusive: bool,
+/// The budget of the search, and the terms on which the runner ends a process that exceeds its budget.
+pub(super) fn resolve(flags: &Overrides, job: &Job) -> Result<(Budget, Terms), ConfigError> {
+    let limits = Limits {
+        memory: job.policy.max_memory,
+        run_memory: variables::MAX_MEMORY.read_unless(flags.max_memory)?,
+        processes: flags.processes,
+        ..Limits::default()
+    };
+    let process_memory = limits.process_memory();
+    // Each test has a seed of its own, or two tests would draw the same names for their files.
+    let test_name = mix_bytes(0, format!("{} {}", job.binary_id, job.path));
+    let mut budget = Budget {
+        time: variables::BUDGET.read_unless(flags.budget_ms)?.or(job.policy.budget_ms).map(Duration::from_millis),
+        run_share: job.turn.map_or(Duration::MAX, |turn| turn.share()),
+        spent: job.turn.map_or(Duration::ZERO, |turn| turn.spent),
+        is_first_pass: job.turn.is_some_and(|turn| turn.is_first_pass),
+        samples: variables::SAMPLES.read_unless(flags.samples)?.or(job.policy.samples),
+        max_delays: variables::MAX_DELAYS.read_unless(flags.max_delays)?,
+        memory: process_memory.min(limits.test_memory()),
+        seed: mix(test_name, variables::SEED.read_unless(flags.seed)?.unwrap_or(0)) >> (u64::BITS - SEED_BITS),
+        explorer: variables::EXPLORER.read_unless(flags.explorer.clone())?.as_deref().map(explorer).transpose()?,
+        ..Budget::default()
+    };
+    if let Some(steps) = variables::MAX_STEPS.read_unless(flags.max_steps)? {
+        budget.limit_steps(steps);
+    }
+    let on_inconclusive = variables::ON_INCONCLUSIVE.read_unless(flags.inconclusive.clone())?;
+    let after_budget = budget.execution_time(Duration::MAX).saturating_mul(EXECUTIONS_AFTER_BUDGET);
+    // To report a finding, this process reads the binary and indexes its debug information.
+    let debug_information = fs::metadata(&job.binary).map_or(0, |file| 2 * file.len());
+    let terms = Terms {
+        expects_failure: job.policy.expects_failure,
+        error_if_open: (on_inconclusive.as_deref() == Some("deny")).then_some(ErrorKind::Inconclusive),
+        ..Terms::new(
+            budget.baseline_time().saturating_add(after_budget),
+            process_memory.saturating_add(debug_information),
+        )
+    };
+    Ok((budget, terms))
 }
 
-fn setting<T, E: Display>(flag: Option<T>, name: &str, parse: fn(&str) -> Result<T, E>) -> io::Result<Option<T>> {
-    let Some(text) = env::var(name).ok().filter(|text| flag.is_none() && !text.is_empty()) else { return Ok(flag) };
-    parse(&text).map(Some).map_err(|error| io::Error::other(format!("the variable {name}: {error}")))
-}
-
-fn parse_inconclusive(text: &str) -> Result<String, String> {
-    let known = INCONCLUSIVE.contains(&text).then(|| text.to_owned());
-    known.ok_or_else(|| format!("`{text}` is none of {}", INCONCLUSIVE.join(", ")))
-}
-
-impl Budget {
-    pub(super) fn new(flags: &Overrides, job: &Job) -> io::Result<Self> {
-        let max_steps = setting(flags.max_steps, "DELAY_MAX_STEPS", str::parse)?;
-        let name = mix_bytes(0, format!("{} {}", job.binary_id, job.path));
-        let limits = settings::Limits {
-            memory: job.policy.max_memory,
-            run_memory: setting(flags.max_memory, "DELAY_MAX_MEMORY", parse_size)?,
-            processes: flags.processes,
-            ..settings::Limits::default()
-        };
-        let share_of_memory = limits.process_memory();
-        Ok(Self {
-            time: setting(flags.budget_ms, "DELAY_BUDGET", parse_budget)?
-                .or(job.policy.budget_ms)
-                .map(Duration::from_millis),
-            share: job.turn.map_or(Duration::MAX, |turn| turn.share()),
-            spent: job.turn.map_or(Duration::ZERO, |turn| turn.spent),
-            is_first_look: job.turn.is_some_and(|turn| turn.is_first_look),
-            samples: setting(flags.samples, "DELAY_SAMPLES", |text| text.parse().map(NonZeroU64::get))?
-                .or(job.policy.samples),
-            max_delays: setting(flags.max_delays, "DELAY_MAX_DELAYS", str::parse)?,
-            max_steps: max_steps.map_or(STEPS_MAX, |steps: u64| steps.min(1 << 31) as u32),
-            has_default_steps: max_steps.is_none(),
-            memory: share_of_memory.min(limits.test_memory()),
-            share_of_memory,
-            seed: mix(name, setting(flags.seed, "DELAY_SEED", str::parse)?.unwrap_or(0)) >> 28,
-            explorer: setting(
-                flags.explorer.as_ref().and_then(|name| name.parse().ok()),
-                "DELAY_EXPLORER",
-                str::parse,
-            )?,
-            denies_inconclusive: setting(flags.inconclusive.clone(), "DELAY_INCONCLUSIVE", parse_inconclusive)?
-                .is_some_and(|it| it == "deny"),
-        })
-    }
-
-    /// A number of samples alone has no limit of time, so that its result is the same on every machine.
-    pub(super) fn whole_time(&self) -> Duration {
-        self.time.unwrap_or(if self.samples.is_some() { Duration::MAX } else { TIME })
-    }
-
-    /// What it has in this round.
-    pub(super) fn time(&self) -> Duration {
-        self.whole_time().saturating_sub(self.spent).min(self.share)
-    }
-
-    /// The first schedule has passed in so many `steps`. One that never ends is not to take much longer.
-    pub(super) fn fit_to(&mut self, steps: u32) {
-        if self.has_default_steps {
-            self.max_steps = steps.saturating_mul(4).max(STEPS_MIN);
-        }
-    }
-
-    /// Whether the search may end by itself once it has tried each place often.
-    pub(super) fn is_default(&self) -> bool {
-        self.time.is_none() && self.samples.is_none()
-    }
-
-    /// The option that would give the search more room.
-    pub(super) fn option(&self) -> &'static str {
-        match (self.time, self.samples) {
-            _ if self.time() == self.share && self.share != Duration::MAX => "--run-budget",
-            (None, Some(_)) => "--samples",
-            (Some(_), Some(_)) => "--budget and --samples",
-            (_, None) => "--budget",
-        }
-    }
-
-    /// The real time that one execution may take, if the test has that much `left`.
-    pub(super) fn patience(&self, left: Duration) -> Duration {
-        left.clamp(EXECUTION_MIN, self.time.unwrap_or_default().max(EXECUTION_MAX))
-    }
-
-    pub(super) fn limits(&self, left: Duration) -> Limits {
-        let milliseconds = self.patience(left).as_millis().try_into().unwrap_or(u32::MAX);
-        Limits {
-            steps: self.max_steps,
-            milliseconds,
-            memory: self.memory,
-            stop: 0,
-            is_narrated: false,
-            is_proving: false,
-        }
-    }
-
-    /// When the runner is to end this process and the test's.
-    pub(super) fn terms(&self, job: &Job) -> Terms {
-        let time = self.time().saturating_add(self.patience(Duration::MAX).saturating_mul(LATE_EXECUTIONS));
-        // To report a finding, this process reads the binary's debug information.
-        let names = fs::metadata(&job.binary).map_or(0, |file| 2 * file.len());
-        Terms {
-            expects_failure: job.policy.expects_failure,
-            error_if_open: self.denies_inconclusive.then_some(ErrorKind::Inconclusive),
-            ..Terms::new(time, self.share_of_memory.saturating_add(names))
-        }
-    }
+fn explorer(name: &str) -> Result<Explorer, ConfigError> {
+    name.parse().map_err(|_| {
+        let known: Vec<String> = Explorer::ALL.iter().map(ToString::to_string).collect();
+        ConfigError::new(variables::EXPLORER.name, name, &either(&known.iter().map(String::as_str).collect::<Vec<_>>()))
+    })
 }

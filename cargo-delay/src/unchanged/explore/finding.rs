@@ -1,56 +1,69 @@
-//! A failing schedule is saved and reported.
+//! Saves a failing schedule, and reports it.
 
-use super::{Ended, Session, execution::Execution, story::Story};
-use crate::unchanged::{risk::Risk, settings_file};
-use delay_formats::protocol::{Event, Finding, Verdict, quoted, suggested};
+use super::{
+    server::print_output,
+    session::{Ended, Session},
+    story::Story,
+};
+use crate::unchanged::settings_file;
+use delay_driver::{
+    driver::Divergence,
+    execution::Execution,
+    minimise::{Finding, confirm},
+    risk::Risk,
+};
+use delay_formats::protocol::{self, Event, Verdict, quoted, suggested};
 use delay_sim::wire::Schedule;
-use std::{collections::BTreeSet, io, rc::Rc};
+use std::io;
 
 const REPORT_LINES: usize = 40;
 
-/// A failing schedule that is minimal and repeats.
-pub(super) struct Confirmed {
-    pub(super) schedule: Schedule,
-    /// It is narrated.
-    pub(super) execution: Rc<Execution>,
-    pub(super) how: String,
-    /// What it needs that the test does not promise to bear.
-    pub(super) risks: BTreeSet<Risk>,
-    pub(super) is_pinned: bool,
-}
-
-impl Confirmed {
-    pub(super) fn new(schedule: Schedule, execution: Rc<Execution>, how: &str) -> Self {
-        Self { schedule, execution, how: how.to_owned(), risks: BTreeSet::new(), is_pinned: false }
-    }
-
-    /// Its risks, as `--deny` takes them.
-    pub(super) fn kinds(&self) -> String {
-        self.risks.iter().map(ToString::to_string).collect::<Vec<_>>().join(",")
-    }
-}
+/// The origin of a finding that the user has kept already.
+pub(super) const FOUND_BY_A_PIN: &str = "found by a pin";
 
 impl Session<'_> {
-    /// Ends the test with a schedule that needs no risk.
-    pub(super) fn report(&mut self, schedule: &Schedule, failure: &Execution, how: &str) -> io::Result<Ended> {
-        self.confirm(schedule, failure, how)?.map_or_else(Ok, |found| self.fail(&found))
+    /// Ends the test with a failing schedule that is not minimised yet, and needs no risk.
+    pub(super) fn minimise_and_fail(
+        &mut self,
+        schedule: &Schedule,
+        failure: &Execution,
+        origin: &str,
+    ) -> io::Result<Ended> {
+        match confirm(&mut self.driver, schedule, failure, origin)? {
+            Ok(finding) => self.fail(&finding),
+            Err(divergence) => self.not_repeatable(&divergence),
+        }
     }
 
-    pub(super) fn fail(&mut self, found: &Confirmed) -> io::Result<Ended> {
-        self.tell(found, 0)?;
-        found.execution.print(self.job, ..)?;
-        Ok((self.failure_verdict(), found.how.clone()))
+    pub(super) fn fail(&self, found: &Finding) -> io::Result<Ended> {
+        self.report(found, "")?;
+        print_output(&found.execution, self.job, ..)?;
+        Ok(Ended::new(self.failure_verdict(), &found.origin))
+    }
+
+    pub(super) fn not_repeatable(&self, divergence: &Divergence) -> io::Result<Ended> {
+        self.emitter.send(Event::Warning { text: self.describe(divergence)? });
+        Ok(self.inconclusive("not explored: a schedule has failed, and does not fail again"))
+    }
+
+    /// The warning for a nondeterministic test.
+    pub(super) fn describe(&self, Divergence(events): &Divergence) -> io::Result<String> {
+        let mut lines = vec!["one schedule ran in two ways, so traces may not replay".to_owned()];
+        for event in events.iter().flat_map(|events| events.iter()) {
+            lines.push(format!("  step {}: {} at {}", event.step, event.process, self.names()?.place(event.site)));
+        }
+        lines.push("  does the test read files that it changes, or its process id?".to_owned());
+        Ok(lines.join("\n"))
     }
 
     pub(super) fn failure_verdict(&self) -> Verdict {
         if self.job.policy.expects_failure { Verdict::ExpectedFailure } else { Verdict::Failed }
     }
 
-    /// Saves the `nth` finding of the test, and reports it.
-    pub(super) fn tell(&mut self, found: &Confirmed, nth: usize) -> io::Result<()> {
-        let story = Story::of(self.names()?, &found.execution, &self.usual_panics());
-        let path =
-            self.save(&found.schedule, &story, &if nth == 0 { String::new() } else { format!(".{}", found.kinds()) })?;
+    /// Saves a finding in a trace whose name ends in `suffix`, and sends its report to the runner.
+    pub(super) fn report(&self, found: &Finding, suffix: &str) -> io::Result<()> {
+        let story = Story::of(self.names()?, &found.execution, &self.driver.expected_panics());
+        let path = self.save(&found.schedule, &story, suffix)?;
         let shown = quoted(&self.job.shown(&path));
         let [replay, pin] = ["replay", "pin"].map(|verb| suggested(&format!("{verb} {shown}")));
         let mut parts = vec![story.report(&found.schedule, REPORT_LINES)];
@@ -62,17 +75,17 @@ impl Session<'_> {
                 .map(|version| format!("note: this ran on a newer tokio than the locked {version}")),
         );
         parts.extend((!self.job.policy.expects_failure).then(|| self.advice(found)));
-        let keep = if found.is_pinned { String::new() } else { format!("keep it with:   {pin}\n") };
+        let keep = if found.origin == FOUND_BY_A_PIN { String::new() } else { format!("keep it with:   {pin}\n") };
         parts.push(format!("replay it with: {replay}\n{keep}"));
         let (title, trace_path) = (story.title(), Some(path.display().to_string()));
-        self.emitter.send(Event::Finding(Finding { title, report: parts.join("\n\n"), trace_path, replay }));
+        self.emitter.send(Event::Finding(protocol::Finding { title, report: parts.join("\n\n"), trace_path, replay }));
         Ok(())
     }
 
     /// How to have the run judge the finding otherwise.
-    fn advice(&self, found: &Confirmed) -> String {
+    fn advice(&self, found: &Finding) -> String {
         let lines = |setting: &str| settings_file::lines_to_paste(&self.job.binary_id, &self.job.path, setting);
-        let (file, kinds) = (settings_file::FILE, found.kinds());
+        let (file, kinds) = (settings_file::FILE, found.risk_names());
         let Some(risk) = found.risks.last().filter(|risk| Risk::LATE.contains(risk)).or(found.risks.first()) else {
             return format!(
                 "until it is fixed, these lines in {file} make it a known failure:\n{}",
@@ -92,7 +105,7 @@ impl Session<'_> {
 
     /// One line on how `schedule` ends.
     pub(super) fn title(&mut self, schedule: &Schedule) -> io::Result<String> {
-        let execution = self.narrate(schedule)?;
-        Ok(Story::of(self.names()?, &execution, &self.usual_panics()).title())
+        let execution = self.driver.narrate(schedule)?;
+        Ok(Story::of(self.names()?, &execution, &self.driver.expected_panics()).title())
     }
 }

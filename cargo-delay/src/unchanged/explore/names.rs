@@ -1,7 +1,6 @@
 //! Turns addresses of the test binary into source lines and functions.
 
-use super::Job;
-use crate::unchanged::code_map;
+use crate::{job::Job, unchanged::code_map};
 use delay_sim::wire::{Addresses, Site};
 use std::io;
 
@@ -36,7 +35,8 @@ impl Names {
 
     fn shown(&self, place: &addr2line::Location<'_>) -> Option<String> {
         let (file, line) = place.file.zip(place.line)?;
-        let is_plumbing = ["/rustc/", "/rustlib/", "/patched/tokio-"].iter().any(|part| file.contains(part));
+        let is_plumbing = file.starts_with("/rustc/")
+            || ["/lib/rustlib/", "/build/patched/tokio-"].iter().any(|part| file.contains(part));
         (!is_plumbing).then(|| format!("{}:{line}", code_map::short_path(file, &self.root)))
     }
 

@@ -3,7 +3,8 @@
 //! Most edits leave its deviations as they are. One more task, or one more call of the same operation in the same
 //! function, shifts their numbers. So if the failure is gone, the nearest steps of the same functions are tried.
 
-use super::{Session, execution::Execution, story::Story};
+use super::{session::Session, story::Story};
+use delay_driver::execution::Execution;
 use delay_formats::trace::Trace;
 use delay_sim::wire::{Deviation, Event, Kind, Schedule};
 use std::{io, rc::Rc};
@@ -34,17 +35,20 @@ fn words(title: &str) -> String {
 impl Session<'_> {
     /// Narrates the schedule of `trace`, or a near one that ends as the trace says.
     pub(super) fn run_saved(&mut self, saved: Schedule, trace: &Trace) -> io::Result<(Schedule, Rc<Execution>)> {
-        let (execution, wanted) = (self.narrate(&saved)?, saved.deviations.clone());
+        let (execution, wanted) = (self.driver.narrate(&saved)?, saved.deviations.clone());
         let Some(title) = trace.violation.first().filter(|_| execution.passes() && !wanted.is_empty()) else {
             return Ok((saved, execution));
         };
         // Beginnings of schedules, by how far they are from the saved one; the nearest last.
         let mut open = vec![(0, Vec::new())];
-        let (mut best, steps_max) = ((saved, execution), self.progress.steps + STEPS_MAX);
+        let (mut best, steps_max) = ((saved, execution), self.driver.runner.progress.steps + STEPS_MAX);
         for _ in 0..TRIES_MAX {
-            let Some((distance, deviations)) = open.pop().filter(|_| self.progress.steps < steps_max) else { break };
+            let Some((distance, deviations)) = open.pop().filter(|_| self.driver.runner.progress.steps < steps_max)
+            else {
+                break;
+            };
             let schedule = Schedule { deviations, ..best.0.clone() };
-            let execution = self.narrate(&schedule)?;
+            let execution = self.driver.narrate(&schedule)?;
             if execution.failure().is_some()
                 && words(&Story::titled(&self.names()?, &execution, Some(title)).title()) == words(title)
             {

@@ -1,20 +1,25 @@
 //! Has the test binary run one schedule after another.
 
-use super::{
-    JOB_ENV, Job,
-    execution::{Execution, too_large},
-};
 use crate::{
     family::Family,
-    outcome::{KILLED, is_sigkill},
+    job::{JOB_ENV, Job},
+    outcome::is_sigkill,
 };
-use delay_formats::protocol::{EVENTS_ENV, REQUEST_ENV};
-use delay_sim::wire::{Fact, Limits, MAP_ENV, OUTPUT_ENV, Reply, Schedule, Totals};
+use delay_driver::{
+    driver::Runner,
+    execution::{Execution, out_of_memory},
+};
+use delay_formats::{
+    memory::KILLED,
+    protocol::{EVENTS_ENV, Emitter, Event, Progress, REQUEST_ENV},
+};
+use delay_sim::wire::{Limits, MAP_ENV, OUTPUT_ENV, Reply, Schedule};
 use std::{
     fs::{self, File},
     io::{self, BufRead as _, BufReader, Read as _, Write as _},
     path::{Path, PathBuf},
     process::{Child, ChildStdin, ChildStdout, Command, Stdio},
+    slice::SliceIndex,
     thread,
     time::{Duration, Instant},
 };
@@ -23,8 +28,10 @@ use tempfile::TempDir;
 /// The simulator keeps Rust's prints below this. C's go past it.
 const OUTPUT_BYTES_MAX: u64 = 4 << 20;
 
+const PROGRESS_EVERY_MS: u64 = 200;
+
 /// The test binary, stopped before its `main`.
-pub(super) struct Server {
+pub(super) struct Server<'a> {
     child: Child,
     requests: ChildStdin,
     replies: BufReader<ChildStdout>,
@@ -32,6 +39,11 @@ pub(super) struct Server {
     /// The test's `TMPDIR`, emptied before each execution.
     temporary: TempDir,
     runner: Option<String>,
+    emitter: &'a Emitter,
+    started: Instant,
+    pub(super) progress: Progress,
+    /// The file of the request, which the command removes to ask for an early end.
+    pub(super) request: Option<PathBuf>,
 }
 
 /// How the test ends outside the simulator.
@@ -65,8 +77,8 @@ pub(super) fn simulated(job: &Job, through: &[String], temporary: &Path) -> Comm
     command
 }
 
-impl Server {
-    pub(super) fn start(job: &Job, scratch: &Path) -> io::Result<Self> {
+impl<'a> Server<'a> {
+    pub(super) fn start(job: &Job, emitter: &'a Emitter, scratch: &Path) -> io::Result<Self> {
         let temporary = tempfile::Builder::new().prefix("").tempdir_in(scratch)?;
         let (output, mut command) =
             (temporary.path().with_extension("output"), simulated(job, &job.runner, temporary.path()));
@@ -79,15 +91,14 @@ impl Server {
             output,
             temporary,
             runner: job.runner.first().cloned(),
+            emitter,
+            started: Instant::now(),
+            progress: Progress::default(),
+            request: None,
         })
     }
 
-    pub(super) fn execute(
-        &mut self,
-        schedule: &Schedule,
-        limits: Limits,
-        usual: Option<Totals>,
-    ) -> io::Result<Execution> {
+    fn execute(&mut self, schedule: &Schedule, limits: Limits) -> io::Result<Execution> {
         if !fs::read_dir(&self.temporary).is_ok_and(|mut entries| entries.next().is_none()) {
             // What cannot be removed shows as a difference between executions.
             let _ = fs::remove_dir_all(&self.temporary);
@@ -106,10 +117,7 @@ impl Server {
                 Some(Reply::Fact(fact, text)) => drop(execution.facts.insert(fact, text)),
                 Some(Reply::Totals(totals)) => execution.totals = totals,
                 Some(Reply::Exit(status)) => {
-                    execution.outcome = execution.judge(status, limits, usual);
-                    if execution.passes() && !execution.has(Fact::HasBody) {
-                        return Err(io::Error::other(UNSEEN));
-                    }
+                    execution.status = status;
                     output.map(|file| file.take(OUTPUT_BYTES_MAX).read_to_end(&mut execution.output)).transpose()?;
                     return Ok(execution);
                 }
@@ -132,13 +140,48 @@ impl Server {
     }
 }
 
-const UNSEEN: &str = "the simulator has not seen the test run. Does the test leave by `_exit`, or does a sanitizer or a \
-                      preloaded library take `pthread_create`?";
+impl Runner for Server<'_> {
+    fn run(&mut self, schedule: &Schedule, limits: Limits) -> io::Result<Execution> {
+        let execution = self.execute(schedule, limits)?;
+        let (elapsed_ms, progress) = (self.elapsed().as_millis() as u64, &mut self.progress);
+        progress.executions += 1;
+        progress.steps += u64::from(execution.totals.steps);
+        progress.delays = progress.delays.max(schedule.deviations.len() as u32);
+        if elapsed_ms > progress.elapsed_ms + PROGRESS_EVERY_MS {
+            progress.elapsed_ms = elapsed_ms;
+            self.emitter.send(Event::Progress(*progress));
+        }
+        Ok(execution)
+    }
 
-impl Drop for Server {
+    fn elapsed(&self) -> Duration {
+        self.started.elapsed()
+    }
+
+    fn is_interrupted(&self) -> bool {
+        self.request.as_ref().is_some_and(|request| !request.exists())
+    }
+}
+
+impl Drop for Server<'_> {
     fn drop(&mut self) {
         let _ = self.child.kill().and_then(|()| self.child.wait());
     }
+}
+
+/// Passes on that `part` of what the test has printed, without libtest's summary.
+pub(super) fn print_output(
+    execution: &Execution,
+    job: &Job,
+    part: impl SliceIndex<[u8], Output = [u8]>,
+) -> io::Result<()> {
+    let text = String::from_utf8_lossy(execution.output.get(part).unwrap_or_default());
+    let failed = format!("{} --- FAILED\n", job.path);
+    let own = text.rsplit_once(&failed).or_else(|| text.rsplit_once(".\ntest result: ")).map_or(&*text, |(own, _)| own);
+    let own = own.trim_start_matches('\n').strip_prefix("running 1 test\n").unwrap_or(own);
+    own.lines()
+        .filter(|line| !line.starts_with("note: run with `RUST_BACKTRACE"))
+        .try_for_each(|line| writeln!(io::stdout(), "{line}"))
 }
 
 /// Runs the test once as `cargo test` would, until it has more than `memory` bytes or `gives_up` says so.
@@ -161,7 +204,7 @@ pub(super) fn run_plainly(
             });
         }
         if family.resident() > memory {
-            break Plain::OutOfMemory(too_large(memory));
+            break Plain::OutOfMemory(out_of_memory(memory));
         }
         if gives_up(started.elapsed()) {
             break Plain::GoesOn;

@@ -1,10 +1,8 @@
 //! Turns the thousands of operations of an execution into the lines that explain it.
 
-use super::{
-    execution::{Execution, Failure, Outcome},
-    names::Names,
-};
+use super::names::Names;
 use crate::unchanged::code_map;
+use delay_driver::execution::{Execution, Failure, Outcome};
 use delay_formats::{coverage::count, trace::notes::Note};
 use delay_sim::wire::{Event, Fact, Kind, MAIN, SOCKETS, Schedule};
 use std::{cmp::Reverse, collections::BTreeSet, rc::Rc};

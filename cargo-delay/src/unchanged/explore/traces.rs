@@ -1,10 +1,14 @@
 //! Schedules of unchanged tests as traces: saving, replaying and pins. The line `explorer:` holds the settings.
 
 use super::{
-    Ended, Session,
-    execution::{Execution, Outcome},
-    finding::Confirmed,
+    finding::FOUND_BY_A_PIN,
+    server::print_output,
+    session::{Ended, Session},
     story::{NEEDS_VARIABLES, Story},
+};
+use delay_driver::{
+    execution::{Execution, Outcome},
+    minimise::Finding,
 };
 use delay_formats::{
     protocol::{self, ErrorKind, Event, PinVerdict, ReplayOutcome, Replayed, Verdict},
@@ -54,7 +58,7 @@ impl Session<'_> {
             granularity: Default::default(),
             end: Default::default(),
             waiting: Default::default(),
-            max_steps: self.budget.max_steps,
+            max_steps: self.driver.budget.max_steps,
             faults: Default::default(),
             premises: Default::default(),
             splits: Default::default(),
@@ -88,12 +92,12 @@ impl Session<'_> {
     pub(super) fn load_and_run(&mut self, path: &Path) -> io::Result<(Trace, Schedule, Rc<Execution>)> {
         let trace = pin::load(path).map_err(io::Error::other)?;
         let schedule = schedule_of(&trace)?;
-        self.budget.max_steps = trace.max_steps;
+        self.driver.budget.max_steps = trace.max_steps;
         // That it was saved shows that other schedules end far sooner.
-        self.usual = (trace.steps >= u64::from(trace.max_steps)).then(Default::default);
-        if schedule.settings.has_lateness() && self.usual.is_none() {
+        self.driver.passing = (trace.steps >= u64::from(trace.max_steps)).then(Default::default);
+        if schedule.settings.has_lateness() && self.driver.passing.is_none() {
             // Only the usual length tells a guard that is too short from one that shows a hang.
-            self.repeat(&Schedule::new(schedule.settings.clone(), schedule.seed, Vec::new()))?;
+            self.driver.run_to_end(&Schedule::new(schedule.settings.clone(), schedule.seed, Vec::new()))?;
         }
         let (schedule, execution) = self.run_saved(schedule, &trace)?;
         if let Outcome::Unknown(why) = &execution.outcome {
@@ -106,8 +110,8 @@ impl Session<'_> {
         let (then, schedule, execution) = self.load_and_run(path)?;
         let story = Story::titled(&self.names()?, &execution, then.violation.first());
         self.emitter.send(Event::Replayed(self.compare(&then, &schedule, &story)));
-        execution.print(self.job, ..)?;
-        Ok((if execution.passes() { Verdict::Passed } else { Verdict::Failed }, String::new()))
+        print_output(&execution, self.job, ..)?;
+        Ok(Ended::new(if execution.passes() { Verdict::Passed } else { Verdict::Failed }, ""))
     }
 
     pub(super) fn compare(&self, then: &Trace, schedule: &Schedule, story: &Story<'_>) -> Replayed {
@@ -132,10 +136,10 @@ impl Session<'_> {
         let (then, schedule, execution) = self.load_and_run(path)?;
         let now = self.trace(&schedule, &Story::titled(&self.names()?, &execution, then.violation.first()));
         if execution.taken.len() < schedule.deviations.len() {
-            return Ok((Verdict::Error { kind: ErrorKind::Diverged, message: DIVERGED.to_owned() }, String::new()));
+            return Ok(Ended::new(Verdict::Error { kind: ErrorKind::Diverged, message: DIVERGED.to_owned() }, ""));
         }
         pin::save(to, &text::print(&now)).map_err(io::Error::other)?;
-        Ok((Verdict::Passed, String::new()))
+        Ok(Ended::new(Verdict::Passed, ""))
     }
 
     /// Reports the first pin that fails.
@@ -145,7 +149,7 @@ impl Session<'_> {
             return Err(io::Error::other(error));
         }
         for pin::Pin { name, path, trace } in pins.pins {
-            self.emitter.send(Event::Terms(self.budget.terms(self.job)));
+            self.emitter.send(Event::Terms(self.terms));
             let (schedule, execution) = self.run_saved(schedule_of(&trace)?, &trace)?;
             let verdict = match execution.outcome {
                 Outcome::Failed(_) => PinVerdict::Fails,
@@ -163,9 +167,7 @@ impl Session<'_> {
             };
             self.emitter.send(Event::Pin(protocol::Pin { name, verdict, path: path.display().to_string() }));
             if verdict == PinVerdict::Fails {
-                let mut found = Confirmed::new(schedule, execution, "found by a pin");
-                found.is_pinned = true;
-                return self.fail(&found).map(Some);
+                return self.fail(&Finding::new(schedule, execution, FOUND_BY_A_PIN)).map(Some);
             }
         }
         Ok(None)

@@ -4,9 +4,14 @@
 //! the simulator, so its failure counts. A failure outside does not count where tokio was updated for the run.
 
 use super::{
-    Ended, Session,
-    execution::{Execution, Failure, Outcome},
     server::{self, Plain},
+    session::{Ended, Session},
+};
+use delay_driver::{
+    driver::Runner as _,
+    execution::{Execution, Failure, Outcome},
+    search::find_execution,
+    strategies::Sampler,
 };
 use delay_sim::wire::{Fact, IDLE_STEPS, Schedule};
 use std::{io, mem, rc::Rc, time::Duration};
@@ -24,12 +29,12 @@ impl Session<'_> {
         if !first.has(Fact::Idles) || first.failure().is_some_and(|failure| failure != Failure::Endless) {
             return Ok(None);
         }
-        let before = mem::replace(&mut self.budget.max_steps, IDLE_STEPS);
-        let shorter = self.repeat(default)?;
+        let before = mem::replace(&mut self.driver.budget.max_steps, IDLE_STEPS);
+        let shorter = self.driver.run_to_end(default)?;
         if shorter.failure() == Some(Failure::Endless) {
             return Ok(Some(shorter));
         }
-        self.budget.max_steps = before;
+        self.driver.budget.max_steps = before;
         Ok(None)
     }
 
@@ -38,31 +43,28 @@ impl Session<'_> {
         let first = shorter.as_deref().unwrap_or(first);
         let is_finding = first.failure().is_some();
         let samples = if first.has(Fact::Cut) { SAMPLES_IF_ENDLESS } else { SAMPLES };
-        if is_finding
-            && self
-                .search(self.sampler(&default.settings), samples, self.time_left() / 3, Execution::passes)?
-                .found
-                .is_some()
-        {
-            return self.report(default, first, "found in the first schedule; others pass");
+        let (sampler, time) =
+            (Sampler::new(default.settings.clone(), &self.driver.budget), self.driver.time_left() / 3);
+        if is_finding && find_execution(&mut self.driver, sampler, samples, time, Execution::passes)?.found.is_some() {
+            return self.minimise_and_fail(default, first, "found in the first schedule; others pass");
         }
         match &first.outcome {
             Outcome::Unknown(why) if first.has(Fact::HasNodes) => {
                 return Ok(self.inconclusive(&format!("not explored: {why}")));
             }
             // It is written for the simulator.
-            _ if first.has(Fact::HasNodes) => return self.report(default, first, "no schedule passes"),
+            _ if first.has(Fact::HasNodes) => return self.minimise_and_fail(default, first, "no schedule passes"),
             _ => {}
         }
-        let patience = self.budget.patience(self.time_left());
+        let patience = self.driver.budget.execution_time(self.driver.time_left());
         let patience = match first.failure() {
             Some(Failure::Deadlock) => patience.min(HANGS_AFTER),
             // It has used up the budget by now.
             Some(Failure::Endless) => HANGS_AFTER,
             _ => patience,
         };
-        let gives_up = |time| time > patience || self.is_interrupted();
-        let plain = server::run_plainly(self.job, !is_finding, self.budget.memory, gives_up)?;
+        let gives_up = |time| time > patience || self.driver.runner.is_interrupted();
+        let plain = server::run_plainly(self.job, !is_finding, self.driver.budget.memory, gives_up)?;
         let plainly = match &plain {
             Plain::Passes => "it passes outside the simulator".to_owned(),
             Plain::Fails => "it fails outside the simulator too".to_owned(),
@@ -72,7 +74,8 @@ impl Session<'_> {
             Plain::OutOfMemory(why) => format!("outside the simulator {why}"),
             Plain::GoesOn => format!("outside the simulator it does not end within {patience:.0?}"),
         };
-        let hangs_too = plain == Plain::GoesOn && !self.is_interrupted() && patience == HANGS_AFTER && is_finding;
+        let hangs_too =
+            plain == Plain::GoesOn && !self.driver.runner.is_interrupted() && patience == HANGS_AFTER && is_finding;
         let fails_too = plain == Plain::Fails || hangs_too;
         if let Some(version) = self.job.replaced_tokio.as_ref().filter(|_| fails_too && first.has(Fact::HasRuntime)) {
             // The binary is all that we have, so nothing shows that it fails with the tokio that its authors use.
@@ -83,7 +86,7 @@ impl Session<'_> {
         }
         let why = match (&first.outcome, first.facts.get(&Fact::Unreachable)) {
             _ if is_finding && fails_too => {
-                return self.report(default, first, &format!("no schedule passes, and {plainly}"));
+                return self.minimise_and_fail(default, first, &format!("no schedule passes, and {plainly}"));
             }
             (Outcome::Unknown(why), _) => why.clone(),
             (_, Some(address)) => format!("it needs {address}, which is not part of the test"),
@@ -91,11 +94,11 @@ impl Session<'_> {
         };
         let statement = format!("not explored: {why}; {plainly}");
         // The simulator has ended the first run before it could tidy up.
-        if plain == Plain::Fails && self.repeat(default)?.outcome != first.outcome {
+        if plain == Plain::Fails && self.driver.run_to_end(default)?.outcome != first.outcome {
             return Ok(self.inconclusive(&format!("{statement}, but perhaps for files that the first run has left")));
         }
         if plain == Plain::Fails {
-            return Ok((self.failure_verdict(), statement));
+            return Ok(Ended::new(self.failure_verdict(), &statement));
         }
         Ok(self.inconclusive(&format!(
             "{statement}\n  `skip` in the settings file leaves such a test to `cargo test` (see \"The tests you have\" in the guide)"

@@ -340,3 +340,126 @@ impl Kernel {
         }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use std::net::{Ipv4Addr, SocketAddr};
+
+    const SERVER: SocketAddr = SocketAddr::new(std::net::IpAddr::V4(Ipv4Addr::LOCALHOST), 80);
+
+    /// A new socket, whose descriptor is its index.
+    fn socket(kernel: &mut Kernel) -> usize {
+        let socket = kernel.add_socket(Socket::new(0, Ipv4Addr::UNSPECIFIED.into(), true));
+        kernel.open(socket.try_into().unwrap(), Object::Socket(socket));
+        socket
+    }
+
+    fn connect(kernel: &mut Kernel, client: usize) -> Result<(), i32> {
+        kernel.connect(client, Endpoint::destination(0, SERVER), Answer::Usual)
+    }
+
+    fn listener(kernel: &mut Kernel, backlog: i32) -> usize {
+        let listener = socket(kernel);
+        kernel.bind(listener, SERVER).and_then(|()| kernel.listen(listener, backlog)).unwrap();
+        listener
+    }
+
+    /// The client's and the server's end of a connection.
+    fn connection() -> (Kernel, usize, usize) {
+        let mut kernel = Kernel::default();
+        let (listener, client) = (listener(&mut kernel, 1), socket(&mut kernel));
+        assert_eq!(
+            [(); 3].map(|()| connect(&mut kernel, client)),
+            [Err(libc::EINPROGRESS), Ok(()), Err(libc::EISCONN)]
+        );
+        let server = kernel.accept(listener).unwrap();
+        (kernel, client, server)
+    }
+
+    fn read(kernel: &mut Kernel, socket: usize) -> Result<Vec<u8>, i32> {
+        kernel.receive_bytes(socket, usize::MAX, false)
+    }
+
+    #[test]
+    fn bytes_arrive_in_order_and_a_peek_leaves_them() {
+        let (mut kernel, client, server) = connection();
+        assert_eq!(read(&mut kernel, server), Err(libc::EAGAIN));
+        assert_eq!([b"ab", b"cd"].map(|bytes| kernel.send_bytes(client, bytes, 0)), [Ok(2), Ok(2)]);
+        assert_eq!(kernel.receive_bytes(server, 3, true).unwrap(), b"abc");
+        assert_eq!(kernel.receive_bytes(server, 1, false).unwrap(), b"a");
+        assert_eq!(read(&mut kernel, server).unwrap(), b"bcd");
+    }
+
+    #[test]
+    fn a_port_without_a_listener_refuses() {
+        let mut kernel = Kernel::default();
+        let client = socket(&mut kernel);
+        assert_eq!([(); 2].map(|()| connect(&mut kernel, client)), [Err(libc::EINPROGRESS), Err(libc::ECONNREFUSED)]);
+    }
+
+    #[test]
+    fn a_full_backlog_makes_a_client_retry_and_time_out_after_127_seconds() {
+        let mut kernel = Kernel::default();
+        listener(&mut kernel, 0);
+        let [first, second] = [(); 2].map(|()| socket(&mut kernel));
+        assert_eq!([first, second].map(|client| connect(&mut kernel, client)), [Err(libc::EINPROGRESS); 2]);
+        assert_eq!([first, second].map(|client| connect(&mut kernel, client)), [Ok(()), Err(libc::EALREADY)]);
+        let mut retries = Vec::new();
+        while let Some(due) = kernel.next_due() {
+            retries.push(due / SECOND);
+            kernel.advance(due);
+        }
+        assert_eq!(retries, [1, 3, 7, 15, 31, 63, 127]);
+        assert_eq!(connect(&mut kernel, second), Err(libc::ETIMEDOUT));
+    }
+
+    #[test]
+    fn a_writer_waits_until_the_reader_has_made_room() {
+        let (mut kernel, client, server) = connection();
+        let is_writable = |kernel: &Kernel| kernel.events(Object::Socket(client)) & OUT != 0;
+        assert_eq!(kernel.send_bytes(client, &vec![0; 4 << 20], 0), Ok(SEND_BYTES + RECEIVE_BYTES));
+        assert_eq!(kernel.send_bytes(client, b"x", 0), Err(libc::EAGAIN));
+        kernel.receive_bytes(server, 1, false).unwrap();
+        assert!(!is_writable(&kernel));
+        kernel.receive_bytes(server, 1 << 20, false).unwrap();
+        assert!(is_writable(&kernel));
+    }
+
+    #[test]
+    fn a_shutdown_ends_one_direction_after_its_bytes() {
+        let (mut kernel, client, server) = connection();
+        kernel.send_bytes(client, b"last", 0).unwrap();
+        kernel.shutdown(client, libc::SHUT_WR).unwrap();
+        assert_eq!(kernel.send_bytes(client, b"more", 0), Err(libc::EPIPE));
+        assert_eq!([(); 2].map(|()| read(&mut kernel, server).unwrap()), [&b"last"[..], b""]);
+        kernel.send_bytes(server, b"reply", 0).unwrap();
+        assert_eq!(read(&mut kernel, client).unwrap(), b"reply");
+    }
+
+    #[test]
+    fn a_close_with_unread_bytes_resets_the_connection() {
+        let (mut kernel, client, server) = connection();
+        kernel.send_bytes(server, b"unread", 0).unwrap();
+        kernel.close(client.try_into().unwrap());
+        assert_eq!([(); 2].map(|()| read(&mut kernel, server)), [Err(libc::ECONNRESET), Ok(Vec::new())]);
+    }
+
+    #[test]
+    fn only_the_second_write_to_a_closed_peer_fails() {
+        let (mut kernel, client, server) = connection();
+        kernel.close(client.try_into().unwrap());
+        assert_eq!([(); 2].map(|()| kernel.send_bytes(server, b"x", 0)), [Ok(1), Err(libc::EPIPE)]);
+    }
+
+    #[test]
+    fn a_partition_holds_back_bytes_and_the_close_behind_them() {
+        let (mut kernel, client, server) = connection();
+        kernel.send_bytes(client, b"held", 30 * SECOND).unwrap();
+        kernel.close(client.try_into().unwrap());
+        kernel.advance(30 * SECOND - 1);
+        assert_eq!(read(&mut kernel, server), Err(libc::EAGAIN));
+        kernel.advance(30 * SECOND);
+        assert_eq!([(); 2].map(|()| read(&mut kernel, server).unwrap()), [&b"held"[..], b""]);
+    }
+}

@@ -2,9 +2,10 @@
 //!
 //! nextest's own parser needs the whole graph of dependencies, and would double the time of installing this command.
 
+use crate::{discover::Test, workspace::Workspace};
 use regex_lite::Regex;
 use serde::Deserialize;
-use std::fmt;
+use std::{fmt, str::FromStr};
 
 /// Each predicate, and how it compares where its argument does not say.
 const PREDICATES: [(&str, char); 8] = [
@@ -20,14 +21,14 @@ const PREDICATES: [(&str, char); 8] = [
 
 const DEPTH_MAX: usize = 64;
 
-#[derive(Debug, Deserialize)]
+#[derive(Debug, Clone, Deserialize)]
 #[serde(try_from = "String")]
-pub(super) struct Filterset {
+pub(crate) struct Filterset {
     text: String,
     set: Set,
 }
 
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 enum Set {
     Predicate(&'static str, Regex),
     Not(Box<Set>),
@@ -38,24 +39,35 @@ enum Set {
 }
 
 /// A test, as a filter sees it.
-pub(super) struct Subject<'a> {
+struct Subject<'a> {
     /// `package`, `package::test` or `package::kind/name`.
-    pub(super) binary_id: &'a str,
-    pub(super) test: &'a str,
-    pub(super) members: &'a [&'a str],
+    binary_id: &'a str,
+    test: &'a str,
+    members: &'a [&'a str],
     /// Whether a member is the other, or needs it.
-    pub(super) depends: &'a dyn Fn(&str, &str) -> bool,
+    depends: &'a dyn Fn(&str, &str) -> bool,
 }
 
 impl Filterset {
-    pub(super) fn matches(&self, subject: &Subject<'_>) -> bool {
+    /// Whether a test of `workspace` is in the set.
+    pub(crate) fn contains(&self, workspace: &Workspace, test: &Test) -> bool {
+        let (members, depends) = (&workspace.members(), &|user: &str, used: &str| workspace.depends(user, used));
+        self.matches(&Subject { binary_id: &test.binary.id, test: &test.record.path, members, depends })
+    }
+
+    fn matches(&self, subject: &Subject<'_>) -> bool {
         self.set.matches(subject)
     }
 
     /// `name` as an argument.
-    pub(super) fn escaped(name: &str) -> String {
+    pub(crate) fn escaped(name: &str) -> String {
         name.replace('\\', r"\\").replace(')', r"\)").replace(',', r"\,")
     }
+}
+
+/// Keeps the `tests` that are in one of the `filtersets`, or all tests if there are no filtersets.
+pub(crate) fn retain_matching(filtersets: &[Filterset], workspace: &Workspace, tests: &mut Vec<Test>) {
+    tests.retain(|test| filtersets.is_empty() || filtersets.iter().any(|set| set.contains(workspace, test)));
 }
 
 impl Set {
@@ -92,6 +104,14 @@ impl TryFrom<String> for Filterset {
         let mut parser = Parser(&text);
         let set = parser.union(0)?;
         if parser.0.trim().is_empty() { Ok(Self { text, set }) } else { Err(parser.expected("an operator")) }
+    }
+}
+
+impl FromStr for Filterset {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Self, String> {
+        text.to_owned().try_into()
     }
 }
 

@@ -1,0 +1,32 @@
+//! One row of a diagram.
+
+/// An event, or a deviation from the explorer's order.
+#[derive(Debug)]
+pub(super) struct Row {
+    pub(super) step: u64,
+    /// Empty if no task did it.
+    pub(super) actor: String,
+    pub(super) text: String,
+    pub(super) kind: Kind,
+    /// `file:line`.
+    pub(super) place: Option<String>,
+    /// The step that sent its message, if the notes say so.
+    pub(super) sent: Option<u64>,
+    /// None if it concerns all lanes.
+    pub(super) lane: Option<usize>,
+    /// The message that is received or lost here.
+    pub(super) message: Option<usize>,
+}
+
+/// How a row is marked.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Kind {
+    Event,
+    /// An event for monitors or invariants.
+    Announcement,
+    Delay,
+    Fault,
+    Loop,
+    /// The last event of a failing execution.
+    Failure,
+}

@@ -1,0 +1,65 @@
+//! What all requests for one unchanged test need: its driver, the names in its binary, and the way back to the runner.
+
+use super::{budget, names::Names, server::Server};
+use crate::job::Job;
+use delay_driver::driver::{Driver, Runner as _};
+use delay_formats::protocol::{Emitter, ErrorKind, Overrides, Terms, Verdict};
+use std::{cell::OnceCell, io, path::Path, rc::Rc};
+
+/// The result of a request.
+pub(super) struct Ended {
+    pub(super) verdict: Verdict,
+    /// The whole statement, for `-v` and the JSON.
+    pub(super) details: String,
+    /// One line, if the details are more than that.
+    pub(super) summary: Option<String>,
+}
+
+impl Ended {
+    pub(super) fn new(verdict: Verdict, details: &str) -> Self {
+        Self { verdict, details: details.to_owned(), summary: None }
+    }
+}
+
+pub(super) struct Session<'a> {
+    pub(super) job: &'a Job,
+    pub(super) emitter: &'a Emitter,
+    pub(super) driver: Driver<Server<'a>>,
+    /// When the runner is to end this process and the test's, and what an `OPEN` result means.
+    pub(super) terms: Terms,
+    names: OnceCell<Rc<Names>>,
+}
+
+impl<'a> Session<'a> {
+    pub(super) fn start(job: &'a Job, emitter: &'a Emitter, flags: &Overrides, scratch: &Path) -> io::Result<Self> {
+        let (budget, terms) = budget::resolve(flags, job).map_err(io::Error::other)?;
+        let driver = Driver::new(Server::start(job, emitter, scratch)?, budget);
+        Ok(Self { job, emitter, driver, terms, names: OnceCell::new() })
+    }
+
+    /// Reads the debug information at the first call.
+    pub(super) fn names(&self) -> io::Result<Rc<Names>> {
+        let names = self.names.get().cloned().map_or_else(|| Names::of(self.job).map(Rc::new), Ok)?;
+        Ok(Rc::clone(self.names.get_or_init(|| names)))
+    }
+
+    pub(super) fn denies_inconclusive(&self) -> bool {
+        self.terms.error_if_open.is_some()
+    }
+
+    /// An `OPEN` result whose cause is the first line of `details`.
+    pub(super) fn inconclusive(&self, details: &str) -> Ended {
+        self.inconclusive_because(details.lines().next().unwrap_or_default(), details)
+    }
+
+    /// An `OPEN` result, or an error if the user denies those.
+    pub(super) fn inconclusive_because(&self, cause: &str, details: &str) -> Ended {
+        let verdict = if self.denies_inconclusive() && !self.driver.runner.is_interrupted() {
+            let message = format!("{cause}\n  this is an error because `inconclusive` is \"deny\"");
+            Verdict::Error { kind: ErrorKind::Inconclusive, message }
+        } else {
+            Verdict::Unfinished
+        };
+        Ended { verdict, details: details.to_owned(), summary: Some(cause.to_owned()) }
+    }
+}

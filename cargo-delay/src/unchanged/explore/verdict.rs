@@ -1,0 +1,83 @@
+//! Has the driver explore a test, and turns what comes of that into the test's result.
+
+use super::session::{Ended, Session};
+use crate::unchanged::settings_file::FILE;
+use delay_driver::{
+    phases,
+    statement::Statement,
+    survey::{Stop, Survey},
+};
+use delay_formats::protocol::{Event, Verdict};
+use std::io;
+
+impl Session<'_> {
+    /// Runs the default schedule, the test's pins, and then the searches.
+    pub(super) fn test(&mut self) -> io::Result<Ended> {
+        let settings = self.job.policy.settings.parse().map_err(io::Error::other)?;
+        let mut survey = match Survey::begin(&mut self.driver, settings, self.job.policy.denied.clone()) {
+            Ok(survey) => survey,
+            Err(stop) => return self.stopped(stop),
+        };
+        if let Some(ended) = self.replay_pins()? {
+            return Ok(ended);
+        }
+        let explored = phases::explore(&mut self.driver, &mut survey);
+        if let Some(divergence) = &self.driver.divergence {
+            self.emitter.send(Event::Warning { text: self.describe(divergence)? });
+        }
+        match explored {
+            Ok(()) => self.conclude(survey),
+            Err(stop) => self.stopped(stop),
+        }
+    }
+
+    fn stopped(&mut self, stop: Stop) -> io::Result<Ended> {
+        match stop {
+            Stop::Failed(finding) => self.fail(&finding),
+            Stop::NotRepeatable(divergence) => self.not_repeatable(&divergence),
+            Stop::DefaultFailsLater => Ok(self.inconclusive(
+                "not explored: it passes at first and fails when run again; does it leave files behind?",
+            )),
+            Stop::DefaultDoesNotPass(schedule, execution) => self.triage(&schedule, &execution),
+            Stop::Postponed => {
+                self.emitter.send(Event::Postponed);
+                Ok(self.inconclusive("not explored: the time of the run is too short (see --run-budget)"))
+            }
+            Stop::Error(error) => Err(error),
+        }
+    }
+
+    /// The result of a test whose searches have found risks at most.
+    fn conclude(&mut self, mut survey: Survey) -> io::Result<Ended> {
+        if survey.is_postponed() {
+            self.emitter.send(Event::Postponed);
+        }
+        let (budget, policy) = (self.driver.budget, &self.job.policy);
+        let mut statement = Statement::new(&survey, &budget, |schedule| self.title(schedule))?;
+        statement
+            .lines
+            .extend(policy.accepted.iter().map(|risk| format!("`{risk}` was not looked for: {FILE} accepts it")));
+        if policy.expects_failure && survey.risks.is_empty() {
+            statement
+                .doubts
+                .push(format!("the failure that {FILE} expects was not found; if it is fixed, remove that entry"));
+        }
+        let (summary, details) = (statement.summary(), statement.details());
+        if !statement.doubts.is_empty() && (survey.risks.is_empty() || self.denies_inconclusive()) {
+            return Ok(self.inconclusive_because(&summary, &details));
+        }
+        survey.risks.sort_by(|a, b| a.risks.cmp(&b.risks));
+        let Some(first) = survey.risks.first() else {
+            return Ok(Ended { verdict: Verdict::Passed, details, summary: Some(summary) });
+        };
+        for (index, finding) in survey.risks.iter().enumerate() {
+            // Each further risk gets a trace file of its own.
+            self.report(finding, &if index == 0 { String::new() } else { format!(".{}", finding.risk_names()) })?;
+        }
+        Ok(Ended {
+            verdict: if policy.expects_failure { Verdict::ExpectedFailure } else { Verdict::Risk(first.risk_names()) },
+            details: format!("{}\napart from this risk, {details}", first.origin),
+            summary: Some(first.origin.clone()),
+        })
+    }
+}

@@ -1,0 +1,132 @@
+//! How long and how deep a test is searched.
+
+use delay_sim::wire::{Explorer, Limits};
+use std::time::Duration;
+
+const DEFAULT_TIME: Duration = Duration::from_secs(10);
+
+/// How much longer a test with the default budget may take to complete its baseline. The model allows the same.
+const BASELINE_OVERTIME: Duration = Duration::from_secs(30);
+
+/// One execution gets at least this much real time, even if the budget is spent.
+const EXECUTION_TIME_MIN: Duration = Duration::from_secs(2);
+/// One execution gets at most this much real time, unless the user has set a larger budget.
+const EXECUTION_TIME_MAX: Duration = Duration::from_secs(30);
+
+/// The default limit on the steps of the first schedule, which is about ten seconds of work.
+const FIRST_STEPS_MAX: u32 = 20_000_000;
+/// Later schedules may take this many times the steps of the first, and at least [`LATER_STEPS_MIN`].
+const LATER_STEPS_FACTOR: u32 = 4;
+const LATER_STEPS_MIN: u32 = 5_000_000;
+
+/// The simulator counts steps in 32 bits, and goes on for a while after the limit.
+const STEPS_MAX: u64 = 1 << 31;
+
+/// The search with a late task gets one part in this many of a test's time and work.
+pub(crate) const LATENESS_SHARE: u32 = 6;
+
+/// The limits and the seed of one test.
+#[derive(Clone, Copy, Debug)]
+pub struct Budget {
+    /// The time that the user has given the test.
+    pub time: Option<Duration>,
+    /// The test's part of the time that all tests of the run share.
+    pub run_share: Duration,
+    /// The time that an earlier first pass has taken.
+    pub spent: Duration,
+    /// The run gives every test a short first pass. The search then stops early, and asks for another turn.
+    pub is_first_pass: bool,
+    /// The number of schedules that the user has asked for, in each search.
+    pub samples: Option<u64>,
+    pub max_delays: Option<u32>,
+    pub max_steps: u32,
+    /// The user has not set `max_steps`, so it adapts to the first schedule.
+    pub has_default_steps: bool,
+    /// The resident bytes that one execution may have.
+    pub memory: u64,
+    /// The seed of the default schedule.
+    pub seed: u64,
+    /// The only explorer to use. Without one, all take turns.
+    pub explorer: Option<Explorer>,
+}
+
+impl Default for Budget {
+    fn default() -> Self {
+        Self {
+            time: None,
+            run_share: Duration::MAX,
+            spent: Duration::ZERO,
+            is_first_pass: false,
+            samples: None,
+            max_delays: None,
+            max_steps: FIRST_STEPS_MAX,
+            has_default_steps: true,
+            memory: u64::MAX,
+            seed: 0,
+            explorer: None,
+        }
+    }
+}
+
+impl Budget {
+    /// Applies the user's limit on the steps of an execution.
+    pub fn limit_steps(&mut self, steps: u64) {
+        (self.max_steps, self.has_default_steps) = (steps.min(STEPS_MAX) as u32, false);
+    }
+
+    /// Adapts the default limit to a first schedule that has passed in `steps`, so that an endless schedule is noticed sooner.
+    pub(crate) fn adapt_steps(&mut self, steps: u32) {
+        if self.has_default_steps {
+            self.max_steps = steps.saturating_mul(LATER_STEPS_FACTOR).max(LATER_STEPS_MIN);
+        }
+    }
+
+    /// The time of both passes. A number of samples alone has no time limit, so that its result is the same on every machine.
+    pub(crate) fn total_time(&self) -> Duration {
+        self.time.unwrap_or(if self.samples.is_some() { Duration::MAX } else { DEFAULT_TIME })
+    }
+
+    /// The time of this pass.
+    pub(crate) fn pass_time(&self) -> Duration {
+        self.total_time().saturating_sub(self.spent).min(self.run_share)
+    }
+
+    /// The time of this pass while the baseline is incomplete.
+    pub fn baseline_time(&self) -> Duration {
+        let overtime = if self.is_default() { BASELINE_OVERTIME } else { Duration::ZERO };
+        self.total_time().saturating_add(overtime).saturating_sub(self.spent).min(self.run_share)
+    }
+
+    /// Whether the user has left the length open. The search then ends once it has tried each place often.
+    pub(crate) fn is_default(&self) -> bool {
+        self.time.is_none() && self.samples.is_none()
+    }
+
+    /// The option that would let the search complete its baseline.
+    pub(crate) fn limiting_option(&self) -> &'static str {
+        match (self.time, self.samples) {
+            _ if self.max_delays == Some(0) => "--max-delays",
+            _ if self.baseline_time() == self.run_share && self.run_share != Duration::MAX => "--run-budget",
+            (None, Some(_)) => "--samples",
+            (Some(_), Some(_)) => "--budget and --samples",
+            (_, None) => "--budget",
+        }
+    }
+
+    /// The real time that one execution may take, if the test has `time_left`.
+    pub fn execution_time(&self, time_left: Duration) -> Duration {
+        time_left.clamp(EXECUTION_TIME_MIN, self.time.unwrap_or_default().max(EXECUTION_TIME_MAX))
+    }
+
+    /// The limits of one execution, if the test has `time_left`.
+    pub fn limits(&self, time_left: Duration) -> Limits {
+        Limits {
+            steps: self.max_steps,
+            milliseconds: self.execution_time(time_left).as_millis().try_into().unwrap_or(u32::MAX),
+            memory: self.memory,
+            stop: 0,
+            is_narrated: false,
+            is_proving: false,
+        }
+    }
+}

@@ -1,0 +1,108 @@
+//! Runs single schedules within a budget, and remembers what a passing execution looks like.
+
+use crate::{budget::Budget, execution::Execution};
+use delay_sim::wire::{Event, Fact, Limits, Schedule};
+use std::{io, rc::Rc, time::Duration};
+
+/// How often a nondeterministic schedule is run again to find the step at which its executions differ.
+const DIVERGENCE_TRIES: usize = 8;
+
+const NOT_SIMULATED: &str = "the simulator has not seen the test run. Does the test leave by `_exit`, or does a \
+                             sanitizer or a preloaded library take `pthread_create`?";
+
+/// Runs one schedule of a test at a time.
+pub trait Runner {
+    /// Runs the test under `schedule`. The driver fills in the outcome.
+    fn run(&mut self, schedule: &Schedule, limits: Limits) -> io::Result<Execution>;
+
+    /// The real time since the exploration of the test began.
+    fn elapsed(&self) -> Duration;
+
+    /// Whether the user has asked for an early end.
+    fn is_interrupted(&self) -> bool;
+}
+
+/// One schedule has run in two ways. Holds the first events that differ, if further executions have shown them.
+#[derive(Debug)]
+pub struct Divergence(pub Option<Box<[Event; 2]>>);
+
+/// A test, its budget, and what all searches of the test share.
+#[derive(Debug)]
+pub struct Driver<R> {
+    pub runner: R,
+    pub budget: Budget,
+    /// The first execution that passed. Its size and its panics are what is normal for the test.
+    pub passing: Option<Rc<Execution>>,
+    /// Set once a passing schedule has done something else when it was run again.
+    pub divergence: Option<Divergence>,
+    /// The default schedule, once it has passed. Each search begins with that schedule, and need not run it again.
+    pub(crate) default: Option<(Schedule, Rc<Execution>)>,
+}
+
+impl<R: Runner> Driver<R> {
+    pub fn new(runner: R, budget: Budget) -> Self {
+        Self { runner, budget, passing: None, divergence: None, default: None }
+    }
+
+    pub fn time_left(&self) -> Duration {
+        self.budget.pass_time().saturating_sub(self.runner.elapsed())
+    }
+
+    /// The time that is left while the baseline is incomplete.
+    pub(crate) fn baseline_time_left(&self) -> Duration {
+        self.budget.baseline_time().saturating_sub(self.runner.elapsed())
+    }
+
+    /// Runs a schedule and judges its execution.
+    pub(crate) fn run(&mut self, schedule: &Schedule, limits: Limits) -> io::Result<Rc<Execution>> {
+        let mut execution = self.runner.run(schedule, limits)?;
+        execution.outcome = execution.judge(limits, self.passing.as_ref().map(|passing| passing.totals));
+        if execution.passes() && !execution.has(Fact::HasBody) {
+            return Err(io::Error::other(NOT_SIMULATED));
+        }
+        let execution = Rc::new(execution);
+        if self.passing.is_none() && execution.passes() {
+            self.passing = Some(Rc::clone(&execution));
+        }
+        Ok(execution)
+    }
+
+    /// Runs a schedule that decides about a finding, so its outcome must not depend on the time that is left.
+    pub fn run_to_end(&mut self, schedule: &Schedule) -> io::Result<Rc<Execution>> {
+        self.run(schedule, self.budget.limits(Duration::MAX))
+    }
+
+    /// As [`Self::run_to_end`], and records the events and the output.
+    pub fn narrate(&mut self, schedule: &Schedule) -> io::Result<Rc<Execution>> {
+        self.run(schedule, Limits { is_narrated: true, ..self.budget.limits(Duration::MAX) })
+    }
+
+    /// The panics that a passing execution has too.
+    pub fn expected_panics(&self) -> Vec<u32> {
+        self.passing.as_ref().map_or_else(Vec::new, |passing| passing.panics())
+    }
+
+    /// Runs a passing schedule again, and notes the first time that the two executions differ.
+    pub(crate) fn check_determinism(&mut self, schedule: &Schedule, execution: &Execution) -> io::Result<()> {
+        if self.divergence.is_none()
+            && execution.passes()
+            && self.run(schedule, self.budget.limits(self.time_left()))?.totals != execution.totals
+        {
+            self.divergence = Some(self.find_divergence(schedule)?);
+        }
+        Ok(())
+    }
+
+    /// Looks for the step at which executions of a nondeterministic `schedule` differ.
+    pub(crate) fn find_divergence(&mut self, schedule: &Schedule) -> io::Result<Divergence> {
+        let first = self.narrate(schedule)?;
+        for _ in 0..DIVERGENCE_TRIES {
+            let other = self.narrate(schedule)?;
+            let mut pairs = first.events.iter().zip(&other.events);
+            if let Some((a, b)) = pairs.find(|(a, b)| (a.step, a.site) != (b.step, b.site)) {
+                return Ok(Divergence(Some(Box::new([a.clone(), b.clone()]))));
+            }
+        }
+        Ok(Divergence(None))
+    }
+}

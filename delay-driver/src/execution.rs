@@ -1,0 +1,159 @@
+//! What the simulator reports of one schedule, and whether that is a pass or a failure.
+
+use delay_formats::{memory::KILLED, numbers};
+use delay_sim::wire::{Addresses, Candidate, Event, Fact, Limits, MILLISECOND, Schedule, Taken, Totals};
+use std::collections::BTreeMap;
+
+const MINUTE: u64 = 60_000 * MILLISECOND;
+
+/// The body may be waiting for a ticker that ends in time, but no test is meant to wait this much virtual time for one.
+const STUCK_AFTER: u64 = 10 * MINUTE;
+
+/// An execution is endless if it takes this many times the steps and the virtual time of a passing one.
+const ENDLESS_FACTOR: u32 = 10;
+/// Without a pending timer, virtual time says nothing, and this many times the steps are required.
+const ENDLESS_FACTOR_WITHOUT_TIMER: u32 = 100;
+
+/// A timeout that expires within twice the time of a passing execution, plus this much, is too short and shows no hang.
+const GUARD_SLACK: u64 = 10 * MILLISECOND;
+
+/// The bits of a status from `waitpid` that hold the fatal signal.
+const SIGNAL_MASK: i32 = 0x7f;
+const SIGKILL: i32 = 9;
+
+/// How an execution fails.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Failure {
+    /// libtest reports the test as failed.
+    Test,
+    Signal(i32),
+    /// A task has panicked, and nobody has awaited it.
+    UnjoinedPanic,
+    Deadlock,
+    /// The execution was cut off far beyond the length of a passing one, or nothing wakes the test's body any more.
+    Endless,
+}
+
+/// The verdict on one execution.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub enum Outcome {
+    #[default]
+    Passed,
+    Failed(Failure),
+    /// There is no verdict, for this reason.
+    Unknown(String),
+}
+
+/// The result of running one schedule.
+#[derive(Default, Debug)]
+pub struct Execution {
+    /// The driver derives this from the other fields.
+    pub outcome: Outcome,
+    /// The status from `waitpid`.
+    pub status: i32,
+    pub facts: BTreeMap<Fact, String>,
+    pub totals: Totals,
+    /// The deviations that could be added to the schedule.
+    pub candidates: Vec<Candidate>,
+    /// The places at which a sweep has deviated.
+    pub swept: Vec<u64>,
+    /// The deviations that took place.
+    pub taken: Vec<Taken>,
+    /// Empty unless the execution was narrated.
+    pub events: Vec<Event>,
+    /// What the test has printed. Empty unless the execution was narrated.
+    pub output: Vec<u8>,
+}
+
+impl Execution {
+    pub fn has(&self, fact: Fact) -> bool {
+        self.facts.contains_key(&fact)
+    }
+
+    pub fn passes(&self) -> bool {
+        self.outcome == Outcome::Passed
+    }
+
+    pub fn failure(&self) -> Option<Failure> {
+        if let Outcome::Failed(failure) = self.outcome { Some(failure) } else { None }
+    }
+
+    /// The code addresses of the first few panics.
+    pub fn panics(&self) -> Vec<u32> {
+        self.facts.get(&Fact::Panic).and_then(|text| text.parse::<Addresses>().ok()).unwrap_or_default().0
+    }
+
+    /// The code address of the panic that nobody has awaited, if that panic is the failure.
+    pub fn unjoined_panic(&self) -> Option<u32> {
+        self.facts.get(&Fact::UnjoinedPanic)?.parse().ok().filter(|_| self.failure() == Some(Failure::UnjoinedPanic))
+    }
+
+    /// Whether both executions have the same outcome and the same first panic, apart from the `expected_panics`.
+    pub(crate) fn ends_like(&self, other: &Self, expected_panics: &[u32]) -> bool {
+        let first_panic = |execution: &Self| execution.panics().into_iter().find(|it| !expected_panics.contains(it));
+        self.outcome == other.outcome && first_panic(self) == first_panic(other)
+    }
+
+    /// The `requested` schedule, with its sweep replaced by the deviations that took place.
+    pub(crate) fn resolved(&self, requested: &Schedule) -> Schedule {
+        if requested.sweep.is_empty() {
+            return requested.clone();
+        }
+        let deviations = self.taken.iter().map(|taken| taken.deviation.clone()).collect();
+        Schedule::new(requested.settings.clone(), requested.seed, deviations)
+    }
+
+    /// Whether the test has merely stopped waiting for a late task. A timeout that expires long after a `passing`
+    /// execution would have ended shows a hang instead.
+    fn only_gives_up(&self, passing: Option<Totals>) -> bool {
+        let expiry = self.facts.get(&Fact::GivesUp).and_then(|text| text.parse::<u64>().ok());
+        let is_early = |expiry| expiry <= 2 * passing.map_or(0, |it| it.nanoseconds) + GUARD_SLACK;
+        self.has(Fact::IsImpatient) || expiry.is_some_and(is_early)
+    }
+
+    /// Whether an execution that was cut off would never have ended.
+    fn is_endless(&self, passing: Option<Totals>) -> bool {
+        let Totals { steps, nanoseconds, digest: _ } = self.totals;
+        let is_far_beyond = |passing: Totals| {
+            let waits_longer = nanoseconds.saturating_sub(MINUTE) / u64::from(ENDLESS_FACTOR) > passing.nanoseconds;
+            steps / ENDLESS_FACTOR > passing.steps && waits_longer
+                || steps / ENDLESS_FACTOR_WITHOUT_TIMER > passing.steps && !self.has(Fact::HasTimer)
+        };
+        let longest_wait = passing.map_or(0, |it| it.nanoseconds.saturating_mul(ENDLESS_FACTOR.into()));
+        passing.is_some_and(is_far_beyond) || self.has(Fact::IsStuck) && nanoseconds > STUCK_AFTER.max(longest_wait)
+    }
+
+    /// The verdict. `passing` is the size of a passing execution of the same test, if one is known.
+    pub(crate) fn judge(&self, limits: Limits, passing: Option<Totals>) -> Outcome {
+        if let Some(why) = self.facts.get(&Fact::Unsupported) {
+            return Outcome::Unknown(why.clone());
+        }
+        if self.has(Fact::TimedOut) {
+            return Outcome::Unknown(format!("a schedule takes over {} s (see --budget)", limits.milliseconds / 1000));
+        }
+        if self.has(Fact::OutOfMemory) {
+            return Outcome::Unknown(out_of_memory(limits.memory));
+        }
+        let too_long = || Outcome::Unknown("it takes more steps than --max-steps allows".to_owned());
+        Outcome::Failed(match self.status & SIGNAL_MASK {
+            SIGKILL => return Outcome::Unknown(KILLED.to_owned()),
+            // The leaps of the clock may have caused such a failure.
+            _ if self.has(Fact::HasLeapt) && (self.status != 0 || self.has(Fact::Deadlock)) => return too_long(),
+            _ if self.only_gives_up(passing) => return Outcome::Passed,
+            signal @ 1.. => Failure::Signal(signal),
+            _ if self.status != 0 => Failure::Test,
+            _ if self.has(Fact::UnjoinedPanic) => Failure::UnjoinedPanic,
+            _ if self.has(Fact::Deadlock) => Failure::Deadlock,
+            _ if !self.has(Fact::Cut) => return Outcome::Passed,
+            _ if self.is_endless(passing) => Failure::Endless,
+            _ => return too_long(),
+        })
+    }
+}
+
+/// The message for an execution that has exceeded a `limit` on its memory.
+pub fn out_of_memory(limit: u64) -> String {
+    // A share of the run's memory is seldom a round number, so show whole MiB.
+    let limit = if limit < 1 << 20 { limit } else { limit >> 20 << 20 };
+    format!("it takes more than {} of memory (see --max-memory)", numbers::bytes(limit))
+}

@@ -1,0 +1,24 @@
+//! Decides which schedules of an unchanged test the simulator runs, and minimises those that fail.
+//!
+//! This crate starts no process and reads no clock. It reaches the test only through [`driver::Runner`], which `cargo-delay`
+//! implements with a test binary. Internal: use `cargo delay test` instead.
+//!
+//! From the top down:
+//! - [`phases`] searches the test as it is written, and then under each harsher condition. A [`survey::Survey`] collects the results.
+//! - [`search`] runs the schedules of one phase, which the [`strategies`] choose.
+//! - [`minimise`] shrinks a failing schedule and confirms that it repeats.
+//! - [`statement`] says what was covered if nothing has failed.
+
+pub mod budget;
+pub mod driver;
+pub mod execution;
+pub mod minimise;
+pub mod phases;
+pub mod risk;
+pub mod search;
+pub mod statement;
+pub mod strategies;
+pub mod survey;
+
+#[cfg(test)]
+mod tests;

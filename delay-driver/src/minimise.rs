@@ -1,0 +1,172 @@
+//! Makes a failing schedule as small as the time allows, and confirms that its failure repeats.
+
+use crate::{
+    budget::Budget,
+    driver::{Divergence, Driver, Runner},
+    execution::Execution,
+    risk::Risk,
+    search::find_execution,
+    strategies::Sampler,
+};
+use delay_formats::shrink::remove_unneeded;
+use delay_sim::wire::{Deviation, Explorer, Fact, LATENESS, Schedule, Switch, delay};
+use std::{collections::BTreeSet, io, rc::Rc, time::Duration};
+
+/// The most schedules in one search for a simpler schedule with the same failure.
+const SEARCH_SCHEDULES_MAX: u64 = 500;
+/// Such searches may take one part in this many of the time that the test has left, and at least [`SEARCH_TIME_MIN`].
+const SEARCH_TIME_DIVISOR: u32 = 4;
+const SEARCH_TIME_MIN: Duration = Duration::from_secs(2);
+
+/// How long after the end of the budget deviations are still removed. After that, the schedule is reported as it is.
+const OVERTIME: Duration = Duration::from_secs(10);
+
+/// An explorer other than `rr` counts as this many delays, because a report cannot show which of its choices mattered.
+const OTHER_EXPLORER_COST: u32 = 2;
+
+/// A lateness of up to this many milliseconds is not worth a search for a smaller one.
+const SMALL_LATENESS: u32 = 3;
+
+/// A failing schedule that is minimised and repeats.
+#[derive(Debug)]
+pub struct Finding {
+    pub schedule: Schedule,
+    /// The narrated execution of the schedule.
+    pub execution: Rc<Execution>,
+    /// How the search came upon the failure, such as "found after 12 schedules".
+    pub origin: String,
+    /// The harsher conditions that the failure needs.
+    pub risks: BTreeSet<Risk>,
+}
+
+impl Finding {
+    /// A finding that needs no risk.
+    pub fn new(schedule: Schedule, execution: Rc<Execution>, origin: &str) -> Self {
+        Self { schedule, execution, origin: origin.to_owned(), risks: BTreeSet::new() }
+    }
+
+    /// The risks, as `--deny` takes them.
+    pub fn risk_names(&self) -> String {
+        self.risks.iter().map(ToString::to_string).collect::<Vec<_>>().join(",")
+    }
+}
+
+/// Minimises a `schedule` that has ended in `failure`. The inner error says that the failure does not repeat.
+pub fn confirm<R: Runner>(
+    driver: &mut Driver<R>,
+    schedule: &Schedule,
+    failure: &Execution,
+    origin: &str,
+) -> io::Result<Result<Finding, Divergence>> {
+    let (now, time_left) = (driver.runner.elapsed(), driver.time_left());
+    let mut minimiser = Minimiser {
+        driver: &mut *driver,
+        failure,
+        search_deadline: now.saturating_add((time_left / SEARCH_TIME_DIVISOR).max(SEARCH_TIME_MIN)),
+        deadline: now.saturating_add(time_left).saturating_add(OVERTIME),
+    };
+    let schedule = minimiser.reduce_delays(schedule)?;
+    let schedule = minimiser.reduce_lateness(schedule)?;
+    let execution = driver.narrate(&schedule)?;
+    // A test that is known to be nondeterministic has to fail once more.
+    if execution.outcome == failure.outcome
+        && (driver.divergence.is_none() || driver.run_to_end(&schedule)?.outcome == failure.outcome)
+    {
+        return Ok(Ok(Finding::new(schedule, execution, origin)));
+    }
+    driver.find_divergence(&schedule).map(Err)
+}
+
+struct Minimiser<'a, R> {
+    driver: &'a mut Driver<R>,
+    failure: &'a Execution,
+    /// When searches for other schedules end, on the runner's clock.
+    search_deadline: Duration,
+    /// When the removal of deviations ends. That gets longer, because the deviations decide which risks a finding needs.
+    deadline: Duration,
+}
+
+impl<R: Runner> Minimiser<'_, R> {
+    /// The time that is left for removing deviations, if any.
+    fn time_left(&self) -> Option<Duration> {
+        let left = self.deadline.saturating_sub(self.driver.runner.elapsed());
+        (!left.is_zero() && !self.driver.runner.is_interrupted()).then_some(left)
+    }
+
+    fn search_time_left(&self) -> Option<Duration> {
+        self.search_deadline.checked_sub(self.driver.runner.elapsed())
+    }
+
+    /// Whether `schedule` ends in the same failure before the deadline.
+    fn still_fails(&mut self, schedule: &Schedule) -> io::Result<bool> {
+        let Some(time_left) = self.time_left() else { return Ok(false) };
+        let mut limits = self.driver.budget.limits(Duration::MAX);
+        limits.milliseconds = limits.milliseconds.min(time_left.as_millis().try_into().unwrap_or(u32::MAX));
+        Ok(self.driver.run(schedule, limits)?.ends_like(self.failure, &self.driver.expected_panics()))
+    }
+
+    /// Removes the deviations that the failure does not need, and prefers `rr`, whose order is tokio's usual one.
+    fn remove_deviations(&mut self, schedule: &Schedule) -> io::Result<Schedule> {
+        let with =
+            |deviations: &[Deviation]| Schedule::new(schedule.settings.clone(), schedule.seed, deviations.to_vec());
+        let smallest = with(&remove_unneeded(schedule.deviations.clone(), |rest| self.still_fails(&with(rest)))?);
+        let mut round_robin = smallest.clone();
+        round_robin.settings.explorer = Explorer::Rr;
+        if round_robin != smallest && self.still_fails(&round_robin)? {
+            return self.remove_deviations(&round_robin);
+        }
+        Ok(smallest)
+    }
+
+    /// Removes deviations, and then searches for another schedule of `rr` that shows the failure with fewer delays.
+    fn reduce_delays(&mut self, schedule: &Schedule) -> io::Result<Schedule> {
+        let (schedule, failure) = (self.remove_deviations(schedule)?, self.failure);
+        let explorer_cost = if schedule.settings.explorer == Explorer::Rr { 0 } else { OTHER_EXPLORER_COST };
+        let cost = schedule.deviations.len() as u32 + explorer_cost;
+        let Some(time) = self.search_time_left().filter(|_| cost > 1 && !failure.has(Fact::Cut)) else {
+            return Ok(schedule);
+        };
+        let budget = Budget { explorer: Some(Explorer::Rr), max_delays: Some(cost - 1), ..self.driver.budget };
+        let (sampler, expected_panics) =
+            (Sampler::new(schedule.settings.clone(), &budget), self.driver.expected_panics());
+        // A simpler schedule must not turn a failure into a risk.
+        let is_wanted = |other: &Execution| {
+            other.ends_like(failure, &expected_panics)
+                && (failure.has(Fact::HasShortIo) || !other.has(Fact::HasShortIo))
+        };
+        match find_execution(self.driver, sampler, SEARCH_SCHEDULES_MAX, time, is_wanted)?.found {
+            Some((simpler, _)) => self.reduce_delays(&simpler),
+            None => Ok(schedule),
+        }
+    }
+
+    /// Looks for the least lateness that shows the failure: first at the same step, and then at other steps.
+    fn reduce_lateness(&mut self, mut schedule: Schedule) -> io::Result<Schedule> {
+        let Some(late) = schedule.deviations.iter().position(|it| it.alternative > delay::LATE) else {
+            return Ok(schedule);
+        };
+        let (failure, expected_panics) = (self.failure, self.driver.expected_panics());
+        let is_wanted = |other: &Execution| other.ends_like(failure, &expected_panics);
+        let (mut passing, mut failing) = (0, schedule.deviations[late].alternative - delay::LATE);
+        while passing + 1 < failing && self.time_left().is_some() {
+            // Doubles from below before it bisects, because a schedule that hangs takes far longer than one that passes.
+            let lateness = u32::midpoint(passing, failing).min(2 * passing + 1);
+            schedule.deviations[late].alternative = delay::LATE + lateness;
+            if is_wanted(&*self.driver.run_to_end(&schedule)?) {
+                failing = lateness;
+            } else {
+                passing = lateness;
+            }
+        }
+        schedule.deviations[late].alternative = delay::LATE + failing;
+        let Some(time) = self.search_time_left().filter(|_| failing > SMALL_LATENESS) else { return Ok(schedule) };
+        let sampler = Sampler::new(schedule.settings.without(Switch::Cancellation), &self.driver.budget)
+            .with_lateness_max(LATENESS.min(failing / 2));
+        let Some((sooner, _)) = find_execution(self.driver, sampler, SEARCH_SCHEDULES_MAX, time, is_wanted)?.found
+        else {
+            return Ok(schedule);
+        };
+        let sooner = self.remove_deviations(&sooner)?;
+        self.reduce_lateness(sooner)
+    }
+}

@@ -1,0 +1,55 @@
+//! The conditions that a test was not written for, and that the simulator tries all the same.
+
+use delay_sim::wire::{Settings, Switch};
+use serde::{Deserialize, Serialize};
+use std::fmt;
+
+/// A kind of `RISK`. Those that show the most real bugs come first.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub enum Risk {
+    Flavor,
+    ShortIo,
+    TaskPanics,
+    SlowTasks,
+    Cancellation,
+}
+
+impl Risk {
+    pub const ALL: [Self; 5] = [Self::Flavor, Self::ShortIo, Self::TaskPanics, Self::SlowTasks, Self::Cancellation];
+    /// The risks in which a task is late.
+    pub const LATE: [Self; 2] = [Self::SlowTasks, Self::Cancellation];
+
+    /// `settings`, changed so that no schedule has one of the `risks`.
+    pub fn excluded<'a>(risks: impl IntoIterator<Item = &'a Self>, settings: &Settings) -> Settings {
+        risks.into_iter().fold(settings.clone(), |settings, risk| match risk {
+            Self::Flavor => settings.with(Switch::AsWritten),
+            Self::ShortIo => settings.with(Switch::NoShortIo),
+            Self::TaskPanics => settings.with(Switch::NoTaskPanics),
+            Self::SlowTasks => settings.without(Switch::SlowTasks),
+            Self::Cancellation => settings.without(Switch::Cancellation),
+        })
+    }
+
+    /// The harsher condition, as a report explains it.
+    pub fn assumption(self) -> &'static str {
+        match self {
+            Self::Flavor => "the test runs on one thread (current_thread), and this is a schedule of several",
+            Self::ShortIo => "a socket may move fewer bytes than asked, though on loopback it seldom does",
+            Self::TaskPanics => "a task panics whenever it gets that far, and nobody awaits it; the test may mean that",
+            Self::SlowTasks => "a task is late, as on a loaded machine, and a sleep or a timeout ends meanwhile",
+            Self::Cancellation => "a `timeout` or `select!` drops a future halfway; the test goes on, and breaks later",
+        }
+    }
+}
+
+impl fmt::Display for Risk {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Self::Flavor => "flavor",
+            Self::ShortIo => "short-io",
+            Self::TaskPanics => "task-panics",
+            Self::SlowTasks => "slow-tasks",
+            Self::Cancellation => "cancellation",
+        })
+    }
+}

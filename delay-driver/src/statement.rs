@@ -1,0 +1,186 @@
+//! What is said of a test that has no failure: how far its searches reach, and what they leave open.
+//!
+//! Invariant: the statement has a doubt unless every search that applies to the test has completed its baseline.
+
+use crate::{
+    budget::Budget,
+    risk::Risk,
+    search::Searched,
+    strategies::Coverage,
+    survey::{MultiThread, Survey},
+};
+use delay_formats::numbers::{count, grouped};
+use delay_sim::wire::{Fact, Schedule, Switch};
+use std::io;
+
+/// How the statement begins for a test that needed no search.
+pub const NO_CHOICE: &str = "its first schedule offers no choice";
+
+/// Separates the clauses of a summary. The most important clause comes first, so a narrow line can leave out the last ones.
+pub const CLAUSE_SEPARATOR: &str = "; ";
+
+const SAMPLED: &str = "\"complete\" is for one seed, and delays until the others wait; other schedules are sampled, \
+                       so a pass is no proof";
+
+/// The result of a test without a failure, in words.
+#[derive(Debug)]
+pub struct Statement {
+    /// The summary of a pass.
+    claim: String,
+    /// The numbers of each search, and remarks.
+    pub lines: Vec<String>,
+    /// The reasons why the test has not passed. The first is the most important.
+    pub doubts: Vec<String>,
+}
+
+impl Statement {
+    /// Describes `survey`. `title` says in one line how a failing schedule ends.
+    pub fn new(
+        survey: &Survey,
+        budget: &Budget,
+        title: impl FnOnce(&Schedule) -> io::Result<String>,
+    ) -> io::Result<Self> {
+        let mut statement = Self { claim: claim(survey), lines: vec![headline(survey)], doubts: Vec::new() };
+        if let MultiThread::AlwaysFails(schedule) = &survey.multi_thread {
+            let title = title(schedule)?;
+            statement.lines.push(format!("(it needs its flavor: on several threads every schedule ends with {title})"));
+        }
+        statement.lines.extend(lateness_line(&survey.late));
+        statement.add_doubts(survey, budget);
+        statement.lines.extend(remarks(survey));
+        Ok(statement)
+    }
+
+    /// One line: the first doubt, or what the pass means.
+    pub fn summary(&self) -> String {
+        self.doubts.first().map_or_else(|| self.claim.clone(), |doubt| format!("inconclusive: {doubt}"))
+    }
+
+    /// The whole statement, for `-v` and the JSON.
+    pub fn details(&self) -> String {
+        let doubts = self.doubts.iter().map(|doubt| format!("inconclusive: {doubt}"));
+        self.lines.iter().cloned().chain(doubts).collect::<Vec<_>>().join("\n  ")
+    }
+
+    fn add_doubts(&mut self, survey: &Survey, budget: &Budget) {
+        let option = budget.limiting_option();
+        let denies_lateness = Risk::LATE.into_iter().any(|risk| survey.is_denied(risk));
+        let as_written = survey.as_written.iter().map(|it| (it, "", true));
+        let threads =
+            survey.multi_thread_search().map(|it| (it, "on several threads, ", survey.is_denied(Risk::Flavor)));
+        let late = survey.late.iter().map(|it| (it, "with a slow task, ", denies_lateness));
+        for (searched, condition, can_fail_the_run) in as_written.chain(threads).chain(late) {
+            let missing = missing_baseline(searched.sampler.coverage());
+            self.doubts.extend(missing.map(|missing| format!("{condition}{missing} (see {option})")));
+            // A schedule without a verdict matters only where its failure would have failed the run.
+            let texts = if can_fail_the_run { &mut self.doubts } else { &mut self.lines };
+            for why in &searched.unknown {
+                let text = format!("{condition}under some schedules {why}");
+                texts.extend((!texts.contains(&text)).then_some(text));
+            }
+        }
+        if survey.is_postponed() && survey.late.is_empty() && survey.lateness_settings().is_some() {
+            self.doubts.push("the run ended before any task was made late (see --run-budget)".to_owned());
+        }
+        if survey.first.has(Fact::IsTooLong) {
+            self.doubts.push("only the first million operations of an execution had delays".to_owned());
+        }
+    }
+}
+
+/// How many places the baseline has.
+fn baseline_places(coverage: &Coverage) -> u64 {
+    coverage.baseline.len() as u64
+}
+
+/// How far the baseline has got, unless it is complete.
+fn missing_baseline(coverage: &Coverage) -> Option<String> {
+    let schedules = count(coverage.schedules, "schedule");
+    if !coverage.has_baseline() {
+        let places = baseline_places(coverage);
+        let tried = grouped(places - coverage.untried().count() as u64);
+        return Some(format!("{tried} of {} tried in {schedules}", count(places, "place")));
+    }
+    (!coverage.places.is_empty() && coverage.most_delays == 0).then(|| format!("no delay in {schedules}"))
+}
+
+/// The summary of a pass: the number of schedules, the gaps, and what was exhaustive.
+fn claim(survey: &Survey) -> String {
+    let schedules: u64 = survey.searches().map(Searched::schedules).sum();
+    // Without any search, the default schedule has still run.
+    let mut clauses = vec![count(schedules.max(1), "schedule")];
+    let gaps = [
+        (matches!(survey.multi_thread, MultiThread::AlwaysFails(_)), "it needs its flavor"),
+        (lacks_multi_thread_runtime(survey), "one thread only"),
+        (survey.searches().any(|searched| !searched.unknown.is_empty()), "some had no verdict"),
+        (survey.first.has(Fact::HasLeapt), "no delays past --max-steps"),
+    ];
+    clauses.extend(gaps.into_iter().filter(|(applies, _)| *applies).map(|(_, text)| text.to_owned()));
+    // A bound is claimed only if it is complete in each flavor. Searches with a late task are always sampled.
+    let flavors = survey.as_written.iter().chain(survey.multi_thread_search());
+    let bounds = flavors.map(|searched| searched.sampler.coverage().complete.map_or(0, |bound| bound.delays));
+    let places = survey.searches().map(|searched| baseline_places(searched.sampler.coverage())).max();
+    match (bounds.min(), places) {
+        _ if schedules == 0 => clauses.push("it offers no choice".to_owned()),
+        _ if survey.searches().all(|searched| searched.sampler.coverage().places.is_empty()) => {
+            clauses.push("nothing raced".to_owned());
+        }
+        (Some(delays @ 1..), _) => clauses.push(format!("one seed complete up to {}", count(delays as u64, "delay"))),
+        (_, Some(1..)) => clauses.push("a delay at each call that races".to_owned()),
+        _ => {}
+    }
+    clauses.join(CLAUSE_SEPARATOR)
+}
+
+fn headline(survey: &Survey) -> String {
+    match (&survey.as_written, survey.multi_thread_search()) {
+        (Some(written), Some(threads)) => format!("{}; on several threads {}", reach(written), reach(threads)),
+        (Some(written), None) => reach(written),
+        (None, Some(threads)) => format!("no choice on its own thread; on several threads {}", reach(threads)),
+        (None, None) if survey.first.has(Fact::HasTasks) => format!("{NO_CHOICE}: its tasks run on one thread"),
+        (None, None) => NO_CHOICE.to_owned(),
+    }
+}
+
+/// The numbers of one search.
+fn reach(searched: &Searched) -> String {
+    let Coverage { schedules, most_delays, places, tried, complete, baseline: _ } = searched.sampler.coverage();
+    let schedules = count(*schedules, "schedule");
+    if places.is_empty() {
+        let remark = if searched.unknown.is_empty() { ", in which no two tasks or threads raced" } else { "" };
+        return schedules + remark;
+    }
+    let (delays, tried) = (count(*most_delays as u64, "delay"), grouped(tried.len() as u64));
+    let bound = complete.map_or_else(String::new, |bound| {
+        format!("; complete up to {} ({})", count(bound.delays as u64, "delay"), count(bound.schedules, "schedule"))
+    });
+    format!("{schedules} with up to {delays}, at {tried} of {}{bound}", count(places.len() as u64, "place"))
+}
+
+fn lateness_line(searches: &[Searched]) -> Option<String> {
+    let sum = |of: fn(&Coverage) -> u64| searches.iter().map(|searched| of(searched.sampler.coverage())).sum();
+    let places @ 1.. = sum(|it| it.places.len() as u64) else { return None };
+    let (schedules, tried) = (count(sum(|it| it.schedules), "schedule"), grouped(sum(|it| it.tried.len() as u64)));
+    Some(format!("with a slow task or a timeout: {schedules}, at {tried} of {}", count(places, "place")))
+}
+
+/// Whether the test should have run on several threads too, and its tokio has no such runtime.
+fn lacks_multi_thread_runtime(Survey { first, requested, .. }: &Survey) -> bool {
+    first.has(Fact::CannotConvert) && first.has(Fact::HasTasks) && !requested.has(Switch::AsWritten)
+}
+
+fn remarks(survey: &Survey) -> impl Iterator<Item = String> {
+    let is_sampled = survey.as_written.is_some() || survey.multi_thread_search().is_some();
+    let is_punctual = !survey.requested.has(Switch::RealTime) && !survey.requested.has_lateness();
+    let remarks = [
+        (is_sampled, SAMPLED),
+        (is_sampled && is_punctual, "timers fired only when all tasks waited (see --time)"),
+        (
+            lacks_multi_thread_runtime(survey),
+            "warning: explored on current_thread only; update tokio or enable its feature `rt-multi-thread`",
+        ),
+        (survey.first.has(Fact::HasLeapt), "past --max-steps the clock was set forward, and no task was delayed"),
+        (survey.first.has(Fact::SkipsSetUp), "no delays or faults before `explore_from_here`"),
+    ];
+    remarks.into_iter().filter(|(applies, _)| *applies).map(|(_, text)| text.to_owned())
+}

@@ -1,0 +1,135 @@
+//! Runs all schedules with no delay, then all with one, then all with two, for the default explorer and seed.
+//!
+//! The simulator says which deviations make a difference (`delay-sim/src/model/branches.rs`). An execution can reveal a
+//! deviation that belongs to a lower bound, so the next schedule always comes from the lowest bound that has any left.
+
+use super::shared::{CompleteBound, Shared, Strategy};
+use crate::execution::Execution;
+use delay_sim::wire::{Branch, Deviation, Fact, Schedule};
+use std::{
+    collections::{HashSet, VecDeque},
+    mem,
+};
+
+/// The highest bound. With a third delay, two delays of one task can differ from one even if nothing between them races,
+/// so the simulator's branches would be incomplete.
+pub(super) const DELAYS_MAX: u32 = 2;
+
+/// The strategy gives up if it has to remember more schedules than this.
+const SCHEDULES_MAX: usize = 100_000;
+
+/// A bound is worth completing if the rest of it takes at most this much work, which is under two seconds.
+const AFFORDABLE_WORK: u64 = 3_000_000;
+/// A long search can afford more: the work so far, divided by this.
+const AFFORDABLE_WORK_DIVISOR: u64 = 4;
+
+/// Samples find most bugs sooner, so this many schedules come before the first turn.
+const SCHEDULES_BEFORE_FIRST_TURN: u64 = 32;
+/// While sampling goes on, this strategy chooses one schedule in so many.
+const TURN_PERIOD: u64 = 3;
+
+/// When the schedules of this strategy run.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Priority {
+    Never,
+    BetweenSamples,
+    BeforeSamples,
+}
+
+#[derive(Debug)]
+pub(super) struct Bounded {
+    pub(super) priority: Priority,
+    /// The schedules that are still to run, by their number of delays. Empty once the strategy has given up.
+    pending: Vec<VecDeque<Vec<Deviation>>>,
+    known: HashSet<Vec<Deviation>>,
+    /// Some schedule lies beyond the highest bound.
+    is_truncated: bool,
+    schedules: u64,
+    /// The running schedule belongs to a bound, so its execution has to report its branches. This holds for the first schedule too.
+    pub(super) needs_branches: bool,
+}
+
+impl Bounded {
+    pub(super) fn new(max_delays: u32) -> Self {
+        Self {
+            priority: Priority::Never,
+            pending: vec![VecDeque::new(); DELAYS_MAX.min(max_delays) as usize + 1],
+            known: HashSet::new(),
+            is_truncated: false,
+            schedules: 0,
+            needs_branches: true,
+        }
+    }
+
+    /// How many schedules are known to be left of the lowest incomplete bound.
+    fn remaining(&self) -> Option<u64> {
+        self.pending.iter().map(|bound| bound.len() as u64).find(|remaining| *remaining > 0)
+    }
+
+    /// Whether every schedule of the default seed has run, with any number of delays.
+    pub(super) fn is_exhausted(&self) -> bool {
+        self.remaining().is_none() && !self.is_truncated
+    }
+
+    /// Whether there is an incomplete bound that the search can afford.
+    pub(super) fn has_work(&self, shared: &Shared) -> bool {
+        self.remaining().is_some_and(|remaining| match self.priority {
+            Priority::Never => false,
+            Priority::BetweenSamples => {
+                let work_per_schedule = shared.work / shared.coverage.schedules;
+                remaining * work_per_schedule <= AFFORDABLE_WORK.max(shared.work / AFFORDABLE_WORK_DIVISOR)
+            }
+            Priority::BeforeSamples => true,
+        })
+    }
+}
+
+impl Strategy for Bounded {
+    fn next(&mut self, shared: &mut Shared) -> Option<Schedule> {
+        let schedules = shared.coverage.schedules;
+        let is_regular_turn = schedules >= SCHEDULES_BEFORE_FIRST_TURN
+            && schedules.is_multiple_of(TURN_PERIOD)
+            && shared.coverage.has_baseline();
+        let has_turn = self.priority == Priority::BeforeSamples || is_regular_turn || shared.is_sampling_done();
+        if !has_turn || !self.has_work(shared) {
+            return None;
+        }
+        let schedule = shared.default_with(self.pending.iter_mut().find_map(VecDeque::pop_front)?);
+        self.needs_branches = true;
+        shared.bounded_schedules += 1;
+        shared.seen.insert(schedule.clone());
+        Some(schedule)
+    }
+
+    fn learn(&mut self, shared: &mut Shared, Schedule { deviations, .. }: &Schedule, execution: &Execution) {
+        if !mem::take(&mut self.needs_branches) {
+            return;
+        }
+        self.schedules += 1;
+        let complete = &mut shared.coverage.complete;
+        let was_followed = execution.passes() && execution.taken.len() == deviations.len();
+        let Some(branches) = branches(execution).filter(|_| was_followed && self.known.len() < SCHEDULES_MAX) else {
+            // No higher bound can be completed without the branches of this schedule.
+            *complete = complete.or(was_followed.then_some(CompleteBound { delays: 0, schedules: 1 }));
+            (self.pending, self.is_truncated) = (Vec::new(), true);
+            return;
+        };
+        for Branch { after, deviation } in branches {
+            let Some(bound) = self.pending.get_mut(after + 1) else {
+                self.is_truncated = true;
+                continue;
+            };
+            let extended = [&deviations[..after], &[deviation]].concat();
+            bound.extend(self.known.insert(extended.clone()).then_some(extended));
+        }
+        let delays = self.pending.iter().take_while(|bound| bound.is_empty()).count() - 1;
+        if complete.is_none_or(|before| delays > before.delays) {
+            *complete = Some(CompleteBound { delays, schedules: self.schedules });
+        }
+    }
+}
+
+/// `None` if the execution had too many branches to report.
+fn branches(execution: &Execution) -> Option<Vec<Branch>> {
+    execution.facts.get(&Fact::Branches)?.split_terminator('\t').map(|branch| branch.parse().ok()).collect()
+}

@@ -1,0 +1,132 @@
+//! Chooses the schedules of one search, from a list of strategies.
+//!
+//! | strategy | what it runs |
+//! |---|---|
+//! | `sweeps.rs` | the rest of the baseline of a long test, many places in one schedule |
+//! | `baseline.rs` | the rest of the baseline where sweeps do not apply, one place in each schedule |
+//! | `bounded.rs` | every schedule with up to two delays, if there are few enough |
+//! | `stratified.rs` | samples with up to three delays, and other seeds and explorers |
+//!
+//! For each schedule the strategies are asked in this order, and the first that wants the turn gets it. All of them learn from
+//! every execution. The first schedule is always the default one.
+//!
+//! Turns are counted in schedules and steps. The clock has one say: if the baseline is incomplete after an eighth of a search's
+//! time, the rest of the baseline comes next.
+
+mod baseline;
+mod bounded;
+mod shared;
+mod stratified;
+mod sweeps;
+
+use crate::{budget::Budget, execution::Execution};
+use baseline::Baseline;
+use bounded::{Bounded, Priority};
+use delay_sim::wire::{Explorer, Schedule, Settings, delay};
+pub(crate) use shared::Coverage;
+use shared::{Shared, Strategy};
+use stratified::Stratified;
+use sweeps::Sweeps;
+
+/// The work of a first pass, which is about an eighth of a second.
+const FIRST_PASS_WORK: u64 = 250_000;
+
+/// The strategies of one search.
+#[derive(Debug)]
+pub struct Sampler {
+    shared: Shared,
+    sweeps: Sweeps,
+    baseline: Baseline,
+    bounded: Bounded,
+    stratified: Stratified,
+}
+
+impl Sampler {
+    /// A sampler that completes no bound.
+    pub fn new(settings: Settings, budget: &Budget) -> Self {
+        let sweeps = Sweeps::new(budget.max_delays.is_none() && !settings.has_lateness());
+        let shared = Shared::new(settings, budget);
+        let bounded = Bounded::new(shared.max_delays);
+        Self { shared, sweeps, baseline: Baseline::default(), bounded, stratified: Stratified::default() }
+    }
+
+    /// A sampler that also completes the bounds that it can afford.
+    pub(crate) fn with_bounds(settings: Settings, budget: &Budget) -> Self {
+        let priority = match budget.max_delays {
+            _ if settings.has_lateness() => Priority::Never,
+            // A user who names a bound that can be completed wants that before any samples.
+            Some(..=bounded::DELAYS_MAX) => Priority::BeforeSamples,
+            _ => Priority::BetweenSamples,
+        };
+        let mut sampler = Self::new(settings, budget);
+        sampler.bounded.priority = priority;
+        sampler
+    }
+
+    /// Makes no task later than this.
+    pub(crate) fn with_lateness_max(mut self, milliseconds: u32) -> Self {
+        self.shared.alternative_max = delay::LATE + milliseconds;
+        self
+    }
+
+    fn strategies(&mut self) -> ([&mut dyn Strategy; 4], &mut Shared) {
+        ([&mut self.sweeps, &mut self.baseline, &mut self.bounded, &mut self.stratified], &mut self.shared)
+    }
+
+    /// A schedule that has not run yet.
+    pub(crate) fn next_schedule(&mut self) -> Schedule {
+        let (strategies, shared) = self.strategies();
+        let schedule = strategies.into_iter().find_map(|strategy| strategy.next(shared));
+        shared.coverage.schedules += 1;
+        schedule.expect("the last strategy always has a schedule")
+    }
+
+    /// Whether the execution of the latest schedule has to report its branches.
+    pub(crate) fn needs_branches(&self) -> bool {
+        self.bounded.needs_branches
+    }
+
+    /// Learns from the execution of the latest schedule.
+    pub(crate) fn learn(&mut self, schedule: &Schedule, execution: &Execution) {
+        let (strategies, shared) = self.strategies();
+        shared.record(schedule, execution);
+        for strategy in strategies {
+            strategy.learn(shared, schedule, execution);
+        }
+    }
+
+    /// Puts the rest of the baseline before all other schedules.
+    pub(crate) fn hurry(&mut self) {
+        self.shared.is_short_of_time = true;
+    }
+
+    /// Withdraws the claim of a complete bound, which means nothing for a nondeterministic test.
+    pub(crate) fn withdraw_bound(&mut self) {
+        self.shared.coverage.complete = None;
+    }
+
+    pub(crate) fn coverage(&self) -> &Coverage {
+        &self.shared.coverage
+    }
+
+    /// Whether no further delay can make a difference, and other seeds have had their chance.
+    pub(crate) fn is_exhausted(&self) -> bool {
+        let Self { shared, bounded, .. } = self;
+        let offers_no_delay = shared.coverage.places.is_empty() && !bounded.has_work(shared);
+        if shared.settings.has_lateness() {
+            return offers_no_delay && shared.seeds_tried >= Explorer::ALL.len() as u64;
+        }
+        let has_run_all = bounded.is_exhausted() && !shared.depends_on_seed && shared.is_sampling_done();
+        shared.has_tried_seeds() && (offers_no_delay || has_run_all)
+    }
+
+    /// Whether a search with the default budget may end.
+    pub(crate) fn has_done_enough(&self) -> bool {
+        let Self { shared, bounded, .. } = self;
+        shared.is_sampling_done() && !bounded.has_work(shared) && shared.coverage.has_baseline()
+    }
+
+    pub(crate) fn is_first_pass_done(&self) -> bool {
+        self.shared.work >= FIRST_PASS_WORK
+    }
+}

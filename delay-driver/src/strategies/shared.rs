@@ -1,0 +1,176 @@
+//! What a strategy is, and the state that the strategies of one search share.
+
+use crate::{
+    budget::{Budget, LATENESS_SHARE},
+    execution::Execution,
+};
+use delay_sim::wire::{Candidate, Deviation, Explorer, Fact, Schedule, Settings, WITHIN_CALL, delay, mix};
+use std::collections::{BTreeSet, HashSet};
+
+/// The most delays in a sample, unless the user sets `--max-delays`.
+const DEFAULT_DELAYS_MAX: u32 = 3;
+
+/// The seeds to try even if nothing races, because `select!` and hash orders depend on the seed.
+pub(super) const SEEDS_MIN: u64 = 32;
+
+/// The seeds for a test that draws random numbers. They show what happens one time in 100 with 99 % probability: 0.99^460 < 0.01.
+const SEEDS_WITH_RANDOM_NUMBERS: u64 = 460;
+
+/// Each new place adds to the samples that a default search takes: this many for each unit of its weight, and for each of its steps.
+const SAMPLES_PER_WEIGHT: u32 = 3;
+const SAMPLES_PER_STEP: u32 = 8;
+
+/// Starting a process takes about as long as this many steps.
+const WORK_PER_PROCESS: u64 = 4_000;
+
+/// After this much work a default search takes no more samples. At two million steps a second, that is four of its ten seconds.
+const SAMPLING_WORK_MAX: u64 = 8_000_000;
+
+/// One way to choose schedules.
+pub(super) trait Strategy {
+    /// A schedule that has not run yet, or `None` to leave this turn to the next strategy.
+    fn next(&mut self, shared: &mut Shared) -> Option<Schedule>;
+
+    /// Learns from the execution of the latest schedule, whichever strategy has chosen that schedule.
+    fn learn(&mut self, shared: &mut Shared, schedule: &Schedule, execution: &Execution);
+}
+
+/// All schedules with up to some number of delays have run, for the default explorer and seed.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) struct CompleteBound {
+    pub(crate) delays: usize,
+    /// How many schedules that took.
+    pub(crate) schedules: u64,
+}
+
+/// What a search has covered so far. The result of the test quotes these numbers.
+#[derive(Default, Debug)]
+pub(crate) struct Coverage {
+    pub(crate) schedules: u64,
+    /// The most deviations in one schedule.
+    pub(crate) most_delays: usize,
+    /// The places in the code at which some execution has offered a deviation.
+    pub(crate) places: BTreeSet<u64>,
+    /// The places that have had a deviation.
+    pub(crate) tried: BTreeSet<u64>,
+    /// The baseline is one deviation at each of these: the places of the default schedule, except those inside one call.
+    pub(crate) baseline: Vec<Candidate>,
+    pub(crate) complete: Option<CompleteBound>,
+}
+
+impl Coverage {
+    /// The places of the baseline that have had no deviation yet.
+    pub(crate) fn untried(&self) -> impl Iterator<Item = &Candidate> + Clone {
+        self.baseline.iter().filter(|candidate| !self.tried.contains(&candidate.place))
+    }
+
+    pub(crate) fn has_baseline(&self) -> bool {
+        self.complete.is_some_and(|bound| bound.delays >= 1) || self.untried().next().is_none()
+    }
+}
+
+#[derive(Debug)]
+pub(super) struct Shared {
+    pub(super) settings: Settings,
+    pub(super) explorer: Option<Explorer>,
+    pub(super) seed: u64,
+    pub(super) max_delays: u32,
+    /// The highest alternative that a deviation may have. This limits how late a task is.
+    pub(super) alternative_max: u32,
+    pub(super) coverage: Coverage,
+    /// The schedules with deviations that have been handed out, so that none runs twice.
+    pub(super) seen: HashSet<Schedule>,
+    /// The steps of all executions, and the cost of their processes. Unlike time, work is the same on every machine.
+    pub(super) work: u64,
+    /// The clock says that the baseline is urgent. Work alone misses what a test computes between its steps.
+    pub(super) is_short_of_time: bool,
+    /// How many schedules the bounded strategy has chosen. These do not count as samples.
+    pub(super) bounded_schedules: u64,
+    pub(super) seeds_tried: u64,
+    seeds_wanted: u64,
+    /// How many samples a default search takes.
+    pub(super) samples_wanted: u64,
+    /// Another seed gives other random numbers, or other branches of a `select!`.
+    pub(super) depends_on_seed: bool,
+}
+
+impl Shared {
+    pub(super) fn new(settings: Settings, budget: &Budget) -> Self {
+        Self {
+            settings,
+            explorer: budget.explorer,
+            seed: budget.seed,
+            max_delays: budget.max_delays.unwrap_or(DEFAULT_DELAYS_MAX),
+            alternative_max: u32::MAX,
+            coverage: Coverage::default(),
+            seen: HashSet::new(),
+            work: 0,
+            is_short_of_time: false,
+            bounded_schedules: 0,
+            seeds_tried: 0,
+            seeds_wanted: SEEDS_MIN,
+            samples_wanted: SEEDS_MIN,
+            depends_on_seed: false,
+        }
+    }
+
+    /// The default schedule, with `deviations`.
+    pub(super) fn default_with(&self, deviations: Vec<Deviation>) -> Schedule {
+        let settings = Settings { explorer: self.explorer.unwrap_or(Explorer::ALL[0]), ..self.settings.clone() };
+        Schedule::new(settings, self.seed, deviations)
+    }
+
+    /// `deviation`, with no more lateness than this search allows.
+    pub(super) fn capped(&self, deviation: Deviation) -> Deviation {
+        Deviation { alternative: deviation.alternative.min(self.alternative_max), ..deviation }
+    }
+
+    /// A random number that depends only on the seed, the number of schedules so far and `salt`.
+    pub(super) fn random(&self, salt: u64) -> u64 {
+        mix(mix(self.seed, self.coverage.schedules), salt)
+    }
+
+    pub(super) fn samples(&self) -> u64 {
+        self.coverage.schedules - self.bounded_schedules
+    }
+
+    pub(super) fn has_tried_seeds(&self) -> bool {
+        self.seeds_tried >= self.seeds_wanted
+    }
+
+    /// Whether a default search has taken all its samples.
+    pub(super) fn is_sampling_done(&self) -> bool {
+        self.samples() >= self.samples_wanted && self.has_tried_seeds()
+            || self.work >= SAMPLING_WORK_MAX / self.divisor()
+    }
+
+    /// This search gets one part in so many of the usual samples and work.
+    fn divisor(&self) -> u64 {
+        if self.settings.has_lateness() { LATENESS_SHARE.into() } else { 1 }
+    }
+
+    /// Counts the latest execution, and the places that it has offered.
+    pub(super) fn record(&mut self, schedule: &Schedule, execution: &Execution) {
+        self.work += WORK_PER_PROCESS + u64::from(execution.totals.steps);
+        self.coverage.tried.extend(&execution.swept);
+        self.coverage.most_delays = self.coverage.most_delays.max(execution.resolved(schedule).deviations.len());
+        self.depends_on_seed |= execution.has(Fact::Draws) || execution.has(Fact::Selects);
+        if execution.has(Fact::Draws) && !self.settings.has_lateness() {
+            self.seeds_wanted = SEEDS_WITH_RANDOM_NUMBERS;
+        }
+        for candidate in &execution.candidates {
+            let Candidate { place, weight, steps, after, deviation, is_choice: _ } = candidate;
+            let delays = *after as u32 + 1;
+            // With `--max-delays 0` the places still count, so that the result can say that none was tried.
+            if delays <= self.max_delays.max(1) && self.coverage.places.insert(*place) {
+                let samples = SAMPLES_PER_WEIGHT * weight + SAMPLES_PER_STEP * steps;
+                self.samples_wanted += u64::from(samples).div_ceil(self.divisor());
+            }
+            // A line at which all tasks can be held is also offered as an ordinary place.
+            let is_call = *weight > WITHIN_CALL && deviation.alternative != delay::ALL;
+            if self.coverage.schedules == 1 && is_call && delays <= self.max_delays {
+                self.coverage.baseline.push(candidate.clone());
+            }
+        }
+    }
+}

@@ -1,0 +1,58 @@
+//! Completes the baseline of a long test, which cannot afford a schedule for each place.
+//!
+//! A *sweep* is one schedule that deviates once at every place that has had no deviation yet.
+
+use super::shared::{Shared, Strategy};
+use crate::execution::Execution;
+use delay_sim::wire::{Candidate, Fact, Schedule, Visit};
+
+/// Sweeps begin after this much work. A short test has tried most places one by one until then.
+const WORK_BEFORE_SWEEPS: u64 = 500_000;
+
+#[derive(Debug)]
+pub(super) struct Sweeps {
+    is_enabled: bool,
+    completed: u64,
+}
+
+impl Sweeps {
+    pub(super) fn new(is_enabled: bool) -> Self {
+        Self { is_enabled, completed: 0 }
+    }
+
+    /// Among how many of the first visits to a place this sweep picks one.
+    ///
+    /// Delays change how often a place is visited, so a late visit may never come. The first sweep picks from the first half of
+    /// the visits, and each further sweep from a sixteenth of the range before.
+    fn visits_to_pick_from(&self, visits: u32) -> u32 {
+        (visits >> (1 + 4 * self.completed).min(31)).max(1)
+    }
+}
+
+impl Strategy for Sweeps {
+    fn next(&mut self, shared: &mut Shared) -> Option<Schedule> {
+        let is_due = shared.work >= WORK_BEFORE_SWEEPS || shared.is_short_of_time;
+        if !self.is_enabled || !is_due || shared.coverage.has_baseline() {
+            return None;
+        }
+        let visit = |(candidate, index): (&Candidate, u64)| Visit {
+            place: candidate.place,
+            nth: 1 + shared.random(index) as u32 % self.visits_to_pick_from(candidate.steps),
+        };
+        let untried = shared.coverage.untried();
+        // Short reads and faults get the last sweep to themselves. Otherwise a race might seem to need one of them.
+        let only_choices = untried.clone().all(|candidate| candidate.is_choice);
+        let sweep = untried.filter(|candidate| candidate.is_choice == only_choices).zip(0..).map(visit).collect();
+        Some(Schedule { sweep, ..shared.default_with(Vec::new()) })
+    }
+
+    fn learn(&mut self, _: &mut Shared, schedule: &Schedule, execution: &Execution) {
+        if !schedule.sweep.is_empty() {
+            self.completed += 1;
+            // If a sweep of first visits has reached no place, the next one would do the same.
+            self.is_enabled &= !execution.swept.is_empty() || schedule.sweep.iter().any(|visit| visit.nth > 1);
+        }
+        // A sweep would spend its delays on the set-up that the test wants to skip.
+        self.is_enabled &= !execution.has(Fact::SkipsSetUp);
+    }
+}

@@ -1,0 +1,181 @@
+//! What is known about one test, and whether a failing schedule is a failure or a risk.
+//!
+//! A failing schedule is minimised first, and is a `RISK` if it still needs a harsher condition. The search then goes on without
+//! that condition, so that the risk hides no failure.
+
+use crate::{
+    driver::{Divergence, Driver, Runner},
+    execution::Execution,
+    minimise::{Finding, confirm},
+    risk::Risk,
+    search::Searched,
+    strategies::Sampler,
+};
+use delay_sim::wire::{Explorer, Fact, Limits, Schedule, Settings, Switch};
+use std::{collections::BTreeSet, io, rc::Rc};
+
+/// A task's panic counts as intended if this many schedules without delays have it too.
+const INTENDED_PANIC_SEEDS: u64 = 8;
+
+/// Why the exploration of a test ends before its searches do.
+#[derive(Debug)]
+pub enum Stop {
+    /// A finding fails the test: it needs no risk, or only denied ones.
+    Failed(Box<Finding>),
+    /// A schedule has failed, and does not fail again.
+    NotRepeatable(Divergence),
+    /// The default schedule has passed at first, and fails when it is run again.
+    DefaultFailsLater,
+    /// The default schedule does not pass. The cause may be the test, or something that is not simulated.
+    DefaultDoesNotPass(Box<Schedule>, Rc<Execution>),
+    /// The default schedule has run out of time in a first pass, and the second pass may have more.
+    Postponed,
+    /// The runner has failed.
+    Error(io::Error),
+}
+
+impl From<io::Error> for Stop {
+    fn from(error: io::Error) -> Self {
+        Self::Error(error)
+    }
+}
+
+/// What became of the multi-threaded runtime, for a test that is written for one thread.
+#[derive(Debug)]
+pub(crate) enum MultiThread {
+    NotTried,
+    /// Every schedule that was tried fails, as this one does. So the test depends on its flavor.
+    AlwaysFails(Schedule),
+    Searched(Box<Searched>),
+}
+
+/// The results of a test's searches so far.
+#[derive(Debug)]
+pub struct Survey {
+    /// The settings that the user has asked for, with all risks that are to be searched.
+    pub(crate) requested: Settings,
+    denied: BTreeSet<Risk>,
+    /// The default schedule, and its passing execution.
+    pub(crate) default: Schedule,
+    pub(crate) first: Rc<Execution>,
+    /// The findings that do not fail the run.
+    pub risks: Vec<Finding>,
+    pub(crate) as_written: Option<Searched>,
+    pub(crate) multi_thread: MultiThread,
+    /// The searches with a late task, one for each flavor.
+    pub(crate) late: Vec<Searched>,
+}
+
+impl Survey {
+    /// Runs the default schedule. The `denied` risks fail the test.
+    pub fn begin<R: Runner>(driver: &mut Driver<R>, requested: Settings, denied: BTreeSet<Risk>) -> Result<Self, Stop> {
+        let punctual = Risk::excluded(&Risk::LATE, &requested);
+        let mut survey = Self {
+            default: Schedule::new(punctual.clone(), 0, Vec::new()),
+            first: Rc::default(),
+            requested,
+            denied,
+            risks: Vec::new(),
+            as_written: None,
+            multi_thread: MultiThread::NotTried,
+            late: Vec::new(),
+        };
+        loop {
+            let settings = survey.without_known_risks(&punctual).with(Switch::AsWritten);
+            let default = Sampler::new(settings, &driver.budget).next_schedule();
+            let first =
+                driver.run(&default, Limits { is_proving: true, ..driver.budget.limits(driver.time_left()) })?;
+            if first.passes() {
+                driver.default = Some((default.clone(), Rc::clone(&first)));
+                driver.budget.adapt_steps(first.totals.steps);
+                return Ok(Self { default, first, ..survey });
+            }
+            if first.has(Fact::TimedOut) && may_postpone(driver) {
+                return Err(Stop::Postponed);
+            }
+            // A task that panics for want of an outside server must not fail the run.
+            let lacks_server = first.has(Fact::Unreachable) && survey.is_denied(Risk::TaskPanics);
+            if first.unjoined_panic().is_none() || lacks_server {
+                return Err(Stop::DefaultDoesNotPass(Box::new(default), first));
+            }
+            survey.classify(driver, &default, &first, "found in the first schedule")?;
+        }
+    }
+
+    /// Whether a search has ended its first pass, and has more to do.
+    pub fn is_postponed(&self) -> bool {
+        self.searches().any(|searched| searched.is_postponed)
+    }
+
+    pub(crate) fn multi_thread_search(&self) -> Option<&Searched> {
+        if let MultiThread::Searched(searched) = &self.multi_thread { Some(searched) } else { None }
+    }
+
+    /// The searches that have ended without a finding.
+    pub(crate) fn searches(&self) -> impl Iterator<Item = &Searched> {
+        self.as_written.iter().chain(self.multi_thread_search()).chain(&self.late)
+    }
+
+    pub(crate) fn is_denied(&self, risk: Risk) -> bool {
+        self.denied.contains(&risk)
+    }
+
+    /// The settings of the search with a late task, if a late task can make a difference to this test.
+    pub(crate) fn lateness_settings(&self) -> Option<Settings> {
+        let Self { first, requested, .. } = self;
+        let is_alone = !first.has(Fact::HasOrders) && !first.has(Fact::HasTasks);
+        let settings = if is_alone { requested.without(Switch::SlowTasks) } else { requested.clone() };
+        let has_timers = first.has(Fact::UsesTime) && !first.has(Fact::PausesTime);
+        (settings.has_lateness() && has_timers).then(|| settings.with(Switch::NoShortIo))
+    }
+
+    /// `settings` without the risks that have been found already, unless the user has denied them.
+    pub(crate) fn without_known_risks(&self, settings: &Settings) -> Settings {
+        Risk::excluded(self.risks.iter().flat_map(|finding| finding.risks.difference(&self.denied)), settings)
+    }
+
+    /// Minimises a failing schedule. Keeps the finding if it is a risk, and stops the exploration otherwise.
+    pub(crate) fn classify<R: Runner>(
+        &mut self,
+        driver: &mut Driver<R>,
+        schedule: &Schedule,
+        failure: &Execution,
+        origin: &str,
+    ) -> Result<(), Stop> {
+        let mut finding = confirm(driver, schedule, failure, origin)?.map_err(Stop::NotRepeatable)?;
+        let is_intended = is_intended_panic(driver, &finding)?;
+        let has = |fact| finding.execution.has(fact);
+        let is_needed = |risk: &Risk| match risk {
+            Risk::Flavor => has(Fact::IsConverted),
+            Risk::ShortIo => has(Fact::HasShortIo),
+            Risk::TaskPanics => is_intended,
+            Risk::SlowTasks => has(Fact::IsLate) && !has(Fact::Cancels),
+            Risk::Cancellation => has(Fact::Cancels),
+        };
+        finding.risks = Risk::ALL.into_iter().filter(is_needed).collect();
+        if finding.risks.is_subset(&self.denied) {
+            return Err(Stop::Failed(Box::new(finding)));
+        }
+        self.risks.push(finding);
+        Ok(())
+    }
+}
+
+/// Whether a second pass may get further. That pass begins anew, so it needs more time than the first has taken.
+pub(crate) fn may_postpone<R: Runner>(driver: &Driver<R>) -> bool {
+    driver.budget.is_first_pass && driver.runner.elapsed() < driver.budget.total_time() / 2
+}
+
+/// Whether the failure is a task's panic that also occurs without any delay, once the tasks are left to finish.
+fn is_intended_panic<R: Runner>(driver: &mut Driver<R>, finding: &Finding) -> io::Result<bool> {
+    let Some(panic) = finding.execution.unjoined_panic() else { return Ok(false) };
+    let lingering = finding.schedule.settings.with(Switch::Lingers);
+    for (offset, explorer) in (0..INTENDED_PANIC_SEEDS).zip(Explorer::ALL.iter().cycle()) {
+        let settings = Settings { explorer: *explorer, ..lingering.clone() };
+        let execution = driver.run_to_end(&Schedule::new(settings, finding.schedule.seed + offset, Vec::new()))?;
+        if !execution.has(Fact::TimedOut) && !execution.panics().contains(&panic) {
+            return Ok(false);
+        }
+    }
+    Ok(true)
+}

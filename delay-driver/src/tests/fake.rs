@@ -1,0 +1,124 @@
+//! A [`Runner`] without processes or real time. Its test is a row of steps, each of which is a place that can be delayed.
+
+use crate::{
+    budget::Budget,
+    driver::{Driver, Runner},
+    execution::Execution,
+    phases::explore,
+    risk::Risk,
+    statement::Statement,
+    survey::{Stop, Survey},
+};
+use delay_sim::wire::{
+    Branch, Candidate, Deviation, Explorer, Fact, Label, Limits, Schedule, Settings, Switch, Taken, Totals, delay,
+};
+use std::{collections::BTreeSet, io, time::Duration};
+
+/// The status from `waitpid` of a test that libtest reports as failed.
+const FAILED: i32 = 101 << 8;
+
+/// The lateness that executions offer, in milliseconds.
+pub(super) const OFFERED_LATENESS: u32 = 80;
+
+pub(super) struct Fake {
+    pub(super) places: u32,
+    /// The steps and the real time that each execution reports.
+    pub(super) steps: u32,
+    pub(super) cost: Duration,
+    /// What each execution shows about the test.
+    pub(super) facts: Vec<Fact>,
+    /// Whether a schedule fails, given how many executions came before.
+    pub(super) fails: fn(&Schedule, usize) -> bool,
+    pub(super) is_deterministic: bool,
+    /// Every schedule that has run, with a sweep replaced by its deviations.
+    pub(super) log: Vec<Schedule>,
+}
+
+impl Fake {
+    /// A correct test with threads that race at this many `places`.
+    pub(super) fn new(places: u32) -> Self {
+        let (facts, cost) = (vec![Fact::HasOrders], Duration::ZERO);
+        Self { places, steps: places, cost, facts, fails: |_, _| false, is_deterministic: true, log: Vec::new() }
+    }
+
+    /// A correct `#[tokio::test]` with tasks and timers, which race only on several threads.
+    pub(super) fn tokio(places: u32) -> Self {
+        Self { facts: vec![Fact::MayConvert, Fact::HasTasks, Fact::UsesTime], ..Self::new(places) }
+    }
+
+    /// The places that had a deviation in some schedule whose settings `count`.
+    pub(super) fn delayed_places(&self, count: impl Fn(&Settings) -> bool) -> BTreeSet<u32> {
+        self.log.iter().filter(|schedule| count(&schedule.settings)).flat_map(places_of).collect()
+    }
+}
+
+pub(super) fn deviation(place: u32, alternative: u32) -> Deviation {
+    Deviation { process: "task 1".to_owned(), label: Label { operation: place, function: 0 }, nth: 1, alternative }
+}
+
+pub(super) fn places_of(schedule: &Schedule) -> Vec<u32> {
+    schedule.deviations.iter().map(|deviation| deviation.label.operation).collect()
+}
+
+/// The settings of a run without options.
+pub(super) fn settings() -> Settings {
+    Settings { explorer: Explorer::Rr, switches: vec![Switch::SlowTasks, Switch::Cancellation], faults: Vec::new() }
+}
+
+impl Runner for Fake {
+    fn run(&mut self, requested: &Schedule, limits: Limits) -> io::Result<Execution> {
+        let swept: Vec<u64> = requested.sweep.iter().map(|visit| visit.place).collect();
+        let mut schedule = Schedule { sweep: Vec::new(), ..requested.clone() };
+        schedule.deviations.extend(swept.iter().map(|place| deviation(*place as u32, delay::LONG)));
+        let (after, has_lateness) = (schedule.deviations.len(), schedule.settings.has_lateness());
+        let alternative = if has_lateness { delay::LATE + OFFERED_LATENESS } else { delay::LONG };
+        // Further deviations come after the last one, and only one task is late.
+        let start = places_of(&schedule).last().map_or(0, |last| last + 1);
+        let offers = (start..self.places).filter(|_| swept.is_empty() && (after == 0 || !has_lateness));
+        let candidate = |place: u32| {
+            let deviation = deviation(place, alternative);
+            Candidate { place: place.into(), weight: 8, steps: 1, after, is_choice: false, deviation }
+        };
+        let branch = |place| Branch { after, deviation: deviation(place, alternative) }.to_string() + "\t";
+        let taken = |it: &Deviation| Taken { step: it.label.operation + 1, deviation: it.clone(), text: String::new() };
+        let mut facts = [&self.facts[..], &[Fact::HasBody]].concat();
+        let is_converted = facts.contains(&Fact::MayConvert) && !schedule.settings.has(Switch::AsWritten);
+        facts.extend(is_converted.then_some(Fact::IsConverted));
+        facts.extend((has_lateness && after > 0).then_some(Fact::IsLate));
+        let branches = limits.is_proving.then(|| (Fact::Branches, offers.clone().map(branch).collect()));
+        let digest = if self.is_deterministic { 0 } else { self.log.len() as u64 };
+        let execution = Execution {
+            status: if (self.fails)(&schedule, self.log.len()) { FAILED } else { 0 },
+            facts: facts.into_iter().map(|fact| (fact, String::new())).chain(branches).collect(),
+            totals: Totals { steps: self.steps, nanoseconds: 0, digest },
+            candidates: offers.map(candidate).collect(),
+            taken: schedule.deviations.iter().map(taken).collect(),
+            swept,
+            ..Execution::default()
+        };
+        self.log.push(schedule);
+        Ok(execution)
+    }
+
+    fn elapsed(&self) -> Duration {
+        self.cost * self.log.len() as u32
+    }
+
+    fn is_interrupted(&self) -> bool {
+        false
+    }
+}
+
+/// Explores the test as the command does.
+pub(super) fn survey(driver: &mut Driver<Fake>, denied: &[Risk]) -> Result<Survey, Stop> {
+    let mut survey = Survey::begin(driver, settings(), denied.iter().copied().collect())?;
+    explore(driver, &mut survey)?;
+    Ok(survey)
+}
+
+/// Explores a test that has no failure. Returns what is said of it, and the fake with its log.
+pub(super) fn statement(fake: Fake, budget: Budget) -> (Statement, Fake) {
+    let mut driver = Driver::new(fake, budget);
+    let survey = survey(&mut driver, &[]).unwrap();
+    (Statement::new(&survey, &driver.budget, |_| Ok("a panic".to_owned())).unwrap(), driver.runner)
+}

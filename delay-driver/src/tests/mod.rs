@@ -1,0 +1,6 @@
+//! The strategies, the phases and the minimiser, against a fake test whose executions are logged.
+
+mod fake;
+mod minimising;
+mod sampling;
+mod verdicts;

@@ -1,0 +1,118 @@
+//! Which schedules run, and that each printed number is that of the fake's log.
+
+use super::fake::{Fake, places_of, statement};
+use crate::budget::Budget;
+use delay_formats::numbers::count;
+use delay_sim::wire::{Explorer, Schedule, Settings, Switch};
+use std::{
+    collections::{BTreeSet, HashSet},
+    time::Duration,
+};
+
+fn samples(samples: u64) -> Budget {
+    Budget { samples: Some(samples), ..Budget::default() }
+}
+
+fn distinct(log: &[Schedule]) -> u64 {
+    log.iter().collect::<HashSet<_>>().len() as u64
+}
+
+#[test]
+fn a_complete_bound_has_run_every_set_of_places_within_it() {
+    let mut bounds_seen = BTreeSet::new();
+    for (places, max_delays) in [(3, None), (6, Some(1)), (6, Some(2)), (9, None)] {
+        for schedules in [2, 7, 21, 22, 60, 400] {
+            let (statement, fake) = statement(Fake::new(places), Budget { max_delays, ..samples(schedules) });
+            let details = statement.details();
+            let delays: u32 = details.split_once("complete up to ").unwrap().1[..1].parse().unwrap();
+            let subsets = (0..1_u32 << places).filter(|subset| subset.count_ones() <= delays);
+            let all: BTreeSet<Vec<u32>> =
+                subsets.map(|subset| (0..places).filter(|place| subset & (1 << place) != 0).collect()).collect();
+            let run: BTreeSet<Vec<u32>> = fake.log.iter().filter(|it| it.seed == 0).map(places_of).collect();
+            assert!(all.is_subset(&run), "{details}");
+            assert!(details.contains(&format!("({})", count(all.len() as u64, "schedule"))), "{details}");
+            bounds_seen.insert(delays);
+        }
+    }
+    assert_eq!(Vec::from_iter(bounds_seen), [0, 1, 2]);
+}
+
+#[test]
+fn the_numbers_of_a_statement_are_those_of_the_log() {
+    for schedules in [5, 12, 30] {
+        let (statement, fake) = statement(Fake::new(40), samples(schedules));
+        let tried = fake.delayed_places(|_| true).len();
+        assert_eq!(distinct(&fake.log), schedules);
+        let details = format!("{schedules} schedules with up to 1 delay, at {tried} of 40 places;");
+        assert!(statement.details().starts_with(&details), "{statement:?}");
+        let summary = format!("inconclusive: {tried} of 40 places tried in {schedules} schedules (see --samples)");
+        assert_eq!(statement.summary(), summary);
+    }
+}
+
+#[test]
+fn samples_cover_each_stratum_and_explorer_and_keep_to_the_limit() {
+    for (max_delays, most) in [(None, 3), (Some(1), 1), (Some(5), 5)] {
+        let (_, fake) = statement(Fake::new(60), Budget { max_delays, ..samples(1500) });
+        let strata: BTreeSet<usize> = fake.log.iter().map(|it| it.deviations.len()).collect();
+        let explorers: BTreeSet<Explorer> = fake.log.iter().map(|it| it.settings.explorer).collect();
+        assert_eq!((strata, explorers.len()), ((0..=most).collect(), Explorer::ALL.len()));
+    }
+}
+
+#[test]
+fn a_longer_search_continues_a_shorter_one_and_another_seed_does_not() {
+    let log = |budget| statement(Fake::new(20), budget).1.log;
+    let (short, long, other) = (log(samples(100)), log(samples(300)), log(Budget { seed: 7, ..samples(100) }));
+    assert!(long.starts_with(&short));
+    assert!(short.iter().map(places_of).ne(other.iter().map(places_of)));
+}
+
+#[test]
+fn a_long_test_gets_its_baseline_from_a_sweep() {
+    let (statement, fake) = statement(Fake { steps: 1_000_000, ..Fake::new(200) }, samples(2));
+    assert_eq!(statement.summary(), "2 schedules; a delay at each call that races");
+    assert_eq!(fake.delayed_places(|_| true).len(), 200);
+}
+
+#[test]
+fn a_test_passes_only_with_the_baseline_of_each_search() {
+    let searches: [fn(&Settings) -> bool; 3] = [
+        |it| !it.has_lateness() && !it.has(Switch::AsWritten),
+        |it| it.has_lateness() && !it.has(Switch::AsWritten),
+        |it| it.has_lateness() && it.has(Switch::AsWritten),
+    ];
+    let mut verdicts = BTreeSet::new();
+    for milliseconds in [0, 10, 100, 300, 500, 700, 2_000] {
+        for is_first_pass in [false, true] {
+            let budget = Budget { run_share: Duration::from_millis(milliseconds), is_first_pass, ..Budget::default() };
+            let (statement, fake) = statement(Fake { cost: Duration::from_millis(1), ..Fake::tokio(178) }, budget);
+            let has_baseline = searches.iter().all(|search| fake.delayed_places(search).len() == 178);
+            assert_eq!(statement.doubts.is_empty(), has_baseline, "{milliseconds} ms: {statement:?}");
+            assert!(has_baseline || statement.summary().ends_with("(see --run-budget)"), "{statement:?}");
+            verdicts.insert(has_baseline);
+        }
+    }
+    assert_eq!(verdicts.len(), 2);
+}
+
+#[test]
+fn only_a_default_budget_is_exceeded_for_the_baseline() {
+    let slow = || Fake { cost: Duration::from_millis(100), steps: 1_000_000, ..Fake::tokio(100) };
+    let (extended, fake) = statement(slow(), Budget::default());
+    assert!(extended.doubts.is_empty() && (200..400).contains(&fake.log.len()), "{extended:?}");
+    let (limited, fake) = statement(slow(), Budget { time: Some(Duration::from_secs(10)), ..Budget::default() });
+    assert!(limited.summary().starts_with("inconclusive: with a slow task, ") && fake.log.len() <= 101, "{limited:?}");
+}
+
+#[test]
+fn a_nondeterministic_test_has_no_complete_bound() {
+    let details = |is_deterministic| statement(Fake { is_deterministic, ..Fake::new(3) }, samples(200)).0.details();
+    assert!(details(true).contains("complete up to 2 delays") && !details(false).contains("complete up to"));
+}
+
+#[test]
+fn a_test_without_a_choice_runs_once() {
+    let (statement, fake) = statement(Fake { facts: Vec::new(), ..Fake::new(0) }, Budget::default());
+    assert_eq!((statement.summary().as_str(), fake.log.len()), ("1 schedule; it offers no choice", 1));
+}
