@@ -172,7 +172,7 @@ pub(super) struct Resolved {
 impl Resolved {
     /// Without overrides but for the run's limit on memory, which holds for every check.
     pub(super) fn as_written(explorer: &str, config: Config) -> Result<Self, ConfigError> {
-        let (run_memory, processes) = (size("DELAY_MAX_MEMORY")?, processes());
+        let (run_memory, processes) = (variables::MAX_MEMORY.read()?, processes());
         Ok(Self { explorer: explorer.to_owned(), config, place: None, run_memory, processes })
     }
 
