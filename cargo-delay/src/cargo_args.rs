@@ -12,7 +12,7 @@ pub(crate) struct CargoArgs {
     /// Take the ordinary tests instead of the delay tests [default where there are no delay tests].
     #[arg(long, help_heading = None::<&str>)]
     pub(crate) unchanged: bool,
-    /// Like --unchanged --deny flavor,short-io,task-panics, and without slow-tasks and cancellation unless they are denied.
+    /// Like --unchanged --deny flavor,short-io,task-panics, and without the other risks unless they are denied.
     #[arg(long, help_heading = None::<&str>)]
     pub(crate) tokio: bool,
     /// Do not watch std's locks and atomics in delay tests; the build is then that of `cargo test`.

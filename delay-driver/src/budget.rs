@@ -22,8 +22,8 @@ const LATER_STEPS_MIN: u32 = 5_000_000;
 /// The simulator counts steps in 32 bits, and goes on for a while after the limit.
 const STEPS_MAX: u64 = 1 << 31;
 
-/// The search with a late task gets one part in this many of a test's time and work.
-pub(crate) const LATENESS_SHARE: u32 = 6;
+/// The search with a late task and the one with forced yields each get one part in this many of a test's time and work.
+pub(crate) const SIDE_SEARCH_SHARE: u32 = 6;
 
 /// The limits and the seed of one test.
 #[derive(Clone, Copy, Debug)]
@@ -127,6 +127,7 @@ impl Budget {
             stop: 0,
             is_narrated: false,
             is_proving: false,
+            probe: 0,
         }
     }
 }

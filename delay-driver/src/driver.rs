@@ -1,8 +1,11 @@
 //! Runs single schedules within a budget, and remembers what a passing execution looks like.
 
-use crate::{budget::Budget, execution::Execution};
+use crate::{
+    budget::Budget,
+    execution::{Execution, Outcome},
+};
 use delay_sim::wire::{Event, Fact, Limits, Schedule};
-use std::{io, rc::Rc, time::Duration};
+use std::{collections::HashMap, io, rc::Rc, time::Duration};
 
 /// How often a nondeterministic schedule is run again to find the step at which its executions differ.
 const DIVERGENCE_TRIES: usize = 8;
@@ -37,11 +40,13 @@ pub struct Driver<R> {
     pub divergence: Option<Divergence>,
     /// The default schedule, once it has passed. Each search begins with that schedule, and need not run it again.
     pub(crate) default: Option<(Schedule, Rc<Execution>)>,
+    /// By schedule and scope; see `guards.rs`.
+    pub(crate) probes: HashMap<(Schedule, u64), Rc<Execution>>,
 }
 
 impl<R: Runner> Driver<R> {
     pub fn new(runner: R, budget: Budget) -> Self {
-        Self { runner, budget, passing: None, divergence: None, default: None }
+        Self { runner, budget, passing: None, divergence: None, default: None, probes: HashMap::new() }
     }
 
     pub fn time_left(&self) -> Duration {
@@ -57,6 +62,9 @@ impl<R: Runner> Driver<R> {
     pub(crate) fn run(&mut self, schedule: &Schedule, limits: Limits) -> io::Result<Rc<Execution>> {
         let mut execution = self.runner.run(schedule, limits)?;
         execution.outcome = execution.judge(limits, self.passing.as_ref().map(|passing| passing.totals));
+        if execution.failure().is_some() && self.only_trips_guard(schedule, &execution, limits)? {
+            execution.outcome = Outcome::Passed;
+        }
         if execution.passes() && !execution.has(Fact::HasBody) {
             return Err(io::Error::other(NOT_SIMULATED));
         }

@@ -1,8 +1,8 @@
 //! What the simulator reports of one schedule, and whether that is a pass or a failure.
 
 use delay_formats::{memory::KILLED, numbers};
-use delay_sim::wire::{Addresses, Candidate, Event, Fact, Limits, MILLISECOND, Schedule, Taken, Totals};
-use std::collections::BTreeMap;
+use delay_sim::wire::{Addresses, Candidate, Event, Fact, Limits, MILLISECOND, Schedule, Suspect, Taken, Totals};
+use std::{collections::BTreeMap, str::FromStr};
 
 const MINUTE: u64 = 60_000 * MILLISECOND;
 
@@ -103,12 +103,25 @@ impl Execution {
         Schedule::new(requested.settings.clone(), requested.seed, deviations)
     }
 
-    /// Whether the test has merely stopped waiting for a late task. A timeout that expires long after a `passing`
-    /// execution would have ended shows a hang instead.
+    /// Whether a timer in `scope` has fired. Only an execution that allows a late task reports this.
+    pub(crate) fn has_fired(&self, scope: u64) -> bool {
+        self.list(Fact::Fired).any(|fired: u64| fired == scope)
+    }
+
+    /// The scopes of the expired timers that may only guard against a hang.
+    pub(crate) fn suspected_guards(&self, passing: Option<Totals>) -> Vec<u64> {
+        let suspects = self.list::<Suspect>(Fact::Suspects);
+        suspects.filter(|suspect| is_early(suspect.nanoseconds, passing)).map(|suspect| suspect.scope).collect()
+    }
+
+    fn list<T: FromStr>(&self, fact: Fact) -> impl Iterator<Item = T> {
+        self.facts.get(&fact).into_iter().flat_map(|text| text.split(' ')).filter_map(|word| word.parse().ok())
+    }
+
+    /// Whether the test has merely stopped waiting for a late task.
     fn only_gives_up(&self, passing: Option<Totals>) -> bool {
         let expiry = self.facts.get(&Fact::GivesUp).and_then(|text| text.parse::<u64>().ok());
-        let is_early = |expiry| expiry <= 2 * passing.map_or(0, |it| it.nanoseconds) + GUARD_SLACK;
-        self.has(Fact::IsImpatient) || expiry.is_some_and(is_early)
+        self.has(Fact::IsImpatient) || expiry.is_some_and(|expiry| is_early(expiry, passing))
     }
 
     /// Whether an execution that was cut off would never have ended.
@@ -149,6 +162,11 @@ impl Execution {
             _ => return too_long(),
         })
     }
+}
+
+/// Whether a timeout was merely too short. One whose `expiry` is long after the end of a `passing` execution shows a hang.
+fn is_early(expiry: u64, passing: Option<Totals>) -> bool {
+    expiry <= 2 * passing.map_or(0, |it| it.nanoseconds) + GUARD_SLACK
 }
 
 /// The message for an execution that has exceeded a `limit` on its memory.

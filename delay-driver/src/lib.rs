@@ -12,6 +12,7 @@
 pub mod budget;
 pub mod driver;
 pub mod execution;
+mod guards;
 pub mod minimise;
 pub mod phases;
 pub mod risk;

@@ -1,9 +1,9 @@
-//! The searches of one test, in order: as the test is written, on several threads, and with a late task.
+//! The searches of one test, in order: as the test is written, on several threads, with a late task, and with forced yields.
 //!
 //! Each phase decides from the default execution whether it applies. After a risk, a phase starts again without that risk.
 
 use crate::{
-    budget::LATENESS_SHARE,
+    budget::SIDE_SEARCH_SHARE,
     driver::{Driver, Runner},
     execution::Execution,
     risk::Risk,
@@ -20,15 +20,21 @@ const FLAVOR_SCHEDULES: u64 = 32;
 /// The search with a late task is sure of this much time, including overtime, but of no more than half of the test's.
 const LATENESS_BASELINE_TIME: Duration = Duration::from_secs(5);
 
-/// The last argument is the time to leave for the search with a late task.
+/// The last argument is the time to leave for later phases.
 type Phase<R> = fn(&mut Driver<R>, &mut Survey, Duration) -> Result<(), Stop>;
 
 /// Runs all phases, and adds their results to `survey`.
 pub fn explore<R: Runner>(driver: &mut Driver<R>, survey: &mut Survey) -> Result<(), Stop> {
-    let phases: [Phase<R>; 3] = [as_written, on_several_threads, with_a_late_task];
     loop {
-        let reserved = survey.lateness_settings().map_or(Duration::ZERO, |_| time_for_lateness(driver));
-        for phase in phases {
+        let for_lateness = survey.lateness_settings().map_or(Duration::ZERO, |_| time_for_lateness(driver));
+        let for_yields = survey.yield_settings().map_or(Duration::ZERO, |_| driver.time_left() / SIDE_SEARCH_SHARE);
+        let phases: [(Phase<R>, Duration); 4] = [
+            (as_written, for_lateness + for_yields),
+            (on_several_threads, for_lateness + for_yields),
+            (with_a_late_task, for_yields),
+            (with_forced_yields, Duration::ZERO),
+        ];
+        for (phase, reserved) in phases {
             phase(driver, survey, reserved)?;
         }
         if !survey.is_postponed() || survey.risks.is_empty() && may_postpone(driver) {
@@ -40,11 +46,11 @@ pub fn explore<R: Runner>(driver: &mut Driver<R>, survey: &mut Survey) -> Result
     }
 }
 
-/// The time that earlier phases leave for the last one, so that their samples do not crowd out its baseline.
+/// The time that earlier phases leave for the one with a late task, so that their samples do not crowd out its baseline.
 fn time_for_lateness<R: Runner>(driver: &Driver<R>) -> Duration {
     let time_left = driver.time_left();
     let overtime = driver.baseline_time_left().saturating_sub(time_left);
-    (time_left / 2).min(LATENESS_BASELINE_TIME).saturating_sub(overtime).max(time_left / LATENESS_SHARE)
+    (time_left / 2).min(LATENESS_BASELINE_TIME).saturating_sub(overtime).max(time_left / SIDE_SEARCH_SHARE)
 }
 
 /// Whether the test leaves its flavor open, and has tasks that several threads could run.
@@ -78,7 +84,7 @@ fn on_several_threads<R: Runner>(driver: &mut Driver<R>, survey: &mut Survey, re
     if !may_use_several_threads(&survey.first) {
         return Ok(());
     }
-    let punctual = Risk::excluded(&Risk::LATE, &survey.requested);
+    let punctual = Risk::excluded(&Risk::SIDE_SEARCHES, &survey.requested);
     while let settings = survey.without_known_risks(&punctual)
         && !settings.has(Switch::AsWritten)
     {
@@ -125,7 +131,7 @@ fn unless_a_schedule_passes<R: Runner>(
 }
 
 /// One task is late, for another task's timer or for its own.
-fn with_a_late_task<R: Runner>(driver: &mut Driver<R>, survey: &mut Survey, _: Duration) -> Result<(), Stop> {
+fn with_a_late_task<R: Runner>(driver: &mut Driver<R>, survey: &mut Survey, reserved: Duration) -> Result<(), Stop> {
     survey.late.clear();
     // A second pass begins anew, so a first pass that has more to do can skip this phase.
     let Some(requested) = survey.lateness_settings().filter(|_| !survey.is_postponed()) else { return Ok(()) };
@@ -133,7 +139,8 @@ fn with_a_late_task<R: Runner>(driver: &mut Driver<R>, survey: &mut Survey, _: D
     let mut flavors = Vec::from_iter(works_on_several_threads.then(|| requested.clone()));
     flavors.push(requested.with(Switch::AsWritten));
     while let Some(settings) = flavors.last().map(|it| remaining_lateness(survey, it)).filter(Settings::has_lateness) {
-        let searched = find_failure(driver, &settings, driver.time_left() / flavors.len() as u32)?;
+        let time = driver.time_left().saturating_sub(reserved) / flavors.len() as u32;
+        let searched = find_failure(driver, &settings, time)?;
         if let Some((schedule, execution)) = &searched.found {
             survey.classify(driver, schedule, execution, &searched.found_after())?;
         } else {
@@ -149,4 +156,20 @@ fn remaining_lateness(survey: &Survey, settings: &Settings) -> Settings {
     let is_found = survey.risks.iter().any(|finding| finding.execution.has(Fact::IsLate));
     let skipped = Risk::LATE.iter().filter(|risk| is_found && !survey.is_denied(**risk));
     Risk::excluded(skipped, &survey.without_known_risks(settings))
+}
+
+/// Tasks use up their cooperative budgets. That often shows the same bug as another risk, so after a risk this search runs
+/// only if `yields` is denied.
+fn with_forced_yields<R: Runner>(driver: &mut Driver<R>, survey: &mut Survey, _: Duration) -> Result<(), Stop> {
+    survey.yields = None;
+    let Some(settings) = survey.yield_settings().filter(|_| !survey.is_postponed()) else { return Ok(()) };
+    while survey.risks.is_empty() || survey.is_denied(Risk::Yields) {
+        let searched = find_failure(driver, &survey.without_known_risks(&settings), driver.time_left())?;
+        let Some((schedule, execution)) = &searched.found else {
+            survey.yields = Some(searched);
+            break;
+        };
+        survey.classify(driver, schedule, execution, &searched.found_after())?;
+    }
+    Ok(())
 }

@@ -12,12 +12,16 @@ pub enum Risk {
     TaskPanics,
     SlowTasks,
     Cancellation,
+    Yields,
 }
 
 impl Risk {
-    pub const ALL: [Self; 5] = [Self::Flavor, Self::ShortIo, Self::TaskPanics, Self::SlowTasks, Self::Cancellation];
+    pub const ALL: [Self; 6] =
+        [Self::Flavor, Self::ShortIo, Self::TaskPanics, Self::SlowTasks, Self::Cancellation, Self::Yields];
     /// The risks in which a task is late.
     pub const LATE: [Self; 2] = [Self::SlowTasks, Self::Cancellation];
+    /// The risks that have short searches of their own, and are left out of the others.
+    pub const SIDE_SEARCHES: [Self; 3] = [Self::SlowTasks, Self::Cancellation, Self::Yields];
 
     /// `settings`, changed so that no schedule has one of the `risks`.
     pub fn excluded<'a>(risks: impl IntoIterator<Item = &'a Self>, settings: &Settings) -> Settings {
@@ -27,6 +31,7 @@ impl Risk {
             Self::TaskPanics => settings.with(Switch::NoTaskPanics),
             Self::SlowTasks => settings.without(Switch::SlowTasks),
             Self::Cancellation => settings.without(Switch::Cancellation),
+            Self::Yields => settings.without(Switch::Yields),
         })
     }
 
@@ -37,7 +42,8 @@ impl Risk {
             Self::ShortIo => "a socket may move fewer bytes than asked, though on loopback it seldom does",
             Self::TaskPanics => "a task panics whenever it gets that far, and nobody awaits it; the test may mean that",
             Self::SlowTasks => "a task is late, as on a loaded machine, and a sleep or a timeout ends meanwhile",
-            Self::Cancellation => "a `timeout` or `select!` drops a future halfway; the test goes on, and breaks later",
+            Self::Cancellation => "a timeout drops a future halfway; the test goes on, and breaks later",
+            Self::Yields => "a busy task uses up its cooperative budget, and tokio makes it yield at this `await`",
         }
     }
 }
@@ -50,6 +56,7 @@ impl fmt::Display for Risk {
             Self::TaskPanics => "task-panics",
             Self::SlowTasks => "slow-tasks",
             Self::Cancellation => "cancellation",
+            Self::Yields => "yields",
         })
     }
 }

@@ -45,7 +45,8 @@ impl Statement {
             let title = title(schedule)?;
             statement.lines.push(format!("(it needs its flavor: on several threads every schedule ends with {title})"));
         }
-        statement.lines.extend(lateness_line(&survey.late));
+        statement.lines.extend(side_search_line("with a slow task or a timeout", &survey.late));
+        statement.lines.extend(side_search_line("with forced yields", survey.yields.as_slice()));
         statement.add_doubts(survey, budget);
         statement.lines.extend(remarks(survey));
         Ok(statement)
@@ -69,7 +70,8 @@ impl Statement {
         let threads =
             survey.multi_thread_search().map(|it| (it, "on several threads, ", survey.is_denied(Risk::Flavor)));
         let late = survey.late.iter().map(|it| (it, "with a slow task, ", denies_lateness));
-        for (searched, condition, can_fail_the_run) in as_written.chain(threads).chain(late) {
+        let yields = survey.yields.iter().map(|it| (it, "with forced yields, ", survey.is_denied(Risk::Yields)));
+        for (searched, condition, can_fail_the_run) in as_written.chain(threads).chain(late).chain(yields) {
             let missing = missing_baseline(searched.sampler.coverage());
             self.doubts.extend(missing.map(|missing| format!("{condition}{missing} (see {option})")));
             // A schedule without a verdict matters only where its failure would have failed the run.
@@ -81,6 +83,9 @@ impl Statement {
         }
         if survey.is_postponed() && survey.late.is_empty() && survey.lateness_settings().is_some() {
             self.doubts.push("the run ended before any task was made late (see --run-budget)".to_owned());
+        }
+        if survey.is_postponed() && survey.yields.is_none() && survey.yield_settings().is_some() {
+            self.doubts.push("the run ended before any task was made to yield (see --run-budget)".to_owned());
         }
         if survey.first.has(Fact::IsTooLong) {
             self.doubts.push("only the first million operations of an execution had delays".to_owned());
@@ -157,11 +162,11 @@ fn reach(searched: &Searched) -> String {
     format!("{schedules} with up to {delays}, at {tried} of {}{bound}", count(places.len() as u64, "place"))
 }
 
-fn lateness_line(searches: &[Searched]) -> Option<String> {
+fn side_search_line(condition: &str, searches: &[Searched]) -> Option<String> {
     let sum = |of: fn(&Coverage) -> u64| searches.iter().map(|searched| of(searched.sampler.coverage())).sum();
     let places @ 1.. = sum(|it| it.places.len() as u64) else { return None };
     let (schedules, tried) = (count(sum(|it| it.schedules), "schedule"), grouped(sum(|it| it.tried.len() as u64)));
-    Some(format!("with a slow task or a timeout: {schedules}, at {tried} of {}", count(places, "place")))
+    Some(format!("{condition}: {schedules}, at {tried} of {}", count(places, "place")))
 }
 
 /// Whether the test should have run on several threads too, and its tokio has no such runtime.

@@ -64,12 +64,13 @@ pub struct Survey {
     pub(crate) multi_thread: MultiThread,
     /// The searches with a late task, one for each flavor.
     pub(crate) late: Vec<Searched>,
+    pub(crate) yields: Option<Searched>,
 }
 
 impl Survey {
     /// Runs the default schedule. The `denied` risks fail the test.
     pub fn begin<R: Runner>(driver: &mut Driver<R>, requested: Settings, denied: BTreeSet<Risk>) -> Result<Self, Stop> {
-        let punctual = Risk::excluded(&Risk::LATE, &requested);
+        let punctual = Risk::excluded(&Risk::SIDE_SEARCHES, &requested);
         let mut survey = Self {
             default: Schedule::new(punctual.clone(), 0, Vec::new()),
             first: Rc::default(),
@@ -79,6 +80,7 @@ impl Survey {
             as_written: None,
             multi_thread: MultiThread::NotTried,
             late: Vec::new(),
+            yields: None,
         };
         loop {
             let settings = survey.without_known_risks(&punctual).with(Switch::AsWritten);
@@ -113,7 +115,7 @@ impl Survey {
 
     /// The searches that have ended without a finding.
     pub(crate) fn searches(&self) -> impl Iterator<Item = &Searched> {
-        self.as_written.iter().chain(self.multi_thread_search()).chain(&self.late)
+        self.as_written.iter().chain(self.multi_thread_search()).chain(&self.late).chain(&self.yields)
     }
 
     pub(crate) fn is_denied(&self, risk: Risk) -> bool {
@@ -126,7 +128,13 @@ impl Survey {
         let is_alone = !first.has(Fact::HasOrders) && !first.has(Fact::HasTasks);
         let settings = if is_alone { requested.without(Switch::SlowTasks) } else { requested.clone() };
         let has_timers = first.has(Fact::UsesTime) && !first.has(Fact::PausesTime);
-        (settings.has_lateness() && has_timers).then(|| settings.with(Switch::NoShortIo))
+        (settings.has_lateness() && has_timers).then(|| settings.without(Switch::Yields).with(Switch::NoShortIo))
+    }
+
+    /// The settings of the search with forced yields, if the test uses a resource at which tokio can force one.
+    pub(crate) fn yield_settings(&self) -> Option<Settings> {
+        let applies = self.requested.has(Switch::Yields) && self.first.has(Fact::UsesBudget);
+        applies.then(|| Risk::excluded(Risk::LATE.iter().chain(&[Risk::Flavor, Risk::ShortIo]), &self.requested))
     }
 
     /// `settings` without the risks that have been found already, unless the user has denied them.
@@ -151,6 +159,7 @@ impl Survey {
             Risk::TaskPanics => is_intended,
             Risk::SlowTasks => has(Fact::IsLate) && !has(Fact::Cancels),
             Risk::Cancellation => has(Fact::Cancels),
+            Risk::Yields => has(Fact::Yields),
         };
         finding.risks = Risk::ALL.into_iter().filter(is_needed).collect();
         if finding.risks.is_subset(&self.denied) {

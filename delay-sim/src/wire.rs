@@ -38,6 +38,10 @@ pub const MILLISECOND: u64 = 1_000_000;
 /// A loaded machine holds a task up for so many milliseconds. Only to make a timeout expire is one later than that.
 pub const LATENESS: u32 = 100;
 
+/// The revision of the simulator's rules. A rule that adds steps would shift the deviations of a saved trace, so such a rule
+/// applies only from a new revision on. Traces that name no revision have the first.
+pub const REVISION: u32 = 2;
+
 /// The alternatives of a [`Deviation`] at an operation. Traces hold these numbers.
 pub mod delay {
     /// Until the others wait.
@@ -167,10 +171,12 @@ named! {
         Lingers = "lingers",
         /// One task may be late by a span of time.
         SlowTasks = "slow-tasks",
-        /// The timer of one `timeout` or `select!` may expire while the rest of it waits.
+        /// One timer may expire while the work beside it waits.
         Cancellation = "cancellation",
         /// A task waits for one of its runtime's workers, or in the LIFO slot of one.
         Workers = "workers",
+        /// A task may use up its cooperative budget at any of tokio's resources. No task is delayed.
+        Yields = "yields",
     }
 }
 
@@ -240,7 +246,15 @@ named! {
         Cancels = "cancels",
         /// If it fails, it has not gone on from a timeout. With the time of that, less the lateness.
         GivesUp = "gives-up",
-        /// If it fails, it has only not waited for a task that is later than it has to expect.
+        /// With a [`Suspect`] and a space for each expired timer that may only guard against a hang.
+        Suspects = "suspects",
+        /// With the scope of each timer that has fired, and a space after it.
+        Fired = "fired",
+        /// The user's code has polled one of tokio's resources with a limited cooperative budget.
+        UsesBudget = "uses-budget",
+        /// A task was made to use up that budget.
+        Yields = "yields",
+        /// If it fails, it has only not waited for a task that is later than it has to expect, or that was made to yield.
         IsImpatient = "is-impatient",
         /// A timer was set when it ended.
         HasTimer = "has-timer",
@@ -286,11 +300,25 @@ pub struct Settings {
     pub explorer: Explorer,
     pub switches: Vec<Switch>,
     pub faults: Vec<(Fault, u32)>,
+    /// See [`REVISION`].
+    pub revision: u32,
+    /// The Unix time at which the clock starts, in seconds. Without one, it starts on 2027-01-01.
+    pub date: Option<u64>,
 }
 
 impl Settings {
     /// What the text begins with. Saved traces hold it, also those of tests without tokio.
     pub const PREFIX: &str = "tokio ";
+
+    /// Settings for a new search, still without a date.
+    pub fn new(switches: Vec<Switch>, faults: Vec<(Fault, u32)>) -> Self {
+        Self { explorer: Explorer::Rr, switches, faults, revision: REVISION, date: None }
+    }
+
+    /// Whether these are the settings of a trace that has the first [`REVISION`].
+    pub fn is_legacy(&self) -> bool {
+        self.revision < 2
+    }
 
     pub fn has(&self, switch: Switch) -> bool {
         self.switches.contains(&switch)
@@ -326,7 +354,11 @@ impl fmt::Display for Settings {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}{}", Self::PREFIX, self.explorer)?;
         self.switches.iter().try_for_each(|switch| write!(f, " {switch}"))?;
-        self.faults.iter().try_for_each(|(fault, most)| write!(f, " {fault}={most}"))
+        self.faults.iter().try_for_each(|(fault, most)| write!(f, " {fault}={most}"))?;
+        if !self.is_legacy() {
+            write!(f, " revision={}", self.revision)?;
+        }
+        self.date.map_or(Ok(()), |date| write!(f, " date={date}"))
     }
 }
 
@@ -336,12 +368,20 @@ impl FromStr for Settings {
     fn from_str(text: &str) -> Result<Self, String> {
         let mut words = text.strip_prefix(Self::PREFIX).ok_or("it is not of an unchanged test")?.split(' ');
         let explorer = words.next().unwrap_or_default().parse()?;
-        let (faults, switches): (Vec<_>, Vec<_>) = words.partition(|word| word.contains('='));
-        Ok(Self {
-            explorer,
-            switches: switches.into_iter().map(str::parse).collect::<Result<_, _>>()?,
-            faults: faults.into_iter().map(parse_fault).collect::<Result<_, _>>()?,
-        })
+        let mut settings = Self { explorer, revision: 1, ..Self::new(Vec::new(), Vec::new()) };
+        for word in words {
+            let invalid = |_| format!("`{word}` does not end in a number");
+            match word.split_once('=') {
+                None => settings.switches.push(word.parse()?),
+                Some(("revision", number)) => settings.revision = number.parse().map_err(invalid)?,
+                Some(("date", seconds)) => settings.date = Some(seconds.parse().map_err(invalid)?),
+                Some(_) => settings.faults.push(parse_fault(word)?),
+            }
+        }
+        if settings.revision > REVISION {
+            return Err("it was saved by a newer cargo-delay".to_owned());
+        }
+        Ok(settings)
     }
 }
 
@@ -500,6 +540,17 @@ record! {
 }
 
 record! {
+    /// A timer that has expired before a test failed.
+    #[derive(Copy)]
+    Suspect ':' {
+        /// A hash of the calls in which the timer is polled. It is the same in every execution of one binary.
+        scope: u64,
+        /// When it expired, less the lateness.
+        nanoseconds: u64,
+    }
+}
+
+record! {
     /// The size of an execution.
     #[derive(Copy, Default)]
     Totals '\t' {
@@ -526,6 +577,8 @@ record! {
         is_narrated: bool,
         /// Also [`Fact::Branches`].
         is_proving: bool,
+        /// The scope of a [`Suspect`], or 0. The first timer there expires before the work beside it has begun.
+        probe: u64,
     }
 }
 
@@ -618,4 +671,22 @@ pub fn mix(a: u64, b: u64) -> u64 {
 /// Mixes each of the `bytes` into `start`.
 pub fn mix_bytes(start: u64, bytes: impl AsRef<[u8]>) -> u64 {
     bytes.as_ref().iter().fold(start, |hash, byte| mix(hash, (*byte).into()))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn settings_of_each_revision_keep_their_text() {
+        for (text, revision, date) in [
+            ("tokio rr workers drop=1", 1, None),
+            ("tokio prr yields drop=1 revision=2 date=1800000000", 2, Some(1_800_000_000)),
+        ] {
+            let settings: Settings = text.parse().unwrap();
+            assert_eq!((settings.revision, settings.date, settings.to_string().as_str()), (revision, date, text));
+        }
+        assert!("tokio rr revision=3".parse::<Settings>().is_err());
+        assert!("tokio rr date=today".parse::<Settings>().is_err());
+    }
 }

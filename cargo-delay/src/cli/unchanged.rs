@@ -63,8 +63,10 @@ pub(crate) enum RiskName {
     TaskPanics,
     /// A task that is late, past a sleep or a timeout.
     SlowTasks,
-    /// A future that `timeout` or `select!` drops at one of its awaits.
+    /// A future that a timeout drops at one of its awaits.
     Cancellation,
+    /// A task that uses up its cooperative budget, and yields at one of tokio's resources.
+    Yields,
     /// All of these.
     Risks,
     /// Tasks wait for a free worker, as in tokio. What that shows is a failure, and no risk.
@@ -80,6 +82,7 @@ impl RiskName {
             Self::TaskPanics => &[Risk::TaskPanics],
             Self::SlowTasks => &[Risk::SlowTasks],
             Self::Cancellation => &[Risk::Cancellation],
+            Self::Yields => &[Risk::Yields],
             Self::Risks => &Risk::ALL,
             Self::Workers => &[],
         };

@@ -20,13 +20,14 @@ impl UnchangedArgs {
         }
         let mut denied = RiskName::risks(self.deny.iter().chain(entries.iter().flat_map(|entry| &entry.deny)));
         let time = self.time.or(entries.iter().find_map(|entry| entry.time));
-        without.extend(Risk::LATE.iter().filter(|risk| time.is_some() || denies_all && !denied.contains(risk)));
+        without.extend(Risk::LATE.iter().filter(|_| time.is_some()));
+        without.extend(Risk::SIDE_SEARCHES.iter().filter(|risk| denies_all && !denied.contains(risk)));
         denied.extend(Risk::ALL.iter().filter(|_| denies_all));
         let mut unwanted = self.without.iter().chain(entries.iter().flat_map(|entry| &entry.accept));
-        let mut switches = vec![Switch::SlowTasks, Switch::Cancellation];
+        let mut switches = vec![Switch::SlowTasks, Switch::Cancellation, Switch::Yields];
         switches.extend((!unwanted.any(|name| *name == RiskName::Workers)).then_some(Switch::Workers));
         switches.extend((time == Some(Time::Real)).then_some(Switch::RealTime));
-        let all = Settings { explorer: Explorer::Rr, switches, faults: self.faults.clone() };
+        let all = Settings::new(switches, self.faults.clone());
         Policy {
             settings: Risk::excluded(&without, &all).to_string(),
             denied,

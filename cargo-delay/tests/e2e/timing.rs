@@ -20,7 +20,7 @@ fn explore(project: &Project, words: &str) -> Outcome {
 
 #[test]
 fn a_slow_task_is_a_risk_with_its_least_lateness() {
-    explore(&TIMED, "slow:: --deny slow-tasks").ends_with(100).says(&["is 5 s late", "5 failed"]);
+    explore(&TIMED, "slow:: --deny slow-tasks").ends_with(100).says(&["is 5 s late", "6 failed"]);
     explore(&TIMED, "thirty --deny flavor").ends_with(0).says(&["RISK", "thread 1 is 30 ms late", "risk `slow-tasks`"]);
     explore(&TIMED, "thirty --deny risks").ends_with(100);
     for off in ["--without slow-tasks", "--time ordered", "--tokio"] {
@@ -54,13 +54,25 @@ fn a_wake_up_meets_a_wait_that_backs_out() {
 
 #[test]
 fn a_cancelled_future_counts_if_the_test_breaks_later() {
-    explore(&TIMED, "cancelled:: --deny cancellation").ends_with(100).says(&["the wait is cancelled", "3 failed"]);
+    explore(&TIMED, "cancelled:: --deny cancellation").ends_with(100).says(&["the wait is cancelled", "5 failed"]);
     explore(&TIMED, "third_await --without cancellation").ends_with(0).does_not_say("RISK");
 }
 
 #[test]
+fn a_forced_yield_is_a_risk() {
+    let words = ["used up its cooperative budget", "risk `yields`", "2 failed"];
+    explore(&TIMED, "busy:: --deny yields --without flavor").ends_with(100).says(&words);
+    explore(&TIMED, "joined_futures").ends_with(0).says(&["RISK"]);
+    let trace = Project::trace("timed", "timed__timing__busy__joined_futures_lose_an_update");
+    TIMED.delay(&["replay", trace.to_str().unwrap()]).ends_with(0).says(&["as recorded"]);
+    for off in ["--without yields", "--tokio"] {
+        explore(&TIMED, &format!("busy:: {off}")).ends_with(0).does_not_say("RISK");
+    }
+}
+
+#[test]
 fn a_test_that_only_gives_up_passes() {
-    explore(&TIMED, "patient:: --deny risks").ends_with(0).says(&["13 passed"]);
+    explore(&TIMED, "patient:: --deny risks").ends_with(0).says(&["23 passed"]);
     explore(&TIMED, "paused -v").ends_with(0).does_not_say("slow task");
 }
 
@@ -82,7 +94,7 @@ fn lateness_has_settings_and_pins() {
 #[test]
 fn workers_are_those_of_tokio() {
     TIMED.cargo_test(&[], &["--lib", "--", "working::"]).ends_with(0);
-    explore(&TIMED, "working:: --skip crowd --deny risks").ends_with(0).says(&["4 passed"]);
+    explore(&TIMED, "working:: --skip crowd --deny risks").ends_with(0).says(&["7 passed"]);
     TIMED.delay(&["test", "crowd", "--samples", "2"]).ends_with(0).does_not_say("not explored");
     explore(&TIMED, "two_at_once --without workers").ends_with(100).says(&["a third worker"]);
     // A test that hangs in every schedule fails only if it hangs on tokio too.

@@ -115,6 +115,7 @@ fn what_cannot_be_explored_is_said() {
 fn hash_orders_and_clocks_replay() {
     explore("200", "hash_order").ends_with(100);
     let trace = Project::trace("service", "service__special__hash_order");
+    assert!(fs::read_to_string(&trace).unwrap().contains(" date="));
     SERVICE.delay(&["replay", trace.to_str().unwrap()]).ends_with(0).says(&["as recorded: panic in main: [3, "]);
 }
 

@@ -230,3 +230,80 @@ async fn closing_with_bytes_unread_resets() {
     assert_eq!(client.peer_addr().unwrap_err().kind(), ErrorKind::NotConnected);
     assert_eq!(client.write_all(b"y").await.unwrap_err().kind(), ErrorKind::ConnectionReset);
 }
+
+#[tokio::test(flavor = "local")]
+async fn time_passes_on_a_local_runtime() {
+    let start = Instant::now();
+    time::sleep(Duration::from_millis(1)).await;
+    let awake = Instant::now();
+    while Instant::now() == awake {}
+    assert!(awake > start);
+}
+
+#[test]
+fn the_date_is_today() {
+    // The times of files are real.
+    let path = std::env::temp_dir().join(format!("delay-date-{:010}", std::process::id()));
+    let written = std::fs::File::create(&path).unwrap().metadata().unwrap().modified().unwrap();
+    std::fs::remove_file(path).unwrap();
+    let apart = written.elapsed().unwrap_or_else(|error| error.duration());
+    assert!(apart < Duration::from_secs(3 * 3600), "{apart:?}");
+}
+
+#[cfg(target_arch = "x86_64")]
+#[test]
+fn the_processors_counter_jitters() {
+    let readings = [(); 1000].map(|()| unsafe { std::arch::x86_64::_rdtsc() });
+    assert!(HashSet::<u64>::from_iter(readings.windows(2).map(|pair| pair[1].wrapping_sub(pair[0]))).len() > 1);
+}
+
+#[test]
+fn a_signal_handler_wakes_a_thread() {
+    static mut SIGNALS: libc::sem_t = unsafe { std::mem::zeroed() };
+    extern "C" fn count(_: i32) {
+        unsafe { libc::sem_post(&raw mut SIGNALS) };
+    }
+    unsafe { libc::sem_init(&raw mut SIGNALS, 0, 0) };
+    unsafe { libc::signal(libc::SIGUSR2, count as *const () as usize) };
+    let waiter = thread::spawn(|| while unsafe { libc::sem_wait(&raw mut SIGNALS) } != 0 {});
+    thread::sleep(Duration::from_millis(1));
+    unsafe { libc::kill(libc::getpid(), libc::SIGUSR2) };
+    waiter.join().unwrap();
+}
+
+#[test]
+fn pthread_once_holds_back_a_second_caller() {
+    static mut ONCE: libc::pthread_once_t = libc::PTHREAD_ONCE_INIT;
+    static CALLS: AtomicU8 = AtomicU8::new(0);
+    extern "C" fn slowly() {
+        thread::sleep(Duration::from_millis(1));
+        CALLS.fetch_add(1, Ordering::SeqCst);
+    }
+    let call = || (unsafe { libc::pthread_once(&raw mut ONCE, slowly) }, CALLS.load(Ordering::SeqCst));
+    let other = thread::spawn(call);
+    assert_eq!([call(), other.join().unwrap()], [(0, 1); 2]);
+}
+
+#[test]
+fn a_file_is_sent_under_a_range_lock() {
+    use std::os::fd::AsRawFd;
+    let path = std::env::temp_dir().join(format!("delay-sent-{:010}", std::process::id()));
+    std::fs::write(&path, "abcd").unwrap();
+    let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+    let socket = std::net::TcpStream::connect(listener.local_addr().unwrap()).unwrap();
+    let send = || unsafe {
+        let file = std::fs::File::options().read(true).write(true).open(&path).unwrap();
+        let whole = libc::flock { l_type: libc::F_WRLCK as i16, ..std::mem::zeroed() };
+        assert_eq!(libc::fcntl(file.as_raw_fd(), libc::F_OFD_SETLKW, &raw const whole), 0);
+        let mut last = 3;
+        for (offset, length) in [(std::ptr::null_mut(), 1), (&raw mut last, 9), (std::ptr::null_mut(), 1)] {
+            assert_eq!(libc::sendfile(socket.as_raw_fd(), file.as_raw_fd(), offset, length), 1);
+            thread::sleep(Duration::from_millis(1));
+        }
+    };
+    thread::scope(|scope| drop([scope.spawn(send), scope.spawn(send)]));
+    let mut received = [0; 6];
+    listener.accept().unwrap().0.read_exact(&mut received).unwrap();
+    std::fs::remove_file(&path).unwrap();
+    assert_eq!(&received, b"adbadb");
+}

@@ -1,7 +1,10 @@
 //! Tests with timeouts, sleeps and few workers. All pass under `cargo test` on an idle machine, but for `blocked`.
 
 use std::{
+    future::poll_fn,
+    pin::pin,
     sync::{Arc, Mutex, atomic::Ordering::SeqCst, atomic::*, mpsc as blocking},
+    task::{Context, Poll, Waker},
     thread,
     time::Duration,
 };
@@ -34,6 +37,19 @@ async fn hope_for(work: u64, patience: u64) {
 
 async fn answer() -> u32 {
     spawn(async { 7 }).await.unwrap()
+}
+
+/// A timeout as a library builds it from a `Sleep`.
+async fn within<T>(limit: Duration, work: impl Future<Output = T>) -> Option<T> {
+    let (mut timer, mut work) = (pin!(sleep(limit)), pin!(work));
+    poll_fn(|cx| if timer.as_mut().poll(cx).is_ready() { Poll::Ready(None) } else { work.as_mut().poll(cx).map(Some) }).await
+}
+
+/// An assertion that takes a lock before it panics.
+fn verify(condition: bool) {
+    let problems = Mutex::new(Vec::new());
+    problems.lock().unwrap().extend((!condition).then_some("it is false"));
+    assert!(problems.lock().unwrap().is_empty());
 }
 
 mod slow {
@@ -69,6 +85,29 @@ mod slow {
         if !IS_DONE.load(SeqCst) {
             timeout(LONG, BELL.notified()).await.unwrap();
         }
+    }
+
+    #[tokio::test(flavor = "current_thread")]
+    async fn a_task_on_the_same_thread_gets_two_orders() {
+        let (orders, mut inbox) = mpsc::unbounded_channel::<mpsc::Sender<()>>();
+        let shop = spawn(async move {
+            let mut served = 0;
+            while let Some(receipt) = inbox.recv().await {
+                sleep(ms(5)).await;
+                _ = receipt.try_send(());
+                served += 1;
+            }
+            served
+        });
+        loop {
+            let (receipt, mut mail) = mpsc::channel(1);
+            orders.send(receipt).unwrap();
+            if timeout(LONG, mail.recv()).await.is_ok() {
+                break;
+            }
+        }
+        drop(orders);
+        assert_eq!(shop.await.unwrap(), 1);
     }
 
     #[test]
@@ -134,6 +173,57 @@ mod cancelled {
         _ = timeout(LONG, query).await;
         drop(timeout(LONG, pool.acquire()).await.unwrap());
     }
+
+    #[tokio::test]
+    async fn by_a_bare_sleep_and_checked_with_is_ok() {
+        let open_doors = Mutex::new(0);
+        let visit = async {
+            *open_doors.lock().unwrap() += 1;
+            answer().await;
+            *open_doors.lock().unwrap() -= 1;
+        };
+        within(LONG, visit).await;
+        let audit = if *open_doors.lock().unwrap() == 0 { Ok(()) } else { Err("a door is open") };
+        assert!(audit.is_ok());
+    }
+
+    #[tokio::test]
+    async fn an_error_path_forgets_a_counter() {
+        let in_flight = AtomicU32::new(0);
+        in_flight.fetch_add(1, SeqCst);
+        if timeout(LONG, answer()).await.is_ok() {
+            in_flight.fetch_sub(1, SeqCst);
+        }
+        assert_eq!(in_flight.load(SeqCst), 0, "Timeout");
+    }
+}
+
+mod busy {
+    use super::*;
+
+    #[tokio::test]
+    async fn joined_futures_lose_an_update() {
+        let count = tokio::sync::Mutex::new(0);
+        let add = async || {
+            let seen = *count.lock().await;
+            *count.lock().await = seen + 1;
+        };
+        tokio::join!(add(), add());
+        assert_eq!(*count.lock().await, 2);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn two_tasks_wake_at_once_on_a_paused_clock() {
+        let seats = Arc::new(tokio::sync::RwLock::new(1));
+        let book = |seats: Arc<tokio::sync::RwLock<i32>>| async move {
+            sleep(LONG).await;
+            if *seats.read().await > 0 {
+                *seats.write().await -= 1;
+            }
+        };
+        tokio::try_join!(spawn(book(seats.clone())), spawn(book(seats.clone()))).unwrap();
+        assert_eq!(*seats.read().await, 0);
+    }
 }
 
 mod patient {
@@ -171,6 +261,101 @@ mod patient {
         let result = timeout(LONG, answer()).await;
         server.abort();
         result.unwrap();
+    }
+
+    #[tokio::test]
+    async fn its_assertion_takes_a_lock() {
+        verify(timeout(LONG, answer()).await.is_ok());
+    }
+
+    #[tokio::test]
+    async fn a_bare_sleep_is_a_guard_too() {
+        verify(within(LONG, answer()).await.is_some());
+    }
+
+    #[tokio::test]
+    async fn it_tidies_up_after_a_select() {
+        let server = spawn(std::future::pending::<()>());
+        let is_answered = select! {
+            biased;
+            _ = answer() => true,
+            () = sleep(LONG) => false,
+        };
+        server.abort();
+        assert!(is_answered);
+    }
+
+    #[test]
+    fn a_thread_tidies_up_first() {
+        let ((sender, receiver), is_stopped) = (blocking::channel(), AtomicBool::new(false));
+        thread::spawn(move || sender.send(7));
+        let result = receiver.recv_timeout(LONG);
+        is_stopped.store(true, SeqCst);
+        assert_eq!(result.ok(), Some(7));
+    }
+
+    #[tokio::test]
+    async fn long_sleeps_that_are_cut_off() {
+        let ticks = Arc::new(AtomicU32::new(0));
+        let tick = |ticks: Arc<AtomicU32>| async move {
+            while ticks.fetch_add(1, SeqCst) < 9 {
+                sleep(LONG).await;
+            }
+        };
+        let ticker = spawn(tick(ticks.clone()));
+        _ = timeout(ms(500), tick(ticks.clone())).await;
+        ticker.abort();
+        _ = ticker.await;
+        assert_eq!(ticks.load(SeqCst), 2);
+    }
+
+    #[tokio::test]
+    async fn a_sleep_that_wins_is_elapsed() {
+        let (mut timer, answers) = (pin!(sleep(LONG)), Mutex::new(Vec::new()));
+        answers.lock().unwrap().clear();
+        select! {
+            answer = answer() => answers.lock().unwrap().push(answer),
+            () = &mut timer => {}
+        }
+        let is_elapsed = timer.is_elapsed();
+        assert!(answers.lock().unwrap().len() == 1 || is_elapsed);
+    }
+
+    #[tokio::test]
+    async fn it_polls_by_hand() {
+        let lock = tokio::sync::Mutex::new(());
+        assert!(pin!(lock.lock()).poll(&mut Context::from_waker(Waker::noop())).is_ready());
+    }
+
+    async fn block_on_a_lock(wait: fn()) {
+        struct Unpark(thread::Thread);
+        impl std::task::Wake for Unpark {
+            fn wake(self: Arc<Self>) {
+                self.0.unpark();
+            }
+        }
+        let (lock, waker) = (tokio::sync::Mutex::new(()), Waker::from(Arc::new(Unpark(thread::current()))));
+        let mut guard = pin!(lock.lock());
+        while guard.as_mut().poll(&mut Context::from_waker(&waker)).is_pending() {
+            wait();
+        }
+    }
+
+    #[tokio::test]
+    async fn another_executor_parks() {
+        block_on_a_lock(thread::park).await;
+    }
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn another_executor_spins() {
+        block_on_a_lock(|| ()).await;
+    }
+
+    #[tokio::test(flavor = "current_thread")]
+    async fn it_yields_to_let_a_task_finish() {
+        let task = spawn(async { drop(tokio::sync::Mutex::new(()).lock().await) });
+        yield_now().await;
+        assert!(task.is_finished());
     }
 
     #[test]
@@ -289,6 +474,52 @@ mod working {
             INSIDE.fetch_sub(1, SeqCst);
         })
         .await;
+    }
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn each_poll_has_a_worker_of_its_own() {
+        let workers = tokio::runtime::Handle::current().metrics().num_workers();
+        let is_busy = Arc::new(Vec::from_iter((0..workers).map(|_| AtomicBool::new(false))));
+        let work = |is_busy: Arc<Vec<AtomicBool>>| async move {
+            let mine = &is_busy[tokio::runtime::worker_index().unwrap()];
+            assert!(!mine.swap(true, SeqCst));
+            mine.store(false, SeqCst);
+        };
+        for task in [(); 3].map(|()| spawn(work(is_busy.clone()))) {
+            task.await.unwrap();
+        }
+    }
+
+    #[test]
+    fn tasks_run_on_threads_that_ran_the_hooks() {
+        thread_local!(static IS_SET_UP: std::cell::Cell<bool> = const { std::cell::Cell::new(false) });
+        static COUNTS: [AtomicU32; 3] = [const { AtomicU32::new(0) }; 3];
+        let [starts, stops, unparks] = &COUNTS;
+        let runtime = tokio::runtime::Builder::new_multi_thread()
+            .worker_threads(2)
+            .thread_name("clerk")
+            .on_thread_start(|| IS_SET_UP.set(starts.fetch_add(1, SeqCst) < 2))
+            .on_thread_stop(|| _ = stops.fetch_add(IS_SET_UP.get().into(), SeqCst))
+            .on_thread_unpark(|| _ = unparks.fetch_add(1, SeqCst))
+            .build()
+            .unwrap();
+        let look = || async { IS_SET_UP.get() && thread::current().name() == Some("clerk") };
+        for task in [(); 3].map(|()| runtime.spawn(look())) {
+            assert!(runtime.block_on(task).unwrap());
+        }
+        while unparks.load(SeqCst) == 0 {
+            runtime.block_on(runtime.spawn(async {})).unwrap();
+        }
+        drop(runtime);
+        assert_eq!((starts.load(SeqCst), stops.load(SeqCst)), (2, 2));
+    }
+
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn a_free_worker_drops_tasks_at_shutdown() {
+        let (held, released) = blocking::channel::<()>();
+        spawn(async move { held.send(std::future::pending().await) });
+        spawn(async move { released.recv() });
+        sleep(ms(1)).await;
     }
 
     #[tokio::test(flavor = "multi_thread")]

@@ -77,7 +77,8 @@ impl Bounded {
             Priority::Never => false,
             Priority::BetweenSamples => {
                 let work_per_schedule = shared.work / shared.coverage.schedules;
-                remaining * work_per_schedule <= AFFORDABLE_WORK.max(shared.work / AFFORDABLE_WORK_DIVISOR)
+                let affordable = (AFFORDABLE_WORK / shared.divisor()).max(shared.work / AFFORDABLE_WORK_DIVISOR);
+                remaining * work_per_schedule <= affordable
             }
             Priority::BeforeSamples => true,
         })

@@ -1,10 +1,10 @@
 //! What a strategy is, and the state that the strategies of one search share.
 
 use crate::{
-    budget::{Budget, LATENESS_SHARE},
+    budget::{Budget, SIDE_SEARCH_SHARE},
     execution::Execution,
 };
-use delay_sim::wire::{Candidate, Deviation, Explorer, Fact, Schedule, Settings, WITHIN_CALL, delay, mix};
+use delay_sim::wire::{Candidate, Deviation, Explorer, Fact, Schedule, Settings, Switch, WITHIN_CALL, delay, mix};
 use std::collections::{BTreeSet, HashSet};
 
 /// The most delays in a sample, unless the user sets `--max-delays`.
@@ -145,8 +145,13 @@ impl Shared {
     }
 
     /// This search gets one part in so many of the usual samples and work.
-    fn divisor(&self) -> u64 {
-        if self.settings.has_lateness() { LATENESS_SHARE.into() } else { 1 }
+    pub(super) fn divisor(&self) -> u64 {
+        if self.is_side_search() { SIDE_SEARCH_SHARE.into() } else { 1 }
+    }
+
+    /// Whether this is the search with a late task or the one with forced yields.
+    pub(super) fn is_side_search(&self) -> bool {
+        self.settings.has_lateness() || self.settings.has(Switch::Yields)
     }
 
     /// Counts the latest execution, and the places that it has offered.
@@ -155,7 +160,7 @@ impl Shared {
         self.coverage.tried.extend(&execution.swept);
         self.coverage.most_delays = self.coverage.most_delays.max(execution.resolved(schedule).deviations.len());
         self.depends_on_seed |= execution.has(Fact::Draws) || execution.has(Fact::Selects);
-        if execution.has(Fact::Draws) && !self.settings.has_lateness() {
+        if execution.has(Fact::Draws) && !self.is_side_search() {
             self.seeds_wanted = SEEDS_WITH_RANDOM_NUMBERS;
         }
         for candidate in &execution.candidates {

@@ -4,7 +4,7 @@
 
 use super::shared::{Shared, Strategy};
 use crate::execution::Execution;
-use delay_sim::wire::{Candidate, Fact, Schedule, Visit};
+use delay_sim::wire::{Candidate, Fact, Schedule, Switch, Visit};
 
 /// Sweeps begin after this much work. A short test has tried most places one by one until then.
 const WORK_BEFORE_SWEEPS: u64 = 500_000;
@@ -31,7 +31,9 @@ impl Sweeps {
 
 impl Strategy for Sweeps {
     fn next(&mut self, shared: &mut Shared) -> Option<Schedule> {
-        let is_due = shared.work >= WORK_BEFORE_SWEEPS || shared.is_short_of_time;
+        // The search with forced yields has too few schedules to try its places one by one.
+        let is_due =
+            shared.work >= WORK_BEFORE_SWEEPS || shared.is_short_of_time || shared.settings.has(Switch::Yields);
         if !self.is_enabled || !is_due || shared.coverage.has_baseline() {
             return None;
         }

@@ -10,7 +10,7 @@ use crate::{
     survey::{Stop, Survey},
 };
 use delay_sim::wire::{
-    Branch, Candidate, Deviation, Explorer, Fact, Label, Limits, Schedule, Settings, Switch, Taken, Totals, delay,
+    Branch, Candidate, Deviation, Fact, Label, Limits, Schedule, Settings, Switch, Taken, Totals, delay,
 };
 use std::{collections::BTreeSet, io, time::Duration};
 
@@ -62,7 +62,7 @@ pub(super) fn places_of(schedule: &Schedule) -> Vec<u32> {
 
 /// The settings of a run without options.
 pub(super) fn settings() -> Settings {
-    Settings { explorer: Explorer::Rr, switches: vec![Switch::SlowTasks, Switch::Cancellation], faults: Vec::new() }
+    Settings::new(vec![Switch::SlowTasks, Switch::Cancellation], Vec::new())
 }
 
 impl Runner for Fake {

@@ -1,28 +1,57 @@
-//! Tells a test that a late task breaks from one that only gives up on it.
-//!
-//! A test gives up if a timeout expires and it fails without going on. It has gone on if the failing task has since
-//! made a call that it never made before, or if the same timeout was set again, as in a retry. Drops and joins do not
-//! count: they only pass the timeout on.
+//! Tells a test that a late task breaks from one that only gives up on that task.
 //!
 //! Every timeout that guards against a hang expires under some lateness, so a test that only gives up counts as passed.
+//!
+//! A test gives up if a timeout expires and the test fails without going on. It has gone on if the failing task has since made
+//! a call that it never made before, or if the same timeout was set again, as in a retry. Drops and joins do not count: they
+//! only pass the timeout on.
+//!
+//! A test that has gone on may merely have stopped its server or called an assertion library. So the expired timers are
+//! reported as *suspects*, which the driver *probes* (`delay-driver/src/guards.rs`). There are no suspects if the last call
+//! before the failure has inspected state that the user's code had changed before the expiry.
+//!
 //! A failure also counts as a pass if the test did not wait for a task that is over 100 ms late, or if it slept for its
 //! tasks in a way that is safe on a single thread.
 
-use super::{BODY, Model, lateness::ROUNDING, table::Table};
-use crate::wire::{Fact, LATENESS, MILLISECOND};
-use std::collections::BTreeSet;
+use super::{BODY, Model, lateness::ROUNDING, log::Offer, table::Table};
+use crate::wire::{Fact, Kind, LATENESS, MILLISECOND, SOCKETS, Site, Suspect};
+use std::{
+    cmp::Reverse,
+    collections::{BTreeMap, BTreeSet},
+};
 
-/// A test that tidies up before it fails has gone on, but its panic shows the cause.
-const TIMEOUT_WORDS: [&str; 6] = ["Elapsed", "has elapsed", "Timeout", "TimedOut", "timed out", ".is_ok()"];
+/// Each suspect costs the driver an execution.
+const SUSPECTS_MAX: usize = 4;
 
 /// A process, and the task that it polls; 0 for none. `current_thread` runs all its tasks in one process.
-type Who = (usize, u64);
+pub(super) type Who = (usize, u64);
+
+/// One of tokio's timers, or the deadline of a thread's wait.
+#[derive(Clone, Copy)]
+pub(crate) struct Timer {
+    /// A hash of the calls that poll it.
+    pub(crate) stack: u64,
+    /// The same, except that all branches of a `select!` share one scope.
+    pub(crate) scope: u64,
+    /// It is known to end a wait for other work.
+    pub(crate) is_timeout: bool,
+    /// It is a `Sleep` that the user's code polls itself, outside a `select!`. It may stand for slow work.
+    pub(crate) is_own_sleep: bool,
+}
 
 /// A step at which the search may let a timeout expire.
 struct Expiry {
     step: u32,
     stack: u64,
     deadline: u64,
+}
+
+/// A timer that has fired since the lateness, and is not set again.
+struct Expired {
+    timer: Timer,
+    step: u32,
+    /// Less the lateness.
+    nanoseconds: u64,
 }
 
 #[derive(Default)]
@@ -32,6 +61,10 @@ struct Progress {
     /// The step of its last new call, and of the one before if that call is still under way.
     went_on: u32,
     before: Option<u32>,
+    /// The line of its last call, and whether that call has used one of the words in [`Guards::written`].
+    line: u32,
+    inspects: bool,
+    calls_since_new_sleep: u32,
     /// This poll follows a sleep that ended while a task was late.
     has_overslept: bool,
     /// The timeouts that could have expired in this poll, and in the one before.
@@ -42,14 +75,22 @@ struct Progress {
 #[derive(Default)]
 pub(super) struct Guards {
     progress: Table<Who, Progress>,
-    /// By who and where: the step and the time of each timeout that has expired since the lateness, and is not set again.
-    expired: Table<(Who, u64), (u32, u64)>,
+    /// By who and stack.
+    expired: Table<(Who, u64), Expired>,
+    /// The scopes of all timers that have fired, also before the lateness.
+    fired: BTreeSet<u64>,
+    /// The locks, channels and atomics that the user's code has changed before a timeout expired.
+    written: BTreeSet<usize>,
+    /// The timeouts in every [`Progress::offered`], by process, deadline and step: each with its task and its stack.
+    pending: BTreeMap<(usize, u64, u32), (u64, u64)>,
+    /// By who and stack, the entries of the log at which a lateness is offered that outlasts the timeout.
+    outlasting: Table<(Who, u64), Vec<u32>>,
     has_expired: bool,
     is_judged: bool,
 }
 
 impl Model {
-    fn who(&self) -> Who {
+    pub(super) fn who(&self) -> Who {
         (self.current, self.processes[self.current].task)
     }
 
@@ -57,26 +98,45 @@ impl Model {
         self.guards.progress.entry(self.who()).or_default()
     }
 
-    /// Whether this execution may have a lateness to judge.
+    /// Whether this execution may have a lateness to judge, or a timer to probe.
     pub(crate) fn follows_calls(&self) -> bool {
-        !self.schedule.deviations.is_empty() && self.schedule.settings.has_lateness()
+        (!self.schedule.deviations.is_empty() || self.limits.probe != 0) && self.schedule.settings.has_lateness()
     }
 
     /// The running process polls a task, or with 0 the future of its `block_on`.
     pub(crate) fn polls(&mut self, task: u64) {
         let me = self.me();
-        (me.task, me.timeout, me.is_timing_out) = (task, None, false);
+        (me.task, me.timeout, me.next_timeout, me.has_hit_timeout) = (task, None, None, false);
+        self.refills_budget();
         if self.schedule.settings.has_lateness() {
             self.progress().has_overslept = false;
-            self.progress().earlier = std::mem::take(&mut self.progress().offered);
+            let offered = std::mem::take(&mut self.progress().offered);
+            for expiry in &offered {
+                self.guards.pending.remove(&(self.current, expiry.deadline, expiry.step));
+            }
+            self.progress().earlier = offered;
         }
     }
 
-    /// The running task makes a call. `stack` is a hash of those that have led to it.
-    pub(crate) fn calls(&mut self, stack: u64) {
+    /// The running task makes a call at a `line` of the user's code. `stack` is a hash of the calls that have led there.
+    pub(crate) fn calls(&mut self, line: u32, stack: u64) {
         let (step, progress) = (self.steps + 1, self.progress());
         let is_new = progress.calls.insert(stack);
         progress.before = is_new.then(|| std::mem::replace(&mut progress.went_on, step));
+        (progress.line, progress.inspects) = (line, false);
+        progress.calls_since_new_sleep += 1;
+    }
+
+    /// The running task is about to use the word at `address`.
+    pub(crate) fn uses_word(&mut self, kind: Kind, site: Site, address: usize) {
+        if site.own == 0 || site.caller != site.own || address <= SOCKETS {
+            return;
+        }
+        if !self.guards.has_expired {
+            self.guards.written.extend((kind == Kind::Write).then_some(address));
+        } else if self.guards.written.contains(&address) && self.progress().line == site.own {
+            self.progress().inspects = true;
+        }
     }
 
     /// Its last call is a join.
@@ -84,52 +144,118 @@ impl Model {
         if self.follows_calls() {
             let progress = self.progress();
             progress.went_on = progress.before.take().unwrap_or(progress.went_on);
+            (progress.line, progress.inspects) = (0, false);
         }
     }
 
-    pub(crate) fn sets_timeout(&mut self, stack: u64, deadline: u64) {
-        self.guards.expired.remove(&(self.who(), stack));
-        let me = self.me();
-        me.timeout = Some(me.timeout.map_or(deadline, |other| other.min(deadline)));
+    pub(crate) fn makes_sleep(&mut self) {
+        if self.limits.probe != 0 {
+            self.progress().calls_since_new_sleep = 0;
+        }
+    }
+
+    /// Whether the probe lets `timer` expire at once. If so, the clock is now at its `deadline`.
+    pub(crate) fn probes(&mut self, timer: Timer, deadline: u64) -> bool {
+        if timer.scope == 0 || timer.scope != self.limits.probe {
+            return false;
+        }
+        self.limits.probe = 0;
+        // The hooks hold back the work beside a `timeout` or in a `select!`. Beside another `Sleep`, the work has begun if there
+        // was any call but the poll of that `Sleep`.
+        let is_in_time = timer.is_timeout || self.progress().calls_since_new_sleep <= 1;
+        if is_in_time {
+            self.clock.jump_to(deadline);
+        }
+        is_in_time
+    }
+
+    /// The running task polls a timer, or waits with a deadline.
+    pub(crate) fn sets_timer(&mut self, timer: Timer, deadline: u64) {
+        self.guards.expired.remove(&(self.who(), timer.stack));
+        if timer.is_timeout {
+            let me = self.me();
+            me.timeout = Some(me.timeout.map_or(deadline, |other| other.min(deadline)));
+        }
     }
 
     /// The last step was the choice whether this timeout expires. A longer one within it is not meant to.
     pub(crate) fn offers_expiry(&mut self, stack: u64, deadline: u64) {
         let (step, offered) = (self.steps, &mut self.guards.progress.entry(self.who()).or_default().offered);
-        offered.extract_if(.., |inner| inner.deadline > deadline).for_each(|inner| self.log.close_choice(inner.step));
-        offered.push(Expiry { step, stack, deadline });
-    }
-
-    pub(crate) fn times_out(&mut self, stack: u64) {
-        if self.late.is_some() {
-            self.progress().calls.insert(stack);
-            self.guards.has_expired = true;
-            self.guards.expired.insert((self.who(), stack), (self.steps + 1, self.clock.now()));
+        for inner in offered.extract_if(.., |inner| inner.deadline > deadline) {
+            self.log.set_offer(inner.step, Offer::Withdrawn);
+            self.guards.pending.remove(&(self.current, inner.deadline, inner.step));
         }
+        offered.push(Expiry { step, stack, deadline });
+        self.guards.pending.insert((self.current, deadline, step), (self.processes[self.current].task, stack));
     }
 
-    /// The timer that the running task has just polled is ready.
+    /// The first deadline from `time` on for which another task of the running thread waits. A lateness at `entry` is to outlast
+    /// that timeout, unless it turns out to expire in any case.
+    pub(super) fn timeout_to_outlast(&mut self, entry: u32, time: u64) -> Option<u64> {
+        let process = self.current;
+        let (&(_, deadline, _), &(task, stack)) =
+            self.guards.pending.range((process, time, 0)..(process + 1, 0, 0)).next()?;
+        self.guards.outlasting.entry(((process, task), stack)).or_default().push(entry);
+        Some(deadline)
+    }
+
+    pub(crate) fn times_out(&mut self, timer: Timer) {
+        if self.schedule.settings.has_lateness() && self.guards.fired.insert(timer.scope) {
+            self.facts.entry(Fact::Fired).or_default().extend([timer.scope.to_string(), " ".to_owned()]);
+        }
+        let Some(late) = self.late else { return };
+        if timer.is_timeout {
+            self.progress().calls.insert(timer.stack);
+            self.guards.has_expired = true;
+        }
+        let nanoseconds = self.clock.now().saturating_sub(u64::from(late.milliseconds) * MILLISECOND);
+        self.guards.expired.insert((self.who(), timer.stack), Expired { timer, step: self.steps + 1, nanoseconds });
+    }
+
+    /// The `Sleep` that the running task has just polled is ready.
     pub(crate) fn timer_fires(&mut self) {
-        if let Some(stack) = self.me().timer.take() {
+        let Some(timer) = self.me().timer.take() else { return };
+        self.sleeps.forget_choices(self.processes[self.current].sleep);
+        if timer.is_timeout {
             // It drops its future at that await in any case, so it serves as a sleep.
-            if let Some(&Expiry { step, .. }) = self.progress().earlier.iter().find(|it| it.stack == stack) {
-                self.log.close_choice(step);
+            if let Some(&Expiry { step, .. }) = self.progress().earlier.iter().find(|it| it.stack == timer.stack) {
+                self.log.set_offer(step, Offer::Withdrawn);
             }
-            self.times_out(stack);
+            for entry in self.guards.outlasting.remove(&(self.who(), timer.stack)).into_iter().flatten() {
+                self.log.entries[entry as usize].too_late = 0;
+            }
+            self.me().has_hit_timeout = true;
         } else if self.late.is_some_and(|late| self.clock.now() <= late.until + ROUNDING) {
             self.progress().has_overslept = true;
         }
+        self.times_out(timer);
     }
 
-    /// The running task panics with this `message`, or ends the test and may have returned an error.
-    pub(crate) fn may_fail(&mut self, message: &str) {
+    /// The latest expired timers that may only be guards. A sleep of another task is part of the program's behaviour.
+    fn suspects(&self, inspects: bool) -> String {
+        let is_suspect = |who: Who, timer: Timer| {
+            timer.scope != 0 && (timer.is_timeout || who == self.who()) && (timer.is_own_sleep || !inspects)
+        };
+        let mut suspects: Vec<_> = self.guards.expired.iter().filter(|(key, it)| is_suspect(key.0, it.timer)).collect();
+        suspects.sort_by_key(|(_, it)| Reverse(it.step));
+        let text = |it: &Expired| Suspect { scope: it.timer.scope, nanoseconds: it.nanoseconds }.to_string() + " ";
+        suspects.into_iter().take(SUSPECTS_MAX).map(|(_, it)| text(it)).collect()
+    }
+
+    /// The running task panics, or ends the test and may have returned an error.
+    pub(crate) fn may_fail(&mut self) {
+        if self.ignores_yield() {
+            self.learn(Fact::IsImpatient, "");
+        }
         let Some(late) = self.late.filter(|_| !self.guards.is_judged) else { return };
         self.guards.is_judged = true;
-        let &mut Progress { went_on, has_overslept, .. } = self.progress();
-        let names_timeout = TIMEOUT_WORDS.iter().any(|words| message.contains(words));
-        let open = self.guards.expired.values().filter(|(step, _)| *step >= went_on || names_timeout);
-        if let Some((_, time)) = open.max() {
-            self.learn(Fact::GivesUp, &time.saturating_sub(u64::from(late.milliseconds) * MILLISECOND).to_string());
+        let &mut Progress { went_on, has_overslept, inspects, .. } = self.progress();
+        let unanswered = self.guards.expired.values().filter(|it| it.timer.is_timeout && it.step >= went_on);
+        if let Some(nanoseconds) = unanswered.map(|it| it.nanoseconds).max() {
+            self.learn(Fact::GivesUp, &nanoseconds.to_string());
+        }
+        if !self.is_legacy() {
+            self.learn(Fact::Suspects, &self.suspects(inspects));
         }
         let is_early = has_overslept || self.late_process().is_some();
         // On its own thread, the body's sleep does let all tasks run.

@@ -1,7 +1,7 @@
 //! One process of an execution may be late: it stands still for a span of time, while the others and their timers go on.
 //!
 //! A lateness is offered at each step that races, also across waits of up to 100 ms, before a wake-up that beats a
-//! timeout, and while a wait backs out of its timeout. Ordinary delays may follow it.
+//! timeout, at a sleep within a timeout of the same thread, and while a wait backs out of its timeout. Ordinary delays may follow it.
 //!
 //! Cancellation is a lateness too: the task stands still after its future has returned `Pending`, until its timer is
 //! due. So no timer fires early. Cancellation is not offered where the timeout expires in any case, nor for a long
@@ -32,6 +32,11 @@ pub(super) fn drawn(lot: u64) -> u32 {
     if lot.is_multiple_of(2) { LATENESS } else { 1 + (lot / 12) as u32 % most }
 }
 
+/// The milliseconds of lateness that outlast a timer with so much time `left`.
+fn lateness_beyond(left: u64) -> u32 {
+    (left + ROUNDING).div_ceil(MILLISECOND) as u32
+}
+
 fn in_words(milliseconds: u32) -> String {
     match milliseconds {
         ..1000 => format!("{milliseconds} ms"),
@@ -58,12 +63,16 @@ impl Model {
         format!("is {} late", in_words(milliseconds))
     }
 
+    /// Whether it is a choice that a timer expires which has so much time `left`.
+    pub(crate) fn may_expire(&self, left: u64) -> bool {
+        self.late.is_none() && self.has(Switch::Cancellation) && (1..=LONGEST).contains(&left)
+    }
+
     /// Whether the schedule lets a timeout expire that has so much time `left`. If so, the process is blocked until then.
     pub(crate) fn chooses_expiry(&mut self, site: Site, left: u64) -> bool {
         let milliseconds = left.div_ceil(MILLISECOND) as u32;
         let outcome = || format!("is {} late: its timer wins, and the wait is cancelled", in_words(milliseconds));
-        let is_open = self.late.is_none() && self.has(Switch::Cancellation) && left <= LONGEST;
-        let expires = is_open && self.step(Kind::Choice, Some(site), EXPIRY, 1) > 0;
+        let expires = self.may_expire(left) && self.step(Kind::Choice, Some(site), EXPIRY, 1) > 0;
         if expires {
             self.note(Kind::Deviation, site, 0, outcome());
             self.learn(Fact::Cancels, "");
@@ -72,10 +81,14 @@ impl Model {
         expires
     }
 
-    /// The last step races with timers, whatever it touches.
-    pub(crate) fn races_with_timers(&mut self) {
+    /// The last step has set a sleep until `deadline`. It races with other timers, and could come too late for a later timeout.
+    pub(crate) fn races_with_timers(&mut self, deadline: u64) {
         if let Some(entry) = self.log.last_step {
-            self.log.entries[entry as usize].meet_rival(self.steps + 1);
+            let left =
+                self.timeout_to_outlast(entry, deadline).and_then(|timeout| timeout.checked_sub(self.clock.now()));
+            let entry = &mut self.log.entries[entry as usize];
+            entry.meet_rival(self.steps + 1);
+            entry.too_late = left.filter(|left| *left <= LONGEST).map_or(entry.too_late, lateness_beyond);
         }
     }
 
@@ -94,7 +107,7 @@ impl Model {
         let turn = self.log.entries[..=last as usize].iter_mut().rev();
         let begins = |it: &&mut Entry| it.is_new_line || it.kind == Kind::Resume;
         if let Some(entry) = turn.take_while(|it| it.process as usize == self.current).take(256).find(begins) {
-            entry.too_late = (left + ROUNDING).div_ceil(MILLISECOND) as u32;
+            entry.too_late = lateness_beyond(left);
         }
     }
 }

@@ -15,6 +15,12 @@ const THINNING: u64 = 64;
 const REPEATED_MAX: usize = 20;
 const PANICS_MAX: usize = 16;
 
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Offer {
+    Made,
+    Withdrawn,
+}
+
 #[expect(clippy::struct_excessive_bools, reason = "independent flags")]
 pub(super) struct Entry {
     pub(super) kind: Kind,
@@ -109,10 +115,11 @@ impl Log {
         }
     }
 
-    pub(super) fn close_choice(&mut self, step: u32) {
+    /// Decides in hindsight whether the search is offered the choice at `step`, which has one alternative.
+    pub(super) fn set_offer(&mut self, step: u32, offer: Offer) {
         let from = self.entries.partition_point(|entry| entry.step < step);
         if let Some(entry) = self.entries.get_mut(from).filter(|it| it.step == step && it.kind == Kind::Choice) {
-            entry.alternatives = 0;
+            entry.alternatives = (offer == Offer::Made).into();
         }
     }
 

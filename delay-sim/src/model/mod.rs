@@ -4,7 +4,7 @@
 
 mod branches;
 pub(crate) mod clock;
-mod guards;
+pub(crate) mod guards;
 pub(crate) mod hosts;
 pub(crate) mod kernel;
 pub(crate) mod labels;
@@ -15,11 +15,13 @@ mod overtime;
 pub(crate) mod queue;
 pub(crate) mod races;
 mod rivals;
+mod sleeps;
 mod steps;
 mod sweep;
 mod table;
 pub(crate) mod tasks;
 mod workers;
+mod yields;
 
 use crate::wire::{
     Addresses, Fact, Fault, Kind, LATENESS, Label, Limits, MAIN, MILLISECOND, Schedule, Site, Switch, Taken, mix,
@@ -88,10 +90,13 @@ pub(crate) struct Process {
     seat: workers::Seat,
     /// tokio's id of the task that it polls, or 0.
     task: u64,
-    /// The next timer that it polls is that of a `timeout`, or a branch of a `select!`.
-    pub(crate) is_timing_out: bool,
-    /// If the last one was, the hash of its stack.
-    pub(crate) timer: Option<u64>,
+    /// If the next timer that it polls is that of a `timeout` or a branch of a `select!`: the scope of that timer.
+    pub(crate) next_timeout: Option<u64>,
+    /// The address of the last `Sleep` that it has polled, and what is known of that timer.
+    pub(crate) sleep: usize,
+    pub(crate) timer: Option<guards::Timer>,
+    /// A timeout has expired in its present poll.
+    has_hit_timeout: bool,
     /// When its present wait times out.
     pub(crate) timeout: Option<u64>,
     pub(crate) host: usize,
@@ -118,8 +123,10 @@ pub(crate) enum Wait {
     Late,
     /// Until nobody else is ready.
     Idle,
-    /// Until no task of this runtime is being polled.
-    Drained(usize),
+    /// Until a task of this runtime leaves its worker.
+    Worker(usize),
+    /// This thread runs the polls of tasks, until its runtime shuts down.
+    Lent(usize),
     Crash(usize),
 }
 
@@ -145,6 +152,8 @@ pub(crate) struct Model {
     stalled: Vec<usize>,
     late: Option<lateness::Late>,
     guards: guards::Guards,
+    pub(crate) sleeps: sleeps::Sleeps,
+    yields: yields::Yields,
     pub(crate) workers: workers::Workers,
     /// The calls at which every process is delayed, once.
     barriers: Vec<Site>,
@@ -190,6 +199,8 @@ impl Model {
             stalled: Vec::new(),
             late: None,
             guards: guards::Guards::default(),
+            sleeps: sleeps::Sleeps::default(),
+            yields: yields::Yields::default(),
             workers: workers::Workers::default(),
             barriers: Vec::new(),
             clock: Clock::default(),
@@ -218,6 +229,11 @@ impl Model {
 
     pub(crate) fn has(&self, switch: Switch) -> bool {
         self.schedule.settings.has(switch)
+    }
+
+    /// Whether this execution replays a trace from before the second revision of the rules.
+    pub(crate) fn is_legacy(&self) -> bool {
+        self.schedule.settings.is_legacy()
     }
 
     pub(crate) fn learn(&mut self, fact: Fact, text: &str) {

@@ -93,7 +93,12 @@ impl Model {
     /// A step without a site is the runtime's own, and the search is not told of it.
     pub(crate) fn point(&mut self, kind: Kind, site: Option<Site>, address: usize) -> bool {
         let may_stall = self.has(Switch::RealTime) && self.deadlines().next().is_some();
-        let alternatives = if may_stall { 3 } else { self.queue.len().clamp(self.may_be_slow().into(), 2) as u8 };
+        let alternatives = match may_stall {
+            // Other searches have tried the delays.
+            _ if self.has(Switch::Yields) => 0,
+            true => 3,
+            false => self.queue.len().clamp(self.may_be_slow().into(), 2) as u8,
+        };
         let alternative = self.step(kind, site, address, alternatives);
         if alternative == 0 && self.has_passed && site.is_some() {
             self.enqueue(self.current, Turn::Next);

@@ -1,6 +1,6 @@
 //! tokio's tasks as processes, and their panics.
 
-use super::{BODY, Model, Wait};
+use super::{BODY, Model};
 use crate::wire::{Fact, Site, Switch};
 use std::collections::BTreeMap;
 
@@ -81,16 +81,13 @@ impl Model {
         self.take_worker(job.runtime);
         let (step, me) = (self.steps, self.me());
         (me.polled_by, me.polled_at, me.empty_reads) = (Some(job.runtime), step, 0);
-        Some((job, !self.tasks.closed.contains(&job.runtime)))
+        Some((job, !self.is_closed(job.runtime)))
     }
 
     pub(crate) fn end_poll(&mut self) {
         let runtime = self.me().polled_by.take().unwrap_or(0);
         self.me().polled_at = self.steps;
         self.free_worker(runtime);
-        if self.tasks.closed.contains(&runtime) {
-            self.wake(usize::MAX, |wait| *wait == Wait::Drained(runtime));
-        }
         if self.me().job.is_some() {
             self.give_way();
         }
@@ -104,7 +101,6 @@ impl Model {
             if let Some(site) = site {
                 self.may_keep_yielded(runtime, site);
             }
-            self.wake(usize::MAX, |wait| *wait == Wait::Drained(runtime));
         }
     }
 
@@ -116,8 +112,12 @@ impl Model {
 
     /// Stops the polls of a runtime. Returns whether one is still under way.
     pub(crate) fn close(&mut self, runtime: usize) -> bool {
-        self.tasks.closed.extend((!self.tasks.closed.contains(&runtime)).then_some(runtime));
+        self.tasks.closed.extend((!self.is_closed(runtime)).then_some(runtime));
         self.processes.iter().any(|it| it.polled_by.or(it.job.map(|job| job.runtime)) == Some(runtime))
+    }
+
+    pub(crate) fn is_closed(&self, runtime: usize) -> bool {
+        self.tasks.closed.contains(&runtime)
     }
 
     /// The runtime of the task that is about to be polled.

@@ -6,8 +6,11 @@
 //! A poll begins only when its runtime has a free worker. Whether the LIFO slot can be stolen from, and whether
 //! `block_in_place` wakes the tasks that have yielded, is read from the source of the user's tokio. Traces without the
 //! setting `workers` replay without these rules.
+//!
+//! A runtime that leaves its size to the machine stands for any machine, until the program looks at its workers. From then on
+//! it has as many as tokio says.
 
-use super::{Model, queue::Turn};
+use super::{Model, Wait, queue::Turn};
 use crate::wire::{Site, Switch};
 use std::collections::{BTreeMap, VecDeque};
 
@@ -20,6 +23,10 @@ const LIFO_POLLS_MAX: u32 = 3;
 #[derive(Default)]
 struct Pool {
     size: usize,
+    /// How many workers tokio has started.
+    threads: usize,
+    /// Its polls run on the threads that tokio has started, and `size` counts those that are ready for that.
+    borrows_threads: bool,
     /// The tasks that have a worker, and the entries of the log at which they took it.
     polling: Vec<(usize, Option<u32>)>,
     waiting: VecDeque<usize>,
@@ -31,6 +38,8 @@ pub(crate) struct Workers {
     pools: BTreeMap<usize, Pool>,
     /// The `worker_threads` of the runtime that is being built; 0 if it has none.
     pub(crate) asked: usize,
+    /// How many workers tokio starts for that runtime.
+    pub(crate) threads: usize,
 }
 
 /// What a task has to do with its worker.
@@ -41,6 +50,8 @@ pub(super) struct Seat {
     /// A task that has yielded on this worker, and that only its thread will wake.
     deferred: Option<usize>,
     lifo_polls: u32,
+    /// What `worker_index` has told its present poll.
+    index: Option<usize>,
     /// Its present or last poll has called `yield_now`.
     has_yielded: bool,
 }
@@ -48,7 +59,59 @@ pub(super) struct Seat {
 impl Model {
     pub(super) fn open_pool(&mut self, runtime: usize) {
         let asked = Some(self.workers.asked).filter(|asked| *asked > 0 && self.has(Switch::Workers));
-        self.workers.pools.insert(runtime, Pool { size: asked.unwrap_or(WORKERS_MAX), ..Pool::default() });
+        let (size, threads) = (asked.unwrap_or(WORKERS_MAX), self.workers.threads);
+        self.workers.pools.insert(runtime, Pool { size, threads, ..Pool::default() });
+    }
+
+    /// The pool of a runtime, if it is to show the program the workers that tokio has.
+    fn exact_pool(&mut self, runtime: usize) -> Option<&mut Pool> {
+        let is_exact = self.has(Switch::Workers) && !self.is_legacy();
+        self.workers.pools.get_mut(&runtime).filter(|_| is_exact)
+    }
+
+    /// The program learns how many workers the runtime has.
+    pub(crate) fn counts_workers(&mut self, runtime: usize) {
+        if let Some(pool) = self.exact_pool(runtime) {
+            pool.size = pool.size.min(pool.threads);
+        }
+    }
+
+    /// The runtime has hooks for its threads, so its tasks must run on threads on which those hooks have run.
+    pub(crate) fn borrow_threads(&mut self, runtime: usize) {
+        if let Some(pool) = self.exact_pool(runtime) {
+            (pool.size, pool.borrows_threads) = (0, true);
+        }
+    }
+
+    pub(crate) fn borrows_threads(&self, runtime: usize) -> bool {
+        self.workers.pools.get(&runtime).is_some_and(|pool| pool.borrows_threads)
+    }
+
+    /// The running thread becomes a worker of `runtime`.
+    pub(crate) fn lends_thread(&mut self, runtime: usize) {
+        self.workers.pools.entry(runtime).or_default().size += 1;
+        self.block(Wait::Lent(self.current), None);
+    }
+
+    pub(crate) fn has_free_worker(&self, runtime: usize) -> bool {
+        self.workers.pools.get(&runtime).is_none_or(|pool| pool.polling.len() < pool.size)
+    }
+
+    /// The runtime whose task the running process polls; 0 after `block_in_place`.
+    pub(crate) fn polling_runtime(&self) -> Option<usize> {
+        self.processes[self.current].polled_by
+    }
+
+    /// An index for the worker of the running task that no other poll has. There is none while more polls are under way than
+    /// tokio has workers.
+    pub(crate) fn worker_index(&mut self, runtime: usize) -> Option<usize> {
+        self.counts_workers(runtime);
+        let known = self.me().seat.index;
+        let Some(pool) = self.workers.pools.get(&runtime) else { return known.or(Some(0)) };
+        let is_free = |index: &usize| pool.polling.iter().all(|it| self.processes[it.0].seat.index != Some(*index));
+        let index = known.or_else(|| (0..pool.threads).find(is_free));
+        self.me().seat.index = index;
+        index
     }
 
     /// The next ready process that has a thread of its own, or finds a free worker.
@@ -72,7 +135,8 @@ impl Model {
     }
 
     pub(super) fn take_worker(&mut self, runtime: usize) {
-        self.me().seat.has_yielded = false;
+        let seat = &mut self.me().seat;
+        (seat.has_yielded, seat.index) = (false, None);
         if let Some(pool) = self.workers.pools.get_mut(&runtime) {
             pool.polling.push((self.current, self.log.last_step));
         }
@@ -87,6 +151,7 @@ impl Model {
         for task in [seat.slot.take(), seat.deferred.take()].into_iter().flatten() {
             self.enqueue(task, Turn::Ranked);
         }
+        self.wake(usize::MAX, |wait| *wait == Wait::Worker(runtime));
     }
 
     /// Puts `task` into the slot of the running one, if tokio would. Returns whether it has.

@@ -20,6 +20,9 @@ impl Sim {
     }
 
     unsafe fn fcntl(&mut self, fd: i32, command: i32, argument: usize) -> i32 {
+        if matches!(command, libc::F_OFD_SETLK | libc::F_OFD_SETLKW) && !self.model.is_legacy() {
+            return self.lock_range(fd, command, std::ptr::with_exposed_provenance(argument));
+        }
         let result = fcntl::real(fd, command, argument);
         if matches!(command, libc::F_DUPFD | libc::F_DUPFD_CLOEXEC) { self.copied(fd, result) } else { result }
     }

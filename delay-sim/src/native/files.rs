@@ -20,6 +20,13 @@ pub(super) struct Files {
     pub(super) locks: BTreeMap<i32, u64>,
 }
 
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum LockRequest {
+    Wait,
+    Try,
+    Release,
+}
+
 struct Unsynced {
     host: usize,
     inode: u64,
@@ -72,12 +79,13 @@ impl Sim {
         if matches!(status.st_mode & libc::S_IFMT, libc::S_IFREG | libc::S_IFDIR) { 0 } else { fsync::real(fd) }
     }
 
-    unsafe fn lock(&mut self, fd: i32, operation: i32) -> i32 {
+    /// Repeats `attempt`, which takes or releases a lock on `fd` without blocking, for as long as the program's call would block.
+    fn lock(&mut self, fd: i32, request: LockRequest, attempt: impl Fn() -> i32) -> i32 {
         self.before_file_use();
         let inode = io::status(fd).st_ino;
         self.files.locks.remove(&fd);
-        while libc::flock(fd, operation | libc::LOCK_NB) != 0 {
-            if operation & libc::LOCK_NB != 0 || super::errno() != libc::EWOULDBLOCK {
+        while attempt() != 0 {
+            if request != LockRequest::Wait || super::errno() != libc::EWOULDBLOCK {
                 return -1;
             }
             if self.files.locks.values().any(|held| *held == inode) {
@@ -87,8 +95,18 @@ impl Sim {
                 self.give_way();
             }
         }
-        self.files.locks.extend((operation & libc::LOCK_UN == 0).then_some((fd, inode)));
+        self.files.locks.extend((request != LockRequest::Release).then_some((fd, inode)));
         self.made_room(0)
+    }
+
+    /// `F_OFD_SETLK` and `F_OFD_SETLKW`. Unlike POSIX's older locks, these exclude the threads of one process.
+    pub(super) unsafe fn lock_range(&mut self, fd: i32, command: i32, range: *const libc::flock) -> i32 {
+        let request = match command {
+            _ if range.as_ref().is_some_and(|range| i32::from(range.l_type) == libc::F_UNLCK) => LockRequest::Release,
+            libc::F_OFD_SETLKW => LockRequest::Wait,
+            _ => LockRequest::Try,
+        };
+        self.lock(fd, request, || fcntl::real(fd, libc::F_OFD_SETLK, range.expose_provenance()))
     }
 
     pub(super) fn lose_unsynced(&mut self, host: usize) {
@@ -150,7 +168,12 @@ wrap! {
     }
 
     fn flock(sim, fd: i32, operation: i32) -> i32 {
-        sim.lock(fd, operation)
+        let request = match operation {
+            _ if operation & libc::LOCK_UN != 0 => LockRequest::Release,
+            _ if operation & libc::LOCK_NB != 0 => LockRequest::Try,
+            _ => LockRequest::Wait,
+        };
+        sim.lock(fd, request, || libc::flock(fd, operation | libc::LOCK_NB))
     }
 
     fn lseek64(sim, fd: i32, offset: i64, from: i32) -> i64 {

@@ -82,12 +82,26 @@ pub(super) fn stack() -> Addresses {
     Addresses(calls.filter(|(_, code)| *code >= Code::Crate).map(|(address, _)| address).take(FRAMES_MAX).collect())
 }
 
+/// Whether the user's code or another crate has led to the present call, and not the runtime alone.
+pub(super) fn is_in_program() -> bool {
+    callers().take_while(|(_, code)| *code != Code::Runtime).any(|(_, code)| code >= Code::Crate)
+}
+
 /// A hash of the calls in the user's code, or else in other crates. There is none for the runtime itself, or a drop.
 pub(super) fn stack_hash() -> Option<u64> {
+    stack_hash_without(0)
+}
+
+/// The same hash without the `innermost` few of those calls.
+pub(super) fn stack_hash_without(mut innermost: usize) -> Option<u64> {
     let (mut own, mut others) = (None, None);
     for (address, code) in callers().take_while(|(_, code)| *code != Code::Runtime) {
         let hash = match code {
             Code::Drop | Code::Cleanup => return None,
+            Code::Own | Code::Crate if innermost > 0 => {
+                innermost -= 1;
+                continue;
+            }
             Code::Own => &mut own,
             Code::Crate => &mut others,
             _ => continue,

@@ -3,7 +3,7 @@
 use super::{frames, turns::Sim};
 use crate::{
     model::{Wait, tasks::Poll},
-    wire::{Fact, Kind, Switch, parse_fault},
+    wire::{Fact, Kind, MILLISECOND, Switch, parse_fault},
 };
 use std::{env, slice, str};
 
@@ -26,6 +26,26 @@ extern "C" fn delay_sim_schedule(
     }
 }
 
+/// Returns `usize::MAX` unless the caller is a task that the simulator polls.
+#[unsafe(no_mangle)]
+extern "C" fn delay_sim_worker_index() -> usize {
+    let Some(mut sim) = Sim::enter() else { return usize::MAX };
+    let Some(runtime) = sim.model.polling_runtime() else { return usize::MAX };
+    loop {
+        if let Some(index) = sim.model.worker_index(runtime) {
+            return index;
+        }
+        sim.block(Wait::Worker(runtime), None);
+    }
+}
+
+#[unsafe(no_mangle)]
+extern "C" fn delay_sim_lend_thread(runtime: usize) {
+    if let Some(sim) = Sim::enter() {
+        sim.lend_thread(runtime);
+    }
+}
+
 /// # Safety
 /// Each pointer and length are those of a `str`.
 #[unsafe(no_mangle)]
@@ -39,14 +59,16 @@ unsafe extern "C" fn delay_sim_call(
     let [request, text] = [(request, length), (text, bytes)]
         .map(|(start, bytes)| str::from_utf8_unchecked(slice::from_raw_parts(start, bytes)));
     Sim::enter().is_some_and(|mut sim| {
-        sim.hear_task(request, text, number)
+        sim.hear_task(request, number)
+            .or_else(|| sim.hear_timer(request, text, number))
+            .or_else(|| sim.hear_workers(request, number as usize))
             .or_else(|| sim.hear_runtime(request, number))
             .unwrap_or_else(|| sim.hear_test(request, text))
     })
 }
 
 impl Sim {
-    fn hear_task(&mut self, request: &str, text: &str, number: u64) -> Option<bool> {
+    fn hear_task(&mut self, request: &str, number: u64) -> Option<bool> {
         let model = &mut self.model;
         match request {
             // With one worker that the program has asked for, no two tasks run at once.
@@ -55,17 +77,18 @@ impl Sim {
             "poll" => model.future_is_polled(),
             "block in place" => model.leave_worker((number == 0).then(frames::site)),
             "select" => model.learn(Fact::Selects, ""),
-            "timeout" => model.me().is_timing_out = true,
-            // The text is the type of a future.
-            "branch" => model.me().is_timing_out = text.contains("tokio::time::sleep::") || text.contains("Interval"),
-            "time" => {
-                model.learn(Fact::UsesTime, "");
-                return Some(model.schedule.settings.has_lateness());
+            // The answer says whether the task has used up its cooperative budget.
+            "budget" if model.has(Switch::Yields) => {
+                self.keep_stack();
+                return Some(self.model.chooses_yield(frames::site()));
             }
-            "timer" => return Some(self.poll_timer(number)),
-            "fired" => model.timer_fires(),
-            "yield" if model.is_body() => self.give_way(),
-            "yield" => model.task_yields(),
+            "budget" => {
+                return Some(!model.facts.contains_key(&Fact::UsesBudget) && model.chooses_yield(frames::site()));
+            }
+            "yield" => {
+                model.calls_yield_now();
+                if model.is_body() { self.give_way() } else { model.task_yields() }
+            }
             "end" => {
                 let site = model.me().site;
                 self.point(Kind::End, Some(site), 0);
@@ -77,6 +100,43 @@ impl Sim {
             _ => return None,
         }
         Some(true)
+    }
+
+    /// Answers the hooks in the multi-threaded `runtime`.
+    fn hear_workers(&mut self, request: &str, runtime: usize) -> Option<bool> {
+        match request {
+            "open" => {
+                self.model.open(runtime);
+                let bytes = self.stacks.get(&0).copied().unwrap_or(STACK_BYTES);
+                self.stacks.insert(runtime, bytes);
+                self.idle_workers.remove(&runtime);
+            }
+            "has thread hooks" => self.model.borrow_threads(runtime),
+            "borrows threads" => return Some(self.model.borrows_threads(runtime)),
+            "count workers" => self.model.counts_workers(runtime),
+            "drop tasks" => self.before_dropping_tasks(runtime),
+            "stop drivers" => {
+                while self.model.close(runtime) {
+                    self.block(Wait::Worker(runtime), None);
+                }
+            }
+            _ => return None,
+        }
+        Some(true)
+    }
+
+    /// A runtime shuts down. The polls that are under way get a moment to end, but one that blocks may be waiting for the
+    /// drop of another task, which any free worker does.
+    fn before_dropping_tasks(&mut self, runtime: usize) {
+        let deadline = self.model.clock.after(MILLISECOND);
+        while self.model.close(runtime) {
+            let is_free = self.model.has_free_worker(runtime);
+            if is_free && self.model.clock.now() >= deadline {
+                break;
+            }
+            self.block(Wait::Worker(runtime), is_free.then_some(deadline));
+        }
+        self.return_threads(runtime);
     }
 
     fn hear_runtime(&mut self, request: &str, number: u64) -> Option<bool> {
@@ -109,17 +169,8 @@ impl Sim {
                 model.learn(Fact::HasRuntime, "");
                 model.log.is_open = true;
             }
-            "open" => {
-                model.open(number as usize);
-                let bytes = self.stacks.get(&0).copied().unwrap_or(STACK_BYTES);
-                self.stacks.insert(number as usize, bytes);
-                self.idle_workers.remove(&(number as usize));
-            }
-            "close" => {
-                while self.model.close(number as usize) {
-                    self.block(Wait::Drained(number as usize), None);
-                }
-            }
+            "threads" => model.workers.threads = number as usize,
+            "runs hooks" => return Some(!model.is_legacy()),
             "block on" => model.blocks_on(),
             "lingers" => return Some(self.lingers()),
             "return" if model.is_body() => self.body_returns(),
@@ -146,7 +197,7 @@ impl Sim {
         model.tasks.depth = model.tasks.depth.saturating_sub(1);
         model.log.is_open &= !model.tasks.is_tokio_test || model.tasks.depth > 0;
         if model.tasks.is_tokio_test && model.tasks.depth == 0 {
-            model.may_fail("");
+            model.may_fail();
         }
         // A supervisor may not have had its turn yet.
         if model.tasks.depth == 0 && model.tasks.has_unjoined_panic() {

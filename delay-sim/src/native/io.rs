@@ -1,7 +1,7 @@
 //! The many calls that read and write, each led to a file, a socket or a pipe.
 
 use super::{
-    answer, frames,
+    answer, fail, frames,
     readiness::{at_once, is_blocking},
     turns::Sim,
 };
@@ -15,6 +15,9 @@ use std::{mem, slice};
 /// What a narrated execution may print, and beyond that after each panic. Any other prints to no file.
 const OUTPUT_BYTES_MAX: usize = 1 << 20;
 const PANIC_BYTES_MAX: usize = 16 << 10;
+
+/// The most that one `sendfile` moves. Callers have to expect less than they ask for.
+const SENDFILE_BYTES_MAX: usize = 16 << 20;
 
 /// All zeros if `fd` is not open.
 pub(super) fn status(fd: i32) -> libc::stat {
@@ -87,8 +90,7 @@ impl Sim {
         if bytes.windows(13).any(|words| words == b" panicked at ") {
             let site = Site { caller: frames::panicking(), ..Site::default() };
             self.model.note(Kind::Panic, site, offset.unwrap_or(0), String::new());
-            let text = String::from_utf8_lossy(bytes);
-            self.model.may_fail(text.trim_start().split_once('\n').unwrap_or_default().1);
+            self.model.may_fail();
             self.printable = offset.unwrap_or(0).min(2 * OUTPUT_BYTES_MAX) + PANIC_BYTES_MAX;
         }
         let room = offset.map_or(bytes.len(), |offset| self.printable.max(OUTPUT_BYTES_MAX).saturating_sub(offset));
@@ -117,6 +119,27 @@ impl Sim {
             _ => {}
         }
         self.delivered(libc::writev(fd, parts, count))
+    }
+
+    /// `sendfile` to a socket or a pipe is a read and a write, since the real call could block.
+    unsafe fn send_file(&mut self, to: i32, from: i32, offset: *mut i64, length: usize) -> isize {
+        if status(to).st_mode & libc::S_IFMT == libc::S_IFREG {
+            return sendfile64::real(to, from, offset, length);
+        }
+        let start = offset.as_ref().copied().unwrap_or_else(|| libc::lseek64(from, 0, libc::SEEK_CUR));
+        if start < 0 || self.model.is_legacy() {
+            return fail(libc::EINVAL);
+        }
+        self.before_file_use();
+        let mut bytes = vec![0_u8; length.min(SENDFILE_BYTES_MAX)];
+        let read = libc::pread64(from, bytes.as_mut_ptr().cast(), bytes.len(), start);
+        let sent = if read > 0 { self.write(to, &part(bytes.as_ptr().cast(), read as usize), 1) } else { read };
+        match offset.as_mut() {
+            _ if sent <= 0 => {}
+            Some(offset) => *offset += sent as i64,
+            None => _ = libc::lseek64(from, sent as i64, libc::SEEK_CUR),
+        }
+        sent
     }
 }
 
@@ -165,6 +188,14 @@ wrap! {
 
     fn writev(sim, fd: i32, parts: *const iovec, count: i32) -> isize {
         sim.write(fd, parts, count)
+    }
+
+    fn sendfile(sim, to: i32, from: i32, offset: *mut i64, length: usize) -> isize {
+        sim.send_file(to, from, offset, length)
+    }
+
+    fn sendfile64(sim, to: i32, from: i32, offset: *mut i64, length: usize) -> isize {
+        sim.send_file(to, from, offset, length)
     }
 
     fn send(sim, fd: i32, buffer: *const c_void, length: usize, flags: i32) -> isize {

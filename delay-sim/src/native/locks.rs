@@ -99,6 +99,17 @@ wrap! {
         sim.released(lock.addr(), pthread_rwlock_unlock::real(lock))
     }
 
+    // libc would have the second caller wait in the real kernel. A call that need not wait is no step.
+    fn pthread_once(sim, once: *mut libc::pthread_once_t, initialise: extern "C" fn()) -> i32 {
+        while !sim.running_onces.insert(once.addr()) {
+            sim.wait_at(once.addr(), None);
+        }
+        let result = sim.outside(|| pthread_once::real(once, initialise));
+        sim.running_onces.remove(&once.addr());
+        sim.model.wake(usize::MAX, |wait| *wait == Wait::Futex(once.addr()));
+        result
+    }
+
     fn sem_wait(sim, semaphore: *mut sem_t) -> i32 {
         sim.acquire(semaphore.addr(), || match libc::sem_trywait(semaphore) {
             -1 if errno() == libc::EAGAIN => libc::EBUSY,

@@ -4,15 +4,20 @@
 //! start therefore depends on the seed. Code that uses `rdrand` or makes system calls without libc is not reached.
 
 use super::turns::Sim;
-use crate::wire::{Fact, Kind};
+use crate::wire::{Fact, Kind, Schedule};
 use libc::{c_void, timespec};
 use std::ffi::{CStr, c_char};
 
 const SECOND: u64 = 1_000_000_000;
 
-/// 2027-01-01 in seconds, and an uptime long enough to subtract from.
+/// In seconds: 2027-01-01, for traces that have no date, and an uptime long enough to subtract from.
 const DATE: u64 = 1_798_761_600;
 const UPTIME: u64 = 10_000_000;
+
+/// A reading of the processor's counter takes up to this many nanoseconds. aws-lc gathers entropy from such jitter, and aborts
+/// if there is none.
+#[cfg(target_arch = "x86_64")]
+const COUNTER_JITTER: u64 = 64;
 
 /// With one, some crates would take paths without synchronisation.
 const PROCESSORS: usize = 2;
@@ -32,7 +37,13 @@ impl Sim {
     /// What `clock` shows at the start of the execution.
     pub(super) fn epoch(&self, clock: i32) -> u64 {
         let is_date = matches!(clock, libc::CLOCK_REALTIME | libc::CLOCK_REALTIME_COARSE);
-        (if is_date { DATE } else { UPTIME } + self.model.schedule.seed % 86_400) * SECOND
+        let Schedule { settings, seed, .. } = &self.model.schedule;
+        let seconds = match settings.date {
+            Some(date) if is_date => date + seed % 3_600,
+            None if is_date => DATE + seed % 86_400,
+            _ => UPTIME + seed % 86_400,
+        };
+        seconds.saturating_mul(SECOND)
     }
 
     pub(super) fn deadline(&self, clock: i32, time: &timespec) -> u64 {
@@ -80,7 +91,8 @@ pub(super) unsafe fn answer_counter(context: &mut libc::ucontext_t) -> bool {
     let Some(instruction) = [&[0x0f, 0x31][..], &[0x0f, 0x01, 0xf9]].into_iter().find(is_there) else { return false };
     // No step, since this is a signal's stack. Two readings still differ.
     let time = Sim::enter().map_or(0, |mut sim| {
-        sim.model.clock.pass(1);
+        let jitter = if sim.model.is_legacy() { 0 } else { sim.model.draw() % COUNTER_JITTER };
+        sim.model.clock.pass(1 + jitter);
         sim.epoch(libc::CLOCK_MONOTONIC) + sim.model.clock.now()
     });
     (registers[libc::REG_RAX as usize], registers[libc::REG_RDX as usize]) =

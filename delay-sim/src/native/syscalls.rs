@@ -12,6 +12,8 @@ fn namesake(number: c_long) -> Option<(*const (), bool)> {
     match number {
         libc::SYS_read => long(io::read as _),
         libc::SYS_write => long(io::write as _),
+        #[cfg(target_arch = "x86_64")]
+        libc::SYS_sendfile => long(io::sendfile64 as _),
         libc::SYS_getrandom => long(repeatable::getrandom as _),
         libc::SYS_close => int(descriptors::close as _),
         libc::SYS_accept4 => int(sockets::accept4 as _),
@@ -45,20 +47,20 @@ wrap! {
         }
     }
 
-    // The kernel would pick a thread whose turn it is not.
+    // The kernel would pick a thread whose turn it is not. The handler is part of the program, and may wake other threads.
     fn kill(sim, process: i32, signal: i32) -> i32 {
-        sim.delivered(if process == libc::getpid() { libc::raise(signal) } else { libc::kill(process, signal) })
+        let result = match process == libc::getpid() {
+            true if sim.model.is_legacy() => libc::raise(signal),
+            true => sim.outside(|| libc::raise(signal)),
+            false => libc::kill(process, signal),
+        };
+        sim.delivered(result)
     }
 
-    // These could block in the kernel. When they fail, std copies by reading and writing.
+    // This could block in the kernel. When it fails, std copies by reading and writing.
     fn splice(sim, from: i32, at: *mut i64, to: i32, offset: *mut i64, length: usize, flags: u32) -> isize {
         let may_block = flags & libc::SPLICE_F_NONBLOCK == 0 || [from, to].iter().any(|fd| sim.model.kernel.object(*fd).is_some());
         if may_block { fail(libc::EINVAL) } else { sim.delivered(splice::real(from, at, to, offset, length, flags)) }
-    }
-
-    fn sendfile64(_sim, to: i32, from: i32, offset: *mut i64, length: usize) -> isize {
-        let may_block = io::status(to).st_mode & libc::S_IFMT != libc::S_IFREG;
-        if may_block { fail(libc::EINVAL) } else { sendfile64::real(to, from, offset, length) }
     }
 
     fn select(sim, count: i32, reads: *mut c_void, writes: *mut c_void, errors: *mut c_void, time: *mut c_void) -> i32 {

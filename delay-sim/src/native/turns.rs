@@ -2,6 +2,9 @@
 //!
 //! Threads rather than coroutines, because a task may be stopped with a thread-local borrowed or a lock held. As on tokio, a task
 //! borrows a worker for one poll. Most polls follow each other on the same worker, without a switch.
+//!
+//! The workers are threads of the simulator's own. But if a runtime has hooks for the start or end of its threads, tokio lends
+//! the simulator those threads, and drives its I/O on others.
 
 use super::{errno, files::Files, frames, repeatable, server, set_errno, syscalls::syscall, watch};
 use crate::{
@@ -10,7 +13,7 @@ use crate::{
 };
 use std::{
     cell::Cell,
-    collections::BTreeMap,
+    collections::{BTreeMap, BTreeSet},
     ops::{Deref, DerefMut},
     ptr,
     sync::{
@@ -56,6 +59,12 @@ impl Gate {
     }
 }
 
+/// A thread of tokio's that serves as a worker.
+struct Lender {
+    process: usize,
+    gate: &'static Gate,
+}
+
 pub(super) struct State {
     pub(super) model: Model,
     /// The hosts of the sockets that are the real kernel's, by descriptor.
@@ -70,6 +79,9 @@ pub(super) struct State {
     pub(super) stacks: BTreeMap<usize, usize>,
     /// By their runtimes, which share no thread-locals.
     pub(super) idle_workers: BTreeMap<usize, Vec<&'static Gate>>,
+    lenders: Vec<Lender>,
+    /// The addresses of the `pthread_once_t`s whose calls are under way.
+    pub(super) running_onces: BTreeSet<usize>,
 }
 
 /// The simulator, as the running thread holds it during one call.
@@ -87,10 +99,21 @@ impl Sim {
     /// Makes this thread the first of a simulation.
     pub(super) fn start(model: Model) {
         let gate = Gate::new();
-        let (owners, files, printable, pthreads, stacks, idle_workers) = Default::default();
+        let (owners, files, printable, pthreads, stacks, idle_workers, lenders, running_onces) = Default::default();
         let gates = [(0, gate)].into();
         STATE.get_or_init(|| {
-            Mutex::new(State { model, owners, files, printable, gates, pthreads, stacks, idle_workers })
+            Mutex::new(State {
+                model,
+                owners,
+                files,
+                printable,
+                gates,
+                pthreads,
+                stacks,
+                idle_workers,
+                lenders,
+                running_onces,
+            })
         });
         GATE.set(Some(gate));
         // SAFETY: the handler for it is in place.
@@ -124,6 +147,9 @@ impl Sim {
         if self.model.is_out_of_steps() {
             self.end(Fact::Cut, "");
         }
+        if site.is_some_and(|site| site.caller != 0) && self.model.spins_without_budget() {
+            self.end(Fact::IsImpatient, "");
+        }
         if self.model.idles() {
             server::tell(Fact::Idles, "");
         }
@@ -134,13 +160,13 @@ impl Sim {
         if kind.is_operation() && site.is_some_and(|site| site.caller != 0) {
             self.keep_stack();
         }
-        let is_new_line = site.is_some_and(|site| site.own != 0 && site.own != self.model.me().site.own);
-        if is_new_line
-            && kind != Kind::Count
-            && self.model.follows_calls()
-            && let Some(stack) = frames::stack_hash()
-        {
-            self.model.calls(stack);
+        if let Some(site) = site.filter(|site| site.own != 0 && kind != Kind::Count && self.model.follows_calls()) {
+            if site.own != self.model.me().site.own
+                && let Some(stack) = frames::stack_hash()
+            {
+                self.model.calls(site.own, stack);
+            }
+            self.model.uses_word(kind, site, address);
         }
         if self.model.point(kind, site, address) {
             self.switch();
@@ -170,12 +196,20 @@ impl Sim {
 
     /// Returns whether the wait ended before the deadline.
     pub(super) fn block(&mut self, wait: Wait, deadline: Option<u64>) -> bool {
+        // Another executor within the task waits for a wake-up that tokio defers until the task yields.
+        if wait != Wait::Time && self.model.is_yielding() && frames::is_in_program() {
+            self.end(Fact::IsImpatient, "");
+        }
         let is_chosen = matches!(wait, Wait::Time | Wait::Idle);
         let timeout = deadline.and_then(|deadline| self.begin_timed_wait(&wait, deadline));
+        if timeout.zip(deadline).is_some_and(|(timer, deadline)| self.model.probes(timer, deadline)) {
+            self.model.me().timeout = None;
+            return false;
+        }
         self.model.block(wait, deadline);
         self.switch();
-        if let Some(stack) = timeout {
-            self.end_timed_wait(stack);
+        if let Some(timer) = timeout {
+            self.end_timed_wait(timer);
         }
         self.resume();
         if is_chosen {
@@ -208,9 +242,11 @@ impl Sim {
         let process = self.next_process();
         let State { gates, idle_workers, model, stacks, .. } = &mut **self;
         // One explorer changes workers for each poll, which shows thread-locals that are kept across an await.
-        let from_end = if model.schedule.settings.explorer == Explorer::Prr { 2 } else { 1 };
+        let changes_worker = model.schedule.settings.explorer == Explorer::Prr;
         gates.entry(process).or_insert_with(|| {
             let idle = idle_workers.entry(model.runtime()).or_default();
+            let is_last = idle.len() == 1 && model.borrows_threads(model.runtime());
+            let from_end = if changes_worker && !is_last { 2 } else { 1 };
             idle.len()
                 .checked_sub(from_end)
                 .map_or_else(|| start_worker(stacks[&model.runtime()]), |at| idle.remove(at))
@@ -229,6 +265,54 @@ impl Sim {
                 self.end(Fact::Deadlock, "");
             }
         }
+    }
+
+    /// Runs the poll of the task whose turn it is, and returns when this worker is needed again.
+    fn poll_task(mut self) -> Self {
+        self.resume();
+        let (job, polls) = self.model.begin_poll().expect("a process without a thread is a task with a job");
+        drop(self);
+        // SAFETY: tokio's hook has made the two for each other, and a job is taken once.
+        unsafe { (job.run)(job.data, polls) };
+        let mut sim = Self::enter().expect("a worker stays in the simulation");
+        let (task, gate) = (sim.model.current, sim.gate);
+        sim.gates.remove(&task);
+        sim.idle_workers.entry(job.runtime).or_default().push(gate);
+        sim.model.end_poll();
+        sim.return_threads(job.runtime);
+        sim.switch();
+        sim
+    }
+
+    /// Polls the tasks of `runtime` on this thread, until that runtime shuts down.
+    pub(super) fn lend_thread(mut self, runtime: usize) {
+        let (process, gate) = (self.model.current, self.gate);
+        self.model.lends_thread(runtime);
+        self.lenders.push(Lender { process, gate });
+        self.idle_workers.entry(runtime).or_default().push(gate);
+        self.return_threads(runtime);
+        self.switch();
+        while self.model.current != process {
+            self = self.poll_task();
+        }
+        self.resume();
+    }
+
+    /// If `runtime` shuts down, gives tokio back those of its threads that poll no task.
+    pub(super) fn return_threads(&mut self, runtime: usize) {
+        let State { model, lenders, idle_workers, .. } = &mut **self;
+        if !model.is_closed(runtime) {
+            return;
+        }
+        let idle = idle_workers.entry(runtime).or_default();
+        lenders.retain(|lender| {
+            let at = idle.iter().position(|gate| ptr::eq(*gate, lender.gate));
+            if let Some(at) = at {
+                idle.remove(at);
+                model.wake(1, |wait| *wait == Wait::Lent(lender.process));
+            }
+            at.is_none()
+        });
     }
 
     /// Ends the execution at something that is not simulated.
@@ -252,19 +336,8 @@ fn start_worker(bytes: usize) -> &'static Gate {
 }
 
 fn work(mut sim: Sim) {
-    let gate = sim.gate;
     loop {
-        sim.resume();
-        let (job, polls) = sim.model.begin_poll().expect("a process without a thread is a task with a job");
-        drop(sim);
-        // SAFETY: tokio's hook has made the two for each other, and a job is taken once.
-        unsafe { (job.run)(job.data, polls) };
-        sim = Sim::enter().expect("a worker stays in the simulation");
-        let task = sim.model.current;
-        sim.gates.remove(&task);
-        sim.idle_workers.entry(job.runtime).or_default().push(gate);
-        sim.model.end_poll();
-        sim.switch();
+        sim = sim.poll_task();
     }
 }
 

@@ -8,6 +8,8 @@ use std::{
 
 extern "C" {
     fn delay_sim_schedule(runtime: usize, task: u64, run: unsafe extern "C" fn(usize, bool), data: usize, has_slot: bool);
+    fn delay_sim_worker_index() -> usize;
+    fn delay_sim_lend_thread(runtime: usize);
     fn delay_sim_call(request: *const u8, length: usize, text: *const u8, bytes: usize, number: u64) -> bool;
 }
 
@@ -47,16 +49,39 @@ pub(crate) fn schedule(runtime: usize, task: crate::runtime::task::Id, has_slot:
     unsafe { delay_sim_schedule(runtime, number(task), run, Box::into_raw(Box::new(poll)) as usize, has_slot) }
 }
 
-/// `select!` is about to poll this branch.
-pub fn branch<F>(_: &Pin<&mut F>) {
-    call("branch", std::any::type_name::<F>());
+pub(crate) fn worker_index() -> Option<usize> {
+    // SAFETY: it has no preconditions.
+    Some(unsafe { delay_sim_worker_index() }).filter(|index| *index != usize::MAX)
 }
 
-/// Whether the schedule has let the time pass until `deadline`.
+std::thread_local!(static IS_STAND_IN: std::cell::Cell<bool> = std::cell::Cell::new(false));
+
+/// Whether the simulator wants to poll tasks on this thread, on which a worker of `runtime` is about to run.
+pub(crate) fn must_lend_thread(runtime: usize) -> bool {
+    !IS_STAND_IN.with(|it| it.get()) && tell("borrows threads", runtime as u64)
+}
+
+/// Leaves this thread to the simulator until `runtime` shuts down, and runs the `worker` on a new thread.
+pub(crate) fn lend_thread(runtime: usize, worker: impl FnOnce() + Send + 'static) {
+    let stand_in = std::thread::spawn(move || {
+        IS_STAND_IN.with(|it| it.set(true));
+        worker();
+    });
+    // SAFETY: it has no preconditions.
+    unsafe { delay_sim_lend_thread(runtime) };
+    let _ = stand_in.join();
+}
+
+/// `select!` is about to poll this branch. Returns whether the branch is to count as pending instead.
+pub fn skips_branch<F>(_: &Pin<&mut F>) -> bool {
+    call("branch", std::any::type_name::<F>())
+}
+
+/// Whether the schedule has let the time pass until the `deadline` of the `Sleep` at this address.
 #[cfg(feature = "time")]
-pub(crate) fn expires(deadline: crate::time::Instant) -> bool {
+pub(crate) fn expires(sleep: u64, deadline: crate::time::Instant) -> bool {
     let left = || deadline.into_std().saturating_duration_since(std::time::Instant::now());
-    tell("time", 0) && tell("timer", left().as_nanos().min(u64::MAX as u128) as u64)
+    tell("sleep", sleep) && tell("timer", left().as_nanos().min(u64::MAX as u128) as u64)
 }
 
 /// Tells of a join once it has been polled.

@@ -86,7 +86,8 @@ impl Session<'_> {
     fn advice(&self, found: &Finding) -> String {
         let lines = |setting: &str| settings_file::lines_to_paste(&self.job.binary_id, &self.job.path, setting);
         let (file, kinds) = (settings_file::FILE, found.risk_names());
-        let Some(risk) = found.risks.last().filter(|risk| Risk::LATE.contains(risk)).or(found.risks.first()) else {
+        let Some(risk) = found.risks.last().filter(|risk| Risk::SIDE_SEARCHES.contains(risk)).or(found.risks.first())
+        else {
             return format!(
                 "until it is fixed, these lines in {file} make it a known failure:\n{}",
                 lines("expect = \"fail\"")

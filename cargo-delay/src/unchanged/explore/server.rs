@@ -65,6 +65,8 @@ fn command(job: &Job, through: &[String]) -> Command {
     }
     command.args(["--exact", &job.path, "--include-ignored", "--nocapture", "--test-threads=1", "--quiet"]);
     command.env_remove(JOB_ENV).env_remove(REQUEST_ENV).env_remove(EVENTS_ENV);
+    // proptest would save a failing input in the source tree, and later executions would begin with that input.
+    command.env("PROPTEST_DISABLE_FAILURE_PERSISTENCE", "1");
     command
 }
 

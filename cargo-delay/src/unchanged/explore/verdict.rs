@@ -8,12 +8,20 @@ use delay_driver::{
     survey::{Stop, Survey},
 };
 use delay_formats::protocol::{Event, Verdict};
-use std::io;
+use delay_sim::wire::Settings;
+use std::{io, time::UNIX_EPOCH};
+
+/// The Unix time at which the simulated clock starts: the next full hour. A certificate that was issued before the run is then
+/// valid, and runs that follow each other mostly save the same traces.
+fn start_date() -> u64 {
+    UNIX_EPOCH.elapsed().unwrap_or_default().as_secs().next_multiple_of(3_600)
+}
 
 impl Session<'_> {
     /// Runs the default schedule, the test's pins, and then the searches.
     pub(super) fn test(&mut self) -> io::Result<Ended> {
-        let settings = self.job.policy.settings.parse().map_err(io::Error::other)?;
+        let settings =
+            Settings { date: Some(start_date()), ..self.job.policy.settings.parse().map_err(io::Error::other)? };
         let mut survey = match Survey::begin(&mut self.driver, settings, self.job.policy.denied.clone()) {
             Ok(survey) => survey,
             Err(stop) => return self.stopped(stop),

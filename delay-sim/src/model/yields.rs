@@ -1,0 +1,84 @@
+//! Yields that tokio forces when a task has used up its cooperative budget.
+//!
+//! Tests seldom do enough work for that, but a busy task in production can yield at any of tokio's locks, channels, sockets and
+//! timers. Futures that share a task or a thread then interleave at an `await` that otherwise never waits.
+//!
+//! Three failures say nothing about the program, and count as passes: the test has polled a future by hand and expected it to be
+//! ready, it has counted on `yield_now` to let a task finish, or another executor runs within the task and cannot yield to tokio.
+
+use super::{Model, guards::Who, table::Table};
+use crate::wire::{Fact, Site, Switch};
+
+/// A task that has not returned to tokio this many steps after its budget ended is taken to spin in another executor.
+const STEPS_UNTIL_YIELD_MAX: u32 = 50_000;
+
+/// The present poll of a task, or its last one.
+#[derive(Default)]
+struct Poll {
+    /// The line of the user's code that has last polled a resource.
+    line: u32,
+    /// The step at which its budget was made to end.
+    exhausted_at: Option<u32>,
+    calls_yield_now: bool,
+    follows_yield_now: bool,
+}
+
+#[derive(Default)]
+pub(super) struct Yields {
+    polls: Table<Who, Poll>,
+}
+
+impl Model {
+    fn present_poll(&mut self) -> Option<&mut Poll> {
+        self.has(Switch::Yields).then(|| self.yields.polls.entry(self.who()).or_default())
+    }
+
+    pub(super) fn refills_budget(&mut self) {
+        if let Some(poll) = self.present_poll() {
+            *poll = Poll { follows_yield_now: poll.calls_yield_now, ..Poll::default() };
+        }
+    }
+
+    pub(crate) fn calls_yield_now(&mut self) {
+        if let Some(poll) = self.present_poll() {
+            poll.calls_yield_now = true;
+        }
+    }
+
+    /// The running task is about to poll a resource. Returns whether the schedule has its budget end here.
+    pub(crate) fn chooses_yield(&mut self, site: Site) -> bool {
+        if site.own == 0 {
+            return false;
+        }
+        self.learn(Fact::UsesBudget, "");
+        let Some(poll) = self.present_poll() else { return false };
+        // Within one call of a dependency, the first resource stands for all.
+        let is_first = std::mem::replace(&mut poll.line, site.own) != site.own || site.caller == site.own;
+        let yields = is_first && self.choose(site, &["has used up its cooperative budget, and yields"]) > 0;
+        if yields {
+            self.learn(Fact::Yields, "");
+            self.yields.polls.entry(self.who()).or_default().exhausted_at = Some(self.steps);
+        }
+        yields
+    }
+
+    fn exhausted_at(&self) -> Option<u32> {
+        self.yields.polls.get(&self.who())?.exhausted_at
+    }
+
+    /// Whether the budget of the running task was made to end in its present poll.
+    pub(crate) fn is_yielding(&self) -> bool {
+        self.exhausted_at().is_some()
+    }
+
+    pub(crate) fn spins_without_budget(&self) -> bool {
+        self.exhausted_at().is_some_and(|step| self.steps - step > STEPS_UNTIL_YIELD_MAX)
+    }
+
+    /// Whether the running task has gone on without waiting for work that was made to yield.
+    pub(super) fn ignores_yield(&self) -> bool {
+        let polls = &self.yields.polls;
+        let is_any_exhausted = || polls.values().any(|poll| poll.exhausted_at.is_some());
+        self.is_yielding() || polls.get(&self.who()).is_some_and(|poll| poll.follows_yield_now) && is_any_exhausted()
+    }
+}
