@@ -155,7 +155,11 @@ impl Round {
         self.has_acted |= !was_granted && (is_ready || ops != before.ops);
         self.has_advanced |= was_granted && !is_ready;
         let mut findings = Findings::default();
-        if matches!(self.order, Order::Biased | Order::Open(_)) && has_points {
+        // Most branches of an unbiased `select!` only wait, or are granted.
+        let is_plain = !(is_biased || self.has_acted || self.has_advanced) && self.left.max(left) != Left::Untried;
+        if is_plain {
+            self.had_code |= self.has_code && has_points && matches!(self.order, Order::Open(_));
+        } else if matches!(self.order, Order::Biased | Order::Open(_)) && has_points {
             findings.has_acted = self.has_acted;
             findings.is_doubtful = self.has_advanced || is_biased && self.asked != 0;
             // Had an untried branch been ready, those after it would not have begun. Unless it is biased, any can come after it.

@@ -116,6 +116,15 @@ impl World {
                 Answer::Done
             }
             Op::Hint(Hint::Splits(key)) => Answer::Known(ledger.splits(key).into()),
+            Op::Hint(Hint::OrdersTimers) => Answer::Known(state.time(ledger).orders_timers().into()),
+            Op::Hint(Hint::ResumeDeadline) => {
+                state.time(ledger).resume_deadline();
+                Answer::Done
+            }
+            Op::Hint(Hint::TimeOfDay) => {
+                state.time(ledger).need_time_of_day();
+                Answer::Done
+            }
             Op::Hint(hint) => Answer::Known(self.hint(hint).into()),
             Op::Clock(op) => state.time(ledger).apply(op, site),
             Op::Keep(slot) => {
@@ -181,21 +190,19 @@ impl World {
         let Self { state, ledger, .. } = self;
         let class = || ledger.assumptions.exchanged();
         match hint {
-            Hint::Splits(key) => return ledger.splits(key),
+            Hint::Splits(_) | Hint::OrdersTimers | Hint::DoubtLazy | Hint::ResumeDeadline | Hint::TimeOfDay => {
+                crate::bug!("{hint:?} is dispatched before")
+            }
             Hint::Need(key) => ledger.refute(Assumption::Joined(key)),
             Hint::Doubt(key) => ledger.assumptions.splits.doubt(key),
             Hint::Demand(key) => return ledger.demand(key),
             Hint::NeedEager => self.lazy().need_eager(),
-            Hint::DoubtLazy => crate::bug!("it is dispatched before"),
-            Hint::OrdersTimers => return state.time(ledger).orders_timers(),
             Hint::IsOverdue(shown) => return state.time(ledger).is_overdue(shown),
             Hint::IsOvertaken(slot) => return state.time(ledger).is_overtaken(slot),
             Hint::Compare(shown) => state.time(ledger).need_for(shown, Class::Deadline),
             Hint::Remains(shown) => state.time(ledger).need_for(shown, Class::Brink),
             Hint::Tie => state.time(ledger).need_for(NEVER - 1, Class::Stamp),
             Hint::Panicked => ledger.recorder.force_live(LiveOnlyReason::Panics),
-            Hint::ResumeDeadline => state.time(ledger).resume_deadline(),
-            Hint::TimeOfDay => state.time(ledger).need_time_of_day(),
             Hint::TellApart(task) if class().is_some_and(|class| ledger.names.copy_of(class, task).is_some()) => {
                 ledger.refute(Assumption::Symmetric(ID));
             }
@@ -448,7 +455,11 @@ impl World {
         (state.fast_path, state.in_use) = (None, state.in_use - 1);
         state.unseen -= u32::from(matches!(was.stage, Stage::Granted(_)));
         self.ledger.end_wait(was.waiter(task, slot), false);
-        self.withdraw(task, slot, &was);
+        match (was.stage, was.op) {
+            // Each round of a `select!` gives up its timers.
+            (Stage::Waiting, Op::Clock(ClockOp::Sleep(at))) => self.state.time(&mut self.ledger).remove(task, slot, at),
+            _ => self.withdraw(task, slot, &was),
+        }
         if !is_own && self.state.tasks[task].is_live() {
             self.wake().task(task);
         }

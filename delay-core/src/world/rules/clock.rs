@@ -170,10 +170,12 @@ pub(in crate::world) struct Time<'w> {
 }
 
 impl Time<'_> {
+    #[inline]
     fn reads_clock(&self) -> bool {
         self.environment.plan.premises.reads_clock
     }
 
+    #[inline]
     fn lets_time_pass(&self) -> bool {
         self.environment.plan.lets_time_pass()
     }
@@ -220,8 +222,8 @@ impl Time<'_> {
         }
     }
 
-    /// Performs an op, or begins to wait for it.
-    #[inline(never)]
+    /// Performs an op, or begins to wait for it. The op is a constant where this is inlined.
+    #[inline(always)]
     pub(in crate::world) fn apply(&mut self, op: ClockOp, site: Site) -> Answer {
         match op {
             ClockOp::Sleep(shown) => return Answer::Pending(self.begin_wait(shown, site)),
@@ -270,7 +272,6 @@ impl Time<'_> {
         self.ledger.observe_print(self.ledger.actor(), Fingerprint::of(Domain::Clock).with(time).with(1));
     }
 
-    #[inline(always)]
     fn compute(&mut self, shown: u64) {
         if self.ledger.splits(Class::Deadline.key()) && self.reads_clock() {
             self.add_deadline(shown, shown.saturating_add(PAST));
@@ -281,6 +282,7 @@ impl Time<'_> {
     }
 
     /// What depends on the time of day can be learnt only where that is part of the state.
+    #[inline]
     pub(in crate::world) fn need_time_of_day(&mut self) {
         if !self.reads_clock() {
             self.ledger.recorder.force_live(LiveOnlyReason::Time);
@@ -309,6 +311,7 @@ impl Time<'_> {
         }
     }
 
+    #[inline]
     pub(in crate::world) fn orders_timers(&mut self) -> bool {
         !self.lets_time_pass() || self.ledger.splits(Class::Timers.key())
     }
@@ -350,6 +353,7 @@ impl Time<'_> {
     }
 
     /// If timers keep their order, it matters how slow the actor was since it fixed the deadline.
+    #[inline]
     pub(in crate::world) fn resume_deadline(&mut self) {
         if self.ledger.splits(Class::Timers.key()) && self.lets_time_pass() {
             self.ledger.refute(Assumption::Joined(Class::Deadline.key()));
