@@ -8,7 +8,7 @@ use crate::{
     driver::{Driver, Runner},
     execution::Execution,
 };
-use delay_sim::wire::{Limits, Schedule};
+use delay_sim::wire::{Fact, Limits, Schedule};
 use std::{io, rc::Rc};
 
 /// The results of so many probes are kept, since many failures have the same suspects.
@@ -43,10 +43,13 @@ impl<R: Runner> Driver<R> {
             return Ok(Rc::clone(execution));
         }
         let execution = self.run(schedule, Limits { probe: scope, is_narrated: false, is_proving: false, ..limits })?;
-        if self.probes.len() == PROBES_MAX {
-            self.probes.clear();
+        // A probe that the end of the budget has cut short is run again when the finding is confirmed, with more time.
+        if !execution.has(Fact::TimedOut) {
+            if self.probes.len() == PROBES_MAX {
+                self.probes.clear();
+            }
+            self.probes.insert(key, Rc::clone(&execution));
         }
-        self.probes.insert(key, Rc::clone(&execution));
         Ok(execution)
     }
 }

@@ -15,7 +15,7 @@ use delay_sim::wire::{
 use std::{collections::BTreeSet, io, time::Duration};
 
 /// The status from `waitpid` of a test that libtest reports as failed.
-const FAILED: i32 = 101 << 8;
+pub(super) const FAILED: i32 = 101 << 8;
 
 /// The lateness that executions offer, in milliseconds.
 pub(super) const OFFERED_LATENESS: u32 = 80;
