@@ -1,6 +1,10 @@
 //! What the runner tells the process that explores one unchanged test.
 
-use crate::{attach_args::AttachArgs, binary::in_place_of};
+use crate::{
+    attach_args::AttachArgs,
+    binary::in_place_of,
+    named_server::{NamedServer, ServerAddress},
+};
 use delay_driver::risk::Risk;
 use delay_formats::trace::TestName;
 use serde::{Deserialize, Serialize};
@@ -33,6 +37,10 @@ pub(crate) struct Job {
     /// As `--tokio` and the package `delay-tokio` do.
     pub(crate) denies_all: bool,
     pub(crate) policy: Policy,
+    /// Those of the settings file, and then those that only `--server` names.
+    pub(crate) servers: Vec<NamedServer>,
+    /// The `--server` options, which a replay needs again.
+    pub(crate) server_flags: Vec<ServerAddress>,
     /// If the run has a budget.
     pub(crate) turn: Option<Turn>,
     /// A trace to step through, in place of the runner's request.

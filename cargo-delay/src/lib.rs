@@ -26,6 +26,7 @@ mod instrument;
 mod interrupt;
 mod job;
 mod model_build;
+mod named_server;
 mod optimise;
 mod outcome;
 mod output;

@@ -48,6 +48,8 @@ pub struct Budget {
     pub seed: u64,
     /// The only explorer to use. Without one, all take turns.
     pub explorer: Option<Explorer>,
+    /// The test has been seen to depend on the real time of a server or a child process.
+    pub is_paced: bool,
 }
 
 impl Default for Budget {
@@ -64,6 +66,7 @@ impl Default for Budget {
             memory: u64::MAX,
             seed: 0,
             explorer: None,
+            is_paced: false,
         }
     }
 }
@@ -127,6 +130,7 @@ impl Budget {
             stop: 0,
             is_narrated: false,
             is_proving: false,
+            is_paced: self.is_paced,
             probe: 0,
         }
     }

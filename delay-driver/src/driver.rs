@@ -3,6 +3,7 @@
 use crate::{
     budget::Budget,
     execution::{Execution, Outcome},
+    outside::Outside,
 };
 use delay_sim::wire::{Event, Fact, Limits, Schedule};
 use std::{collections::HashMap, io, rc::Rc, time::Duration};
@@ -38,6 +39,7 @@ pub struct Driver<R> {
     pub passing: Option<Rc<Execution>>,
     /// Set once a passing schedule has done something else when it was run again.
     pub divergence: Option<Divergence>,
+    pub outside: Outside,
     /// The default schedule, once it has passed. Each search begins with that schedule, and need not run it again.
     pub(crate) default: Option<(Schedule, Rc<Execution>)>,
     /// By schedule and scope; see `guards.rs`.
@@ -46,7 +48,15 @@ pub struct Driver<R> {
 
 impl<R: Runner> Driver<R> {
     pub fn new(runner: R, budget: Budget) -> Self {
-        Self { runner, budget, passing: None, divergence: None, default: None, probes: HashMap::new() }
+        Self {
+            runner,
+            budget,
+            passing: None,
+            divergence: None,
+            outside: Outside::default(),
+            default: None,
+            probes: HashMap::new(),
+        }
     }
 
     pub fn time_left(&self) -> Duration {
@@ -62,6 +72,9 @@ impl<R: Runner> Driver<R> {
     pub(crate) fn run(&mut self, schedule: &Schedule, limits: Limits) -> io::Result<Rc<Execution>> {
         let mut execution = self.runner.run(schedule, limits)?;
         execution.outcome = execution.judge(limits, self.passing.as_ref().map(|passing| passing.totals));
+        if let Some(outcome) = self.judge_refusal(schedule, &execution)? {
+            execution.outcome = outcome;
+        }
         if execution.failure().is_some() && self.only_trips_guard(schedule, &execution, limits)? {
             execution.outcome = Outcome::Passed;
         }
@@ -69,6 +82,9 @@ impl<R: Runner> Driver<R> {
             return Err(io::Error::other(NOT_SIMULATED));
         }
         let execution = Rc::new(execution);
+        if let Some(paced) = self.repeat_paced(schedule, &execution, limits)? {
+            return Ok(paced);
+        }
         if self.passing.is_none() && execution.passes() {
             self.passing = Some(Rc::clone(&execution));
         }

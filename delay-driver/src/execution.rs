@@ -74,6 +74,16 @@ impl Execution {
         self.outcome == Outcome::Passed
     }
 
+    /// The items of a fact that has a tab after each.
+    pub fn items(&self, fact: Fact) -> impl Iterator<Item = &str> {
+        self.facts.get(&fact).into_iter().flat_map(|text| text.split_terminator('\t'))
+    }
+
+    /// What its servers and child processes have cost, in steps.
+    pub(crate) fn outside_work(&self) -> u64 {
+        self.list(Fact::OutsideWork).next().unwrap_or(0)
+    }
+
     pub fn failure(&self) -> Option<Failure> {
         if let Outcome::Failed(failure) = self.outcome { Some(failure) } else { None }
     }

@@ -14,6 +14,7 @@ pub mod driver;
 pub mod execution;
 mod guards;
 pub mod minimise;
+pub mod outside;
 pub mod phases;
 pub mod risk;
 pub mod search;

@@ -21,6 +21,9 @@ const SEARCH_TIME_MIN: Duration = Duration::from_secs(2);
 /// How long after the end of the budget deviations are still removed. After that, the schedule is reported as it is.
 const OVERTIME: Duration = Duration::from_secs(10);
 
+/// A server or a child process may have had a slow moment, so a failure that involves one gets more chances to repeat.
+const RETRIES_WITH_REAL_PROCESSES: u32 = 2;
+
 /// An explorer other than `rr` counts as this many delays, because a report cannot show which of its choices mattered.
 const OTHER_EXPLORER_COST: u32 = 2;
 
@@ -67,7 +70,12 @@ pub fn confirm<R: Runner>(
     };
     let schedule = minimiser.reduce_delays(schedule)?;
     let schedule = minimiser.reduce_lateness(schedule)?;
-    let execution = driver.narrate(&schedule)?;
+    let mut execution = driver.narrate(&schedule)?;
+    for _ in 0..RETRIES_WITH_REAL_PROCESSES {
+        if execution.outcome != failure.outcome && failure.has(Fact::OutsideWork) {
+            execution = driver.narrate(&schedule)?;
+        }
+    }
     // A test that is known to be nondeterministic has to fail once more.
     if execution.outcome == failure.outcome
         && (driver.divergence.is_none() || driver.run_to_end(&schedule)?.outcome == failure.outcome)

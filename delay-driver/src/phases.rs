@@ -73,9 +73,7 @@ fn as_written<R: Runner>(driver: &mut Driver<R>, survey: &mut Survey, reserved: 
             survey.as_written = Some(searched);
             return Ok(());
         };
-        if driver.run_to_end(&survey.default)?.failure().is_some() {
-            return Err(Stop::DefaultFailsLater);
-        }
+        driver.check_default(&survey.default)?;
         survey.classify(driver, schedule, execution, &searched.found_after())?;
     }
 }

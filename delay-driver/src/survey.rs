@@ -24,8 +24,8 @@ pub enum Stop {
     Failed(Box<Finding>),
     /// A schedule has failed, and does not fail again.
     NotRepeatable(Divergence),
-    /// The default schedule has passed at first, and fails when it is run again.
-    DefaultFailsLater,
+    /// The default schedule has passed at first, and fails like this when it is run again.
+    DefaultFailsLater(Rc<Execution>),
     /// The default schedule does not pass. The cause may be the test, or something that is not simulated.
     DefaultDoesNotPass(Box<Schedule>, Rc<Execution>),
     /// The default schedule has run out of time in a first pass, and the second pass may have more.
@@ -90,9 +90,13 @@ impl Survey {
             if first.passes() {
                 driver.default = Some((default.clone(), Rc::clone(&first)));
                 driver.budget.adapt_steps(first.totals.steps);
+                // No search may follow that would notice what the test has left in its server.
+                if first.has(Fact::UsesServer) {
+                    driver.check_default(&default)?;
+                }
                 return Ok(Self { default, first, ..survey });
             }
-            if first.has(Fact::TimedOut) && may_postpone(driver) {
+            if first.has(Fact::TimedOut) && may_postpone(driver) && driver.outside.refusal.is_none() {
                 return Err(Stop::Postponed);
             }
             // A task that panics for want of an outside server must not fail the run.
@@ -151,6 +155,10 @@ impl Survey {
         origin: &str,
     ) -> Result<(), Stop> {
         let mut finding = confirm(driver, schedule, failure, origin)?.map_err(Stop::NotRepeatable)?;
+        // A server that is broken, or full of what earlier schedules have left, makes every schedule fail.
+        if self.first.has(Fact::UsesServer) {
+            driver.check_default(&self.default)?;
+        }
         let is_intended = is_intended_panic(driver, &finding)?;
         let has = |fact| finding.execution.has(fact);
         let is_needed = |risk: &Risk| match risk {

@@ -2,8 +2,10 @@
 //!
 //! `cargo delay test` builds this crate as a shared library and links it into each test binary. There it preloads itself, and
 //! receives every atomic operation, the calls of libc that wait or reach outside, and tokio's tasks.
-//! cargo-delay and its driver use only [`wire`] and [`SOURCES`].
+//! cargo-delay and its driver use only the public modules and [`SOURCES`].
 
+pub mod access;
+pub mod procfs;
 pub mod wire;
 
 // The unit tests need no `native`, whose functions would replace those of libc in their process.
@@ -19,16 +21,18 @@ macro_rules! sources {
 
 /// The paths below `src` and the texts of this crate.
 pub const SOURCES: &[(&str, &str)] = sources! {
-    "lib.rs" "wire.rs"
+    "lib.rs" "access.rs" "procfs.rs" "wire.rs"
     "model/mod.rs" "model/clock.rs" "model/hosts.rs" "model/log.rs" "model/offers.rs" "model/queue.rs" "model/steps.rs" "model/tasks.rs"
     "model/branches.rs" "model/labels.rs" "model/overtime.rs" "model/races.rs" "model/rivals.rs"
     "model/sweep.rs" "model/table.rs" "model/guards.rs" "model/lateness.rs" "model/workers.rs"
     "model/sleeps.rs" "model/yields.rs"
+    "model/requests.rs" "model/senders.rs"
     "model/kernel/mod.rs" "model/kernel/epoll.rs" "model/kernel/ports.rs" "model/kernel/tcp.rs" "model/kernel/timer.rs"
     "model/kernel/udp.rs"
     "native/mod.rs" "native/address.rs" "native/ancillary.rs" "native/atomics.rs" "native/descriptors.rs" "native/files.rs"
     "native/frames.rs" "native/heap.rs" "native/hooks.rs" "native/io.rs" "native/locks.rs" "native/readiness.rs" "native/repeatable.rs"
     "native/server.rs" "native/sockets.rs" "native/syscalls.rs" "native/threads.rs" "native/transfer.rs" "native/turns.rs"
     "native/timers.rs" "native/watch.rs"
+    "native/activity.rs" "native/children.rs" "native/links.rs" "native/outside.rs" "native/real_time.rs"
     "native/shared/mod.rs" "native/shared/stack.rs" "native/shared/tsan.rs"
 };

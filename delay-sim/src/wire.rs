@@ -29,6 +29,9 @@ pub const SOCKETS: usize = 2;
 /// The weight of a place inside one call of a lock or channel. A search can pass without having tried these.
 pub const WITHIN_CALL: u32 = 1;
 
+/// The weight of a place at a request to a server. Each of these gets a schedule of its own.
+pub const REQUEST: u32 = 64;
+
 /// At this step an execution that only waits beside a ticker says so, in case it is ended for its time.
 pub const IDLE_STEPS: u32 = 2_000_000;
 
@@ -197,6 +200,11 @@ named! {
         Choice = "choice",
         /// It has done so.
         Deviation = "deviation",
+        /// A server gets a request on the connection whose index is the address. The text is its bytes in hexadecimal.
+        /// An event without a text names one more task that has a part in the next request.
+        Request = "request",
+        /// The same, and the other tasks go on before the server has answered.
+        Unanswered = "unanswered",
         /// Only for the reader.
         Note = "note",
         /// The address is that of its message in the output. The text names the task, if that is no process.
@@ -289,8 +297,26 @@ named! {
         ReadsVariables = "reads-variables",
         /// With each [`Branch`] and a tab after it. An execution that has too many does not say this.
         Branches = "branches",
-        /// It asked for an address outside the test, in words.
+        /// It has bound or sent a datagram to an address outside the test, in words.
         Unreachable = "unreachable",
+        /// With the addresses and host names to which it got no connection, each before a tab.
+        Refused = "refused",
+        /// With the ports and Unix sockets at which the test or its children have listened, each before a tab.
+        Binds = "binds",
+        /// It has ended at its connection to this allowed address, which is not open yet.
+        WantsServer = "wants-server",
+        /// It has ended at the start of a child process, which may be meant to listen on a simulated free port.
+        WantsRealPorts = "wants-real-ports",
+        /// It has ended because a named server takes no connection. With the address and the error.
+        ServerIsDown = "server-is-down",
+        /// It has had a real connection.
+        UsesServer = "uses-server",
+        /// A server has closed a connection that the test still used.
+        ServerHangsUp = "server-hangs-up",
+        /// With the number of steps that take about as long as its servers and child processes have.
+        OutsideWork = "outside-work",
+        /// Virtual time has passed faster than real time, which a server or a child process could notice.
+        SkipsRealTime = "skips-real-time",
     }
 }
 
@@ -577,6 +603,8 @@ record! {
         is_narrated: bool,
         /// Also [`Fact::Branches`].
         is_proving: bool,
+        /// Sleeps take real time once the test has a server or a child process.
+        is_paced: bool,
         /// The scope of a [`Suspect`], or 0. The first timer there expires before the work beside it has begun.
         probe: u64,
     }

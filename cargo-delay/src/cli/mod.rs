@@ -12,7 +12,7 @@ use anstyle::{AnsiColor, Effects};
 use clap::{ArgAction, Args, Parser, ValueEnum, builder::Styles};
 pub(crate) use search::{SearchArgs, parse_size};
 use std::path::PathBuf;
-pub(crate) use unchanged::{Flavor, RiskName, Time, UnchangedArgs};
+pub(crate) use unchanged::{Flavor, RiskName, ServerArgs, Time, UnchangedArgs};
 
 /// The styles of cargo's own help.
 const STYLES: Styles = Styles::styled()
@@ -237,6 +237,8 @@ pub(crate) struct ReplayArgs {
     /// The file of the trace: a plain one, or a snapshot such as delay-snapshots/NAME.snap.
     pub(crate) trace: Option<PathBuf>,
     #[command(flatten)]
+    pub(crate) servers: ServerArgs,
+    #[command(flatten)]
     pub(crate) attach: AttachArgs,
     #[command(flatten)]
     pub(crate) cargo: CargoArgs,
@@ -286,6 +288,8 @@ pub(crate) struct PinArgs {
     /// List the pins that are changed, stale or without a test, and fail if there are any.
     #[arg(long, group = "action")]
     pub(crate) check: bool,
+    #[command(flatten)]
+    pub(crate) servers: ServerArgs,
     #[command(flatten)]
     pub(crate) cargo: CargoArgs,
 }

@@ -1,5 +1,6 @@
 //! The options of `cargo delay test` for unchanged tests.
 
+use crate::named_server::ServerAddress;
 use clap::{Args, ValueEnum};
 use delay_driver::risk::Risk;
 use delay_formats::numbers::parse_milliseconds;
@@ -29,6 +30,16 @@ pub(crate) struct UnchangedArgs {
     /// The time that all tests share, after the build [default: 5m; with --budget or --samples, no limit].
     #[arg(long, value_name = "TIME", value_parser = parse_milliseconds)]
     pub(crate) run_budget: Option<u64>,
+    #[command(flatten)]
+    pub(crate) servers: ServerArgs,
+}
+
+// No doc comment, as above.
+#[derive(Debug, Default, PartialEq, Eq, Args)]
+pub(crate) struct ServerArgs {
+    /// A real server that unchanged tests may reach: HOST:PORT, HOST or the path of a Unix socket; may be repeated.
+    #[arg(long = "server", value_name = "ADDRESS")]
+    pub(crate) addresses: Vec<ServerAddress>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum, Deserialize)]

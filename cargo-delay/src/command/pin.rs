@@ -50,12 +50,9 @@ struct Pinner<'a> {
 pub(crate) fn pin(arguments: &PinArgs, output: &OutputArgs) -> Result<Code, Error> {
     let workspace = &Workspace::load(&arguments.cargo)?;
     let build = |cargo: &_| -> Result<_, Error> {
-        Ok(Pinner {
-            arguments,
-            workspace,
-            tests: find_tests(workspace, cargo, output)?.tests,
-            interrupt: Interrupt::listen()?,
-        })
+        let mut tests = find_tests(workspace, cargo, output)?.tests;
+        arguments.servers.load_and_apply(workspace, &mut tests)?;
+        Ok(Pinner { arguments, workspace, tests, interrupt: Interrupt::listen()? })
     };
     let Some(trace) = &arguments.trace else {
         let is_unchanged = |path: &PathBuf| TraceHeader::load(path).is_ok_and(|header| header.is_unchanged);

@@ -26,7 +26,7 @@ use std::path::{self, Path, PathBuf};
 
 /// Replays the trace named on the command line.
 pub(crate) fn replay(arguments: &ReplayArgs, output: &OutputArgs) -> Result<Code, Error> {
-    let ReplayArgs { trace, attach, cargo } = arguments;
+    let ReplayArgs { trace, servers, attach, cargo } = arguments;
     let Some(trace) = trace else {
         return Err(Error::Usage(nothing_to_replay(&Workspace::load(cargo)?)));
     };
@@ -41,7 +41,8 @@ pub(crate) fn replay(arguments: &ReplayArgs, output: &OutputArgs) -> Result<Code
     }
     let mut cargo = for_trace(cargo, &header);
     cargo.is_debugged = attach.debugger()?.is_some();
-    let tests = find_tests(&workspace, &cargo, output)?.tests;
+    let mut tests = find_tests(&workspace, &cargo, output)?.tests;
+    servers.load_and_apply(&workspace, &mut tests)?;
     let test = the_test(&tests, &header)?;
     if *attach != AttachArgs::default() {
         return attach::attach(test, &trace, attach);

@@ -114,6 +114,8 @@ fn tests_of(
             line,
             denies_all,
             policy: UnchangedArgs::default().policy(denies_all, &[]),
+            servers: Vec::new(),
+            server_flags: Vec::new(),
             turn: None,
             attach: None,
             replaced_tokio: replaced_tokio.map(str::to_owned),

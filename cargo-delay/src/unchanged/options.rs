@@ -2,13 +2,40 @@
 
 use super::settings_file::{Entry, Expect, SettingsFile};
 use crate::{
-    cli::{Flavor, RiskName, TestArgs, Time, UnchangedArgs},
+    cli::{Flavor, RiskName, ServerArgs, TestArgs, Time, UnchangedArgs},
     discover::Test,
     error::Error,
     job::Policy,
+    named_server::NamedServer,
+    workspace::Workspace,
 };
 use delay_driver::risk::Risk;
 use delay_sim::wire::{Explorer, Settings, Switch};
+
+impl ServerArgs {
+    /// Tells each unchanged test the servers that the flags and the file name.
+    fn apply(&self, file: &SettingsFile<'_>, tests: &mut [Test]) {
+        let directory = std::env::current_dir().unwrap_or_default();
+        let flags: Vec<_> = self.addresses.iter().map(|address| address.clone().from_directory(&directory)).collect();
+        let mut servers = file.servers();
+        for address in &flags {
+            if servers.iter().all(|server| server.address != *address) {
+                servers.push(NamedServer { address: address.clone(), reset: None, parallel: false });
+            }
+        }
+        for job in tests.iter_mut().filter_map(|test| test.unchanged.as_mut()) {
+            (job.servers, job.server_flags) = (servers.clone(), flags.clone());
+        }
+    }
+
+    /// The same for the commands that follow traces, which need nothing else from the file.
+    pub(crate) fn load_and_apply(&self, workspace: &Workspace, tests: &mut [Test]) -> Result<(), Error> {
+        if tests.iter().any(|test| test.unchanged.is_some()) {
+            self.apply(&SettingsFile::load(workspace)?, tests);
+        }
+        Ok(())
+    }
+}
 
 impl UnchangedArgs {
     /// `entries` are those of the settings file that match the test. The first that has a key counts, and a flag wins over all.
@@ -41,6 +68,7 @@ impl UnchangedArgs {
 
     /// Gives each test its policy, and takes those out that the file skips.
     pub(crate) fn apply(&self, file: &SettingsFile<'_>, tests: &mut Vec<Test>) {
+        self.servers.apply(file, tests);
         tests.retain_mut(|test| {
             let entries = file.of(test);
             let Some(job) = &mut test.unchanged else { return true };
@@ -54,7 +82,9 @@ impl UnchangedArgs {
         if *self == Self::default() {
             return Ok(());
         }
-        Err(Error::Usage("--deny, --without, --flavor, --time, --faults and --run-budget need --unchanged".to_owned()))
+        Err(Error::Usage(
+            "--deny, --without, --flavor, --time, --faults, --server and --run-budget need --unchanged".to_owned(),
+        ))
     }
 
     /// For a run with unchanged tests, which would ignore them.

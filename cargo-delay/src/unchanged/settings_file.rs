@@ -1,10 +1,11 @@
-//! The settings file: what holds for the unchanged tests that a filter chooses.
+//! The settings file: the servers of unchanged tests, and what holds for the tests that a filter chooses.
 
 use crate::{
     cli::{Flavor, RiskName, Time, parse_size},
     discover::Test,
     error::Error,
     filterset::Filterset,
+    named_server::NamedServer,
     workspace::Workspace,
 };
 use delay_formats::numbers::parse_milliseconds;
@@ -19,6 +20,8 @@ pub(super) const FILE: &str = ".config/delay.toml";
 struct File {
     #[serde(default)]
     overrides: Vec<Entry>,
+    #[serde(default)]
+    servers: Vec<NamedServer>,
 }
 
 #[derive(Debug, Deserialize)]
@@ -74,6 +77,7 @@ impl TryFrom<String> for Bytes {
 pub(crate) struct SettingsFile<'a> {
     workspace: &'a Workspace,
     entries: Vec<Entry>,
+    servers: Vec<NamedServer>,
 }
 
 impl<'a> SettingsFile<'a> {
@@ -84,7 +88,14 @@ impl<'a> SettingsFile<'a> {
             Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(File::default()),
             read => read.and_then(|text| toml::from_str(&text).map_err(io::Error::other)),
         };
-        Ok(Self { workspace, entries: file.map_err(|error| Error::File { path, error })?.overrides })
+        let File { overrides, servers } = file.map_err(|error| Error::File { path, error })?;
+        Ok(Self { workspace, entries: overrides, servers })
+    }
+
+    /// The path of a socket is from the workspace's directory.
+    pub(super) fn servers(&self) -> Vec<NamedServer> {
+        let root = self.workspace.root().as_std_path();
+        self.servers.iter().cloned().map(|it| NamedServer { address: it.address.from_directory(root), ..it }).collect()
     }
 
     fn matches(&self, entry: &Entry, test: &Test) -> bool {

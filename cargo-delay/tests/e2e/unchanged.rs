@@ -100,13 +100,13 @@ fn a_task_is_delayed_before_its_end_and_the_hints_repeat_the_build() {
 
 #[test]
 fn what_cannot_be_explored_is_said() {
-    explore("10", "needs_its_flavor own_past starts_a_process").ends_with(0).says(&[
+    explore("10", "needs_its_flavor own_past waits_in_select").ends_with(0).says(&[
         "it needs its flavor",
         "one schedule ran in two ways",
         "main at src/special.rs:",
-        "not explored: it starts another process (`posix_spawnp`); it passes outside the simulator",
+        "not explored: it calls `select`, which is not simulated; it passes outside the simulator",
     ]);
-    explore("10", "starts_a_process --inconclusive deny").ends_with(100);
+    explore("10", "waits_in_select --inconclusive deny").ends_with(100);
     explore("10", "--mode ses").ends_with(2).says(&["--mode does not apply"]);
     explore("10", "--faults dorp=1").ends_with(2).says(&["`dorp` is not one of drop"]);
 }

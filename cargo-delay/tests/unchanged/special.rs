@@ -84,9 +84,10 @@ async fn needs_its_flavor() {
     assert_eq!(flavor.await.unwrap(), RuntimeFlavor::CurrentThread);
 }
 
-#[tokio::test]
-async fn starts_a_process() {
-    assert!(tokio::process::Command::new("true").status().await.unwrap().success());
+#[test]
+fn waits_in_select() {
+    let (none, mut at_once) = (std::ptr::null_mut(), libc::timeval { tv_sec: 0, tv_usec: 0 });
+    assert_eq!(unsafe { libc::select(0, none, none, none, &mut at_once) }, 0);
 }
 
 #[tokio::test]

@@ -156,7 +156,7 @@ impl Shared {
 
     /// Counts the latest execution, and the places that it has offered.
     pub(super) fn record(&mut self, schedule: &Schedule, execution: &Execution) {
-        self.work += WORK_PER_PROCESS + u64::from(execution.totals.steps);
+        self.work += WORK_PER_PROCESS + u64::from(execution.totals.steps) + execution.outside_work();
         self.coverage.tried.extend(&execution.swept);
         self.coverage.most_delays = self.coverage.most_delays.max(execution.resolved(schedule).deviations.len());
         self.depends_on_seed |= execution.has(Fact::Draws) || execution.has(Fact::Selects);

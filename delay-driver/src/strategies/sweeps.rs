@@ -4,7 +4,7 @@
 
 use super::shared::{Shared, Strategy};
 use crate::execution::Execution;
-use delay_sim::wire::{Candidate, Fact, Schedule, Switch, Visit};
+use delay_sim::wire::{Candidate, Fact, REQUEST, Schedule, Switch, Visit};
 
 /// Sweeps begin after this much work. A short test has tried most places one by one until then.
 const WORK_BEFORE_SWEEPS: u64 = 500_000;
@@ -34,14 +34,15 @@ impl Strategy for Sweeps {
         // The search with forced yields has too few schedules to try its places one by one.
         let is_due =
             shared.work >= WORK_BEFORE_SWEEPS || shared.is_short_of_time || shared.settings.has(Switch::Yields);
-        if !self.is_enabled || !is_due || shared.coverage.has_baseline() {
+        // To delay all requests at once would mostly keep their order.
+        let untried = shared.coverage.untried().filter(|candidate| candidate.weight != REQUEST);
+        if !self.is_enabled || !is_due || shared.coverage.has_baseline() || untried.clone().next().is_none() {
             return None;
         }
         let visit = |(candidate, index): (&Candidate, u64)| Visit {
             place: candidate.place,
             nth: 1 + shared.random(index) as u32 % self.visits_to_pick_from(candidate.steps),
         };
-        let untried = shared.coverage.untried();
         // Short reads and faults get the last sweep to themselves. Otherwise a race might seem to need one of them.
         let only_choices = untried.clone().all(|candidate| candidate.is_choice);
         let sweep = untried.filter(|candidate| candidate.is_choice == only_choices).zip(0..).map(visit).collect();

@@ -53,6 +53,6 @@ fn a_test_that_always_fails_on_several_threads_needs_its_flavor() {
 fn a_failure_that_the_schedule_does_not_explain_is_no_finding() {
     let stop = |fails| survey(&mut driver(Fake { fails, ..Fake::new(8) }), &[]).unwrap_err();
     assert!(matches!(stop(|_, _| true), Stop::DefaultDoesNotPass(..)));
-    assert!(matches!(stop(|_, earlier| earlier > 0), Stop::DefaultFailsLater));
+    assert!(matches!(stop(|_, earlier| earlier > 0), Stop::DefaultFailsLater(_)));
     assert!(matches!(stop(|_, earlier| earlier == 5), Stop::NotRepeatable(_)));
 }

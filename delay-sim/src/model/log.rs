@@ -40,6 +40,8 @@ pub(super) struct Entry {
     pub(super) hides_more: bool,
     /// It is the last of its turn, or makes another process ready.
     pub(super) hands_over: bool,
+    /// It is a choice at a request to a server, and its address is its place.
+    pub(super) is_request: bool,
     /// The first step of another process that races with it, or 0.
     pub(super) rival: u32,
     /// The milliseconds of lateness at which it loses a race with a timer; or 0.
@@ -63,6 +65,7 @@ impl Entry {
             is_new_call,
             hides_more,
             hands_over,
+            is_request: false,
             rival,
             too_late: 0,
         }
@@ -116,11 +119,11 @@ impl Log {
     }
 
     /// Decides in hindsight whether the search is offered the choice at `step`, which has one alternative.
-    pub(super) fn set_offer(&mut self, step: u32, offer: Offer) {
+    pub(super) fn set_offer(&mut self, step: u32, offer: Offer) -> Option<&mut Entry> {
         let from = self.entries.partition_point(|entry| entry.step < step);
-        if let Some(entry) = self.entries.get_mut(from).filter(|it| it.step == step && it.kind == Kind::Choice) {
-            entry.alternatives = (offer == Offer::Made).into();
-        }
+        let entry = self.entries.get_mut(from).filter(|it| it.step == step && it.kind == Kind::Choice)?;
+        entry.alternatives = (offer == Offer::Made).into();
+        Some(entry)
     }
 
     pub(super) fn postpone(&mut self, step: u32) {

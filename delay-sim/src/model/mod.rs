@@ -14,7 +14,9 @@ mod offers;
 mod overtime;
 pub(crate) mod queue;
 pub(crate) mod races;
+pub(crate) mod requests;
 mod rivals;
+mod senders;
 mod sleeps;
 mod steps;
 mod sweep;
@@ -128,6 +130,8 @@ pub(crate) enum Wait {
     /// This thread runs the polls of tasks, until its runtime shuts down.
     Lent(usize),
     Crash(usize),
+    /// The arguments of `waitid`.
+    Child(u32, u32, i32),
 }
 
 struct Blocked {
@@ -171,6 +175,8 @@ pub(crate) struct Model {
     pub(crate) kernel: Kernel,
     pub(crate) tasks: Tasks,
     pub(crate) hosts: Hosts,
+    pub(crate) requests: requests::Requests,
+    senders: senders::Senders,
     pub(crate) log: Log,
     pub(crate) budgets: BTreeMap<Fault, u32>,
     pub(crate) facts: BTreeMap<Fact, String>,
@@ -207,6 +213,8 @@ impl Model {
             kernel: Kernel::default(),
             tasks: Tasks::default(),
             hosts: Hosts::default(),
+            requests: requests::Requests::default(),
+            senders: senders::Senders::default(),
             log: Log::default(),
             facts: BTreeMap::new(),
         }
@@ -238,6 +246,16 @@ impl Model {
 
     pub(crate) fn learn(&mut self, fact: Fact, text: &str) {
         self.facts.entry(fact).or_insert_with(|| text.to_owned());
+    }
+
+    /// Adds an `item` to a fact that is a list. Returns whether the item is new.
+    pub(crate) fn learn_item(&mut self, fact: Fact, item: &str) -> bool {
+        let (list, item) = (self.facts.entry(fact).or_default(), item.escape_debug().to_string());
+        let is_new = list.split_terminator('\t').all(|known| known != item);
+        if is_new {
+            list.extend([&item, "\t"]);
+        }
+        is_new
     }
 
     fn add(&mut self, name: String, site: Site) -> usize {

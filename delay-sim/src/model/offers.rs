@@ -8,7 +8,7 @@
 //! sample of the calls that repeat, so it still has every place.
 
 use super::{Model, lateness, log::Entry, table::Table};
-use crate::wire::{Candidate, Deviation, Kind, Reply, Site, WITHIN_CALL, delay, mix};
+use crate::wire::{Candidate, Deviation, Kind, REQUEST, Reply, Site, WITHIN_CALL, delay, mix};
 use std::{cell::LazyCell, collections::BTreeMap};
 
 /// Weights of places. Most bugs are in the user's own code, and few need a delay inside one call of a lock or channel.
@@ -49,6 +49,7 @@ impl Entry {
     fn place(&self, racing: Racing, nth: u64) -> Option<(u64, u32)> {
         let Site { callee: _, caller, own } = self.site;
         let (place, weight) = match self.kind {
+            Kind::Choice if self.is_request => (self.address as u64, REQUEST),
             Kind::Choice => (mix(caller.into(), self.address as u64), OWN),
             Kind::Resume if racing.call => (caller.into(), RESUME),
             Kind::End if racing.step => (mix(caller.into(), u64::MAX), RESUME),
@@ -181,7 +182,7 @@ impl Model {
                 // Other searches have tried the schedules in which nobody is late.
                 if is_choice && entry.address == lateness::EXPIRY {
                     offer(place, CANCELLATION, steps, self.deviation(entry, 1));
-                } else if !is_choice && !is_after && self.may_be_slow() {
+                } else if (!is_choice || entry.is_request) && !is_after && self.may_be_slow() {
                     let lateness =
                         if entry.too_late > 0 && lot % 3 > 0 { entry.too_late } else { lateness::drawn(lot) };
                     offer(place, weight, steps, self.deviation(entry, delay::LATE + lateness));

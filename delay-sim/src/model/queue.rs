@@ -39,6 +39,10 @@ impl Queue {
         self.ready.len()
     }
 
+    pub(super) fn has_only_delayed(&self) -> bool {
+        self.ready.keys().next().is_none_or(|(turn, ..)| *turn == Turn::Delayed)
+    }
+
     /// `hash` and `nth` identify the process and its step, so a random rank does not depend on what others do.
     pub(super) fn push(&mut self, process: usize, turn: Turn, (hash, nth): (u64, u32), step: u32) {
         self.arrivals += 1;

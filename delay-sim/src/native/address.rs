@@ -1,6 +1,6 @@
-//! IP addresses as the program passes them, and looking up hosts.
+//! Addresses as the program passes them, and looking up hosts.
 
-use crate::{model::hosts::Hosts, wire::Fact};
+use crate::model::hosts::Hosts;
 use libc::{addrinfo, c_char, sockaddr, sockaddr_in, sockaddr_in6};
 use std::{
     ffi::{CStr, CString},
@@ -20,6 +20,17 @@ pub(super) unsafe fn read(address: *const sockaddr) -> Option<SocketAddr> {
             Some((address.sin6_addr.s6_addr, u16::from_be(address.sin6_port)).into())
         }
         _ => None,
+    }
+}
+
+/// The path of a Unix socket, or `@` and its abstract name.
+pub(super) unsafe fn read_unix(address: *const sockaddr, size: u32) -> Option<String> {
+    address.as_ref().filter(|address| i32::from(address.sa_family) == libc::AF_UNIX)?;
+    let bytes = std::slice::from_raw_parts(address.cast::<u8>(), size as usize);
+    match bytes.get(mem::offset_of!(libc::sockaddr_un, sun_path)..)? {
+        [] => None,
+        [0, name @ ..] => Some(format!("@{}", String::from_utf8_lossy(name))),
+        path => Some(String::from_utf8_lossy(path.split(|byte| *byte == 0).next()?).into_owned()),
     }
 }
 
@@ -59,8 +70,14 @@ wrap! {
         }
         let name = CStr::from_ptr(name).to_string_lossy();
         let local = name.eq_ignore_ascii_case("localhost").then(|| Ipv4Addr::LOCALHOST.into());
-        let Some(ip) = sim.model.hosts.named(&name).map(Hosts::address).or(local).or(name.parse().ok()) else {
-            sim.model.learn(Fact::Unreachable, &name);
+        let server = sim.outside.access.hosts.get(&name.to_ascii_lowercase()).copied();
+        let Some(ip) = sim.model.hosts.named(&name).map(Hosts::address).or(local).or(server).or(name.parse().ok()) else {
+            // No real lookup would succeed either for what is no host name, or is reserved for that by RFC 6761.
+            let is_name = !name.is_empty() && name.chars().all(|it| it.is_alphanumeric() || "-._".contains(it));
+            let is_reserved = name.trim_end_matches('.').rsplit('.').next() == Some("invalid");
+            if is_name && !is_reserved && hints.as_ref().is_none_or(|hints| hints.ai_flags & libc::AI_NUMERICHOST == 0) {
+                sim.refuses(&name);
+            }
             return libc::EAI_NONAME;
         };
         libc::getaddrinfo(CString::new(ip.to_string()).unwrap_or_default().as_ptr(), service, hints, found)

@@ -63,6 +63,13 @@ pub(super) fn on_atomic<T: Into<u128>>(
         let usage = usage(is_refcount);
         sim.model.see(address, (usage == Use::Read).then(|| peek() as u64));
         sim.model.touch(address, usage);
+        if !sim.outside.links.is_empty()
+            && call.site.caller != 0
+            && usage != Use::Count
+            && let Some(stack) = frames::stack_hash()
+        {
+            sim.model.trace_sender(call.site, stack, address, usage);
+        }
     }
     perform();
     if sim.model.me().pauses_after {

@@ -33,17 +33,22 @@ macro_rules! wrap {
     )*};
 }
 
+mod activity;
 mod address;
 mod ancillary;
 mod atomics;
+mod children;
 mod descriptors;
 mod files;
 mod frames;
 mod heap;
 mod hooks;
 mod io;
+mod links;
 mod locks;
+mod outside;
 mod readiness;
+mod real_time;
 mod repeatable;
 mod server;
 mod shared;

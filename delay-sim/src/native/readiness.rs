@@ -1,6 +1,6 @@
 //! Waiting for descriptors. The real kernel says which of its own are ready, and the simulated one knows the rest.
 
-use super::{checked, descriptors::fcntl, errno, fail, repeatable::nanoseconds, set_errno, turns::Sim};
+use super::{checked, children, descriptors::fcntl, errno, fail, repeatable::nanoseconds, set_errno, turns::Sim};
 use crate::{
     model::{
         Wait,
@@ -61,10 +61,15 @@ fn from_milliseconds(time: i32) -> Option<u64> {
 }
 
 impl Sim {
-    /// Wakes those whose descriptors are ready. Returns whether there were any.
+    /// Wakes those whose descriptors are ready, or whose children have ended. Returns whether there were any.
     pub(super) fn deliver(&mut self) -> bool {
         let (errno, kernel) = (errno(), mem::take(self.model.kernel_now()));
-        let woken = self.model.wake(usize::MAX, |wait| matches!(wait, Wait::Io(fds) if is_any_ready(&kernel, fds)));
+        self.settle_children();
+        let woken = self.model.wake(usize::MAX, |wait| match wait {
+            Wait::Io(fds) => is_any_ready(&kernel, fds),
+            Wait::Child(kind, id, options) => children::is_wait_over(*kind, *id, *options),
+            _ => false,
+        });
         self.model.kernel = kernel;
         set_errno(errno);
         woken > 0

@@ -2,8 +2,11 @@
 //!
 //! `HashMap`, `rand`, `uuid` and the first branch of `select!` are seeded by `getrandom`; `fastrand` and `tempfile` by the clock, whose
 //! start therefore depends on the seed. Code that uses `rdrand` or makes system calls without libc is not reached.
+//!
+//! A server outlives an execution, so a test with a named server gets the real date and fresh random bytes for the names that it
+//! makes up. Only the seeds of std's hash maps and of `select!` stay fixed.
 
-use super::turns::Sim;
+use super::{real_time, turns::Sim};
 use crate::wire::{Fact, Kind, Schedule};
 use libc::{c_void, timespec};
 use std::ffi::{CStr, c_char};
@@ -33,10 +36,31 @@ pub(super) fn to_timespec(nanoseconds: u64) -> timespec {
     timespec { tv_sec: (nanoseconds / SECOND) as i64, tv_nsec: (nanoseconds % SECOND) as i64 }
 }
 
+/// What the clocks show at the start of an execution that has a named server.
+pub(super) struct FreshEpochs {
+    /// This moves forward so that the date is never behind the server's, whose work takes no virtual time.
+    date: u64,
+    uptime: u64,
+}
+
+impl FreshEpochs {
+    pub(super) fn new() -> Self {
+        let date = real_time::read(libc::CLOCK_REALTIME).unwrap_or(DATE * SECOND);
+        Self { date, uptime: (UPTIME + date % (DATE / 4)) * SECOND }
+    }
+}
+
+fn is_date(clock: i32) -> bool {
+    matches!(clock, libc::CLOCK_REALTIME | libc::CLOCK_REALTIME_COARSE)
+}
+
 impl Sim {
     /// What `clock` shows at the start of the execution.
     pub(super) fn epoch(&self, clock: i32) -> u64 {
-        let is_date = matches!(clock, libc::CLOCK_REALTIME | libc::CLOCK_REALTIME_COARSE);
+        let is_date = is_date(clock);
+        if let Some(fresh) = &self.fresh_epochs {
+            return if is_date { fresh.date } else { fresh.uptime };
+        }
         let Schedule { settings, seed, .. } = &self.model.schedule;
         let seconds = match settings.date {
             Some(date) if is_date => date + seed % 3_600,
@@ -72,7 +96,11 @@ impl Sim {
         let site = call.site;
         let is_slow = site.own != 0 && site.own == site.caller || self.model.is_rereading();
         self.model.clock.pass(if is_slow { 1000 } else { 0 });
-        to_timespec(self.epoch(clock) + self.model.clock.now())
+        let now = self.model.clock.now();
+        if let Some(fresh) = self.fresh_epochs.as_mut().filter(|_| is_date(clock)) {
+            fresh.date = fresh.date.max(real_time::read(clock).unwrap_or(0).saturating_sub(now));
+        }
+        to_timespec(self.epoch(clock) + now)
     }
 }
 
@@ -80,6 +108,12 @@ impl Sim {
 pub(super) unsafe fn trap_counter() {
     #[cfg(target_arch = "x86_64")]
     libc::prctl(libc::PR_SET_TSC, libc::PR_TSC_SIGSEGV);
+}
+
+/// Undoes that, for the start of a child process.
+pub(super) unsafe fn release_counter() {
+    #[cfg(target_arch = "x86_64")]
+    libc::prctl(libc::PR_SET_TSC, libc::PR_TSC_ENABLE);
 }
 
 /// If the fault is of `rdtsc` or `rdtscp`, does what they would on a processor of 1 GHz, and returns true.
@@ -123,7 +157,10 @@ wrap! {
     }
 
     fn getrandom(sim, buffer: *mut c_void, length: usize, flags: u32) -> isize {
-        if flags & libc::GRND_INSECURE == 0 { sim.model.learn(Fact::Draws, ""); }
+        if flags & libc::GRND_INSECURE == 0 {
+            if sim.fresh_epochs.is_some() { return getrandom::real(buffer, length, flags); }
+            sim.model.learn(Fact::Draws, "");
+        }
         fill(sim, buffer, length)
     }
 
@@ -134,6 +171,7 @@ wrap! {
     }
 
     fn getentropy(sim, buffer: *mut c_void, length: usize) -> i32 {
+        if sim.fresh_epochs.is_some() { return getentropy::real(buffer, length); }
         sim.model.learn(Fact::Draws, "");
         fill(sim, buffer, length);
         0

@@ -2,8 +2,9 @@
 //!
 //! So each execution begins with fresh statics and thread-locals, and one that deadlocks or aborts costs nothing more.
 
-use super::{frames, heap, turns::Sim, watch};
+use super::{children, frames, heap, repeatable::sched_getaffinity, turns::Sim, watch};
 use crate::{
+    access::{ACCESS_ENV, Access},
     model::{Model, labels::Functions},
     wire::{FUNCTIONS_EXTENSION, Fact, Limits, MAP_ENV, OUTPUT_ENV, REQUEST_ENV, Reply, Schedule},
 };
@@ -25,6 +26,9 @@ use std::{
 const PRELOAD_ENV: &str = "CARGO_DELAY_SIM_PRELOAD";
 
 static REPLIES: OnceLock<File> = OnceLock::new();
+
+/// The processors that the test could use before it was bound to one.
+static PROCESSORS: OnceLock<libc::cpu_set_t> = OnceLock::new();
 
 #[used]
 #[unsafe(link_section = ".init_array")]
@@ -81,6 +85,11 @@ fn read_functions(map: &Path) -> io::Result<Functions> {
     Ok(functions.collect::<Vec<_>>().leak())
 }
 
+fn access() -> Access {
+    let text = env::var_os(ACCESS_ENV).and_then(|path| fs::read_to_string(path).ok());
+    text.as_deref().and_then(Access::parse).unwrap_or_default()
+}
+
 /// Returns in each child.
 unsafe fn serve(map: &OsStr) -> io::Result<()> {
     frames::set_map(fs::read(map)?);
@@ -89,7 +98,7 @@ unsafe fn serve(map: &OsStr) -> io::Result<()> {
     libc::mallopt(libc::M_ARENA_MAX, 1);
     watch::catch_signals();
     if let Ok(request) = env::var(REQUEST_ENV) {
-        return parse(&request).map(|(schedule, limits)| Sim::start(Model::new(schedule, limits, functions)));
+        return parse(&request).map(|(schedule, limits)| Sim::start(Model::new(schedule, limits, functions), access()));
     }
     let output = env::var_os(OUTPUT_ENV).unwrap_or_default();
     let replies = File::from(io::stdout().as_fd().try_clone_to_owned()?);
@@ -102,6 +111,7 @@ unsafe fn serve(map: &OsStr) -> io::Result<()> {
         tell(Fact::Unsupported, &format!("the simulator has failed: {}", panic.to_string().replace('\n', " ")));
     }));
     watch::hold_child_signal(true);
+    children::adopt_orphans();
     let mut line = String::new();
     while requests.read_line(&mut line)? > 0 {
         let (schedule, limits) = parse(&line)?;
@@ -114,6 +124,7 @@ unsafe fn serve(map: &OsStr) -> io::Result<()> {
             }
             child => watch::child(child, limits),
         };
+        children::kill_all();
         // A child that was killed may have left half a line.
         replies.write_all(format!("\n{}\n", Reply::Exit(status)).as_bytes())?;
         line.clear();
@@ -129,17 +140,36 @@ unsafe fn begin(model: Model, output: &OsStr) -> io::Result<()> {
     drop(output);
     libc::prctl(libc::PR_SET_PDEATHSIG, libc::SIGKILL);
     watch::hold_child_signal(false);
+    PROCESSORS.get_or_init(|| processors());
     // Handing a turn to another processor takes ten times as long.
-    let mut processors = mem::zeroed();
-    libc::CPU_SET(libc::sched_getcpu().max(0) as usize, &mut processors);
-    libc::sched_setaffinity(0, size_of_val(&processors), &raw const processors);
+    let mut one = mem::zeroed();
+    libc::CPU_SET(libc::sched_getcpu().max(0) as usize, &mut one);
+    libc::sched_setaffinity(0, size_of_val(&one), &raw const one);
     libc::atexit(at_exit);
-    Sim::start(model);
+    Sim::start(model, access());
     Ok(())
+}
+
+unsafe fn processors() -> libc::cpu_set_t {
+    let mut processors = mem::zeroed();
+    sched_getaffinity::real(0, size_of_val(&processors), &raw mut processors);
+    processors
+}
+
+/// Makes a `call` that starts a child process, which may use all processors.
+pub(super) unsafe fn on_all_processors(call: impl FnOnce() -> i32) -> i32 {
+    let (test, bound) = (libc::getpid(), processors());
+    libc::sched_setaffinity(0, size_of_val(&bound), PROCESSORS.get().unwrap_or(&bound));
+    let result = call();
+    if libc::getpid() == test {
+        libc::sched_setaffinity(0, size_of_val(&bound), &raw const bound);
+    }
+    result
 }
 
 pub(super) extern "C" fn at_exit() {
     if let Some(mut sim) = Sim::enter() {
+        sim.send_last_requests();
         reply(&mut sim.model);
     }
 }

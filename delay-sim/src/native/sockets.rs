@@ -1,4 +1,5 @@
-//! The calls that set up TCP and UDP sockets, led to the simulated kernel. No traffic leaves the test. Unix sockets are the real ones.
+//! The calls that set up TCP and UDP sockets, led to the simulated kernel. Unix sockets within the test are the real ones.
+//! Only `links.rs` lets traffic leave the test.
 
 use super::{
     address, answer, fail, frames,
@@ -6,6 +7,7 @@ use super::{
     turns::Sim,
 };
 use crate::{
+    access::Address,
     model::{
         kernel::{Answer, Endpoint, Object, Socket},
         races::Use,
@@ -28,6 +30,11 @@ const REFUSED: [(i32, i32, &str); 6] = [
     (libc::IPPROTO_IPV6, libc::MCAST_JOIN_GROUP, "MCAST_JOIN_GROUP"),
     (libc::SOL_SOCKET, libc::SO_ATTACH_FILTER, "SO_ATTACH_FILTER"),
 ];
+
+/// A port that is free on the machine right now, or 0.
+fn real_free_port() -> u16 {
+    std::net::TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).and_then(|it| it.local_addr()).map_or(0, |it| it.port())
+}
 
 impl Sim {
     /// The step before a call on a socket or a pipe.
@@ -76,12 +83,26 @@ impl Sim {
         Ok(Endpoint::destination(host.ok_or(libc::ENETUNREACH)?, address))
     }
 
-    unsafe fn connect(&mut self, fd: i32, socket: usize, to: *const sockaddr, site: Site) -> Result<(), i32> {
+    unsafe fn connect(
+        &mut self,
+        fd: i32,
+        socket: usize,
+        to: *const sockaddr,
+        size: u32,
+        site: Site,
+    ) -> Result<(), i32> {
         let (host, is_stream) = (self.model.kernel.sockets[socket].host, self.model.kernel.sockets[socket].is_stream());
         if !is_stream {
             let is_undone = to.as_ref().is_some_and(|to| i32::from(to.sa_family) == libc::AF_UNSPEC);
             let peer = if is_undone { None } else { Some(self.route(socket, to)?) };
             return self.model.kernel_now().associate(socket, peer);
+        }
+        if let Some(result) = self.connect_to_server(socket, to, size) {
+            return result;
+        }
+        if let Some(address) = address::read(to).filter(|address| self.model.hosts.route(host, address.ip()).is_none())
+        {
+            self.refuses(&Endpoint::destination(host, address).address.to_string());
         }
         let peer = self.route(socket, to)?;
         let outcomes = ["finds its connection refused", "gets no answer to its connect, as from a full backlog"];
@@ -93,9 +114,12 @@ impl Sim {
             (1, _) => Answer::Refusal,
             _ => Answer::Silence,
         };
+        let is_own_port = self.model.kernel.was_bound(peer.address.port());
         let result = self.model.kernel_now().connect(socket, peer, answer);
-        if answer == Answer::Usual && self.model.kernel.sockets[socket].error == libc::ECONNREFUSED {
-            self.model.learn(Fact::Unreachable, &peer.address.to_string());
+        let (kernel, port) = (&self.model.kernel, peer.address.port());
+        let may_be_outside = peer.address.ip().is_loopback() && port != 0 && !is_own_port;
+        if may_be_outside && answer == Answer::Usual && kernel.sockets[socket].error == libc::ECONNREFUSED {
+            self.refuses(&peer.address.to_string());
         }
         self.deliver();
         if result == Err(libc::EINPROGRESS) && is_blocking(fd, 0) && self.await_events(fd, libc::POLLOUT) {
@@ -128,18 +152,10 @@ impl Sim {
     }
 
     unsafe fn connect_to_real(&mut self, fd: i32, to: *const sockaddr, size: u32) -> i32 {
-        let result = self.retry(fd, libc::POLLOUT, 0, |_| at_once(fd, || connect::real(fd, to, size) as isize));
-        let mut peer = libc::ucred { pid: 0, uid: 0, gid: 0 };
-        getsockopt::real(
-            fd,
-            libc::SOL_SOCKET,
-            libc::SO_PEERCRED,
-            (&raw mut peer).cast(),
-            &mut (size_of_val(&peer) as u32),
-        );
-        if ![0, libc::getpid()].contains(&peer.pid) {
-            self.end(Fact::Unsupported, "it talks to another process over a Unix socket (`connect`)");
+        if let Some(name) = address::read_unix(to, size).filter(|name| !self.is_own_socket(name)) {
+            return answer(self.connect_to_unix_server(fd, &name, to, size).map(|()| 0));
         }
+        let result = self.retry(fd, libc::POLLOUT, 0, |_| at_once(fd, || connect::real(fd, to, size) as isize));
         self.delivered(answer(result.map(|_| 0)))
     }
 
@@ -153,7 +169,13 @@ impl Sim {
             self.model.learn(Fact::Unreachable, &address.to_string());
             return Err(libc::EADDRNOTAVAIL);
         }
-        self.model.kernel_now().bind(socket, address)
+        if address.port() != 0 {
+            self.binds(&Address::Tcp(address));
+            return self.model.kernel_now().bind(socket, address);
+        }
+        self.model.kernel.seekers.push(socket);
+        let port = if self.outside.access.has_real_ports { real_free_port() } else { 0 };
+        self.model.kernel_now().bind(socket, (address.ip(), port).into())
     }
 }
 
@@ -177,7 +199,11 @@ wrap! {
 
     fn bind(sim, fd: i32, to: *const sockaddr, size: u32) -> i32 {
         sim.before_socket_use();
-        let Some(socket) = sim.addressed(fd, to) else { return bind::real(fd, to, size) };
+        let Some(socket) = sim.addressed(fd, to) else {
+            let result = bind::real(fd, to, size);
+            if let Some(name) = address::read_unix(to, size).filter(|_| result == 0) { sim.binds_unix(&name); }
+            return result;
+        };
         answer(sim.bind(socket, to).map(|()| 0))
     }
 
@@ -193,7 +219,7 @@ wrap! {
     fn connect(sim, fd: i32, to: *const sockaddr, size: u32) -> i32 {
         let site = sim.before_socket_use();
         let Some(socket) = sim.addressed(fd, to) else { return sim.connect_to_real(fd, to, size) };
-        answer(sim.connect(fd, socket, to, site).map(|()| 0))
+        answer(sim.connect(fd, socket, to, size, site).map(|()| 0))
     }
 
     fn accept(sim, fd: i32, from: *mut sockaddr, size: *mut u32) -> i32 {
@@ -215,12 +241,14 @@ wrap! {
 
     fn getsockname(sim, fd: i32, to: *mut sockaddr, size: *mut u32) -> i32 {
         let Some(socket) = sim.model.kernel.socket(fd) else { return getsockname::real(fd, to, size) };
+        if let Some(real) = sim.unix_link(socket) { return getsockname::real(real, to, size); }
         let socket = &sim.model.kernel.sockets[socket];
         address::write(socket.shown(socket.local), to, size)
     }
 
     fn getpeername(sim, fd: i32, to: *mut sockaddr, size: *mut u32) -> i32 {
         let Some(socket) = sim.model.kernel.socket(fd) else { return getpeername::real(fd, to, size) };
+        if let Some(real) = sim.unix_link(socket) { return getpeername::real(real, to, size); }
         let socket = &sim.model.kernel_now().sockets[socket];
         answer(socket.connected_peer().map(|peer| address::write(socket.shown(peer.address), to, size)).ok_or(libc::ENOTCONN))
     }

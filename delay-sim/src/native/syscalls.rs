@@ -1,10 +1,7 @@
 //! Calls by number, signals, and the calls that are not simulated.
 
 use super::{descriptors, fail, io, readiness, repeatable, sockets, threads};
-use crate::wire::Fact;
-use libc::{c_char, c_long, c_void};
-
-const STARTS_PROCESS: &str = "it starts another process";
+use libc::{c_long, c_void};
 
 /// The function that stands for a system call with the same arguments and an `int` or `long` as its result.
 fn namesake(number: c_long) -> Option<(*const (), bool)> {
@@ -52,7 +49,10 @@ wrap! {
         let result = match process == libc::getpid() {
             true if sim.model.is_legacy() => libc::raise(signal),
             true => sim.outside(|| libc::raise(signal)),
-            false => libc::kill(process, signal),
+            false => {
+                if sim.outside.has_started_child { sim.before_child_use(); }
+                libc::kill(process, signal)
+            }
         };
         sim.delivered(result)
     }
@@ -77,23 +77,5 @@ wrap! {
 
     fn timer_create(sim, clock: i32, event: *mut c_void, timer: *mut c_void) -> i32 {
         sim.refuse("`timer_create`")
-    }
-
-    fn fork(sim) -> i32 {
-        sim.end(Fact::Unsupported, &format!("{STARTS_PROCESS} (`fork`)"))
-    }
-
-    fn posix_spawn(
-        sim, id: *mut i32, path: *const c_char, actions: *const libc::posix_spawn_file_actions_t,
-        attributes: *const libc::posix_spawnattr_t, arguments: *const *mut c_char, variables: *const *mut c_char,
-    ) -> i32 {
-        sim.end(Fact::Unsupported, &format!("{STARTS_PROCESS} (`posix_spawn`)"))
-    }
-
-    fn posix_spawnp(
-        sim, id: *mut i32, path: *const c_char, actions: *const libc::posix_spawn_file_actions_t,
-        attributes: *const libc::posix_spawnattr_t, arguments: *const *mut c_char, variables: *const *mut c_char,
-    ) -> i32 {
-        sim.end(Fact::Unsupported, &format!("{STARTS_PROCESS} (`posix_spawnp`)"))
     }
 }

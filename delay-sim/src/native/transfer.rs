@@ -1,13 +1,15 @@
 //! Sending and receiving on sockets, with what the search may do to it: short reads and writes, losses, resets, partitions.
 
-use super::{address, ancillary, answer, checked, descriptors::ioctl, io, readiness::is_blocking, turns::Sim};
+use super::{
+    address, ancillary, answer, checked, descriptors::ioctl, fail, frames, io, readiness::is_blocking, turns::Sim,
+};
 use crate::{
     model::kernel::{IN, OUT},
     wire::{Fact, Fault, Site, Switch},
 };
 use libc::{iovec, msghdr};
 
-unsafe fn is_stream(fd: i32) -> bool {
+pub(super) unsafe fn is_stream(fd: i32) -> bool {
     let mut kind = 0_i32;
     libc::getsockopt(fd, libc::SOL_SOCKET, libc::SO_TYPE, (&raw mut kind).cast(), &mut 4);
     kind == libc::SOCK_STREAM
@@ -147,6 +149,11 @@ impl Sim {
                 answer(self.send_bytes(fd, socket, &io::gather(&asked), flags, site))
             }
             Some(socket) => answer(self.send_datagram(socket, &asked, site)),
+            None if address::read_unix(message.msg_name.cast(), message.msg_namelen)
+                .is_some_and(|name| !self.is_own_socket(&name)) =>
+            {
+                fail(libc::ECONNREFUSED)
+            }
             None => answer(self.write_all(fd, flags, io::length(&asked), |_, sent| {
                 if sent == 0 {
                     return checked(libc::sendmsg(fd, &raw const asked, flags | libc::MSG_DONTWAIT));
@@ -167,13 +174,18 @@ impl Sim {
         site: Site,
     ) -> Result<isize, i32> {
         let (me, mut release) = (&self.model.kernel.sockets[socket], 0);
-        if let (host, Some(peer)) = (me.host, me.connected_peer()) {
+        let (host, peer, connection) = (me.host, me.connected_peer(), self.model.requests.connection_of(socket));
+        if let Some(peer) = peer.filter(|_| connection.is_none()) {
             if self.model.choose_fault(Fault::Drop, site, &["finds its connection reset"]) > 0 {
                 self.model.kernel_now().reset(socket);
             }
             release = self.model.partition(host, peer.host, site).unwrap_or(0);
         }
         self.write_all(fd, flags, bytes.len(), |sim, sent| {
+            // A long write blocks, and goes on as a new request.
+            if let Some(connection) = connection.filter(|_| peer.is_some() && !bytes.is_empty()) {
+                release = sim.model.before_request(connection, site, frames::stack_hash().unwrap_or(0));
+            }
             sim.model.kernel_now().send_bytes(socket, &bytes[sent..], release)
         })
     }

@@ -6,8 +6,18 @@
 //! The workers are threads of the simulator's own. But if a runtime has hooks for the start or end of its threads, tokio lends
 //! the simulator those threads, and drives its I/O on others.
 
-use super::{errno, files::Files, frames, repeatable, server, set_errno, syscalls::syscall, watch};
+use super::{
+    errno,
+    files::Files,
+    frames,
+    outside::Outside,
+    repeatable::{self, FreshEpochs},
+    server, set_errno,
+    syscalls::syscall,
+    watch,
+};
 use crate::{
+    access::Access,
     model::{Model, Wait},
     wire::{Explorer, Fact, Kind, Site},
 };
@@ -70,6 +80,8 @@ pub(super) struct State {
     /// The hosts of the sockets that are the real kernel's, by descriptor.
     pub(super) owners: BTreeMap<i32, usize>,
     pub(super) files: Files,
+    pub(super) outside: Outside,
+    pub(super) fresh_epochs: Option<FreshEpochs>,
     /// How far the output may grow for the message of the last panic.
     pub(super) printable: usize,
     /// The threads of the processes that have one.
@@ -89,6 +101,7 @@ pub(super) struct Sim {
     gate: &'static Gate,
     /// `None` while others run.
     state: Option<MutexGuard<'static, State>>,
+    is_forked: bool,
 }
 
 fn lock() -> Option<MutexGuard<'static, State>> {
@@ -97,7 +110,7 @@ fn lock() -> Option<MutexGuard<'static, State>> {
 
 impl Sim {
     /// Makes this thread the first of a simulation.
-    pub(super) fn start(model: Model) {
+    pub(super) fn start(model: Model, access: Access) {
         let gate = Gate::new();
         let (owners, files, printable, pthreads, stacks, idle_workers, lenders, running_onces) = Default::default();
         let gates = [(0, gate)].into();
@@ -106,6 +119,8 @@ impl Sim {
                 model,
                 owners,
                 files,
+                fresh_epochs: (!access.open.is_empty()).then(FreshEpochs::new),
+                outside: Outside::new(access),
                 printable,
                 gates,
                 pthreads,
@@ -121,7 +136,12 @@ impl Sim {
     }
 
     pub(super) fn enter() -> Option<Self> {
-        GATE.take().map(|gate| Self { gate, state: lock() })
+        GATE.take().map(|gate| Self { gate, state: lock(), is_forked: false })
+    }
+
+    /// This is the child of a `fork`, in which all calls go to libc.
+    pub(super) fn leave_for_good(&mut self) {
+        self.is_forked = true;
     }
 
     /// Calls a wrapper as the program would.
@@ -139,7 +159,7 @@ impl Sim {
         gate.pass();
         frames::find_stack();
         watch::spare_a_stack();
-        Self { gate, state: lock() }
+        Self { gate, state: lock(), is_forked: false }
     }
 
     /// Other processes may run before the operation that the caller is about to do.
@@ -149,6 +169,9 @@ impl Sim {
         }
         if site.is_some_and(|site| site.caller != 0) && self.model.spins_without_budget() {
             self.end(Fact::IsImpatient, "");
+        }
+        if self.model.is_service_overdue() {
+            self.serve_beside_busy_tasks();
         }
         if self.model.idles() {
             server::tell(Fact::Idles, "");
@@ -258,10 +281,13 @@ impl Sim {
             if self.model.has_kernel_news() {
                 self.deliver();
             }
+            if self.model.is_time_to_serve() && self.serve() {
+                continue;
+            }
             if let Some(process) = self.model.next() {
                 return process;
             }
-            if !self.deliver() && !self.model.idle() {
+            if !self.deliver() && !self.await_outside() && !self.model.idle() {
                 self.end(Fact::Deadlock, "");
             }
         }
@@ -344,7 +370,7 @@ fn work(mut sim: Sim) {
 impl Drop for Sim {
     fn drop(&mut self) {
         self.state = None;
-        GATE.set(Some(self.gate));
+        GATE.set((!self.is_forked).then_some(self.gate));
     }
 }
 

@@ -10,7 +10,10 @@ use super::{
 use crate::{attach_args::AttachArgs, exit_code::Code};
 use delay_driver::execution::Execution;
 use delay_formats::{protocol::ReplayOutcome, trace::notes::Note};
-use delay_sim::wire::{Kind, Limits, REQUEST_ENV, Schedule};
+use delay_sim::{
+    access::ACCESS_ENV,
+    wire::{Kind, Limits, REQUEST_ENV, Schedule},
+};
 use std::{
     collections::BTreeMap,
     io::{self, Write as _},
@@ -61,6 +64,8 @@ impl Session<'_> {
         let (temporary, limits) =
             (tempfile::tempdir()?, Limits { stop, ..self.driver.budget.limits(self.driver.time_left()) });
         let mut command = server::simulated(self.job, debugger, temporary.path());
+        command.env(ACCESS_ENV, &self.driver.runner.gateway.file);
+        self.driver.runner.gateway.reset()?;
         if stop > 0 {
             eprintln!(
                 "the test will stop with SIGTRAP before step {stop}; `backtrace` shows your code below the simulator's"

@@ -13,7 +13,7 @@ use delay_driver::{
     risk::Risk,
 };
 use delay_formats::protocol::{self, Event, Verdict, quoted, suggested};
-use delay_sim::wire::Schedule;
+use delay_sim::wire::{Fact, Schedule};
 use std::io;
 
 const REPORT_LINES: usize = 40;
@@ -52,7 +52,13 @@ impl Session<'_> {
         for event in events.iter().flat_map(|events| events.iter()) {
             lines.push(format!("  step {}: {} at {}", event.step, event.process, self.names()?.place(event.site)));
         }
-        lines.push("  does the test read files that it changes, or its process id?".to_owned());
+        let has_server = self.driver.runner.gateway.used().next().is_some();
+        let source = if has_server {
+            "depend on its server's timing or earlier data"
+        } else {
+            "read files that it changes, or its process id"
+        };
+        lines.push(format!("  does the test {source}?"));
         Ok(lines.join("\n"))
     }
 
@@ -65,7 +71,9 @@ impl Session<'_> {
         let story = Story::of(self.names()?, &found.execution, &self.driver.expected_panics());
         let path = self.save(&found.schedule, &story, suffix)?;
         let shown = quoted(&self.job.shown(&path));
-        let [replay, pin] = ["replay", "pin"].map(|verb| suggested(&format!("{verb} {shown}")));
+        let flags = self.job.server_flags.iter().map(|address| format!(" --server {}", quoted(&address.to_string())));
+        let flags = flags.filter(|_| found.execution.has(Fact::UsesServer)).collect::<Vec<_>>().concat();
+        let [replay, pin] = ["replay", "pin"].map(|verb| suggested(&format!("{verb} {shown}{flags}")));
         let mut parts = vec![story.report(&found.schedule, REPORT_LINES)];
         parts.extend(found.risks.iter().map(|risk| format!("risk `{risk}`: {}", risk.assumption())));
         parts.extend(

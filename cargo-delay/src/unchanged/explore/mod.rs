@@ -5,10 +5,12 @@
 mod attach;
 mod budget;
 mod finding;
+mod gateway;
 mod names;
 mod repair;
 mod server;
 mod session;
+mod statements;
 mod story;
 mod traces;
 mod triage;
@@ -57,11 +59,16 @@ fn serve(job: &Job, emitter: &Emitter) -> io::Result<(Ended, Progress)> {
     if matches!(command, Command::Replay { .. } | Command::Follow { .. }) {
         terms.error_if_open = Some(ErrorKind::Invalid);
     }
+    session.driver.runner.terms = Some(terms);
     emitter.send(Event::Terms(terms));
     let ended = match command {
         Command::Replay { trace } => session.replay(trace.as_ref()),
         Command::Follow { trace, to } => session.follow(trace.as_ref(), to.as_ref()),
         Command::Test | Command::Reach | Command::Check { .. } => session.test(),
     };
-    Ok((ended?, session.driver.runner.progress))
+    let ended = match ended {
+        Err(error) if error.kind() == io::ErrorKind::Interrupted => session.inconclusive(&error.to_string()),
+        ended => ended?,
+    };
+    Ok((ended, session.driver.runner.progress))
 }

@@ -1,5 +1,6 @@
 //! Has the test binary run one schedule after another.
 
+use super::{gateway::Gateway, statements};
 use crate::{
     family::Family,
     job::{JOB_ENV, Job},
@@ -11,9 +12,12 @@ use delay_driver::{
 };
 use delay_formats::{
     memory::KILLED,
-    protocol::{EVENTS_ENV, Emitter, Event, Progress, REQUEST_ENV},
+    protocol::{EVENTS_ENV, Emitter, Event, Progress, REQUEST_ENV, Terms},
 };
-use delay_sim::wire::{Limits, MAP_ENV, OUTPUT_ENV, Reply, Schedule};
+use delay_sim::{
+    access::ACCESS_ENV,
+    wire::{Limits, MAP_ENV, OUTPUT_ENV, Reply, Schedule},
+};
 use std::{
     fs::{self, File},
     io::{self, BufRead as _, BufReader, Read as _, Write as _},
@@ -39,11 +43,14 @@ pub(super) struct Server<'a> {
     /// The test's `TMPDIR`, emptied before each execution.
     temporary: TempDir,
     runner: Option<String>,
+    pub(super) gateway: Gateway<'a>,
     emitter: &'a Emitter,
     started: Instant,
     pub(super) progress: Progress,
     /// The file of the request, which the command removes to ask for an early end.
     pub(super) request: Option<PathBuf>,
+    /// Sent again while the test waits for a server, which moves its deadline.
+    pub(super) terms: Option<Terms>,
 }
 
 /// How the test ends outside the simulator.
@@ -80,10 +87,12 @@ pub(super) fn simulated(job: &Job, through: &[String], temporary: &Path) -> Comm
 }
 
 impl<'a> Server<'a> {
-    pub(super) fn start(job: &Job, emitter: &'a Emitter, scratch: &Path) -> io::Result<Self> {
+    pub(super) fn start(job: &'a Job, emitter: &'a Emitter, scratch: &Path) -> io::Result<Self> {
         let temporary = tempfile::Builder::new().prefix("").tempdir_in(scratch)?;
         let (output, mut command) =
             (temporary.path().with_extension("output"), simulated(job, &job.runner, temporary.path()));
+        let gateway = Gateway::new(job, output.with_extension("access"))?;
+        command.env(ACCESS_ENV, &gateway.file);
         let mut child = command.env(OUTPUT_ENV, &output).stdin(Stdio::piped()).stdout(Stdio::piped()).spawn()?;
         let (requests, replies) = child.stdin.take().zip(child.stdout.take()).expect("both are piped");
         Ok(Self {
@@ -93,10 +102,12 @@ impl<'a> Server<'a> {
             output,
             temporary,
             runner: job.runner.first().cloned(),
+            gateway,
             emitter,
             started: Instant::now(),
             progress: Progress::default(),
             request: None,
+            terms: None,
         })
     }
 
@@ -106,6 +117,7 @@ impl<'a> Server<'a> {
             let _ = fs::remove_dir_all(&self.temporary);
             fs::create_dir_all(&self.temporary)?;
         }
+        self.gateway.reset()?;
         let output = limits.is_narrated.then(|| self.new_output()).transpose()?;
         // If it has ended, the missing answer says more.
         let _ = self.requests.write_all(schedule.request(limits).as_bytes());
@@ -120,6 +132,7 @@ impl<'a> Server<'a> {
                 Some(Reply::Totals(totals)) => execution.totals = totals,
                 Some(Reply::Exit(status)) => {
                     execution.status = status;
+                    statements::decode(&mut execution.events);
                     output.map(|file| file.take(OUTPUT_BYTES_MAX).read_to_end(&mut execution.output)).transpose()?;
                     return Ok(execution);
                 }
@@ -135,6 +148,18 @@ impl<'a> Server<'a> {
         )))
     }
 
+    /// Returns whether the gateway has given `execution` something that it lacked, so that its schedule has to run again.
+    fn grant(&mut self, execution: &Execution) -> io::Result<bool> {
+        let Self { gateway, emitter, request, terms, .. } = self;
+        gateway.grant(execution, || {
+            if is_withdrawn(request.as_deref()) {
+                return Err(io::Error::new(io::ErrorKind::Interrupted, "not explored: another test had its server"));
+            }
+            terms.inspect(|terms| emitter.send(Event::Terms(*terms)));
+            Ok(())
+        })
+    }
+
     fn new_output(&self) -> io::Result<File> {
         // Truncating would make ext4 write the old contents out.
         let _ = fs::remove_file(&self.output);
@@ -144,7 +169,10 @@ impl<'a> Server<'a> {
 
 impl Runner for Server<'_> {
     fn run(&mut self, schedule: &Schedule, limits: Limits) -> io::Result<Execution> {
-        let execution = self.execute(schedule, limits)?;
+        let mut execution = self.execute(schedule, limits)?;
+        while self.grant(&execution)? {
+            execution = self.execute(schedule, limits)?;
+        }
         let (elapsed_ms, progress) = (self.elapsed().as_millis() as u64, &mut self.progress);
         progress.executions += 1;
         progress.steps += u64::from(execution.totals.steps);
@@ -157,12 +185,16 @@ impl Runner for Server<'_> {
     }
 
     fn elapsed(&self) -> Duration {
-        self.started.elapsed()
+        self.started.elapsed().saturating_sub(self.gateway.waited)
     }
 
     fn is_interrupted(&self) -> bool {
-        self.request.as_ref().is_some_and(|request| !request.exists())
+        is_withdrawn(self.request.as_deref())
     }
+}
+
+fn is_withdrawn(request: Option<&Path>) -> bool {
+    request.is_some_and(|request| !request.exists())
 }
 
 impl Drop for Server<'_> {

@@ -38,7 +38,15 @@ impl Session<'_> {
         Ok(None)
     }
 
+    /// The result of a test that was refused a connection. A plain run would reach that address, so there is none.
+    fn refused(&self) -> Option<Ended> {
+        self.driver.outside.refusal.as_ref().map(|why| self.inconclusive(&format!("not explored: {why}")))
+    }
+
     pub(super) fn triage(&mut self, default: &Schedule, first: &Execution) -> io::Result<Ended> {
+        if let Some(ended) = self.refused() {
+            return Ok(ended);
+        }
         let shorter = self.stuck_sooner(default, first)?;
         let first = shorter.as_deref().unwrap_or(first);
         let is_finding = first.failure().is_some();
@@ -56,6 +64,10 @@ impl Session<'_> {
             _ if first.has(Fact::HasNodes) => return self.minimise_and_fail(default, first, "no schedule passes"),
             _ => {}
         }
+        if let Some(ended) = self.refused() {
+            return Ok(ended);
+        }
+        self.driver.runner.gateway.reset()?;
         let patience = self.driver.budget.execution_time(self.driver.time_left());
         let patience = match first.failure() {
             Some(Failure::Deadlock) => patience.min(HANGS_AFTER),

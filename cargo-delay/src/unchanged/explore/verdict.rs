@@ -3,12 +3,13 @@
 use super::session::{Ended, Session};
 use crate::unchanged::settings_file::FILE;
 use delay_driver::{
+    execution::Execution,
     phases,
     statement::Statement,
     survey::{Stop, Survey},
 };
 use delay_formats::protocol::{Event, Verdict};
-use delay_sim::wire::Settings;
+use delay_sim::wire::{Fact, Settings};
 use std::{io, time::UNIX_EPOCH};
 
 /// The Unix time at which the simulated clock starts: the next full hour. A certificate that was issued before the run is then
@@ -26,6 +27,10 @@ impl Session<'_> {
             Ok(survey) => survey,
             Err(stop) => return self.stopped(stop),
         };
+        // While the test has waited for its server, the others have used up some of the run's time.
+        if let Some(turn) = self.job.turn.filter(|_| self.driver.runner.gateway.used().next().is_some()) {
+            self.driver.budget.run_share = turn.share();
+        }
         if let Some(ended) = self.replay_pins()? {
             return Ok(ended);
         }
@@ -43,15 +48,30 @@ impl Session<'_> {
         match stop {
             Stop::Failed(finding) => self.fail(&finding),
             Stop::NotRepeatable(divergence) => self.not_repeatable(&divergence),
-            Stop::DefaultFailsLater => Ok(self.inconclusive(
-                "not explored: it passes at first and fails when run again; does it leave files behind?",
-            )),
+            Stop::DefaultFailsLater(execution) => {
+                let cause = self.cause_of_later_failure(&execution);
+                Ok(self.inconclusive(&format!("not explored: it passes at first and fails when run again; {cause}")))
+            }
             Stop::DefaultDoesNotPass(schedule, execution) => self.triage(&schedule, &execution),
             Stop::Postponed => {
                 self.emitter.send(Event::Postponed);
                 Ok(self.inconclusive("not explored: the time of the run is too short (see --run-budget)"))
             }
             Stop::Error(error) => Err(error),
+        }
+    }
+
+    fn cause_of_later_failure(&self, failure: &Execution) -> String {
+        let hangs_up = |execution: &Execution| execution.has(Fact::ServerHangsUp);
+        match self.driver.runner.gateway.used().next() {
+            None => "does it leave files behind?".to_owned(),
+            Some(_) if hangs_up(failure) && !self.driver.passing.as_deref().is_some_and(hangs_up) => {
+                "its server now closes connections. Is it shutting down?".to_owned()
+            }
+            Some(server) => format!(
+                "does it leave data in {}? Clean up first, use random names, or give the server a `reset` command in {FILE}",
+                server.address
+            ),
         }
     }
 
@@ -65,6 +85,10 @@ impl Session<'_> {
         statement
             .lines
             .extend(policy.accepted.iter().map(|risk| format!("`{risk}` was not looked for: {FILE} accepts it")));
+        if let Some(why) = &self.driver.outside.refusal {
+            statement.doubts.retain(|doubt| !doubt.ends_with(why));
+            statement.doubts.insert(0, format!("under some schedules {why}"));
+        }
         if policy.expects_failure && survey.risks.is_empty() {
             statement
                 .doubts

@@ -110,6 +110,10 @@ pub(crate) struct Kernel {
     /// The bound sockets by host, whether it is TCP, and port.
     ports: BTreeMap<(usize, bool, u16), Vec<usize>>,
     ports_given: u16,
+    /// Every port that a socket has had.
+    ports_used: BTreeSet<u16>,
+    /// The sockets for which the program has asked for any free port.
+    pub(crate) seekers: Vec<usize>,
     agenda: BTreeSet<(u64, Due)>,
     now: u64,
 }

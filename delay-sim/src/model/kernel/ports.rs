@@ -91,7 +91,21 @@ impl Kernel {
             return Err(libc::EADDRINUSE);
         }
         self.enter_port(socket);
+        self.ports_used.insert(port);
         Ok(())
+    }
+
+    pub(crate) fn was_bound(&self, port: u16) -> bool {
+        self.ports_used.contains(&port)
+    }
+
+    /// Whether the program has bound a free port and closed it again, which is how tests find a port for another process.
+    pub(crate) fn has_released_a_free_port(&self) -> bool {
+        self.seekers.iter().any(|socket| self.references.get(&super::Object::Socket(*socket)) == Some(&0))
+    }
+
+    pub(crate) fn has_listener(&self, at: Endpoint) -> bool {
+        at.address.ip().is_loopback() && self.receiver(true, at, at).is_some()
     }
 
     pub(super) fn enter_port(&mut self, socket: usize) {

@@ -71,6 +71,10 @@ impl Socket {
         self.is(State::Listening)
     }
 
+    pub(crate) fn is_fresh(&self) -> bool {
+        self.is(State::Fresh)
+    }
+
     pub(crate) fn connected_peer(&self) -> Option<Endpoint> {
         self.peer.filter(|_| !self.is_stream() || self.is(State::Connected))
     }
@@ -158,6 +162,29 @@ impl Kernel {
             }
             _ => Err(libc::EISCONN),
         }
+    }
+
+    /// Connects a fresh socket at once to a new one that has no descriptor, and returns that one.
+    pub(crate) fn connect_to_relay(&mut self, socket: usize, to: Endpoint) -> Result<usize, i32> {
+        self.autobind(socket)?;
+        let from = self.sockets[socket].source(to);
+        let connected = |other| Stream { state: State::Connected, other, ..Stream::default() };
+        let blank = Socket::new(to.host, to.address.ip(), true);
+        let relay = self.add_socket(Socket { peer: Some(from), stream: Some(connected(socket)), ..blank });
+        let me = &mut self.sockets[socket];
+        (me.local, me.peer, me.stream) = (from.address, Some(to), Some(connected(relay)));
+        self.wake(Object::Socket(socket), ANY);
+        Ok(relay)
+    }
+
+    /// Whether the other end of the connection sends no more.
+    pub(crate) fn has_heard_the_end(&self, socket: usize) -> bool {
+        self.sockets[socket].is_read_shut
+    }
+
+    /// Whether the socket is closed, or its connection has ended in both directions.
+    pub(crate) fn is_closed(&self, socket: usize) -> bool {
+        self.sockets[socket].stream.as_ref().is_some_and(|stream| stream.is_orphan || stream.state == State::Done)
     }
 
     /// Sends the request for a connection, which has had no answer `tries` times.
@@ -324,7 +351,7 @@ impl Kernel {
     }
 
     /// Its last descriptor is closed.
-    pub(super) fn hang_up(&mut self, socket: usize) {
+    pub(crate) fn hang_up(&mut self, socket: usize) {
         let linger = [0, 1].map(|nth| self.sockets[socket].option(libc::SOL_SOCKET, libc::SO_LINGER, nth));
         let stream = self.stream(socket);
         let has_unread = !mem::take(&mut stream.inbox).is_empty();

@@ -1,0 +1,109 @@
+//! A real server that unchanged tests may reach, as `--server` and the settings file name it.
+
+use serde::{Deserialize, Serialize};
+use std::{
+    fmt,
+    net::{IpAddr, SocketAddr},
+    path::Path,
+    str::FromStr,
+};
+
+/// An entry of `[[servers]]`.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct NamedServer {
+    pub(crate) address: ServerAddress,
+    /// A shell command that runs before each schedule.
+    pub(crate) reset: Option<String>,
+    /// Several tests may use the server at once.
+    #[serde(default)]
+    pub(crate) parallel: bool,
+}
+
+/// Where a server listens.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(try_from = "String", into = "String")]
+pub(crate) enum ServerAddress {
+    /// A host name or an IP address. Without a port, all ports are allowed.
+    Tcp(String, Option<u16>),
+    /// A path, or an abstract name after `@`.
+    Unix(String),
+}
+
+impl ServerAddress {
+    /// The same address, with a relative path taken from `directory`.
+    pub(crate) fn from_directory(self, directory: &Path) -> Self {
+        match self {
+            Self::Unix(path) if !path.starts_with('@') => Self::Unix(directory.join(path).display().to_string()),
+            other => other,
+        }
+    }
+}
+
+impl FromStr for ServerAddress {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Self, String> {
+        let expected = || "expected HOST:PORT, HOST, or the path of a Unix socket".to_owned();
+        if text.contains("://") || text.contains(char::is_control) {
+            return Err(expected());
+        }
+        if text.contains('/') || text.starts_with('@') {
+            return Ok(Self::Unix(text.to_owned()));
+        }
+        let (host, port) = match (text.parse::<SocketAddr>(), text.parse::<IpAddr>(), text.split_once(':')) {
+            (Ok(address), ..) => (address.ip().to_string(), Some(address.port())),
+            (_, Ok(ip), _) => (ip.to_string(), None),
+            (.., Some((host, port))) => (host.to_ascii_lowercase(), Some(port.parse().map_err(|_| expected())?)),
+            (.., None) => (text.to_ascii_lowercase(), None),
+        };
+        // The resolver would take a number alone for an IP address.
+        let is_name =
+            host.contains(char::is_alphabetic) && host.chars().all(|it| it.is_alphanumeric() || "-._".contains(it));
+        let is_valid = port != Some(0) && (is_name || host.parse::<IpAddr>().is_ok());
+        is_valid.then_some(Self::Tcp(host, port)).ok_or_else(expected)
+    }
+}
+
+impl fmt::Display for ServerAddress {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Tcp(host, Some(port)) if host.contains(':') => write!(f, "[{host}]:{port}"),
+            Self::Tcp(host, Some(port)) => write!(f, "{host}:{port}"),
+            Self::Tcp(name, None) | Self::Unix(name) => f.write_str(name),
+        }
+    }
+}
+
+impl TryFrom<String> for ServerAddress {
+    type Error = String;
+
+    fn try_from(text: String) -> Result<Self, String> {
+        text.parse()
+    }
+}
+
+impl From<ServerAddress> for String {
+    fn from(address: ServerAddress) -> Self {
+        address.to_string()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_kind_of_address_keeps_its_text() {
+        for text in ["127.0.0.1:5432", "[::1]:6379", "::1", "db", "db.example.com:5432", "/run/redis.sock", "@bus"] {
+            assert_eq!(text.parse::<ServerAddress>().unwrap().to_string(), text);
+        }
+    }
+
+    #[test]
+    fn urls_and_ports_alone_are_refused() {
+        for text in ["", "5432", ":5432", "db:", "db:0", "db:70000", "postgres://db:5432/shop", "user@db:5432", "a b"] {
+            assert!(text.parse::<ServerAddress>().is_err(), "{text}");
+        }
+    }
+}

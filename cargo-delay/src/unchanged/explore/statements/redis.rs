@@ -1,0 +1,24 @@
+//! The commands that a client sends to Redis: arrays of strings, each after its length.
+
+use super::Malformed;
+
+/// The number in a line such as `$3`, and the bytes after that line.
+fn header(bytes: &[u8], mark: char) -> Result<Option<(usize, &[u8])>, Malformed> {
+    let Some(end) = bytes.windows(2).position(|pair| pair == b"\r\n") else { return Ok(None) };
+    let number = str::from_utf8(&bytes[..end]).ok().and_then(|line| line.strip_prefix(mark)?.parse::<u32>().ok());
+    Ok(Some((number.ok_or(Malformed)? as usize, &bytes[end + 2..])))
+}
+
+/// The length of the first command in `bytes` and its name, or `None` if the command is incomplete.
+pub(super) fn read(bytes: &[u8]) -> Result<Option<(usize, Option<String>)>, Malformed> {
+    let Some((count, mut rest)) = header(bytes, '*')? else { return Ok(None) };
+    let mut name = None;
+    for _ in 0..count {
+        let Some((length, string)) = header(rest, '$')? else { return Ok(None) };
+        let Some(after) = string.get(length + 2..) else { return Ok(None) };
+        name.get_or_insert(&string[..length]);
+        rest = after;
+    }
+    let name = name.filter(|name| name.iter().all(|byte| byte.is_ascii_alphabetic() || b"._".contains(byte)));
+    Ok(Some((bytes.len() - rest.len(), Some(String::from_utf8_lossy(name.ok_or(Malformed)?).to_uppercase()))))
+}

@@ -1,0 +1,354 @@
+//! Connections to real servers, and the order in which the servers get their requests.
+//!
+//! The program's socket is a simulated one, whose other end is a *relay* that belongs to the simulator. A *request* is whatever the
+//! program writes to one connection until all its tasks wait. Requests then go to their servers one at a time, in the order in
+//! which they began, and the tasks run after each answer. Nothing here knows a protocol.
+//!
+//! The schedule may hold back a request or its answer until the others wait, as a slow network would. That stops no thread, so it
+//! also reorders the tasks of `current_thread` and the futures of a `join!`. Such a deviation is offered only if something else
+//! could have run in the meantime.
+
+use super::{Model, Wait, kernel::Endpoint, lateness::Late, log::Offer, senders::Sender, table::Table};
+use crate::wire::{Fact, Fault, Kind, LATENESS, MILLISECOND, Site, Switch, delay, mix, mix_bytes};
+use std::{collections::VecDeque, fmt::Write as _};
+
+/// A busy program keeps a request waiting for about this many steps.
+const SERVICE_PERIOD_STEPS: u32 = 20_000;
+
+/// A hold ends after this many other requests or steps, because the others may be polling for its effect.
+const HOLD_REQUESTS_MAX: u32 = 100;
+const HOLD_STEPS_MAX: u32 = 200_000;
+
+/// The first requests from one line each have a place of their own, and all later ones share the next.
+const PLACES_PER_LINE: u32 = 4;
+
+/// In the steps of a test, about the time of a request and of a new connection.
+const WORK_PER_REQUEST: u64 = 1_000;
+const WORK_PER_CONNECTION: u64 = 5_000;
+
+/// What the schedule can do to a request.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Mishap {
+    SlowRequest,
+    SlowAnswer,
+    LostRequest,
+    LostAnswer,
+}
+
+impl Mishap {
+    fn text(self) -> &'static str {
+        match self {
+            Self::SlowRequest => "has its next request delayed until the others wait",
+            Self::SlowAnswer => "has its next answer delayed until the others wait",
+            Self::LostRequest => "loses its connection before the server gets the next request",
+            Self::LostAnswer => "loses its connection after the server has executed the next request",
+        }
+    }
+}
+
+struct Request {
+    connection: usize,
+    senders: Vec<Sender>,
+    /// The steps of the choices that are not offered yet.
+    choices: Vec<(Mishap, u32)>,
+    /// The virtual time at which a late request reaches the relay.
+    arrives: u64,
+}
+
+struct Hold {
+    connection: usize,
+    mishap: Mishap,
+    step: u32,
+    served: u32,
+}
+
+#[expect(clippy::struct_excessive_bools, reason = "independent flags")]
+pub(crate) struct Connection {
+    /// The program's end, and the simulator's.
+    pub(crate) socket: usize,
+    relay: usize,
+    /// What the server has sent, and the program cannot read yet.
+    answer: Vec<u8>,
+    /// The server has sent nothing since the last request.
+    pub(crate) is_awaited: bool,
+    loses_answer: bool,
+    /// The server has been told that the program sends no more, or that its socket is closed.
+    is_shut: bool,
+    is_closed: bool,
+    /// The server sends no more, and the program has not been told yet.
+    has_hung_up: bool,
+    /// The step at which the last request began.
+    last_request: u32,
+}
+
+/// What a server gets next.
+pub(crate) struct Delivery {
+    pub(crate) connection: usize,
+    pub(crate) bytes: Vec<u8>,
+    /// The program sends no more after these bytes.
+    pub(crate) shuts: bool,
+    /// It also reads no more.
+    pub(crate) closes: bool,
+    request: Option<Request>,
+}
+
+#[derive(Default)]
+pub(crate) struct Requests {
+    pub(crate) connections: Vec<Connection>,
+    queue: Vec<Request>,
+    holds: VecDeque<Hold>,
+    served: u32,
+    served_at: u32,
+    /// By the stack of the sender and the mishap, how many choices have been offered.
+    offered: Table<(u64, u8), u32>,
+    /// What the servers and child processes have cost, in steps.
+    work: u64,
+}
+
+impl Requests {
+    pub(crate) fn connection_of(&self, socket: usize) -> Option<usize> {
+        self.connections.iter().rposition(|connection| connection.socket == socket)
+    }
+
+    fn is_held(&self, connection: usize, mishap: Mishap) -> bool {
+        self.holds.iter().any(|hold| (hold.connection, hold.mishap) == (connection, mishap))
+    }
+}
+
+impl Model {
+    pub(crate) fn add_outside_work(&mut self, steps: u64) {
+        self.requests.work += steps;
+        self.facts.insert(Fact::OutsideWork, self.requests.work.to_string());
+    }
+
+    /// Connects the program's `socket` to a new relay, and returns the index of the connection.
+    pub(crate) fn add_connection(&mut self, socket: usize, to: Endpoint) -> Result<usize, i32> {
+        let relay = self.kernel_now().connect_to_relay(socket, to)?;
+        let (answer, loses_answer, is_shut, is_closed, has_hung_up) = Default::default();
+        // Some servers speak first.
+        let (is_awaited, last_request) = (true, self.steps);
+        self.requests.connections.push(Connection {
+            socket,
+            relay,
+            answer,
+            is_awaited,
+            loses_answer,
+            is_shut,
+            is_closed,
+            has_hung_up,
+            last_request,
+        });
+        self.learn(Fact::UsesServer, "");
+        self.add_outside_work(WORK_PER_CONNECTION);
+        Ok(self.requests.connections.len() - 1)
+    }
+
+    /// The running task is about to write to a `connection`. Returns the time before which the bytes must not reach the relay.
+    pub(crate) fn before_request(&mut self, connection: usize, site: Site, stack: u64) -> u64 {
+        if let Some(request) = self.requests.queue.iter().find(|request| request.connection == connection) {
+            return request.arrives;
+        }
+        let since = std::mem::replace(&mut self.requests.connections[connection].last_request, self.steps);
+        let senders = self.senders_of_request(site, stack, since);
+        let sender = *senders.last().expect("a request has a sender");
+        let mut request = Request { connection, senders, choices: Vec::new(), arrives: 0 };
+        for mishap in [Mishap::SlowRequest, Mishap::SlowAnswer, Mishap::LostRequest, Mishap::LostAnswer] {
+            let is_fault = matches!(mishap, Mishap::LostRequest | Mishap::LostAnswer);
+            if is_fault && self.budgets.get(&Fault::Drop).is_none_or(|left| *left == 0) {
+                continue;
+            }
+            match self.choose_for_request(Site { own: sender.site.own, ..site }) {
+                0 if is_fault => self.offer(sender, mishap, self.steps),
+                0 => request.choices.push((mishap, self.steps)),
+                late @ delay::LATE.. => request.arrives = self.make_request_late(sender, late - delay::LATE),
+                _ => self.suffer(connection, sender, mishap),
+            }
+        }
+        let arrives = request.arrives;
+        self.requests.queue.push(request);
+        arrives
+    }
+
+    /// A choice that is not offered yet. Returns the alternative that the schedule has for it.
+    fn choose_for_request(&mut self, site: Site) -> u32 {
+        let before = self.me().site;
+        let alternative = self.step(Kind::Choice, Some(site), 0, 0);
+        self.me().site = before;
+        alternative
+    }
+
+    /// Offers the choice at `step` to the search.
+    fn offer(&mut self, sender: Sender, mishap: Mishap, step: u32) {
+        // Other searches have tried the delays, and a late answer does little that a late request does not.
+        if self.has(Switch::Yields) || self.may_be_slow() && mishap != Mishap::SlowRequest {
+            return;
+        }
+        let offered = self.requests.offered.entry((sender.stack, mishap as u8)).or_default();
+        *offered += 1;
+        let place = mix(mix_bytes(sender.stack, mishap.text()), PLACES_PER_LINE.min(*offered - 1).into());
+        if let Some(entry) = self.log.set_offer(step, Offer::Made) {
+            (entry.address, entry.is_request) = (place as usize, true);
+        }
+    }
+
+    fn make_request_late(&mut self, sender: Sender, milliseconds: u32) -> u64 {
+        let until = self.clock.after(u64::from(milliseconds) * MILLISECOND);
+        self.late = Some(Late { process: self.current, milliseconds, until });
+        self.learn(Fact::IsLate, "");
+        self.note_for(sender, Kind::Deviation, 0, format!("is {milliseconds} ms late with its next request"));
+        until
+    }
+
+    fn suffer(&mut self, connection: usize, sender: Sender, mishap: Mishap) {
+        self.note_for(sender, Kind::Deviation, 0, mishap.text().to_owned());
+        let Requests { connections, holds, served, .. } = &mut self.requests;
+        match mishap {
+            Mishap::SlowRequest | Mishap::SlowAnswer => {
+                return holds.push_back(Hold { connection, mishap, step: self.steps, served: *served });
+            }
+            Mishap::LostRequest => self.kernel.reset(connections[connection].socket),
+            Mishap::LostAnswer => connections[connection].loses_answer = true,
+        }
+        self.budgets.entry(Fault::Drop).and_modify(|left| *left -= 1);
+    }
+
+    /// Whether a server should get a request before the next process runs. A delayed process waits for requests too.
+    pub(crate) fn is_time_to_serve(&self) -> bool {
+        !self.requests.connections.is_empty() && self.queue.has_only_delayed()
+    }
+
+    /// Whether the program has been busy for so long that the servers get a turn all the same.
+    pub(crate) fn is_service_overdue(&mut self) -> bool {
+        let Requests { connections, served_at, .. } = &mut self.requests;
+        let is_overdue = !connections.is_empty() && self.steps - *served_at > SERVICE_PERIOD_STEPS;
+        if is_overdue {
+            *served_at = self.steps;
+        }
+        is_overdue
+    }
+
+    /// Ends the oldest hold. Returns whether there was one.
+    pub(crate) fn end_hold(&mut self) -> bool {
+        self.requests.holds.pop_front().is_some()
+    }
+
+    /// Takes the next thing that a server should get: the end of a connection, or else the oldest request that is not held back.
+    pub(crate) fn next_delivery(&mut self) -> Option<Delivery> {
+        let (steps, now, served) = (self.steps, self.clock.now(), self.requests.served);
+        self.kernel.advance(now);
+        self.requests.holds.retain(|it| served - it.served < HOLD_REQUESTS_MAX && steps - it.step < HOLD_STEPS_MAX);
+        let (requests, kernel) = (&self.requests, &self.kernel);
+        let has_ended = |(index, it): (usize, &Connection)| {
+            !it.is_closed
+                && (kernel.is_closed(it.socket) || !it.is_shut && kernel.has_heard_the_end(it.relay))
+                && requests.queue.iter().all(|request| request.connection != index)
+        };
+        if let Some(connection) = requests.connections.iter().enumerate().position(has_ended) {
+            return Some(self.delivery(connection, None));
+        }
+        let is_due = |it: &Request| it.arrives <= now && !requests.is_held(it.connection, Mishap::SlowRequest);
+        let oldest = requests.queue.iter().position(is_due)?;
+        let request = self.requests.queue.remove(oldest);
+        Some(self.delivery(request.connection, Some(request)))
+    }
+
+    /// Takes the requests that are left when the test exits.
+    pub(crate) fn last_deliveries(&mut self) -> Vec<Delivery> {
+        let queue = std::mem::take(&mut self.requests.queue);
+        queue.into_iter().map(|request| self.delivery(request.connection, None)).collect()
+    }
+
+    fn delivery(&mut self, connection: usize, request: Option<Request>) -> Delivery {
+        let it = &mut self.requests.connections[connection];
+        let bytes = self.kernel.receive_bytes(it.relay, usize::MAX, false).unwrap_or_default();
+        it.is_closed = self.kernel.is_closed(it.socket);
+        it.is_shut = it.is_closed || self.kernel.has_heard_the_end(it.relay);
+        it.is_awaited = !it.is_closed && (it.is_awaited || !bytes.is_empty());
+        let delivery = Delivery { connection, bytes, shuts: it.is_shut, closes: it.is_closed, request };
+        (self.requests.served, self.requests.served_at) = (self.requests.served + 1, self.steps);
+        self.add_outside_work(WORK_PER_REQUEST);
+        delivery
+    }
+
+    /// The server has answered a `delivery`, or seems to wait for something. Logs the request, and offers its choices if it raced.
+    pub(crate) fn after_delivery(&mut self, Delivery { connection, bytes, request, .. }: Delivery) {
+        let Some(Request { senders, choices, .. }) = request else { return };
+        let Requests { connections, queue, holds, .. } = &self.requests;
+        let is_soon = |deadline| deadline <= self.clock.after(u64::from(LATENESS) * MILLISECOND);
+        let has_rival = !queue.is_empty()
+            || !holds.is_empty()
+            || self.queue.len() > 0
+            || self.may_be_slow() && self.deadlines().any(is_soon);
+        let answers_others = connections.iter().enumerate().any(|(at, it)| at != connection && !it.answer.is_empty());
+        let is_unanswered = connections[connection].is_awaited;
+        let sender = senders[senders.len() - 1];
+        for (mishap, step) in choices {
+            if has_rival || answers_others && mishap == Mishap::SlowAnswer {
+                self.offer(sender, mishap, step);
+            }
+        }
+        if !has_rival && !answers_others && self.stalled.is_empty() && self.late_process().is_none() {
+            self.races.settle();
+        }
+        if self.limits.is_narrated && self.log.is_whole() && !bytes.is_empty() {
+            for other in &senders[..senders.len() - 1] {
+                self.note_for(*other, Kind::Request, connection, String::new());
+            }
+            let mut text = String::new();
+            for byte in bytes {
+                _ = write!(text, "{byte:02x}");
+            }
+            self.note_for(sender, if is_unanswered { Kind::Unanswered } else { Kind::Request }, connection, text);
+        }
+    }
+
+    /// The server has sent `bytes` on a `connection`. None at all mean that it has closed the connection.
+    pub(crate) fn receive_answer(&mut self, connection: usize, bytes: &[u8]) {
+        let it = &mut self.requests.connections[connection];
+        it.answer.extend(bytes);
+        (it.is_awaited, it.has_hung_up) = (false, bytes.is_empty());
+        if it.has_hung_up && !it.is_shut {
+            self.learn(Fact::ServerHangsUp, "");
+        }
+    }
+
+    /// Lets the program read the answers that are not held back. Returns whether there were any.
+    pub(crate) fn pass_on_answers(&mut self) -> bool {
+        let mut has_news = false;
+        for index in 0..self.requests.connections.len() {
+            let is_unsent = self.requests.queue.iter().any(|request| request.connection == index);
+            let is_held = self.requests.is_held(index, Mishap::SlowAnswer);
+            let it = &mut self.requests.connections[index];
+            if is_held || it.answer.is_empty() && !it.has_hung_up {
+                continue;
+            }
+            if it.loses_answer && !is_unsent {
+                self.kernel.reset(it.socket);
+            }
+            match self.kernel.send_bytes(it.relay, &it.answer, 0) {
+                Err(libc::EAGAIN) => continue,
+                Ok(length) => drop(it.answer.drain(..length)),
+                Err(_) => it.answer.clear(),
+            }
+            if it.answer.is_empty() && std::mem::take(&mut it.has_hung_up) {
+                self.kernel.hang_up(it.relay);
+            }
+            has_news = true;
+        }
+        has_news
+    }
+
+    /// All processes wait. Returns how far the clock would jump, which is without end at a deadlock.
+    pub(crate) fn next_jump(&self) -> u64 {
+        match self.deadlines().min() {
+            _ if self.blocked.iter().any(|blocked| blocked.wait == Wait::Idle) => 0,
+            Some(deadline) => deadline.saturating_sub(self.clock.now()),
+            None if self.stalled.is_empty() => u64::MAX,
+            None => 0,
+        }
+    }
+
+    pub(crate) fn is_anything_late(&self) -> bool {
+        self.late_process().is_some()
+    }
+}

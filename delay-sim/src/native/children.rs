@@ -1,0 +1,125 @@
+//! Child processes, which run for real. Starting one, signalling it and waiting for it are steps.
+//!
+//! A child works in no virtual time: after each step that may have given it work, the simulator waits until it has ended or
+//! sleeps (`outside.rs`). What is still running at the end of an execution is killed.
+
+use super::{frames, repeatable, server, turns::Sim};
+use crate::{
+    model::{Wait, races::Use},
+    procfs,
+    wire::{FILES, Fact, Kind, SOCKETS},
+};
+use libc::{c_char, posix_spawn_file_actions_t, posix_spawnattr_t};
+use std::{mem, ptr, time::Duration};
+
+/// In the steps of a test, about the time of a short process.
+const WORK_PER_CHILD: u64 = 10_000;
+
+/// Makes this process the parent of those of its descendants whose own parents end.
+pub(super) unsafe fn adopt_orphans() {
+    libc::prctl(libc::PR_SET_CHILD_SUBREAPER, 1);
+}
+
+/// Kills and reaps all children of this process, and then the orphans that it inherits from them.
+pub(super) unsafe fn kill_all() {
+    let me = std::process::id();
+    while libc::waitpid(-1, ptr::null_mut(), libc::WNOHANG) >= 0 {
+        for child in procfs::processes().filter(|id| procfs::status(*id, *id).is_some_and(|it| it.parent == me)) {
+            // A child that runs as another user cannot be killed.
+            if libc::kill(child as i32, libc::SIGKILL) != 0 {
+                return;
+            }
+            libc::waitpid(child as i32, ptr::null_mut(), 0);
+        }
+    }
+}
+
+/// Whether `waitid` with these arguments would return at once.
+pub(super) fn is_wait_over(kind: libc::idtype_t, id: libc::id_t, options: i32) -> bool {
+    // SAFETY: zeros are a valid value, and the call writes only that.
+    unsafe {
+        let mut info: libc::siginfo_t = mem::zeroed();
+        waitid::real(kind, id, &raw mut info, options | libc::WNOHANG | libc::WNOWAIT) != 0 || info.si_pid() != 0
+    }
+}
+
+impl Sim {
+    /// The step before a call that concerns a child. A child can use any file or pipe.
+    pub(super) fn before_child_use(&mut self) {
+        self.point(Kind::Write, Some(frames::site()).filter(|site| site.caller != 0), FILES);
+        self.model.touch(FILES, Use::Write);
+        self.model.touch(SOCKETS, Use::Write);
+    }
+
+    /// Makes a `call` that starts a child, which must not inherit the simulator's hold on this thread.
+    unsafe fn start_child(&mut self, call: impl FnOnce() -> i32) -> i32 {
+        self.before_child_use();
+        if self.model.kernel.has_released_a_free_port() && !self.outside.access.has_real_ports {
+            self.end(Fact::WantsRealPorts, "");
+        }
+        adopt_orphans();
+        repeatable::release_counter();
+        let (test, result) = (libc::getpid(), server::on_all_processors(call));
+        if libc::getpid() != test {
+            self.leave_for_good();
+            return result;
+        }
+        let errno = super::errno();
+        repeatable::trap_counter();
+        self.model.add_outside_work(WORK_PER_CHILD);
+        let outside = &mut self.outside;
+        (outside.has_started_child, outside.activity.has_children, outside.silence) = (true, true, Duration::ZERO);
+        super::set_errno(errno);
+        self.delivered(result)
+    }
+
+    /// Blocks until `waitid` with these arguments would return at once.
+    fn await_child(&mut self, kind: libc::idtype_t, id: libc::id_t, options: i32) {
+        if !self.outside.has_started_child {
+            return;
+        }
+        self.before_child_use();
+        while !is_wait_over(kind, id, options) {
+            if options & libc::WNOHANG != 0 {
+                self.polled(0);
+                return;
+            }
+            self.block(Wait::Child(kind, id, options), None);
+        }
+    }
+}
+
+wrap! {
+    fn fork(sim) -> i32 {
+        sim.start_child(|| fork::real())
+    }
+
+    fn posix_spawn(
+        sim, id: *mut i32, path: *const c_char, actions: *const posix_spawn_file_actions_t,
+        attributes: *const posix_spawnattr_t, arguments: *const *mut c_char, variables: *const *mut c_char,
+    ) -> i32 {
+        sim.start_child(|| posix_spawn::real(id, path, actions, attributes, arguments, variables))
+    }
+
+    fn posix_spawnp(
+        sim, id: *mut i32, path: *const c_char, actions: *const posix_spawn_file_actions_t,
+        attributes: *const posix_spawnattr_t, arguments: *const *mut c_char, variables: *const *mut c_char,
+    ) -> i32 {
+        sim.start_child(|| posix_spawnp::real(id, path, actions, attributes, arguments, variables))
+    }
+
+    fn waitpid(sim, process: i32, status: *mut i32, options: i32) -> i32 {
+        let (kind, id) = match process {
+            -1 => (libc::P_ALL, 0),
+            1.. => (libc::P_PID, process),
+            group => (libc::P_PGID, -group),
+        };
+        sim.await_child(kind, id as libc::id_t, options | libc::WEXITED);
+        waitpid::real(process, status, options)
+    }
+
+    fn waitid(sim, kind: libc::idtype_t, id: libc::id_t, info: *mut libc::siginfo_t, options: i32) -> i32 {
+        sim.await_child(kind, id, options);
+        waitid::real(kind, id, info, options)
+    }
+}

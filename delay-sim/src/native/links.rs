@@ -1,0 +1,239 @@
+//! Decides which connections leave the test, and makes the real ones.
+//!
+//! Invariant: a real connection goes only to a server that the user has named, or to a socket that a child of the test holds.
+
+use super::{
+    address, checked, descriptors, errno, io, real_time, server,
+    sockets::{connect, getsockopt, setsockopt, shutdown, socket},
+    turns::Sim,
+};
+use crate::{
+    access::Address,
+    model::kernel::{Endpoint, Object, Socket},
+    procfs,
+    wire::{Fact, MILLISECOND},
+};
+use libc::{pollfd, sockaddr};
+use std::{env, fs, mem, net::Ipv4Addr, os::unix::fs::MetadataExt as _, time::Duration};
+
+const CONNECT_TIME_MAX: Duration = Duration::from_secs(5);
+const READ_BYTES: usize = 64 << 10;
+
+/// A test that is refused this often, over this much virtual time, waits for a server that will not come.
+const REFUSALS_MAX: u32 = 1_000;
+const REFUSED_FOR_MAX: u64 = 600_000 * MILLISECOND;
+
+/// A real connection to a server.
+#[expect(clippy::struct_excessive_bools, reason = "independent flags")]
+pub(super) struct Link {
+    /// Negative once it is closed.
+    pub(super) fd: i32,
+    pub(super) is_unix: bool,
+    /// The server's processes are known.
+    pub(super) is_watched: bool,
+    unsent: Vec<u8>,
+    /// What to do once all is sent.
+    shuts: bool,
+    closes: bool,
+    has_ended: bool,
+}
+
+impl Link {
+    unsafe fn connect(to: *const sockaddr, size: u32, is_watched: bool) -> Result<Self, i32> {
+        let family = i32::from((*to).sa_family);
+        let fd = checked(socket::real(family, libc::SOCK_STREAM | libc::SOCK_NONBLOCK | libc::SOCK_CLOEXEC, 0) as isize)?
+            as i32;
+        let (is_unix, start) = (family == libc::AF_UNIX, real_time::now());
+        if !is_unix {
+            setsockopt::real(fd, libc::IPPROTO_TCP, libc::TCP_NODELAY, std::ptr::from_ref(&1_i32).cast(), 4);
+        }
+        let mut error = if connect::real(fd, to, size) == 0 { 0 } else { errno() };
+        while error == libc::EINPROGRESS {
+            if real_time::nap(&mut [pollfd { fd, events: libc::POLLOUT, revents: 0 }], CONNECT_TIME_MAX) {
+                getsockopt::real(fd, libc::SOL_SOCKET, libc::SO_ERROR, (&raw mut error).cast(), &mut 4);
+            } else if real_time::since(start) > CONNECT_TIME_MAX {
+                error = libc::ETIMEDOUT;
+            }
+        }
+        if error != 0 {
+            descriptors::close::real(fd);
+            return Err(error);
+        }
+        Ok(Self { fd, is_unix, is_watched, unsent: Vec::new(), shuts: false, closes: false, has_ended: false })
+    }
+
+    pub(super) fn is_open(&self) -> bool {
+        self.fd >= 0 && !self.has_ended
+    }
+
+    /// What to wait for on this connection.
+    pub(super) fn interest(&self) -> Option<pollfd> {
+        let events = libc::POLLIN | if self.unsent.is_empty() { 0 } else { libc::POLLOUT };
+        self.is_open().then_some(pollfd { fd: self.fd, events, revents: 0 })
+    }
+
+    pub(super) fn write(&mut self, bytes: &[u8], shuts: bool, closes: bool) {
+        self.unsent.extend(bytes);
+        (self.shuts, self.closes) = (shuts, closes);
+        self.flush();
+    }
+
+    /// Sends what the socket takes. Returns whether that was anything.
+    pub(super) fn flush(&mut self) -> bool {
+        let before = self.unsent.len();
+        // SAFETY: the calls get this link's descriptor, and its buffer.
+        unsafe {
+            if self.fd >= 0 && before > 0 {
+                match checked(io::send::real(self.fd, self.unsent.as_ptr().cast(), before, libc::MSG_NOSIGNAL)) {
+                    Ok(length) => drop(self.unsent.drain(..length)),
+                    Err(libc::EAGAIN | libc::EINTR) => {}
+                    // The next read tells the program.
+                    Err(_) => self.unsent.clear(),
+                }
+            }
+            if self.fd >= 0 && self.unsent.is_empty() && mem::take(&mut self.shuts) {
+                shutdown::real(self.fd, libc::SHUT_WR);
+                if self.closes {
+                    descriptors::close::real(mem::replace(&mut self.fd, -1));
+                }
+            }
+        }
+        self.unsent.len() < before
+    }
+
+    /// The next bytes from the server. Its end comes once, as no bytes.
+    pub(super) fn read(&mut self) -> Option<Vec<u8>> {
+        if !self.is_open() {
+            return None;
+        }
+        let mut bytes = Vec::<u8>::with_capacity(READ_BYTES);
+        // SAFETY: the call fills as much of the buffer as it returns.
+        unsafe {
+            match checked(io::recv::real(self.fd, bytes.as_mut_ptr().cast(), READ_BYTES, 0)) {
+                Err(libc::EAGAIN | libc::EINTR) => return None,
+                result => bytes.set_len(result.unwrap_or(0)),
+            }
+        }
+        self.has_ended = bytes.is_empty();
+        Some(bytes)
+    }
+}
+
+/// What identifies a Unix socket, also after its file has been renamed.
+fn identity(name: &str) -> Option<String> {
+    if name.starts_with('@') {
+        return Some(name.to_owned());
+    }
+    fs::metadata(name).ok().map(|file| format!("{}:{}", file.dev(), file.ino()))
+}
+
+impl Sim {
+    /// Notes that the test or one of its children listens at `address`, so that a refusal there is part of the test.
+    pub(super) fn binds(&mut self, address: &Address) {
+        self.model.learn_item(Fact::Binds, &address.binding());
+    }
+
+    pub(super) fn binds_unix(&mut self, name: &str) {
+        self.outside.own_sockets.extend(identity(name));
+        self.binds(&Address::unix(name));
+    }
+
+    /// Whether the Unix socket `name` is one that the test has bound.
+    pub(super) fn is_own_socket(&self, name: &str) -> bool {
+        identity(name).is_some_and(|it| self.outside.own_sockets.contains(&it))
+    }
+
+    /// Notes that the test has got no connection to a host or an `address` that may be outside it.
+    pub(super) fn refuses(&mut self, address: &str) {
+        if self.model.learn_item(Fact::Refused, address) {
+            // The execution may wait for that server until it is killed.
+            server::tell(Fact::Refused, &self.model.facts[&Fact::Refused]);
+        }
+        let (now, (count, first)) = (self.model.clock.now(), self.outside.refusals);
+        self.outside.refusals = (count + 1, if count == 0 { now } else { first });
+        if count >= REFUSALS_MAX && now - first > REFUSED_FOR_MAX {
+            self.end(Fact::Cut, "");
+        }
+    }
+
+    /// Makes the real connection for `address`, which is at `to`. Returns `None` if the test may not reach that address.
+    unsafe fn link(&mut self, address: &Address, to: *const sockaddr, size: u32) -> Option<Result<Link, i32>> {
+        if self.outside.has_started_child {
+            self.settle_children();
+            let listeners = procfs::listeners(address);
+            let mut children = self.outside.activity.children();
+            if !listeners.is_empty() && children.any(|child| listeners.iter().any(|it| it.is_held_by(child))) {
+                drop(children);
+                self.binds(address);
+                return Some(Link::connect(to, size, true));
+            }
+        }
+        let is_own_port =
+            matches!(address, Address::Tcp(it) if address.is_local() && self.model.kernel.was_bound(it.port()));
+        if is_own_port || !self.outside.access.allowed.iter().any(|allowed| allowed.includes(address)) {
+            return None;
+        }
+        let Some(processes) = self.outside.access.open.get(address) else {
+            self.end(Fact::WantsServer, &address.to_string());
+        };
+        match Link::connect(to, size, !processes.is_empty()) {
+            Ok(link) => Some(Ok(link)),
+            Err(error) => {
+                self.end(Fact::ServerIsDown, &format!("{address}: {}", std::io::Error::from_raw_os_error(error)))
+            }
+        }
+    }
+
+    fn relay(&mut self, socket: usize, to: Endpoint, link: Link) -> Result<(), i32> {
+        let connection = self.model.add_connection(socket, to)?;
+        self.outside.links.push(link);
+        self.settle(connection, false);
+        self.deliver();
+        Ok(())
+    }
+
+    /// Connects a TCP `socket` to a real server, if `to` is the address of one that the test may reach.
+    pub(super) unsafe fn connect_to_server(
+        &mut self,
+        socket: usize,
+        to: *const sockaddr,
+        size: u32,
+    ) -> Option<Result<(), i32>> {
+        let (kernel, host) = (&self.model.kernel, self.model.kernel.sockets[socket].host);
+        let peer = Endpoint::destination(host, address::read(to)?);
+        let is_simulated =
+            self.model.hosts.route(host, peer.address.ip()).is_some() && !peer.address.ip().is_loopback();
+        if is_simulated || !kernel.sockets[socket].is_fresh() || kernel.has_listener(peer) {
+            return None;
+        }
+        Some(self.link(&Address::Tcp(peer.address), to, size)?.and_then(|link| self.relay(socket, peer, link)))
+    }
+
+    /// Connects `fd` to the Unix socket `name`, which is at `to` and is not the test's own. From then on `fd` is simulated.
+    pub(super) unsafe fn connect_to_unix_server(
+        &mut self,
+        fd: i32,
+        name: &str,
+        to: *const sockaddr,
+        size: u32,
+    ) -> Result<(), i32> {
+        let (address, is_stream) = (Address::unix(name), super::transfer::is_stream(fd));
+        let Some(link) = is_stream.then(|| self.link(&address, to, size)).flatten() else {
+            // Nobody else listens in the test's temporary directory.
+            if is_stream && !name.starts_with(&*env::temp_dir().to_string_lossy()) {
+                self.refuses(&address.to_string());
+            }
+            return Err(if identity(name).is_some() { libc::ECONNREFUSED } else { libc::ENOENT });
+        };
+        let (link, host) = (link?, self.model.me().host);
+        let socket = self.model.kernel.add_socket(Socket::new(host, Ipv4Addr::UNSPECIFIED.into(), true));
+        self.model.kernel.open(fd, Object::Socket(socket));
+        self.relay(socket, Endpoint::destination(host, (Ipv4Addr::LOCALHOST, 0).into()), link)
+    }
+
+    /// The real descriptor behind a simulated `socket` that stands for a Unix socket.
+    pub(super) fn unix_link(&self, socket: usize) -> Option<i32> {
+        let link = &self.outside.links[self.model.requests.connection_of(socket)?];
+        link.is_unix.then_some(link.fd)
+    }
+}

@@ -1,0 +1,44 @@
+//! The machine's clocks, for waits outside the test. std's `Instant` would read the processor's counter, which is simulated.
+
+use super::{readiness::ppoll, repeatable::to_timespec, syscalls::syscall};
+use std::{ptr, time::Duration};
+
+/// A longer wait would look like a call that blocks for good (`watch.rs`).
+const NAP_MAX: Duration = Duration::from_millis(20);
+
+/// The nanoseconds that the real `clock` shows.
+pub(super) fn read(clock: i32) -> Option<u64> {
+    let mut time = to_timespec(0);
+    // SAFETY: the call writes a local.
+    let result = unsafe {
+        syscall::real(libc::SYS_clock_gettime, clock as usize, (&raw mut time).expose_provenance(), 0, 0, 0, 0)
+    };
+    (result == 0).then(|| super::repeatable::nanoseconds(&time))
+}
+
+pub(super) fn now() -> Duration {
+    Duration::from_nanos(read(libc::CLOCK_MONOTONIC).unwrap_or(0))
+}
+
+pub(super) fn since(start: Duration) -> Duration {
+    now().saturating_sub(start)
+}
+
+/// The nanoseconds for which all threads of `process` have run, unless it is gone.
+pub(super) fn processor_time(process: u32) -> Option<u64> {
+    let mut clock = 0;
+    // SAFETY: the call writes a local.
+    (unsafe { libc::clock_getcpuclockid(process as i32, &raw mut clock) } == 0).then(|| read(clock)).flatten()
+}
+
+/// Sleeps for at most `time`, or until one of `fds` is ready. Returns whether one is.
+pub(super) fn nap(fds: &mut [libc::pollfd], time: Duration) -> bool {
+    let time = to_timespec(time.min(NAP_MAX).as_nanos() as u64);
+    // SAFETY: the call gets a slice and a local.
+    unsafe { ppoll::real(fds.as_mut_ptr(), fds.len() as libc::nfds_t, &raw const time, ptr::null()) > 0 }
+}
+
+/// How long to sleep before the next look at something that has taken `so_far`.
+pub(super) fn backoff(so_far: Duration) -> Duration {
+    (so_far / 8).clamp(Duration::from_micros(50), Duration::from_millis(2))
+}
