@@ -61,6 +61,8 @@ pub struct Execution {
     pub taken: Vec<Taken>,
     /// Empty unless the execution was narrated.
     pub events: Vec<Event>,
+    /// The stacks of those events.
+    pub stacks: Vec<Addresses>,
     /// What the test has printed. Empty unless the execution was narrated.
     pub output: Vec<u8>,
 }
@@ -68,6 +70,11 @@ pub struct Execution {
 impl Execution {
     pub fn has(&self, fact: Fact) -> bool {
         self.facts.contains_key(&fact)
+    }
+
+    /// The calls that have led to `event`, innermost first.
+    pub fn stack(&self, event: &Event) -> &[u32] {
+        event.stack.checked_sub(1).and_then(|index| self.stacks.get(index as usize)).map_or(&[], |stack| &stack.0)
     }
 
     pub fn passes(&self) -> bool {

@@ -6,7 +6,7 @@
 //! From the top down:
 //! - [`phases`] searches the test as it is written, and then under each harsher condition. A [`survey::Survey`] collects the results.
 //! - [`search`] runs the schedules of one phase, which the [`strategies`] choose.
-//! - [`minimise`] shrinks a failing schedule and confirms that it repeats.
+//! - [`minimise`] shrinks a failing schedule and confirms that it repeats. [`neighbour`] finds a passing one beside it.
 //! - [`statement`] says what was covered if nothing has failed.
 
 pub mod budget;
@@ -14,6 +14,7 @@ pub mod driver;
 pub mod execution;
 mod guards;
 pub mod minimise;
+pub mod neighbour;
 pub mod outside;
 pub mod phases;
 pub mod risk;

@@ -30,6 +30,9 @@ const OTHER_EXPLORER_COST: u32 = 2;
 /// A lateness of up to this many milliseconds is not worth a search for a smaller one.
 const SMALL_LATENESS: u32 = 3;
 
+/// How many steps on one thread are tried in place of a step on several.
+const SAME_STEPS_MAX: usize = 8;
+
 /// A failing schedule that is minimised and repeats.
 #[derive(Debug)]
 pub struct Finding {
@@ -70,6 +73,7 @@ pub fn confirm<R: Runner>(
     };
     let schedule = minimiser.reduce_delays(schedule)?;
     let schedule = minimiser.reduce_lateness(schedule)?;
+    let schedule = minimiser.prefer_one_thread(schedule)?;
     let mut execution = driver.narrate(&schedule)?;
     for _ in 0..RETRIES_WITH_REAL_PROCESSES {
         if execution.outcome != failure.outcome && failure.has(Fact::OutsideWork) {
@@ -146,6 +150,26 @@ impl<R: Runner> Minimiser<'_, R> {
             Some((simpler, _)) => self.reduce_delays(&simpler),
             None => Ok(schedule),
         }
+    }
+
+    /// Tries a lateness that was found on several threads at the same operation on the one thread that the test is written for.
+    ///
+    /// The search on one thread may not have tried that step, because steps of one thread do not race.
+    fn prefer_one_thread(&mut self, schedule: Schedule) -> io::Result<Schedule> {
+        let is_late_on_several = self.failure.has(Fact::IsConverted) && self.failure.has(Fact::IsLate);
+        let ([late], true, Some(_)) = (&schedule.deviations[..], is_late_on_several, self.time_left()) else {
+            return Ok(schedule);
+        };
+        let punctual = Schedule::new(schedule.settings.with(Switch::AsWritten), schedule.seed, Vec::new());
+        let execution = self.driver.narrate(&punctual)?;
+        for event in execution.events.iter().filter(|it| it.visit > 0 && it.label == late.label).take(SAME_STEPS_MAX) {
+            let deviation = Deviation { process: event.process.clone(), nth: event.visit, ..*late };
+            let one_thread = Schedule { deviations: vec![deviation], ..punctual.clone() };
+            if execution.passes() && self.still_fails(&one_thread)? {
+                return Ok(one_thread);
+            }
+        }
+        Ok(schedule)
     }
 
     /// Looks for the least lateness that shows the failure: first at the same step, and then at other steps.

@@ -25,7 +25,7 @@ pub const SOURCES: &[(&str, &str)] = sources! {
     "model/mod.rs" "model/clock.rs" "model/hosts.rs" "model/log.rs" "model/offers.rs" "model/queue.rs" "model/steps.rs" "model/tasks.rs"
     "model/branches.rs" "model/labels.rs" "model/overtime.rs" "model/races.rs" "model/rivals.rs"
     "model/sweep.rs" "model/table.rs" "model/guards.rs" "model/lateness.rs" "model/workers.rs"
-    "model/sleeps.rs" "model/yields.rs"
+    "model/origins.rs" "model/sleeps.rs" "model/yields.rs"
     "model/requests.rs" "model/senders.rs"
     "model/kernel/mod.rs" "model/kernel/epoll.rs" "model/kernel/ports.rs" "model/kernel/tcp.rs" "model/kernel/timer.rs"
     "model/kernel/udp.rs"

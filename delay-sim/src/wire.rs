@@ -22,6 +22,9 @@ pub const CODE_BYTES: usize = if cfg!(target_arch = "x86_64") { 16 } else { 4 };
 /// The name of the thread that runs the test's body.
 pub const MAIN: &str = "main";
 
+/// Begins the text of the note on a new task or thread. Its name follows.
+pub const SPAWNS: &str = "spawns ";
+
 /// The addresses that stand for all files, and for all sockets.
 pub const FILES: usize = 1;
 pub const SOCKETS: usize = 2;
@@ -211,6 +214,10 @@ named! {
         Panic = "panic",
         /// The address is where the output has got to.
         Print = "print",
+        /// `block_on` polls its future, or a task that is no process.
+        Poll = "poll",
+        /// One of tokio's timers is ready.
+        Fires = "fires",
         /// The last operation of a task that has not ended. If it is woken, the text says why it does not run.
         Waits = "waits",
     }
@@ -551,16 +558,18 @@ record! {
         kind: Kind,
         step: u32,
         process: String,
+        /// The same name, unless the process polls its tasks itself, as on `current_thread`.
+        task: String,
         /// Among all steps of its process.
         nth: u32,
         label: Label,
         /// Among those with this label; 0 if it is no step.
         visit: u32,
         site: Site,
-        /// What it touched, if that is shared; else 0.
+        /// What it touched, or 0.
         address: usize,
-        /// Of a deviation or a wait: the calls that led there, innermost first.
-        stack: Addresses,
+        /// The number of a [`Reply::Stack`], from 1; or 0. An event that is no operation has the stack of the one before.
+        stack: u32,
         text: String,
     }
 }
@@ -653,6 +662,8 @@ pub enum Reply {
     Swept(u64),
     Taken(Taken),
     Event(Event),
+    /// The calls that have led to some events, innermost first.
+    Stack(Addresses),
     Fact(Fact, String),
     Totals(Totals),
     /// The last line: the status from `waitpid`.
@@ -666,6 +677,7 @@ impl fmt::Display for Reply {
             Self::Swept(swept) => write!(f, "swept {swept}"),
             Self::Taken(taken) => write!(f, "taken {taken}"),
             Self::Event(event) => write!(f, "event {event}"),
+            Self::Stack(stack) => write!(f, "stack {stack}"),
             Self::Fact(fact, text) => write!(f, "{fact} {text}"),
             Self::Totals(totals) => write!(f, "totals {totals}"),
             Self::Exit(status) => write!(f, "exit {status}"),
@@ -681,6 +693,7 @@ impl Reply {
             ("swept", rest) => Self::Swept(rest.parse().ok()?),
             ("taken", rest) => Self::Taken(rest.parse().ok()?),
             ("event", rest) => Self::Event(rest.parse().ok()?),
+            ("stack", rest) => Self::Stack(rest.parse().ok()?),
             ("totals", rest) => Self::Totals(rest.parse().ok()?),
             ("exit", rest) => Self::Exit(rest.parse().ok()?),
             (fact, rest) => Self::Fact(fact.parse().ok()?, rest.to_owned()),

@@ -74,6 +74,15 @@ pub(super) fn is_known_crate(name: &str) -> bool {
     CLASSES.iter().flat_map(|(_, starts)| starts.split(' ')).any(|start| start.split("::").next() == Some(name))
 }
 
+/// Whether this is the path of a lock, channel, atomic or socket, or of another part of tokio.
+pub(super) fn is_primitive(path: &str) -> bool {
+    class_of(path) == Some(Code::Primitive)
+}
+
+fn class_of(path: &str) -> Option<Code> {
+    CLASSES.iter().find(|(_, starts)| starts.split(' ').any(|start| path.starts_with(start))).map(|(code, _)| *code)
+}
+
 fn classify(name: &str, own: &OwnCode) -> Code {
     if let Some(dropped) = dropped_by(name) {
         let dropped = dropped.trim_start_matches([':', '<']);
@@ -95,8 +104,7 @@ fn classify(name: &str, own: &OwnCode) -> Code {
         let Some((krate, _)) = path.split_once("::").filter(|(krate, _)| !krate.contains(' ')) else {
             return Code::Glue;
         };
-        let class = CLASSES.iter().find(|(_, starts)| starts.split(' ').any(|start| path.starts_with(start)));
-        if own.has_crate(krate) { Code::Own } else { class.map_or(Code::Crate, |(code, _)| *code) }
+        if own.has_crate(krate) { Code::Own } else { class_of(path).unwrap_or(Code::Crate) }
     };
     of_path(path).max(of_trait.map_or(Code::Glue, of_path))
 }

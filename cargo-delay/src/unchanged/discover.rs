@@ -46,6 +46,9 @@ fn own_crates(workspace: &Workspace, binary: &TestBinary, krate: &str) -> Vec<Ow
     let crate_name = |name: &str| name.replace('-', "_");
     let foreign = workspace.dependencies(&binary.package).filter(|name| !workspace.has_package(name));
     let foreign: Vec<String> = foreign.map(crate_name).collect();
+    let beside = binary.path.with_file_name("").read_dir_utf8().into_iter().flatten().flatten();
+    let libraries: Vec<String> =
+        beside.filter(|it| it.path().extension() == Some("rlib")).map(|it| it.file_name().to_owned()).collect();
     let own_crate = |(package, target): (&str, &Target)| {
         let name = crate_name(&target.name);
         let is_library = !(target.is_bin()
@@ -54,7 +57,10 @@ fn own_crates(workspace: &Workspace, binary: &TestBinary, krate: &str) -> Vec<Ow
             || target.is_bench()
             || target.is_custom_build());
         let is_linked = is_library || package == binary.package && name == krate;
-        let is_ambiguous = code_map::is_known_crate(&name) || foreign.contains(&name);
+        // Only libraries leave such files, so this finds the dependencies of dependencies.
+        let is_built = || libraries.iter().any(|file| file.starts_with(&format!("lib{name}-")));
+        let is_ambiguous =
+            code_map::is_known_crate(&name) || foreign.contains(&name) || !is_library && is_linked && is_built();
         is_linked.then(|| OwnCrate { name, directory: target.src_path.with_file_name("").into(), is_ambiguous })
     };
     workspace.targets().filter_map(own_crate).collect()

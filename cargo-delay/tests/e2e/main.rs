@@ -24,6 +24,8 @@ mod quiet;
 mod readme;
 mod refused;
 mod replay;
+#[cfg(all(target_os = "linux", target_env = "gnu", not(delay_portable)))]
+mod reports;
 mod run;
 #[cfg(all(target_os = "linux", target_env = "gnu", not(delay_portable)))]
 mod schedules;

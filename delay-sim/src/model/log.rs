@@ -1,6 +1,6 @@
 //! What happened in an execution.
 
-use super::Model;
+use super::{Model, origins::Origin};
 use crate::wire::{Addresses, Event, Fact, Kind, Label, Reply, Site, Totals, mix};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -46,6 +46,7 @@ pub(super) struct Entry {
     pub(super) rival: u32,
     /// The milliseconds of lateness at which it loses a race with a timer; or 0.
     pub(super) too_late: u32,
+    pub(super) origin: Origin,
 }
 
 impl Entry {
@@ -68,6 +69,7 @@ impl Entry {
             is_request: false,
             rival,
             too_late: 0,
+            origin: Origin::default(),
         }
     }
 
@@ -86,7 +88,7 @@ pub(crate) struct Log {
     /// By `caller`, `own`, kind and whether a deviation was possible: how many there were since the log is thinned.
     calls: BTreeMap<(u32, u32, Kind, bool), u64>,
     /// By the index of their entry.
-    texts: BTreeMap<usize, (String, Addresses)>,
+    texts: BTreeMap<usize, String>,
     /// The entry of the running process's last step in this turn, if it could have been delayed there.
     pub(super) last_step: Option<u32>,
     /// How many entries are of the set-up, which gets no deviations.
@@ -110,6 +112,10 @@ impl Log {
 
     pub(super) fn is_whole(&self) -> bool {
         self.entries.len() < ENTRIES_WHOLE
+    }
+
+    pub(super) fn has_room(&self) -> bool {
+        self.entries.len() < ENTRIES_MAX.max(self.deviated + ENTRIES_AFTER_DEVIATION)
     }
 
     pub(super) fn hand_over(&mut self) {
@@ -148,7 +154,7 @@ impl Log {
             self.panics.0.extend((!self.panics.0.contains(&0)).then_some(0));
             return 0;
         };
-        who.clone_into(&mut self.texts.entry(at).or_default().0);
+        who.clone_into(self.texts.entry(at).or_default());
         self.entries[at].site.caller
     }
 
@@ -162,17 +168,6 @@ impl Log {
         self.entries.truncate(last + REPEATED_MAX);
         self.texts.split_off(&self.entries.len());
     }
-
-    /// The addresses that two processes touch and one writes, sorted.
-    pub(super) fn shared(&self) -> Vec<usize> {
-        let mut uses = BTreeMap::new();
-        for entry in self.entries.iter().filter(|entry| matches!(entry.kind, Kind::Read | Kind::Write)) {
-            let (first, has_others, is_written) = uses.entry(entry.address).or_insert((entry.process, false, false));
-            *has_others |= *first != entry.process;
-            *is_written |= entry.kind == Kind::Write;
-        }
-        uses.into_iter().filter(|(_, (_, has_others, is_written))| *has_others && *is_written).map(|it| it.0).collect()
-    }
 }
 
 impl Model {
@@ -185,7 +180,7 @@ impl Model {
         // A choice is part of the operation before it.
         let is_choice = entry.kind == Kind::Choice;
         log.last_step.take_if(|_| !is_choice);
-        if !log.is_open || log.entries.len() >= ENTRIES_MAX.max(log.deviated + ENTRIES_AFTER_DEVIATION) {
+        if !log.is_open || !log.has_room() {
             return;
         }
         let begins = entry.is_new_call || entry.is_new_line || !entry.kind.is_operation();
@@ -204,11 +199,10 @@ impl Model {
     /// Logs an event of the running process that is not a step.
     pub(crate) fn note(&mut self, kind: Kind, site: Site, address: usize, text: String) {
         let (step, process, nth) = (self.steps, self.current as u32, self.me().steps);
-        let has_stack = matches!(kind, Kind::Deviation | Kind::Waits);
-        let stack = if has_stack { self.me().stack.clone() } else { Addresses::default() };
+        let origin = self.me().origin;
         let Log { entries, texts, panics: Addresses(panics), .. } = &mut self.log;
-        texts.insert(entries.len(), (text, stack));
-        entries.push(Entry::of(kind, step, process, nth, site, address));
+        texts.insert(entries.len(), text);
+        entries.push(Entry { origin, ..Entry::of(kind, step, process, nth, site, address) });
         if kind == Kind::Panic && panics.len() < PANICS_MAX && !panics.contains(&site.caller) {
             panics.push(site.caller);
         }
@@ -245,7 +239,8 @@ impl Model {
         }
         let of_entry =
             |entry: &Entry| mix(entry.step.into(), u64::from(entry.site.caller) << 32 | u64::from(entry.process));
-        let digest = self.log.entries.iter().filter(|entry| entry.kind != Kind::Print).map(of_entry).fold(0, mix);
+        let is_in_any_execution = |entry: &&Entry| !matches!(entry.kind, Kind::Print | Kind::Poll | Kind::Fires);
+        let digest = self.log.entries.iter().filter(is_in_any_execution).map(of_entry).fold(0, mix);
         let mut replies = if self.limits.is_narrated { self.events() } else { self.candidates() };
         replies.extend(self.sweep.done.iter().copied().map(Reply::Swept));
         replies.extend(self.taken.iter().cloned().map(Reply::Taken));
@@ -267,24 +262,26 @@ impl Model {
                 self.note(Kind::Waits, site, 0, held.remove(&process).unwrap_or_default());
             }
         }
-        let shared = self.log.shared();
-        let event = |(index, &Entry { kind, step, process, nth, label, visit, site, address, .. }): (usize, &Entry)| {
-            let is_told = matches!(kind, Kind::Panic | Kind::Print) || shared.binary_search(&address).is_ok();
-            let (text, stack) = self.log.texts.get(&index).cloned().unwrap_or_default();
-            let process = self.processes[process as usize].name.clone();
+        let (stacks, local_tasks) = (self.stacks(), self.local_task_names());
+        let event = |(index, entry): (usize, &Entry)| {
+            let &Entry { kind, step, nth, label, visit, site, address, origin, .. } = entry;
+            let process = self.processes[entry.process as usize].name.clone();
+            let task = origin.local_task.checked_sub(1).map_or(&process, |task| &local_tasks[task as usize]).clone();
+            let text = self.log.texts.get(&index).cloned().unwrap_or_default();
             Reply::Event(Event {
                 kind,
                 step,
                 process,
+                task,
                 nth,
                 label,
                 visit,
                 site,
-                address: if is_told { address } else { 0 },
-                stack,
+                address,
+                stack: origin.stack,
                 text,
             })
         };
-        self.log.entries.iter().enumerate().map(event).collect()
+        stacks.chain(self.log.entries.iter().enumerate().map(event)).collect()
     }
 }

@@ -11,6 +11,7 @@ pub(crate) mod labels;
 mod lateness;
 pub(crate) mod log;
 mod offers;
+mod origins;
 mod overtime;
 pub(crate) mod queue;
 pub(crate) mod races;
@@ -26,7 +27,7 @@ mod workers;
 mod yields;
 
 use crate::wire::{
-    Addresses, Fact, Fault, Kind, LATENESS, Label, Limits, MAIN, MILLISECOND, Schedule, Site, Switch, Taken, mix,
+    Fact, Fault, Kind, LATENESS, Label, Limits, MAIN, MILLISECOND, SPAWNS, Schedule, Site, Switch, Taken, mix,
     mix_bytes,
 };
 use clock::Clock;
@@ -60,7 +61,7 @@ pub(crate) struct Process {
     /// Its last operation, or where it was spawned.
     pub(crate) site: Site,
     /// The calls that led there, if the execution is narrated.
-    pub(crate) stack: Addresses,
+    origin: origins::Origin,
     yields: u32,
     spin: Spin,
     /// How many reads of sockets and pipes in a row have found nothing.
@@ -164,6 +165,7 @@ pub(crate) struct Model {
     sweep: sweep::Sweep,
     taken: Vec<Taken>,
     labels: Labels,
+    origins: origins::Origins,
     /// The kinds of processes, by that call.
     kinds: table::Table<u32, u32>,
     races: Races,
@@ -193,6 +195,7 @@ impl Model {
             watchers: Vec::new(),
             has_passed: false,
             labels: Labels::new(functions),
+            origins: origins::Origins::default(),
             kinds: table::Table::default(),
             schedule,
             limits,
@@ -260,7 +263,7 @@ impl Model {
 
     fn add(&mut self, name: String, site: Site) -> usize {
         if site.caller != 0 {
-            self.note(Kind::Note, site, 0, format!("spawns {name}"));
+            self.note(Kind::Note, site, 0, format!("{SPAWNS}{name}"));
         }
         let own = self.schedule.deviations.iter().filter(|deviation| deviation.process == name);
         let deviations = own.map(|it| ((it.label, it.nth), it.alternative)).collect();

@@ -16,8 +16,9 @@ const OWN: u32 = 16;
 const RESUME: u32 = 8;
 const CRATE: u32 = 4;
 
-/// One place stands for all awaits of the future under a timeout.
-const CANCELLATION: u32 = 4 * OWN;
+/// Each of the first polls of a timeout is a place, since the future under it is at another await. The last place stands for the rest.
+const CANCELLATION: u32 = 2 * OWN;
+const CANCELLATION_PLACES: u64 = 8;
 
 /// Later operations of one call share a place.
 const WITHIN_CALL_MAX: u64 = 8;
@@ -66,6 +67,11 @@ impl Entry {
     /// Its place if it races, for a sweep, which cannot know that yet.
     pub(super) fn place_before(&self) -> Option<u64> {
         self.place(Racing { step: true, call: true, line: true }, 0).map(|(place, _)| place)
+    }
+
+    /// Whether it offers the choice to let a timeout expire.
+    fn is_expiry(&self) -> bool {
+        self.kind == Kind::Choice && self.address == lateness::EXPIRY && self.alternatives > 0
     }
 
     /// Whether a delay here can last past a timer.
@@ -123,13 +129,18 @@ impl Model {
     fn visits(&self, salt: u64) -> BTreeMap<(u64, u32, bool, usize), Visits<'_>> {
         let entries = &self.log.entries[self.log.set_up..];
         let (mut within_call, mut places) = (vec![0; self.processes.len()], BTreeMap::new());
-        let kind = |entry: &Entry| self.kind_of(entry);
+        let (kind, mut expiries) = (|entry: &Entry| self.kind_of(entry), BTreeMap::new());
         for (entry, racing) in entries.iter().zip(self.racing(entries)) {
             let nth = &mut within_call[entry.process as usize];
             if entry.is_new_call || entry.kind == Kind::Resume {
                 *nth = 0;
             }
-            let before = entry.place(racing, *nth).map(|(place, weight)| (place, weight, false));
+            let mut before = entry.place(racing, *nth).map(|(place, weight)| (place, weight, false));
+            if let Some((place, ..)) = before.as_mut().filter(|_| entry.is_expiry()) {
+                let polls: &mut u64 = expiries.entry(*place).or_default();
+                *polls = CANCELLATION_PLACES.min(*polls + 1);
+                *place = mix(*place, *polls);
+            }
             let after = (entry.hides_more && racing.step).then(|| (entry.place_after(), CRATE, true));
             let is_open = entry.alternatives > 0 && (entry.kind != Kind::Choice || entry.step > self.last_deviation());
             for (place, weight, is_after) in before.into_iter().chain(after).filter(|_| is_open) {
@@ -180,7 +191,7 @@ impl Model {
             };
             if after == 0 && self.schedule.settings.has_lateness() {
                 // Other searches have tried the schedules in which nobody is late.
-                if is_choice && entry.address == lateness::EXPIRY {
+                if entry.is_expiry() {
                     offer(place, CANCELLATION, steps, self.deviation(entry, 1));
                 } else if (!is_choice || entry.is_request) && !is_after && self.may_be_slow() {
                     let lateness =

@@ -69,9 +69,9 @@ impl Model {
             me.kind = *self.kinds.entry(site.own).or_insert(process);
         }
         let deviation = deviation.copied().unwrap_or(0);
-        let bare = Entry::of(kind, step, process, me.steps, site, address);
+        let (bare, origin) = (Entry::of(kind, step, process, me.steps, site, address), me.origin);
         let too_late = if me.is_backing_out && kind == Kind::Write { self.past_next_timer() } else { 0 };
-        let entry = Entry { label, visit, alternatives, is_new_line, is_new_call, too_late, ..bare };
+        let entry = Entry { label, visit, alternatives, is_new_line, is_new_call, too_late, origin, ..bare };
         let deviation = if deviation == 0 && self.log.is_open { self.sweep.alternative(&entry) } else { deviation };
         if deviation > 0 {
             let text = self.labels.text(kind, site);

@@ -7,7 +7,7 @@ use std::{cell::Cell, ffi::c_void, ptr, sync::OnceLock};
 /// The address of the executable, and whose code each part of it is.
 static MAP: OnceLock<(usize, Vec<Code>)> = OnceLock::new();
 
-const FRAMES_MAX: usize = 64;
+const FRAMES_MAX: usize = 256;
 
 thread_local! {
     /// The addresses of this thread's stack.
@@ -76,10 +76,16 @@ pub(super) fn panicking() -> u32 {
     callers().find(|(_, code)| *code >= Code::Crate).map_or(0, |(address, _)| address)
 }
 
-/// The calls in the user's code and in other crates that have led to the present one.
+/// The calls that have led to the present one, down to the first of the runtime's.
 pub(super) fn stack() -> Addresses {
-    let calls = callers().take_while(|(_, code)| *code != Code::Runtime);
-    Addresses(calls.filter(|(_, code)| *code >= Code::Crate).map(|(address, _)| address).take(FRAMES_MAX).collect())
+    let mut stack = Vec::new();
+    for (address, code) in callers().filter(|(_, code)| *code != Code::Glue) {
+        stack.push(address);
+        if code == Code::Runtime || stack.len() == FRAMES_MAX {
+            break;
+        }
+    }
+    Addresses(stack)
 }
 
 /// Whether the user's code or another crate has led to the present call, and not the runtime alone.

@@ -73,8 +73,14 @@ impl Sim {
         match request {
             // With one worker that the program has asked for, no two tasks run at once.
             "divert" => return Some(number > 1 || model.facts.contains_key(&Fact::IsConverted)),
-            "run" => model.polls(number),
-            "poll" => model.future_is_polled(),
+            "run" => {
+                model.polls(number);
+                model.narrate_poll(number, frames::stack);
+            }
+            "poll" => {
+                model.future_is_polled();
+                model.narrate_poll(0, frames::stack);
+            }
             "block in place" => model.leave_worker((number == 0).then(frames::site)),
             "select" => model.learn(Fact::Selects, ""),
             // The answer says whether the task has used up its cooperative budget.

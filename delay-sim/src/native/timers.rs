@@ -25,7 +25,13 @@ impl Sim {
                 return Some(model.schedule.settings.has_lateness());
             }
             "timer" => return Some(self.poll_timer(number)),
-            "fired" => model.timer_fires(),
+            "fired" => {
+                model.timer_fires();
+                if model.limits.is_narrated {
+                    model.set_stack(frames::stack());
+                    model.narrate(Kind::Fires, frames::site());
+                }
+            }
             "is elapsed" => return Some(model.sleeps.expired.contains(&sleep)),
             "sleep ends" => {
                 // The runtime drops the sleeps of a task that is aborted.

@@ -199,7 +199,7 @@ impl Sim {
 
     pub(super) fn keep_stack(&mut self) {
         if self.model.limits.is_narrated {
-            self.model.me().stack = frames::stack();
+            self.model.set_stack(frames::stack());
         }
     }
 

@@ -16,7 +16,12 @@ use delay_formats::protocol::{self, Event, Verdict, quoted, suggested};
 use delay_sim::wire::{Fact, Schedule};
 use std::io;
 
-const REPORT_LINES: usize = 40;
+/// A report fits on so many rows if it can. With its heading and the result above, that is 35.
+const REPORT_ROWS: usize = 31;
+/// The lines about the user's own locks, channels and atomics make a report longer, up to this many of them.
+const ESSENTIAL_LINES_MAX: usize = 30;
+/// However long the rest of a report is, its schedule gets so many lines.
+const LINES_MIN: usize = 8;
 
 /// The origin of a finding that the user has kept already.
 pub(super) const FOUND_BY_A_PIN: &str = "found by a pin";
@@ -35,7 +40,7 @@ impl Session<'_> {
         }
     }
 
-    pub(super) fn fail(&self, found: &Finding) -> io::Result<Ended> {
+    pub(super) fn fail(&mut self, found: &Finding) -> io::Result<Ended> {
         self.report(found, "")?;
         print_output(&found.execution, self.job, ..)?;
         Ok(Ended::new(self.failure_verdict(), &found.origin))
@@ -67,26 +72,33 @@ impl Session<'_> {
     }
 
     /// Saves a finding in a trace whose name ends in `suffix`, and sends its report to the runner.
-    pub(super) fn report(&self, found: &Finding, suffix: &str) -> io::Result<()> {
+    pub(super) fn report(&mut self, found: &Finding, suffix: &str) -> io::Result<()> {
+        let neighbour = self.driver.passing_neighbour(&found.schedule)?;
         let story = Story::of(self.names()?, &found.execution, &self.driver.expected_panics());
         let path = self.save(&found.schedule, &story, suffix)?;
         let shown = quoted(&self.job.shown(&path));
         let flags = self.job.server_flags.iter().map(|address| format!(" --server {}", quoted(&address.to_string())));
         let flags = flags.filter(|_| found.execution.has(Fact::UsesServer)).collect::<Vec<_>>().concat();
         let [replay, pin] = ["replay", "pin"].map(|verb| suggested(&format!("{verb} {shown}{flags}")));
-        let mut parts = vec![story.report(&found.schedule, REPORT_LINES)];
-        parts.extend(found.risks.iter().map(|risk| format!("risk `{risk}`: {}", risk.assumption())));
+        let mut parts = Vec::from_iter(neighbour.map(|neighbour| story.why(&found.schedule, &neighbour)));
+        let risks = found.risks.iter().map(|risk| format!("risk `{risk}`: {}", risk.assumption()));
+        let advice = risks.chain((!self.job.policy.expects_failure).then(|| self.advice(found))).collect::<Vec<_>>();
         parts.extend(
             self.job
                 .replaced_tokio
                 .iter()
                 .map(|version| format!("note: this ran on a newer tokio than the locked {version}")),
         );
-        parts.extend((!self.job.policy.expects_failure).then(|| self.advice(found)));
+        parts.extend((!advice.is_empty()).then(|| advice.join("\n")));
         let keep = if found.origin == FOUND_BY_A_PIN { String::new() } else { format!("keep it with:   {pin}\n") };
         parts.push(format!("replay it with: {replay}\n{keep}"));
+        let rest = parts.join("\n\n");
+        let with_lines = |most| format!("{}\n\n{rest}", story.report(&found.schedule, most));
+        let least = story.essential_lines().clamp(LINES_MIN, ESSENTIAL_LINES_MAX);
+        let fitting = (least..REPORT_ROWS).rev().map(with_lines).find(|report| report.lines().count() <= REPORT_ROWS);
+        let report = fitting.unwrap_or_else(|| with_lines(least));
         let (title, trace_path) = (story.title(), Some(path.display().to_string()));
-        self.emitter.send(Event::Finding(protocol::Finding { title, report: parts.join("\n\n"), trace_path, replay }));
+        self.emitter.send(Event::Finding(protocol::Finding { title, report, trace_path, replay }));
         Ok(())
     }
 
@@ -107,7 +119,7 @@ impl Session<'_> {
             format!("`--deny {kinds}` makes it fail the run.")
         };
         format!(
-            "{denial} `--without {risk}` accepts it, and so do\nthese lines in {file}:\n{}",
+            "{denial} To accept it, use `--without {risk}` or add to {file}:\n{}",
             lines(&format!("accept = [\"{risk}\"]"))
         )
     }

@@ -128,6 +128,7 @@ impl<'a> Server<'a> {
                 Some(Reply::Swept(swept)) => execution.swept.push(swept),
                 Some(Reply::Taken(taken)) => execution.taken.push(taken),
                 Some(Reply::Event(event)) => execution.events.push(event),
+                Some(Reply::Stack(stack)) => execution.stacks.push(stack),
                 Some(Reply::Fact(fact, text)) => drop(execution.facts.insert(fact, text)),
                 Some(Reply::Totals(totals)) => execution.totals = totals,
                 Some(Reply::Exit(status)) => {

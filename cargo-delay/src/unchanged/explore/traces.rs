@@ -134,7 +134,13 @@ impl Session<'_> {
 
     pub(super) fn follow(&mut self, path: &Path, to: &Path) -> io::Result<Ended> {
         let (then, schedule, execution) = self.load_and_run(path)?;
-        let now = self.trace(&schedule, &Story::titled(&self.names()?, &execution, then.violation.first()));
+        let mut now = self.trace(&schedule, &Story::titled(&self.names()?, &execution, then.violation.first()));
+        // An earlier release has told the same execution in other words, which is no change of the program.
+        let is_same =
+            (now.steps, &now.schedule, now.violation.first()) == (then.steps, &then.schedule, then.violation.first());
+        if is_same && schedule.settings.is_legacy() {
+            (now.violation, now.events) = (then.violation, then.events);
+        }
         if execution.taken.len() < schedule.deviations.len() {
             return Ok(Ended::new(Verdict::Error { kind: ErrorKind::Diverged, message: DIVERGED.to_owned() }, ""));
         }

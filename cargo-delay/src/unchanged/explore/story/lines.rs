@@ -1,0 +1,300 @@
+//! Turns the thousands of operations of an execution into lines about the user's code.
+//!
+//! The operations of one call that follow each other make one line. Each line has a weight, by which a report chooses among them.
+
+use super::{
+    calls::{Call, Callee},
+    futures::{Dropped, Futures},
+    names::{Frame, Names},
+    open_calls::{OpenCalls, Position},
+};
+use crate::unchanged::code_map::short_name;
+use delay_driver::execution::Execution;
+use delay_sim::wire::{Event, Kind, SOCKETS, SPAWNS};
+use std::{
+    collections::{BTreeSet, HashMap},
+    rc::Rc,
+};
+
+/// How many operations of a delayed task, before and after the delay, show what it races for.
+const NEAR: u32 = 6;
+
+/// How much a line says about the failure.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Weight {
+    /// No report shows it.
+    Hidden,
+    /// A spawn, a join or a sleep.
+    Context,
+    /// A call into a dependency that shares something with another task.
+    Dependency,
+    /// Such a call races with a delayed task.
+    RacingDependency,
+    /// The user's code uses a lock, a channel, an atomic or a socket.
+    Direct,
+    /// Such a use races with a delayed task. Or it is a timeout, or a future that is dropped.
+    Cause,
+    /// A deviation or a panic.
+    Decision,
+}
+
+pub(super) struct Line<'a> {
+    /// The first of its events.
+    pub(super) event: &'a Event,
+    pub(super) call: Rc<Call>,
+    pub(super) weight: Weight,
+    pub(super) text: String,
+    /// The lines of the user's code, innermost first.
+    pub(super) frames: Vec<Rc<Frame>>,
+    /// The place in a dependency at which it races or is delayed.
+    pub(super) within: Option<Rc<Frame>>,
+    /// The user's nearest line, for a delay in a task that runs only dependencies.
+    pub(super) near: Option<Rc<Frame>>,
+    /// The address of the lock that it takes or releases.
+    pub(super) lock: Option<usize>,
+    /// It goes on with a call of an earlier line.
+    pub(super) is_resumed: bool,
+    /// It touches the same memory as a delayed task.
+    pub(super) races: bool,
+    pub(super) drops_future: bool,
+}
+
+#[derive(Default)]
+struct Task {
+    last_call: Option<Rc<Call>>,
+    is_dropping_future: bool,
+    futures: Futures,
+    /// Its last line in the user's code, or the line that has spawned it.
+    near: Option<Rc<Frame>>,
+}
+
+struct Reader<'a, 'b> {
+    names: &'b Names,
+    /// The addresses that two tasks use and one changes, and those among them that a task uses close to its delay.
+    shared: BTreeSet<usize>,
+    contested: BTreeSet<usize>,
+    open_calls: OpenCalls<'a>,
+    tasks: HashMap<&'a str, Task>,
+    last_own: Option<Rc<Frame>>,
+    /// Whether the last line takes further operations of its call.
+    is_line_open: bool,
+    lines: Vec<Line<'a>>,
+}
+
+/// The lines of `events`, which are those of `execution` or the first of them. Hidden lines are among them.
+pub(super) fn lines<'a>(names: &Names, execution: &Execution, events: &'a [Event]) -> Vec<Line<'a>> {
+    let mut known = HashMap::new();
+    let mut call_of = |event: &Event| {
+        Rc::clone(known.entry((event.stack, event.site)).or_insert_with(|| Rc::new(call_of(names, execution, event))))
+    };
+    let events: Vec<(&Event, Rc<Call>)> = events.iter().map(|event| (event, call_of(event))).collect();
+    let (shared, contested) = races(&events);
+    let (open_calls, tasks, last_own, is_line_open, lines) = Default::default();
+    let mut reader = Reader { names, shared, contested, open_calls, tasks, last_own, is_line_open, lines };
+    for (event, call) in events {
+        reader.read(event, call);
+    }
+    let mut lines = merge_neighbours(reader.lines);
+    // What the first task does before any other has begun is mostly set-up.
+    let set_up = lines.iter().position(|line| line.event.task != lines[0].event.task).unwrap_or(0);
+    for line in lines[..set_up].iter_mut().filter(|line| line.weight == Weight::Direct && line.lock.is_none()) {
+        line.weight = Weight::Context;
+    }
+    lines
+}
+
+/// An event that is no operation may have the stack of another call. Then its site has to do.
+pub(super) fn call_of(names: &Names, execution: &Execution, event: &Event) -> Call {
+    let (stack, site) = (execution.stack(event), event.site);
+    let mut of_site: Vec<u32> = [site.callee, site.caller, site.own].into_iter().filter(|it| *it != 0).collect();
+    of_site.dedup();
+    let is_own_stack = event.kind == Kind::Fires || site.caller != 0 && of_site.iter().all(|it| stack.contains(it));
+    Call::of(names, if is_own_stack { stack } else { &of_site })
+}
+
+fn is_access(event: &Event, call: &Call) -> bool {
+    matches!(event.kind, Kind::Read | Kind::Write) && event.address != 0 && !call.is_bookkeeping && !call.is_timer
+}
+
+/// The shared addresses, and the contested ones.
+fn races(events: &[(&Event, Rc<Call>)]) -> (BTreeSet<usize>, BTreeSet<usize>) {
+    let accesses = || events.iter().filter(|(event, call)| is_access(event, call)).map(|(event, _)| *event);
+    let mut uses = HashMap::new();
+    for event in accesses() {
+        let (first, has_others, is_written) = uses.entry(event.address).or_insert((&event.task, false, false));
+        *has_others |= **first != event.task;
+        *is_written |= event.kind == Kind::Write;
+    }
+    let is_shared = |(address, (_, has_others, is_written))| (has_others && is_written).then_some(address);
+    let shared: BTreeSet<usize> = uses.into_iter().filter_map(is_shared).collect();
+    let delays: Vec<&Event> = events.iter().map(|it| it.0).filter(|event| event.kind == Kind::Deviation).collect();
+    let is_near = |event: &&Event| {
+        delays.iter().any(|delay| {
+            delay.task == event.task
+                && delay.nth.abs_diff(event.nth) <= NEAR
+                && (delay.site.own == 0 || event.site.own != 0)
+        })
+    };
+    let near = accesses().filter(is_near).map(|event| event.address);
+    let contested = near.filter(|address| *address > SOCKETS && shared.contains(address)).collect();
+    (shared, contested)
+}
+
+impl<'a> Reader<'a, '_> {
+    fn read(&mut self, event: &'a Event, call: Rc<Call>) {
+        let task = self.tasks.entry(&event.task).or_default();
+        if let Some(frame) = call.own.first().filter(|_| event.kind.is_operation()) {
+            (task.near, self.last_own) = (Some(Rc::clone(frame)), Some(Rc::clone(frame)));
+        }
+        match event.kind {
+            Kind::Resume | Kind::Poll => self.open_calls.begin_poll(&event.task),
+            Kind::End | Kind::Choice | Kind::Waits | Kind::Print => {}
+            Kind::Fires if call.is_timeout && !call.own.is_empty() => {
+                self.push(event, call, Weight::Cause, "times out")
+            }
+            Kind::Fires => {}
+            Kind::Deviation | Kind::Panic => self.push(event, call, Weight::Decision, &event.text),
+            Kind::Note => self.read_note(event, call),
+            Kind::Read | Kind::Count | Kind::Write => self.read_operation(event, &call),
+        }
+    }
+
+    fn push(&mut self, event: &'a Event, call: Rc<Call>, weight: Weight, text: &str) {
+        let (frames, is_placed_exactly) = (call.own.clone(), weight == Weight::Decision || call.own.is_empty());
+        let near = self.tasks.get(event.task.as_str()).and_then(|task| task.near.clone()).or(self.last_own.clone());
+        self.lines.push(Line {
+            event,
+            weight,
+            text: text.to_owned(),
+            within: call.within.clone().filter(|_| is_placed_exactly),
+            near: near.filter(|_| frames.is_empty() && event.kind == Kind::Deviation),
+            frames,
+            call,
+            lock: None,
+            is_resumed: false,
+            races: false,
+            drops_future: false,
+        });
+        self.is_line_open = false;
+    }
+
+    fn read_note(&mut self, event: &'a Event, call: Rc<Call>) {
+        let Some(child) = event.text.strip_prefix(SPAWNS) else {
+            return self.push(event, call, Weight::Direct, &event.text);
+        };
+        self.tasks.entry(child).or_default().near =
+            call.own.first().or(self.tasks[&*event.task].near.as_ref()).cloned();
+        let weight = if call.own.is_empty() { Weight::Hidden } else { Weight::Context };
+        // The note says more than the name of the function that spawns.
+        self.lines.pop_if(|last| self.is_line_open && last.call.is_same(&call) && last.call.callee == Callee::Runtime);
+        self.push(event, call, weight, &event.text);
+    }
+
+    fn read_operation(&mut self, event: &'a Event, call: &Rc<Call>) {
+        let task = self.tasks.entry(&event.task).or_default();
+        let dropped = task.futures.dropped_in(self.names, call);
+        let was_dropping = std::mem::replace(&mut task.is_dropping_future, dropped.is_some());
+        if let Some(dropped) = dropped.as_ref().filter(|_| !was_dropping) {
+            self.push_dropped(event, call, dropped);
+        }
+        let task = self.tasks.entry(&event.task).or_default();
+        if !task.last_call.replace(Rc::clone(call)).is_some_and(|last| last.is_same(call)) {
+            task.futures.learn(call);
+        }
+        // Of what such a drop does, only the user's own `Drop`s get lines.
+        if call.is_bookkeeping
+            || event.kind == Kind::Count
+            || dropped.is_some() && (call.own.is_empty() || call.is_drop)
+        {
+            return;
+        }
+        let Position { goes_on, lock } = self.open_calls.locate(event, call);
+        let is_same_line = |last: &Line<'_>| last.event.task == event.task && last.call.is_same(call);
+        if !(goes_on && self.is_line_open && self.lines.last().is_some_and(is_same_line)) {
+            self.push(event, Rc::clone(call), Weight::Hidden, &call.name);
+        }
+        let is_new = !std::mem::replace(&mut self.is_line_open, true);
+        let (is_shared, races) = match is_access(event, call) {
+            true => (self.shared.contains(&event.address), self.contested.contains(&event.address)),
+            false => (false, false),
+        };
+        let Some(line) = self.lines.last_mut() else { return };
+        line.is_resumed |= is_new && goes_on && !call.own.is_empty();
+        line.lock = lock.or(line.lock);
+        if call.callee > line.call.callee {
+            (line.call, line.text) = (Rc::clone(call), call.name.clone());
+        }
+        if line.text.is_empty() {
+            line.text = self.names.operation(event.site);
+        }
+        if races && !std::mem::replace(&mut line.races, true) {
+            line.within.clone_from(&call.within);
+        }
+        line.weight =
+            line.weight.max(if races { racing_weight(call) } else { weight(call, line.is_resumed, is_shared) });
+    }
+
+    fn push_dropped(&mut self, event: &'a Event, call: &Rc<Call>, Dropped { frames, is_at_await }: &Dropped) {
+        let function = short_name(&frames[0].symbol);
+        let place = if *is_at_await { "at its await" } else { "last seen" };
+        self.push(event, Rc::clone(call), Weight::Cause, &format!("drops the future of {function} {place}"));
+        if let Some(line) = self.lines.last_mut() {
+            (line.frames, line.within, line.near, line.drops_future) = (frames.clone(), None, None, true);
+        }
+    }
+}
+
+fn racing_weight(call: &Call) -> Weight {
+    if call.own.is_empty() || call.callee <= Callee::Dependency { Weight::RacingDependency } else { Weight::Cause }
+}
+
+/// The weight that an operation gives to its line, if that operation does not race with a delayed task.
+fn weight(call: &Call, is_resumed: bool, is_shared: bool) -> Weight {
+    match call.callee {
+        _ if call.own.is_empty() || call.is_timeout => Weight::Hidden,
+        Callee::Lock => Weight::Direct,
+        Callee::Resource if is_shared || !call.is_drop => Weight::Direct,
+        Callee::Dependency if is_shared && !is_resumed && call.is_drop => Weight::Context,
+        Callee::Dependency if is_shared && !is_resumed => Weight::Dependency,
+        Callee::Runtime if !call.is_drop && !is_resumed => Weight::Context,
+        _ => Weight::Hidden,
+    }
+}
+
+/// Hides a line that only finishes the visible line before it, such as the drop of a temporary.
+fn merge_neighbours(mut lines: Vec<Line<'_>>) -> Vec<Line<'_>> {
+    let mut before: Option<usize> = None;
+    for at in 0..lines.len() {
+        let (earlier, [line, ..]) = lines.split_at_mut(at) else { break };
+        if line.weight == Weight::Hidden {
+            continue;
+        }
+        match before.map(|before| &mut earlier[before]).filter(|last| last.is_finished_by(line)) {
+            Some(last) => {
+                (last.weight, last.races) = (last.weight.max(line.weight), last.races || line.races);
+                last.within = last.within.take().or(line.within.take());
+                line.weight = Weight::Hidden;
+            }
+            None => before = Some(at),
+        }
+    }
+    lines
+}
+
+impl Line<'_> {
+    fn is_finished_by(&self, next: &Self) -> bool {
+        let source_line = |line: &Self| line.frames.first().map(|frame| frame.line.clone());
+        let is_spawn =
+            self.event.kind == Kind::Note && next.call.callee == Callee::Runtime && self.call.is_same(&next.call);
+        let is_awaited = next.text.ends_with("::poll") && next.call.callee == self.call.callee;
+        let is_repetition = self.text == next.text && self.lock == next.lock;
+        let is_tail = self.event.kind.is_operation()
+            && !self.drops_future
+            && (next.call.is_drop || next.is_resumed || is_awaited || is_repetition);
+        self.event.task == next.event.task
+            && next.event.kind.is_operation()
+            && !next.drops_future
+            && source_line(self) == source_line(next)
+            && (is_spawn || is_tail)
+    }
+}

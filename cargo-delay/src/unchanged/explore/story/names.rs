@@ -1,0 +1,115 @@
+//! Turns addresses of the test binary into source lines and functions.
+
+use crate::{job::Job, unchanged::code_map};
+use delay_sim::wire::{CODE_BYTES, Code, Site};
+use std::{cell::RefCell, collections::HashMap, fs, io, rc::Rc};
+
+const CALLS_MAX: usize = 10;
+
+/// A return address, and what the binary says about it.
+pub(super) struct Frame {
+    pub(super) address: u32,
+    pub(super) code: Code,
+    /// The full name of its function.
+    pub(super) symbol: String,
+    /// `file:line`, unless that is in std or tokio.
+    pub(super) line: Option<String>,
+    /// The line and the column, in any file.
+    pub(super) position: (u32, u32),
+}
+
+impl Frame {
+    /// Whether the path of its function, or of the type that has the function, begins with `start`.
+    pub(super) fn is_in(&self, start: &str) -> bool {
+        self.symbol.trim_start_matches(['<', '&']).starts_with(start)
+    }
+}
+
+/// Source lines and functions by address.
+pub(in super::super) struct Names {
+    loader: addr2line::Loader,
+    pub(super) root: String,
+    /// The [`Code`] of each part of the binary.
+    map: Vec<u8>,
+    frames: RefCell<HashMap<u32, Rc<Frame>>>,
+}
+
+impl Names {
+    pub(in super::super) fn of(job: &Job) -> io::Result<Self> {
+        let loader = addr2line::Loader::new(&job.binary).map_err(|error| io::Error::other(error.to_string()))?;
+        Ok(Self { loader, root: job.root.clone(), map: fs::read(&job.map)?, frames: RefCell::default() })
+    }
+
+    pub(super) fn frame(&self, address: u32) -> Rc<Frame> {
+        let read = || {
+            let code =
+                self.map.get(address as usize / CODE_BYTES).map_or(Code::Glue, |code| Code::ALL[usize::from(*code)]);
+            let symbol = code_map::demangle(self.loader.find_symbol(address.into()).unwrap_or_default());
+            // The lines of other frames are never shown, and finding a line takes time.
+            let line = (code >= Code::Crate).then(|| self.line(address)).flatten().map(|(line, _)| line);
+            let position = if matches!(code, Code::Own | Code::Drop) { self.position(address.into()) } else { (0, 0) };
+            Rc::new(Frame { address, code, symbol, line, position })
+        };
+        Rc::clone(self.frames.borrow_mut().entry(address).or_insert_with(read))
+    }
+
+    fn position(&self, address: u64) -> (u32, u32) {
+        let place = self.loader.find_location(address).ok().flatten();
+        place.map_or((0, 0), |place| (place.line.unwrap_or(0), place.column.unwrap_or(0)))
+    }
+
+    /// Whether `frame` is at the beginning of the line with which its function begins.
+    pub(super) fn is_at_start(&self, frame: &Frame) -> bool {
+        let start = self.loader.find_symbol_info(frame.address.into()).map(|symbol| self.position(symbol.address()).0);
+        start == Some(frame.position.0) && frame.position.1 <= 1
+    }
+
+    /// The innermost line that is not inlined from std or tokio, and the function that is inlined there.
+    fn line(&self, address: u32) -> Option<(String, Option<String>)> {
+        let (mut frames, mut inlined) = (self.loader.find_frames(address.into()).ok().filter(|_| address != 0)?, None);
+        while let Some(frame) = frames.next().ok()? {
+            if let Some(line) = frame.location.and_then(|place| self.shown(&place)) {
+                return Some((line, inlined));
+            }
+            inlined = frame.function.and_then(|function| Some(function.raw_name().ok()?.into_owned()));
+        }
+        // In a macro such as `select!`: the nearest line of the same function.
+        let start = self.loader.find_symbol_info(address.into())?.address();
+        let rows = self.loader.find_location_range(start, address.into()).ok()?;
+        rows.filter_map(|(_, _, place)| self.shown(&place)).last().map(|line| (line, None))
+    }
+
+    fn shown(&self, place: &addr2line::Location<'_>) -> Option<String> {
+        let (file, line) = place.file.zip(place.line)?;
+        let is_plumbing = file.starts_with("/rustc/")
+            || ["/lib/rustlib/", "/build/patched/tokio-"].iter().any(|part| file.contains(part));
+        (!is_plumbing).then(|| format!("{}:{line}", code_map::short_path(file, &self.root)))
+    }
+
+    pub(in super::super) fn place(&self, site: Site) -> String {
+        match [site.caller, site.own].map(|address| self.line(address).map(|(line, _)| line)) {
+            [Some(caller), Some(own)] if caller != own => format!("{caller}, from {own}"),
+            [caller, own] => caller.or(own).unwrap_or_default(),
+        }
+    }
+
+    pub(super) fn operation(&self, site: Site) -> String {
+        let symbol = self.loader.find_symbol(site.callee.into()).filter(|_| site.callee != 0).map(str::to_owned);
+        let name =
+            symbol.or_else(|| self.line(site.caller)?.1).map(|name| code_map::short_name(&code_map::demangle(&name)));
+        name.map_or("an atomic operation".to_owned(), |name| name.trim_start_matches(':').to_owned())
+    }
+
+    /// The function and the line of each frame.
+    pub(super) fn calls(frames: &[Rc<Frame>]) -> Vec<String> {
+        let call =
+            |frame: &Rc<Frame>| Some(format!("{} at {}", code_map::short_name(&frame.symbol), frame.line.as_ref()?));
+        let mut calls: Vec<String> = frames.iter().filter_map(call).collect();
+        calls.dedup();
+        // The innermost say what it does, and the outermost for whom.
+        if let Some(excess) = calls.len().checked_sub(CALLS_MAX).filter(|excess| *excess > 1) {
+            calls.splice(CALLS_MAX / 2..CALLS_MAX / 2 + excess, [format!("{excess} more calls")]);
+        }
+        calls
+    }
+}

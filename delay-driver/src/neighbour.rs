@@ -1,0 +1,36 @@
+//! Finds a passing schedule that is as close as possible to a failing one, so that a report can say where the two part.
+
+use crate::{
+    driver::{Driver, Runner},
+    execution::Execution,
+};
+use delay_sim::wire::{Fact, Schedule};
+use std::{io, rc::Rc};
+
+/// A passing schedule, with its narrated execution.
+#[derive(Debug)]
+pub struct Neighbour {
+    pub schedule: Schedule,
+    pub execution: Rc<Execution>,
+}
+
+impl<R: Runner> Driver<R> {
+    /// Tries `failing` without its last deviation, then without any, and then the first schedule that has passed.
+    pub fn passing_neighbour(&mut self, failing: &Schedule) -> io::Result<Option<Neighbour>> {
+        let prefix = |length| Schedule { deviations: failing.deviations[..length].to_vec(), ..failing.clone() };
+        let mut candidates = vec![prefix(failing.deviations.len().saturating_sub(1)), prefix(0)];
+        candidates.extend(self.passing_schedule.clone());
+        candidates.dedup();
+        for schedule in candidates.into_iter().filter(|schedule| schedule != failing) {
+            if self.runner.is_interrupted() {
+                break;
+            }
+            let execution = self.narrate(&schedule)?;
+            // A test that only gives up on a late task counts as passed, but it is no example of a good end.
+            if execution.passes() && execution.status == 0 && !execution.has(Fact::IsImpatient) {
+                return Ok(Some(Neighbour { schedule, execution }));
+            }
+        }
+        Ok(None)
+    }
+}
