@@ -4,7 +4,7 @@ use crate::{
     driver::{Driver, Runner},
     execution::Execution,
 };
-use delay_sim::wire::{Fact, Schedule};
+use delay_sim::wire::{Explorer, Fact, Schedule, Settings};
 use std::{io, rc::Rc};
 
 /// A passing schedule, with its narrated execution.
@@ -15,10 +15,15 @@ pub struct Neighbour {
 }
 
 impl<R: Runner> Driver<R> {
-    /// Tries `failing` without its last deviation, then without any, and then the first schedule that has passed.
+    /// Tries `failing` without its last deviation, then without any, then with other explorers, and last the first schedule that has passed.
     pub fn passing_neighbour(&mut self, failing: &Schedule) -> io::Result<Option<Neighbour>> {
         let prefix = |length| Schedule { deviations: failing.deviations[..length].to_vec(), ..failing.clone() };
         let mut candidates = vec![prefix(failing.deviations.len().saturating_sub(1)), prefix(0)];
+        let with_explorer = |explorer: &Explorer| Settings { explorer: *explorer, ..failing.settings.clone() };
+        let others = Explorer::ALL.iter().filter(|it| **it != failing.settings.explorer).map(with_explorer);
+        let has_passed = self.passing_schedule.is_some();
+        candidates
+            .extend(others.filter(|_| has_passed).map(|settings| Schedule::new(settings, failing.seed, Vec::new())));
         candidates.extend(self.passing_schedule.clone());
         candidates.dedup();
         for schedule in candidates.into_iter().filter(|schedule| schedule != failing) {

@@ -48,6 +48,11 @@ impl Model {
         self.narrate(Kind::Poll, Site::default());
     }
 
+    /// The origin of an event that is logged in the name of the task with tokio's id `task`.
+    pub(super) fn origin_of(&self, task: u64) -> Origin {
+        Origin { stack: 0, local_task: self.origins.local_tasks.get(&task).copied().unwrap_or(0) }
+    }
+
     /// Logs an event that only a report needs.
     pub(crate) fn narrate(&mut self, kind: Kind, site: Site) {
         if self.limits.is_narrated && self.log.is_open && self.log.has_room() {

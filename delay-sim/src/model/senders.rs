@@ -85,7 +85,10 @@ impl Model {
     /// Logs an event in the name of `sender`.
     pub(super) fn note_for(&mut self, sender: Sender, kind: Kind, address: usize, text: String) {
         let running = std::mem::replace(&mut self.current, sender.who.0);
+        let origin = self.origin_of(sender.who.1);
+        let origin = std::mem::replace(&mut self.me().origin, origin);
         self.note(kind, Site { callee: 0, caller: sender.site.own, own: sender.site.own }, address, text);
+        self.me().origin = origin;
         self.current = running;
     }
 }

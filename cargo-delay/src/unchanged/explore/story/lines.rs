@@ -152,8 +152,11 @@ impl<'a> Reader<'a, '_> {
             Kind::Fires if call.is_timeout && !call.own.is_empty() => {
                 self.push(event, call, Weight::Cause, "times out")
             }
+            // A look at the clock is a read without an address.
+            Kind::Read if event.address == 0 => {}
             Kind::Fires => {}
             Kind::Deviation | Kind::Panic => self.push(event, call, Weight::Decision, &event.text),
+            Kind::Request | Kind::Unanswered => self.push(event, call, Weight::Direct, &event.text),
             Kind::Note => self.read_note(event, call),
             Kind::Read | Kind::Count | Kind::Write => self.read_operation(event, &call),
         }
@@ -253,7 +256,8 @@ fn weight(call: &Call, is_resumed: bool, is_shared: bool) -> Weight {
     match call.callee {
         _ if call.own.is_empty() || call.is_timeout => Weight::Hidden,
         Callee::Lock => Weight::Direct,
-        Callee::Resource if is_shared || !call.is_drop => Weight::Direct,
+        Callee::Resource if is_shared || call.is_async => Weight::Direct,
+        Callee::Resource if !call.is_drop => Weight::Context,
         Callee::Dependency if is_shared && !is_resumed && call.is_drop => Weight::Context,
         Callee::Dependency if is_shared && !is_resumed => Weight::Dependency,
         Callee::Runtime if !call.is_drop && !is_resumed => Weight::Context,
@@ -261,7 +265,7 @@ fn weight(call: &Call, is_resumed: bool, is_shared: bool) -> Weight {
     }
 }
 
-/// Hides a line that only finishes the visible line before it, such as the drop of a temporary.
+/// Hides a line that only finishes the visible line before it, such as the drop of a temporary or the release of its lock.
 fn merge_neighbours(mut lines: Vec<Line<'_>>) -> Vec<Line<'_>> {
     let mut before: Option<usize> = None;
     for at in 0..lines.len() {
@@ -291,10 +295,10 @@ impl Line<'_> {
         let is_tail = self.event.kind.is_operation()
             && !self.drops_future
             && (next.call.is_drop || next.is_resumed || is_awaited || is_repetition);
+        let is_release = next.call.is_drop && self.lock.is_some() && self.lock == next.lock;
         self.event.task == next.event.task
             && next.event.kind.is_operation()
             && !next.drops_future
-            && source_line(self) == source_line(next)
-            && (is_spawn || is_tail)
+            && (is_release || source_line(self) == source_line(next) && (is_spawn || is_tail))
     }
 }

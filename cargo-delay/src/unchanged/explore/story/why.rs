@@ -5,7 +5,7 @@ use super::{
     lines::{Line, Weight},
 };
 use delay_driver::neighbour::Neighbour;
-use delay_sim::wire::{Kind, Schedule};
+use delay_sim::wire::{Fact, Kind, Schedule};
 use std::{collections::HashSet, rc::Rc};
 
 /// What makes two lines of different executions the same.
@@ -16,6 +16,9 @@ fn key<'a>(line: &'a Line<'_>) -> (&'a str, &'a str, Option<u32>) {
 impl Story<'_> {
     /// `schedule` is the failing one, whose story this is.
     pub(in super::super) fn why(&self, schedule: &Schedule, neighbour: &Neighbour) -> String {
+        if self.execution.has(Fact::IsConverted) && !neighbour.execution.has(Fact::IsConverted) {
+            return "why: the test passes on one thread".to_owned();
+        }
         let passing = Story::of(Rc::clone(&self.names), &neighbour.execution, &neighbour.execution.panics());
         let other = &neighbour.schedule;
         let is_prefix = (&other.settings, other.seed) == (&schedule.settings, schedule.seed);
