@@ -72,7 +72,7 @@ fn a_forced_yield_is_a_risk() {
 
 #[test]
 fn a_test_that_only_gives_up_passes() {
-    explore(&TIMED, "patient:: --deny risks").ends_with(0).says(&["23 passed"]);
+    explore(&TIMED, "patient:: --deny risks").ends_with(0).says(&["24 passed"]);
     explore(&TIMED, "paused -v").ends_with(0).does_not_say("slow task");
 }
 

@@ -229,6 +229,17 @@ mod busy {
 mod patient {
     use super::*;
 
+    #[tokio::test]
+    async fn a_pool_counts_its_timeouts() {
+        async fn get(attempts: &AtomicU32) -> Result<u32, Elapsed> {
+            attempts.fetch_add(1, SeqCst);
+            let connection = timeout(LONG, answer()).await;
+            attempts.fetch_add(u32::from(connection.is_err()), SeqCst);
+            connection
+        }
+        get(&AtomicU32::new(0)).await.unwrap();
+    }
+
     #[tokio::test(flavor = "multi_thread")]
     async fn short_and_long_guards() {
         for limit in [ms(50), LONG] {

@@ -8,7 +8,8 @@
 //!
 //! A test that has gone on may merely have stopped its server or called an assertion library. So the expired timers are
 //! reported as *suspects*, which the driver *probes* (`delay-driver/src/guards.rs`). There are no suspects if the last call
-//! before the failure has inspected state that the user's code had changed before the expiry.
+//! before the failure has inspected state that the user's code had changed before the expiry, unless the failing function has
+//! made no call but the one in which the timeout has expired, as in `pool.get().await.unwrap()`.
 //!
 //! A failure also counts as a pass if the test did not wait for a task that is over 100 ms late, or if it slept for its
 //! tasks in a way that is safe on a single thread.
@@ -65,6 +66,9 @@ struct Progress {
     line: u32,
     inspects: bool,
     calls_since_new_sleep: u32,
+    /// The frames of its last call in the user's code, outermost first, and how many have stayed since its last timeout.
+    frames: Vec<u32>,
+    frames_since_timeout: usize,
     /// This poll follows a sleep that ended while a task was late.
     has_overslept: bool,
     /// The timeouts that could have expired in this poll, and in the one before.
@@ -119,8 +123,10 @@ impl Model {
     }
 
     /// The running task makes a call at a `line` of the user's code. `stack` is a hash of the calls that have led there.
-    pub(crate) fn calls(&mut self, line: u32, stack: u64) {
+    pub(crate) fn calls(&mut self, line: u32, stack: u64, frames: Vec<u32>) {
         let (step, progress) = (self.steps + 1, self.progress());
+        let kept = progress.frames.iter().zip(&frames).take_while(|(before, now)| before == now).count();
+        (progress.frames, progress.frames_since_timeout) = (frames, kept.min(progress.frames_since_timeout));
         let is_new = progress.calls.insert(stack);
         progress.before = is_new.then(|| std::mem::replace(&mut progress.went_on, step));
         (progress.line, progress.inspects) = (line, false);
@@ -205,7 +211,9 @@ impl Model {
         }
         let Some(late) = self.late else { return };
         if timer.is_timeout {
-            self.progress().calls.insert(timer.stack);
+            let progress = self.progress();
+            progress.calls.insert(timer.stack);
+            progress.frames_since_timeout = progress.frames.len();
             self.guards.has_expired = true;
         }
         let nanoseconds = self.clock.now().saturating_sub(u64::from(late.milliseconds) * MILLISECOND);
@@ -242,20 +250,20 @@ impl Model {
         suspects.into_iter().take(SUSPECTS_MAX).map(|(_, it)| text(it)).collect()
     }
 
-    /// The running task panics, or ends the test and may have returned an error.
-    pub(crate) fn may_fail(&mut self) {
+    /// The running task panics, or ends the test and may have returned an error. It is in `depth` of the user's functions.
+    pub(crate) fn may_fail(&mut self, depth: usize) {
         if self.ignores_yield() {
             self.learn(Fact::IsImpatient, "");
         }
         let Some(late) = self.late.filter(|_| !self.guards.is_judged) else { return };
         self.guards.is_judged = true;
-        let &mut Progress { went_on, has_overslept, inspects, .. } = self.progress();
+        let &mut Progress { went_on, has_overslept, inspects, frames_since_timeout, .. } = self.progress();
         let unanswered = self.guards.expired.values().filter(|it| it.timer.is_timeout && it.step >= went_on);
         if let Some(nanoseconds) = unanswered.map(|it| it.nanoseconds).max() {
             self.learn(Fact::GivesUp, &nanoseconds.to_string());
         }
         if !self.is_legacy() {
-            self.learn(Fact::Suspects, &self.suspects(inspects));
+            self.learn(Fact::Suspects, &self.suspects(inspects && frames_since_timeout < depth));
         }
         let is_early = has_overslept || self.late_process().is_some();
         // On its own thread, the body's sleep does let all tasks run.

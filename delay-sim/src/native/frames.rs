@@ -88,6 +88,20 @@ pub(super) fn stack() -> Addresses {
     Addresses(stack)
 }
 
+/// The calls in the user's code that have led to the present one, outermost first.
+pub(super) fn own_calls() -> Vec<u32> {
+    let calls = callers().take_while(|(_, code)| *code != Code::Runtime);
+    let mut own: Vec<u32> = calls.filter(|(_, code)| *code == Code::Own).map(|(address, _)| address).collect();
+    own.reverse();
+    own
+}
+
+/// How many of the user's functions the panicking one is in, itself included.
+pub(super) fn panicking_depth() -> usize {
+    let calls = callers().skip_while(|(_, code)| *code < Code::Crate).take_while(|(_, code)| *code != Code::Runtime);
+    calls.filter(|(_, code)| *code == Code::Own).count().max(1)
+}
+
 /// Whether the user's code or another crate has led to the present call, and not the runtime alone.
 pub(super) fn is_in_program() -> bool {
     callers().take_while(|(_, code)| *code != Code::Runtime).any(|(_, code)| code >= Code::Crate)

@@ -203,7 +203,7 @@ impl Sim {
         model.tasks.depth = model.tasks.depth.saturating_sub(1);
         model.log.is_open &= !model.tasks.is_tokio_test || model.tasks.depth > 0;
         if model.tasks.is_tokio_test && model.tasks.depth == 0 {
-            model.may_fail();
+            model.may_fail(1);
         }
         // A supervisor may not have had its turn yet.
         if model.tasks.depth == 0 && model.tasks.has_unjoined_panic() {

@@ -90,7 +90,7 @@ impl Sim {
         if bytes.windows(13).any(|words| words == b" panicked at ") {
             let site = Site { caller: frames::panicking(), ..Site::default() };
             self.model.note(Kind::Panic, site, offset.unwrap_or(0), String::new());
-            self.model.may_fail();
+            self.model.may_fail(frames::panicking_depth());
             self.printable = offset.unwrap_or(0).min(2 * OUTPUT_BYTES_MAX) + PANIC_BYTES_MAX;
         }
         let room = offset.map_or(bytes.len(), |offset| self.printable.max(OUTPUT_BYTES_MAX).saturating_sub(offset));

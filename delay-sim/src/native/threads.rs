@@ -40,7 +40,7 @@ extern "C" fn begin(start: *mut c_void) -> *mut c_void {
     let result = routine(argument);
     if let Some(mut sim) = Sim::enter() {
         if sim.model.current == BODY {
-            sim.model.may_fail();
+            sim.model.may_fail(1);
         }
         sim.model.me().result = result as usize;
     }

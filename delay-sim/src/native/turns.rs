@@ -187,7 +187,7 @@ impl Sim {
             if site.own != self.model.me().site.own
                 && let Some(stack) = frames::stack_hash()
             {
-                self.model.calls(site.own, stack);
+                self.model.calls(site.own, stack, frames::own_calls());
             }
             self.model.uses_word(kind, site, address);
         }
