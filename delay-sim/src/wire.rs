@@ -32,8 +32,8 @@ pub const SOCKETS: usize = 2;
 /// The weight of a place inside one call of a lock or channel. A search can pass without having tried these.
 pub const WITHIN_CALL: u32 = 1;
 
-/// The weight of a place at a request to a server. Each of these gets a schedule of its own.
-pub const REQUEST: u32 = 64;
+/// The weight of a place at a request to a server. No other place has this weight.
+pub const REQUEST: u32 = 48;
 
 /// At this step an execution that only waits beside a ticker says so, in case it is ended for its time.
 pub const IDLE_STEPS: u32 = 2_000_000;

@@ -237,9 +237,9 @@ pub(crate) struct ReplayArgs {
     /// The file of the trace: a plain one, or a snapshot such as delay-snapshots/NAME.snap.
     pub(crate) trace: Option<PathBuf>,
     #[command(flatten)]
-    pub(crate) servers: ServerArgs,
-    #[command(flatten)]
     pub(crate) attach: AttachArgs,
+    #[command(flatten)]
+    pub(crate) servers: ServerArgs,
     #[command(flatten)]
     pub(crate) cargo: CargoArgs,
 }

@@ -26,7 +26,7 @@ use std::path::{self, Path, PathBuf};
 
 /// Replays the trace named on the command line.
 pub(crate) fn replay(arguments: &ReplayArgs, output: &OutputArgs) -> Result<Code, Error> {
-    let ReplayArgs { trace, servers, attach, cargo } = arguments;
+    let ReplayArgs { trace, attach, servers, cargo } = arguments;
     let Some(trace) = trace else {
         return Err(Error::Usage(nothing_to_replay(&Workspace::load(cargo)?)));
     };

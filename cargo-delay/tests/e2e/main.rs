@@ -30,6 +30,8 @@ mod run;
 #[cfg(all(target_os = "linux", target_env = "gnu", not(delay_portable)))]
 mod schedules;
 mod screen;
+#[cfg(all(target_os = "linux", target_env = "gnu", not(delay_portable)))]
+mod servers;
 mod shards;
 mod show;
 mod stop;

@@ -4,7 +4,9 @@ use crate::{
     budget::{Budget, SIDE_SEARCH_SHARE},
     execution::Execution,
 };
-use delay_sim::wire::{Candidate, Deviation, Explorer, Fact, Schedule, Settings, Switch, WITHIN_CALL, delay, mix};
+use delay_sim::wire::{
+    Candidate, Deviation, Explorer, Fact, REQUEST, Schedule, Settings, Switch, WITHIN_CALL, delay, mix,
+};
 use std::collections::{BTreeSet, HashSet};
 
 /// The most delays in a sample, unless the user sets `--max-delays`.
@@ -176,6 +178,13 @@ impl Shared {
             if self.coverage.schedules == 1 && is_call && delays <= self.max_delays {
                 self.coverage.baseline.push(candidate.clone());
             }
+        }
+        if self.coverage.schedules == 1 {
+            // Time may run out with a real server. So its requests come first, and those of the set-up no sooner than others.
+            let (seed, mut indices) = (self.seed, 0..);
+            let rank =
+                |it: &Candidate| indices.next().filter(|_| it.weight == REQUEST).map_or(u64::MAX, |at| mix(seed, at));
+            self.coverage.baseline.sort_by_cached_key(rank);
         }
     }
 }

@@ -4,7 +4,7 @@
 
 use super::{
     address, checked, descriptors, errno, io, real_time, server,
-    sockets::{connect, getsockopt, setsockopt, shutdown, socket},
+    sockets::{connect, getsockname, getsockopt, setsockopt, shutdown, socket},
     turns::Sim,
 };
 use crate::{
@@ -133,9 +133,15 @@ impl Sim {
         self.model.learn_item(Fact::Binds, &address.binding());
     }
 
-    pub(super) fn binds_unix(&mut self, name: &str) {
-        self.outside.own_sockets.extend(identity(name));
-        self.binds(&Address::unix(name));
+    /// The same for a real socket, whose name the kernel may have chosen.
+    pub(super) unsafe fn binds_unix(&mut self, fd: i32) {
+        let (mut bound, mut size) =
+            (mem::zeroed::<libc::sockaddr_storage>(), size_of::<libc::sockaddr_storage>() as u32);
+        getsockname::real(fd, (&raw mut bound).cast(), &raw mut size);
+        if let Some(name) = address::read_unix((&raw const bound).cast(), size) {
+            self.outside.own_sockets.extend(identity(&name));
+            self.binds(&Address::unix(&name));
+        }
     }
 
     /// Whether the Unix socket `name` is one that the test has bound.

@@ -201,7 +201,7 @@ wrap! {
         sim.before_socket_use();
         let Some(socket) = sim.addressed(fd, to) else {
             let result = bind::real(fd, to, size);
-            if let Some(name) = address::read_unix(to, size).filter(|_| result == 0) { sim.binds_unix(&name); }
+            if result == 0 { sim.binds_unix(fd); }
             return result;
         };
         answer(sim.bind(socket, to).map(|()| 0))

@@ -50,7 +50,7 @@ impl Session<'_> {
             let schedule = Schedule { deviations, ..best.0.clone() };
             let execution = self.driver.narrate(&schedule)?;
             if execution.failure().is_some()
-                && words(&Story::titled(&self.names()?, &execution, Some(title)).title()) == words(title)
+                && words(&Story::titled(&self.names()?, &execution, Some(title)).saved_violation[0]) == words(title)
             {
                 return Ok((schedule, execution));
             }

@@ -66,13 +66,13 @@ impl Session<'_> {
             skew: 0,
             clocks: Default::default(),
             verdict: if story.execution.passes() { trace::Verdict::Pass } else { trace::Verdict::Fail },
-            violation: story.violation.clone(),
+            violation: story.saved_violation.clone(),
             delays: deviations.iter().map(|deviation| u64::from(deviation.delays)).sum(),
             steps: story.execution.totals.steps.into(),
             lasso: None,
             dead_end: None,
             schedule: deviations,
-            events: story.notes(TRACE_LINES).into_iter().map(line).collect(),
+            events: story.saved_notes(TRACE_LINES).into_iter().map(line).collect(),
         }
     }
 
@@ -86,7 +86,7 @@ impl Session<'_> {
 
     /// `cargo delay show` works without them, so an error does not matter.
     fn save_notes(&self, trace: &Trace, story: &Story<'_>) {
-        let _ = Notes { events: story.notes(TRACE_LINES), ..Notes::bare(trace) }.save(&self.job.traces, trace);
+        let _ = Notes { events: story.saved_notes(TRACE_LINES), ..Notes::bare(trace) }.save(&self.job.traces, trace);
     }
 
     pub(super) fn load_and_run(&mut self, path: &Path) -> io::Result<(Trace, Schedule, Rc<Execution>)> {

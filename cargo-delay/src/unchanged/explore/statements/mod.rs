@@ -3,11 +3,13 @@
 //! Invariant: after [`decode`], an execution holds no byte that was sent to a server. What is not recognised for certain, such as
 //! TLS or a password, shows only as a request.
 
+mod message;
 mod postgres;
 mod redis;
 mod sql;
 
 use delay_sim::wire::{Event, Kind};
+use message::{Malformed, Statement};
 use std::{collections::HashMap, mem};
 
 /// Stands for a request in a protocol that is not known.
@@ -27,12 +29,9 @@ enum Protocol {
     Unknown,
 }
 
-/// The bytes do not belong to the protocol.
-struct Malformed;
-
 impl Connection {
     /// The statements that the next `bytes` complete.
-    fn read(&mut self, bytes: &[u8]) -> Vec<String> {
+    fn read(&mut self, bytes: &[u8]) -> Vec<Statement> {
         self.unread.extend(bytes);
         let protocol = self.protocol.get_or_insert_with(|| match bytes.first() {
             // The length of the first message.
@@ -55,7 +54,7 @@ impl Connection {
                 Ok(None) => break,
                 Err(Malformed) => {
                     (*protocol, rest) = (Protocol::Unknown, &[]);
-                    statements.push(UNKNOWN.to_owned());
+                    statements.push(Statement::new(UNKNOWN.to_owned(), None));
                     break;
                 }
             }
@@ -69,7 +68,7 @@ fn from_hexadecimal(text: &str) -> Vec<u8> {
     (0..text.len()).step_by(2).filter_map(|at| u8::from_str_radix(text.get(at..at + 2)?, 16).ok()).collect()
 }
 
-/// Replaces the events of each request by one event for each of its statements.
+/// Replaces the events of each request by one event for each of its statements, whose address is its subject.
 pub(super) fn decode(events: &mut Vec<Event>) {
     let (mut connections, mut senders) = (HashMap::<usize, Connection>::new(), Vec::new());
     for mut event in mem::take(events) {
@@ -86,9 +85,9 @@ pub(super) fn decode(events: &mut Vec<Event>) {
             (connections.entry(connection).or_default().read(&from_hexadecimal(&text)), mem::take(&mut senders));
         // Several tasks may have put one statement each into a shared connection. Otherwise all are of the last sender.
         let first = senders.len().checked_sub(statements.len());
-        for (index, text) in statements.into_iter().enumerate() {
+        for (index, Statement { text, subject }) in statements.into_iter().enumerate() {
             let sender = &senders[first.map_or(senders.len() - 1, |first| first + index)];
-            events.push(Event { kind, text, address: 0, ..sender.clone() });
+            events.push(Event { kind, text, address: subject, ..sender.clone() });
         }
     }
 }
@@ -103,7 +102,7 @@ mod tests {
 
     fn statements(requests: &[&[u8]]) -> Vec<String> {
         let mut connection = Connection::default();
-        requests.iter().flat_map(|request| connection.read(request)).collect()
+        requests.iter().flat_map(|request| connection.read(request)).map(|statement| statement.text).collect()
     }
 
     #[test]

@@ -1,6 +1,9 @@
 //! The messages that a client sends to PostgreSQL. `postgres-protocol` parses only those of the server.
 
-use super::{Malformed, sql};
+use super::{
+    message::{Malformed, Message, Statement},
+    sql,
+};
 use std::collections::HashMap;
 
 /// The server takes no longer message before it has seen the startup message.
@@ -14,13 +17,13 @@ const SPECIAL_REQUEST: [u8; 2] = 1234_u16.to_be_bytes();
 pub(super) struct Session {
     has_started: bool,
     /// The SQL of the prepared statements and of the portals, by their names.
-    prepared: HashMap<Vec<u8>, String>,
-    portals: HashMap<Vec<u8>, String>,
+    prepared: HashMap<Vec<u8>, Statement>,
+    portals: HashMap<Vec<u8>, Statement>,
 }
 
 impl Session {
-    /// The length of the first message in `bytes` and the statement that it executes, or `None` if the message is incomplete.
-    pub(super) fn read(&mut self, bytes: &[u8]) -> Result<Option<(usize, Option<String>)>, Malformed> {
+    /// The first message in `bytes`, or `None` if it is incomplete.
+    pub(super) fn read(&mut self, bytes: &[u8]) -> Result<Option<Message>, Malformed> {
         // The first messages have no tag.
         let (tag, rest) = bytes.split_at(usize::from(self.has_started).min(bytes.len()));
         let Some(length) = rest.first_chunk().map(|length| u32::from_be_bytes(*length) as usize) else {
@@ -36,12 +39,12 @@ impl Session {
         match tag {
             [] if body.starts_with(&VERSION) => self.has_started = true,
             [] if !body.starts_with(&SPECIAL_REQUEST) => return Err(Malformed),
-            b"Q" => statement = Some(sql::without_values(first)),
-            b"P" => drop(self.prepared.insert(first.to_vec(), sql::without_values(second))),
+            b"Q" => statement = Some(sql::read(first)),
+            b"P" => drop(self.prepared.insert(first.to_vec(), sql::read(second))),
             b"B" => drop(self.portals.insert(first.to_vec(), self.prepared.get(second).cloned().unwrap_or_default())),
             b"E" => statement = self.portals.get(first).cloned(),
             _ => {}
         }
-        Ok(Some((tag.len() + length, statement.filter(|text| !text.is_empty()))))
+        Ok(Some((tag.len() + length, statement.filter(|it| !it.text.is_empty()))))
     }
 }

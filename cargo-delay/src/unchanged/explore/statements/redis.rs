@@ -1,6 +1,6 @@
 //! The commands that a client sends to Redis: arrays of strings, each after its length.
 
-use super::Malformed;
+use super::message::{Malformed, Message, Statement};
 
 /// The number in a line such as `$3`, and the bytes after that line.
 fn header(bytes: &[u8], mark: char) -> Result<Option<(usize, &[u8])>, Malformed> {
@@ -9,16 +9,17 @@ fn header(bytes: &[u8], mark: char) -> Result<Option<(usize, &[u8])>, Malformed>
     Ok(Some((number.ok_or(Malformed)? as usize, &bytes[end + 2..])))
 }
 
-/// The length of the first command in `bytes` and its name, or `None` if the command is incomplete.
-pub(super) fn read(bytes: &[u8]) -> Result<Option<(usize, Option<String>)>, Malformed> {
+/// The first command in `bytes`, or `None` if it is incomplete.
+pub(super) fn read(bytes: &[u8]) -> Result<Option<Message>, Malformed> {
     let Some((count, mut rest)) = header(bytes, '*')? else { return Ok(None) };
-    let mut name = None;
+    let mut words = Vec::new();
     for _ in 0..count {
         let Some((length, string)) = header(rest, '$')? else { return Ok(None) };
         let Some(after) = string.get(length + 2..) else { return Ok(None) };
-        name.get_or_insert(&string[..length]);
+        words.push(&string[..length]);
         rest = after;
     }
-    let name = name.filter(|name| name.iter().all(|byte| byte.is_ascii_alphabetic() || b"._".contains(byte)));
-    Ok(Some((bytes.len() - rest.len(), Some(String::from_utf8_lossy(name.ok_or(Malformed)?).to_uppercase()))))
+    let name = words.first().filter(|name| name.iter().all(|byte| byte.is_ascii_alphabetic() || b"._".contains(byte)));
+    let name = String::from_utf8_lossy(name.ok_or(Malformed)?).to_uppercase();
+    Ok(Some((bytes.len() - rest.len(), Some(Statement::new(name, words.get(1).copied())))))
 }

@@ -1,5 +1,6 @@
 //! SQL on one line, without literals and comments.
 
+use super::message::Statement;
 use sqlparser::{
     dialect::PostgreSqlDialect,
     tokenizer::{Token, Tokenizer},
@@ -11,16 +12,23 @@ const COLUMNS_MAX: usize = 72;
 const RANDOM_DIGITS_MIN: usize = 12;
 
 /// `sql` with a `?` for each value.
-pub(super) fn without_values(sql: &[u8]) -> String {
+pub(super) fn read(sql: &[u8]) -> Statement {
     let (sql, mut tokens) = (String::from_utf8_lossy(sql), Vec::new());
     // After an error, such as a string without its end, the tokens before it are still right.
     let is_whole = Tokenizer::new(&PostgreSqlDialect {}, &sql).tokenize_with_location_into_buf(&mut tokens).is_ok();
     let text: String = tokens.iter().map(|it| shown(&it.token)).collect();
-    let line = text.split_whitespace().collect::<Vec<_>>().join(" ");
-    if is_whole && line.chars().count() <= COLUMNS_MAX {
-        return line;
+    let words: Vec<_> = text.split_whitespace().collect();
+    let mut line = words.join(" ");
+    if !is_whole || line.chars().count() > COLUMNS_MAX {
+        line = line.chars().take(COLUMNS_MAX - 3).chain("...".chars()).collect();
     }
-    line.chars().take(COLUMNS_MAX - 3).chain("...".chars()).collect()
+    let is_before_table = |word: &str| ["FROM", "INTO", "UPDATE"].iter().any(|it| it.eq_ignore_ascii_case(word));
+    let table = words
+        .iter()
+        .skip_while(|word| !is_before_table(word))
+        .nth(1)
+        .and_then(|it| it.split(['(', ')', ',', ';']).next());
+    Statement::new(line, table.map(str::as_bytes))
 }
 
 /// Keeps only what is known to be no value, so that a new kind of literal is hidden too.
@@ -59,7 +67,20 @@ mod tests {
             ("DROP TABLE run_67e5504410b1426f9247bb680e5fe0c8", "DROP TABLE run_*"),
             ("CREATE DATABASE \"67e55044-10b1-426f-9247-bb680e5fe0c8\"", "CREATE DATABASE \"*\""),
         ] {
-            assert_eq!(without_values(sql.as_bytes()), expected);
+            assert_eq!(read(sql.as_bytes()).text, expected);
         }
+    }
+
+    #[test]
+    fn statements_on_one_table_have_one_subject() {
+        let [select, update, insert, other, none] = [
+            "select n from t for update",
+            "UPDATE t SET n = 1",
+            "INSERT INTO t(n) VALUES (1)",
+            "DELETE FROM u",
+            "COMMIT",
+        ]
+        .map(|sql| read(sql.as_bytes()).subject);
+        assert!(select == update && update == insert && insert != other && other != 0 && none == 0);
     }
 }

@@ -5,6 +5,7 @@ mod futures;
 mod lines;
 pub(super) mod names;
 mod open_calls;
+mod requests;
 mod violation;
 mod why;
 
@@ -32,7 +33,9 @@ pub(super) const NEEDS_VARIABLES: &str = "  note: a replay may need the same val
 pub(super) struct Story<'a> {
     names: Rc<Names>,
     pub(super) execution: &'a Execution,
-    pub(super) violation: Vec<String>,
+    violation: Vec<String>,
+    /// The same for a trace, which holds no values that may have come from a server.
+    pub(super) saved_violation: Vec<String>,
     lines: Vec<Line<'a>>,
     /// The numbers of the locks by their addresses, from 1.
     locks: HashMap<usize, usize>,
@@ -55,20 +58,24 @@ impl<'a> Story<'a> {
         };
         let events = &events[..last.map_or(events.len(), |(at, _)| at + 1)];
         let cause = events.iter().find(|event| event.kind == Kind::Panic && !usual.contains(&event.site.caller));
-        let (lines, mut locks) = (lines::lines(&names, execution, events), HashMap::new());
+        let (mut lines, mut locks) = (lines::lines(&names, execution, events), HashMap::new());
+        requests::weigh(&mut lines);
         for lock in lines.iter().filter(|line| line.weight > Weight::Hidden).filter_map(|line| line.lock) {
             let next = locks.len() + 1;
             locks.entry(lock).or_insert(next);
         }
-        let mut story = Self { names, execution, violation: Vec::new(), lines, locks };
+        let mut story = Self { names, execution, violation: Vec::new(), saved_violation: Vec::new(), lines, locks };
         let last = last.map(|(_, event)| event);
         story.violation = story.violation(last);
-        if let Some(cause) = cause.filter(|cause| execution.failure().is_some() && Some(*cause) != last) {
+        let cause = cause.filter(|cause| execution.failure().is_some() && Some(*cause) != last);
+        if let Some(cause) = cause {
             story.violation[0].insert_str(0, "then: ");
             story.violation.splice(..0, story.panic_lines(cause));
         }
+        story.saved_violation = story.violation_without_values(cause.or(last));
         if let Some(names) = execution.facts.get(&Fact::ReadsVariables).filter(|_| execution.failure().is_some()) {
             story.violation.push(format!("{NEEDS_VARIABLES}{names}"));
+            story.saved_violation.push(format!("{NEEDS_VARIABLES}{names}"));
         }
         story
     }
@@ -78,7 +85,7 @@ impl<'a> Story<'a> {
         let panics = execution.panics();
         let mut stories = (0..=panics.len()).map(|usual| Self::of(Rc::clone(names), execution, &panics[..usual]));
         stories
-            .find(|story| story.violation.first() == title)
+            .find(|story| story.saved_violation.first() == title)
             .unwrap_or_else(|| Self::of(Rc::clone(names), execution, &[]))
     }
 
@@ -137,6 +144,17 @@ impl<'a> Story<'a> {
         self.selected(most).into_iter().map(|line| self.note(line)).collect()
     }
 
+    /// The same for a trace.
+    pub(super) fn saved_notes(&self, most: usize) -> Vec<Note> {
+        let note = |line: &Line<'_>| match line.event.kind {
+            Kind::Panic if self.execution.has(Fact::UsesServer) => {
+                Note { text: "panics".to_owned(), ..self.note(line) }
+            }
+            _ => self.note(line),
+        };
+        self.selected(most).into_iter().map(note).collect()
+    }
+
     /// The violation and the schedule, with at most so many of its lines.
     pub(super) fn report(&self, schedule: &Schedule, most: usize) -> String {
         let (steps, delays) =
@@ -167,10 +185,11 @@ impl<'a> Story<'a> {
             rows.push(row.trim_end().to_owned());
             rows.extend(callers(line));
         }
+        let what = if selected.iter().any(|line| line.races && requests::is_request(line)) { "data" } else { "memory" };
         let marks = selected
             .iter()
             .any(|line| line.races)
-            .then(|| "> marks what touches the same memory as a delayed task".to_owned());
+            .then(|| format!("> marks what touches the same {what} as a delayed task"));
         let left_out = self.count_lines(Weight::Context) - selected.len();
         let left_out = (left_out > 0).then(|| format!("{} left out", count(left_out as u64, "line")));
         let remarks: Vec<_> = marks.into_iter().chain(left_out).collect();

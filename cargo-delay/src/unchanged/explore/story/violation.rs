@@ -53,6 +53,19 @@ impl Story<'_> {
         }
     }
 
+    /// The violation with its first `panic`, but without any message of a test that has used a server.
+    pub(super) fn violation_without_values(&self, panic: Option<&Event>) -> Vec<String> {
+        match panic {
+            _ if !self.execution.has(Fact::UsesServer) => self.violation.clone(),
+            Some(panic) => {
+                let function = code_map::short_name(&self.names.frame(panic.site.caller).symbol);
+                vec![format!("panic in {}: in {function}", who(panic)), format!("  at {}", self.panic(panic).0)]
+            }
+            None if self.execution.failure() == Some(Failure::Test) => vec!["the test fails".to_owned()],
+            None => self.violation.clone(),
+        }
+    }
+
     /// The place and the message, from what std has printed.
     pub(super) fn panic(&self, event: &Event) -> (String, String) {
         let text = String::from_utf8_lossy(self.execution.output.get(event.address..).unwrap_or_default());

@@ -1,0 +1,60 @@
+//! Puts the statements that go to a server before the calls of the client library that sends them.
+
+use super::{
+    calls::Callee,
+    lines::{Line, Weight},
+};
+use delay_sim::wire::Kind;
+use std::collections::HashSet;
+
+/// So many statements of a delayed task, before and after the delay, show which tables or keys it races for.
+const NEAR: usize = 2;
+
+pub(super) fn is_request(line: &Line<'_>) -> bool {
+    matches!(line.event.kind, Kind::Request | Kind::Unanswered)
+}
+
+/// The tables and keys that a task uses close to one of its deviations.
+fn contested(lines: &[Line<'_>]) -> HashSet<usize> {
+    let mut contested = HashSet::new();
+    for (at, delay) in lines.iter().enumerate().filter(|(_, line)| line.event.kind == Kind::Deviation) {
+        let subject = |line: &Line<'_>| {
+            Some(line.event.address).filter(|it| *it != 0 && is_request(line) && line.event.task == delay.event.task)
+        };
+        contested.extend(lines[..at].iter().rev().filter_map(subject).take(NEAR));
+        contested.extend(lines[at..].iter().filter_map(subject).take(NEAR));
+    }
+    contested
+}
+
+/// Gives the requests among `lines` their weights, and lowers those of the calls that only carry requests.
+pub(super) fn weigh(lines: &mut [Line<'_>]) {
+    let frames: Vec<_> = lines.iter().filter(|it| is_request(it)).filter_map(|it| it.frames.first().cloned()).collect();
+    let places: HashSet<_> = frames.iter().map(|frame| &frame.line).collect();
+    let functions: HashSet<_> = frames.iter().map(|frame| &frame.symbol).collect();
+    let (contested, mut previous) = (contested(lines), None);
+    for line in lines {
+        if is_request(line) {
+            let statement = Some((&line.event.task, &line.event.text, line.event.site, line.event.address));
+            let is_repetition = std::mem::replace(&mut previous, statement) == statement;
+            line.races = contested.contains(&line.event.address);
+            line.weight = match line.event.address {
+                _ if line.races => Weight::Cause,
+                _ if is_repetition || line.frames.is_empty() => Weight::Context,
+                // Such as `BEGIN` and `COMMIT`.
+                0 => Weight::RacingDependency,
+                _ => Weight::Dependency,
+            };
+            if line.event.kind == Kind::Unanswered {
+                line.text.push_str(" (waits)");
+            }
+        } else if line.event.kind.is_operation() && !line.drops_future && line.call.callee != Callee::Lock {
+            let frame = line.frames.first();
+            if frame.is_some_and(|frame| places.contains(&frame.line)) {
+                line.weight = Weight::Hidden;
+            } else if frame.is_some_and(|frame| functions.contains(&frame.symbol)) && line.weight < Weight::Cause {
+                (line.weight, line.races) = (line.weight.min(Weight::Context), false);
+            }
+        }
+    }
+}

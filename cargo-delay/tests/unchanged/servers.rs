@@ -1,0 +1,170 @@
+//! Tests against the real Redis whose address is in `REDIS`, and tests with child processes.
+
+use std::{env, fs, io::Read, os::unix::process::CommandExt, process::Stdio};
+use tokio::{
+    io::{self, AsyncBufReadExt, AsyncRead, AsyncWrite, AsyncWriteExt, BufReader},
+    net::{TcpListener, TcpStream, UnixStream},
+    process::Command,
+    time::{self, Duration},
+};
+
+trait Stream: AsyncRead + AsyncWrite + Unpin + Send {}
+impl<T: AsyncRead + AsyncWrite + Unpin + Send> Stream for T {}
+
+struct Redis(BufReader<Box<dyn Stream>>);
+
+impl Redis {
+    async fn at(address: &str) -> io::Result<Self> {
+        Ok(Self(BufReader::new(match address.starts_with('/') {
+            true => Box::new(UnixStream::connect(address).await?),
+            false => Box::new(TcpStream::connect(address).await?),
+        })))
+    }
+
+    async fn named() -> Self {
+        Self::at(&env::var("REDIS").unwrap()).await.unwrap()
+    }
+
+    /// Returns the last line of the answer.
+    async fn try_call(&mut self, command: &str) -> io::Result<String> {
+        let words: Vec<_> = command.split(' ').map(|word| format!("${}\r\n{word}\r\n", word.len())).collect();
+        self.0.write_all(format!("*{}\r\n{}", words.len(), words.concat()).as_bytes()).await?;
+        let (mut line, mut left) = (String::new(), 1);
+        while left > 0 {
+            line.clear();
+            self.0.read_line(&mut line).await?;
+            left += match line.trim_end().split_at_checked(1).ok_or(io::ErrorKind::UnexpectedEof)? {
+                ("*", count) => count.parse::<i32>().unwrap() - 1,
+                ("$", length) if length != "-1" => 0,
+                _ => -1,
+            };
+        }
+        Ok(line.trim_end().to_owned())
+    }
+
+    async fn call(&mut self, command: &str) -> String {
+        self.try_call(command).await.unwrap()
+    }
+
+    async fn read_and_write(&mut self) {
+        let count: u32 = self.call("GET secret-key").await.parse().unwrap();
+        self.call(&format!("SET secret-key {}", count + 1)).await;
+    }
+}
+
+async fn two_increments(mut first: Redis, mut second: Redis) {
+    first.call("SET secret-key 4700").await;
+    tokio::join!(first.read_and_write(), async {
+        for _ in 0..3 {
+            second.call("PING").await;
+        }
+        second.read_and_write().await;
+    });
+    assert_eq!(first.call("GET secret-key").await, "4702", "an update is lost");
+}
+
+#[tokio::test]
+async fn loses_an_update() {
+    two_increments(Redis::named().await, Redis::named().await).await;
+}
+
+#[tokio::test]
+async fn skips_itself() {
+    if let Ok(mut redis) = Redis::at(&env::var("REDIS").unwrap()).await {
+        assert_eq!(redis.call("PING").await, "+PONG");
+    }
+}
+
+#[tokio::test]
+async fn leaves_its_key() {
+    assert_eq!(Redis::named().await.call("SETNX left 1").await, ":1");
+}
+
+#[tokio::test]
+async fn retries_an_increment() {
+    let mut redis = Redis::named().await;
+    let mut call = async |command| loop {
+        match redis.try_call(command).await {
+            Ok(answer) => break answer,
+            Err(_) => redis = Redis::named().await,
+        }
+    };
+    call("DEL charges").await;
+    assert_eq!(call("INCR charges").await, ":1", "charged twice");
+}
+
+#[tokio::test]
+async fn starts_its_own_redis() {
+    let address = TcpListener::bind("127.0.0.1:0").await.unwrap().local_addr().unwrap();
+    let mut redis = Command::new("redis-server");
+    redis.args(["--bind", "127.0.0.1", "--save", "", "--port", &address.port().to_string()]);
+    let _child = redis.stdout(Stdio::null()).spawn().unwrap();
+    let connect = async || loop {
+        match Redis::at(&address.to_string()).await {
+            Ok(redis) => break redis,
+            Err(_) => time::sleep(Duration::from_millis(10)).await,
+        }
+    };
+    two_increments(connect().await, connect().await).await;
+}
+
+mod passes {
+    use super::*;
+
+    #[tokio::test]
+    async fn one_request_waits_for_another() {
+        let (mut consumer, mut producer) = (Redis::named().await, Redis::named().await);
+        consumer.call("DEL jobs").await;
+        let take = async { time::timeout(Duration::from_secs(60), consumer.call("BLPOP jobs 0")).await.unwrap() };
+        let (job, _) = tokio::join!(take, async {
+            time::sleep(Duration::from_millis(5)).await;
+            producer.call("RPUSH jobs bake").await
+        });
+        assert_eq!(job, "bake");
+    }
+
+    #[tokio::test]
+    async fn a_key_expires_during_a_sleep() {
+        let mut redis = Redis::named().await;
+        redis.call("SET lease 1 PX 30").await;
+        time::sleep(Duration::from_millis(60)).await;
+        assert_eq!(redis.call("EXISTS lease").await, ":0");
+    }
+
+    #[tokio::test]
+    async fn a_random_name_is_new() {
+        let mut name = 0_u64;
+        assert_eq!(unsafe { libc::getrandom((&raw mut name).cast(), 8, 0) }, 8);
+        assert_eq!(Redis::named().await.call(&format!("SETNX {name} 1")).await, ":1");
+    }
+
+    #[tokio::test]
+    async fn a_closed_port_of_its_own_refuses() {
+        let address = TcpListener::bind("127.0.0.1:0").await.unwrap().local_addr().unwrap();
+        assert!(TcpStream::connect(address).await.is_err());
+    }
+
+    #[tokio::test]
+    async fn a_slow_child_is_in_time() {
+        let output = Command::new("sh").args(["-c", "sleep 0.02; echo done"]).output();
+        assert_eq!(time::timeout(Duration::from_secs(60), output).await.unwrap().unwrap().stdout, b"done\n");
+    }
+
+    #[test]
+    fn a_forked_child_reads_and_writes_pipes() {
+        let mut cat = std::process::Command::new("cat");
+        let mut cat = unsafe { cat.pre_exec(|| Ok(())) }.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap();
+        let (mut input, mut echo) = (cat.stdin.take().unwrap(), Vec::new());
+        std::thread::spawn(move || std::io::Write::write_all(&mut input, &[7; 100_000]).unwrap());
+        assert_eq!(cat.stdout.take().unwrap().read_to_end(&mut echo).unwrap(), 100_000);
+        assert!(cat.wait().unwrap().success());
+    }
+
+    /// Each schedule finds that the daemon of the one before is gone.
+    #[tokio::test]
+    async fn a_daemon_is_left_behind() {
+        let earlier = fs::read_to_string("daemon").unwrap_or_default();
+        assert!(fs::read(format!("/proc/{}/cmdline", earlier.trim())).is_err() || earlier.is_empty());
+        Command::new("sh").args(["-c", "setsid sleep 600 & echo $! > daemon"]).status().await.unwrap();
+    }
+}
