@@ -32,7 +32,7 @@ const LIBRARY_PATH: &str = if cfg!(windows) {
 };
 
 /// How much insta prints.
-const INSTA_OUTPUT: &str = "INSTA_OUTPUT";
+pub(crate) const INSTA_OUTPUT: &str = "INSTA_OUTPUT";
 
 /// The call of cargo that builds tests.
 pub(crate) fn command(packages: &[OsString], arguments: &CargoArgs, output: &OutputArgs) -> Command {

@@ -32,7 +32,7 @@ pub(crate) enum ServerAddress {
 
 impl ServerAddress {
     /// The same address, with a relative path taken from `directory`.
-    pub(crate) fn from_directory(self, directory: &Path) -> Self {
+    pub(crate) fn relative_to(self, directory: &Path) -> Self {
         match self {
             Self::Unix(path) if !path.starts_with('@') => Self::Unix(directory.join(path).display().to_string()),
             other => other,

@@ -16,7 +16,7 @@ impl ServerArgs {
     /// Tells each unchanged test the servers that the flags and the file name.
     fn apply(&self, file: &SettingsFile<'_>, tests: &mut [Test]) {
         let directory = std::env::current_dir().unwrap_or_default();
-        let flags: Vec<_> = self.addresses.iter().map(|address| address.clone().from_directory(&directory)).collect();
+        let flags: Vec<_> = self.addresses.iter().map(|address| address.clone().relative_to(&directory)).collect();
         let mut servers = file.servers();
         for address in &flags {
             if servers.iter().all(|server| server.address != *address) {

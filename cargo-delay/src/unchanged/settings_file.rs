@@ -95,7 +95,7 @@ impl<'a> SettingsFile<'a> {
     /// The path of a socket is from the workspace's directory.
     pub(super) fn servers(&self) -> Vec<NamedServer> {
         let root = self.workspace.root().as_std_path();
-        self.servers.iter().cloned().map(|it| NamedServer { address: it.address.from_directory(root), ..it }).collect()
+        self.servers.iter().cloned().map(|it| NamedServer { address: it.address.relative_to(root), ..it }).collect()
     }
 
     fn matches(&self, entry: &Entry, test: &Test) -> bool {

@@ -20,6 +20,8 @@ use tempfile::TempDir;
 static CLIENTS: LazyLock<Mutex<Project>> = LazyLock::new(|| {
     let project = package("clients", "version = '1'", "mod servers;");
     project.write("src/servers.rs", include_str!("../unchanged/servers.rs"));
+    let insta = "[dependencies]\ninsta = { version = '1', default-features = false }";
+    project.write("Cargo.toml", &project.read("Cargo.toml").replace("[dependencies]", insta));
     Mutex::new(project)
 });
 
@@ -123,6 +125,11 @@ fn correct_tests_pass_with_waits_random_names_and_children() {
 #[test]
 fn a_server_that_the_test_starts_needs_no_flag() {
     Setup::new().delay("", "test its_own_redis --samples 60").ends_with(100).says(&["an update is lost", "SET"]);
+}
+
+#[test]
+fn the_diff_of_a_snapshot_is_shown() {
+    Setup::new().delay("", "test its_snapshot --samples 2").ends_with(100).says(&["FINDING", "-raw", "+baked"]);
 }
 
 #[test]

@@ -108,6 +108,11 @@ async fn starts_its_own_redis() {
     two_increments(connect().await, connect().await).await;
 }
 
+#[test]
+fn differs_from_its_snapshot() {
+    insta::assert_snapshot!("baked".to_owned(), @"raw");
+}
+
 mod passes {
     use super::*;
 

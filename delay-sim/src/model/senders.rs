@@ -51,6 +51,11 @@ fn insert(senders: &mut Vec<Sender>, mut new: Sender) {
 }
 
 impl Model {
+    /// Whether the running process is in the poll of a spawned task.
+    pub(crate) fn polls_task(&self) -> bool {
+        self.who().1 != 0
+    }
+
     /// The running task uses the word at `address`, while the test has a connection to a server.
     pub(crate) fn trace_sender(&mut self, site: Site, stack: u64, address: usize, usage: Use) {
         let (who, Senders { tasks, changes, .. }) = (self.who(), &mut self.senders);

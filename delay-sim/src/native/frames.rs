@@ -131,6 +131,12 @@ pub(super) fn stack_hash_without(mut innermost: usize) -> Option<u64> {
     own.or(others)
 }
 
+/// The innermost call in the user's code and a hash of all those calls, also beyond a `block_on` within a library.
+pub(super) fn own_caller_of_runtime() -> Option<(u32, u64)> {
+    let mut own = callers().filter(|(_, code)| *code == Code::Own).map(|(address, _)| address).peekable();
+    Some((*own.peek()?, own.fold(0, |hash, address| mix(hash, address.into()))))
+}
+
 /// What the present operation is part of.
 pub(super) fn walk() -> Call {
     let (mut site, mut purpose, mut dropping, mut is_logging) = (Site::default(), None, None, false);

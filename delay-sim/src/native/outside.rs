@@ -98,6 +98,10 @@ impl Sim {
             if self.exchange() {
                 (last_byte, last_work) = (real_time::now(), real_time::now());
                 self.outside.has_hidden_work |= has_rested;
+                // A server that has waited for room in its socket goes on now.
+                if !is_busy && real_time::since(start) < BUSY_MAX_WITHOUT_ANSWER {
+                    continue;
+                }
             }
             let connections = &self.model.requests.connections;
             let is_done = !wants_answer || !connections[connection].is_awaited;

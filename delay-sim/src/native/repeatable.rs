@@ -26,7 +26,7 @@ const COUNTER_JITTER: u64 = 64;
 const PROCESSORS: usize = 2;
 
 /// The beginnings of the variables that the command sets for each run.
-const OUR_VARIABLES: [&str; 4] = ["CARGO", "INSTA_UPDATE", "RUST_BACKTRACE", "TMPDIR"];
+const OUR_VARIABLES: [&str; 5] = ["CARGO", "INSTA_UPDATE", "INSTA_WORKSPACE_ROOT", "RUST_BACKTRACE", "TMPDIR"];
 
 pub(super) fn nanoseconds(time: &timespec) -> u64 {
     (time.tv_sec as u64).saturating_mul(SECOND).saturating_add(time.tv_nsec as u64)

@@ -184,7 +184,10 @@ impl Sim {
         self.write_all(fd, flags, bytes.len(), |sim, sent| {
             // A long write blocks, and goes on as a new request.
             if let Some(connection) = connection.filter(|_| peer.is_some() && !bytes.is_empty()) {
-                release = sim.model.before_request(connection, site, frames::stack_hash().unwrap_or(0));
+                // A blocking client may have a runtime of its own, between the user's call and this one.
+                let beyond = (site.own == 0 && !sim.model.polls_task()).then(frames::own_caller_of_runtime).flatten();
+                let (own, stack) = beyond.unwrap_or((site.own, frames::stack_hash().unwrap_or(0)));
+                release = sim.model.before_request(connection, Site { own, ..site }, stack);
             }
             sim.model.kernel_now().send_bytes(socket, &bytes[sent..], release)
         })

@@ -81,6 +81,10 @@ pub(super) fn build(
             eprintln!("note: {} is a procedural macro, whose unit tests are left out", binary.id);
         }
     }
+    // The snapshots of these tests are the user's own, so insta's diff is the best account of a failure.
+    for binary in &mut binaries {
+        binary.variables.retain(|(name, _)| name != build::INSTA_OUTPUT);
+    }
     Ok((binaries, lockfile.replaced_tokio.clone()))
 }
 

@@ -109,12 +109,10 @@ impl<'a> Gateway<'a> {
         }
         if let Some(address) = execution.facts.get(&Fact::WantsServer) {
             let address: Address = address.parse().map_err(io::Error::other)?;
-            self.access.open.insert(address.clone(), Vec::new());
-            self.take_turns(on_wait)?;
             // A server that works for other tests too is never at rest.
-            if !self.is_parallel(&address) {
-                self.access.open.insert(address.clone(), processes_of(&address));
-            }
+            let processes = if self.is_parallel(&address) { Vec::new() } else { processes_of(&address) };
+            self.access.open.insert(address, processes);
+            self.take_turns(on_wait)?;
         } else if execution.has(Fact::WantsRealPorts) {
             self.access.has_real_ports = true;
         } else {
@@ -129,6 +127,8 @@ impl<'a> Gateway<'a> {
         // The loopback addresses with one port are mostly one server.
         let name = |address: &Address| if address.is_local() { address.binding() } else { address.to_string() };
         let mut names: Vec<String> = self.access.open.keys().filter(|it| !self.is_parallel(it)).map(name).collect();
+        // One server may also have a port and a Unix socket.
+        names.extend(self.access.open.values().filter_map(|ids| Some(format!("process {}", ids.iter().min()?))));
         names.sort();
         names.dedup();
         self.turns.clear();
