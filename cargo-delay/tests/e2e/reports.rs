@@ -58,11 +58,11 @@ fn a_dropped_future_is_shown_at_its_await() {
     let rows = schedule(&replayed);
     let expected = [
         format!("main futures_channel::Receiver::poll {}", place("receive")),
-        format!("task 1 RwLock::write (lock 1) {}", place("debit")),
+        format!("task 1 RwLock::write (lock 1, released) {}", place("debit")),
         format!("task 1 drops the future of signal_hook_registry::book at its await {}", place("pause")),
         format!("from signal_hook_registry::handle at {}", place("handle")),
         format!("task 1 futures_channel::Sender::send {}", place("send")),
-        format!("main RwLock::read (lock 1) {}", place("check")),
+        format!("main RwLock::read (lock 1, released) {}", place("check")),
     ];
     assert!(rows.iter().filter(|row| expected.contains(row)).eq(&expected), "{rows:#?}");
     for once in ["drops the future", "Receiver::poll"] {
@@ -75,7 +75,7 @@ fn locks_that_one_line_takes_are_told_apart() {
     let rows = schedule(&explore("opposite_orders").ends_with(100));
     let locks = |thread: &str| -> Vec<&str> {
         let calls = rows.iter().filter_map(|row| row.strip_prefix(thread)?.strip_prefix(" Mutex::lock (lock "));
-        calls.filter_map(|rest| Some(rest.split_once(')')?.0)).filter(|lock| !lock.contains("resumed")).collect()
+        calls.filter(|rest| !rest.contains("resumed")).map(|rest| &rest[..1]).collect()
     };
     let mut orders = [locks("thread 1"), locks("thread 2")];
     orders.sort();

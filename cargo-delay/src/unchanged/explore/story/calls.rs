@@ -12,6 +12,7 @@ const BOOKKEEPING: [&str; 4] = [ARC, "core::task::", "futures_core::task::", "at
 const RUNTIME: [&str; 5] = ["tokio::time::", "tokio::task::", "tokio::runtime::", "std::thread::", "std::time::"];
 /// A `Timeout` polls another future, which says more than the `Timeout` does.
 const TIMEOUT: &str = "tokio::time::timeout::";
+const TIMERS: [&str; 2] = ["tokio::time::", "tokio::runtime::time::"];
 const LOCKS: [&str; 3] = ["Mutex", "RwLock", "Semaphore"];
 
 /// What the user's code calls. A later variant says more about a failure.
@@ -61,7 +62,7 @@ impl Call {
         let called = || below.iter().rev().copied().skip_while(is_runtime).filter(|frame| !is_timeout(frame));
         let (callee, name) = called().find_map(describe).unwrap_or((Callee::Resource, String::new()));
         let primitives = || below.iter().copied().take_while(|frame| frame.code != Code::Crate);
-        let is_timer = primitives().any(|frame| frame.is_in("tokio::time::") && !is_timeout(&frame));
+        let is_timer = primitives().any(|frame| TIMERS.iter().any(|path| frame.is_in(path)) && !is_timeout(&frame));
         // The value that the last `Arc` drops may do more than count.
         let mut innermost = primitives().take_while(|frame| dropped_by(&frame.symbol).is_none());
         let is_counting = innermost.any(|frame| BOOKKEEPING.iter().any(|path| frame.is_in(path)));
@@ -104,7 +105,7 @@ fn describe(frame: &Frame) -> Option<(Callee, String)> {
         }
         Some(dropped) => {
             let path = dropped.split(['<', '>']).next().unwrap_or_default();
-            let is_wrapper = frame.code != Code::Drop && !is_primitive(path);
+            let is_wrapper = path.starts_with(['(', '[']) || frame.code != Code::Drop && !is_primitive(path);
             (!is_wrapper && !dropped.trim_end_matches('>').ends_with('}')).then(|| format!("{path}::drop"))?
         }
         None => frame.symbol.clone(),
@@ -150,6 +151,7 @@ mod tests {
             ),
             (glue("std::sync::poison::mutex::MutexGuard<u8>"), Code::Cleanup, Some((Callee::Lock, "MutexGuard::drop"))),
             (glue("core::option::Option<shop::Cart>"), Code::Cleanup, None),
+            (glue("(shop::Cart,tokio::time::sleep::Sleep)"), Code::Drop, None),
             (glue("shop::pay::{{closure}}"), Code::Drop, None),
             (glue("alloc::sync::Arc<shop::Cart>"), Code::Cleanup, Some((Callee::Bookkeeping, "Arc::drop"))),
             ("alloc::sync::Weak<T,A>::upgrade".into(), Code::Primitive, Some((Callee::Resource, "Weak::upgrade"))),

@@ -52,6 +52,8 @@ pub(super) struct Line<'a> {
     pub(super) near: Option<Rc<Frame>>,
     /// The address of the lock that it takes or releases.
     pub(super) lock: Option<usize>,
+    /// It takes that lock and releases it again, before anything else is shown.
+    pub(super) unlocks: bool,
     /// It goes on with a call of an earlier line.
     pub(super) is_resumed: bool,
     /// It touches the same memory as a delayed task.
@@ -154,6 +156,9 @@ impl<'a> Reader<'a, '_> {
             }
             // A look at the clock is a read without an address.
             Kind::Read if event.address == 0 => {}
+            Kind::Fires if call.callee == Callee::Runtime && !call.own.is_empty() => {
+                self.push(event, call, Weight::Context, "ends its sleep")
+            }
             Kind::Fires => {}
             Kind::Deviation | Kind::Panic => self.push(event, call, Weight::Decision, &event.text),
             Kind::Request | Kind::Unanswered => self.push(event, call, Weight::Direct, &event.text),
@@ -174,6 +179,7 @@ impl<'a> Reader<'a, '_> {
             frames,
             call,
             lock: None,
+            unlocks: false,
             is_resumed: false,
             races: false,
             drops_future: false,
@@ -276,6 +282,9 @@ fn merge_neighbours(mut lines: Vec<Line<'_>>) -> Vec<Line<'_>> {
         match before.map(|before| &mut earlier[before]).filter(|last| last.is_finished_by(line)) {
             Some(last) => {
                 (last.weight, last.races) = (last.weight.max(line.weight), last.races || line.races);
+                last.unlocks |=
+                    !last.call.is_drop && line.call.is_drop && line.lock.is_some() && last.lock == line.lock;
+                last.lock = last.lock.or(line.lock.filter(|_| !line.call.is_drop));
                 last.within = last.within.take().or(line.within.take());
                 line.weight = Weight::Hidden;
             }
@@ -291,9 +300,10 @@ impl Line<'_> {
         let is_spawn =
             self.event.kind == Kind::Note && next.call.callee == Callee::Runtime && self.call.is_same(&next.call);
         let is_awaited = next.text.ends_with("::poll") && next.call.callee == self.call.callee;
-        let is_repetition = self.text == next.text && self.lock == next.lock;
+        let is_repetition = self.text == next.text && self.lock.is_none_or(|lock| next.lock == Some(lock));
         let is_tail = self.event.kind.is_operation()
             && !self.drops_future
+            && (next.call.is_drop || !self.call.is_drop)
             && (next.call.is_drop || next.is_resumed || is_awaited || is_repetition);
         let is_release = next.call.is_drop && self.lock.is_some() && self.lock == next.lock;
         self.event.task == next.event.task

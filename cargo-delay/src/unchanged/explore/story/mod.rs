@@ -128,7 +128,8 @@ impl<'a> Story<'a> {
         } else {
             let lock =
                 lock.and_then(|it| self.locks.get(&it)).filter(|_| self.locks.len() > 1).map(|it| format!("lock {it}"));
-            let remarks: Vec<_> = lock.into_iter().chain(is_resumed.then(|| "resumed".to_owned())).collect();
+            let flags = [is_resumed.then_some("resumed"), line.unlocks.then_some("released")];
+            let remarks: Vec<_> = lock.into_iter().chain(flags.into_iter().flatten().map(str::to_owned)).collect();
             (
                 place(line),
                 if remarks.is_empty() { line.text.clone() } else { format!("{} ({})", line.text, remarks.join(", ")) },
