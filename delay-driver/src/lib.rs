@@ -17,6 +17,7 @@ pub mod minimise;
 pub mod neighbour;
 pub mod outside;
 pub mod phases;
+mod rechecks;
 pub mod risk;
 pub mod search;
 pub mod statement;

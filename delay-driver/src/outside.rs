@@ -1,19 +1,8 @@
-//! Judges executions that depend on something outside the test's process: a refused connection, or a real server.
+//! What a test does outside its process: the connections that it is refused, and the failures that a real server has confirmed.
 
-use crate::{
-    driver::{Driver, Runner},
-    execution::{Execution, Outcome},
-    survey::Stop,
-};
-use delay_formats::protocol::quoted;
-use delay_sim::{
-    access::Address,
-    wire::{Fact, Limits, Schedule},
-};
-use std::{collections::BTreeSet, io, rc::Rc, time::Duration};
-
-/// How many schedules may show that a refused address is one at which the test itself listens.
-const SCHEDULES_FOR_BINDINGS: usize = 8;
+use crate::execution::Execution;
+use delay_sim::{access::Address, wire::Fact};
+use std::{collections::BTreeSet, rc::Rc};
 
 /// What the executions of one test have shown about its surroundings.
 #[derive(Default, Debug)]
@@ -21,85 +10,24 @@ pub struct Outside {
     /// The first connection that the simulator has refused, in words that say how to allow it.
     pub refusal: Option<String>,
     /// The ports and Unix sockets at which the test or its children have listened.
-    bindings: BTreeSet<String>,
-    has_looked_for_bindings: bool,
+    pub(crate) bindings: BTreeSet<String>,
+    pub(crate) has_looked_for_bindings: bool,
     /// The failures that have also occurred in a paced execution.
-    confirmed: Vec<Rc<Execution>>,
+    pub(crate) confirmed: Vec<Rc<Execution>>,
 }
 
 impl Outside {
-    fn learn_bindings(&mut self, execution: &Execution) {
+    pub(crate) fn learn_bindings(&mut self, execution: &Execution) {
         self.bindings.extend(execution.items(Fact::Binds).map(str::to_owned));
     }
 
     /// The first address or host that `execution` could not reach, and at which the test does not listen.
-    fn refused<'a>(&self, execution: &'a Execution) -> Option<&'a str> {
+    pub(crate) fn refused<'a>(&self, execution: &'a Execution) -> Option<&'a str> {
         let is_own = |refused: &&str| local(refused).is_some_and(|it| self.bindings.contains(&it.binding()));
         execution.items(Fact::Refused).find(|refused| !is_own(refused))
     }
 }
 
-fn local(refused: &str) -> Option<Address> {
+pub(crate) fn local(refused: &str) -> Option<Address> {
     refused.parse().ok().filter(Address::is_local)
-}
-
-impl<R: Runner> Driver<R> {
-    /// The outcome of an execution that was refused a connection to something outside the test, however it has ended.
-    pub(crate) fn judge_refusal(&mut self, schedule: &Schedule, execution: &Execution) -> io::Result<Option<Outcome>> {
-        self.outside.learn_bindings(execution);
-        if self.outside.refused(execution).and_then(local).is_some() && !execution.has(Fact::TimedOut) {
-            self.look_for_bindings(schedule, execution)?;
-        }
-        Ok(self.outside.refused(execution).map(|address| {
-            let why = format!("it connects to {address}; `--server {}` allows that", quoted(address));
-            self.outside.refusal.get_or_insert_with(|| why.clone());
-            Outcome::Unknown(why)
-        }))
-    }
-
-    /// A client may have come too early for the test's own server, and ended the test. Other schedules then show that server.
-    fn look_for_bindings(&mut self, schedule: &Schedule, refused: &Execution) -> io::Result<()> {
-        if std::mem::replace(&mut self.outside.has_looked_for_bindings, true) {
-            return Ok(());
-        }
-        let with = |deviations| Schedule::new(schedule.settings.clone(), schedule.seed, deviations);
-        let limits = self.budget.limits(Duration::ZERO);
-        let plain = self.runner.run(&with(Vec::new()), limits)?;
-        self.outside.learn_bindings(&plain);
-        for candidate in plain.candidates.iter().rev().filter(|it| !it.is_choice).take(SCHEDULES_FOR_BINDINGS) {
-            if self.outside.refused(refused).is_some() && !plain.has(Fact::Cut) {
-                let other = self.runner.run(&with(vec![candidate.deviation.clone()]), limits)?;
-                self.outside.learn_bindings(&other);
-            }
-        }
-        Ok(())
-    }
-
-    /// Repeats a `failure` in which the clock has run ahead of a server. Unless the paced execution fails too, returns that one.
-    pub(crate) fn repeat_paced(
-        &mut self,
-        schedule: &Schedule,
-        failure: &Rc<Execution>,
-        limits: Limits,
-    ) -> io::Result<Option<Rc<Execution>>> {
-        let expected_panics = self.expected_panics();
-        let is_known = self.outside.confirmed.iter().any(|it| it.ends_like(failure, &expected_panics));
-        if limits.is_paced || failure.failure().is_none() || !failure.has(Fact::SkipsRealTime) || is_known {
-            return Ok(None);
-        }
-        let milliseconds = self.budget.limits(Duration::MAX).milliseconds;
-        let paced = self.run(schedule, Limits { is_paced: true, milliseconds, ..limits })?;
-        if paced.ends_like(failure, &expected_panics) {
-            self.outside.confirmed.push(Rc::clone(failure));
-            return Ok(None);
-        }
-        self.budget.is_paced = true;
-        Ok(Some(paced))
-    }
-
-    /// Stops the exploration if the `default` schedule, which has passed before, fails now.
-    pub(crate) fn check_default(&mut self, default: &Schedule) -> Result<(), Stop> {
-        let execution = self.run_to_end(default)?;
-        if execution.failure().is_some() { Err(Stop::DefaultFailsLater(execution)) } else { Ok(()) }
-    }
 }

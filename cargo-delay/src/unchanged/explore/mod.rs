@@ -6,6 +6,7 @@ mod attach;
 mod budget;
 mod finding;
 mod gateway;
+mod names;
 mod repair;
 mod server;
 mod session;

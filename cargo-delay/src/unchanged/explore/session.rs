@@ -1,6 +1,6 @@
 //! What all requests for one unchanged test need: its driver, the names in its binary, and the way back to the runner.
 
-use super::{budget, server::Server, story::names::Names};
+use super::{budget, names::Names, server::Server};
 use crate::job::Job;
 use delay_driver::driver::{Driver, Runner as _};
 use delay_formats::protocol::{Emitter, ErrorKind, Overrides, Terms, Verdict};

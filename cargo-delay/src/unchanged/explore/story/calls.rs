@@ -1,7 +1,9 @@
 //! Reads a stack as a call in the user's code: which lines have led to it, and what it calls.
 
-use super::names::{Frame, Names};
-use crate::unchanged::code_map::{dropped_by, is_primitive, short_name};
+use crate::unchanged::{
+    code_map::{dropped_by, is_primitive, short_name},
+    explore::names::{Frame, Names},
+};
 use delay_sim::wire::{Code, mix};
 use std::rc::Rc;
 
@@ -28,6 +30,7 @@ pub(super) enum Callee {
     Lock,
 }
 
+#[expect(clippy::struct_excessive_bools, reason = "independent flags")]
 pub(super) struct Call {
     /// The frames in the user's code, innermost first.
     pub(super) own: Vec<Rc<Frame>>,

@@ -3,11 +3,11 @@
 //! The code that drops a suspended future has the line and column of its `await`, or of the end of a block for a local variable.
 //! Its file is often wrong, so the source line comes from the frame that has last polled that future.
 
-use super::{
-    calls::Call,
-    names::{Frame, Names},
+use super::calls::Call;
+use crate::unchanged::{
+    code_map::{dropped_by, short_name},
+    explore::names::{Frame, Names},
 };
-use crate::unchanged::code_map::{dropped_by, short_name};
 use std::{collections::HashMap, rc::Rc};
 
 /// The frames in which one task has been, by function, the latest last.

@@ -5,10 +5,12 @@
 use super::{
     calls::{Call, Callee},
     futures::{Dropped, Futures},
-    names::{Frame, Names},
     open_calls::{OpenCalls, Position},
 };
-use crate::unchanged::code_map::short_name;
+use crate::unchanged::{
+    code_map::short_name,
+    explore::names::{Frame, Names},
+};
 use delay_driver::execution::Execution;
 use delay_sim::wire::{Event, Kind, SOCKETS, SPAWNS};
 use std::{
@@ -38,6 +40,7 @@ pub(super) enum Weight {
     Decision,
 }
 
+#[expect(clippy::struct_excessive_bools, reason = "independent flags")]
 pub(super) struct Line<'a> {
     /// The first of its events.
     pub(super) event: &'a Event,
@@ -150,16 +153,15 @@ impl<'a> Reader<'a, '_> {
         }
         match event.kind {
             Kind::Resume | Kind::Poll => self.open_calls.begin_poll(&event.task),
-            Kind::End | Kind::Choice | Kind::Waits | Kind::Print => {}
             Kind::Fires if call.is_timeout && !call.own.is_empty() => {
-                self.push(event, call, Weight::Cause, "times out")
+                self.push(event, call, Weight::Cause, "times out");
             }
             // A look at the clock is a read without an address.
             Kind::Read if event.address == 0 => {}
             Kind::Fires if call.callee == Callee::Runtime && !call.own.is_empty() => {
-                self.push(event, call, Weight::Context, "ends its sleep")
+                self.push(event, call, Weight::Context, "ends its sleep");
             }
-            Kind::Fires => {}
+            Kind::Fires | Kind::End | Kind::Choice | Kind::Waits | Kind::Print => {}
             Kind::Deviation | Kind::Panic => self.push(event, call, Weight::Decision, &event.text),
             Kind::Request | Kind::Unanswered => self.push(event, call, Weight::Direct, &event.text),
             Kind::Note => self.read_note(event, call),
@@ -223,10 +225,8 @@ impl<'a> Reader<'a, '_> {
             self.push(event, Rc::clone(call), Weight::Hidden, &call.name);
         }
         let is_new = !std::mem::replace(&mut self.is_line_open, true);
-        let (is_shared, races) = match is_access(event, call) {
-            true => (self.shared.contains(&event.address), self.contested.contains(&event.address)),
-            false => (false, false),
-        };
+        let is_among = |addresses: &BTreeSet<usize>| is_access(event, call) && addresses.contains(&event.address);
+        let (is_shared, races) = (is_among(&self.shared), is_among(&self.contested));
         let Some(line) = self.lines.last_mut() else { return };
         line.is_resumed |= is_new && goes_on && !call.own.is_empty();
         line.lock = lock.or(line.lock);

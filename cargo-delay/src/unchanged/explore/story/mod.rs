@@ -3,19 +3,17 @@
 mod calls;
 mod futures;
 mod lines;
-pub(super) mod names;
 mod open_calls;
 mod requests;
 mod violation;
 mod why;
 
+use super::names::Names;
 use delay_driver::execution::{Execution, Failure};
 use delay_formats::{coverage::count, trace::notes::Note};
 use delay_sim::wire::{Fact, Kind, MAIN, Schedule};
 use lines::{Line, Weight};
-use names::Names;
 use std::{cmp::Reverse, collections::HashMap, rc::Rc};
-use violation::returned;
 
 /// So many of the last delays are always shown.
 const DELAYS_MAX: usize = 6;
@@ -51,7 +49,7 @@ impl<'a> Story<'a> {
             Some(Failure::UnjoinedPanic) => {
                 panics().find(|(_, event)| Some(event.site.caller) == execution.unjoined_panic())
             }
-            Some(Failure::Test) if returned(&execution.output).is_none() => {
+            Some(Failure::Test) if Self::returned(&execution.output).is_none() => {
                 panics().rfind(|(_, event)| event.process == MAIN).or_else(|| panics().next_back())
             }
             _ => None,

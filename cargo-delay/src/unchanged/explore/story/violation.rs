@@ -1,7 +1,7 @@
 //! Says how an execution has failed. A trace holds these lines.
 
-use super::{Story, lines::call_of, names::Names};
-use crate::unchanged::code_map;
+use super::{Story, lines::call_of};
+use crate::unchanged::{code_map, explore::names::Names};
 use delay_driver::execution::{Execution, Failure, Outcome};
 use delay_sim::wire::{Event, Fact, Kind};
 
@@ -48,7 +48,7 @@ impl Story<'_> {
             (Outcome::Failed(Failure::Signal(signal)), _) => vec![format!("the test is killed by signal {signal}")],
             (Outcome::Failed(Failure::UnjoinedPanic), _) => vec!["a task panics".to_owned()],
             (Outcome::Failed(Failure::Test), _) => {
-                vec![format!("the test fails: {}", returned(output).as_deref().unwrap_or("see its output"))]
+                vec![format!("the test fails: {}", Self::returned(output).as_deref().unwrap_or("see its output"))]
             }
         }
     }
@@ -81,14 +81,14 @@ impl Story<'_> {
         };
         (place, lines.take_while(goes_on).take(20).collect::<Vec<_>>().join("\n"))
     }
+
+    /// What libtest says of a test that has failed without a panic.
+    pub(super) fn returned(output: &[u8]) -> Option<String> {
+        let is_reason = |line: &&str| line.starts_with("Error: ") || line.starts_with("note: test did not");
+        String::from_utf8_lossy(output).lines().rfind(is_reason).map(str::to_owned)
+    }
 }
 
 fn who(panic: &Event) -> &str {
     if panic.text.is_empty() { &panic.process } else { &panic.text }
-}
-
-/// What libtest says of a test that has failed without a panic.
-pub(super) fn returned(output: &[u8]) -> Option<String> {
-    let is_reason = |line: &&str| line.starts_with("Error: ") || line.starts_with("note: test did not");
-    String::from_utf8_lossy(output).lines().rfind(is_reason).map(str::to_owned)
 }

@@ -15,7 +15,7 @@ fn key<'a>(line: &'a Line<'_>) -> (&'a str, &'a str, Option<u32>) {
 
 impl Story<'_> {
     /// `schedule` is the failing one, whose story this is.
-    pub(in super::super) fn why(&self, schedule: &Schedule, neighbour: &Neighbour) -> String {
+    pub(crate) fn why(&self, schedule: &Schedule, neighbour: &Neighbour) -> String {
         if self.execution.has(Fact::IsConverted) && !neighbour.execution.has(Fact::IsConverted) {
             return "why: the test passes on one thread".to_owned();
         }

@@ -26,7 +26,7 @@ impl Frame {
 }
 
 /// Source lines and functions by address.
-pub(in super::super) struct Names {
+pub(super) struct Names {
     loader: addr2line::Loader,
     pub(super) root: String,
     /// The [`Code`] of each part of the binary.
@@ -35,7 +35,7 @@ pub(in super::super) struct Names {
 }
 
 impl Names {
-    pub(in super::super) fn of(job: &Job) -> io::Result<Self> {
+    pub(super) fn of(job: &Job) -> io::Result<Self> {
         let loader = addr2line::Loader::new(&job.binary).map_err(|error| io::Error::other(error.to_string()))?;
         Ok(Self { loader, root: job.root.clone(), map: fs::read(&job.map)?, frames: RefCell::default() })
     }
@@ -86,7 +86,7 @@ impl Names {
         (!is_plumbing).then(|| format!("{}:{line}", code_map::short_path(file, &self.root)))
     }
 
-    pub(in super::super) fn place(&self, site: Site) -> String {
+    pub(super) fn place(&self, site: Site) -> String {
         match [site.caller, site.own].map(|address| self.line(address).map(|(line, _)| line)) {
             [Some(caller), Some(own)] if caller != own => format!("{caller}, from {own}"),
             [caller, own] => caller.or(own).unwrap_or_default(),
