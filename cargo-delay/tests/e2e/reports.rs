@@ -47,7 +47,7 @@ fn a_dropped_future_is_shown_at_its_await() {
     let told = explore("half_of_a_booking --without flavor,slow-tasks").ends_with(0).says(&[
         "why: the test passes without the delay",
         &format!("here:     task 1 times out, at {}", place("timeout")),
-        "instead:  task 1 calls RwLock::write",
+        "instead:  task 1 ends its sleep",
     ]);
     assert!(
         told.report().lines().skip_while(|row| !row.contains("RISK")).position(|row| row.starts_with("keep it"))
