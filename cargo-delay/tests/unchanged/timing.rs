@@ -1,7 +1,7 @@
 //! Tests with timeouts, sleeps and few workers. All pass under `cargo test` on an idle machine, but for `blocked`.
 
 use std::{
-    future::poll_fn,
+    future::{Future, poll_fn},
     pin::pin,
     sync::{Arc, Mutex, atomic::Ordering::SeqCst, atomic::*, mpsc as blocking},
     task::{Context, Poll, Waker},
