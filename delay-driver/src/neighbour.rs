@@ -5,7 +5,10 @@ use crate::{
     execution::Execution,
 };
 use delay_sim::wire::{Explorer, Fact, Schedule, Settings};
-use std::{io, rc::Rc};
+use std::{io, rc::Rc, time::Duration};
+
+/// No further schedule is tried after this long. A report does not need a passing schedule.
+const SEARCH_TIME_MAX: Duration = Duration::from_secs(5);
 
 /// A passing schedule, with its narrated execution.
 #[derive(Debug)]
@@ -26,8 +29,9 @@ impl<R: Runner> Driver<R> {
             .extend(others.filter(|_| has_passed).map(|settings| Schedule::new(settings, failing.seed, Vec::new())));
         candidates.extend(self.passing_schedule.clone());
         candidates.dedup();
+        let deadline = self.runner.elapsed() + SEARCH_TIME_MAX;
         for schedule in candidates.into_iter().filter(|schedule| schedule != failing) {
-            if self.runner.is_interrupted() {
+            if self.runner.is_interrupted() || self.runner.elapsed() > deadline {
                 break;
             }
             let execution = self.narrate(&schedule)?;

@@ -245,7 +245,7 @@ impl<'a> Reader<'a, '_> {
 
     fn push_dropped(&mut self, event: &'a Event, call: &Rc<Call>, Dropped { frames, is_at_await }: &Dropped) {
         let function = short_name(&frames[0].symbol);
-        let place = if *is_at_await { "at its await" } else { "last seen" };
+        let place = if *is_at_await { "at its await" } else { "somewhere after" };
         self.push(event, Rc::clone(call), Weight::Cause, &format!("drops the future of {function} {place}"));
         if let Some(line) = self.lines.last_mut() {
             (line.frames, line.within, line.near, line.drops_future) = (frames.clone(), None, None, true);
