@@ -5,9 +5,9 @@
 //! Invariant: an id is forgotten at the first look that misses it, so the process that gets it next is not taken for a member.
 
 use delay_formats::memory;
+use delay_sim::procfs;
 use std::{
     collections::BTreeSet,
-    fs,
     process::{Command, Stdio},
     time::{Duration, Instant},
 };
@@ -42,7 +42,7 @@ impl Family {
 
     /// Whether a debugger is attached to a member.
     pub(crate) fn is_debugged(&self) -> bool {
-        self.members.iter().any(|member| status_field(*member, "TracerPid:").is_some_and(|tracer| tracer != 0))
+        self.members.iter().any(|member| procfs::is_traced(*member))
     }
 
     /// Kills the members, as far as the system lets us. The caller kills the child too.
@@ -55,19 +55,13 @@ impl Family {
     }
 
     fn look(&mut self) {
-        let entries = fs::read_dir("/proc").into_iter().flatten().flatten();
-        let all: BTreeSet<u32> = entries.filter_map(|entry| entry.file_name().to_str()?.parse().ok()).collect();
+        let all: BTreeSet<u32> = procfs::processes().collect();
         let mut new: Vec<_> =
-            all.difference(&self.known).filter_map(|id| Some((*id, status_field(*id, "PPid:")?))).collect();
+            all.difference(&self.known).filter_map(|id| Some((*id, procfs::status(*id, *id)?.parent))).collect();
         while let Some(at) = new.iter().position(|(_, parent)| self.members.contains(parent)) {
             self.members.insert(new.swap_remove(at).0);
         }
         self.members.retain(|member| all.contains(member));
         (self.known, self.looked) = (all, Instant::now());
     }
-}
-
-fn status_field(process: u32, name: &str) -> Option<u32> {
-    let status = fs::read(format!("/proc/{process}/status")).ok()?;
-    String::from_utf8_lossy(&status).lines().find_map(|line| line.strip_prefix(name))?.trim().parse().ok()
 }

@@ -1,6 +1,7 @@
 //! What a test does outside its process: the connections that it is refused, and the failures that a real server has confirmed.
 
 use crate::execution::Execution;
+use delay_formats::protocol::quoted;
 use delay_sim::{access::Address, wire::Fact};
 use std::{collections::BTreeSet, rc::Rc};
 
@@ -26,6 +27,11 @@ impl Outside {
         let is_own = |refused: &&str| local(refused).is_some_and(|it| self.bindings.contains(&it.binding()));
         execution.items(Fact::Refused).find(|refused| !is_own(refused))
     }
+}
+
+/// Says that the test was refused a connection to `address`, and how to allow it.
+pub fn refusal(address: &str) -> String {
+    format!("it connects to {address}; `--server {}` allows that", quoted(address))
 }
 
 pub(crate) fn local(refused: &str) -> Option<Address> {

@@ -3,10 +3,9 @@
 use crate::{
     driver::{Driver, Runner},
     execution::{Execution, Outcome},
-    outside::local,
+    outside::{local, refusal},
     survey::Stop,
 };
-use delay_formats::protocol::quoted;
 use delay_sim::wire::{Fact, Limits, Schedule};
 use std::{io, rc::Rc, time::Duration};
 
@@ -21,7 +20,7 @@ impl<R: Runner> Driver<R> {
             self.look_for_bindings(schedule, execution)?;
         }
         Ok(self.outside.refused(execution).map(|address| {
-            let why = format!("it connects to {address}; `--server {}` allows that", quoted(address));
+            let why = refusal(address);
             self.outside.refusal.get_or_insert_with(|| why.clone());
             Outcome::Unknown(why)
         }))

@@ -15,6 +15,9 @@ use std::{
 /// Names the file with the [`Access`]. Without the file, nothing is allowed.
 pub const ACCESS_ENV: &str = "CARGO_DELAY_SIM_ACCESS";
 
+/// Asks for a run outside the simulation that reaches only what the [`Access`] allows. Names the file for a refused address.
+pub const CONFINED_ENV: &str = "CARGO_DELAY_SIM_CONFINED";
+
 /// Where a server listens.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum Address {

@@ -33,6 +33,6 @@ pub const SOURCES: &[(&str, &str)] = sources! {
     "native/frames.rs" "native/heap.rs" "native/hooks.rs" "native/io.rs" "native/locks.rs" "native/readiness.rs" "native/repeatable.rs"
     "native/server.rs" "native/sockets.rs" "native/syscalls.rs" "native/threads.rs" "native/transfer.rs" "native/turns.rs"
     "native/timers.rs" "native/watch.rs"
-    "native/activity.rs" "native/children.rs" "native/links.rs" "native/outside.rs" "native/real_time.rs"
+    "native/activity.rs" "native/children.rs" "native/confined.rs" "native/links.rs" "native/outside.rs" "native/real_time.rs"
     "native/shared/mod.rs" "native/shared/stack.rs" "native/shared/tsan.rs"
 };

@@ -59,6 +59,15 @@ pub fn status(process: u32, thread: u32) -> Option<Status> {
     Some(Status { state, parent, threads: fields.nth(15)?.parse().ok()? })
 }
 
+/// Whether a debugger is attached to `process`.
+pub fn is_traced(process: u32) -> bool {
+    let status = fs::read(format!("/proc/{process}/status")).unwrap_or_default();
+    String::from_utf8_lossy(&status)
+        .lines()
+        .filter_map(|line| line.strip_prefix("TracerPid:"))
+        .any(|id| id.trim() != "0")
+}
+
 /// The user who owns a file, or for `/proc/ID` a process.
 #[cfg(unix)]
 pub fn owner(path: &str) -> Option<u32> {

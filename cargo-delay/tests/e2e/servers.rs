@@ -87,9 +87,11 @@ fn an_address_that_is_not_named_gets_no_connection() {
     let (tcp, unix) = (TcpListener::bind("127.0.0.1:0").unwrap(), UnixListener::bind(setup.path("other")).unwrap());
     for address in [tcp.local_addr().unwrap().to_string(), setup.path("other")] {
         let advice = format!("not explored: it connects to {address}; `--server {address}` allows that");
-        let told = setup.delay(&address, &format!("test skips_itself loses_an --server {}", setup.address()));
-        told.ends_with(0).says(&["OPEN", &advice, "OPEN", &advice, "2 inconclusive"]);
+        let told =
+            setup.delay(&address, &format!("test skips_itself loses_an connects_after --server {}", setup.address()));
+        told.ends_with(0).says(&["OPEN", &advice, "OPEN", &advice, "OPEN", &advice, "3 inconclusive"]);
     }
+    setup.explore("connects_after").ends_with(0).says(&["OPEN", "it passes outside the simulator"]);
     tcp.set_nonblocking(true).and_then(|()| unix.set_nonblocking(true)).unwrap();
     assert_eq!([tcp.accept().unwrap_err().kind(), unix.accept().unwrap_err().kind()], [ErrorKind::WouldBlock; 2]);
 }

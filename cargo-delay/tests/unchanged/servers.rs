@@ -75,6 +75,18 @@ async fn skips_itself() {
     }
 }
 
+/// The simulator ends this test at its first line, so only the run outside the simulator comes to the connection.
+#[tokio::test]
+async fn connects_after_an_unsimulated_call() {
+    unsafe extern "C" {
+        fn select(count: i32, read: usize, write: usize, error: usize, timeout: *mut [i64; 2]) -> i32;
+    }
+    assert_eq!(unsafe { select(0, 0, 0, 0, &mut [0, 0]) }, 0);
+    let own = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    TcpStream::connect(own.local_addr().unwrap()).await.unwrap();
+    assert_eq!(Redis::named().await.call("PING").await, "+PONG");
+}
+
 #[tokio::test]
 async fn leaves_its_key() {
     assert_eq!(Redis::named().await.call("SETNX left 1").await, ":1");

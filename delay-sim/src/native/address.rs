@@ -62,6 +62,17 @@ pub(super) unsafe fn write(address: SocketAddr, to: *mut sockaddr, size: *mut u3
     }
 }
 
+/// Whether a real lookup of `name` would ask a name server, and could succeed. RFC 6761 reserves `invalid` for names that fail.
+pub(super) unsafe fn needs_query(name: &str, hints: *const addrinfo) -> bool {
+    let is_name = !name.is_empty() && name.chars().all(|it| it.is_alphanumeric() || "-._".contains(it));
+    let is_known = name.eq_ignore_ascii_case("localhost") || name.parse::<IpAddr>().is_ok();
+    let is_reserved = name.trim_end_matches('.').rsplit('.').next() == Some("invalid");
+    is_name
+        && !is_known
+        && !is_reserved
+        && hints.as_ref().is_none_or(|hints| hints.ai_flags & libc::AI_NUMERICHOST == 0)
+}
+
 wrap! {
     // No query leaves the process: glibc only gets numbers.
     fn getaddrinfo(sim, name: *const c_char, service: *const c_char, hints: *const addrinfo, found: *mut *mut addrinfo) -> i32 {
@@ -72,14 +83,13 @@ wrap! {
         let local = name.eq_ignore_ascii_case("localhost").then(|| Ipv4Addr::LOCALHOST.into());
         let server = sim.outside.access.hosts.get(&name.to_ascii_lowercase()).copied();
         let Some(ip) = sim.model.hosts.named(&name).map(Hosts::address).or(local).or(server).or(name.parse().ok()) else {
-            // No real lookup would succeed either for what is no host name, or is reserved for that by RFC 6761.
-            let is_name = !name.is_empty() && name.chars().all(|it| it.is_alphanumeric() || "-._".contains(it));
-            let is_reserved = name.trim_end_matches('.').rsplit('.').next() == Some("invalid");
-            if is_name && !is_reserved && hints.as_ref().is_none_or(|hints| hints.ai_flags & libc::AI_NUMERICHOST == 0) {
+            if needs_query(&name, hints) {
                 sim.refuses(&name);
             }
             return libc::EAI_NONAME;
         };
         libc::getaddrinfo(CString::new(ip.to_string()).unwrap_or_default().as_ptr(), service, hints, found)
+    } else {
+        super::confined::check_host(name, hints);
     }
 }

@@ -207,10 +207,14 @@ wrap! {
         let mut message = message(&raw const part, 1);
         (message.msg_name, message.msg_namelen) = (to.cast_mut().cast(), size);
         sim.send(fd, &message, flags)
+    } else {
+        super::confined::check_address(to, size);
     }
 
     fn sendmsg(sim, fd: i32, message: *const msghdr, flags: i32) -> isize {
         sim.send(fd, &*message, flags)
+    } else {
+        super::confined::check_message(&*message);
     }
 
     fn sendmmsg(sim, fd: i32, messages: *mut libc::mmsghdr, count: u32, flags: i32) -> i32 {
@@ -220,5 +224,7 @@ wrap! {
             message.msg_len = length;
         }
         count as i32
+    } else {
+        (0..count as usize).for_each(|index| super::confined::check_message(&(*messages.add(index)).msg_hdr));
     }
 }

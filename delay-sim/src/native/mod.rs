@@ -10,9 +10,10 @@
 #![expect(unsafe_code, unsafe_op_in_unsafe_fn, reason = "see above")]
 #![expect(clippy::cast_sign_loss, clippy::cast_possible_wrap, reason = "libc mixes signed and unsigned sizes")]
 
-/// Defines `NAME`, which is libc's outside a simulation, and `NAME::real`, which always is.
+/// Defines `NAME`, which is libc's outside a simulation, and `NAME::real`, which always is. Outside a simulation, the block after
+/// `else` runs before libc's function.
 macro_rules! wrap {
-    ($(fn $name:ident($sim:ident $(, $argument:ident: $type:ty)* $(,)?) -> $result:ty $body:block)*) => {$(
+    ($(fn $name:ident($sim:ident $(, $argument:ident: $type:ty)* $(,)?) -> $result:ty $body:block $(else $check:block)?)*) => {$(
         pub(super) mod $name {
             #[allow(unused_imports, clippy::allow_attributes, clippy::wildcard_imports, reason = "the types of the signature")]
             use super::*;
@@ -27,7 +28,10 @@ macro_rules! wrap {
 
         #[unsafe(no_mangle)]
         pub(super) unsafe extern "C" fn $name($($argument: $type),*) -> $result {
-            let Some($sim) = &mut super::turns::Sim::enter() else { return $name::real($($argument),*) };
+            let Some($sim) = &mut super::turns::Sim::enter() else {
+                $($check;)?
+                return $name::real($($argument),*);
+            };
             $body
         }
     )*};
@@ -38,6 +42,7 @@ mod address;
 mod ancillary;
 mod atomics;
 mod children;
+mod confined;
 mod descriptors;
 mod files;
 mod frames;

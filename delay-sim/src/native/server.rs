@@ -2,9 +2,9 @@
 //!
 //! So each execution begins with fresh statics and thread-locals, and one that deadlocks or aborts costs nothing more.
 
-use super::{children, frames, heap, repeatable::sched_getaffinity, turns::Sim, watch};
+use super::{children, confined, frames, heap, repeatable::sched_getaffinity, turns::Sim, watch};
 use crate::{
-    access::{ACCESS_ENV, Access},
+    access::{ACCESS_ENV, Access, CONFINED_ENV},
     model::{Model, labels::Functions},
     wire::{FUNCTIONS_EXTENSION, Fact, Limits, MAP_ENV, OUTPUT_ENV, REQUEST_ENV, Reply, Schedule},
 };
@@ -92,6 +92,10 @@ fn access() -> Access {
 
 /// Returns in each child.
 unsafe fn serve(map: &OsStr) -> io::Result<()> {
+    if let Some(refusal_file) = env::var_os(CONFINED_ENV) {
+        confined::begin(access(), refusal_file.into());
+        return Ok(());
+    }
     frames::set_map(fs::read(map)?);
     let functions = read_functions(map.as_ref())?;
     // Threads take turns, so more arenas would only cost page faults.

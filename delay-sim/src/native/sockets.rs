@@ -220,6 +220,8 @@ wrap! {
         let site = sim.before_socket_use();
         let Some(socket) = sim.addressed(fd, to) else { return sim.connect_to_real(fd, to, size) };
         answer(sim.connect(fd, socket, to, size, site).map(|()| 0))
+    } else {
+        super::confined::check_address(to, size);
     }
 
     fn accept(sim, fd: i32, from: *mut sockaddr, size: *mut u32) -> i32 {

@@ -16,10 +16,8 @@ use delay_formats::protocol::{self, Event, Verdict, quoted, suggested};
 use delay_sim::wire::{Fact, Schedule};
 use std::io;
 
-/// A report fits on so many rows if it can. With its heading and the result above, that is 35.
-const REPORT_ROWS: usize = 31;
-/// Statements say more than calls do, so fewer of them are needed.
-const REPORT_ROWS_WITH_SERVER: usize = 28;
+/// A report fits on so many rows if it can. With its heading, that is 30.
+const REPORT_ROWS: usize = 28;
 /// The lines about the user's own locks, channels and atomics make a report longer, up to this many of them.
 const ESSENTIAL_LINES_MAX: usize = 30;
 /// However long the rest of a report is, its schedule gets so many lines.
@@ -97,8 +95,7 @@ impl Session<'_> {
         let rest = parts.join("\n\n");
         let with_lines = |most| format!("{}\n\n{rest}", story.report(&found.schedule, most));
         let least = story.essential_lines().clamp(LINES_MIN, ESSENTIAL_LINES_MAX);
-        let rows = if found.execution.has(Fact::UsesServer) { REPORT_ROWS_WITH_SERVER } else { REPORT_ROWS };
-        let fitting = (least..rows).rev().map(with_lines).find(|report| report.lines().count() <= rows);
+        let fitting = (least..REPORT_ROWS).rev().map(with_lines).find(|report| report.lines().count() <= REPORT_ROWS);
         let report = fitting.unwrap_or_else(|| with_lines(least));
         let (title, trace_path) = (story.title(), Some(path.display().to_string()));
         self.emitter.send(Event::Finding(protocol::Finding { title, report, trace_path, replay }));

@@ -15,7 +15,7 @@ use delay_formats::{
     protocol::{EVENTS_ENV, Emitter, Event, Progress, REQUEST_ENV, Terms},
 };
 use delay_sim::{
-    access::ACCESS_ENV,
+    access::{ACCESS_ENV, CONFINED_ENV},
     wire::{Limits, MAP_ENV, OUTPUT_ENV, Reply, Schedule},
 };
 use std::{
@@ -62,6 +62,8 @@ pub(super) enum Plain {
     GoesOn,
     /// With the words for it.
     OutOfMemory(String),
+    /// It was ended when it tried to reach this address, which the user has not named.
+    Refused(String),
 }
 
 /// The test alone, started by the program and words in `through`, if there are any.
@@ -219,20 +221,25 @@ pub(super) fn print_output(
         .try_for_each(|line| writeln!(io::stdout(), "{line}"))
 }
 
-/// Runs the test once as `cargo test` would, until it has more than `memory` bytes or `gives_up` says so.
+/// Runs the test once as `cargo test` would, until it has more than `memory` bytes or `gives_up` says so. The test reaches only
+/// the servers that `gateway` allows.
 pub(super) fn run_plainly(
     job: &Job,
+    gateway: &Gateway<'_>,
     is_shown: bool,
     memory: u64,
     gives_up: impl Fn(Duration) -> bool,
 ) -> io::Result<Plain> {
     let output = if is_shown { Stdio::inherit } else { Stdio::null };
+    let (mut command, refusal_file) = (command(job, &job.runner), gateway.file.with_extension("refused"));
+    command.env(MAP_ENV, &job.map).env(ACCESS_ENV, &gateway.file).env(CONFINED_ENV, &refusal_file);
     let (started, mut child) =
-        (Instant::now(), command(job, &job.runner).stdin(Stdio::null()).stdout(output()).stderr(output()).spawn()?);
+        (Instant::now(), command.stdin(Stdio::null()).stdout(output()).stderr(output()).spawn()?);
     let mut family = Family::of(child.id());
     let end = loop {
         if let Some(status) = child.try_wait()? {
             return Ok(match status.success() {
+                _ if let Ok(address) = fs::read_to_string(&refusal_file) => Plain::Refused(address),
                 true => Plain::Passes,
                 false if is_sigkill(&status.to_string()) => Plain::OutOfMemory(KILLED.to_owned()),
                 false => Plain::Fails,

@@ -10,6 +10,7 @@ use super::{
 use delay_driver::{
     driver::Runner as _,
     execution::{Execution, Failure, Outcome},
+    outside::refusal,
     search::find_execution,
     strategies::Sampler,
 };
@@ -38,7 +39,7 @@ impl Session<'_> {
         Ok(None)
     }
 
-    /// The result of a test that was refused a connection. A plain run would reach that address, so there is none.
+    /// The result of a test that was refused a connection. A plain run would show nothing more.
     fn refused(&self) -> Option<Ended> {
         self.driver.outside.refusal.as_ref().map(|why| self.inconclusive(&format!("not explored: {why}")))
     }
@@ -76,8 +77,15 @@ impl Session<'_> {
             _ => patience,
         };
         let gives_up = |time| time > patience || self.driver.runner.is_interrupted();
-        let plain = server::run_plainly(self.job, !is_finding, self.driver.budget.memory, gives_up)?;
+        let plain = server::run_plainly(
+            self.job,
+            &self.driver.runner.gateway,
+            !is_finding,
+            self.driver.budget.memory,
+            gives_up,
+        )?;
         let plainly = match &plain {
+            Plain::Refused(address) => return Ok(self.inconclusive(&format!("not explored: {}", refusal(address)))),
             Plain::Passes => "it passes outside the simulator".to_owned(),
             Plain::Fails => "it fails outside the simulator too".to_owned(),
             Plain::OutOfMemory(why) if first.outcome == Outcome::Unknown(why.clone()) => {

@@ -3,6 +3,7 @@
 use super::{
     Story,
     lines::{Line, Weight},
+    requests::is_request,
 };
 use delay_driver::neighbour::Neighbour;
 use delay_sim::wire::{Fact, Kind, Schedule};
@@ -63,6 +64,7 @@ impl Story<'_> {
             kind if kind.is_operation() && !line.drops_future => {
                 (if line.is_resumed { "resumes " } else { "calls " }, &*line.text)
             }
+            _ if is_request(line) => ("sends ", &*line.text),
             _ => ("", &*line.text),
         };
         format!("{} {verb}{text}{}", note.process, note.place.map_or_else(String::new, |place| format!(", at {place}")))
