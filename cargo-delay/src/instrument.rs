@@ -16,3 +16,34 @@ pub(crate) const ONLY_ATOMICS: [&str; 2] =
 
 /// Adds the hooks after the passes of the profile.
 pub(crate) const HOOKED: [&str; 3] = [TSAN_PASSES, ONLY_ATOMICS[0], ONLY_ATOMICS[1]];
+
+const SIMPLIFY: &str = "sroa,early-cse<memssa>,instcombine<no-verify-fixpoint>,simplifycfg,\
+    sroa,memcpyopt,dse,instcombine<no-verify-fixpoint>,simplifycfg";
+
+/// The flags of a crate that gets [`optimising_passes`].
+pub(crate) const OPTIMISED: [&str; 7] = [
+    // Below this level a crate would call the unoptimised generic code of its dependencies.
+    "-Copt-level=2",
+    "-Cno-prepopulate-passes",
+    // Otherwise the usual pipeline would run across the crate's codegen units.
+    "-Clto=off",
+    // The code generator also merges and duplicates calls.
+    "-Cllvm-args=-enable-tail-merge=false",
+    "-Cllvm-args=-tail-dup-placement=false",
+    "-Cllvm-args=-disable-tail-duplicate",
+    // This level has the lines of inlined functions.
+    "-Cdebuginfo=1",
+];
+
+/// A short pipeline in place of LLVM's usual one, with `more` passes for each function.
+///
+/// - The hooks are inserted first, so the program calls the same hooks in the same order as without optimisation.
+/// - No pass infers attributes, makes tail calls, merges calls or unrolls loops.
+pub(crate) fn optimising_passes(more: &[&str]) -> String {
+    let tsan = TSAN_PASSES.trim_start_matches("-Cpasses=").replace(' ', ",");
+    let simplify: Vec<&str> = [SIMPLIFY].into_iter().chain(more.iter().flat_map(|passes| [passes, SIMPLIFY])).collect();
+    let simplify = simplify.join(",");
+    format!(
+        "-Cpasses=always-inline function({tsan},lower-expect) forceattrs cgscc(inline,function({simplify})) globaldce"
+    )
+}

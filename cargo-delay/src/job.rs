@@ -10,7 +10,7 @@ use delay_formats::trace::TestName;
 use serde::{Deserialize, Serialize};
 use std::{
     collections::BTreeSet,
-    env, io,
+    env, fs, io,
     path::{Path, PathBuf},
     time::{Duration, SystemTime},
 };
@@ -43,6 +43,8 @@ pub(crate) struct Job {
     pub(crate) server_flags: Vec<ServerAddress>,
     /// If the run has a budget.
     pub(crate) turn: Option<Turn>,
+    /// Present if the test may ask for more crates to be optimised.
+    pub(crate) optimised: Option<Optimised>,
     /// A trace to step through, in place of the runner's request.
     pub(crate) attach: Option<(PathBuf, AttachArgs)>,
     /// The locked version, if the binary has a newer one.
@@ -80,6 +82,26 @@ pub(crate) struct Policy {
     pub(crate) samples: Option<u64>,
     pub(crate) max_memory: Option<u64>,
     pub(crate) expects_failure: bool,
+}
+
+/// The dependencies that the test binary was built to have optimised.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub(crate) struct Optimised {
+    pub(crate) crates: BTreeSet<String>,
+    /// The directory with a file for each crate that the next build is to optimise.
+    pub(crate) list: PathBuf,
+}
+
+impl Optimised {
+    pub(crate) fn read(list: PathBuf) -> Self {
+        let names = fs::read_dir(&list).into_iter().flatten().flatten().map(|entry| entry.file_name());
+        Self { crates: names.filter_map(|name| name.into_string().ok()).collect(), list }
+    }
+
+    /// The crates that tests have asked for since the build.
+    pub(crate) fn requested(&self) -> Vec<String> {
+        Self::read(self.list.clone()).crates.difference(&self.crates).cloned().collect()
+    }
 }
 
 /// The place of a test in its round.

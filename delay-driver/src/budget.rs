@@ -130,6 +130,7 @@ impl Budget {
             stop: 0,
             is_narrated: false,
             is_proving: false,
+            is_profiled: false,
             is_paced: self.is_paced,
             probe: 0,
         }

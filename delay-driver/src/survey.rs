@@ -57,7 +57,7 @@ pub struct Survey {
     denied: BTreeSet<Risk>,
     /// The default schedule, and its passing execution.
     pub(crate) default: Schedule,
-    pub(crate) first: Rc<Execution>,
+    pub first: Rc<Execution>,
     /// The findings that do not fail the run.
     pub risks: Vec<Finding>,
     pub(crate) as_written: Option<Searched>,
@@ -85,8 +85,10 @@ impl Survey {
         loop {
             let settings = survey.without_known_risks(&punctual).with(Switch::AsWritten);
             let default = Sampler::new(settings, &driver.budget).next_schedule();
-            let first =
-                driver.run(&default, Limits { is_proving: true, ..driver.budget.limits(driver.time_left()) })?;
+            let first = driver.run(
+                &default,
+                Limits { is_proving: true, is_profiled: true, ..driver.budget.limits(driver.time_left()) },
+            )?;
             if first.passes() {
                 driver.default = Some((default.clone(), Rc::clone(&first)));
                 driver.budget.adapt_steps(first.totals.steps);

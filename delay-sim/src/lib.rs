@@ -34,5 +34,6 @@ pub const SOURCES: &[(&str, &str)] = sources! {
     "native/server.rs" "native/sockets.rs" "native/syscalls.rs" "native/threads.rs" "native/transfer.rs" "native/turns.rs"
     "native/timers.rs" "native/watch.rs"
     "native/activity.rs" "native/children.rs" "native/confined.rs" "native/links.rs" "native/outside.rs" "native/real_time.rs"
+    "native/context.rs" "native/gates.rs" "native/profile.rs" "native/runner.rs" "native/snapshot.rs"
     "native/shared/mod.rs" "native/shared/stack.rs" "native/shared/tsan.rs"
 };

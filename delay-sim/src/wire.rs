@@ -324,6 +324,8 @@ named! {
         OutsideWork = "outside-work",
         /// Virtual time has passed faster than real time, which a server or a child process could notice.
         SkipsRealTime = "skips-real-time",
+        /// With [`Addresses`]: for every few milliseconds of processor time, the running code of a dependency or 0.
+        Samples = "samples",
     }
 }
 
@@ -612,6 +614,8 @@ record! {
         is_narrated: bool,
         /// Also [`Fact::Branches`].
         is_proving: bool,
+        /// Also [`Fact::Samples`].
+        is_profiled: bool,
         /// Sleeps take real time once the test has a server or a child process.
         is_paced: bool,
         /// The scope of a [`Suspect`], or 0. The first timer there expires before the work beside it has begun.

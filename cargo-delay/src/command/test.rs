@@ -74,7 +74,16 @@ pub(crate) fn test(arguments: &TestArgs, output: &OutputArgs) -> Result<Code, Er
     let mut reach = ReachTable::default();
     let is_bounded =
         budget.or(search.samples).is_some() || workspace.config.variable(SAMPLES.name).is_some_and(|it| !it.is_empty());
-    let result = rounds::run(&plan, unchanged, is_bounded, |happening| {
+    let optimise = |crates: &[String]| {
+        if !output.quiet {
+            say(&[format!(
+                "  Optimising {}, where tests spend their time; later runs keep this build",
+                crates.join(", ")
+            )])?;
+        }
+        find_tests(&workspace, cargo, output).map(drop)
+    };
+    let result = rounds::run(&plan, unchanged, is_bounded, optimise, |happening| {
         if let RunEvent::Ended(index, run) = &happening {
             saved.tests[*index].end(run);
             reach.add(&tests[*index].label(), run.story.reach.as_ref());

@@ -3,7 +3,7 @@
 use super::own_code::OwnCode;
 use delay_sim::wire::{CODE_BYTES, Code};
 use object::{Object as _, ObjectSymbol as _, SymbolKind};
-use std::{collections::BTreeMap, io, ops::Range};
+use std::{collections::BTreeMap, io, ops::Range, sync::LazyLock};
 
 /// Beginnings of paths. The first match counts.
 const CLASSES: [(Code, &str); 6] = [
@@ -80,7 +80,10 @@ pub(super) fn is_primitive(path: &str) -> bool {
 }
 
 fn class_of(path: &str) -> Option<Code> {
-    CLASSES.iter().find(|(_, starts)| starts.split(' ').any(|start| path.starts_with(start))).map(|(code, _)| *code)
+    static STARTS: LazyLock<Vec<(Code, &str)>> = LazyLock::new(|| {
+        CLASSES.iter().flat_map(|(code, starts)| starts.split(' ').map(|start| (*code, start))).collect()
+    });
+    STARTS.iter().find(|(_, start)| path.starts_with(start)).map(|(code, _)| *code)
 }
 
 fn classify(name: &str, own: &OwnCode) -> Code {

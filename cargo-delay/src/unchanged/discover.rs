@@ -1,7 +1,7 @@
 //! Lists the tests of instrumented binaries. Whether a test has threads or tasks shows only when it runs, so each is taken unless it is a delay test.
 
 use super::{
-    build::{self, files::write},
+    build::{self, Built, files::write},
     code_map,
     own_code::{OwnCode, OwnCrate},
 };
@@ -26,11 +26,11 @@ pub(crate) fn find_tests(
     arguments: &CargoArgs,
     output: &OutputArgs,
 ) -> Result<Vec<Test>, Error> {
-    let (binaries, replaced_tokio) = build::build(workspace, packages, arguments, output)?;
+    let built = build::build(workspace, packages, arguments, output)?;
     let mut tests = Vec::new();
-    for binary in binaries {
+    for binary in &built.binaries {
         let denies_all = arguments.tokio || workspace.has_delay_tokio(&binary.package);
-        let Some(found) = tests_of(&Arc::new(binary.clone()), workspace, denies_all, replaced_tokio.as_deref())? else {
+        let Some(found) = tests_of(&Arc::new(binary.clone()), workspace, denies_all, &built)? else {
             if !output.quiet {
                 eprintln!("note: {} has a harness of its own, and is left out", binary.id);
             }
@@ -71,7 +71,7 @@ fn tests_of(
     binary: &Arc<TestBinary>,
     workspace: &Workspace,
     denies_all: bool,
-    replaced_tokio: Option<&str>,
+    built: &Built,
 ) -> Result<Option<Vec<Test>>, Error> {
     let unreadable = |error| Error::Binary { path: binary.path.clone(), error };
     let bytes = fs::read(&binary.path).map_err(unreadable)?;
@@ -123,8 +123,9 @@ fn tests_of(
             servers: Vec::new(),
             server_flags: Vec::new(),
             turn: None,
+            optimised: Some(built.optimised.clone()),
             attach: None,
-            replaced_tokio: replaced_tokio.map(str::to_owned),
+            replaced_tokio: built.replaced_tokio.clone(),
         };
         let record = TestRecord { package, krate, path, file, line, config: String::new(), kind: Kind::Test };
         Test { binary: Arc::clone(binary), ignored: ignored.contains(&record.path), record, unchanged: Some(job) }

@@ -1,39 +1,41 @@
 //! Shares the time of a run: first a short pass over every test, then the rest for those that want more.
 //!
 //! Until time runs short a search is a function of its seed, so the second round loses little by beginning it again.
+//! A test also waits for the second round if it has asked for optimised dependencies, which are built between the rounds.
 
 use crate::{
     cli::UnchangedArgs,
     discover::Test,
     error::Error,
     interrupt::Wish,
-    job::Turn,
+    job::{Optimised, Turn},
     outcome::{Leave, TestRun},
     run::{self, OnFailure, Plan, RunEvent},
 };
 use delay_formats::protocol::{ErrorKind, Verdict};
 use std::{
     collections::BTreeMap,
-    time::{Duration, SystemTime},
+    time::{Duration, Instant, SystemTime},
 };
 
 const RUN_BUDGET: Duration = Duration::from_mins(5);
 
-/// As [`run::run`]. `is_bounded` says that the user has given each test its length.
+/// As [`run::run`]. `is_bounded` says that the user has given each test its length. `optimise` builds the same tests again,
+/// with the named crates optimised.
 pub(crate) fn run(
     plan: &Plan<'_>,
     arguments: &UnchangedArgs,
     is_bounded: bool,
+    optimise: impl FnOnce(&[String]) -> Result<(), Error>,
     mut tell: impl FnMut(RunEvent) -> Result<(), Error>,
 ) -> Result<(), Error> {
     let budget = arguments.run_budget.map(Duration::from_millis).or((!is_bounded).then_some(RUN_BUDGET));
-    let Some(ends) = budget.and_then(|budget| SystemTime::now().checked_add(budget)) else {
-        return run::run(plan, tell);
-    };
-    let round = |indices: &[(usize, Duration)], is_first_pass| -> Vec<Test> {
+    let ends = budget.and_then(|budget| SystemTime::now().checked_add(budget));
+    let round = |indices: &[(usize, Duration)], is_first_pass, ends: Option<SystemTime>| -> Vec<Test> {
         let with_turn = |(at, &(index, spent)): (usize, &(usize, Duration))| {
             let (mut test, sharers) = (plan.tests[index].clone(), (indices.len() - at).div_ceil(plan.threads) as u32);
-            test.unchanged.iter_mut().for_each(|job| job.turn = Some(Turn { is_first_pass, spent, ends, sharers }));
+            let turn = ends.map(|ends| Turn { is_first_pass, spent, ends, sharers });
+            test.unchanged.iter_mut().for_each(|job| job.turn = turn);
             test
         };
         indices.iter().enumerate().map(with_turn).collect()
@@ -42,6 +44,7 @@ pub(crate) fn run(
     let all = round(
         &(0..plan.tests.len()).map(|index| (index, Duration::ZERO)).collect::<Vec<_>>(),
         plan.tests.len() > plan.threads,
+        ends,
     );
     run::run(&plan.with(&all), |event| match event {
         RunEvent::Ended(index, run) if run.story.is_postponed && run.leave == Leave::Undisturbed => {
@@ -54,8 +57,17 @@ pub(crate) fn run(
         }
     })?;
     let indices: Vec<_> = postponed.iter().map(|(index, run)| (*index, run.elapsed)).collect();
-    if !(is_halted && plan.on_failure == OnFailure::Stop) {
-        run::run(&plan.with(&round(&indices, false)), |event| match event {
+    let is_stopped = is_halted && plan.on_failure == OnFailure::Stop || plan.interrupt.wish() != Wish::GoOn;
+    if !is_stopped && !indices.is_empty() {
+        let optimised = plan.tests.iter().find_map(|test| test.unchanged.as_ref()?.optimised.as_ref());
+        let (requested, began) = (optimised.map(Optimised::requested).unwrap_or_default(), Instant::now());
+        if !requested.is_empty() {
+            optimise(&requested)?;
+        }
+        // The build is not part of the run's time.
+        let mut tests = round(&indices, false, ends.map(|ends| ends + began.elapsed()));
+        tests.iter_mut().filter_map(|test| test.unchanged.as_mut()).for_each(|job| job.optimised = None);
+        run::run(&plan.with(&tests), |event| match event {
             RunEvent::Progress(at, progress) => tell(RunEvent::Progress(indices[at].0, progress)),
             RunEvent::Ended(at, run) => {
                 tell(RunEvent::Ended(indices[at].0, further(postponed.remove(&indices[at].0), run)))

@@ -34,6 +34,8 @@ mod screen;
 mod servers;
 mod shards;
 mod show;
+#[cfg(all(target_os = "linux", target_env = "gnu", not(delay_portable)))]
+mod speed;
 mod stop;
 #[cfg(all(target_os = "linux", target_env = "gnu", not(delay_portable)))]
 mod timing;

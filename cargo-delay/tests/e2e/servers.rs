@@ -130,6 +130,12 @@ fn a_server_that_the_test_starts_needs_no_flag() {
 }
 
 #[test]
+fn a_child_that_is_not_awaited_can_be_late() {
+    let told = Setup::new().delay("", "test before_its_child --samples 10").ends_with(100);
+    told.says(&["the child has not written yet", "child process delayed"]);
+}
+
+#[test]
 fn the_diff_of_a_snapshot_is_shown() {
     Setup::new().delay("", "test its_snapshot --samples 2").ends_with(100).says(&["FINDING", "-raw", "+baked"]);
 }

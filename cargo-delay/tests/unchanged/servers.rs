@@ -87,6 +87,15 @@ async fn connects_after_an_unsimulated_call() {
     assert_eq!(Redis::named().await.call("PING").await, "+PONG");
 }
 
+#[test]
+fn reads_before_its_child_has_written() {
+    let file = env::temp_dir().join("written");
+    let script = format!("i=0; while [ $i -lt 50000 ]; do i=$((i+1)); done; : > {}", file.display());
+    let mut child = std::process::Command::new("sh").args(["-c", &script]).spawn().unwrap();
+    assert!(file.exists(), "the child has not written yet");
+    child.wait().unwrap();
+}
+
 #[tokio::test]
 async fn leaves_its_key() {
     assert_eq!(Redis::named().await.call("SETNX left 1").await, ":1");

@@ -72,7 +72,7 @@ impl Model {
     pub(crate) fn chooses_expiry(&mut self, site: Site, left: u64) -> bool {
         let milliseconds = left.div_ceil(MILLISECOND) as u32;
         let outcome = || format!("is {} late: its timer wins, and the wait is cancelled", in_words(milliseconds));
-        let expires = self.may_expire(left) && self.step(Kind::Choice, Some(site), EXPIRY, 1) > 0;
+        let expires = self.may_expire(left) && self.step(Kind::Choice, site, EXPIRY, 1) > 0;
         if expires {
             self.note(Kind::Deviation, site, 0, outcome());
             self.learn(Fact::Cancels, "");

@@ -185,13 +185,13 @@ pub(crate) struct Model {
 }
 
 impl Model {
-    pub(crate) fn new(schedule: Schedule, limits: Limits, functions: Functions) -> Self {
+    pub(crate) fn new(schedule: Schedule, limits: Limits, functions: &'static Functions) -> Self {
         Self {
             queue: Queue::new(schedule.settings.explorer),
             budgets: schedule.settings.faults.iter().copied().collect(),
             sweep: sweep::Sweep::new(&schedule.sweep),
             taken: Vec::new(),
-            races: Races::default(),
+            races: Races::new(),
             watchers: Vec::new(),
             has_passed: false,
             labels: Labels::new(functions),

@@ -7,13 +7,15 @@
 //! count do not conflict unless one is the last drop. Accesses by the runtime and by std's compiled code count as part
 //! of the preceding step.
 
-use super::table::Table;
+use super::table::{self, Table};
 
 /// Processes share the slots of a vector clock, so that thousands of tasks take no more room each than a few.
 const SLOTS: usize = 32;
 
 /// Beyond this many processes at one word, their order is not looked at.
 const USERS_MAX: usize = 32;
+
+const CLEARED_WORDS_MAX: usize = 1 << 10;
 
 /// What an operation does to its word.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -76,9 +78,19 @@ pub(super) struct Races {
 }
 
 impl Races {
+    pub(super) fn new() -> Self {
+        Self { words: table::with_room(), earlier: Vec::new(), read: table::with_room() }
+    }
+
     /// All processes wait. No delay lasts longer than that, so what has happened races with nothing to come.
     pub(super) fn settle(&mut self) {
-        *self = Self::default();
+        // Clearing takes time in proportion to a table's capacity.
+        if self.words.capacity().max(self.read.capacity()) > CLEARED_WORDS_MAX {
+            *self = Self::new();
+        }
+        self.words.clear();
+        self.earlier.clear();
+        self.read.clear();
     }
 
     /// A word is read with this value, or changed. std sets a `Once` in code without hooks, right after it has read it.

@@ -172,7 +172,7 @@ impl Model {
     /// A choice that is not offered yet. Returns the alternative that the schedule has for it.
     fn choose_for_request(&mut self, site: Site) -> u32 {
         let before = self.me().site;
-        let alternative = self.step(Kind::Choice, Some(site), 0, 0);
+        let alternative = self.step(Kind::Choice, site, 0, 0);
         self.me().site = before;
         alternative
     }

@@ -36,8 +36,8 @@ impl Spin {
     /// Returns how often the process has now been found spinning in a row, or 0.
     fn after(&mut self, kind: Kind, address: usize) -> u32 {
         if kind != Kind::Read || !self.addresses.contains(&address) {
-            self.addresses.rotate_right(1);
-            (self.addresses[0], self.rereads) = (address, 0);
+            let [first, second, third, _] = self.addresses;
+            (self.addresses, self.rereads) = ([address, first, second, third], 0);
         }
         self.rereads += 1;
         if self.rereads.is_multiple_of(REREADS_MAX) { self.rereads / REREADS_MAX } else { 0 }
@@ -45,12 +45,15 @@ impl Spin {
 }
 
 impl Model {
-    /// Counts a step of the running process, and returns the alternative that the schedule has for it.
-    pub(super) fn step(&mut self, kind: Kind, site: Option<Site>, address: usize, alternatives: u8) -> u32 {
+    fn count_step(&mut self) {
         self.steps += 1;
         self.clock.tick();
         self.watch_body();
-        let Some(site) = site else { return 0 };
+    }
+
+    /// Counts a step of the running process, and returns the alternative that the schedule has for it.
+    pub(super) fn step(&mut self, kind: Kind, site: Site, address: usize, alternatives: u8) -> u32 {
+        self.count_step();
         let (process, step) = (self.current as u32, self.steps);
         let (label, visit) = self.labels.visit(process, kind, site);
         let me = &mut self.processes[self.current];
@@ -74,7 +77,7 @@ impl Model {
         let entry = Entry { label, visit, alternatives, is_new_line, is_new_call, too_late, origin, ..bare };
         let deviation = if deviation == 0 && self.log.is_open { self.sweep.alternative(&entry) } else { deviation };
         if deviation > 0 {
-            let text = self.labels.text(kind, site);
+            let text = self.labels.functions.text(kind, site);
             self.taken.push(Taken { step, deviation: self.deviation(&entry, deviation), text });
         }
         self.record(entry);
@@ -92,6 +95,10 @@ impl Model {
     /// The running process is about to touch `address`. Returns whether it has to let others run first.
     /// A step without a site is the runtime's own, and the search is not told of it.
     pub(crate) fn point(&mut self, kind: Kind, site: Option<Site>, address: usize) -> bool {
+        let Some(site) = site else {
+            self.count_step();
+            return self.is_preempted(kind, address);
+        };
         let may_stall = self.has(Switch::RealTime) && self.deadlines().next().is_some();
         let alternatives = match may_stall {
             // Other searches have tried the delays.
@@ -100,12 +107,11 @@ impl Model {
             false => self.queue.len().clamp(self.may_be_slow().into(), 2) as u8,
         };
         let alternative = self.step(kind, site, address, alternatives);
-        if alternative == 0 && self.has_passed && site.is_some() {
+        if alternative == 0 && self.has_passed {
             self.enqueue(self.current, Turn::Next);
             self.log.postpone(self.steps);
             return true;
         }
-        let site = site.unwrap_or_default();
         let text = match alternative {
             delay::LATE.. => &self.be_late(alternative - delay::LATE),
             0 if self.meets_barrier(kind, site) => "is delayed there too",
@@ -202,7 +208,7 @@ impl Model {
     /// Returns 0, or the number from 1 of one of the `outcomes`.
     pub(crate) fn choose(&mut self, site: Site, outcomes: &[&str]) -> u32 {
         let what = mix_bytes(0, outcomes[0]) as usize;
-        let alternative = self.step(Kind::Choice, Some(site), what, outcomes.len() as u8).min(outcomes.len() as u32);
+        let alternative = self.step(Kind::Choice, site, what, outcomes.len() as u8).min(outcomes.len() as u32);
         if alternative > 0 {
             self.note(Kind::Deviation, site, 0, outcomes[alternative as usize - 1].to_owned());
         }

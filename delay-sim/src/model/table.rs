@@ -7,6 +7,11 @@ use std::{
 
 pub(super) type Table<K, V> = HashMap<K, V, BuildHasherDefault<Numbers>>;
 
+/// A table that a short execution does not outgrow.
+pub(super) fn with_room<K, V>() -> Table<K, V> {
+    Table::with_capacity_and_hasher(400, BuildHasherDefault::new())
+}
+
 #[derive(Default)]
 pub(super) struct Numbers(u64);
 

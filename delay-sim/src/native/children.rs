@@ -1,9 +1,10 @@
 //! Child processes, which run for real. Starting one, signalling it and waiting for it are steps.
 //!
 //! A child works in no virtual time: after each step that may have given it work, the simulator waits until it has ended or
-//! sleeps (`outside.rs`). What is still running at the end of an execution is killed.
+//! sleeps (`outside.rs`). A schedule may instead stop a new child until the test waits for a child, or all tasks wait.
+//! What is still running at the end of an execution is killed.
 
-use super::{frames, repeatable, server, turns::Sim};
+use super::{frames, repeatable, runner, server, turns::Sim};
 use crate::{
     model::{Wait, races::Use},
     procfs,
@@ -14,6 +15,9 @@ use std::{mem, ptr, time::Duration};
 
 /// In the steps of a test, about the time of a short process.
 const WORK_PER_CHILD: u64 = 10_000;
+
+/// A stopped child goes on after this many steps, in case the test waits for it in a busy loop.
+const STOPPED_STEPS_MAX: u32 = 100_000;
 
 /// Makes this process the parent of those of its descendants whose own parents end.
 pub(super) unsafe fn adopt_orphans() {
@@ -51,12 +55,16 @@ impl Sim {
         self.model.touch(SOCKETS, Use::Write);
     }
 
-    /// Makes a `call` that starts a child, which must not inherit the simulator's hold on this thread.
-    unsafe fn start_child(&mut self, call: impl FnOnce() -> i32) -> i32 {
+    /// Makes a `call` that starts a child, which must not inherit the simulator's hold on this thread. `id` has the child's id
+    /// after a call that returns 0. It is null for `fork`, whose caller waits for the child's `exec`.
+    unsafe fn start_child(&mut self, id: *const i32, call: impl FnOnce() -> i32) -> i32 {
         self.before_child_use();
         if self.model.kernel.has_released_a_free_port() && !self.outside.access.has_real_ports {
             self.end(Fact::WantsRealPorts, "");
         }
+        let outcome = ["has its next child process delayed until the others wait"];
+        let is_delayed = !id.is_null() && !self.model.is_legacy() && self.model.choose(frames::site(), &outcome) > 0;
+        runner::spend();
         adopt_orphans();
         repeatable::release_counter();
         let (test, result) = (libc::getpid(), server::on_all_processors(call));
@@ -65,6 +73,11 @@ impl Sim {
             return result;
         }
         let errno = super::errno();
+        if is_delayed && result == 0 {
+            libc::kill(*id, libc::SIGSTOP);
+            let step = self.model.steps;
+            self.outside.stopped_children.push((*id, step));
+        }
         repeatable::trap_counter();
         self.model.add_outside_work(WORK_PER_CHILD);
         let outside = &mut self.outside;
@@ -73,12 +86,30 @@ impl Sim {
         self.delivered(result)
     }
 
+    /// Lets the children go on that the schedule has stopped. Returns whether there were any.
+    pub(super) fn continue_children(&mut self) -> bool {
+        let stopped = mem::take(&mut self.outside.stopped_children);
+        for (child, _) in &stopped {
+            // SAFETY: it has no preconditions.
+            unsafe { libc::kill(*child, libc::SIGCONT) };
+        }
+        if !stopped.is_empty() {
+            self.delivered(0);
+        }
+        !stopped.is_empty()
+    }
+
+    pub(super) fn has_overdue_child(&self) -> bool {
+        self.outside.stopped_children.first().is_some_and(|(_, since)| self.model.steps - since > STOPPED_STEPS_MAX)
+    }
+
     /// Blocks until `waitid` with these arguments would return at once.
     fn await_child(&mut self, kind: libc::idtype_t, id: libc::id_t, options: i32) {
         if !self.outside.has_started_child {
             return;
         }
         self.before_child_use();
+        self.continue_children();
         while !is_wait_over(kind, id, options) {
             if options & libc::WNOHANG != 0 {
                 self.polled(0);
@@ -91,21 +122,21 @@ impl Sim {
 
 wrap! {
     fn fork(sim) -> i32 {
-        sim.start_child(|| fork::real())
+        sim.start_child(ptr::null(), || fork::real())
     }
 
     fn posix_spawn(
         sim, id: *mut i32, path: *const c_char, actions: *const posix_spawn_file_actions_t,
         attributes: *const posix_spawnattr_t, arguments: *const *mut c_char, variables: *const *mut c_char,
     ) -> i32 {
-        sim.start_child(|| posix_spawn::real(id, path, actions, attributes, arguments, variables))
+        sim.start_child(id, || posix_spawn::real(id, path, actions, attributes, arguments, variables))
     }
 
     fn posix_spawnp(
         sim, id: *mut i32, path: *const c_char, actions: *const posix_spawn_file_actions_t,
         attributes: *const posix_spawnattr_t, arguments: *const *mut c_char, variables: *const *mut c_char,
     ) -> i32 {
-        sim.start_child(|| posix_spawnp::real(id, path, actions, attributes, arguments, variables))
+        sim.start_child(id, || posix_spawnp::real(id, path, actions, attributes, arguments, variables))
     }
 
     fn waitpid(sim, process: i32, status: *mut i32, options: i32) -> i32 {

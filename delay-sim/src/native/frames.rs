@@ -2,12 +2,18 @@
 
 use super::shared::stack::return_addresses;
 use crate::wire::{Addresses, CODE_BYTES, Code, Site, mix};
-use std::{cell::Cell, ffi::c_void, ptr, sync::OnceLock};
+use std::{cell::Cell, ffi::c_void, hint::select_unpredictable, ptr, sync::OnceLock};
 
 /// The address of the executable, and whose code each part of it is.
 static MAP: OnceLock<(usize, Vec<Code>)> = OnceLock::new();
 
 const FRAMES_MAX: usize = 256;
+
+/// The kinds of code that neither end a walk nor change more than its callee, one bit for each.
+const PASSED_OVER: u32 = 1 << Code::Glue as u32 | 1 << Code::Cleanup as u32 | 1 << Code::Primitive as u32;
+
+/// The main thread, and the start and size of its stack.
+static MAIN_STACK: OnceLock<(libc::pthread_t, usize, usize)> = OnceLock::new();
 
 thread_local! {
     /// The addresses of this thread's stack.
@@ -33,7 +39,8 @@ pub(super) fn set_map(map: Vec<u8>) {
     MAP.get_or_init(|| (start, map.into_iter().map(|code| Code::ALL[usize::from(code)]).collect()));
 }
 
-pub(super) fn find_stack() {
+/// The start and the size of this thread's stack.
+fn stack_bounds() -> (usize, usize) {
     let (mut start, mut bytes) = (ptr::null_mut(), 0);
     // SAFETY: the attributes are used only if they were initialised.
     unsafe {
@@ -43,7 +50,32 @@ pub(super) fn find_stack() {
             libc::pthread_attr_destroy(&raw mut attributes);
         }
     }
-    STACK.set((start.addr(), start.addr() + bytes));
+    (start.expose_provenance(), bytes)
+}
+
+/// Learns where the stack of this thread is, and returns its lowest address.
+pub(super) fn find_stack() -> usize {
+    let (start, bytes) = stack_bounds();
+    STACK.set((start, start + bytes));
+    start
+}
+
+pub(super) fn remember_main_stack() {
+    let (start, bytes) = stack_bounds();
+    // SAFETY: it has no preconditions.
+    MAIN_STACK.get_or_init(|| (unsafe { libc::pthread_self() }, start, bytes));
+}
+
+wrap! {
+    // std asks this before `main`. For the main thread glibc reads `/proc/self/maps`, which takes a tenth of a short execution.
+    fn pthread_getattr_np(_sim, thread: libc::pthread_t, attributes: *mut libc::pthread_attr_t) -> i32 {
+        match MAIN_STACK.get().filter(|(main, _, bytes)| *main == thread && *bytes > 0) {
+            Some((_, start, bytes)) if libc::pthread_attr_init(attributes) == 0 => {
+                libc::pthread_attr_setstack(attributes, ptr::with_exposed_provenance_mut(*start), *bytes)
+            }
+            _ => pthread_getattr_np::real(thread, attributes),
+        }
+    }
 }
 
 /// The site of the present call.
@@ -59,16 +91,28 @@ pub(super) fn is_guard(address: usize) -> bool {
 /// The return addresses in the executable, innermost first, each with whose code it is.
 #[inline(always)]
 #[expect(clippy::inline_always, reason = "the frame has to outlive the walk")]
-fn callers() -> impl Iterator<Item = (u32, Code)> {
+fn callers() -> impl Iterator<Item = (u32, Code)> + Clone {
     let (top, base) = STACK.get();
     // SAFETY: it is this thread's stack.
     let addresses = unsafe { return_addresses(top..base) };
+    classified(addresses)
+}
+
+fn classified(addresses: impl Iterator<Item = usize> + Clone) -> impl Iterator<Item = (u32, Code)> + Clone {
     let (start, map) = MAP.get().map_or((0, &[][..]), |(start, map)| (*start, map));
-    let classified = move |address: usize| {
-        let offset = address.wrapping_sub(start + 1);
+    // A return address lies behind its call.
+    let origin = start + 1;
+    addresses.filter_map(move |address| {
+        let offset = address.wrapping_sub(origin);
         Some((offset as u32, *map.get(offset / CODE_BYTES)?))
-    };
-    addresses.filter_map(classified)
+    })
+}
+
+/// For a signal handler: the place in a dependency whose code was `interrupted`, or has called the interrupted glue; or else 0.
+pub(super) fn running_dependency(interrupted: usize) -> u32 {
+    let mut frames = classified([interrupted + 1].into_iter()).chain(callers());
+    let innermost = frames.find(|(_, code)| *code >= Code::Primitive);
+    innermost.filter(|(_, code)| *code == Code::Crate).map_or(0, |(address, _)| address)
 }
 
 /// The call that panics. libtest's hook lies in between, so this looks past what counts as the runtime.
@@ -137,17 +181,37 @@ pub(super) fn own_caller_of_runtime() -> Option<(u32, u64)> {
     Some((*own.peek()?, own.fold(0, |hash, address| mix(hash, address.into()))))
 }
 
+/// Takes `frames` up to the next one that needs a decision, and returns that with its index. Sets `primitive` to each primitive on the way.
+///
+/// This loop is the larger part of a step. Glue and primitives come in an order that the processor cannot predict, so one branch
+/// serves both. As a function of its own, the loop keeps its state in registers.
+#[inline(never)]
+fn pass_over(
+    frames: &mut (impl Iterator<Item = (usize, (u32, Code))> + Clone),
+    primitive: &mut u32,
+) -> Option<(usize, (u32, Code))> {
+    let (mut rest, mut last) = (frames.clone(), *primitive);
+    let found = rest.find(|(_, (offset, code))| {
+        last = select_unpredictable(*code == Code::Primitive, *offset, last);
+        1 << *code as u32 & PASSED_OVER == 0
+    });
+    (*frames, *primitive) = (rest, last);
+    found
+}
+
 /// What the present operation is part of.
 pub(super) fn walk() -> Call {
     let (mut site, mut purpose, mut dropping, mut is_logging) = (Site::default(), None, None, false);
-    for (depth, (offset, code)) in callers().enumerate().filter(|(_, (_, code))| *code > Code::Cleanup) {
+    let (mut frames, mut ignored) = (callers().enumerate(), 0);
+    while let Some((depth, (offset, code))) =
+        pass_over(&mut frames, if site.caller == 0 { &mut site.callee } else { &mut ignored })
+    {
         let caller = if site.caller == 0 { offset } else { site.caller };
         match code {
             Code::Runtime => break,
             Code::Refcount if depth < 3 => (purpose, site.callee) = (Some(Code::Refcount), offset),
             Code::Parking if site.caller == 0 => return Call { site, purpose: Some(Code::Parking), is_logging },
             Code::Logging => is_logging = true,
-            Code::Primitive if site.caller == 0 => site.callee = offset,
             Code::Drop => dropping = dropping.or(Some(Site { caller, ..site })),
             Code::Crate => site.caller = caller,
             Code::Own => return Call { site: Site { caller, own: offset, ..site }, purpose, is_logging },

@@ -3,35 +3,47 @@
 
 use std::{
     alloc::{GlobalAlloc, Layout},
+    ops::Range,
     ptr,
     sync::{Mutex, PoisonError},
 };
 
 /// Only reserved: a page counts once it is touched.
-const REGION_BYTES: usize = 2 << 30;
+const REGION_BYTES: usize = 3 << 30;
+
+/// The first part of the region is for the server, and the rest for the execution.
+const SERVER_BYTES: usize = 1 << 30;
 
 const HUGE_PAGE_BYTES: usize = 2 << 20;
 
 #[global_allocator]
-static HEAP: Heap = Heap(Mutex::new(Blocks { next: 0, end: 0, free: [0; 64] }));
+static HEAP: Heap = Heap(Mutex::new(Blocks { start: 0, next: 0, end: 0, free: [0; 64] }));
 
 struct Heap(Mutex<Blocks>);
 
 /// A block has a power of two as its size and its alignment.
 struct Blocks {
+    /// Blocks below this address are the server's, and an execution leaves them as they are.
+    start: usize,
     next: usize,
     end: usize,
     /// For each power the first free block, which holds the address of the next; or 0.
     free: [usize; 64],
 }
 
-/// Has a child that was just forked go on in one huge page, where the kernel grants that. Most executions need no
-/// more, and would otherwise take a fault for each small page.
-pub(super) fn turn_a_new_page() {
+/// The addresses of all blocks.
+pub(super) fn region() -> Range<usize> {
+    let end = HEAP.0.lock().unwrap_or_else(PoisonError::into_inner).end;
+    end - REGION_BYTES..end
+}
+
+/// Gives an execution an empty heap. That begins with one huge page, where the kernel grants it, which most executions do not exceed.
+pub(super) fn begin_execution() {
+    let start = (region().start + SERVER_BYTES).next_multiple_of(HUGE_PAGE_BYTES);
     let mut blocks = HEAP.0.lock().unwrap_or_else(PoisonError::into_inner);
-    (blocks.next, blocks.free) = (blocks.next.next_multiple_of(HUGE_PAGE_BYTES), [0; 64]);
+    (blocks.start, blocks.next, blocks.free) = (start, start, [0; 64]);
     // SAFETY: the advice changes no contents.
-    unsafe { libc::madvise(blocks.next as *mut _, HUGE_PAGE_BYTES, libc::MADV_HUGEPAGE) };
+    unsafe { libc::madvise(start as *mut _, HUGE_PAGE_BYTES, libc::MADV_HUGEPAGE) };
 }
 
 fn power(layout: Layout) -> usize {
@@ -63,7 +75,11 @@ unsafe impl GlobalAlloc for Heap {
     }
 
     unsafe fn dealloc(&self, block: *mut u8, layout: Layout) {
-        let free = &mut self.0.lock().unwrap_or_else(PoisonError::into_inner).free[power(layout)];
+        let mut blocks = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        if block.addr() < blocks.start {
+            return;
+        }
+        let free = &mut blocks.free[power(layout)];
         block.cast::<usize>().write_unaligned(*free);
         *free = block as usize;
     }

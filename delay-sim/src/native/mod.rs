@@ -18,9 +18,12 @@ macro_rules! wrap {
             #[allow(unused_imports, clippy::allow_attributes, clippy::wildcard_imports, reason = "the types of the signature")]
             use super::*;
 
+            #[used]
+            #[unsafe(link_section = "delay_sim_functions")]
+            static FUNCTION: crate::native::Function = crate::native::Function::named(concat!(stringify!($name), "\0"));
+
             pub(in crate::native) unsafe fn real($($argument: $type),*) -> $result {
-                static ADDRESS: std::sync::atomic::AtomicUsize = std::sync::atomic::AtomicUsize::new(0);
-                let address = crate::native::find(&ADDRESS, concat!(stringify!($name), "\0"));
+                let address = FUNCTION.address();
                 // On both architectures variadic integers are passed as fixed ones are.
                 std::mem::transmute::<usize, unsafe extern "C" fn($($type),*) -> $result>(address)($($argument),*)
             }
@@ -43,20 +46,25 @@ mod ancillary;
 mod atomics;
 mod children;
 mod confined;
+mod context;
 mod descriptors;
 mod files;
 mod frames;
+mod gates;
 mod heap;
 mod hooks;
 mod io;
 mod links;
 mod locks;
 mod outside;
+mod profile;
 mod readiness;
 mod real_time;
 mod repeatable;
+mod runner;
 mod server;
 mod shared;
+mod snapshot;
 mod sockets;
 mod syscalls;
 mod threads;
@@ -68,19 +76,45 @@ mod watch;
 use atomics::on_atomic;
 use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 
-/// The address of libc's function `name`, which ends in a zero byte.
-unsafe fn find(known: &AtomicUsize, name: &str) -> usize {
-    if known.load(Relaxed) == 0 {
-        // Before 2.36, glibc answers with the oldest version of a function, and these have changed.
-        let is_versioned = cfg!(target_arch = "x86_64") && name.starts_with("pthread_cond");
-        let name = name.as_ptr().cast();
-        // Unless it was preloaded, this library comes after libc.
-        let found = [libc::RTLD_NEXT, libc::RTLD_DEFAULT].into_iter().map(|from| {
-            if is_versioned { libc::dlvsym(from, name, c"GLIBC_2.3.2".as_ptr()) } else { libc::dlsym(from, name) }
-        });
-        known.store(found.map(|address| address as usize).find(|address| *address != 0).unwrap_or(0), Relaxed);
+/// A function of libc that has a wrapper. The linker puts all of these side by side.
+struct Function {
+    /// It ends in a zero byte.
+    name: &'static str,
+    address: AtomicUsize,
+}
+
+impl Function {
+    const fn named(name: &'static str) -> Self {
+        Self { name, address: AtomicUsize::new(0) }
     }
-    known.load(Relaxed)
+
+    unsafe fn address(&self) -> usize {
+        if self.address.load(Relaxed) == 0 {
+            // Before 2.36, glibc answers with the oldest version of a function, and these have changed.
+            let is_versioned = cfg!(target_arch = "x86_64") && self.name.starts_with("pthread_cond");
+            let name = self.name.as_ptr().cast();
+            // Unless it was preloaded, this library comes after libc.
+            let found = [libc::RTLD_NEXT, libc::RTLD_DEFAULT].into_iter().map(|from| {
+                if is_versioned { libc::dlvsym(from, name, c"GLIBC_2.3.2".as_ptr()) } else { libc::dlsym(from, name) }
+            });
+            self.address
+                .store(found.map(|address| address as usize).find(|address| *address != 0).unwrap_or(0), Relaxed);
+        }
+        self.address.load(Relaxed)
+    }
+}
+
+/// Looks up all wrapped functions, which each execution would otherwise do again.
+unsafe fn find_all() {
+    unsafe extern "C" {
+        static __start_delay_sim_functions: u8;
+        static __stop_delay_sim_functions: u8;
+    }
+    let section =
+        (&raw const __start_delay_sim_functions).expose_provenance()..(&raw const __stop_delay_sim_functions).addr();
+    for address in section.step_by(size_of::<Function>()) {
+        (*std::ptr::with_exposed_provenance::<Function>(address)).address();
+    }
 }
 
 fn errno() -> i32 {

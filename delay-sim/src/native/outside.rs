@@ -40,6 +40,8 @@ pub(super) struct Outside {
     pub(super) links: Vec<Link>,
     pub(super) activity: Activity,
     pub(super) has_started_child: bool,
+    /// The children that the schedule delays, each with the step of its start.
+    pub(super) stopped_children: Vec<(i32, u32)>,
     /// The watched processes do not come to rest.
     pub(super) is_restless: bool,
     /// An answer has come after all watched processes had gone to sleep.
@@ -193,7 +195,7 @@ impl Sim {
         if self.outside.links.is_empty() && !self.outside.has_started_child {
             return false;
         }
-        if self.model.end_hold() {
+        if self.model.end_hold() || self.continue_children() {
             return true;
         }
         let (jump, start) = (self.model.next_jump(), real_time::now());

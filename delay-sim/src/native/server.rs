@@ -1,8 +1,12 @@
-//! Forks the test binary once for each schedule, before its `main`.
-//!
-//! So each execution begins with fresh statics and thread-locals, and one that deadlocks or aborts costs nothing more.
+//! Takes over the test binary before its `main`, reads the requests of cargo-delay, and writes the answers.
 
-use super::{children, confined, frames, heap, repeatable::sched_getaffinity, turns::Sim, watch};
+use super::{
+    confined, frames, gates, heap, profile,
+    repeatable::sched_getaffinity,
+    runner,
+    turns::Sim,
+    watch::{self, Board},
+};
 use crate::{
     access::{ACCESS_ENV, Access, CONFINED_ENV},
     model::{Model, labels::Functions},
@@ -79,10 +83,10 @@ fn parse(request: &str) -> io::Result<(Schedule, Limits)> {
     Schedule::from_request(request).ok_or_else(|| io::ErrorKind::InvalidData.into())
 }
 
-fn read_functions(map: &Path) -> io::Result<Functions> {
+fn read_functions(map: &Path) -> io::Result<&'static Functions> {
     let lines = fs::read_to_string(map.with_extension(FUNCTIONS_EXTENSION))?.leak().lines();
     let functions = lines.filter_map(|line| line.split_once(' ').and_then(|(at, name)| Some((at.parse().ok()?, name))));
-    Ok(functions.collect::<Vec<_>>().leak())
+    Ok(Box::leak(Box::new(Functions::new(functions.collect()))))
 }
 
 fn access() -> Access {
@@ -90,7 +94,7 @@ fn access() -> Access {
     text.as_deref().and_then(Access::parse).unwrap_or_default()
 }
 
-/// Returns in each child.
+/// Returns at the start of each execution.
 unsafe fn serve(map: &OsStr) -> io::Result<()> {
     if let Some(refusal_file) = env::var_os(CONFINED_ENV) {
         confined::begin(access(), refusal_file.into());
@@ -106,51 +110,66 @@ unsafe fn serve(map: &OsStr) -> io::Result<()> {
     }
     let output = env::var_os(OUTPUT_ENV).unwrap_or_default();
     let replies = File::from(io::stdout().as_fd().try_clone_to_owned()?);
-    let mut replies = REPLIES.get_or_init(|| replies);
-    let mut requests = BufReader::new(File::from(io::stdin().as_fd().try_clone_to_owned()?));
+    let replies = REPLIES.get_or_init(|| replies);
+    // This stays open for the next execution.
+    let requests = &*Box::leak(Box::new(File::from(io::stdin().as_fd().try_clone_to_owned()?)));
     libc::dup2(File::options().read(true).write(true).open("/dev/null")?.as_raw_fd(), 0);
     libc::setrlimit(libc::RLIMIT_CORE, &mem::zeroed());
     // This is the simulator's own std. It panics when it runs out of threads or descriptors, which is not the test's fault.
     std::panic::set_hook(Box::new(|panic| {
         tell(Fact::Unsupported, &format!("the simulator has failed: {}", panic.to_string().replace('\n', " ")));
     }));
-    watch::hold_child_signal(true);
-    children::adopt_orphans();
+    // std does this before `main`. A runner that has changed its signals is not used again.
+    libc::signal(libc::SIGPIPE, libc::SIG_IGN);
+    profile::prepare();
+    super::find_all();
+    frames::remember_main_stack();
+    let board = Board::new()?;
+    runner::serve(replies, board);
+    heap::begin_execution();
+    let (schedule, limits) = next_request(requests, board)?;
+    begin(Model::new(schedule, limits, functions), &output)
+}
+
+/// Ends this process if there is no further request, or if cargo-delay asks for a new process with an empty line.
+unsafe fn next_request(requests: &File, board: &Board) -> io::Result<(Schedule, Limits)> {
     let mut line = String::new();
-    while requests.read_line(&mut line)? > 0 {
-        let (schedule, limits) = parse(&line)?;
-        let status = match libc::fork() {
-            -1 => return Err(io::Error::last_os_error()),
-            0 => {
-                drop(requests);
-                heap::turn_a_new_page();
-                return begin(Model::new(schedule, limits, functions), &output);
-            }
-            child => watch::child(child, limits),
-        };
-        children::kill_all();
-        // A child that was killed may have left half a line.
-        replies.write_all(format!("\n{}\n", Reply::Exit(status)).as_bytes())?;
-        line.clear();
+    // cargo-delay waits for each answer, so the buffer holds no more than this line.
+    let request = BufReader::new(requests).read_line(&mut line).and_then(|_| parse(&line));
+    board.begin(request.as_ref().ok().map(|(_, limits)| *limits));
+    if line.is_empty() {
+        board.close();
     }
-    libc::_exit(0)
+    if line.trim_end().is_empty() {
+        libc::_exit(0);
+    }
+    request
 }
 
 unsafe fn begin(model: Model, output: &OsStr) -> io::Result<()> {
-    let output = model.limits.is_narrated.then(|| File::options().write(true).open(output)).transpose()?;
+    let (output, access) =
+        (model.limits.is_narrated.then(|| File::options().write(true).open(output)).transpose()?, access());
     for fd in [libc::STDOUT_FILENO, libc::STDERR_FILENO] {
         libc::dup2(output.as_ref().map_or(0, File::as_raw_fd), fd);
     }
+    // A server has to see the connections close before its `reset` command runs.
+    if output.is_some() || !access.open.is_empty() {
+        runner::spend();
+    }
+    if model.limits.is_profiled {
+        runner::spend();
+        profile::start();
+    }
     drop(output);
-    libc::prctl(libc::PR_SET_PDEATHSIG, libc::SIGKILL);
-    watch::hold_child_signal(false);
-    PROCESSORS.get_or_init(|| processors());
-    // Handing a turn to another processor takes ten times as long.
-    let mut one = mem::zeroed();
-    libc::CPU_SET(libc::sched_getcpu().max(0) as usize, &mut one);
-    libc::sched_setaffinity(0, size_of_val(&one), &raw const one);
-    libc::atexit(at_exit);
-    Sim::start(model, access());
+    if !gates::are_coroutines() {
+        PROCESSORS.get_or_init(|| processors());
+        // Handing a turn to another processor takes ten times as long.
+        let mut one = mem::zeroed();
+        libc::CPU_SET(libc::sched_getcpu().max(0) as usize, &mut one);
+        libc::sched_setaffinity(0, size_of_val(&one), &raw const one);
+    }
+    on_exit(at_exit, 0);
+    Sim::start(model, access);
     Ok(())
 }
 
@@ -171,11 +190,24 @@ pub(super) unsafe fn on_all_processors(call: impl FnOnce() -> i32) -> i32 {
     result
 }
 
-pub(super) extern "C" fn at_exit() {
-    if let Some(mut sim) = Sim::enter() {
-        sim.send_last_requests();
-        reply(&mut sim.model);
+unsafe extern "C" {
+    /// glibc's `atexit` for handlers that need the status.
+    fn on_exit(handler: unsafe extern "C" fn(i32, usize), argument: usize) -> i32;
+}
+
+unsafe extern "C" fn at_exit(status: i32, _: usize) {
+    // The simulator stays entered, so that the runner's own calls go to libc.
+    if let Some(_sim) = answer().filter(|_| status == 0) {
+        runner::go_on();
     }
+}
+
+/// Answers the request, if this thread is part of the simulation.
+pub(super) fn answer() -> Option<Sim> {
+    let mut sim = Sim::enter()?;
+    sim.send_last_requests();
+    reply(&mut sim.model);
+    Some(sim)
 }
 
 /// Says one thing, where the model cannot be reached.
@@ -196,6 +228,9 @@ pub(super) fn reply(model: &mut Model) {
         }
         return;
     };
+    if model.limits.is_profiled {
+        model.learn(Fact::Samples, &profile::samples().to_string());
+    }
     let mut out = BufWriter::with_capacity(1 << 15, file);
     let _ = model.replies().iter().try_for_each(|reply| writeln!(out, "{reply}"));
 }

@@ -24,6 +24,7 @@ fn namesake(number: c_long) -> Option<(*const (), bool)> {
         libc::SYS_clock_gettime => int(repeatable::clock_gettime as _),
         libc::SYS_nanosleep => int(threads::nanosleep as _),
         libc::SYS_sched_yield => int(threads::sched_yield as _),
+        libc::SYS_gettid => int(threads::gettid as _),
         _ => None,
     }
 }

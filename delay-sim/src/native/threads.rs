@@ -2,8 +2,9 @@
 
 use super::{
     frames,
+    gates::{self, Gate},
     repeatable::nanoseconds,
-    turns::{Gate, Sim},
+    turns::Sim,
 };
 use crate::model::{BODY, Wait};
 use libc::{c_void, pthread_t, timespec};
@@ -31,9 +32,7 @@ unsafe extern "C" fn end_after(rounds: *mut c_void) {
     }
 }
 
-extern "C" fn begin(start: *mut c_void) -> *mut c_void {
-    // SAFETY: `pthread_create` below has leaked a value of this type.
-    let (gate, routine, argument) = unsafe { *start.cast::<(&'static Gate, Routine, *mut c_void)>() };
+fn begin(gate: &'static Gate, routine: Routine, argument: *mut c_void) -> *mut c_void {
     Sim::join(gate).resume();
     // SAFETY: the value is only a number.
     unsafe { libc::pthread_setspecific(*LAST_ROUND, ptr::without_provenance(4)) };
@@ -55,16 +54,29 @@ impl Sim {
     }
 }
 
+/// Not a wrapper, because older versions of glibc lack this function.
+#[unsafe(no_mangle)]
+pub(super) extern "C" fn gettid() -> i32 {
+    // SAFETY: the call has no arguments.
+    Sim::enter().map_or_else(|| unsafe { libc::syscall(libc::SYS_gettid) as i32 }, |_| gates::thread_id())
+}
+
 wrap! {
     fn pthread_create(sim, id: *mut pthread_t, attributes: *const libc::pthread_attr_t, routine: Routine, argument: *mut c_void) -> i32 {
-        let gate = Gate::new();
-        let result = libc::pthread_create(id, attributes, begin, Box::into_raw(Box::new((gate, routine, argument))).cast());
-        if result == 0 {
-            let thread = sim.model.add_thread(frames::site());
-            sim.gates.insert(thread, gate);
-            sim.pthreads.insert(*id, thread);
-        }
-        result
+        let (handle, gate) = match gates::spawn(attributes, Box::new(move |gate| begin(gate, routine, argument))) {
+            Ok(started) => started,
+            Err(error) => return error,
+        };
+        let thread = sim.model.add_thread(frames::site());
+        sim.gates.insert(thread, gate);
+        sim.pthreads.insert(handle, thread);
+        *id = handle;
+        0
+    }
+
+    // A coroutine has no kernel thread that could get the signal.
+    fn pthread_kill(sim, id: pthread_t, signal: i32) -> i32 {
+        pthread_kill::real(if sim.pthreads.contains_key(&id) { libc::pthread_self() } else { id }, signal)
     }
 
     fn pthread_join(sim, id: pthread_t, result: *mut *mut c_void) -> i32 {

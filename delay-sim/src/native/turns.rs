@@ -1,7 +1,7 @@
-//! Real threads that run one at a time.
+//! Simulated threads, which run one at a time (`gates.rs`).
 //!
-//! Threads rather than coroutines, because a task may be stopped with a thread-local borrowed or a lock held. As on tokio, a task
-//! borrows a worker for one poll. Most polls follow each other on the same worker, without a switch.
+//! A task may be stopped with a thread-local borrowed or a lock held. So, as on tokio, a task borrows a worker thread for one poll.
+//! Most polls follow each other on the same worker, without a switch.
 //!
 //! The workers are threads of the simulator's own. But if a runtime has hooks for the start or end of its threads, tokio lends
 //! the simulator those threads, and drives its I/O on others.
@@ -10,11 +10,10 @@ use super::{
     errno,
     files::Files,
     frames,
+    gates::{self, Gate},
     outside::Outside,
     repeatable::{self, FreshEpochs},
     server, set_errno,
-    syscalls::syscall,
-    watch,
 };
 use crate::{
     access::Access,
@@ -26,47 +25,18 @@ use std::{
     collections::{BTreeMap, BTreeSet},
     ops::{Deref, DerefMut},
     ptr,
-    sync::{
-        Mutex, MutexGuard, OnceLock, PoisonError,
-        atomic::{AtomicU32, Ordering},
-    },
-    thread,
+    sync::atomic::{AtomicPtr, Ordering},
 };
 
 /// Beside what its runtime gives it, a worker's stack has room for the frames of the simulator and of the hooks.
 const SPARE_STACK_BYTES: usize = 64 << 10;
 
-static STATE: OnceLock<Mutex<State>> = OnceLock::new();
+/// Only the thread whose turn it is uses the state, so it needs no lock. A gate orders each turn after the one before.
+static STATE: AtomicPtr<State> = AtomicPtr::new(ptr::null_mut());
 
 thread_local! {
     /// Set while a simulated thread runs the program. So a signal handler that interrupts the simulator is passed through.
     static GATE: Cell<Option<&'static Gate>> = const { Cell::new(None) };
-}
-
-/// Where a thread waits for its turn. Not `thread::park`, which needs thread-locals that an ending thread has lost.
-pub(super) struct Gate(AtomicU32);
-
-impl Gate {
-    pub(super) fn new() -> &'static Self {
-        Box::leak(Box::new(Self(AtomicU32::new(0))))
-    }
-
-    fn futex(&self, operation: i32, value: u32) {
-        let operation = (operation | libc::FUTEX_PRIVATE_FLAG) as usize;
-        // SAFETY: a futex call on a live word, without a timeout.
-        unsafe { syscall::real(libc::SYS_futex, self.0.as_ptr().addr(), operation, value as usize, 0, 0, 0) };
-    }
-
-    fn open(&self) {
-        self.0.store(1, Ordering::Release);
-        self.futex(libc::FUTEX_WAKE, 1);
-    }
-
-    fn pass(&self) {
-        while self.0.swap(0, Ordering::Acquire) == 0 {
-            self.futex(libc::FUTEX_WAIT, 0);
-        }
-    }
 }
 
 /// A thread of tokio's that serves as a worker.
@@ -100,43 +70,49 @@ pub(super) struct State {
 pub(super) struct Sim {
     gate: &'static Gate,
     /// `None` while others run.
-    state: Option<MutexGuard<'static, State>>,
+    state: Option<&'static mut State>,
     is_forked: bool,
 }
 
-fn lock() -> Option<MutexGuard<'static, State>> {
-    STATE.get().map(|state| state.lock().unwrap_or_else(PoisonError::into_inner))
+/// The state, for a thread that has the turn and holds no other reference to it.
+fn take_state() -> Option<&'static mut State> {
+    // SAFETY: a thread gives up its reference before it runs the program or hands over the turn.
+    unsafe { STATE.load(Ordering::Relaxed).as_mut() }
 }
 
 impl Sim {
     /// Makes this thread the first of a simulation.
     pub(super) fn start(model: Model, access: Access) {
-        let gate = Gate::new();
+        let gate = Gate::of_first_thread();
         let (owners, files, printable, pthreads, stacks, idle_workers, lenders, running_onces) = Default::default();
         let gates = [(0, gate)].into();
-        STATE.get_or_init(|| {
-            Mutex::new(State {
-                model,
-                owners,
-                files,
-                fresh_epochs: (!access.open.is_empty()).then(FreshEpochs::new),
-                outside: Outside::new(access),
-                printable,
-                gates,
-                pthreads,
-                stacks,
-                idle_workers,
-                lenders,
-                running_onces,
-            })
+        let state = Box::new(State {
+            model,
+            owners,
+            files,
+            fresh_epochs: (!access.open.is_empty()).then(FreshEpochs::new),
+            outside: Outside::new(access),
+            printable,
+            gates,
+            pthreads,
+            stacks,
+            idle_workers,
+            lenders,
+            running_onces,
         });
+        STATE.store(Box::into_raw(state), Ordering::Relaxed);
         GATE.set(Some(gate));
         // SAFETY: the handler for it is in place.
         unsafe { repeatable::trap_counter() };
     }
 
     pub(super) fn enter() -> Option<Self> {
-        GATE.take().map(|gate| Self { gate, state: lock(), is_forked: false })
+        GATE.take().map(|gate| Self { gate, state: take_state(), is_forked: false })
+    }
+
+    /// Whether this thread is running the program, and not the simulator. A signal handler may ask.
+    pub(super) fn is_in_program() -> bool {
+        GATE.get().is_some()
     }
 
     /// This is the child of a `fork`, in which all calls go to libc.
@@ -150,16 +126,13 @@ impl Sim {
         GATE.set(Some(self.gate));
         let result = call();
         GATE.set(None);
-        self.state = lock();
+        self.state = take_state();
         result
     }
 
-    /// Waits for the first turn of a new thread.
+    /// The simulator, for a new thread at its first turn.
     pub(super) fn join(gate: &'static Gate) -> Self {
-        gate.pass();
-        frames::find_stack();
-        watch::spare_a_stack();
-        Self { gate, state: lock(), is_forked: false }
+        Self { gate, state: take_state(), is_forked: false }
     }
 
     /// Other processes may run before the operation that the caller is about to do.
@@ -172,6 +145,9 @@ impl Sim {
         }
         if self.model.is_service_overdue() {
             self.serve_beside_busy_tasks();
+        }
+        if self.has_overdue_child() {
+            self.continue_children();
         }
         if self.model.idles() {
             server::tell(Fact::Idles, "");
@@ -254,9 +230,8 @@ impl Sim {
         let next = self.next_gate();
         if !ptr::eq(next, self.gate) {
             self.state = None;
-            next.open();
-            self.gate.pass();
-            self.state = lock();
+            self.gate.hand_over(next);
+            self.state = take_state();
         }
         set_errno(errno);
     }
@@ -355,16 +330,16 @@ impl Sim {
 }
 
 fn start_worker(bytes: usize) -> &'static Gate {
-    let gate = Gate::new();
-    let worker = thread::Builder::new().stack_size(bytes + SPARE_STACK_BYTES).spawn(move || work(Sim::join(gate)));
-    worker.expect("the simulator cannot start one more thread");
-    gate
-}
-
-fn work(mut sim: Sim) {
-    loop {
-        sim = sim.poll_task();
-    }
+    let work = Box::new(|gate| {
+        let mut sim = Sim::join(gate);
+        loop {
+            sim = sim.poll_task();
+        }
+    });
+    // SAFETY: the attributes are initialised.
+    let worker =
+        unsafe { gates::with_stack_size(bytes + SPARE_STACK_BYTES, |attributes| gates::spawn(attributes, work)) };
+    worker.expect("the simulator cannot start one more thread").1
 }
 
 impl Drop for Sim {

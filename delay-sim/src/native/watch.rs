@@ -1,10 +1,11 @@
 //! Ends that an execution cannot tell of by itself: it waits in the real kernel, runs out of time or memory, or gets a deadly signal.
 
-use super::{frames, repeatable, server, turns::Sim};
+use super::{frames, gates, repeatable, server, turns::Sim};
 use crate::wire::{Fact, Limits};
 use libc::c_long;
 use std::{
-    fs, mem, ptr,
+    fs, io, mem, ptr,
+    sync::atomic::{AtomicBool, AtomicU32, AtomicU64, Ordering::SeqCst},
     time::{Duration, Instant},
 };
 
@@ -41,28 +42,88 @@ pub(super) unsafe fn hold_child_signal(is_held: bool) {
     libc::sigprocmask(if is_held { libc::SIG_BLOCK } else { libc::SIG_UNBLOCK }, &child_signal(), ptr::null_mut());
 }
 
-/// Waits for an execution, and returns its status.
-pub(super) unsafe fn child(child: i32, limits: Limits) -> i32 {
-    let (started, mut status, mut looks, mut before) = (Instant::now(), 0, 0, None);
+/// What a runner is doing, in memory that it shares with the server.
+pub(super) struct Board {
+    /// The number of the execution that is under way, from 1; or [`Self::IDLE`] or [`Self::CONDEMNED`].
+    state: AtomicU64,
+    executions: AtomicU64,
+    milliseconds: AtomicU32,
+    memory: AtomicU64,
+    is_closed: AtomicBool,
+}
+
+impl Board {
+    const IDLE: u64 = 0;
+    /// The server is about to kill the runner, and to answer for it.
+    const CONDEMNED: u64 = u64::MAX;
+
+    pub(super) unsafe fn new() -> io::Result<&'static Self> {
+        let (access, flags) = (libc::PROT_READ | libc::PROT_WRITE, libc::MAP_SHARED | libc::MAP_ANONYMOUS);
+        let zeros = libc::mmap(ptr::null_mut(), size_of::<Self>(), access, flags, -1, 0);
+        if zeros == libc::MAP_FAILED { Err(io::Error::last_os_error()) } else { Ok(&*zeros.cast()) }
+    }
+
+    /// The runner has got a request, which the server answers if the runner ends.
+    pub(super) fn begin(&self, limits: Option<Limits>) {
+        self.milliseconds.store(limits.map_or(u32::MAX, |limits| limits.milliseconds), SeqCst);
+        self.memory.store(limits.map_or(u64::MAX, |limits| limits.memory), SeqCst);
+        self.state.store(self.executions.fetch_add(1, SeqCst) + 1, SeqCst);
+    }
+
+    /// Returns whether the runner may answer the request itself.
+    pub(super) fn finish(&self) -> bool {
+        self.state.compare_exchange(self.executions.load(SeqCst), Self::IDLE, SeqCst, SeqCst).is_ok()
+    }
+
+    /// The runner has ended. Returns whether it has left a request unanswered.
+    pub(super) fn clear(&self) -> bool {
+        self.state.swap(Self::IDLE, SeqCst) != Self::IDLE
+    }
+
+    /// No more requests will come.
+    pub(super) fn close(&self) {
+        self.is_closed.store(true, SeqCst);
+    }
+
+    pub(super) fn is_closed(&self) -> bool {
+        self.is_closed.load(SeqCst)
+    }
+}
+
+/// Waits for the end of a runner, and returns its status. Kills the runner if one of its executions passes a limit.
+pub(super) unsafe fn runner(runner: i32, board: &Board) -> i32 {
+    let (mut status, mut looks, mut before) = (0, 0, None);
+    let (mut watched, mut started) = (Board::IDLE, Instant::now());
     let pause = libc::timespec { tv_sec: 0, tv_nsec: LOOK_EVERY.as_nanos() as i64 };
-    while libc::waitpid(child, &raw mut status, libc::WNOHANG) == 0 {
+    while libc::waitpid(runner, &raw mut status, libc::WNOHANG) == 0 {
         if libc::sigtimedwait(&child_signal(), ptr::null_mut(), &raw const pause) > 0 {
             continue;
         }
-        let now = processor_time(child);
+        let execution = board.state.load(SeqCst);
+        if mem::replace(&mut watched, execution) != execution || execution == Board::IDLE {
+            (started, looks) = (Instant::now(), 0);
+        }
+        let now = processor_time(runner);
         (looks, before) = (if now.is_some() && now == before { looks + 1 } else { 0 }, now);
-        let (fact, text) = match (looks >= LOOKS).then(|| blocking_call(child)).flatten() {
+        let (fact, text) = match (looks >= LOOKS).then(|| blocking_call(runner)).flatten() {
+            _ if execution == Board::IDLE => continue,
             Some(call) => {
                 (Fact::Unsupported, format!("it waits in the system call `{call}`, which is not simulated there"))
             }
-            None if resident(child).is_some_and(|bytes| bytes > limits.memory) => (Fact::OutOfMemory, String::new()),
-            None if started.elapsed().as_millis() > limits.milliseconds.into() => (Fact::TimedOut, String::new()),
+            None if resident(runner).is_some_and(|bytes| bytes > board.memory.load(SeqCst)) => {
+                (Fact::OutOfMemory, String::new())
+            }
+            None if started.elapsed().as_millis() > board.milliseconds.load(SeqCst).into() => {
+                (Fact::TimedOut, String::new())
+            }
             None => continue,
         };
-        libc::kill(child, libc::SIGKILL);
-        libc::waitpid(child, &raw mut status, 0);
-        server::tell(fact, &text);
-        break;
+        if board.state.compare_exchange(execution, Board::CONDEMNED, SeqCst, SeqCst).is_ok() {
+            libc::kill(runner, libc::SIGKILL);
+            libc::waitpid(runner, &raw mut status, 0);
+            server::tell(fact, &text);
+            break;
+        }
     }
     status
 }
@@ -81,13 +142,15 @@ unsafe fn processor_time(process: i32) -> Option<(i64, i64)> {
 
 /// The call in which `process` waits, if all its threads sleep. One that waits for a disk or a processor does not sleep.
 fn blocking_call(process: i32) -> Option<String> {
-    // Threads wait for their turns in this one.
+    // Real threads wait for their turns in this call.
     let mut call = libc::SYS_futex;
     for thread in fs::read_dir(format!("/proc/{process}/task")).ok()? {
         let thread = thread.ok()?.path();
         fs::read_to_string(thread.join("stat")).ok()?.rsplit_once(") ").filter(|(_, rest)| rest.starts_with('S'))?;
         let number = fs::read_to_string(thread.join("syscall")).ok()?.split(' ').next()?.parse().ok()?;
-        call = if number == libc::SYS_futex { call } else { number };
+        // Donors sleep for good. The program itself runs on the first thread.
+        let is_donor = gates::are_coroutines() && !thread.ends_with(process.to_string());
+        call = if number == libc::SYS_futex || is_donor { call } else { number };
     }
     Some(match CALLS.iter().chain(OLD_CALLS).find(|(number, _)| *number == call) {
         Some((_, name)) => name.trim_start_matches("SYS_").to_owned(),
@@ -106,7 +169,7 @@ pub(super) unsafe fn catch_signals() {
             let name = Sim::enter().map(|mut sim| sim.model.me().name.clone());
             server::tell(Fact::Overflow, name.as_deref().unwrap_or("a thread"));
         }
-        server::at_exit();
+        server::answer();
         libc::signal(signal, libc::SIG_DFL);
         libc::raise(signal);
     }

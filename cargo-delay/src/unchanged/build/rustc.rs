@@ -5,12 +5,13 @@
 
 use super::{
     dep_info::{self, Correction},
-    patch,
+    optimise, patch,
 };
 use crate::instrument::{HOOKED, READABLE};
 use std::{
     env,
     ffi::OsString,
+    fs::File,
     io,
     path::{Path, PathBuf},
     process::{Command, ExitCode},
@@ -26,8 +27,11 @@ pub(super) const FLAG_SEPARATOR: &str = "\x1f";
 /// The file of the simulator.
 pub(super) const LIBRARY: &str = "libdelay_sim.so";
 
+/// The file that is locked while the simulator is built.
+pub(super) const SIMULATOR_LOCK: &str = "sim/lock";
+
 /// Raise this when the wrapper builds differently with the same flags and hooks, so that earlier builds are discarded.
-pub(super) const REVISION: u32 = 2;
+pub(super) const REVISION: u32 = 3;
 
 /// From this minor version on, the multi-threaded runtime needs no further dependency, so it can be turned on here.
 const SELF_CONTAINED_MINOR: u32 = 39;
@@ -116,24 +120,39 @@ fn link_statically(words: &mut Vec<OsString>) {
     }
 }
 
-fn instrument(words: &mut Vec<OsString>, directory: &Path) {
+fn is_local(words: &[OsString]) -> bool {
+    words.iter().all(|word| word != "--cap-lints")
+}
+
+fn is_optimised(words: &[OsString]) -> bool {
+    codegen_option(words, "opt-level").is_some_and(|level| level != "0")
+}
+
+/// Whether rustc will call the linker, which needs the simulator.
+fn links(words: &[OsString]) -> bool {
+    let mut kinds = words.windows(2).filter(|pair| pair[0] == "--crate-type").map(|pair| &pair[1]).peekable();
+    kinds.peek().is_none() || kinds.any(|kind| kind != "lib" && kind != "rlib")
+}
+
+/// Settles the optimisation, the assertions and the libraries of a crate under test. Returns the flags that have to come last.
+fn instrument(words: &mut Vec<OsString>, directory: &Path) -> Vec<String> {
     let has = |words: &[OsString], part: &str| words.iter().any(|word| word.to_string_lossy().contains(part));
-    let is_local = words.iter().all(|word| word != "--cap-lints");
     // Inlined into the runtime, a task's code would count as tokio's and get no delays. Other dependencies stay optimised.
-    if is_local || value(words, "--crate-name") == Some("tokio") || has(words, "/libtokio-") {
-        // Assertions are on by default without optimisation. A flag of the profile still wins.
-        let is_optimised = codegen_option(words, "opt-level").is_some_and(|level| level != "0");
-        if is_optimised && codegen_option(words, "debug-assertions").is_none() {
-            words.push("-Cdebug-assertions=off".into());
-        }
+    if is_local(words) || value(words, "--crate-name") == Some("tokio") || has(words, "/libtokio-") {
+        keep_assertions(words);
         words.push("-Copt-level=0".into());
     }
     // Reports need lines. A debugger needs more, but only of the user's own code.
-    if !(is_local && has(words, "debuginfo=2")) {
-        words.push("-Cdebuginfo=line-tables-only".into());
-    }
+    let lines = (!(is_local(words) && has(words, "debuginfo=2"))).then(|| "-Cdebuginfo=line-tables-only".to_owned());
     link_statically(words);
-    words.extend(flags(directory).into_iter().map(Into::into));
+    lines.into_iter().chain(flags(directory)).collect()
+}
+
+/// By default, assertions depend on the level of optimisation. This keeps them as they are when the level changes.
+fn keep_assertions(words: &mut Vec<OsString>) {
+    if codegen_option(words, "debug-assertions").is_none() {
+        words.push(if is_optimised(words) { "-Cdebug-assertions=off" } else { "-Cdebug-assertions=on" }.into());
+    }
 }
 
 /// The arguments of this process are the compiler, perhaps behind a wrapper for the workspace, and its own.
@@ -144,13 +163,24 @@ pub(crate) fn compile(directory: &Path) -> io::Result<ExitCode> {
     let copied = if is_library { add_hooks(&mut words, directory, is_under_test)? } else { None };
     let mut corrections: Vec<_> = copied.iter().map(|[original, copy]| Correction::Copied { original, copy }).collect();
     let host_flags = env::var(HOST_FLAGS_ENV).unwrap_or_default();
+    let hot_variable = optimise::variable(value(&words, "--crate-name").unwrap_or_default());
+    let (hot_value, mut is_compiled) = (env::var(&hot_variable).ok(), false);
     if is_under_test {
-        instrument(&mut words, directory);
+        let flags = instrument(&mut words, directory);
+        if dep_info.is_some() && links(&words) {
+            File::open(directory.join(SIMULATOR_LOCK)).map_or(Ok(()), |lock| lock.lock_shared())?;
+        }
+        if is_library && dep_info.is_some() && !is_optimised(&words) {
+            corrections.push(Correction::Variable { name: &hot_variable, value: hot_value.as_deref() });
+            keep_assertions(&mut words);
+            is_compiled = hot_value.is_some() && optimise::compile(&words, &flags)?;
+        }
+        words.extend(flags.into_iter().map(Into::into));
     } else if dep_info.is_some() {
         words.extend(host_flags.split_terminator(FLAG_SEPARATOR).map(Into::into));
-        corrections.push(Correction::Variable { name: HOST_FLAGS_ENV, value: &host_flags });
+        corrections.push(Correction::Variable { name: HOST_FLAGS_ENV, value: Some(&host_flags) });
     }
-    let code = run_compiler(&words)?;
+    let code = if is_compiled { ExitCode::SUCCESS } else { run_compiler(&words)? };
     if let Some(file) = dep_info {
         corrections.iter().try_for_each(|correction| dep_info::correct(&file, correction))?;
     }

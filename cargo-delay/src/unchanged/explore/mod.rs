@@ -7,6 +7,7 @@ mod budget;
 mod finding;
 mod gateway;
 mod names;
+mod profile;
 mod repair;
 mod server;
 mod session;

@@ -44,13 +44,18 @@ impl Names {
         let read = || {
             let code =
                 self.map.get(address as usize / CODE_BYTES).map_or(Code::Glue, |code| Code::ALL[usize::from(*code)]);
-            let symbol = code_map::demangle(self.loader.find_symbol(address.into()).unwrap_or_default());
+            let symbol = self.symbol(address);
             // The lines of other frames are never shown, and finding a line takes time.
             let line = (code >= Code::Crate).then(|| self.line(address)).flatten().map(|(line, _)| line);
             let position = if matches!(code, Code::Own | Code::Drop) { self.position(address.into()) } else { (0, 0) };
             Rc::new(Frame { address, code, symbol, line, position })
         };
         Rc::clone(self.frames.borrow_mut().entry(address).or_insert_with(read))
+    }
+
+    /// The full name of the function at `address`.
+    pub(super) fn symbol(&self, address: u32) -> String {
+        code_map::demangle(self.loader.find_symbol(address.into()).unwrap_or_default())
     }
 
     fn position(&self, address: u64) -> (u32, u32) {

@@ -121,8 +121,19 @@ impl<'a> Server<'a> {
         }
         self.gateway.reset()?;
         let output = limits.is_narrated.then(|| self.new_output()).transpose()?;
+        // What a report shows must not depend on earlier executions, so an empty request ends the process that has run those.
+        if limits.is_narrated {
+            self.ask("\n")?;
+        }
+        let mut execution = self.ask(&schedule.request(limits))?;
+        statements::decode(&mut execution.events);
+        output.map(|file| file.take(OUTPUT_BYTES_MAX).read_to_end(&mut execution.output)).transpose()?;
+        Ok(execution)
+    }
+
+    fn ask(&mut self, request: &str) -> io::Result<Execution> {
         // If it has ended, the missing answer says more.
-        let _ = self.requests.write_all(schedule.request(limits).as_bytes());
+        let _ = self.requests.write_all(request.as_bytes());
         let mut execution = Execution::default();
         for line in self.replies.by_ref().split(b'\n') {
             match Reply::parse(&String::from_utf8_lossy(&line?)) {
@@ -133,12 +144,7 @@ impl<'a> Server<'a> {
                 Some(Reply::Stack(stack)) => execution.stacks.push(stack),
                 Some(Reply::Fact(fact, text)) => drop(execution.facts.insert(fact, text)),
                 Some(Reply::Totals(totals)) => execution.totals = totals,
-                Some(Reply::Exit(status)) => {
-                    execution.status = status;
-                    statements::decode(&mut execution.events);
-                    output.map(|file| file.take(OUTPUT_BYTES_MAX).read_to_end(&mut execution.output)).transpose()?;
-                    return Ok(execution);
-                }
+                Some(Reply::Exit(status)) => return Ok(Execution { status, ..execution }),
                 None => {}
             }
         }

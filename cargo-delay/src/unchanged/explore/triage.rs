@@ -44,6 +44,17 @@ impl Session<'_> {
         self.driver.outside.refusal.as_ref().map(|why| self.inconclusive(&format!("not explored: {why}")))
     }
 
+    /// How long a plain run may take, after the default schedule has ended as `first`.
+    fn patience(&self, first: &Execution) -> Duration {
+        let usual = self.driver.budget.execution_time(self.driver.time_left());
+        match first.failure() {
+            Some(Failure::Deadlock) => usual.min(HANGS_AFTER),
+            // It has used up the budget by now.
+            Some(Failure::Endless) => HANGS_AFTER,
+            _ => usual,
+        }
+    }
+
     pub(super) fn triage(&mut self, default: &Schedule, first: &Execution) -> io::Result<Ended> {
         if let Some(ended) = self.refused() {
             return Ok(ended);
@@ -62,20 +73,16 @@ impl Session<'_> {
                 return Ok(self.inconclusive(&format!("not explored: {why}")));
             }
             // It is written for the simulator.
-            _ if first.has(Fact::HasNodes) => return self.minimise_and_fail(default, first, "no schedule passes"),
+            _ if first.has(Fact::HasNodes) => {
+                return self.minimise_and_fail(default, first, "no schedule that was tried passes");
+            }
             _ => {}
         }
         if let Some(ended) = self.refused() {
             return Ok(ended);
         }
         self.driver.runner.gateway.reset()?;
-        let patience = self.driver.budget.execution_time(self.driver.time_left());
-        let patience = match first.failure() {
-            Some(Failure::Deadlock) => patience.min(HANGS_AFTER),
-            // It has used up the budget by now.
-            Some(Failure::Endless) => HANGS_AFTER,
-            _ => patience,
-        };
+        let patience = self.patience(first);
         let gives_up = |time| time > patience || self.driver.runner.is_interrupted();
         let plain = server::run_plainly(
             self.job,
@@ -106,7 +113,11 @@ impl Session<'_> {
         }
         let why = match (&first.outcome, first.facts.get(&Fact::Unreachable)) {
             _ if is_finding && fails_too => {
-                return self.minimise_and_fail(default, first, &format!("no schedule passes, and {plainly}"));
+                return self.minimise_and_fail(
+                    default,
+                    first,
+                    &format!("no schedule that was tried passes, and {plainly}"),
+                );
             }
             (Outcome::Unknown(why), _) => why.clone(),
             (_, Some(address)) => format!("it needs {address}, which is not part of the test"),

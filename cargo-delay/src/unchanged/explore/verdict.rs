@@ -27,6 +27,12 @@ impl Session<'_> {
             Ok(survey) => survey,
             Err(stop) => return self.stopped(stop),
         };
+        if self.requests_optimisation(&survey.first)? {
+            self.emitter.send(Event::Postponed);
+            return Ok(
+                self.inconclusive("not explored: the run has ended before the test's dependencies were optimised")
+            );
+        }
         // While the test has waited for its server, the others have used up some of the run's time.
         if let Some(turn) = self.job.turn.filter(|_| self.driver.runner.gateway.used().next().is_some()) {
             self.driver.budget.run_share = turn.share();

@@ -9,17 +9,18 @@ use core::{arch::asm, iter, ops::Range, ptr};
 /// `stack` is empty or a stack that can be read.
 // The frame has to outlive the walk.
 #[inline(always)]
-pub(crate) unsafe fn return_addresses(mut stack: Range<usize>) -> impl Iterator<Item = usize> {
+pub(crate) unsafe fn return_addresses(stack: Range<usize>) -> impl Iterator<Item = usize> + Clone {
     const FRAME_BYTES: usize = size_of::<[usize; 2]>();
     let mut frame: usize;
     #[cfg(target_arch = "x86_64")]
     asm!("mov {}, rbp", out(reg) frame, options(nomem, nostack));
     #[cfg(target_arch = "aarch64")]
     asm!("mov {}, x29", out(reg) frame, options(nomem, nostack));
+    let (mut lowest, limit) = (stack.start, stack.end.saturating_sub(FRAME_BYTES - 1));
     iter::from_fn(move || {
-        (frame >= stack.start && frame.saturating_add(FRAME_BYTES) <= stack.end && frame.is_multiple_of(8)).then(|| {
+        (frame >= lowest && frame < limit && frame.is_multiple_of(8)).then(|| {
             let [older, address] = ptr::with_exposed_provenance::<[usize; 2]>(frame).read_volatile();
-            (stack.start, frame) = (frame + FRAME_BYTES, older);
+            (lowest, frame) = (frame + FRAME_BYTES, older);
             address
         })
     })

@@ -32,11 +32,13 @@ pub(super) fn weigh(lines: &mut [Line<'_>]) {
     let frames: Vec<_> = lines.iter().filter(|it| is_request(it)).filter_map(|it| it.frames.first().cloned()).collect();
     let places: HashSet<_> = frames.iter().map(|frame| &frame.line).collect();
     let functions: HashSet<_> = frames.iter().map(|frame| &frame.symbol).collect();
-    let (contested, mut previous) = (contested(lines), None);
+    let (contested, mut previous) = (contested(lines), [None; 2]);
     for line in lines {
         if is_request(line) {
             let statement = Some((&line.event.task, &line.event.text, line.event.site, line.event.address));
-            let is_repetition = std::mem::replace(&mut previous, statement) == statement;
+            // Two equal statements in a row may well be a race of two connections under `join!`.
+            let is_repetition = previous == [statement; 2];
+            previous = [previous[1], statement];
             line.races = contested.contains(&line.event.address);
             line.weight = match line.event.address {
                 _ if line.races => Weight::Cause,

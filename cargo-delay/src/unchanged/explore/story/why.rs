@@ -6,6 +6,7 @@ use super::{
     requests::is_request,
 };
 use delay_driver::neighbour::Neighbour;
+use delay_formats::numbers::count;
 use delay_sim::wire::{Fact, Kind, Schedule};
 use std::{collections::HashSet, rc::Rc};
 
@@ -29,7 +30,10 @@ impl Story<'_> {
                 (Some(_), 1) if other.deviations.is_empty() => "without the delay".to_owned(),
                 (Some(_), 1) => "without the last delay".to_owned(),
                 (Some(_), _) => "without the delays".to_owned(),
-                (None, _) => format!("with explorer \"{}\" and seed {}", other.settings.explorer, other.seed),
+                (None, _) => {
+                    let delays = count(neighbour.execution.taken.len() as u64, "delay");
+                    format!("with {delays} of explorer \"{}\" (seed {})", other.settings.explorer, other.seed)
+                }
             };
         // Whether a line is shown depends on the rest of its execution, so a line counts if either story shows it.
         let is_shown = |line: &&Line<'_>| line.weight > Weight::Hidden && !line.frames.is_empty();
@@ -49,10 +53,14 @@ impl Story<'_> {
             std::iter::from_fn(|| Some((here.next(), instead.next())).filter(|pair| !matches!(pair, (None, None))));
         let mut differences = pairs.filter(|(here, instead)| here.map(key) != instead.map(key));
         let Some((here, instead)) = differences.next() else { return format!("why: the test passes {condition}") };
+        let here = here.map_or("nothing more happens".to_owned(), |line| self.sentence(line));
+        let instead = instead.map_or("the test ends".to_owned(), |line| passing.sentence(line));
+        // Two calls on one line may read the same.
+        if here == instead {
+            return format!("why: the test passes {condition}");
+        }
         format!(
-            "why: the test passes {condition}; the first difference in your code is\n  here:     {}\n  instead:  {}",
-            here.map_or("nothing more happens".to_owned(), |line| self.sentence(line)),
-            instead.map_or("the test ends".to_owned(), |line| passing.sentence(line)),
+            "why: the test passes {condition}; the first difference in your code is\n  here:     {here}\n  instead:  {instead}"
         )
     }
 

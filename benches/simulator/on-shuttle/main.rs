@@ -1,0 +1,9 @@
+//! Prints how many random schedules of the test `channels` shuttle runs in a second.
+
+const SCHEDULES: u32 = 5_000;
+
+fn main() {
+    let start = std::time::Instant::now();
+    shuttle::check_random(|| shuttle::future::block_on(async { include!("../fan_out.rs") }), SCHEDULES as usize);
+    println!("{}", f64::from(SCHEDULES) / start.elapsed().as_secs_f64());
+}

@@ -1,0 +1,142 @@
+//! Optimises a dependency in which tests spend their time, and keeps the stack at each step as it is without optimisation.
+//!
+//! The simulator knows a step by the functions on its stack, and traces name those functions. So a first call of rustc writes the
+//! crate's unoptimised IR, whose call graph shows which functions can lead to a step. The second call inlines only the others.
+//!
+//! Optimising takes about three times as long as a plain build. So it is done only for the *hot* crates, which a test has asked for
+//! (`explore/profile.rs`). Each of those has an empty file in one directory, where later builds find it too.
+
+use crate::{instrument, unchanged::code_map::demangle};
+use std::{
+    collections::{HashMap, HashSet},
+    ffi::OsString,
+    fs::{self, File},
+    io::{self, BufRead, BufReader, Write as _},
+    process::{Command, Output},
+};
+
+/// The passes for one function. As in the model's pipeline, none of them duplicates or merges calls.
+const LOOP_PASSES: &str = "correlated-propagation,loop-mssa(licm),gvn,sccp,loop(indvars,loop-idiom,loop-deletion),adce";
+
+/// The beginnings of the names of functions outside a crate that lead to no step.
+const PURE_FUNCTIONS: [&str; 8] = ["llvm.", "core::", "alloc::", "__rust", "memcmp", "bcmp", "memchr", "strlen"];
+
+/// Is set for cargo if `krate` is hot. Cargo builds the crate again when this changes.
+pub(super) fn variable(krate: &str) -> String {
+    format!("CARGO_DELAY_OPTIMISE_{krate}")
+}
+
+/// The name in the first `@name` of `text`. There is none if a local value comes first, as in an indirect call.
+fn global_name(text: &str) -> Option<&str> {
+    let name = text[text.find(['@', '%'])?..].strip_prefix('@')?;
+    name.strip_prefix('"').map_or_else(|| name.split('(').next(), |quoted| quoted.split('"').next())
+}
+
+/// The functions in LLVM's textual `ir` that can lead to a step: to an indirect call, or to a call of another crate or of libc.
+/// Atomic operations are such calls already. Leaves out the functions that are inlined without optimisation too.
+fn stepping_functions(ir: impl BufRead) -> io::Result<Vec<String>> {
+    /// Stands for the target of every indirect call.
+    const UNKNOWN: &str = "";
+    let (mut callers, mut is_always_inlined) = (HashMap::<String, Vec<String>>::new(), HashMap::new());
+    let (mut function, mut has_inline_always) = (String::new(), false);
+    for line in ir.lines() {
+        let line = line?;
+        let mut instruction =
+            line.split_once(" = ").filter(|_| line.starts_with("  %")).map_or(&*line, |(_, it)| it).trim_start();
+        instruction =
+            ["tail ", "musttail ", "notail "].iter().fold(instruction, |it, word| it.trim_start_matches(word));
+        if let Some(header) = line.strip_prefix("define ") {
+            header.find('@').and_then(|at| global_name(&header[at..])).unwrap_or_default().clone_into(&mut function);
+            is_always_inlined.insert(function.clone(), has_inline_always);
+        } else if ["call ", "invoke ", "callbr "].iter().any(|word| instruction.starts_with(word)) {
+            callers.entry(global_name(instruction).unwrap_or(UNKNOWN).to_owned()).or_default().push(function.clone());
+        }
+        has_inline_always = line.starts_with("; Function Attrs:") && line.contains(" alwaysinline");
+    }
+    let is_pure =
+        |name: &str| PURE_FUNCTIONS.iter().any(|start| demangle(name).trim_start_matches('<').starts_with(start));
+    let mut open: Vec<&String> =
+        callers.keys().filter(|name| !is_always_inlined.contains_key(*name) && !is_pure(name)).collect();
+    let mut stepping = HashSet::new();
+    while let Some(callee) = open.pop() {
+        open.extend(callers.get(callee).into_iter().flatten().filter(|caller| stepping.insert(*caller)));
+    }
+    Ok(stepping.into_iter().filter(|name| !is_always_inlined[*name]).cloned().collect())
+}
+
+fn run(words: impl IntoIterator<Item = OsString>) -> io::Result<Output> {
+    let mut words = words.into_iter();
+    Command::new(words.next().ok_or(io::ErrorKind::InvalidInput)?).args(words).output()
+}
+
+/// Compiles a crate with optimisation. `words` are its call of rustc without any of the simulator's `flags`.
+///
+/// Returns false, and prints nothing, if this compiler cannot do that. The caller then compiles the crate as usual.
+pub(super) fn compile(words: &[OsString], flags: &[String]) -> io::Result<bool> {
+    let scratch = tempfile::tempdir()?;
+    let (ir, attributes) = (scratch.path().join("crate.ll"), scratch.path().join("attributes.csv"));
+    let with = |pass: &str, more: Vec<String>| {
+        // rustc inlines functions itself, before LLVM sees them, unless the build is incremental.
+        let own = [format!("-Cincremental={}", scratch.path().join(pass).display()), "-Ccodegen-units=1".to_owned()];
+        let all =
+            instrument::OPTIMISED.into_iter().map(str::to_owned).chain(own).chain(more).chain(flags.iter().cloned());
+        all.map(OsString::from)
+    };
+    let without_outputs = words.iter().filter(|word| !word.to_string_lossy().starts_with("--emit=")).cloned();
+    let only_ir = with("first", vec![format!("--emit=llvm-ir={}", ir.display())]).chain(["-Cdebuginfo=0".into()]);
+    if !run(without_outputs.chain(only_ir))?.status.success() {
+        return Ok(false);
+    }
+    let stepping = stepping_functions(BufReader::new(File::open(&ir)?))?;
+    fs::write(&attributes, stepping.iter().flat_map(|name| [name, ",noinline\n"]).collect::<String>())?;
+    let keep_frames = format!("-Cllvm-args=-forceattrs-csv-path={}", attributes.display());
+    let optimised = run(words
+        .iter()
+        .cloned()
+        .chain(with("second", vec![instrument::optimising_passes(&[LOOP_PASSES]), keep_frames])))?;
+    if optimised.status.success() {
+        // Cargo reads rustc's JSON. LLVM adds a line for each listed function that is gone by then.
+        let mut messages =
+            optimised.stderr.split_inclusive(|byte| *byte == b'\n').filter(|line| line.starts_with(b"{"));
+        messages.try_for_each(|line| io::stderr().write_all(line))?;
+    }
+    Ok(optimised.status.success())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_function_keeps_its_frame_if_any_chain_of_calls_leads_to_a_step() {
+        let ir = r#"
+define i64 @sum(i64 %x) personality ptr @rust_eh_personality {
+  %y = call { i64, i1 } @llvm.uadd.with.overflow.i64(i64 %x, i64 1)
+  call void @_ZN4core9panicking5panic17h0123456789abcdefE(ptr @alloc_1)
+; call lock
+}
+define i64 @recurse(i64 %x) {
+  %y = tail call noundef range(i64 0, 2) i64 @recurse(i64 %x)
+  call i64 @sum(i64 %y)
+}
+define void @outer() {
+  invoke void @forward() to label %bb1 unwind label %cleanup
+}
+; Function Attrs: alwaysinline nonlazybind
+define void @forward() {
+  call void @"lock$LT$T$GT$"(ptr %word)
+}
+define void @"lock$LT$T$GT$"(ptr %word) {
+  %old = call i32 @__tsan_atomic32_exchange(ptr %word, i32 1, i32 5)
+}
+define void @dynamic(ptr %method) {
+  call void %method(ptr @sum)
+}
+define void @reads_the_clock() {
+  call void @_ZN3std4time7Instant3now17h0123456789abcdefE()
+}"#;
+        let mut stepping = stepping_functions(ir.as_bytes()).unwrap();
+        stepping.sort();
+        assert_eq!(stepping, ["dynamic", "lock$LT$T$GT$", "outer", "reads_the_clock"]);
+    }
+}

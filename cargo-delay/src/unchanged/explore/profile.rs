@@ -1,0 +1,46 @@
+//! Asks for the optimisation of the dependencies in which a test spends its time (`build/optimise.rs`).
+
+use super::session::Session;
+use delay_driver::execution::Execution;
+use delay_sim::wire::{Addresses, Fact};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    fs, io,
+};
+
+/// A crate is hot if it has this many samples, and one in [`SHARE_DIVISOR`] of all. With fewer, a search completes its work in time.
+const SAMPLES_MIN: usize = 5;
+const SHARE_DIVISOR: usize = 10;
+
+/// The crate of a type or a function, or else of the trait, as in `<Vec<u8> as crate::Trait>::method`.
+fn crate_of(symbol: &str) -> Option<&str> {
+    let mut crates = symbol.split(['<', '&', ' ', '(', '[']).filter_map(|path| Some(path.split_once("::")?.0));
+    crates.find(|name| {
+        !["core", "alloc", "std"].contains(name) && name.chars().all(|it| it.is_alphanumeric() || it == '_')
+    })
+}
+
+impl Session<'_> {
+    /// Lists the hot crates of the default execution, `first`, that are not optimised yet. Returns whether there are any.
+    pub(super) fn requests_optimisation(&self, first: &Execution) -> io::Result<bool> {
+        let samples =
+            first.facts.get(&Fact::Samples).and_then(|text| text.parse::<Addresses>().ok()).unwrap_or_default().0;
+        // A number of schedules has no time limit that the test could miss.
+        let needs_many =
+            (!first.candidates.is_empty() || first.has(Fact::HasTasks)) && self.driver.budget.samples.is_none();
+        let Some(optimised) = self.job.optimised.as_ref().filter(|_| needs_many && samples.len() >= SAMPLES_MIN) else {
+            return Ok(false);
+        };
+        let (names, mut counts) = (self.names()?, BTreeMap::<String, usize>::new());
+        for address in samples.iter().filter(|address| **address != 0) {
+            if let Some(krate) = crate_of(&names.symbol(*address)) {
+                *counts.entry(krate.to_owned()).or_default() += 1;
+            }
+        }
+        counts.retain(|_, count| *count >= SAMPLES_MIN.max(samples.len() / SHARE_DIVISOR));
+        let hot: BTreeSet<String> = counts.into_keys().filter(|krate| !optimised.crates.contains(krate)).collect();
+        fs::create_dir_all(&optimised.list)?;
+        hot.iter().try_for_each(|krate| fs::write(optimised.list.join(krate), ""))?;
+        Ok(!hot.is_empty())
+    }
+}
