@@ -1,5 +1,6 @@
-// The body of a test for tokio and for shuttle: one message for each of three tasks.
-{
+//! The body of a test for tokio and for shuttle: one message for each of three tasks.
+
+pub async fn fan_out() {
     let (mut senders, mut tasks) = (std::collections::HashMap::new(), Vec::new());
     for key in 0..3 {
         let (sender, mut receiver) = tokio::sync::mpsc::channel(1);

@@ -96,6 +96,11 @@ fn reads_before_its_child_has_written() {
     child.wait().unwrap();
 }
 
+#[test]
+fn waits_for_its_child_at_once() {
+    assert_eq!(std::process::Command::new("echo").arg("done").output().unwrap().stdout, b"done\n");
+}
+
 #[tokio::test]
 async fn leaves_its_key() {
     assert_eq!(Redis::named().await.call("SETNX left 1").await, ":1");

@@ -3,6 +3,7 @@
 //! Invariant: a process is running, in the queue, in `blocked`, or none of these because it is a task that waits for its waker.
 
 mod branches;
+mod children;
 pub(crate) mod clock;
 pub(crate) mod guards;
 pub(crate) mod hosts;
@@ -179,6 +180,8 @@ pub(crate) struct Model {
     pub(crate) hosts: Hosts,
     pub(crate) requests: requests::Requests,
     senders: senders::Senders,
+    /// The step at which the latest child process was started, until the test waits for a child.
+    unawaited_child: Option<u32>,
     pub(crate) log: Log,
     pub(crate) budgets: BTreeMap<Fault, u32>,
     pub(crate) facts: BTreeMap<Fact, String>,
@@ -218,6 +221,7 @@ impl Model {
             hosts: Hosts::default(),
             requests: requests::Requests::default(),
             senders: senders::Senders::default(),
+            unawaited_child: None,
             log: Log::default(),
             facts: BTreeMap::new(),
         }

@@ -40,6 +40,9 @@ impl Model {
 
     /// The running process uses the word at `address`. If that is no step, it counts for the step before it.
     pub(crate) fn touch(&mut self, address: usize, usage: Use) {
+        if address == crate::wire::FILES {
+            self.may_race_with_child();
+        }
         self.sweep.touch(address, usage, self.steps);
         let (moment, log) = (self.moment(self.current), &mut self.log);
         self.races.check(address, usage, moment.process, &self.processes[self.current].past, |entry| {

@@ -62,8 +62,7 @@ impl Sim {
         if self.model.kernel.has_released_a_free_port() && !self.outside.access.has_real_ports {
             self.end(Fact::WantsRealPorts, "");
         }
-        let outcome = ["has its next child process delayed until the others wait"];
-        let is_delayed = !id.is_null() && !self.model.is_legacy() && self.model.choose(frames::site(), &outcome) > 0;
+        let is_delayed = !id.is_null() && self.model.chooses_slow_child(frames::site());
         runner::spend();
         adopt_orphans();
         repeatable::release_counter();
@@ -108,6 +107,7 @@ impl Sim {
         if !self.outside.has_started_child {
             return;
         }
+        self.model.awaits_child();
         self.before_child_use();
         self.continue_children();
         while !is_wait_over(kind, id, options) {

@@ -140,6 +140,7 @@ impl Sim {
     }
 
     fn forward(&mut self, Delivery { connection, bytes, shuts, closes, .. }: &Delivery) {
+        self.model.may_race_with_child();
         self.outside.links[*connection].write(bytes, *shuts, *closes);
         self.outside.silence = Duration::ZERO;
     }

@@ -1,4 +1,9 @@
+//! Three tasks and three channels.
+
+#[path = "../../fan_out.rs"]
+mod fan_out;
+
 #[tokio::test(flavor = "multi_thread")]
 async fn channels() {
-    include!("../../fan_out.rs")
+    fan_out::fan_out().await;
 }

@@ -1,3 +1,5 @@
+//! Two requests at once to an axum server.
+
 use axum::{Router, extract::State, http::StatusCode, routing::post};
 use std::sync::Arc;
 use tokio::{net::TcpListener, sync::Mutex};
@@ -10,7 +12,6 @@ async fn take_seat(State(seats): State<Arc<Mutex<u32>>>) -> StatusCode {
     })
 }
 
-/// Two requests at once to an axum server.
 #[tokio::test]
 async fn server() {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();

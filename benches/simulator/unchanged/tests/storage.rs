@@ -1,3 +1,5 @@
+//! Two reads of a redb database beside five commits.
+
 use redb::{Database, TableDefinition, backends::InMemoryBackend};
 use std::thread;
 
@@ -13,7 +15,6 @@ fn read(database: &Database) -> u64 {
     database.begin_read().unwrap().open_table(COUNTERS).unwrap().get("visits").unwrap().unwrap().value()
 }
 
-/// Two reads of a redb database beside five commits.
 #[test]
 fn storage() {
     let database = &Database::builder().create_with_backend(InMemoryBackend::new()).unwrap();

@@ -24,6 +24,20 @@ const SAMPLES_IF_ENDLESS: u64 = 4;
 /// A test that is stuck in the simulator is taken to hang outside too, if it has not ended there after this long.
 const HANGS_AFTER: Duration = Duration::from_secs(5);
 
+/// Says how a `plain` run with this `patience` has ended, beside the `first` simulated one.
+fn describe(plain: &Plain, first: &Execution, patience: Duration) -> String {
+    match plain {
+        Plain::Passes => "it passes outside the simulator".to_owned(),
+        Plain::Fails => "it fails outside the simulator too".to_owned(),
+        Plain::OutOfMemory(why) if first.outcome == Outcome::Unknown(why.clone()) => {
+            "it is the same outside the simulator".to_owned()
+        }
+        Plain::OutOfMemory(why) => format!("outside the simulator {why}"),
+        Plain::Refused(address) => refusal(address),
+        Plain::GoesOn => format!("outside the simulator it does not end within {patience:.0?}"),
+    }
+}
+
 impl Session<'_> {
     /// A body that is stuck shows that in far fewer steps than a first schedule may take, and so within the time.
     fn stuck_sooner(&mut self, default: &Schedule, first: &Execution) -> io::Result<Option<Rc<Execution>>> {
@@ -91,16 +105,10 @@ impl Session<'_> {
             self.driver.budget.memory,
             gives_up,
         )?;
-        let plainly = match &plain {
-            Plain::Refused(address) => return Ok(self.inconclusive(&format!("not explored: {}", refusal(address)))),
-            Plain::Passes => "it passes outside the simulator".to_owned(),
-            Plain::Fails => "it fails outside the simulator too".to_owned(),
-            Plain::OutOfMemory(why) if first.outcome == Outcome::Unknown(why.clone()) => {
-                "it is the same outside the simulator".to_owned()
-            }
-            Plain::OutOfMemory(why) => format!("outside the simulator {why}"),
-            Plain::GoesOn => format!("outside the simulator it does not end within {patience:.0?}"),
-        };
+        let plainly = describe(&plain, first, patience);
+        if matches!(plain, Plain::Refused(_)) {
+            return Ok(self.inconclusive(&format!("not explored: {plainly}")));
+        }
         let hangs_too =
             plain == Plain::GoesOn && !self.driver.runner.is_interrupted() && patience == HANGS_AFTER && is_finding;
         let fails_too = plain == Plain::Fails || hangs_too;
