@@ -25,6 +25,7 @@ page!(tokio_tests, "../docs/guide/unchanged-tests.md");
 page!(http_services, "../docs/guide/http-services.md");
 page!(databases, "../docs/guide/databases.md");
 page!(crashes, "../docs/guide/crashes.md");
+page!(storage, "../docs/guide/storage.md");
 page!(first_test, "../docs/guide/first-test.md");
 page!(from_tokio, "../docs/guide/from-tokio.md");
 page!(failures, "../docs/guide/failures.md");

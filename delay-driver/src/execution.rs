@@ -169,7 +169,7 @@ impl Execution {
             SIGKILL => return Outcome::Unknown(KILLED.to_owned()),
             // The leaps of the clock may have caused such a failure.
             _ if self.has(Fact::HasLeapt) && (self.status != 0 || self.has(Fact::Deadlock)) => return too_long(),
-            _ if self.only_gives_up(passing) => return Outcome::Passed,
+            _ if self.only_gives_up(passing) || self.has(Fact::StopsAtIoError) => return Outcome::Passed,
             signal @ 1.. => Failure::Signal(signal),
             _ if self.status != 0 => Failure::Test,
             _ if self.has(Fact::UnjoinedPanic) => Failure::UnjoinedPanic,

@@ -9,7 +9,7 @@ use crate::{
     strategies::Sampler,
 };
 use delay_formats::shrink::remove_unneeded;
-use delay_sim::wire::{Deviation, Explorer, Fact, LATENESS, Schedule, Switch, delay};
+use delay_sim::wire::{Branch, Deviation, Explorer, Fact, LATENESS, Schedule, Switch, delay};
 use std::{collections::BTreeSet, io, rc::Rc, time::Duration};
 
 /// The most schedules in one search for a simpler schedule with the same failure.
@@ -32,6 +32,9 @@ const SMALL_LATENESS: u32 = 3;
 
 /// How many steps on one thread are tried in place of a step on several.
 const SAME_STEPS_MAX: usize = 8;
+
+/// How many of the simplest states of the disk are tried in place of the one that a crash has left.
+const SIMPLE_STATES: u32 = 32;
 
 /// A failing schedule that is minimised and repeats.
 #[derive(Debug)]
@@ -72,6 +75,7 @@ pub fn confirm<R: Runner>(
         deadline: now.saturating_add(time_left).saturating_add(OVERTIME),
     };
     let schedule = minimiser.reduce_delays(schedule)?;
+    let schedule = minimiser.simplify_crashes(schedule)?;
     let schedule = minimiser.reduce_lateness(schedule)?;
     let schedule = minimiser.prefer_one_thread(schedule)?;
     let mut execution = driver.narrate(&schedule)?;
@@ -150,6 +154,27 @@ impl<R: Runner> Minimiser<'_, R> {
             Some((simpler, _)) => self.reduce_delays(&simpler),
             None => Ok(schedule),
         }
+    }
+
+    /// Gives each crash the simplest state of the disk that shows the failure.
+    fn simplify_crashes(&mut self, mut schedule: Schedule) -> io::Result<Schedule> {
+        if !self.failure.has(Fact::Crashes) || self.time_left().is_none() {
+            return Ok(schedule);
+        }
+        let execution = self.driver.run_to_end(&schedule)?;
+        for Branch { after, .. } in execution.items(Fact::Crashes).filter_map(|crash| crash.parse().ok()) {
+            let taken = execution.taken.get(after).map(|taken| &taken.deviation);
+            let Some(crash) = schedule.deviations.iter().position(|it| Some(it) == taken) else { continue };
+            for alternative in 1..schedule.deviations[crash].alternative.min(SIMPLE_STATES) {
+                let mut simpler = schedule.clone();
+                simpler.deviations[crash].alternative = alternative;
+                if self.still_fails(&simpler)? {
+                    schedule = simpler;
+                    break;
+                }
+            }
+        }
+        Ok(schedule)
     }
 
     /// Tries a lateness that was found on several threads at the same operation on the one thread that the test is written for.

@@ -10,11 +10,14 @@ use crate::{
     survey::{MultiThread, Survey},
 };
 use delay_formats::numbers::{count, grouped};
-use delay_sim::wire::{Fact, Schedule, Switch};
+use delay_sim::wire::{Fact, Fault, Schedule, Switch};
 use std::io;
 
 /// How the statement begins for a test that needed no search.
 pub const NO_CHOICE: &str = "its first schedule offers no choice";
+
+const NOTHING_CAN_CRASH: &str =
+    "nothing in it can crash; run its storage code in `delay_tokio::delay::crash_test`, or on a `Node`";
 
 /// Separates the clauses of a summary. The most important clause comes first, so a narrow line can leave out the last ones.
 pub const CLAUSE_SEPARATOR: &str = "; ";
@@ -45,6 +48,7 @@ impl Statement {
             let title = title(schedule)?;
             statement.lines.push(format!("(it needs its flavor: on several threads every schedule ends with {title})"));
         }
+        statement.lines.extend(survey.as_written.as_ref().and_then(faults_tried));
         statement.lines.extend(side_search_line("with a slow task or a timeout", &survey.late));
         statement.lines.extend(side_search_line("with forced yields", survey.yields.as_slice()));
         statement.add_doubts(survey, budget);
@@ -64,6 +68,10 @@ impl Statement {
     }
 
     fn add_doubts(&mut self, survey: &Survey, budget: &Budget) {
+        let allows_crash = survey.requested.faults.iter().any(|&(fault, most)| fault == Fault::Crash && most > 0);
+        if allows_crash && !survey.first.has(Fact::MayCrash) {
+            self.doubts.push(NOTHING_CAN_CRASH.to_owned());
+        }
         let option = budget.limiting_option();
         let denies_lateness = Risk::LATE.into_iter().any(|risk| survey.is_denied(risk));
         let as_written = survey.as_written.iter().map(|it| (it, "", true));
@@ -101,6 +109,9 @@ fn baseline_places(coverage: &Coverage) -> u64 {
 /// How far the baseline has got, unless it is complete.
 fn missing_baseline(coverage: &Coverage) -> Option<String> {
     let schedules = count(coverage.schedules, "schedule");
+    if coverage.lacks_baseline_faults {
+        return Some(format!("some calls on files have had no fault in {schedules}"));
+    }
     if !coverage.has_baseline() {
         let places = baseline_places(coverage);
         let tried = grouped(places - coverage.untried().count() as u64);
@@ -121,6 +132,7 @@ fn claim(survey: &Survey) -> String {
         (survey.first.has(Fact::HasLeapt), "no delays past --max-steps"),
     ];
     clauses.extend(gaps.into_iter().filter(|(applies, _)| *applies).map(|(_, text)| text.to_owned()));
+    clauses.extend(survey.as_written.as_ref().and_then(faults_tried));
     // A bound is claimed only if it is complete in each flavor. Searches with a late task are always sampled.
     let flavors = survey.as_written.iter().chain(survey.multi_thread_search());
     let bounds = flavors.map(|searched| searched.sampler.coverage().complete.map_or(0, |bound| bound.delays));
@@ -137,6 +149,14 @@ fn claim(survey: &Survey) -> String {
     clauses.join(CLAUSE_SEPARATOR)
 }
 
+/// How many single crashes and I/O errors a search has tried, if any.
+fn faults_tried(searched: &Searched) -> Option<String> {
+    let Coverage { faults, has_untried_faults, .. } = searched.sampler.coverage();
+    let noun = |fault| if fault == Fault::Crash { "crash state" } else { "I/O error" };
+    let counts: Vec<String> = faults.iter().map(|(fault, tried)| count(*tried, noun(*fault))).collect();
+    (!counts.is_empty()).then(|| counts.join(" and ") + if *has_untried_faults { ", with more left" } else { "" })
+}
+
 fn headline(survey: &Survey) -> String {
     match (&survey.as_written, survey.multi_thread_search()) {
         (Some(written), Some(threads)) => format!("{}; on several threads {}", reach(written), reach(threads)),
@@ -149,7 +169,7 @@ fn headline(survey: &Survey) -> String {
 
 /// The numbers of one search.
 fn reach(searched: &Searched) -> String {
-    let Coverage { schedules, most_delays, places, tried, complete, baseline: _ } = searched.sampler.coverage();
+    let Coverage { schedules, most_delays, places, tried, complete, .. } = searched.sampler.coverage();
     let schedules = count(*schedules, "schedule");
     if places.is_empty() {
         let remark = if searched.unknown.is_empty() { ", in which no two tasks or threads raced" } else { "" };

@@ -27,6 +27,7 @@ pub const SOURCES: &[(&str, &str)] = sources! {
     "model/sweep.rs" "model/table.rs" "model/guards.rs" "model/lateness.rs" "model/workers.rs"
     "model/origins.rs" "model/sleeps.rs" "model/yields.rs"
     "model/children.rs" "model/requests.rs" "model/senders.rs"
+    "model/disk/mod.rs" "model/disk/crash.rs" "model/fault_points.rs" "model/io_errors.rs"
     "model/kernel/mod.rs" "model/kernel/epoll.rs" "model/kernel/ports.rs" "model/kernel/tcp.rs" "model/kernel/timer.rs"
     "model/kernel/udp.rs"
     "native/mod.rs" "native/address.rs" "native/ancillary.rs" "native/atomics.rs" "native/descriptors.rs" "native/files.rs"
@@ -35,5 +36,7 @@ pub const SOURCES: &[(&str, &str)] = sources! {
     "native/timers.rs" "native/watch.rs"
     "native/activity.rs" "native/children.rs" "native/confined.rs" "native/links.rs" "native/outside.rs" "native/real_time.rs"
     "native/context.rs" "native/gates.rs" "native/profile.rs" "native/runner.rs" "native/snapshot.rs"
+    "native/disk/mod.rs" "native/disk/crash.rs" "native/disk/errors.rs" "native/disk/inodes.rs" "native/disk/mappings.rs"
+    "native/disk/restore.rs" "native/file_locks.rs"
     "native/shared/mod.rs" "native/shared/stack.rs" "native/shared/tsan.rs"
 };

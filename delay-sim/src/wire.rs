@@ -25,6 +25,9 @@ pub const MAIN: &str = "main";
 /// Begins the text of the note on a new task or thread. Its name follows.
 pub const SPAWNS: &str = "spawns ";
 
+/// Begins the text of a [`Kind::Disk`] event that names a file or directory which was not synced.
+pub const MISSING_SYNC: &str = "missing: a sync of ";
+
 /// The addresses that stand for all files, and for all sockets.
 pub const FILES: usize = 1;
 pub const SOCKETS: usize = 2;
@@ -46,7 +49,7 @@ pub const LATENESS: u32 = 100;
 
 /// The revision of the simulator's rules. A rule that adds steps would shift the deviations of a saved trace, so such a rule
 /// applies only from a new revision on. Traces that name no revision have the first.
-pub const REVISION: u32 = 2;
+pub const REVISION: u32 = 3;
 
 /// The alternatives of a [`Deviation`] at an operation. Traces hold these numbers.
 pub mod delay {
@@ -159,6 +162,7 @@ named! {
         Duplicate = "duplicate",
         Partition = "partition",
         Crash = "crash",
+        IoError = "io-error",
     }
 }
 
@@ -210,6 +214,8 @@ named! {
         Unanswered = "unanswered",
         /// Only for the reader.
         Note = "note",
+        /// A change of a file or directory that a crash or a failed sync has lost or kept. The site is that of the change.
+        Disk = "disk",
         /// The address is that of its message in the output. The text names the task, if that is no process.
         Panic = "panic",
         /// The address is where the output has got to.
@@ -249,6 +255,14 @@ named! {
         /// It pauses tokio's clock, which only `current_thread` can do.
         PausesTime = "pauses-time",
         HasNodes = "has-nodes",
+        /// It has come to a step at which a node may crash.
+        MayCrash = "may-crash",
+        /// With each [`FaultPoint`] and a tab after it. Only an execution without deviations says this, along with its branches.
+        FaultPoints = "fault-points",
+        /// With a [`Branch`] and a tab for each deviation that has crashed a node. Its alternative is the number of disk states.
+        Crashes = "crashes",
+        /// If it fails, it has only stopped at an injected I/O error.
+        StopsAtIoError = "stops-at-io-error",
         /// tokio is built without the multi-threaded runtime.
         CannotConvert = "cannot-convert",
         /// A read or write was cut short.
@@ -353,6 +367,11 @@ impl Settings {
     /// Whether these are the settings of a trace that has the first [`REVISION`].
     pub fn is_legacy(&self) -> bool {
         self.revision < 2
+    }
+
+    /// Whether a crash can lose any unsynced block, length or name. Before revision 3 it only reverted whole files.
+    pub fn has_power_cuts(&self) -> bool {
+        self.revision >= 3
     }
 
     pub fn has(&self, switch: Switch) -> bool {
@@ -555,6 +574,19 @@ record! {
 }
 
 record! {
+    /// A step at which a node may crash, or a call on a file may fail.
+    FaultPoint ';' {
+        fault: Fault,
+        /// As of a [`Candidate`].
+        place: u64,
+        /// From 1, among the points that have the same call and unsynced changes from the same calls.
+        nth: u32,
+        /// With the highest alternative. For a crash, that is an upper bound on the number of disk states.
+        deviation: Deviation,
+    }
+}
+
+record! {
     /// Something that a task or thread did.
     Event '\t' {
         kind: Kind,
@@ -727,11 +759,12 @@ mod tests {
         for (text, revision, date) in [
             ("tokio rr workers drop=1", 1, None),
             ("tokio prr yields drop=1 revision=2 date=1800000000", 2, Some(1_800_000_000)),
+            ("tokio rr crash=2 io-error=1 revision=3", 3, None),
         ] {
             let settings: Settings = text.parse().unwrap();
             assert_eq!((settings.revision, settings.date, settings.to_string().as_str()), (revision, date, text));
         }
-        assert!("tokio rr revision=3".parse::<Settings>().is_err());
+        assert!("tokio rr revision=4".parse::<Settings>().is_err());
         assert!("tokio rr date=today".parse::<Settings>().is_err());
     }
 }

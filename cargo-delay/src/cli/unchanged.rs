@@ -24,7 +24,7 @@ pub(crate) struct UnchangedArgs {
     /// When timers may fire, in place of the risks slow-tasks and cancellation.
     #[arg(long, value_enum)]
     pub(crate) time: Option<Time>,
-    /// The most faults in one execution, such as drop=1,crash=1; also duplicate and partition.
+    /// The most faults in one execution, such as drop=1,crash=1; also duplicate, partition and io-error.
     #[arg(long, value_name = "KIND=N", value_delimiter = ',', value_parser = parse_fault)]
     pub(crate) faults: Vec<(Fault, u32)>,
     /// The time that all tests share, after the build [default: 5m; with --budget or --samples, no limit].

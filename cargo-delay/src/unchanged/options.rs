@@ -10,7 +10,7 @@ use crate::{
     workspace::Workspace,
 };
 use delay_driver::risk::Risk;
-use delay_sim::wire::{Explorer, Settings, Switch};
+use delay_sim::wire::{Explorer, Fault, Settings, Switch};
 
 impl ServerArgs {
     /// Tells each unchanged test the servers that the flags and the file name.
@@ -54,7 +54,9 @@ impl UnchangedArgs {
         let mut switches = vec![Switch::SlowTasks, Switch::Cancellation, Switch::Yields];
         switches.extend((!unwanted.any(|name| *name == RiskName::Workers)).then_some(Switch::Workers));
         switches.extend((time == Some(Time::Real)).then_some(Switch::RealTime));
-        let all = Settings::new(switches, self.faults.clone());
+        let from_file = entries.iter().find_map(|entry| entry.faults.as_ref()).map_or(&[][..], |faults| &faults.0);
+        let has_no_flag = |(fault, _): &&(Fault, u32)| self.faults.iter().all(|(flagged, _)| flagged != fault);
+        let all = Settings::new(switches, from_file.iter().filter(has_no_flag).chain(&self.faults).copied().collect());
         Policy {
             settings: Risk::excluded(&without, &all).to_string(),
             denied,

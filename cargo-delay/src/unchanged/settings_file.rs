@@ -9,6 +9,7 @@ use crate::{
     workspace::Workspace,
 };
 use delay_formats::numbers::parse_milliseconds;
+use delay_sim::wire::{Fault, parse_fault};
 use serde::Deserialize;
 use std::{fs, io, num::NonZeroU64};
 
@@ -34,6 +35,7 @@ pub(super) struct Entry {
     pub(super) max_memory: Option<Bytes>,
     pub(super) flavor: Option<Flavor>,
     pub(super) time: Option<Time>,
+    pub(super) faults: Option<Faults>,
     #[serde(default)]
     pub(super) accept: Vec<RiskName>,
     #[serde(default)]
@@ -69,6 +71,19 @@ impl TryFrom<String> for Bytes {
 
     fn try_from(text: String) -> Result<Self, String> {
         parse_size(&text).map(Self)
+    }
+}
+
+/// As `--faults` takes them, such as `crash=1,io-error=1`.
+#[derive(Debug, Clone, Deserialize)]
+#[serde(try_from = "String")]
+pub(super) struct Faults(pub(super) Vec<(Fault, u32)>);
+
+impl TryFrom<String> for Faults {
+    type Error = String;
+
+    fn try_from(text: String) -> Result<Self, String> {
+        text.split_terminator(',').map(parse_fault).collect::<Result<_, _>>().map(Self)
     }
 }
 

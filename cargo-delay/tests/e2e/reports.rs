@@ -106,9 +106,10 @@ fn a_pin_in_the_words_of_an_earlier_release_has_not_changed() {
     project.delay(&["pin", trace.to_str().unwrap()]).ends_with(0);
     let pin = fs::read_dir(project.path("delay-snapshots")).unwrap().next().unwrap().unwrap().path();
     let text = fs::read_to_string(&pin).unwrap();
-    assert!(text.contains(" revision=2") && text.contains("spawns thread 1"), "{text}");
+    let revision = format!(" revision={}", delay_sim::wire::REVISION);
+    assert!(text.contains(&revision) && text.contains("spawns thread 1"), "{text}");
     fs::write(&pin, text.replace("spawns thread 1", "starts a thread")).unwrap();
     project.delay(&["pin", "--check"]).ends_with(100).says(&["Changed"]);
-    fs::write(&pin, text.replace("spawns thread 1", "starts a thread").replace(" revision=2", "")).unwrap();
+    fs::write(&pin, text.replace("spawns thread 1", "starts a thread").replace(&revision, "")).unwrap();
     project.delay(&["pin", "--check"]).ends_with(0);
 }

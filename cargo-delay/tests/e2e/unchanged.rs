@@ -4,10 +4,14 @@ use crate::project::{Outcome, Project};
 use std::{fs, sync::LazyLock};
 
 /// Depends on `delay-tokio`, so it needs no flag.
-static SERVICE: LazyLock<Project> = LazyLock::new(|| {
+pub(crate) static SERVICE: LazyLock<Project> = LazyLock::new(|| {
     let source = format!("package = 'delay-tokio', path = '{}/tokio'", env!("CARGO_MANIFEST_DIR"));
-    let project = package("service", &source, "mod bugs; mod correct; mod special;");
+    let project = package("service", &source, "mod bugs; mod correct; mod disk; mod guide; mod special;");
     project.write("src/correct.rs", include_str!("../unchanged/correct.rs"));
+    project.write("src/disk.rs", include_str!("../unchanged/disk.rs"));
+    let chapter = include_str!("../../../docs/guide/storage.md");
+    project.write("src/guide.rs", chapter.split("```").nth(1).unwrap().split_once('\n').unwrap().1);
+    project.write(".config/delay.toml", "[[overrides]]\nfilter = 'test(faults_in_the_file)'\nfaults = 'io-error=1'\n");
     project.write("src/special.rs", include_str!("../unchanged/special.rs"));
     project
 });
@@ -15,13 +19,13 @@ static SERVICE: LazyLock<Project> = LazyLock::new(|| {
 pub(crate) fn package(name: &str, source: &str, modules: &str) -> Project {
     let features =
         ["fs", "io-util", "macros", "net", "parking_lot", "process", "rt-multi-thread", "signal", "test-util"];
-    let tokio = format!("tokio = {{ {source}, features = {features:?} }}\nlibc = '0.2'");
+    let tokio = format!("tokio = {{ {source}, features = {features:?} }}\nlibc = '0.2'\ntempfile = '3'");
     let project = Project::without_delay(name, &format!("#![cfg(test)]\n{modules}"), &tokio);
     project.write("src/bugs.rs", include_str!("../unchanged/bugs.rs"));
     project
 }
 
-fn explore(samples: &str, words: &str) -> Outcome {
+pub(crate) fn explore(samples: &str, words: &str) -> Outcome {
     let fixed = ["test", "--test-threads", "1", "--max-steps", "300000", "--samples", samples];
     SERVICE.delay(&fixed.into_iter().chain(words.split(' ')).collect::<Vec<_>>())
 }

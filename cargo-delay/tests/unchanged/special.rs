@@ -13,6 +13,7 @@ fn store(syncs: bool) -> Node {
     Node::start("store", move || async move {
         let listener = TcpListener::bind("0.0.0.0:80").await.unwrap();
         let mut log = fs::File::options().create(true).append(true).open(env::temp_dir().join("log")).unwrap();
+        fs::File::open(env::temp_dir()).unwrap().sync_all().unwrap();
         while let Ok((mut client, _)) = listener.accept().await {
             log.write_all(b"x").unwrap();
             if syncs {

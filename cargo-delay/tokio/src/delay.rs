@@ -1,5 +1,7 @@
 //! Controls for a test that `cargo delay test` explores.
 
+pub use crate::crash_test::{Progress, crash_test};
+
 /// What may go wrong.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
@@ -10,13 +12,22 @@ pub enum Fault {
     Duplicate,
     /// Two hosts cannot reach each other for 30 seconds.
     Partition,
-    /// A node crashes before it sends or touches a file, and starts again.
+    /// A node crashes before it sends or touches a file, and starts again. Its unsynced changes of files may be lost.
     Crash,
+    /// A call on a file fails with `EIO` or `ENOSPC`.
+    IoError,
 }
 
 /// Lets `fault` happen up to `most` times from here on. Does nothing under plain `cargo test`.
 pub fn faults(fault: Fault, most: u32) {
-    call("faults", &format!("{fault:?}={most}").to_lowercase());
+    let name = match fault {
+        Fault::Drop => "drop",
+        Fault::Duplicate => "duplicate",
+        Fault::Partition => "partition",
+        Fault::Crash => "crash",
+        Fault::IoError => "io-error",
+    };
+    call("faults", &format!("{name}={most}"));
 }
 
 /// Spends no delays or faults on what the test has done so far. Does nothing under plain `cargo test`.
@@ -74,9 +85,9 @@ impl Node {
 }
 
 #[cfg(delay_sim)]
-use tokio::__delay::call;
+pub(crate) use tokio::__delay::call;
 
 #[cfg(not(delay_sim))]
-fn call(_request: &str, _argument: &str) -> bool {
+pub(crate) fn call(_request: &str, _argument: &str) -> bool {
     false
 }

@@ -1,8 +1,9 @@
-//! All of tokio, and the module [`delay`] for tests with several hosts and faults.
+//! All of tokio, and the module [`delay`] for tests with several hosts, crashes and other faults.
 //!
 //! With `tokio = { package = "delay-tokio", .. }` in a manifest, `cargo delay test` explores the package's tests as if `--tokio` were given.
 //! Every other build gets tokio's own types and code.
 
+mod crash_test;
 pub mod delay;
 
 pub use tokio::*;

@@ -2,6 +2,7 @@
 //!
 //! | strategy | what it runs |
 //! |---|---|
+//! | `faults.rs` | each single crash and I/O error, with the simplest states of the disk first |
 //! | `sweeps.rs` | the rest of the baseline of a long test, many places in one schedule |
 //! | `baseline.rs` | the rest of the baseline where sweeps do not apply, one place in each schedule |
 //! | `bounded.rs` | every schedule with up to two delays, if there are few enough |
@@ -15,6 +16,7 @@
 
 mod baseline;
 mod bounded;
+mod faults;
 mod shared;
 mod stratified;
 mod sweeps;
@@ -23,6 +25,7 @@ use crate::{budget::Budget, execution::Execution};
 use baseline::Baseline;
 use bounded::{Bounded, Priority};
 use delay_sim::wire::{Explorer, Schedule, Settings, delay};
+use faults::Faults;
 pub(crate) use shared::Coverage;
 use shared::{Shared, Strategy};
 use stratified::Stratified;
@@ -35,6 +38,7 @@ const FIRST_PASS_WORK: u64 = 250_000;
 #[derive(Debug)]
 pub struct Sampler {
     shared: Shared,
+    faults: Faults,
     sweeps: Sweeps,
     baseline: Baseline,
     bounded: Bounded,
@@ -47,7 +51,14 @@ impl Sampler {
         let sweeps = Sweeps::new(budget.max_delays.is_none() && !settings.has_lateness());
         let shared = Shared::new(settings, budget);
         let bounded = Bounded::new(shared.max_delays);
-        Self { shared, sweeps, baseline: Baseline::default(), bounded, stratified: Stratified::default() }
+        Self {
+            shared,
+            faults: Faults::default(),
+            sweeps,
+            baseline: Baseline::default(),
+            bounded,
+            stratified: Stratified::default(),
+        }
     }
 
     /// A sampler that also completes the bounds that it can afford.
@@ -69,8 +80,11 @@ impl Sampler {
         self
     }
 
-    fn strategies(&mut self) -> ([&mut dyn Strategy; 4], &mut Shared) {
-        ([&mut self.sweeps, &mut self.baseline, &mut self.bounded, &mut self.stratified], &mut self.shared)
+    fn strategies(&mut self) -> ([&mut dyn Strategy; 5], &mut Shared) {
+        (
+            [&mut self.faults, &mut self.sweeps, &mut self.baseline, &mut self.bounded, &mut self.stratified],
+            &mut self.shared,
+        )
     }
 
     /// A schedule that has not run yet.
@@ -117,13 +131,16 @@ impl Sampler {
             return offers_no_delay && shared.seeds_tried >= Explorer::ALL.len() as u64;
         }
         let has_run_all = bounded.is_exhausted() && !shared.depends_on_seed && shared.is_sampling_done();
-        shared.has_tried_seeds() && (offers_no_delay || has_run_all)
+        shared.has_tried_seeds() && (offers_no_delay || has_run_all) && self.faults.is_exhausted()
     }
 
     /// Whether a search with the default budget may end.
     pub(crate) fn has_done_enough(&self) -> bool {
         let Self { shared, bounded, .. } = self;
-        shared.is_sampling_done() && !bounded.has_work(shared) && shared.coverage.has_baseline()
+        shared.is_sampling_done()
+            && !bounded.has_work(shared)
+            && !self.faults.has_work(shared)
+            && shared.coverage.has_baseline()
     }
 
     pub(crate) fn is_first_pass_done(&self) -> bool {

@@ -5,9 +5,9 @@ use crate::{
     execution::Execution,
 };
 use delay_sim::wire::{
-    Candidate, Deviation, Explorer, Fact, REQUEST, Schedule, Settings, Switch, WITHIN_CALL, delay, mix,
+    Candidate, Deviation, Explorer, Fact, Fault, REQUEST, Schedule, Settings, Switch, WITHIN_CALL, delay, mix,
 };
-use std::collections::{BTreeSet, HashSet};
+use std::collections::{BTreeMap, BTreeSet, HashSet};
 
 /// The most delays in a sample, unless the user sets `--max-delays`.
 const DEFAULT_DELAYS_MAX: u32 = 3;
@@ -58,6 +58,10 @@ pub(crate) struct Coverage {
     /// The baseline is one deviation at each of these: the places of the default schedule, except those inside one call.
     pub(crate) baseline: Vec<Candidate>,
     pub(crate) complete: Option<CompleteBound>,
+    /// How many schedules with a single crash, or a single I/O error, have run. Others may be left, also of the baseline.
+    pub(crate) faults: BTreeMap<Fault, u64>,
+    pub(crate) has_untried_faults: bool,
+    pub(crate) lacks_baseline_faults: bool,
 }
 
 impl Coverage {
@@ -67,7 +71,8 @@ impl Coverage {
     }
 
     pub(crate) fn has_baseline(&self) -> bool {
-        self.complete.is_some_and(|bound| bound.delays >= 1) || self.untried().next().is_none()
+        let has_places = self.complete.is_some_and(|bound| bound.delays >= 1) || self.untried().next().is_none();
+        has_places && !self.lacks_baseline_faults
     }
 }
 
@@ -86,7 +91,7 @@ pub(super) struct Shared {
     pub(super) work: u64,
     /// The clock says that the baseline is urgent. Work alone misses what a test computes between its steps.
     pub(super) is_short_of_time: bool,
-    /// How many schedules the bounded strategy has chosen. These do not count as samples.
+    /// How many schedules the bounded strategy and that for faults have chosen. These do not count as samples.
     pub(super) bounded_schedules: u64,
     pub(super) seeds_tried: u64,
     seeds_wanted: u64,

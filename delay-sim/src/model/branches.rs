@@ -29,7 +29,7 @@ impl Model {
 
     /// The text of [`crate::wire::Fact::Branches`], if the log has them all.
     pub(super) fn branches(&self) -> Option<String> {
-        if !self.limits.is_proving || !self.log.is_whole() || self.cut_at.is_some() {
+        if !self.limits.is_proving || !self.log.is_whole() || self.cut_at.is_some() || self.omits_crash_states() {
             return None;
         }
         let entries = self.log.entries[self.log.set_up..].iter().filter(|entry| entry.alternatives > 0);

@@ -1,14 +1,20 @@
 //! Hosts, their addresses, partitions and crashes. Host 0 is the test itself.
 
-use super::{Model, Wait};
+use super::{Model, Process, Wait};
 use crate::wire::{Fault, Site};
 use std::{
-    collections::BTreeMap,
+    collections::{BTreeMap, BTreeSet},
     net::{IpAddr, Ipv4Addr},
 };
 
 const FIRST_ADDRESS: Ipv4Addr = Ipv4Addr::new(10, 77, 0, 1);
 const PARTITION_NANOSECONDS: u64 = 30_000_000_000;
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum NodeEnd {
+    Crashed,
+    Finished,
+}
 
 #[derive(Default)]
 pub(crate) struct Hosts {
@@ -16,6 +22,10 @@ pub(crate) struct Hosts {
     pub(crate) nodes: Vec<String>,
     /// When two hosts, the lower first, can reach each other again.
     heals: BTreeMap<(usize, usize), u64>,
+    /// The nodes whose work is done.
+    finished: BTreeSet<usize>,
+    /// The ends that the threads which start the nodes have not seen yet.
+    pub(crate) ends: BTreeMap<usize, NodeEnd>,
 }
 
 impl Hosts {
@@ -47,21 +57,31 @@ impl Model {
         self.hosts.heals.get(&pair).copied().filter(|heals| *heals > self.clock.now())
     }
 
-    /// Whether the schedule crashes the running node now.
-    pub(crate) fn chooses_crash(&mut self, site: Site) -> bool {
-        let host = self.me().host;
-        // An interrupted process may hold a lock that all hosts share, such as that of standard output.
-        let is_safe = || {
-            self.queue
-                .interrupted()
-                .chain(self.stalled.clone())
-                .chain(self.late_process())
-                .all(|it| self.processes[it].host != host)
-        };
-        host != 0 && is_safe() && {
-            let outcome = format!("crashes with {}", self.hosts.nodes[host - 1]);
-            self.choose_fault(Fault::Crash, site, &[&outcome]) > 0
-        }
+    /// Whether `host` can crash now. An interrupted process may hold a lock that all hosts share, such as that of standard
+    /// output. That is no more likely before a call on a file than it is for the running process.
+    pub(super) fn may_crash(&self, host: usize) -> bool {
+        let has_power_cuts = self.schedule.settings.has_power_cuts();
+        let is_safe = |process: &Process| process.host != host || has_power_cuts && process.is_at_file_call;
+        let mut interrupted = self.queue.interrupted().chain(self.stalled.clone()).chain(self.late_process());
+        host != 0 && !self.hosts.finished.contains(&host) && interrupted.all(|it| is_safe(&self.processes[it]))
+    }
+
+    /// The running thread, and all that it starts, belong to `host`.
+    pub(crate) fn enter_node(&mut self, host: usize) {
+        self.me().host = host;
+        self.hosts.finished.remove(&host);
+    }
+
+    /// The running thread has done the work of its node, which cannot crash until a thread enters it again.
+    pub(crate) fn leave_node(&mut self) {
+        let host = std::mem::take(&mut self.me().host);
+        self.hosts.finished.insert(host);
+        self.end_node(host, NodeEnd::Finished);
+    }
+
+    fn end_node(&mut self, host: usize, end: NodeEnd) {
+        self.hosts.ends.insert(host, end);
+        self.wake(1, |wait| *wait == Wait::Crash(host));
     }
 
     /// The processes of `host` never run again, not even their destructors.
@@ -71,6 +91,6 @@ impl Model {
         }
         self.queue.retain(|process| !self.processes[process].has_crashed);
         self.blocked.retain(|blocked| !self.processes[blocked.process].has_crashed);
-        self.wake(1, |wait| *wait == Wait::Crash(host));
+        self.end_node(host, NodeEnd::Crashed);
     }
 }

@@ -214,7 +214,12 @@ impl Model {
     /// The running process has come to a futex. What it did to that `word` before was no step, unless it was its last one.
     pub(crate) fn reveal(&mut self, word: usize) {
         let is_logged = !self.me().is_thinned;
-        let last = self.log.entries.iter_mut().rfind(|entry| entry.kind != Kind::Print).filter(|_| is_logged);
+        let last = self
+            .log
+            .entries
+            .iter_mut()
+            .rfind(|entry| !matches!(entry.kind, Kind::Print | Kind::Disk))
+            .filter(|_| is_logged);
         if let Some(last) = last.filter(|last| last.process as usize == self.current && last.address != word) {
             last.hides_more = last.kind.is_operation() && last.address > crate::wire::SOCKETS;
         }
@@ -223,8 +228,10 @@ impl Model {
     /// The answer to the request, once the execution is over.
     pub(crate) fn replies(&mut self) -> Vec<Reply> {
         self.judge_panics();
+        self.judge_io_error_at_end();
         self.log.hand_over();
         self.facts.extend(self.branches().map(|text| (Fact::Branches, text)));
+        self.facts.extend(self.fault_points().map(|text| (Fact::FaultPoints, text)));
         if self.deadlines().next().is_some() {
             self.learn(Fact::HasTimer, "");
         }
@@ -239,7 +246,8 @@ impl Model {
         }
         let of_entry =
             |entry: &Entry| mix(entry.step.into(), u64::from(entry.site.caller) << 32 | u64::from(entry.process));
-        let is_in_any_execution = |entry: &&Entry| !matches!(entry.kind, Kind::Print | Kind::Poll | Kind::Fires);
+        let is_in_any_execution =
+            |entry: &&Entry| !matches!(entry.kind, Kind::Print | Kind::Poll | Kind::Fires | Kind::Disk);
         let digest = self.log.entries.iter().filter(is_in_any_execution).map(of_entry).fold(0, mix);
         let mut replies = if self.limits.is_narrated { self.events() } else { self.candidates() };
         replies.extend(self.sweep.done.iter().copied().map(Reply::Swept));

@@ -5,8 +5,11 @@
 mod branches;
 mod children;
 pub(crate) mod clock;
+pub(crate) mod disk;
+pub(crate) mod fault_points;
 pub(crate) mod guards;
 pub(crate) mod hosts;
+mod io_errors;
 pub(crate) mod kernel;
 pub(crate) mod labels;
 mod lateness;
@@ -61,6 +64,10 @@ pub(crate) struct Process {
     deviations: table::Table<(Label, u32), u32>,
     /// Its last operation, or where it was spawned.
     pub(crate) site: Site,
+    /// The user's line that has last spawned or woken it, directly or through other processes.
+    client_site: Site,
+    /// It is at the step before a call on a file.
+    pub(crate) is_at_file_call: bool,
     /// The calls that led there, if the execution is narrated.
     origin: origins::Origin,
     yields: u32,
@@ -178,6 +185,9 @@ pub(crate) struct Model {
     pub(crate) kernel: Kernel,
     pub(crate) tasks: Tasks,
     pub(crate) hosts: Hosts,
+    pub(crate) disk: disk::Disk,
+    fault_points: fault_points::FaultPoints,
+    io_errors: io_errors::IoErrors,
     pub(crate) requests: requests::Requests,
     senders: senders::Senders,
     /// The step at which the latest child process was started, until the test waits for a child.
@@ -219,6 +229,9 @@ impl Model {
             kernel: Kernel::default(),
             tasks: Tasks::default(),
             hosts: Hosts::default(),
+            disk: disk::Disk::default(),
+            fault_points: fault_points::FaultPoints::default(),
+            io_errors: io_errors::IoErrors::default(),
             requests: requests::Requests::default(),
             senders: senders::Senders::default(),
             unawaited_child: None,
@@ -282,6 +295,7 @@ impl Model {
         self.learn(Fact::HasBody, "");
         // Threads of the body may race before it starts a runtime.
         self.log.is_open |= self.threads > 0 && !self.facts.contains_key(&Fact::HasRuntime);
+        self.log.is_open |= self.threads == 0 && self.allows(Fault::IoError);
         self.threads += 1;
         let thread = self.add(name, site);
         self.make_ready(thread);

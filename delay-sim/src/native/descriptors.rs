@@ -8,13 +8,20 @@ use super::{
 use crate::model::kernel::Object;
 use libc::{c_ulong, itimerspec};
 
+/// `FICLONE` and `FICLONERANGE`.
+const CLONE_REQUESTS: [c_ulong; 2] = [0x4004_9409, 0x4020_940d];
+
 impl Sim {
     /// Returns `copy`, which from now on stands for the same as `fd`.
     fn copied(&mut self, fd: i32, copy: i32) -> i32 {
         match self.model.kernel.object(fd) {
             _ if copy < 0 || copy == fd => {}
             Some(object) => _ = self.model.kernel_now().open(copy, object),
-            None => self.model.kernel_now().close(copy),
+            None => {
+                self.model.kernel_now().close(copy);
+                self.owners.remove(&copy);
+                self.owns_file(copy);
+            }
         }
         copy
     }
@@ -23,11 +30,14 @@ impl Sim {
         if matches!(command, libc::F_OFD_SETLK | libc::F_OFD_SETLKW) && !self.model.is_legacy() {
             return self.lock_range(fd, command, std::ptr::with_exposed_provenance(argument));
         }
+        if matches!(command, libc::F_SETLK | libc::F_SETLKW) {
+            self.uses_process_lock(fd);
+        }
         let result = fcntl::real(fd, command, argument);
         if matches!(command, libc::F_DUPFD | libc::F_DUPFD_CLOEXEC) { self.copied(fd, result) } else { result }
     }
 
-    /// The sockets of `host` close, as those of a process that is killed.
+    /// The sockets and files of `host` close, as those of a process that is killed.
     pub(super) fn close_all(&mut self, host: usize) {
         self.model.kernel_now().kill(host);
         for (fd, _) in self.owners.iter().filter(|(_, owner)| **owner == host) {
@@ -55,10 +65,10 @@ wrap! {
         match io::status(fd).st_mode & libc::S_IFMT {
             libc::S_IFSOCK | libc::S_IFIFO => _ = sim.before_socket_use(),
             // Only with a lock can others tell.
-            _ if sim.files.locks.contains_key(&fd) => sim.before_file_use(),
+            _ if sim.files.locks.is_held_by(fd) => sim.before_file_use(),
             _ => {}
         }
-        sim.files.locks.remove(&fd);
+        sim.files.locks.close(fd);
         sim.owners.remove(&fd);
         sim.model.kernel_now().close(fd);
         sim.made_room(close::real(fd))
@@ -85,6 +95,9 @@ wrap! {
     }
 
     fn ioctl(sim, fd: i32, request: c_ulong, argument: *mut i32) -> i32 {
+        if CLONE_REQUESTS.contains(&request) {
+            sim.is_not_modelled("`ioctl` to clone a file");
+        }
         match sim.model.kernel.socket(fd).filter(|_| request == libc::FIONREAD) {
             Some(socket) if sim.model.kernel.sockets[socket].is_listening() => fail(libc::EINVAL),
             Some(socket) => {

@@ -1,136 +1,168 @@
-//! Files are the real ones. Each operation is a step, and a crash may undo what its node has written and not synced.
+//! The calls on files and directories, which reach the real ones. Each is a step, and `disk/` records what it changes.
 
-use super::{descriptors::fcntl, frames, io, turns::Sim};
+use super::{
+    answer,
+    disk::{At, Operation, Recorder, descriptor_path, resolve},
+    fail,
+    file_locks::Locks,
+    frames, io,
+    turns::Sim,
+};
 use crate::{
-    model::{Wait, races::Use},
+    model::{fault_points::Before, races::Use},
     wire::{FILES, Kind},
 };
-use libc::{c_char, c_void};
-use std::{
-    collections::BTreeMap,
-    ffi::CStr,
-    fs::{self, File},
-    os::unix::fs::FileExt as _,
-};
+use libc::{AT_FDCWD, c_char, c_void, iovec, msghdr};
+use std::{ffi::CStr, path::Path};
+
+/// `RWF_DSYNC` and `RWF_SYNC`, and `RWF_APPEND`.
+const SYNCHRONOUS_WRITE: i32 = 0x2 | 0x4;
+const APPENDING_WRITE: i32 = 0x10;
 
 #[derive(Default)]
 pub(super) struct Files {
-    unsynced: Vec<Unsynced>,
-    /// The inodes that the test has locked, by descriptor.
-    pub(super) locks: BTreeMap<i32, u64>,
-}
-
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum LockRequest {
-    Wait,
-    Try,
-    Release,
-}
-
-struct Unsynced {
-    host: usize,
-    inode: u64,
-    file: File,
-    /// What it held before the first write since it was last synced.
-    synced: Vec<u8>,
+    pub(super) recorder: Recorder,
+    pub(super) locks: Locks,
 }
 
 impl Sim {
     pub(super) fn before_file_use(&mut self) {
+        self.model.me().is_at_file_call = true;
         self.point(Kind::Write, Some(frames::site()), FILES);
+        self.model.me().is_at_file_call = false;
         self.model.touch(FILES, Use::Write);
     }
 
-    fn before_file_change(&mut self) {
+    pub(super) fn before_file_change(&mut self) {
         self.before_file_use();
-        self.crash_point();
-    }
-
-    pub(super) unsafe fn before_file_write(&mut self, fd: i32) {
-        self.before_file_change();
-        let (host, inode, path) = (self.model.me().host, io::status(fd).st_ino, format!("/proc/self/fd/{fd}"));
-        if host != 0
-            && fcntl::real(fd, libc::F_GETFL, 0) & libc::O_DSYNC == 0
-            && self.files.unsynced.iter().all(|known| known.inode != inode)
-            && let (Ok(file), Ok(synced)) = (File::options().write(true).open(&path), fs::read(&path))
-        {
-            self.files.unsynced.push(Unsynced { host, inode, file, synced });
-        }
+        self.crash_point(Before::FileCall);
     }
 
     unsafe fn open(&mut self, directory: i32, path: *const c_char, flags: i32, mode: u32) -> i32 {
         // The number of processors must not depend on the machine's quotas, nor the number of steps on their layout.
         if !path.is_null() && CStr::from_ptr(path) == c"/proc/self/cgroup" {
-            return super::fail(libc::ENOENT);
+            return fail(libc::ENOENT);
         }
-        self.before_file_change();
-        let fd = openat64::real(directory, path, flags, mode);
-        if fd >= 0 && flags & libc::O_TRUNC != 0 {
-            self.files.unsynced.retain(|file| file.inode != io::status(fd).st_ino);
-        }
-        fd
+        self.before_looking_at_files();
+        self.crash_point(Before::FileCall);
+        self.open_file((directory, path), flags, || openat64::real(directory, path, flags, mode))
     }
 
-    /// Nothing has to reach the real disk.
+    unsafe fn read_at(&mut self, fd: i32, call: impl FnOnce() -> isize) -> isize {
+        self.before_file_read(fd).map_or_else(fail, |()| call())
+    }
+
+    /// Writes the parts of `message` to a file, at `offset` or else at its position. `flags` are those of `pwritev2`.
+    pub(super) unsafe fn write_parts(&mut self, fd: i32, message: &msghdr, offset: Option<i64>, flags: i32) -> isize {
+        if offset.is_some_and(|offset| offset < 0) {
+            return fail(libc::EINVAL);
+        }
+        let synchronous = if flags & SYNCHRONOUS_WRITE == 0 { 0 } else { libc::O_DSYNC };
+        let appending = if flags & APPENDING_WRITE == 0 { 0 } else { libc::O_APPEND };
+        let write =
+            |parts: &[iovec]| pwritev64v2::real(fd, parts.as_ptr(), parts.len() as i32, offset.unwrap_or(-1), flags);
+        self.write_file(fd, offset, io::length(message), synchronous | appending, |length| {
+            if length == io::length(message) {
+                return write(io::parts(message));
+            }
+            let bytes = io::gather(message);
+            write(&[io::part(bytes.as_ptr().cast(), length)])
+        })
+    }
+
+    /// Makes a `call` that copies up to `length` bytes between two files, each at an offset or else at its position.
+    pub(super) unsafe fn copy_to_file(
+        &mut self,
+        [(from, start), (to, offset)]: [(i32, *mut i64); 2],
+        length: usize,
+        call: impl FnOnce(usize) -> isize,
+    ) -> isize {
+        self.looks_at_files();
+        // Callers ask for far more than there is, and a partial write is to be a part of the real length.
+        let start = start.as_ref().copied().unwrap_or_else(|| lseek64::real(from, 0, libc::SEEK_CUR));
+        let left = usize::try_from(io::status(from).st_size - start).ok().filter(|left| *left > 0 && start >= 0);
+        let part = length.min(left.unwrap_or(length));
+        self.write_file(to, offset.as_ref().copied(), part, 0, |allowed| {
+            call(if allowed < part { allowed } else { length })
+        })
+    }
+
+    fn truncate(&mut self, path: &Path, length: i64, call: impl FnOnce() -> i32) -> i32 {
+        self.resize(path, length.max(0) as u64..u64::MAX, &format!("change to {length} bytes"), call)
+    }
+
+    unsafe fn allocate(&mut self, fd: i32, mode: i32, offset: i64, length: i64, call: impl FnOnce() -> i32) -> i32 {
+        let start = offset.max(0) as u64;
+        let end = match mode & !libc::FALLOC_FL_KEEP_SIZE {
+            0 => start,
+            libc::FALLOC_FL_PUNCH_HOLE | libc::FALLOC_FL_ZERO_RANGE => start.saturating_add(length.max(0) as u64),
+            _ => {
+                self.is_not_modelled("`fallocate` to move data");
+                start
+            }
+        };
+        self.resize(&descriptor_path(fd), start..end, "`fallocate`", call)
+    }
+
+    /// Unlike the other calls, `posix_fallocate` returns its error.
+    unsafe fn posix_allocate(&mut self, fd: i32, offset: i64, length: i64) -> i32 {
+        let call = || match posix_fallocate64::real(fd, offset, length) {
+            0 => 0,
+            errno => fail(errno),
+        };
+        if self.allocate(fd, 0, offset, length, call) == 0 { 0 } else { super::errno() }
+    }
+
+    /// Makes a `call` that changes `names`, of which the last is the new one. `action` is a noun, such as "rename".
+    unsafe fn change_directory(
+        &mut self,
+        operation: Operation,
+        action: &str,
+        names: &[At],
+        call: impl FnOnce() -> i32,
+    ) -> i32 {
+        self.before_file_change();
+        match self.may_fail(operation, &resolve(names[names.len() - 1])) {
+            Ok(()) => self.change_names(names, action, call),
+            Err(errno) => fail(errno),
+        }
+    }
+
+    unsafe fn create(&mut self, name: At, call: impl FnOnce() -> i32) -> i32 {
+        self.change_directory(Operation::Create, "creation", &[name], call)
+    }
+
+    unsafe fn remove(&mut self, name: At, call: impl FnOnce() -> i32) -> i32 {
+        self.change_directory(Operation::Remove, "removal", &[name], call)
+    }
+
+    unsafe fn rename(&mut self, from: At, to: At, call: impl FnOnce() -> i32) -> i32 {
+        self.change_directory(Operation::Rename, "rename", &[from, to], call)
+    }
+
     unsafe fn sync(&mut self, fd: i32) -> i32 {
         self.before_file_change();
-        let status = io::status(fd);
-        self.files.unsynced.retain(|file| file.inode != status.st_ino);
-        if matches!(status.st_mode & libc::S_IFMT, libc::S_IFREG | libc::S_IFDIR) { 0 } else { fsync::real(fd) }
-    }
-
-    /// Repeats `attempt`, which takes or releases a lock on `fd` without blocking, for as long as the program's call would block.
-    fn lock(&mut self, fd: i32, request: LockRequest, attempt: impl Fn() -> i32) -> i32 {
-        self.before_file_use();
-        let inode = io::status(fd).st_ino;
-        self.files.locks.remove(&fd);
-        while attempt() != 0 {
-            if request != LockRequest::Wait || super::errno() != libc::EWOULDBLOCK {
-                return -1;
-            }
-            if self.files.locks.values().any(|held| *held == inode) {
-                self.block(Wait::Release, None);
-            } else {
-                // Another process has it.
-                self.give_way();
-            }
+        match io::status(fd).st_mode & libc::S_IFMT {
+            libc::S_IFREG | libc::S_IFDIR => answer(self.sync_descriptor(fd).map(|()| 0)),
+            _ => fsync::real(fd),
         }
-        self.files.locks.extend((request != LockRequest::Release).then_some((fd, inode)));
-        self.made_room(0)
     }
 
-    /// `F_OFD_SETLK` and `F_OFD_SETLKW`. Unlike POSIX's older locks, these exclude the threads of one process.
-    pub(super) unsafe fn lock_range(&mut self, fd: i32, command: i32, range: *const libc::flock) -> i32 {
-        let request = match command {
-            _ if range.as_ref().is_some_and(|range| i32::from(range.l_type) == libc::F_UNLCK) => LockRequest::Release,
-            libc::F_OFD_SETLKW => LockRequest::Wait,
-            _ => LockRequest::Try,
-        };
-        self.lock(fd, request, || fcntl::real(fd, libc::F_OFD_SETLK, range.expose_provenance()))
-    }
-
-    pub(super) fn lose_unsynced(&mut self, host: usize) {
-        let lost: Vec<_> = self.files.unsynced.extract_if(.., |file| file.host == host).collect();
-        for Unsynced { file, synced, .. } in lost {
-            let (old, new) = (synced.len() as u64, file.metadata().map_or(0, |metadata| metadata.len()));
-            let outcomes = ["keeps the unsynced writes to a file", "keeps half of the unsynced end of a file"];
-            let length = match self.model.choose(frames::site(), &outcomes) {
-                0 => old,
-                1 => continue,
-                _ => old.midpoint(new.max(old)),
-            };
-            file.write_all_at(&synced, 0).and_then(|()| file.set_len(length)).expect("the file was writable before");
+    /// libc writes to a stream without passing through these wrappers.
+    unsafe fn opens_stream(&mut self, function: &str, mode: *const c_char) {
+        if CStr::from_ptr(mode).to_bytes().iter().any(|letter| b"wa+".contains(letter)) {
+            self.is_not_modelled(&format!("`{function}` for writing"));
         }
     }
 }
 
 wrap! {
     fn open64(sim, path: *const c_char, flags: i32, mode: u32) -> i32 {
-        sim.open(libc::AT_FDCWD, path, flags, mode)
+        sim.open(AT_FDCWD, path, flags, mode)
     }
 
     fn open(sim, path: *const c_char, flags: i32, mode: u32) -> i32 {
-        sim.open(libc::AT_FDCWD, path, flags, mode)
+        sim.open(AT_FDCWD, path, flags, mode)
     }
 
     fn openat64(sim, directory: i32, path: *const c_char, flags: i32, mode: u32) -> i32 {
@@ -138,42 +170,28 @@ wrap! {
     }
 
     fn unlinkat(sim, directory: i32, path: *const c_char, flags: i32) -> i32 {
-        sim.before_file_change();
-        libc::unlinkat(directory, path, flags)
+        sim.remove((directory, path), || libc::unlinkat(directory, path, flags))
     }
 
     fn statx(sim, directory: i32, path: *const c_char, flags: i32, mask: u32, status: *mut libc::statx) -> i32 {
-        sim.before_file_use();
+        sim.before_looking_at_files();
         statx::real(directory, path, flags, mask, status)
     }
 
     fn rename(sim, from: *const c_char, to: *const c_char) -> i32 {
-        sim.before_file_change();
-        libc::rename(from, to)
+        sim.rename((AT_FDCWD, from), (AT_FDCWD, to), || libc::rename(from, to))
     }
 
     fn unlink(sim, path: *const c_char) -> i32 {
-        sim.before_file_change();
-        libc::unlink(path)
+        sim.remove((AT_FDCWD, path), || libc::unlink(path))
     }
 
     fn mkdir(sim, path: *const c_char, mode: u32) -> i32 {
-        sim.before_file_change();
-        libc::mkdir(path, mode)
+        sim.create((AT_FDCWD, path), || libc::mkdir(path, mode))
     }
 
     fn rmdir(sim, path: *const c_char) -> i32 {
-        sim.before_file_change();
-        libc::rmdir(path)
-    }
-
-    fn flock(sim, fd: i32, operation: i32) -> i32 {
-        let request = match operation {
-            _ if operation & libc::LOCK_UN != 0 => LockRequest::Release,
-            _ if operation & libc::LOCK_NB != 0 => LockRequest::Try,
-            _ => LockRequest::Wait,
-        };
-        sim.lock(fd, request, || libc::flock(fd, operation | libc::LOCK_NB))
+        sim.remove((AT_FDCWD, path), || libc::rmdir(path))
     }
 
     fn lseek64(sim, fd: i32, offset: i64, from: i32) -> i64 {
@@ -192,42 +210,36 @@ wrap! {
     }
 
     fn opendir(sim, path: *const c_char) -> *mut libc::DIR {
-        sim.before_file_use();
+        sim.before_looking_at_files();
         libc::opendir(path)
     }
 
     fn copy_file_range(sim, from: i32, at: *mut i64, to: i32, offset: *mut i64, length: usize, flags: u32) -> isize {
-        sim.before_file_write(to);
-        libc::copy_file_range(from, at, to, offset, length, flags)
+        sim.copy_to_file([(from, at), (to, offset)], length, |length| libc::copy_file_range(from, at, to, offset, length, flags))
     }
 
     fn pwrite64(sim, fd: i32, buffer: *const c_void, length: usize, offset: i64) -> isize {
-        sim.before_file_write(fd);
-        libc::pwrite64(fd, buffer, length, offset)
+        sim.write_parts(fd, &io::message(&io::part(buffer, length), 1), Some(offset), 0)
     }
 
     fn pread64(sim, fd: i32, buffer: *mut c_void, length: usize, offset: i64) -> isize {
-        sim.before_file_use();
-        libc::pread64(fd, buffer, length, offset)
+        sim.read_at(fd, || libc::pread64(fd, buffer, length, offset))
     }
 
     fn ftruncate64(sim, fd: i32, length: i64) -> i32 {
-        sim.before_file_write(fd);
-        libc::ftruncate64(fd, length)
+        sim.truncate(&descriptor_path(fd), length, || libc::ftruncate64(fd, length))
     }
 
     fn linkat(sim, base: i32, target: *const c_char, directory: i32, path: *const c_char, flags: i32) -> i32 {
-        sim.before_file_change();
-        libc::linkat(base, target, directory, path, flags)
+        sim.create((directory, path), || libc::linkat(base, target, directory, path, flags))
     }
 
     fn symlink(sim, target: *const c_char, path: *const c_char) -> i32 {
-        sim.before_file_change();
-        libc::symlink(target, path)
+        sim.create((AT_FDCWD, path), || libc::symlink(target, path))
     }
 
     fn readlink(sim, path: *const c_char, buffer: *mut c_char, length: usize) -> isize {
-        sim.before_file_use();
+        sim.before_looking_at_files();
         libc::readlink(path, buffer, length)
     }
 
@@ -237,5 +249,128 @@ wrap! {
 
     fn fdatasync(sim, fd: i32) -> i32 {
         sim.sync(fd)
+    }
+
+    fn fopen(sim, path: *const c_char, mode: *const c_char) -> *mut libc::FILE {
+        sim.opens_stream("fopen", mode);
+        fopen::real(path, mode)
+    }
+
+    fn fopen64(sim, path: *const c_char, mode: *const c_char) -> *mut libc::FILE {
+        sim.opens_stream("fopen", mode);
+        fopen64::real(path, mode)
+    }
+
+    fn fdopen(sim, fd: i32, mode: *const c_char) -> *mut libc::FILE {
+        sim.opens_stream("fdopen", mode);
+        fdopen::real(fd, mode)
+    }
+
+    fn aio_write(sim, request: *mut c_void) -> i32 {
+        sim.is_not_modelled("`aio_write`");
+        aio_write::real(request)
+    }
+
+    fn aio_write64(sim, request: *mut c_void) -> i32 {
+        sim.is_not_modelled("`aio_write`");
+        aio_write64::real(request)
+    }
+}
+
+/// As `wrap!`, for the calls that were no steps before revision 3. Older traces pass them on. Each may have several names.
+macro_rules! wrap_since_power_cuts {
+    ($(fn [$($name:ident),+] $parameters:tt -> $result:ty $body:block)*) => {
+        $($(wrap_since_power_cuts!(@one $name $parameters -> $result $body);)+)*
+    };
+    (@one $name:ident($sim:ident $(, $argument:ident: $type:ty)*) -> $result:ty $body:block) => {
+        wrap! {
+            fn $name($sim $(, $argument: $type)*) -> $result {
+                if $sim.model.schedule.settings.has_power_cuts() $body else { $name::real($($argument),*) }
+            }
+        }
+    };
+}
+
+wrap_since_power_cuts! {
+    fn [openat](sim, directory: i32, path: *const c_char, flags: i32, mode: u32) -> i32 {
+        sim.open(directory, path, flags, mode)
+    }
+
+    // C code that is built with `_FORTIFY_SOURCE` calls these if it passes no mode.
+    fn [__open_2, __open64_2](sim, path: *const c_char, flags: i32) -> i32 {
+        sim.open(AT_FDCWD, path, flags, 0)
+    }
+
+    fn [creat, creat64](sim, path: *const c_char, mode: u32) -> i32 {
+        sim.open(AT_FDCWD, path, libc::O_CREAT | libc::O_WRONLY | libc::O_TRUNC, mode)
+    }
+
+    fn [pread](sim, fd: i32, buffer: *mut c_void, length: usize, offset: i64) -> isize {
+        sim.read_at(fd, || libc::pread(fd, buffer, length, offset))
+    }
+
+    fn [preadv, preadv64](sim, fd: i32, parts: *const iovec, count: i32, offset: i64) -> isize {
+        sim.read_at(fd, || libc::preadv(fd, parts, count, offset))
+    }
+
+    fn [pwrite](sim, fd: i32, buffer: *const c_void, length: usize, offset: i64) -> isize {
+        sim.write_parts(fd, &io::message(&io::part(buffer, length), 1), Some(offset), 0)
+    }
+
+    fn [pwritev, pwritev64](sim, fd: i32, parts: *const iovec, count: i32, offset: i64) -> isize {
+        sim.write_parts(fd, &io::message(parts, count), Some(offset), 0)
+    }
+
+    fn [pwritev2, pwritev64v2](sim, fd: i32, parts: *const iovec, count: i32, offset: i64, flags: i32) -> isize {
+        sim.write_parts(fd, &io::message(parts, count), (offset != -1).then_some(offset), flags)
+    }
+
+    fn [ftruncate](sim, fd: i32, length: i64) -> i32 {
+        sim.truncate(&descriptor_path(fd), length, || libc::ftruncate(fd, length))
+    }
+
+    fn [truncate, truncate64](sim, path: *const c_char, length: i64) -> i32 {
+        sim.truncate(&resolve((AT_FDCWD, path)), length, || libc::truncate(path, length))
+    }
+
+    fn [fallocate, fallocate64](sim, fd: i32, mode: i32, offset: i64, length: i64) -> i32 {
+        sim.allocate(fd, mode, offset, length, || libc::fallocate(fd, mode, offset, length))
+    }
+
+    fn [posix_fallocate, posix_fallocate64](sim, fd: i32, offset: i64, length: i64) -> i32 {
+        sim.posix_allocate(fd, offset, length)
+    }
+
+    fn [renameat](sim, base: i32, from: *const c_char, directory: i32, to: *const c_char) -> i32 {
+        sim.rename((base, from), (directory, to), || libc::renameat(base, from, directory, to))
+    }
+
+    fn [renameat2](sim, base: i32, from: *const c_char, directory: i32, to: *const c_char, flags: u32) -> i32 {
+        sim.rename((base, from), (directory, to), || renameat2::real(base, from, directory, to, flags))
+    }
+
+    fn [mkdirat](sim, directory: i32, path: *const c_char, mode: u32) -> i32 {
+        sim.create((directory, path), || libc::mkdirat(directory, path, mode))
+    }
+
+    fn [link](sim, target: *const c_char, path: *const c_char) -> i32 {
+        sim.create((AT_FDCWD, path), || libc::link(target, path))
+    }
+
+    fn [symlinkat](sim, target: *const c_char, directory: i32, path: *const c_char) -> i32 {
+        sim.create((directory, path), || libc::symlinkat(target, directory, path))
+    }
+
+    fn [remove](sim, path: *const c_char) -> i32 {
+        sim.remove((AT_FDCWD, path), || libc::remove(path))
+    }
+
+    fn [sync](sim) -> () {
+        sim.sync_all();
+    }
+
+    fn [syncfs](sim, fd: i32) -> i32 {
+        sim.sync_all();
+        0
     }
 }

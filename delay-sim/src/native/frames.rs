@@ -140,10 +140,17 @@ pub(super) fn own_calls() -> Vec<u32> {
     own
 }
 
-/// How many of the user's functions the panicking one is in, itself included.
-pub(super) fn panicking_depth() -> usize {
+/// The calls in the user's code that have led to the present panic, outermost first.
+pub(super) fn panicking_calls() -> Vec<u32> {
     let calls = callers().skip_while(|(_, code)| *code < Code::Crate).take_while(|(_, code)| *code != Code::Runtime);
-    calls.filter(|(_, code)| *code == Code::Own).count().max(1)
+    let mut own: Vec<u32> = calls.filter(|(_, code)| *code == Code::Own).map(|(address, _)| address).collect();
+    own.reverse();
+    own
+}
+
+/// Whether the present call is part of the drop of a value.
+pub(super) fn is_in_drop() -> bool {
+    callers().take_while(|(_, code)| *code != Code::Runtime).any(|(_, code)| matches!(code, Code::Drop | Code::Cleanup))
 }
 
 /// Whether the user's code or another crate has led to the present call, and not the runtime alone.

@@ -2,8 +2,8 @@
 
 use super::{frames, turns::Sim};
 use crate::{
-    model::{Wait, tasks::Poll},
-    wire::{Fact, Kind, MILLISECOND, Switch, parse_fault},
+    model::{Wait, fault_points::Before, hosts::NodeEnd, tasks::Poll},
+    wire::{Fact, Fault, Kind, MILLISECOND, Switch, parse_fault},
 };
 use std::{env, slice, str};
 
@@ -214,7 +214,12 @@ impl Sim {
     fn hear_test(&mut self, request: &str, text: &str) -> bool {
         let model = &mut self.model;
         match (request, model.hosts.named(text)) {
-            ("faults", _) => model.budgets.extend(parse_fault(text)),
+            ("faults", _) => {
+                model.budgets.extend(parse_fault(text));
+                // A test with one thread has had nothing to log so far.
+                model.log.is_open |= model.allows(Fault::IoError);
+            }
+            ("needs a crash", _) => _ = model.budgets.entry(Fault::Crash).or_insert(1),
             ("explore", _) => {
                 model.learn(Fact::SkipsSetUp, "");
                 model.log.explore_from_here();
@@ -224,30 +229,22 @@ impl Sim {
                 model.learn(Fact::HasNodes, "");
                 model.hosts.nodes.push(text.to_owned());
             }
-            ("enter node", Some(host)) => model.me().host = host,
-            ("await crash", Some(host)) => return self.block(Wait::Crash(host), None),
+            ("enter node", Some(host)) => model.enter_node(host),
+            ("leave node", _) => model.leave_node(),
+            // The answer is false if the node has finished instead.
+            ("await crash", Some(host)) => {
+                if !model.hosts.ends.contains_key(&host) {
+                    self.block(Wait::Crash(host), None);
+                }
+                return self.model.hosts.ends.remove(&host) == Some(NodeEnd::Crashed);
+            }
+            ("may crash", _) => self.crash_point(Before::Output),
             ("crash", Some(host)) => {
                 model.note(Kind::Note, frames::site(), 0, format!("restarts {text}"));
-                self.crash(host);
+                self.restart(host);
             }
             _ => return false,
         }
         true
-    }
-
-    /// The running node may crash here. If so, this does not return.
-    pub(super) fn crash_point(&mut self) {
-        if self.model.chooses_crash(frames::site()) {
-            let host = self.model.me().host;
-            self.crash(host);
-            self.switch();
-        }
-    }
-
-    fn crash(&mut self, host: usize) {
-        self.lose_unsynced(host);
-        self.close_all(host);
-        self.model.crash(host);
-        self.deliver();
     }
 }

@@ -52,11 +52,11 @@ pub(super) unsafe fn scatter(bytes: &[u8], message: &msghdr) -> usize {
     bytes.len() - rest.len()
 }
 
-fn part(buffer: *const c_void, length: usize) -> iovec {
+pub(super) fn part(buffer: *const c_void, length: usize) -> iovec {
     iovec { iov_base: buffer.cast_mut(), iov_len: length }
 }
 
-unsafe fn message(parts: *const iovec, count: i32) -> msghdr {
+pub(super) unsafe fn message(parts: *const iovec, count: i32) -> msghdr {
     let mut message: msghdr = mem::zeroed();
     (message.msg_iov, message.msg_iovlen) = (parts.cast_mut(), count as usize);
     message
@@ -70,7 +70,11 @@ impl Sim {
         match status(fd).st_mode & libc::S_IFMT {
             libc::S_IFSOCK if length(&message(parts, count)) == 0 => return 0,
             libc::S_IFSOCK => return self.receive(fd, &mut message(parts, count), 0),
-            libc::S_IFREG => self.before_file_use(),
+            libc::S_IFREG => {
+                if let Err(errno) = self.before_file_read(fd) {
+                    return fail(errno);
+                }
+            }
             libc::S_IFIFO => {
                 self.before_socket_use();
                 let result = self.retry(fd, libc::POLLIN, 0, |_| at_once(fd, || libc::readv(fd, parts, count)));
@@ -90,7 +94,9 @@ impl Sim {
         if bytes.windows(13).any(|words| words == b" panicked at ") {
             let site = Site { caller: frames::panicking(), ..Site::default() };
             self.model.note(Kind::Panic, site, offset.unwrap_or(0), String::new());
-            self.model.may_fail(frames::panicking_depth());
+            let calls = frames::panicking_calls();
+            self.model.may_fail(calls.len().max(1));
+            self.model.judge_io_error_at_panic(&calls);
             self.printable = offset.unwrap_or(0).min(2 * OUTPUT_BYTES_MAX) + PANIC_BYTES_MAX;
         }
         let room = offset.map_or(bytes.len(), |offset| self.printable.max(OUTPUT_BYTES_MAX).saturating_sub(offset));
@@ -108,7 +114,10 @@ impl Sim {
         }
         match status(fd).st_mode & libc::S_IFMT {
             libc::S_IFSOCK => return self.send(fd, &message(parts, count), 0),
-            libc::S_IFREG => self.before_file_write(fd),
+            libc::S_IFREG => {
+                let written = self.write_parts(fd, &message(parts, count), None, 0);
+                return self.delivered(written);
+            }
             libc::S_IFIFO => {
                 self.before_socket_use();
                 let bytes = gather(&message(parts, count));
@@ -124,7 +133,13 @@ impl Sim {
     /// `sendfile` to a socket or a pipe is a read and a write, since the real call could block.
     unsafe fn send_file(&mut self, to: i32, from: i32, offset: *mut i64, length: usize) -> isize {
         if status(to).st_mode & libc::S_IFMT == libc::S_IFREG {
-            return sendfile64::real(to, from, offset, length);
+            let send = |length| sendfile64::real(to, from, offset, length);
+            let has_step = self.model.schedule.settings.has_power_cuts();
+            return if has_step {
+                self.copy_to_file([(from, offset), (to, std::ptr::null_mut())], length, send)
+            } else {
+                send(length)
+            };
         }
         let start = offset.as_ref().copied().unwrap_or_else(|| libc::lseek64(from, 0, libc::SEEK_CUR));
         if start < 0 || self.model.is_legacy() {

@@ -57,8 +57,15 @@ impl Sim {
     }
 
     /// Passes on the result of a call that has given a lock back.
-    fn released(&mut self, address: usize, result: i32) -> i32 {
+    pub(super) fn released(&mut self, address: usize, result: i32) -> i32 {
+        self.files.locks.mutexes.remove(&address);
         self.wake(address, usize::MAX);
+        result
+    }
+
+    unsafe fn lock_mutex(&mut self, mutex: *mut pthread_mutex_t) -> i32 {
+        let (result, host) = (self.acquire(mutex.addr(), || libc::pthread_mutex_trylock(mutex)), self.model.me().host);
+        self.files.locks.mutexes.extend((result == 0 && host != 0).then_some((mutex.expose_provenance(), host)));
         result
     }
 
@@ -67,7 +74,7 @@ impl Sim {
         self.released(mutex.addr(), libc::pthread_mutex_unlock(mutex));
         let deadline = time.as_ref().map(|time| self.deadline_on_either_clock(time));
         let is_signalled = self.wait_at(condition, deadline);
-        self.acquire(mutex.addr(), || libc::pthread_mutex_trylock(mutex));
+        self.lock_mutex(mutex);
         if is_signalled { 0 } else { libc::ETIMEDOUT }
     }
 
@@ -80,7 +87,7 @@ impl Sim {
 
 wrap! {
     fn pthread_mutex_lock(sim, mutex: *mut pthread_mutex_t) -> i32 {
-        sim.acquire(mutex.addr(), || libc::pthread_mutex_trylock(mutex))
+        sim.lock_mutex(mutex)
     }
 
     fn pthread_mutex_unlock(sim, mutex: *mut pthread_mutex_t) -> i32 {

@@ -14,7 +14,7 @@
 /// `else` runs before libc's function.
 macro_rules! wrap {
     ($(fn $name:ident($sim:ident $(, $argument:ident: $type:ty)* $(,)?) -> $result:ty $body:block $(else $check:block)?)*) => {$(
-        pub(super) mod $name {
+        pub(in crate::native) mod $name {
             #[allow(unused_imports, clippy::allow_attributes, clippy::wildcard_imports, reason = "the types of the signature")]
             use super::*;
 
@@ -30,8 +30,8 @@ macro_rules! wrap {
         }
 
         #[unsafe(no_mangle)]
-        pub(super) unsafe extern "C" fn $name($($argument: $type),*) -> $result {
-            let Some($sim) = &mut super::turns::Sim::enter() else {
+        pub(in crate::native) unsafe extern "C" fn $name($($argument: $type),*) -> $result {
+            let Some($sim) = &mut crate::native::turns::Sim::enter() else {
                 $($check;)?
                 return $name::real($($argument),*);
             };
@@ -48,6 +48,8 @@ mod children;
 mod confined;
 mod context;
 mod descriptors;
+mod disk;
+mod file_locks;
 mod files;
 mod frames;
 mod gates;

@@ -1,6 +1,6 @@
 //! Calls by number, signals, and the calls that are not simulated.
 
-use super::{descriptors, fail, io, readiness, repeatable, sockets, threads};
+use super::{descriptors, disk, fail, files, io, readiness, repeatable, sockets, threads};
 use libc::{c_long, c_void};
 
 /// The function that stands for a system call with the same arguments and an `int` or `long` as its result.
@@ -29,12 +29,46 @@ fn namesake(number: c_long) -> Option<(*const (), bool)> {
     }
 }
 
+/// The same for the calls on files, which were passed on before revision 3.
+fn file_namesake(number: c_long) -> Option<(*const (), bool)> {
+    let (int, long) = (|function| Some((function, true)), |function| Some((function, false)));
+    match number {
+        libc::SYS_openat => int(files::openat as _),
+        libc::SYS_writev => long(io::writev as _),
+        libc::SYS_pread64 => long(files::pread64 as _),
+        libc::SYS_pwrite64 => long(files::pwrite64 as _),
+        libc::SYS_copy_file_range => long(files::copy_file_range as _),
+        libc::SYS_ftruncate => int(files::ftruncate64 as _),
+        libc::SYS_fallocate => int(files::fallocate64 as _),
+        libc::SYS_fsync | libc::SYS_fdatasync => int(files::fsync as _),
+        libc::SYS_syncfs => int(files::syncfs as _),
+        libc::SYS_msync => int(disk::mappings::msync as _),
+        libc::SYS_renameat2 => int(files::renameat2 as _),
+        libc::SYS_linkat => int(files::linkat as _),
+        libc::SYS_unlinkat => int(files::unlinkat as _),
+        libc::SYS_mkdirat => int(files::mkdirat as _),
+        _ => None,
+    }
+}
+
+/// The system calls that can change files, and that the model of the disk does not know.
+const NOT_MODELLED: [(c_long, &str); 4] = [
+    (libc::SYS_io_submit, "`io_submit`"),
+    (libc::SYS_openat2, "`openat2`"),
+    (libc::SYS_pwritev, "`pwritev` by its number"),
+    (libc::SYS_pwritev2, "`pwritev2` by its number"),
+];
+
 wrap! {
     fn syscall(sim, number: c_long, a1: usize, a2: usize, a3: usize, a4: usize, a5: usize, a6: usize) -> c_long {
-        if let Some((function, is_int)) = namesake(number) {
+        let has_power_cuts = sim.model.schedule.settings.has_power_cuts();
+        if let Some((_, call)) = NOT_MODELLED.iter().find(|(known, _)| *known == number) {
+            sim.is_not_modelled(call);
+        }
+        if let Some((function, is_int)) = namesake(number).or_else(|| file_namesake(number).filter(|_| has_power_cuts)) {
             // Arguments beyond those that a function has are in registers that it ignores.
-            let function = std::mem::transmute::<*const (), unsafe extern "C" fn(usize, usize, usize, usize, usize) -> c_long>(function);
-            let result = sim.outside(|| function(a1, a2, a3, a4, a5));
+            let function = std::mem::transmute::<*const (), unsafe extern "C" fn(usize, usize, usize, usize, usize, usize) -> c_long>(function);
+            let result = sim.outside(|| function(a1, a2, a3, a4, a5, a6));
             return if is_int { (result as i32).into() } else { result };
         }
         match number {
@@ -61,6 +95,9 @@ wrap! {
     // This could block in the kernel. When it fails, std copies by reading and writing.
     fn splice(sim, from: i32, at: *mut i64, to: i32, offset: *mut i64, length: usize, flags: u32) -> isize {
         let may_block = flags & libc::SPLICE_F_NONBLOCK == 0 || [from, to].iter().any(|fd| sim.model.kernel.object(*fd).is_some());
+        if !may_block && io::status(to).st_mode & libc::S_IFMT == libc::S_IFREG {
+            sim.is_not_modelled("`splice` to a file");
+        }
         if may_block { fail(libc::EINVAL) } else { sim.delivered(splice::real(from, at, to, offset, length, flags)) }
     }
 

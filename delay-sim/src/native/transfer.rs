@@ -137,7 +137,7 @@ impl Sim {
 
     pub(super) unsafe fn send(&mut self, fd: i32, message: &msghdr, flags: i32) -> isize {
         let site = self.before_socket_use();
-        self.crash_point();
+        self.crash_point(crate::model::fault_points::Before::Output);
         let (mut asked, blocks) = (*message, is_blocking(fd, flags));
         let mut short = self.shortened(fd, message, if blocks { 0 } else { usize::MAX }, site, OUT);
         if let Some(short) = &mut short {

@@ -47,7 +47,7 @@ struct Lender {
 
 pub(super) struct State {
     pub(super) model: Model,
-    /// The hosts of the sockets that are the real kernel's, by descriptor.
+    /// The hosts of files, and of the sockets that are the real kernel's, by descriptor.
     pub(super) owners: BTreeMap<i32, usize>,
     pub(super) files: Files,
     pub(super) outside: Outside,
@@ -166,6 +166,9 @@ impl Sim {
                 self.model.calls(site.own, stack, frames::own_calls());
             }
             self.model.uses_word(kind, site, address);
+        }
+        if let Some(site) = site.filter(|site| site.own != 0 && kind != Kind::Count) {
+            self.follow_for_io_errors(site);
         }
         if self.model.point(kind, site, address) {
             self.switch();

@@ -161,7 +161,7 @@ impl<'a> Reader<'a, '_> {
             Kind::Fires if call.callee == Callee::Runtime && !call.own.is_empty() => {
                 self.push(event, call, Weight::Context, "ends its sleep");
             }
-            Kind::Fires | Kind::End | Kind::Choice | Kind::Waits | Kind::Print => {}
+            Kind::Fires | Kind::End | Kind::Choice | Kind::Waits | Kind::Print | Kind::Disk => {}
             Kind::Deviation | Kind::Panic => self.push(event, call, Weight::Decision, &event.text),
             Kind::Request | Kind::Unanswered => self.push(event, call, Weight::Direct, &event.text),
             Kind::Note => self.read_note(event, call),

@@ -1,6 +1,7 @@
 //! Tells an execution in terms of the user's code, for reports, traces and `replay --step`.
 
 mod calls;
+mod disk;
 mod futures;
 mod lines;
 mod open_calls;
@@ -193,6 +194,7 @@ impl<'a> Story<'a> {
         let left_out = (left_out > 0).then(|| format!("{} left out", count(left_out as u64, "line")));
         let remarks: Vec<_> = marks.into_iter().chain(left_out).collect();
         rows.extend((!remarks.is_empty()).then(|| format!("({})", remarks.join("; "))));
+        rows.extend(self.disk_rows());
         rows.join("\n").trim_start().to_owned()
     }
 }

@@ -1,0 +1,386 @@
+//! Storage code under power cuts and under disk errors. In each module, the tests in `wrong` must fail and those in `right` must pass.
+
+use std::{
+    fs::{self, File},
+    io::{self, Write},
+    os::{
+        fd::AsRawFd,
+        unix::fs::{FileExt, OpenOptionsExt},
+    },
+    path::Path,
+    sync::mpsc,
+    thread,
+};
+use tokio::delay::{self, Fault, Node, crash_test};
+
+const BLOCK: usize = 4096;
+
+fn sync(path: &Path) {
+    File::open(path).unwrap().sync_all().unwrap();
+}
+
+fn open(path: &Path) -> File {
+    File::options().read(true).write(true).open(path).unwrap()
+}
+
+fn text(path: &Path) -> String {
+    fs::read_to_string(path).unwrap_or_default()
+}
+
+/// Defines a test in `wrong` and one in `right` for each function, whose argument says whether to be careful.
+macro_rules! pairs {
+    ($($name:ident)*) => {
+        mod wrong { $(#[test] fn $name() { super::$name(false) })* }
+        mod right { $(#[test] fn $name() { super::$name(true) })* }
+    };
+}
+
+mod cuts {
+    use super::*;
+
+    pairs! {
+        file_sync directory_sync new_directory removal hard_link moved_directory torn_write synchronous_writes vectored_append
+        truncation allocation memory_map copy async_files background_thread group_commit recovery restart
+    }
+
+    /// Runs `update` in a directory in which `state` holds "old". After a crash, `is_done` must hold if the update had returned.
+    fn updates(update: impl Fn(&Path) + Sync, is_done: impl Fn(&Path) -> bool + Sync) {
+        let dir = tempfile::tempdir().unwrap();
+        fs::write(dir.path().join("state"), "old").unwrap();
+        crash_test(
+            |progress| {
+                update(dir.path());
+                progress.confirm(());
+            },
+            |confirmed| assert!(is_done(dir.path()) || confirmed.is_empty(), "a confirmed update is lost"),
+        );
+    }
+
+    fn is_new(dir: &Path) -> bool {
+        let state = text(&dir.join("state"));
+        assert!(state == "old" || state == "new", "the state is {state:?}");
+        state == "new"
+    }
+
+    fn replace(dir: &Path, syncs_file: bool, syncs_directory: bool) {
+        fs::write(dir.join("next"), "new").unwrap();
+        if syncs_file {
+            sync(&dir.join("next"));
+        }
+        fs::rename(dir.join("next"), dir.join("state")).unwrap();
+        if syncs_directory {
+            sync(dir);
+        }
+    }
+
+    fn file_sync(is_careful: bool) {
+        updates(|dir| replace(dir, is_careful, true), is_new);
+    }
+
+    fn directory_sync(is_careful: bool) {
+        updates(|dir| replace(dir, true, is_careful), is_new);
+    }
+
+    fn new_directory(is_careful: bool) {
+        let update = |dir: &Path| {
+            fs::create_dir(dir.join("shard")).unwrap();
+            replace(&dir.join("shard"), true, true);
+            sync(&dir.join(if is_careful { "." } else { "shard" }));
+        };
+        updates(update, |dir| text(&dir.join("shard/state")) == "new");
+    }
+
+    fn removal(is_careful: bool) {
+        let update = |dir: &Path| {
+            fs::create_dir(dir.join("jobs")).unwrap();
+            std::os::unix::fs::symlink("../state", dir.join("jobs/first")).unwrap();
+            sync(&dir.join("jobs"));
+            sync(dir);
+            fs::remove_dir_all(dir.join("jobs")).unwrap();
+            sync(&dir.join(if is_careful { "." } else { "state" }));
+        };
+        updates(update, |dir| {
+            assert!(!dir.join("jobs/first").is_symlink() || text(&dir.join("jobs/first")) == "old");
+            !dir.join("jobs").exists()
+        });
+    }
+
+    fn hard_link(is_careful: bool) {
+        let update = |dir: &Path| {
+            fs::hard_link(dir.join("state"), dir.join("archive")).unwrap();
+            if is_careful {
+                sync(dir);
+            }
+            fs::remove_file(dir.join("state")).unwrap();
+            sync(dir);
+        };
+        updates(update, |dir| {
+            assert!(["state", "archive"].iter().any(|name| text(&dir.join(name)) == "old"), "both names are gone");
+            !dir.join("state").exists()
+        });
+    }
+
+    fn moved_directory(is_careful: bool) {
+        let update = |dir: &Path| {
+            fs::create_dir(dir.join("staging")).unwrap();
+            replace(&dir.join("staging"), true, is_careful);
+            fs::rename(dir.join("staging"), dir.join("snapshot")).unwrap();
+            sync(dir);
+        };
+        updates(update, |dir| dir.join("snapshot").exists() && is_new(&dir.join("snapshot")));
+    }
+
+    fn torn_write(is_careful: bool) {
+        let (dir, length) = (tempfile::tempdir().unwrap(), if is_careful { BLOCK } else { 2 * BLOCK });
+        let path = dir.path().join("page");
+        fs::write(&path, vec![1; length]).unwrap();
+        crash_test::<()>(
+            |_| File::options().write(true).custom_flags(libc::O_SYNC).open(&path).unwrap().write_all(&vec![2; length]).unwrap(),
+            |_| assert!(fs::read(&path).unwrap().windows(2).all(|pair| pair[0] == pair[1]), "the page is torn"),
+        );
+    }
+
+    fn synchronous_writes(is_careful: bool) {
+        let flags = if is_careful { libc::O_DSYNC } else { 0 };
+        let open = |dir: &Path| File::options().write(true).custom_flags(flags).open(dir.join("state")).unwrap();
+        updates(|dir| open(dir).write_all_at(b"new", 0).unwrap(), is_new);
+    }
+
+    fn vectored_append(is_careful: bool) {
+        let update = |dir: &Path| {
+            let log = File::options().append(true).open(dir.join("state")).unwrap();
+            assert_eq!(log.try_clone().unwrap().write_vectored(&[b"e", b"r"].map(|it| io::IoSlice::new(it))).unwrap(), 2);
+            if is_careful {
+                log.sync_data().unwrap();
+            }
+        };
+        updates(update, |dir| text(&dir.join("state")) == "older");
+    }
+
+    fn truncation(is_careful: bool) {
+        let update = |dir: &Path| {
+            let mut file = if is_careful { open(&dir.join("state")) } else { File::create(dir.join("state")).unwrap() };
+            file.write_all(b"new").and_then(|()| file.sync_all()).unwrap();
+        };
+        updates(update, is_new);
+    }
+
+    fn allocation(is_careful: bool) {
+        let update = |dir: &Path| {
+            let file = open(&dir.join("state"));
+            assert_eq!(unsafe { libc::fallocate(file.as_raw_fd(), 0, 0, 3 * BLOCK as i64) }, 0);
+            if is_careful {
+                file.sync_data().unwrap();
+            }
+        };
+        updates(update, |dir| text(&dir.join("state")).len() == 3 * BLOCK);
+    }
+
+    /// The map keeps the lock alive, and the crash has to release it all the same.
+    fn memory_map(is_careful: bool) {
+        let update = |dir: &Path| unsafe {
+            let file = open(&dir.join("state"));
+            file.lock().unwrap();
+            let map = libc::mmap(std::ptr::null_mut(), 3, libc::PROT_WRITE, libc::MAP_SHARED, file.as_raw_fd(), 0);
+            map.cast::<[u8; 3]>().write(*b"new");
+            assert_eq!(libc::msync(map, 3, if is_careful { libc::MS_SYNC } else { libc::MS_ASYNC }), 0);
+            libc::munmap(map, 3);
+        };
+        updates(update, |dir| {
+            open(&dir.join("state")).try_lock().unwrap();
+            is_new(dir)
+        });
+    }
+
+    fn copy(is_careful: bool) {
+        let update = |dir: &Path| {
+            fs::copy(dir.join("state"), dir.join("backup")).unwrap();
+            sync(&dir.join(if is_careful { "backup" } else { "state" }));
+            sync(dir);
+        };
+        updates(update, |dir| text(&dir.join("backup")) == "old");
+    }
+
+    fn async_files(is_careful: bool) {
+        let update = async |dir: &Path| {
+            tokio::fs::write(dir.join("state"), "new").await.unwrap();
+            if is_careful {
+                tokio::fs::File::open(dir.join("state")).await.unwrap().sync_all().await.unwrap();
+            }
+        };
+        let runtime = || tokio::runtime::Builder::new_current_thread().build().unwrap();
+        updates(|dir| runtime().block_on(update(dir)), |dir| text(&dir.join("state")) == "new");
+    }
+
+    /// A thread of the crashed workload must not finish its work afterwards.
+    fn background_thread(is_careful: bool) {
+        let update = |dir: &Path| {
+            let dir = dir.to_owned();
+            let flusher = thread::spawn(move || {
+                thread::sleep(std::time::Duration::from_millis(5));
+                replace(&dir, true, true);
+            });
+            if is_careful {
+                flusher.join().unwrap();
+            }
+        };
+        updates(update, |dir| {
+            thread::sleep(std::time::Duration::from_secs(1));
+            is_new(dir)
+        });
+    }
+
+    /// It takes a delay and a crash: the sync comes before the other thread's write.
+    fn group_commit(is_careful: bool) {
+        let update = |dir: &Path| {
+            let (file, (written, has_written)) = (open(&dir.join("state")), mpsc::channel());
+            thread::scope(|scope| {
+                scope.spawn(|| {
+                    file.write_all_at(b"new", 0).unwrap();
+                    written.send(()).unwrap();
+                });
+                scope.spawn(|| {
+                    let has_written = has_written;
+                    if is_careful {
+                        has_written.recv().unwrap();
+                    }
+                    file.sync_data().unwrap();
+                    std::mem::forget(has_written);
+                });
+            });
+        };
+        updates(update, is_new);
+    }
+
+    /// It takes two crashes: the second comes while the check rewrites the state.
+    fn recovery(is_careful: bool) {
+        delay::faults(Fault::Crash, 2);
+        let recover = |dir: &Path| {
+            is_new(dir);
+            if is_careful { replace(dir, true, true) } else { fs::write(dir.join("state"), "new").unwrap() }
+            true
+        };
+        updates(|_| (), recover);
+    }
+
+    #[tokio::main(flavor = "current_thread")]
+    async fn restart(is_careful: bool) {
+        let dir = tempfile::tempdir().unwrap();
+        let (path, is_first) = (dir.path().to_owned(), std::sync::Once::new());
+        let node = Node::start("store", move || {
+            let mut updates = false;
+            is_first.call_once(|| updates = true);
+            let path = path.clone();
+            async move { updates.then(|| replace(&path, true, is_careful)).unwrap_or_default() }
+        });
+        node.restart();
+        assert_eq!(text(&dir.path().join("state")), "new");
+    }
+}
+
+mod errors {
+    use super::*;
+
+    pairs! { dropped_writer retried_sync short_write torn_append ignored_rename async_files returned_error }
+
+    pub(super) fn dropped_writer(is_careful: bool) {
+        let dir = tempfile::tempdir().unwrap();
+        let save = |path: &Path| {
+            let mut out = io::BufWriter::new(File::create(path)?);
+            out.write_all(b"settings")?;
+            if is_careful { out.flush() } else { Ok(()) }
+        };
+        assert!(save(&dir.path().join("saved")).is_ok());
+        assert_eq!(text(&dir.path().join("saved")), "settings");
+    }
+
+    fn retried_sync(is_careful: bool) {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        let write = || file.as_file().write_all_at(b"entry", 0).unwrap();
+        write();
+        while file.as_file().sync_data().is_err() {
+            is_careful.then(write);
+        }
+        assert_eq!(text(file.path()), "entry");
+    }
+
+    fn short_write(is_careful: bool) {
+        let mut file = tempfile::NamedTempFile::new().unwrap();
+        if is_careful { file.write_all(b"entry") } else { file.write(b"entry").map(drop) }.unwrap();
+        assert_eq!(text(file.path()), "entry");
+    }
+
+    fn torn_append(is_careful: bool) {
+        let path = tempfile::NamedTempFile::new().unwrap().into_temp_path();
+        let (mut log, mut stored) = (File::options().append(true).open(&path).unwrap(), String::new());
+        for record in ["first\n", "second\n"] {
+            match log.write_all(record.as_bytes()) {
+                Ok(()) => stored += record,
+                Err(_) if is_careful => log.set_len(stored.len() as u64).unwrap(),
+                Err(_) => {}
+            }
+        }
+        assert_eq!(text(&path), stored);
+    }
+
+    /// The cleanup reads the disk, and the error loses its message. The test still only stops at that error.
+    fn ignored_rename(is_careful: bool) {
+        let dir = tempfile::tempdir().unwrap();
+        let publish = |staging: &Path| {
+            fs::create_dir(staging).map_err(|_| "cannot stage")?;
+            let result = fs::rename(staging, dir.path().join("public"));
+            if result.is_err() && is_careful {
+                fs::remove_dir_all(staging).unwrap();
+                return Err("cannot publish");
+            }
+            Ok(())
+        };
+        publish(&dir.path().join("staging")).unwrap();
+        assert!(dir.path().join("public").exists());
+    }
+
+    #[tokio::main(flavor = "current_thread")]
+    async fn async_files(is_careful: bool) {
+        use tokio::io::AsyncWriteExt;
+        let path = tempfile::NamedTempFile::new().unwrap().into_temp_path();
+        let mut file = tokio::fs::File::create(&path).await.map_err(drop).unwrap();
+        file.write_all(b"entry").await.map_err(drop).unwrap();
+        let flushed = file.flush().await;
+        assert!(flushed.is_ok() || !is_careful);
+        assert_eq!(tokio::fs::read(&path).await.map_err(drop).unwrap(), b"entry");
+    }
+
+    /// The test looks at its results only at the end.
+    fn returned_error(is_careful: bool) {
+        let dir = tempfile::tempdir().unwrap();
+        let saved = thread::scope(|scope| scope.spawn(|| fs::write(dir.path().join("saved"), "entry")).join().unwrap());
+        let loaded = fs::read(dir.path().join("saved"));
+        if is_careful {
+            saved.unwrap();
+        }
+        assert_eq!(loaded.unwrap(), b"entry");
+    }
+
+    #[test]
+    fn stops_by_returning() -> Result<(), &'static str> {
+        let dir = tempfile::tempdir().map_err(|_| "no directory")?;
+        fs::write(dir.path().join("saved"), "entry").map_err(|_| "cannot save")
+    }
+}
+
+#[test]
+fn writes_a_c_stream() {
+    let dir = tempfile::tempdir().unwrap();
+    let path = std::ffi::CString::new(format!("{}/stream", dir.path().display())).unwrap();
+    crash_test::<()>(|_| _ = unsafe { libc::fclose(libc::fopen(path.as_ptr(), c"w".as_ptr())) }, |_| ());
+}
+
+#[test]
+fn has_its_faults_in_the_file() {
+    errors::dropped_writer(false);
+}
+
+#[test]
+fn has_nothing_to_crash() {
+    tempfile::tempfile().unwrap().write_all(b"entry").unwrap();
+}

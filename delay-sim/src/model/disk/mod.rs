@@ -1,0 +1,238 @@
+//! The changes of files and directories that have not been synced yet.
+//!
+//! The disk consists of *cells*: the blocks of a file, its length, and the names in a directory. A *change* sets one cell, or
+//! several at once if it is a rename or a truncation. A crash keeps or loses each unsynced change independently, and each cell
+//! ends up with the value of its last change that was kept. Only the changes of one name keep their order, because no file system
+//! gives a name to a new file while the old file still has it.
+//!
+//! The real files always hold the newest values, as the page cache does. `crash.rs` lists the states that a crash can leave.
+//!
+//! Source: Pillai et al., "All file systems are not created equal" (OSDI 2014).
+
+pub(crate) mod crash;
+#[cfg(test)]
+mod tests;
+
+use crate::wire::Site;
+use crash::Crash;
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    ffi::OsString,
+    ops::Range,
+    sync::Arc,
+};
+
+/// The unit in which a write can be torn.
+pub(crate) const BLOCK_BYTES: u64 = 4096;
+
+/// The numbers of a device and of an inode on it.
+pub(crate) type Inode = (u64, u64);
+
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+pub(crate) enum Cell {
+    Block(Inode, u64),
+    Length(Inode),
+    Name(Inode, OsString),
+}
+
+impl Cell {
+    /// The file or directory whose sync makes this cell durable.
+    pub(crate) fn inode(&self) -> Inode {
+        let (Self::Block(inode, _) | Self::Length(inode) | Self::Name(inode, _)) = self;
+        *inode
+    }
+}
+
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) enum Value {
+    /// Without trailing zeros, so a hole is empty.
+    Bytes(Vec<u8>),
+    Length(u64),
+    Link(Option<Inode>),
+}
+
+pub(crate) struct Edit {
+    pub(crate) cell: Cell,
+    pub(crate) before: Value,
+    pub(crate) after: Value,
+}
+
+/// The call of the program that has made some changes.
+#[derive(Default)]
+pub(crate) struct Call {
+    pub(crate) host: usize,
+    pub(crate) site: Site,
+    /// For reports, such as "the rename of `a` to `b`".
+    pub(crate) text: String,
+    /// For reports: what has to be synced, such as "the directory of `b`".
+    pub(crate) target: String,
+}
+
+/// Edits that reach the disk together or not at all. There is at least one.
+struct Change {
+    call: Arc<Call>,
+    edits: Vec<Edit>,
+}
+
+impl Change {
+    fn cells(&self) -> impl Iterator<Item = &Cell> {
+        self.edits.iter().map(|edit| &edit.cell)
+    }
+
+    fn is_name(&self) -> bool {
+        matches!(self.edits[0].cell, Cell::Name(..))
+    }
+
+    fn is_block(&self) -> bool {
+        matches!(self.edits[0].cell, Cell::Block(..))
+    }
+}
+
+/// The length of a file and some of its blocks, by their indices. A missing block holds zeros.
+#[derive(Clone, Default)]
+pub(crate) struct Image {
+    pub(crate) length: u64,
+    pub(crate) blocks: BTreeMap<u64, Vec<u8>>,
+}
+
+pub(crate) struct Disk {
+    block_bytes: u64,
+    /// Oldest first.
+    changes: Vec<Change>,
+    /// Grows whenever changes stop being unsynced.
+    pub(super) generation: u64,
+}
+
+impl Default for Disk {
+    fn default() -> Self {
+        Self { block_bytes: BLOCK_BYTES, changes: Vec::new(), generation: 0 }
+    }
+}
+
+impl Disk {
+    pub(crate) fn is_clean(&self) -> bool {
+        self.changes.is_empty()
+    }
+
+    /// The unsynced changes of `host`, newest first: the site of each, and whether it is the write of a block.
+    pub(super) fn unsynced(&self, host: usize) -> impl Iterator<Item = (Site, bool)> {
+        self.changes.iter().rev().filter(move |it| it.call.host == host).map(|it| (it.call.site, it.is_block()))
+    }
+
+    /// The files and directories that a crash may have to restore.
+    pub(crate) fn inodes(&self) -> BTreeSet<Inode> {
+        inodes(&self.changes)
+    }
+
+    /// Records a change of names, which is atomic.
+    pub(crate) fn change_names(&mut self, call: Call, mut edits: Vec<Edit>) {
+        edits.retain(|edit| edit.before != edit.after);
+        self.changes.extend((!edits.is_empty()).then(|| Change { call: Arc::new(call), edits }));
+    }
+
+    /// Records the difference between two images of the same part of `file`.
+    pub(crate) fn change_contents(&mut self, call: Call, file: Inode, mut before: Image, mut after: Image) {
+        let (call, mut length, is_truncation) = (Arc::new(call), before.length, after.length < before.length);
+        let mut resize = |to| {
+            let from = std::mem::replace(&mut length, to);
+            Edit { cell: Cell::Length(file), before: Value::Length(from), after: Value::Length(to) }
+        };
+        let mut indices: BTreeSet<u64> = before.blocks.keys().chain(after.blocks.keys()).copied().collect();
+        let end = after.length.div_ceil(self.block_bytes);
+        let mut cut_off = indices.split_off(&end);
+        let mut edit_block = |index| {
+            let take =
+                |image: &mut Image| Value::Bytes(trimmed(&image.blocks.remove(&index).unwrap_or_default()).to_vec());
+            Edit { cell: Cell::Block(file, index), before: take(&mut before), after: take(&mut after) }
+        };
+        let blocks: Vec<_> = indices.into_iter().map(|index| (index, edit_block(index))).collect();
+        // A block that holds zeros now may hold older data after a crash, so a truncation has to discard that block too.
+        let unsynced = if is_truncation { &self.changes[..] } else { &[] };
+        cut_off.extend(unsynced.iter().flat_map(Change::cells).filter_map(|cell| match cell {
+            Cell::Block(inode, index) if *inode == file && *index >= end => Some(*index),
+            _ => None,
+        }));
+        let discarded: Vec<_> = cut_off.into_iter().map(edit_block).collect();
+        let mut push = |edits| self.changes.push(Change { call: Arc::clone(&call), edits });
+        for (index, edit) in blocks.into_iter().filter(|(_, edit)| edit.before != edit.after) {
+            push(vec![edit]);
+            // A long append extends the file block by block.
+            let block_end = (index + 1) * self.block_bytes;
+            if before.length < block_end && block_end < after.length {
+                push(vec![resize(block_end)]);
+            }
+        }
+        if after.length > before.length {
+            push(vec![resize(after.length)]);
+        } else if is_truncation {
+            push([resize(after.length)].into_iter().chain(discarded).collect());
+        }
+    }
+
+    /// Makes the changes durable that are chosen by `is_durable`, and the earlier values of their cells impossible.
+    fn commit(&mut self, is_durable: impl Fn(&Change) -> bool) {
+        let mut settled = BTreeSet::new();
+        for change in self.changes.iter_mut().rev() {
+            if is_durable(change) || change.is_name() && change.cells().any(|cell| settled.contains(cell)) {
+                settled.extend(change.edits.drain(..).map(|edit| edit.cell));
+            }
+            change.edits.retain(|edit| !settled.contains(&edit.cell));
+        }
+        self.changes.retain(|change| !change.edits.is_empty());
+        self.generation += u64::from(!settled.is_empty());
+    }
+
+    /// `fsync` or `fdatasync` of a file or a directory. That of a file does not sync its name.
+    pub(crate) fn sync(&mut self, inode: Inode) {
+        self.commit(|change| change.cells().any(|cell| cell.inode() == inode));
+    }
+
+    /// Syncs some `bytes` of `file` and its length, as `msync` and a write with `O_SYNC` do.
+    pub(crate) fn sync_range(&mut self, file: Inode, bytes: Range<u64>) {
+        let blocks = bytes.start / self.block_bytes..bytes.end.div_ceil(self.block_bytes);
+        let is_synced = |cell: &Cell| match cell {
+            Cell::Block(inode, index) => *inode == file && blocks.contains(index),
+            Cell::Length(inode) => *inode == file,
+            Cell::Name(..) => false,
+        };
+        self.commit(|change| change.cells().any(is_synced));
+    }
+
+    pub(crate) fn sync_host(&mut self, host: usize) {
+        self.commit(|change| change.call.host == host);
+    }
+
+    /// Syncs the names that `host` has changed, and leaves its writes unsynced.
+    pub(crate) fn sync_names(&mut self, host: usize) {
+        self.commit(|change| change.call.host == host && change.is_name());
+    }
+
+    /// Takes out the changes that a crash of `host` may lose. A crash never undoes what another host has done to the same cell.
+    pub(crate) fn crash(&mut self, host: usize) -> Crash {
+        let own = self.changes.iter().filter(|change| change.call.host == host);
+        let cells: BTreeSet<Cell> = own.flat_map(Change::cells).cloned().collect();
+        self.commit(|change| change.call.host != host && change.cells().any(|cell| cells.contains(cell)));
+        self.take(|change| change.call.host == host)
+    }
+
+    /// Takes out the unsynced blocks that `host` has written to `file`, which a failed `fsync` drops.
+    pub(crate) fn take_dirty_blocks(&mut self, host: usize, file: Inode) -> Crash {
+        self.take(|change| change.call.host == host && change.is_block() && change.edits[0].cell.inode() == file)
+    }
+
+    fn take(&mut self, is_taken: impl Fn(&Change) -> bool) -> Crash {
+        self.generation += 1;
+        Crash::new(self.changes.extract_if(.., |change| is_taken(change)).collect(), self.block_bytes)
+    }
+}
+
+fn inodes(changes: &[Change]) -> BTreeSet<Inode> {
+    let linked = |value: &Value| if let Value::Link(inode) = value { *inode } else { None };
+    let edits = changes.iter().flat_map(|change| &change.edits);
+    edits.flat_map(|edit| [Some(edit.cell.inode()), linked(&edit.before), linked(&edit.after)]).flatten().collect()
+}
+
+/// `bytes` without trailing zeros.
+fn trimmed(bytes: &[u8]) -> &[u8] {
+    &bytes[..bytes.iter().rposition(|byte| *byte != 0).map_or(0, |last| last + 1)]
+}
