@@ -40,6 +40,13 @@ fn a_power_cut_is_reported_with_what_it_has_lost() {
 }
 
 #[test]
+fn a_crash_in_an_older_trace_keeps_its_meaning() {
+    let trace = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/traces/half-a-write.trace");
+    SERVICE.delay(&["replay", trace]).ends_with(0).says(&["as recorded: panic in main: half a write is left"]);
+    explore("100", "half_a_write").ends_with(0);
+}
+
+#[test]
 fn a_test_that_stops_at_a_disk_error_passes() {
     explore("100", "disk::errors::right stops_by_returning --faults io-error=1 --inconclusive deny")
         .ends_with(0)
@@ -51,7 +58,7 @@ fn a_test_that_goes_on_after_a_disk_error_fails() {
     explore("500", "disk::errors::wrong --faults io-error=1").ends_with(100).says(&[
         "gets EIO from a write to `saved`, at src/disk.rs:",
         "gets EIO from a sync of",
-        "lost: the data of the write of 5 bytes",
+        "lost: the write of 5 bytes",
         "writes only 2 of 5 bytes",
         "7 tests run: 0 passed, 7 failed",
     ]);
@@ -70,5 +77,5 @@ fn a_crash_that_cannot_be_simulated_leaves_the_test_open() {
         "nothing in it can crash",
         "crash_test",
     ]);
-    explore("10", "writes_a_c_stream").ends_with(0).says(&["OPEN", "`fopen` for writing, which is not simulated"]);
+    explore("10", "writes_a_c_stream").ends_with(0).says(&["OPEN", "has called `fopen` for writing"]);
 }

@@ -10,7 +10,8 @@ pub(crate) static SERVICE: LazyLock<Project> = LazyLock::new(|| {
     project.write("src/correct.rs", include_str!("../unchanged/correct.rs"));
     project.write("src/disk.rs", include_str!("../unchanged/disk.rs"));
     let chapter = include_str!("../../../docs/guide/storage.md");
-    project.write("src/guide.rs", chapter.split("```").nth(1).unwrap().split_once('\n').unwrap().1);
+    let example = chapter.split("```").nth(1).unwrap().split_once('\n').unwrap().1;
+    project.write("src/guide.rs", &example.replace("delay_tokio::", "tokio::"));
     project.write(".config/delay.toml", "[[overrides]]\nfilter = 'test(faults_in_the_file)'\nfaults = 'io-error=1'\n");
     project.write("src/special.rs", include_str!("../unchanged/special.rs"));
     project

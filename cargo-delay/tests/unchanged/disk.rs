@@ -384,3 +384,20 @@ fn has_its_faults_in_the_file() {
 fn has_nothing_to_crash() {
     tempfile::tempfile().unwrap().write_all(b"entry").unwrap();
 }
+
+/// Only a crash of an earlier release cuts a write within a block. `tests/traces/half-a-write.trace` has one.
+#[tokio::test]
+async fn half_a_write() {
+    let (done, mut contents) = tokio::sync::mpsc::unbounded_channel();
+    delay::faults(Fault::Crash, 1);
+    Node::start("store", move || {
+        let (done, path) = (done.clone(), std::env::temp_dir().join("log"));
+        async move {
+            let found = text(&path);
+            let mut log = File::create(&path).unwrap();
+            log.write_all(b"abcd").and_then(|()| log.sync_all()).unwrap();
+            done.send(found).unwrap();
+        }
+    });
+    assert!(contents.recv().await.unwrap() != "ab", "half a write is left");
+}

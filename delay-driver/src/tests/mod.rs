@@ -1,6 +1,7 @@
 //! The strategies, the phases and the minimiser, against a fake test whose executions are logged.
 
 mod fake;
+mod faults;
 mod guards;
 mod minimising;
 mod sampling;

@@ -19,7 +19,6 @@ impl Sim {
             Some(object) => _ = self.model.kernel_now().open(copy, object),
             None => {
                 self.model.kernel_now().close(copy);
-                self.owners.remove(&copy);
                 self.owns_file(copy);
             }
         }

@@ -246,6 +246,7 @@ impl Sim {
     /// The running host has opened `fd`, or made it as a copy. If that is a file, a crash of the host closes it.
     pub(super) fn owns_file(&mut self, fd: i32) {
         let host = self.model.me().host;
+        self.owners.remove(&fd);
         if host != 0 && self.model.schedule.settings.has_power_cuts() && regular_file(fd).is_some() {
             self.owners.insert(fd, host);
         }
