@@ -6,7 +6,8 @@ use std::{fs, sync::LazyLock};
 /// Depends on `delay-tokio`, so it needs no flag.
 pub(crate) static SERVICE: LazyLock<Project> = LazyLock::new(|| {
     let source = format!("package = 'delay-tokio', path = '{}/tokio'", env!("CARGO_MANIFEST_DIR"));
-    let project = package("service", &source, "mod bugs; mod correct; mod disk; mod guide; mod special;");
+    let modules = "mod bugs; mod correct; mod disk; mod guide; mod special;";
+    let project = package_depending("service", &source, modules, "\ntempfile = '3'");
     project.write("src/correct.rs", include_str!("../unchanged/correct.rs"));
     project.write("src/disk.rs", include_str!("../unchanged/disk.rs"));
     let chapter = include_str!("../../../docs/guide/storage.md");
@@ -18,9 +19,14 @@ pub(crate) static SERVICE: LazyLock<Project> = LazyLock::new(|| {
 });
 
 pub(crate) fn package(name: &str, source: &str, modules: &str) -> Project {
+    package_depending(name, source, modules, "")
+}
+
+/// A package with `more` lines of dependencies, beside tokio and libc.
+fn package_depending(name: &str, source: &str, modules: &str, more: &str) -> Project {
     let features =
         ["fs", "io-util", "macros", "net", "parking_lot", "process", "rt-multi-thread", "signal", "test-util"];
-    let tokio = format!("tokio = {{ {source}, features = {features:?} }}\nlibc = '0.2'\ntempfile = '3'");
+    let tokio = format!("tokio = {{ {source}, features = {features:?} }}\nlibc = '0.2'{more}");
     let project = Project::without_delay(name, &format!("#![cfg(test)]\n{modules}"), &tokio);
     project.write("src/bugs.rs", include_str!("../unchanged/bugs.rs"));
     project
