@@ -25,7 +25,14 @@ fn a_power_cut_is_reported_with_what_it_has_lost() {
             "directory_sync",
             &["lost: the rename of `next` to `state`, at src/disk.rs:", "missing: a sync of the directory"],
         ),
-        ("file_sync", &["lost: the write of 3 bytes at offset 0 to `next`", "missing: a sync of the file `next`"]),
+        (
+            "file_sync",
+            &[
+                "lost: the write of 3 bytes at offset 0 to `next`",
+                "missing: a sync of the file `next`",
+                "why: the test passes without the crash",
+            ],
+        ),
         ("hard_link", &["both names are gone", "lost: the creation of `archive`", "kept: the removal of `state`"]),
         ("memory_map", &["lost: a store to the map of `state`, at src/disk.rs:"]),
         ("torn_write", &["lost: 1 of 2 blocks of the write of 8192 bytes"]),

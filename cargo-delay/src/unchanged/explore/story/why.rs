@@ -21,6 +21,10 @@ impl Story<'_> {
         if self.execution.has(Fact::IsConverted) && !neighbour.execution.has(Fact::IsConverted) {
             return "why: the test passes on one thread".to_owned();
         }
+        // The first difference would be the crash itself.
+        if self.execution.has(Fact::Crashes) && !neighbour.execution.has(Fact::Crashes) {
+            return "why: the test passes without the crash".to_owned();
+        }
         let passing = Story::of(Rc::clone(&self.names), &neighbour.execution, &neighbour.execution.panics());
         let other = &neighbour.schedule;
         let is_prefix = (&other.settings, other.seed) == (&schedule.settings, schedule.seed);
