@@ -69,6 +69,12 @@ pub(super) fn dropped_by(name: &str) -> Option<&str> {
     ["core::ptr::drop_in_place", "core::ptr::drop_glue"].iter().find_map(|glue| name.strip_prefix(glue))
 }
 
+/// The crate of a function. Of a type and a trait, as in `<Vec<u8> as bytes::BufMut>::put`, the one outside std counts.
+pub(super) fn crate_of(function: &str) -> Option<&str> {
+    let mut crates = function.split(['<', '&', ' ', '(']).filter_map(|path| Some(path.split_once("::")?.0));
+    crates.find(|krate| !["core", "alloc", "std"].contains(krate) && !krate.contains('>'))
+}
+
 /// Whether the classes give a meaning to a crate of this name, as they do to std's crates and to tokio.
 pub(super) fn is_known_crate(name: &str) -> bool {
     CLASSES.iter().flat_map(|(_, starts)| starts.split(' ')).any(|start| start.split("::").next() == Some(name))

@@ -22,7 +22,7 @@ const SEEDS_WITH_RANDOM_NUMBERS: u64 = 460;
 const SAMPLES_PER_WEIGHT: u32 = 3;
 const SAMPLES_PER_STEP: u32 = 8;
 
-/// Starting a process takes about as long as this many steps.
+/// The cost of a schedule apart from its steps, such as the start of libtest, counted in steps.
 const WORK_PER_PROCESS: u64 = 4_000;
 
 /// After this much work a default search takes no more samples. At two million steps a second, that is four of its ten seconds.
@@ -87,7 +87,7 @@ pub(super) struct Shared {
     pub(super) coverage: Coverage,
     /// The schedules with deviations that have been handed out, so that none runs twice.
     pub(super) seen: HashSet<Schedule>,
-    /// The steps of all executions, and the cost of their processes. Unlike time, work is the same on every machine.
+    /// The steps of all executions, and the fixed cost of each. Unlike time, work is the same on every machine.
     pub(super) work: u64,
     /// The clock says that the baseline is urgent. Work alone misses what a test computes between its steps.
     pub(super) is_short_of_time: bool,

@@ -1,6 +1,7 @@
 //! Asks for the optimisation of the dependencies in which a test spends its time (`build/optimise.rs`).
 
 use super::session::Session;
+use crate::unchanged::code_map::crate_of;
 use delay_driver::execution::Execution;
 use delay_sim::wire::{Addresses, Fact};
 use std::{
@@ -11,14 +12,6 @@ use std::{
 /// A crate is hot if it has this many samples, and one in [`SHARE_DIVISOR`] of all. With fewer, a search completes its work in time.
 const SAMPLES_MIN: usize = 5;
 const SHARE_DIVISOR: usize = 10;
-
-/// The crate of a type or a function, or else of the trait, as in `<Vec<u8> as crate::Trait>::method`.
-fn crate_of(symbol: &str) -> Option<&str> {
-    let mut crates = symbol.split(['<', '&', ' ', '(', '[']).filter_map(|path| Some(path.split_once("::")?.0));
-    crates.find(|name| {
-        !["core", "alloc", "std"].contains(name) && name.chars().all(|it| it.is_alphanumeric() || it == '_')
-    })
-}
 
 impl Session<'_> {
     /// Lists the hot crates of the default execution, `first`, that are not optimised yet. Returns whether there are any.

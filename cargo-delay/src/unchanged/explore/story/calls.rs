@@ -1,7 +1,7 @@
 //! Reads a stack as a call in the user's code: which lines have led to it, and what it calls.
 
 use crate::unchanged::{
-    code_map::{dropped_by, is_primitive, short_name},
+    code_map::{crate_of, dropped_by, is_primitive, short_name},
     explore::names::{Frame, Names},
 };
 use delay_sim::wire::{Code, mix};
@@ -130,10 +130,9 @@ fn describe(frame: &Frame) -> Option<(Callee, String)> {
     Some((callee, name.trim_start_matches(':').to_owned()))
 }
 
-/// Puts the crate of `function` before its short `name`. Of a type and a trait, the one outside std counts.
+/// Puts the crate of `function` before its short `name`.
 fn with_crate(function: &str, name: String) -> String {
-    let mut crates = function.split(['<', '&', ' ', '(']).filter_map(|path| Some(path.split_once("::")?.0));
-    match crates.find(|krate| !["core", "alloc", "std"].contains(krate) && !krate.contains('>')) {
+    match crate_of(function) {
         Some(krate) if !name.starts_with(&format!("{krate}::")) => format!("{krate}::{}", name.trim_start_matches(':')),
         _ => name,
     }
