@@ -116,7 +116,9 @@ impl<R: Runner> Driver<R> {
             && execution.passes()
             && self.run(schedule, self.budget.limits(self.time_left()))?.totals != execution.totals
         {
-            self.divergence = Some(self.find_divergence(schedule)?);
+            // Fresh random bytes explain the difference already.
+            let is_expected = execution.has(Fact::DrawsFresh);
+            self.divergence = Some(if is_expected { Divergence(None) } else { self.find_divergence(schedule)? });
         }
         Ok(())
     }

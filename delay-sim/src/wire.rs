@@ -248,6 +248,8 @@ named! {
         Selects = "selects",
         /// It has asked for random numbers, other than the keys of std's hash maps.
         Draws = "draws",
+        /// It has asked for such numbers beside a named server, and so has got others than any earlier execution.
+        DrawsFresh = "draws-fresh",
         /// Two tasks or threads were ready at once.
         HasOrders = "has-orders",
         /// The test leaves its flavor to the default.
@@ -457,7 +459,7 @@ macro_rules! record {
             type Err = ();
 
             fn from_str(text: &str) -> Result<Self, ()> {
-                let mut fields = text.split($separator);
+                let mut fields = text.split([$separator]);
                 Ok(Self { $($field: fields.next().and_then(|field| field.parse().ok()).ok_or(())?,)* })
             }
         }
@@ -724,7 +726,7 @@ impl fmt::Display for Reply {
 impl Reply {
     /// Reads a line without its end.
     pub fn parse(line: &str) -> Option<Self> {
-        Some(match line.split_once(' ')? {
+        Some(match line.split_once([' '])? {
             ("candidate", rest) => Self::Candidate(rest.parse().ok()?),
             ("swept", rest) => Self::Swept(rest.parse().ok()?),
             ("taken", rest) => Self::Taken(rest.parse().ok()?),

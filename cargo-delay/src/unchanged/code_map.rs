@@ -6,7 +6,7 @@ use object::{Object as _, ObjectSymbol as _, SymbolKind};
 use std::{collections::BTreeMap, io, ops::Range, sync::LazyLock};
 
 /// Beginnings of paths. The first match counts.
-const CLASSES: [(Code, &str); 6] = [
+const CLASSES: [(Code, &str); 7] = [
     (
         Code::Logging,
         "log:: tracing_log:: tracing_subscriber:: tracing_core::callsite:: tracing_core::metadata:: \
@@ -16,6 +16,14 @@ const CLASSES: [(Code, &str); 6] = [
     (
         Code::Runtime,
         "tokio::runtime::runtime:: tokio::runtime::builder:: tokio::runtime::task::raw::poll tokio::runtime::task::raw::shutdown test::",
+    ),
+    // Only the functions above call these. Naming them ends the walk of the stack sooner.
+    (
+        Code::Runtime,
+        "tokio::runtime::scheduler::multi_thread::worker::Context::run \
+         tokio::runtime::scheduler::multi_thread::worker::Context::park tokio::runtime::time::Driver::park \
+         tokio::runtime::io::driver::Driver::turn tokio::runtime::metrics::batch::MetricsBatch::submit \
+         tokio::signal::registry::EventInfo",
     ),
     (Code::Glue, "tokio::macros:: tokio::future:: tokio::__delay:: tokio::task::coop:: tokio::runtime::coop::"),
     (

@@ -3,17 +3,13 @@
 //! The simulator says which deviations make a difference (`delay-sim/src/model/branches.rs`). An execution can reveal a
 //! deviation that belongs to a lower bound, so the next schedule always comes from the lowest bound that has any left.
 
-use super::shared::{CompleteBound, Shared, Strategy};
+use super::shared::{BOUND_MAX, CompleteBound, Shared, Strategy};
 use crate::execution::Execution;
 use delay_sim::wire::{Branch, Deviation, Fact, Schedule};
 use std::{
     collections::{HashSet, VecDeque},
     mem,
 };
-
-/// The highest bound. With a third delay, two delays of one task can differ from one even if nothing between them races,
-/// so the simulator's branches would be incomplete.
-pub(super) const DELAYS_MAX: u32 = 2;
 
 /// The strategy gives up if it has to remember more schedules than this.
 const SCHEDULES_MAX: usize = 100_000;
@@ -53,7 +49,7 @@ impl Bounded {
     pub(super) fn new(max_delays: u32) -> Self {
         Self {
             priority: Priority::Never,
-            pending: vec![VecDeque::new(); DELAYS_MAX.min(max_delays) as usize + 1],
+            pending: vec![VecDeque::new(); BOUND_MAX.min(max_delays) as usize + 1],
             known: HashSet::new(),
             is_truncated: false,
             schedules: 0,

@@ -66,7 +66,7 @@ impl Sampler {
         let priority = match budget.max_delays {
             _ if settings.has_lateness() => Priority::Never,
             // A user who names a bound that can be completed wants that before any samples.
-            Some(..=bounded::DELAYS_MAX) => Priority::BeforeSamples,
+            Some(..=shared::BOUND_MAX) => Priority::BeforeSamples,
             _ => Priority::BetweenSamples,
         };
         let mut sampler = Self::new(settings, budget);

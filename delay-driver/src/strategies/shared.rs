@@ -28,6 +28,13 @@ const WORK_PER_PROCESS: u64 = 4_000;
 /// After this much work a default search takes no more samples. At two million steps a second, that is four of its ten seconds.
 const SAMPLING_WORK_MAX: u64 = 8_000_000;
 
+/// The same for a search that has completed its highest bound and tried its seeds. Only deeper schedules are left to sample.
+const SAMPLING_WORK_BEYOND_BOUND: u64 = SAMPLING_WORK_MAX / 4;
+
+/// The highest bound that a search completes. With a third delay, two delays of one task can differ from one even if nothing
+/// between them races, so the simulator's branches would be incomplete.
+pub(super) const BOUND_MAX: u32 = 2;
+
 /// One way to choose schedules.
 pub(super) trait Strategy {
     /// A schedule that has not run yet, or `None` to leave this turn to the next strategy.
@@ -147,8 +154,10 @@ impl Shared {
 
     /// Whether a default search has taken all its samples.
     pub(super) fn is_sampling_done(&self) -> bool {
-        self.samples() >= self.samples_wanted && self.has_tried_seeds()
-            || self.work >= SAMPLING_WORK_MAX / self.divisor()
+        let has_highest_bound = self.coverage.complete.is_some_and(|bound| bound.delays >= BOUND_MAX as usize);
+        let has_enough = self.samples() >= self.samples_wanted
+            || has_highest_bound && self.work >= SAMPLING_WORK_BEYOND_BOUND / self.divisor();
+        has_enough && self.has_tried_seeds() || self.work >= SAMPLING_WORK_MAX / self.divisor()
     }
 
     /// This search gets one part in so many of the usual samples and work.

@@ -69,6 +69,15 @@ fn a_longer_search_continues_a_shorter_one_and_another_seed_does_not() {
 }
 
 #[test]
+fn a_default_search_ends_sooner_once_its_highest_bound_is_complete() {
+    let search =
+        |is_deterministic| statement(Fake { is_deterministic, steps: 20_000, ..Fake::new(8) }, Budget::default());
+    let ((complete, shorter), (_, longer)) = (search(true), search(false));
+    assert!(complete.summary().ends_with("complete up to 2 delays"), "{complete:?}");
+    assert!(shorter.log.len() < longer.log.len() / 2, "{} and {}", shorter.log.len(), longer.log.len());
+}
+
+#[test]
 fn a_long_test_gets_its_baseline_from_a_sweep() {
     let (statement, fake) = statement(Fake { steps: 1_000_000, ..Fake::new(200) }, samples(2));
     assert_eq!(statement.summary(), "2 schedules; a delay at each call that races");

@@ -7,7 +7,11 @@
 //! shows that an earlier step races too, the simulator offers that step instead. The log of a long execution keeps a
 //! sample of the calls that repeat, so it still has every place.
 
-use super::{Model, lateness, log::Entry, table::Table};
+use super::{
+    Model, lateness,
+    log::Entry,
+    table::{self, Table},
+};
 use crate::wire::{Candidate, Deviation, Kind, REQUEST, Reply, Site, WITHIN_CALL, delay, mix};
 use std::{cell::LazyCell, collections::BTreeMap};
 
@@ -126,9 +130,9 @@ impl Model {
     }
 
     /// By place, weight, whether the delay comes after the operation, and the number of deviations before it.
-    fn visits(&self, salt: u64) -> BTreeMap<(u64, u32, bool, usize), Visits<'_>> {
+    fn visits(&self, salt: u64) -> Table<(u64, u32, bool, usize), Visits<'_>> {
         let entries = &self.log.entries[self.log.set_up..];
-        let (mut within_call, mut places) = (vec![0; self.processes.len()], BTreeMap::new());
+        let (mut within_call, mut places) = (vec![0; self.processes.len()], table::with_room());
         let (kind, mut expiries) = (|entry: &Entry| self.kind_of(entry), BTreeMap::new());
         for (entry, racing) in entries.iter().zip(self.racing(entries)) {
             let nth = &mut within_call[entry.process as usize];

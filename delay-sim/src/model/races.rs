@@ -68,69 +68,99 @@ struct Access {
     before: Option<u32>,
 }
 
+/// What is known about one address.
+#[derive(Default)]
+struct Word {
+    /// By use, the last access of each process.
+    users: [Vec<Access>; 3],
+    /// Its value, if its last access was a read.
+    read: Option<u64>,
+}
+
 #[derive(Default)]
 pub(super) struct Races {
-    /// By address and use, the last access of each process.
-    words: Table<usize, [Vec<Access>; 3]>,
+    /// The addresses at which an access has been kept.
+    words: Table<usize, Word>,
     earlier: Vec<Access>,
-    /// The value of each word whose last access was a read.
-    read: Table<usize, Option<u64>>,
+}
+
+/// An operation on a word.
+#[derive(Clone, Copy)]
+pub(crate) struct Touch {
+    pub(crate) address: usize,
+    pub(crate) usage: Use,
+    /// The value that an atomic read finds.
+    pub(crate) read: Option<u64>,
 }
 
 impl Races {
     pub(super) fn new() -> Self {
-        Self { words: table::with_room(), earlier: Vec::new(), read: table::with_room() }
+        Self { words: table::with_room(), earlier: Vec::new() }
     }
 
     /// All processes wait. No delay lasts longer than that, so what has happened races with nothing to come.
     pub(super) fn settle(&mut self) {
         // Clearing takes time in proportion to a table's capacity.
-        if self.words.capacity().max(self.read.capacity()) > CLEARED_WORDS_MAX {
+        if self.words.capacity() > CLEARED_WORDS_MAX {
             *self = Self::new();
         }
         self.words.clear();
         self.earlier.clear();
-        self.read.clear();
     }
 
-    /// A word is read with this value, or changed. std sets a `Once` in code without hooks, right after it has read it.
-    /// So if the value has changed unseen, the reads before count as writes.
-    pub(super) fn see(&mut self, address: usize, read: Option<u64>) {
-        let last =
-            if read.is_some() { Some(self.read.entry(address).or_default()) } else { self.read.get_mut(&address) };
-        let before = last.and_then(|last| std::mem::replace(last, read));
-        if before.zip(read).is_some_and(|(before, now)| before != now)
-            && let Some([reads, writes, _]) = self.words.get_mut(&address)
-        {
-            writes.append(reads);
+    /// Tells `found` the entries that race with this access, each once. Keeps the access if a delay at `entry` would put it off.
+    pub(super) fn access(
+        &mut self,
+        Touch { address, usage, read }: Touch,
+        moment: Moment,
+        past: &Past,
+        entry: Option<u32>,
+        found: impl FnMut(u32),
+    ) {
+        let word =
+            if entry.is_some() { Some(self.words.entry(address).or_default()) } else { self.words.get_mut(&address) };
+        let Some(word) = word else { return };
+        word.see(usage, read);
+        word.check(usage, moment.process, past, &self.earlier, found);
+        if let Some(entry) = entry {
+            word.keep(usage, moment, entry, &mut self.earlier);
         }
     }
+}
 
-    /// Tells `found` the entries that race with this access, each once.
-    pub(super) fn check(&mut self, address: usize, usage: Use, process: u32, past: &Past, mut found: impl FnMut(u32)) {
-        let Some(word) = self.words.get_mut(&address) else { return };
-        for (users, theirs) in word.iter_mut().zip(Use::ALL).filter(|(_, theirs)| theirs.conflicts_with(usage)) {
+impl Word {
+    /// std sets a `Once` in code without hooks, right after it has read it. So if the value has changed unseen, the reads
+    /// before count as writes.
+    fn see(&mut self, usage: Use, read: Option<u64>) {
+        if self.read.zip(read).is_some_and(|(before, now)| before != now) {
+            let [reads, writes, _] = &mut self.users;
+            writes.append(reads);
+        }
+        self.read = read.or(self.read.filter(|_| usage == Use::Read));
+    }
+
+    fn check(&mut self, usage: Use, process: u32, past: &Past, earlier: &[Access], mut found: impl FnMut(u32)) {
+        for (users, theirs) in self.users.iter_mut().zip(Use::ALL).filter(|(_, theirs)| theirs.conflicts_with(usage)) {
             let is_crowded = users.len() > USERS_MAX;
             users.retain_mut(|last| {
                 while last.moment.process != process && (is_crowded || !past.holds(last.moment)) {
                     found(last.entry);
                     // Of a process's changes to a count the last will do. Delaying it shows the one before.
                     let Some(before) = last.before.filter(|_| theirs != Use::Count) else { return false };
-                    *last = self.earlier[before as usize];
+                    *last = earlier[before as usize];
                 }
                 true
             });
         }
     }
 
-    /// Keeps an access that a delay at `entry` would put off.
-    pub(super) fn keep(&mut self, address: usize, usage: Use, moment: Moment, entry: u32) {
-        let users = &mut self.words.entry(address).or_default()[usage as usize];
+    fn keep(&mut self, usage: Use, moment: Moment, entry: u32, earlier: &mut Vec<Access>) {
+        let users = &mut self.users[usage as usize];
         match users.iter_mut().rev().take(USERS_MAX).find(|last| last.moment.process == moment.process) {
             Some(last) if last.entry == entry => last.moment = moment,
             Some(last) => {
-                let before = Some(self.earlier.len() as u32);
-                self.earlier.push(std::mem::replace(last, Access { moment, entry, before }));
+                let before = Some(earlier.len() as u32);
+                earlier.push(std::mem::replace(last, Access { moment, entry, before }));
             }
             None => users.push(Access { moment, entry, before: None }),
         }
@@ -161,8 +191,8 @@ mod tests {
             match step {
                 Step::Wake(other) => pasts[other as usize].follow(moment, past),
                 Step::Access { address, usage } => {
-                    races.check(address, usage, process, &past, |entry| assert!(found.insert(entry as usize)));
-                    races.keep(address, usage, moment, index as u32);
+                    let (touch, entry) = (Touch { address, usage, read: None }, Some(index as u32));
+                    races.access(touch, moment, &past, entry, |entry| assert!(found.insert(entry as usize)));
                 }
             }
         }
@@ -229,13 +259,12 @@ mod tests {
     fn a_read_counts_as_a_write_if_the_value_changes_unseen() {
         for (second_value, has_all_waited, is_race) in [(0, false, false), (1, false, true), (1, true, false)] {
             let (mut races, mut found) = (Races::default(), false);
-            races.see(8, Some(0));
-            races.keep(8, Use::Read, Moment { step: 1, process: 1 }, 0);
+            let read = |value| Touch { address: 8, usage: Use::Read, read: Some(value) };
+            races.access(read(0), Moment { step: 1, process: 1 }, &Past::default(), Some(0), |_| {});
             if has_all_waited {
                 races.settle();
             }
-            races.see(8, Some(second_value));
-            races.check(8, Use::Read, 2, &Past::default(), |_| found = true);
+            races.access(read(second_value), Moment { step: 2, process: 2 }, &Past::default(), None, |_| found = true);
             assert_eq!(found, is_race);
         }
     }

@@ -3,7 +3,7 @@
 use super::{
     Model,
     queue::Turn,
-    races::{Moment, Use},
+    races::{Moment, Touch, Use},
 };
 
 impl Model {
@@ -34,24 +34,21 @@ impl Model {
         self.enqueue(process, if is_hurried { Turn::First } else { Turn::Ranked });
     }
 
-    /// The word at `address` is about to be read with this value, or changed.
-    pub(crate) fn see(&mut self, address: usize, read: Option<u64>) {
-        self.races.see(address, read);
-    }
-
     /// The running process uses the word at `address`. If that is no step, it counts for the step before it.
     pub(crate) fn touch(&mut self, address: usize, usage: Use) {
+        self.touch_word(Touch { address, usage, read: None });
+    }
+
+    /// The same for an atomic operation, whose value is known.
+    pub(crate) fn touch_word(&mut self, touch @ Touch { address, usage, .. }: Touch) {
         if address == crate::wire::FILES {
             self.may_race_with_child();
         }
         self.sweep.touch(address, usage, self.steps);
         let (moment, log) = (self.moment(self.current), &mut self.log);
-        self.races.check(address, usage, moment.process, &self.processes[self.current].past, |entry| {
+        self.races.access(touch, moment, &self.processes[self.current].past, log.last_step, |entry| {
             log.entries[entry as usize].meet_rival(moment.step);
         });
-        if let Some(entry) = log.last_step {
-            self.races.keep(address, usage, moment, entry);
-        }
         if let Some(at) = self.watchers.iter().position(|(_, word, its)| *word == address && its.conflicts_with(usage))
         {
             let (watcher, ..) = self.watchers.remove(at);

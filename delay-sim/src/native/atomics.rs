@@ -8,7 +8,7 @@ use super::{
     turns::Sim,
 };
 use crate::{
-    model::races::Use,
+    model::races::{Touch, Use},
     wire::{Code, Kind},
 };
 
@@ -61,8 +61,7 @@ pub(super) fn on_atomic<T: Into<u128>>(
     if !call.is_logging {
         // Others may have changed the word meanwhile.
         let usage = usage(is_refcount);
-        sim.model.see(address, (usage == Use::Read).then(|| peek() as u64));
-        sim.model.touch(address, usage);
+        sim.model.touch_word(Touch { address, usage, read: (usage == Use::Read).then(|| peek() as u64) });
         if !sim.outside.links.is_empty()
             && call.site.caller != 0
             && usage != Use::Count

@@ -12,6 +12,9 @@ const FRAMES_MAX: usize = 256;
 /// The kinds of code that neither end a walk nor change more than its callee, one bit for each.
 const PASSED_OVER: u32 = 1 << Code::Glue as u32 | 1 << Code::Cleanup as u32 | 1 << Code::Primitive as u32;
 
+/// The same once the caller is known, when the walk only looks for the user's code.
+const PASSED_OVER_BEYOND_CALLER: u32 = PASSED_OVER | 1 << Code::Crate as u32 | 1 << Code::Drop as u32;
+
 /// The main thread, and the start and size of its stack.
 static MAIN_STACK: OnceLock<(libc::pthread_t, usize, usize)> = OnceLock::new();
 
@@ -188,19 +191,20 @@ pub(super) fn own_caller_of_runtime() -> Option<(u32, u64)> {
     Some((*own.peek()?, own.fold(0, |hash, address| mix(hash, address.into()))))
 }
 
-/// Takes `frames` up to the next one that needs a decision, and returns that with its index. Sets `primitive` to each primitive on the way.
+/// Takes `frames` up to the next one that is not `passed_over`, and returns that with its index. Sets `primitive` to each primitive on the way.
 ///
 /// This loop is the larger part of a step. Glue and primitives come in an order that the processor cannot predict, so one branch
 /// serves both. As a function of its own, the loop keeps its state in registers.
 #[inline(never)]
 fn pass_over(
     frames: &mut (impl Iterator<Item = (usize, (u32, Code))> + Clone),
+    passed_over: u32,
     primitive: &mut u32,
 ) -> Option<(usize, (u32, Code))> {
     let (mut rest, mut last) = (frames.clone(), *primitive);
     let found = rest.find(|(_, (offset, code))| {
         last = select_unpredictable(*code == Code::Primitive, *offset, last);
-        1 << *code as u32 & PASSED_OVER == 0
+        1 << *code as u32 & passed_over == 0
     });
     (*frames, *primitive) = (rest, last);
     found
@@ -210,9 +214,10 @@ fn pass_over(
 pub(super) fn walk() -> Call {
     let (mut site, mut purpose, mut dropping, mut is_logging) = (Site::default(), None, None, false);
     let (mut frames, mut ignored) = (callers().enumerate(), 0);
-    while let Some((depth, (offset, code))) =
-        pass_over(&mut frames, if site.caller == 0 { &mut site.callee } else { &mut ignored })
-    {
+    while let Some((depth, (offset, code))) = match site.caller {
+        0 => pass_over(&mut frames, PASSED_OVER, &mut site.callee),
+        _ => pass_over(&mut frames, PASSED_OVER_BEYOND_CALLER, &mut ignored),
+    } {
         let caller = if site.caller == 0 { offset } else { site.caller };
         match code {
             Code::Runtime => break,

@@ -89,6 +89,13 @@ impl Sim {
         }
     }
 
+    /// The program asks for random bytes. Returns whether the kernel is to provide those, instead of the seed.
+    fn draws_fresh_bytes(&mut self) -> bool {
+        let is_fresh = self.fresh_epochs.is_some();
+        self.model.learn(if is_fresh { Fact::DrawsFresh } else { Fact::Draws }, "");
+        is_fresh
+    }
+
     fn read_clock(&mut self, clock: i32) -> timespec {
         let call = super::frames::walk();
         self.before(call, Kind::Read, 0);
@@ -157,10 +164,7 @@ wrap! {
     }
 
     fn getrandom(sim, buffer: *mut c_void, length: usize, flags: u32) -> isize {
-        if flags & libc::GRND_INSECURE == 0 {
-            if sim.fresh_epochs.is_some() { return getrandom::real(buffer, length, flags); }
-            sim.model.learn(Fact::Draws, "");
-        }
+        if flags & libc::GRND_INSECURE == 0 && sim.draws_fresh_bytes() { return getrandom::real(buffer, length, flags); }
         fill(sim, buffer, length)
     }
 
@@ -171,8 +175,7 @@ wrap! {
     }
 
     fn getentropy(sim, buffer: *mut c_void, length: usize) -> i32 {
-        if sim.fresh_epochs.is_some() { return getentropy::real(buffer, length); }
-        sim.model.learn(Fact::Draws, "");
+        if sim.draws_fresh_bytes() { return getentropy::real(buffer, length); }
         fill(sim, buffer, length);
         0
     }

@@ -39,6 +39,9 @@ const SELF_CONTAINED_MINOR: u32 = 39;
 /// Names the user's own wrapper of rustc, if there is one.
 pub(crate) const WRAPPER_ENV: &str = "CARGO_DELAY_RUSTC_WRAPPER";
 
+/// Makes calls between codegen units direct, which unoptimised code has many of. LLVM needs this pass before those for functions.
+const DIRECT_CALLS: [&str; 2] = ["-Cpasses=forceattrs", "-Cllvm-args=-force-remove-attribute=nonlazybind"];
+
 /// What each crate under test is compiled with. Cargo also asks through this wrapper which `cfg`s hold.
 pub(super) fn flags(directory: &Path) -> Vec<String> {
     let fixed = [
@@ -49,7 +52,7 @@ pub(super) fn flags(directory: &Path) -> Vec<String> {
         // A test without any atomic operation needs the simulator too.
         "-Clink-arg=-Wl,--no-as-needed",
     ];
-    let fixed = READABLE.into_iter().chain(HOOKED).chain(fixed);
+    let fixed = READABLE.into_iter().chain(DIRECT_CALLS).chain(HOOKED).chain(fixed);
     fixed.map(str::to_owned).chain([format!("-Clink-arg={}", directory.join(LIBRARY).display())]).collect()
 }
 

@@ -134,9 +134,11 @@ impl<'a> Server<'a> {
     fn ask(&mut self, request: &str) -> io::Result<Execution> {
         // If it has ended, the missing answer says more.
         let _ = self.requests.write_all(request.as_bytes());
-        let mut execution = Execution::default();
-        for line in self.replies.by_ref().split(b'\n') {
-            match Reply::parse(&String::from_utf8_lossy(&line?)) {
+        let (mut execution, mut bytes) = (Execution::default(), Vec::new());
+        while self.replies.read_until(b'\n', &mut bytes)? > 0 {
+            // The check alone is much quicker than the lossy conversion.
+            let line = str::from_utf8(&bytes).map_or_else(|_| String::from_utf8_lossy(&bytes), Into::into);
+            match Reply::parse(line.trim_end_matches('\n')) {
                 Some(Reply::Candidate(candidate)) => execution.candidates.push(candidate),
                 Some(Reply::Swept(swept)) => execution.swept.push(swept),
                 Some(Reply::Taken(taken)) => execution.taken.push(taken),
@@ -147,6 +149,7 @@ impl<'a> Server<'a> {
                 Some(Reply::Exit(status)) => return Ok(Execution { status, ..execution }),
                 None => {}
             }
+            bytes.clear();
         }
         let cause = self.runner.as_ref().map_or_else(String::new, |runner| {
             format!(". Does cargo's runner `{runner}` pass on the environment, standard input and standard output?")

@@ -41,7 +41,8 @@ impl Session<'_> {
             return Ok(ended);
         }
         let explored = phases::explore(&mut self.driver, &mut survey);
-        if let Some(divergence) = &self.driver.divergence {
+        // Executions that get fresh random bytes, such as the nonce of a login, are meant to differ.
+        if let Some(divergence) = self.driver.divergence.as_ref().filter(|_| !survey.first.has(Fact::DrawsFresh)) {
             self.emitter.send(Event::Warning { text: self.describe(divergence)? });
         }
         match explored {
