@@ -102,7 +102,9 @@ fn search<R: Runner>(
     let (mut unknown, mut is_overtime) = (BTreeSet::new(), false);
     let found = loop {
         let (requested, began) = (sampler.next_schedule(), elapsed(driver));
-        let time_left = if is_overtime { driver.baseline_time_left() } else { driver.time_left() };
+        // The first schedule shows what the baseline is, so that schedule may need the overtime too.
+        let needs_overtime = is_overtime || overtime == Overtime::ForBaseline && sampler.coverage().schedules == 1;
+        let time_left = if needs_overtime { driver.baseline_time_left() } else { driver.time_left() };
         let limits = Limits { is_proving: sampler.needs_branches(), ..driver.budget.limits(time_left) };
         let execution = match &driver.default {
             Some((default, execution)) if *default == requested => Rc::clone(execution),
@@ -136,6 +138,7 @@ fn search<R: Runner>(
         let may_overrun = || {
             overtime == Overtime::ForBaseline
                 && !sampler.coverage().has_baseline()
+                && !sampler.coverage().lacks_default
                 && driver.baseline_time_left() > took
         };
         if stops(&sampler, elapsed(driver)) || is_overtime && !may_overrun() || driver.runner.is_interrupted() {

@@ -109,6 +109,9 @@ fn baseline_places(coverage: &Coverage) -> u64 {
 /// How far the baseline has got, unless it is complete.
 fn missing_baseline(coverage: &Coverage) -> Option<String> {
     let schedules = count(coverage.schedules, "schedule");
+    if coverage.lacks_default {
+        return Some("the first schedule has run out of time".to_owned());
+    }
     if coverage.lacks_baseline_faults {
         return Some(format!("some calls on files have had no fault in {schedules}"));
     }

@@ -62,8 +62,11 @@ pub(crate) struct Coverage {
     pub(crate) places: BTreeSet<u64>,
     /// The places that have had a deviation.
     pub(crate) tried: BTreeSet<u64>,
-    /// The baseline is one deviation at each of these: the places of the default schedule, except those inside one call.
+    /// The baseline is one deviation at each of these: the places of the default schedule, except those inside one call, and
+    /// the user's lines whose races a sweep has revealed.
     pub(crate) baseline: Vec<Candidate>,
+    /// The default schedule has not run to its end, so its places are unknown.
+    pub(crate) lacks_default: bool,
     pub(crate) complete: Option<CompleteBound>,
     /// How many schedules with a single crash, or a single I/O error, have run. Others may be left, also of the baseline.
     pub(crate) faults: BTreeMap<Fault, u64>,
@@ -79,7 +82,7 @@ impl Coverage {
 
     pub(crate) fn has_baseline(&self) -> bool {
         let has_places = self.complete.is_some_and(|bound| bound.delays >= 1) || self.untried().next().is_none();
-        has_places && !self.lacks_baseline_faults
+        has_places && !self.lacks_baseline_faults && !self.lacks_default
     }
 }
 
@@ -179,6 +182,10 @@ impl Shared {
         if execution.has(Fact::Draws) && !self.is_side_search() {
             self.seeds_wanted = SEEDS_WITH_RANDOM_NUMBERS;
         }
+        if !schedule.sweep.is_empty() {
+            let Coverage { places, baseline, .. } = &mut self.coverage;
+            return baseline.extend(execution.candidates.iter().filter(|it| places.insert(it.place)).cloned());
+        }
         for candidate in &execution.candidates {
             let Candidate { place, weight, steps, after, deviation, is_choice: _ } = candidate;
             let delays = *after as u32 + 1;
@@ -194,6 +201,7 @@ impl Shared {
             }
         }
         if self.coverage.schedules == 1 {
+            self.coverage.lacks_default = execution.has(Fact::TimedOut);
             // Time may run out with a real server. So its requests come first, and those of the set-up no sooner than others.
             let (seed, mut indices) = (self.seed, 0..);
             let rank =

@@ -113,7 +113,10 @@ impl Strategy for Stratified {
                 place.pass += place.stride;
             }
         }
-        let (base, random) = (Rc::new(execution.resolved(schedule)), shared.random(1));
+        if !schedule.sweep.is_empty() {
+            return;
+        }
+        let (base, random) = (Rc::new(schedule.clone()), shared.random(1));
         for candidate in execution.candidates.iter().filter(|candidate| (candidate.after as u32) < shared.max_delays) {
             let places = self.strata.entry(candidate.after as u32 + 1).or_default();
             let index = places.len() as u64;

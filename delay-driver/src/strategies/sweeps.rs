@@ -1,6 +1,7 @@
 //! Completes the baseline of a long test, which cannot afford a schedule for each place.
 //!
-//! A *sweep* is one schedule that deviates once at every place that has had no deviation yet.
+//! A *sweep* is one schedule that deviates once at every place that has had no deviation yet. Its delays can reveal
+//! further races, such as those with a task that the test otherwise aborts before it runs. The next sweep includes those places.
 
 use super::shared::{Shared, Strategy};
 use crate::execution::Execution;

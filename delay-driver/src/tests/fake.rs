@@ -30,6 +30,8 @@ pub(super) struct Fake {
     /// Whether a schedule fails, given how many executions came before.
     pub(super) fails: fn(&Schedule, usize) -> bool,
     pub(super) is_deterministic: bool,
+    /// How many further places race only in a sweep.
+    pub(super) hidden_places: u32,
     /// Every schedule that has run, with a sweep replaced by its deviations.
     pub(super) log: Vec<Schedule>,
 }
@@ -38,7 +40,16 @@ impl Fake {
     /// A correct test with threads that race at this many `places`.
     pub(super) fn new(places: u32) -> Self {
         let (facts, cost) = (vec![Fact::HasOrders], Duration::ZERO);
-        Self { places, steps: places, cost, facts, fails: |_, _| false, is_deterministic: true, log: Vec::new() }
+        Self {
+            places,
+            steps: places,
+            cost,
+            facts,
+            fails: |_, _| false,
+            is_deterministic: true,
+            hidden_places: 0,
+            log: Vec::new(),
+        }
     }
 
     /// A correct `#[tokio::test]` with tasks and timers, which race only on several threads.
@@ -75,6 +86,7 @@ impl Runner for Fake {
         // Further deviations come after the last one, and only one task is late.
         let start = places_of(&schedule).last().map_or(0, |last| last + 1);
         let offers = (start..self.places).filter(|_| swept.is_empty() && (after == 0 || !has_lateness));
+        let revealed = (self.places..self.places + self.hidden_places).filter(|_| !swept.is_empty());
         let candidate = |place: u32| {
             let deviation = deviation(place, alternative);
             Candidate { place: place.into(), weight: 8, steps: 1, after, is_choice: false, deviation }
@@ -85,13 +97,14 @@ impl Runner for Fake {
         let is_converted = facts.contains(&Fact::MayConvert) && !schedule.settings.has(Switch::AsWritten);
         facts.extend(is_converted.then_some(Fact::IsConverted));
         facts.extend((has_lateness && after > 0).then_some(Fact::IsLate));
+        facts.extend((self.cost > Duration::from_millis(limits.milliseconds.into())).then_some(Fact::TimedOut));
         let branches = limits.is_proving.then(|| (Fact::Branches, offers.clone().map(branch).collect()));
         let digest = if self.is_deterministic { 0 } else { self.log.len() as u64 };
         let execution = Execution {
             status: if (self.fails)(&schedule, self.log.len()) { FAILED } else { 0 },
             facts: facts.into_iter().map(|fact| (fact, String::new())).chain(branches).collect(),
             totals: Totals { steps: self.steps, nanoseconds: 0, digest },
-            candidates: offers.map(candidate).collect(),
+            candidates: offers.chain(revealed).map(candidate).collect(),
             taken: schedule.deviations.iter().map(taken).collect(),
             swept,
             ..Execution::default()

@@ -3,7 +3,7 @@
 use super::fake::{Fake, places_of, statement};
 use crate::budget::Budget;
 use delay_formats::numbers::count;
-use delay_sim::wire::{Explorer, Schedule, Settings, Switch};
+use delay_sim::wire::{Explorer, Fact, Schedule, Settings, Switch};
 use std::{
     collections::{BTreeSet, HashSet},
     time::Duration,
@@ -82,6 +82,27 @@ fn a_long_test_gets_its_baseline_from_a_sweep() {
     let (statement, fake) = statement(Fake { steps: 1_000_000, ..Fake::new(200) }, samples(2));
     assert_eq!(statement.summary(), "2 schedules; a delay at each call that races");
     assert_eq!(fake.delayed_places(|_| true).len(), 200);
+}
+
+#[test]
+fn the_places_that_a_sweep_reveals_belong_to_the_baseline() {
+    let long = || Fake { steps: 1_000_000, hidden_places: 3, ..Fake::new(200) };
+    let summary = statement(long(), samples(2)).0.summary();
+    assert_eq!(summary, "inconclusive: 200 of 203 places tried in 2 schedules (see --samples)");
+    let (statement, fake) = statement(long(), samples(3));
+    assert!(statement.doubts.is_empty() && fake.delayed_places(|_| true).len() == 203, "{statement:?}");
+}
+
+#[test]
+fn a_search_whose_first_schedule_runs_out_of_time_has_no_baseline() {
+    let slow = || Fake { cost: Duration::from_secs(6), facts: vec![Fact::HasTasks, Fact::UsesTime], ..Fake::new(0) };
+    let (limited, _) = statement(slow(), Budget { time: Some(Duration::from_secs(10)), ..Budget::default() });
+    assert_eq!(
+        limited.summary(),
+        "inconclusive: with a slow task, the first schedule has run out of time (see --budget)"
+    );
+    let (extended, _) = statement(slow(), Budget::default());
+    assert!(extended.doubts.is_empty() && !extended.summary().contains("no verdict"), "{extended:?}");
 }
 
 #[test]

@@ -107,7 +107,9 @@ impl Model {
     /// For each of the `entries`, the races that are news.
     fn racing(&self, entries: &[Entry]) -> Vec<Racing> {
         // For each process, the call and the line in which a later step races.
-        let (mut ahead, since) = (vec![(None, None); self.processes.len()], self.last_deviation());
+        let mut ahead = vec![(None, None); self.processes.len()];
+        // No execution has had only some of a sweep's deviations, so all its races are news.
+        let since = if self.schedule.sweep.is_empty() { self.last_deviation() } else { 0 };
         let mut is_last = true;
         let look = |entry: &Entry| {
             // Its rival may be a timer, or what a process that is still ready at the end would have done.
@@ -182,9 +184,7 @@ impl Model {
     pub(super) fn candidates(&self) -> Vec<Reply> {
         let mut replies = Vec::new();
         let salt = self.taken.iter().fold(self.schedule.seed, |salt, taken| mix(salt, taken.step.into()));
-        // A sweep has too many deviations to be extended.
-        let visits = self.schedule.sweep.is_empty().then(|| self.visits(salt));
-        let mut visits = Vec::from_iter(visits.unwrap_or_default());
+        let mut visits = Vec::from_iter(self.visits(salt));
         visits.sort_by_key(|((_, _, is_after, _), visits)| (visits.first.step, *is_after));
         let last_uses = LazyCell::new(|| self.last_uses());
         for ((place, weight, is_after, after), visits) in visits {
@@ -193,6 +193,13 @@ impl Model {
             let mut offer = |place, weight, steps, deviation| {
                 replies.push(Reply::Candidate(Candidate { place, weight, steps, after, is_choice, deviation }));
             };
+            // A sweep has too many deviations to be extended. It only names the user's lines that race, for the next sweep.
+            if !self.schedule.sweep.is_empty() {
+                if weight == OWN && !is_choice {
+                    offer(place, weight, steps, self.deviation(entry, delay::LONG));
+                }
+                continue;
+            }
             if after == 0 && self.schedule.settings.has_lateness() {
                 // Other searches have tried the schedules in which nobody is late.
                 if entry.is_expiry() {
