@@ -9,6 +9,7 @@ pub(crate) use delay_core::live::{
     context::is_controlled,
     handle::{misplaced, within, within_if},
     monitors::LISTENERS,
+    point::allow_long_poll,
 };
 use delay_core::{
     ids::Object,

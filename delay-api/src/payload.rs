@@ -103,6 +103,11 @@ impl<T> Payload<T> {
         self.copy.is_some()
     }
 
+    /// Whether values are shown, and not only their type.
+    pub(crate) const fn shows(&self) -> bool {
+        self.show.is_some()
+    }
+
     /// How values are told apart, if they are not opaque.
     pub(crate) const fn print(&self) -> Option<fn(&T) -> Fingerprint> {
         self.print

@@ -62,8 +62,8 @@ pub const RUN_ON_STEPS: u32 = 8_192;
 pub const CACHED_PARTS_MAX: usize = 128;
 /// Most tasks of a program that is learnt. With more, nearly every step is new, and keeping it for undo costs more than it saves.
 pub const LEARNT_TASKS_MAX: usize = 512;
-/// Most configurations of one part of an object whose linearizability is checked: 8 pending calls have at most 109,601.
-/// Past it the monitor refuses the history and says so.
+/// Most configurations of one part of an object whose linearizability is checked: from one state, 8 pending calls have at most 109,601.
+/// Past it the monitor cannot decide, and the test is inconclusive.
 pub const CONFIGURATIONS_MAX: usize = 1 << 17;
 /// Most bytes of a stored value's encoding. Past it the write panics and says so; a length beyond it in a file is damage.
 pub const STORED_BYTES_MAX: usize = 1 << 30;

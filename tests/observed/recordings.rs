@@ -216,6 +216,39 @@ fn a_history_of_clients_is_checked_for_linearizability() {
         stale.violations[0].what,
         "not linearizable: Get(1) of bob returned Value(None); allowed: Value(Some(10))"
     );
+    assert!(stale.to_string().contains("\n  x  bob      [-]    Get(1) -> Value(None)\n"), "{stale}");
+}
+
+/// Reaches its limit at the first event.
+#[derive(Hash)]
+struct Overwhelmed;
+
+impl Monitor for Overwhelmed {
+    type Event = Said;
+
+    fn on(&mut self, _: &Said) -> Result<(), String> {
+        Err("too much".to_owned())
+    }
+
+    fn is_inconclusive(&self) -> bool {
+        true
+    }
+}
+
+#[test]
+fn a_monitor_past_its_limit_neither_holds_nor_is_violated_nor_panics() {
+    let _turn = turn();
+    let files = Files::new();
+    let path = files.path("alpha.jsonl");
+    let recording = record::start(&path, "alpha", vocabulary()).expect("it can be written");
+    let watch = monitor::Watch::new(monitor::OnViolation::Panic).install(|| monitor::register(Overwhelmed));
+    announce(Said::Asked(1));
+    assert_eq!(watch.finish()[0].what, "too much");
+    recording.finish().expect("it was written");
+    let observer = Observer::new(vocabulary(), || monitor::register(Overwhelmed));
+    let checked = record::check([&path], observer, Extent::Whole).expect("it can be read");
+    assert_eq!((checked.verdict(), checked.findings().len(), checked.undecided.len()), (Verdict::Unheard, 0, 1));
+    assert!(checked.sentences().contains("inconclusive: monitor Overwhelmed cannot decide at "), "{checked}");
 }
 
 #[test]

@@ -14,14 +14,22 @@
 //! "Faster linearizability checking via P-compositionality" (2015). Differs from all three: they search a finished history,
 //! this goes along with one.
 
+mod history;
+mod order;
 mod part;
 mod specs;
+mod timeline;
 
 use super::monitor::{Monitor, announce, somebody_listens};
-use part::Part;
+use history::{End, History};
+use part::{Part, Refusal};
 use serde::{Deserialize, Serialize};
 pub use specs::{KeyValue, KeyValueOp, Register, RegisterOp, Returned};
-use std::{collections::BTreeMap, fmt, hash::Hash};
+use std::{
+    collections::BTreeMap,
+    fmt,
+    hash::{Hash, Hasher},
+};
 
 /// What an object does when it is called by one client at a time. The value is its state.
 ///
@@ -141,6 +149,29 @@ pub fn abandon<S: Sequential>(client: impl fmt::Display) {
 ///
 /// A call that never returns may or may not have taken effect, at any time after it was invoked.
 ///
+/// # The report
+///
+/// The report of a violation draws the last 12 calls on the same [part](Sequential::part) of the object. The numbers are a
+/// longest legal order: a sequence that keeps the order in time, and in which as many calls as possible return what they
+/// did return. An `x` marks each other call that returned. A history of more than 1,024 calls has no timeline.
+///
+/// ```text
+/// the calls on a timeline, numbered in the longest legal order (1 of the 2 that returned):
+///   1  ada  [-]          Write(1) -> Done
+///      eve      [----->  Write(2), pending
+///   x  bob        [-]    Read -> Value(0)
+/// after 1, Read of bob would return Value(1), not Value(0)
+/// ```
+///
+/// # The limit
+///
+/// At each return, the monitor considers at most 131,072 outcomes of the concurrent calls on one part. An outcome is a state
+/// of the object with the results of those calls. Nine calls exceed the limit if each order gives other results, as with a
+/// counter, and fewer calls may if earlier ones have left several states possible. Reads and writes of a register have far
+/// fewer outcomes. Past the limit the monitor is [inconclusive](Monitor::is_inconclusive), and the test is `OPEN`.
+///
+/// # Example
+///
 /// ```
 /// use delay_api::{
 ///     linearizability::{Linearizable, Register},
@@ -150,18 +181,33 @@ pub fn abandon<S: Sequential>(client: impl fmt::Display) {
 ///     monitor::register(Linearizable::new(Register::new(0)));
 /// }
 /// ```
-#[derive(Clone, Hash)]
+#[derive(Clone)]
 pub struct Linearizable<S: Sequential> {
     initial: S,
     /// Pending calls: the part each is about.
     calling: BTreeMap<String, u64>,
     /// Parts that differ from a fresh one.
     parts: BTreeMap<u64, Part<S>>,
+    /// Why the monitor has stopped checking, if it is past its limit.
+    undecided: Option<String>,
+    /// Only for the report.
+    history: History<S>,
+}
+
+impl<S: Sequential> Hash for Linearizable<S> {
+    fn hash<H: Hasher>(&self, hasher: &mut H) {
+        // The history decides nothing, and would keep states from merging.
+        let Self { initial, calling, parts, undecided, history: _ } = self;
+        (initial, calling, parts).hash(hasher);
+        if let Some(why) = undecided {
+            why.hash(hasher);
+        }
+    }
 }
 
 impl<S: Sequential> fmt::Debug for Linearizable<S> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { initial: _, calling, parts: _ } = self;
+        let Self { initial: _, calling, parts: _, undecided: _, history: _ } = self;
         f.debug_struct("Linearizable").field("calling", calling).finish_non_exhaustive()
     }
 }
@@ -169,7 +215,7 @@ impl<S: Sequential> fmt::Debug for Linearizable<S> {
 impl<S: Sequential> Linearizable<S> {
     /// For an object that begins in this state.
     pub fn new(initial: S) -> Self {
-        Self { initial, calling: BTreeMap::new(), parts: BTreeMap::new() }
+        Self { initial, calling: BTreeMap::new(), parts: BTreeMap::new(), undecided: None, history: History::new() }
     }
 
     fn invoked(&mut self, client: &str, op: &S::Op) -> Result<(), String> {
@@ -181,6 +227,7 @@ impl<S: Sequential> Linearizable<S> {
         let at = S::part(op);
         self.calling.insert(client.to_owned(), at);
         self.parts.entry(at).or_insert_with(|| Part::new(self.initial.clone())).invoke(client, op);
+        self.history.invoke(client, at, op);
         Ok(())
     }
 
@@ -195,6 +242,7 @@ impl<S: Sequential> Linearizable<S> {
             return Err(format!("{client} gave a call up without having called"));
         };
         part.abandon(client);
+        self.history.end(client, End::Abandoned);
         Ok(())
     }
 
@@ -202,7 +250,16 @@ impl<S: Sequential> Linearizable<S> {
         let Some((at, part)) = self.ended(client) else {
             return Err(format!("{client} returned {ret:?} without having called"));
         };
-        part.ret(client, ret)?;
+        let checked = part.ret(client, ret);
+        self.history.end(client, |time| End::Returned(time, ret.clone()));
+        match checked {
+            Ok(()) => {}
+            Err(Refusal::Illegal(why)) => {
+                self.history.refuse(at);
+                return Err(why);
+            }
+            Err(Refusal::Undecided(why)) => return Err(self.undecided.insert(why).clone()),
+        }
         if self.parts.get(&at).is_some_and(|part| part.is_fresh(&self.initial)) {
             self.parts.remove(&at);
         }
@@ -214,10 +271,22 @@ impl<S: Sequential> Monitor for Linearizable<S> {
     type Event = Event<S>;
 
     fn on(&mut self, event: &Event<S>) -> Result<(), String> {
+        if let Some(why) = &self.undecided {
+            return Err(why.clone());
+        }
         match event {
             Event::Invoke { client, op } => self.invoked(client, op),
             Event::Return { client, ret } => self.returned(client, ret),
             Event::Abandon { client } => self.abandoned(client),
         }
+    }
+
+    fn is_inconclusive(&self) -> bool {
+        self.undecided.is_some()
+    }
+
+    fn explanation(&self) -> Option<String> {
+        let calls = self.history.refused_calls()?;
+        Some(timeline::draw(&calls, &order::longest(&self.initial, &calls)))
     }
 }

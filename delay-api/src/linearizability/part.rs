@@ -5,8 +5,20 @@
 //! may take effect whenever it likes and tells nobody. So a call that was given up costs one configuration, and not twice as many.
 
 use super::Sequential;
-use delay_formats::limits;
+use crate::backend;
+use delay_formats::{limits, numbers::grouped};
 use std::collections::{BTreeMap, BTreeSet};
+
+/// With more configurations than these, an unoptimised build may take seconds for one return.
+const QUICK_CONFIGURATIONS_MAX: usize = 1 << 12;
+
+/// Why a return was not accepted, in words.
+pub(super) enum Refusal {
+    /// No order of the calls explains the return.
+    Illegal(String),
+    /// There are too many orders to tell.
+    Undecided(String),
+}
 
 /// One way in which the calls so far may have taken effect.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -96,7 +108,7 @@ impl<S: Sequential> Part<S> {
     }
 
     /// Keeps the configurations in which this call returned just that.
-    pub(super) fn ret(&mut self, client: &str, ret: &S::Ret) -> Result<(), String> {
+    pub(super) fn ret(&mut self, client: &str, ret: &S::Ret) -> Result<(), Refusal> {
         let mut allowed = BTreeSet::new();
         let mut kept = Undominated::new();
         for mut configuration in self.with_effect_of(client)? {
@@ -110,7 +122,7 @@ impl<S: Sequential> Part<S> {
         }
         let op = self.pending.remove(client);
         if kept.count == 0 {
-            return Err(self.refusal(client, op.as_ref(), ret, &allowed));
+            return Err(Refusal::Illegal(self.refusal(client, op.as_ref(), ret, &allowed)));
         }
         self.keep(kept);
         Ok(())
@@ -134,7 +146,7 @@ impl<S: Sequential> Part<S> {
     }
 
     /// All configurations that can be reached by letting calls take effect up to that of `client`, but for dominated ones.
-    fn with_effect_of(&self, client: &str) -> Result<BTreeSet<Configuration<S>>, String> {
+    fn with_effect_of(&self, client: &str) -> Result<BTreeSet<Configuration<S>>, Refusal> {
         let mut done = BTreeSet::new();
         let mut seen = Undominated::new();
         let mut open = Vec::new();
@@ -170,12 +182,16 @@ impl<S: Sequential> Part<S> {
                     open.push(next);
                 }
             }
+            if seen.count > QUICK_CONFIGURATIONS_MAX {
+                backend::allow_long_poll();
+            }
             if seen.count > limits::CONFIGURATIONS_MAX {
-                return Err(format!(
-                    "too many calls are pending at once to tell ({} of them, more than {} configurations): use fewer clients, and announce `abandon` when one gives a call up",
+                return Err(Refusal::Undecided(format!(
+                    "too many calls are pending at once: {} pending and {} abandoned calls have more than {} possible outcomes; use fewer clients, divide the object with `Sequential::part`, or announce `abandon` for a call that timed out",
                     self.pending.len(),
-                    limits::CONFIGURATIONS_MAX
-                ));
+                    self.abandoned.len(),
+                    grouped(limits::CONFIGURATIONS_MAX as u64)
+                )));
             }
         }
         Ok(done)

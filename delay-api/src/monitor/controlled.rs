@@ -42,6 +42,14 @@ impl<M: Monitor> monitors::Monitor for Controlled<M> {
         let hot = if self.monitor.is_hot() { " (hot)" } else { "" };
         format!("{hot}: {}", self.monitor.state_text().unwrap_or_else(|| hashed::text(&self.monitor)))
     }
+
+    fn is_inconclusive(&self) -> bool {
+        self.monitor.is_inconclusive()
+    }
+
+    fn explanation(&self) -> Option<String> {
+        self.monitor.explanation()
+    }
 }
 
 /// The execution and the number in it; none if there is no room.

@@ -52,7 +52,7 @@ pub enum OnViolation {
     /// A `tracing` event at error level.
     Log,
     /// The task that announced the event panics. One that is hot for too long is logged, as there is no such task; one that is hot at
-    /// the end makes the end panic.
+    /// the end makes the end panic. One that [cannot decide](super::Monitor::is_inconclusive) is logged.
     Panic,
     /// This is called, on the thread that announced the event.
     Call(Arc<dyn Fn(&Objection) + Send + Sync>),
@@ -271,7 +271,11 @@ impl Watching {
                 let event = Some((format!("{event:?}"), site));
                 let objection = Objection { monitor: heard.registered.name.clone(), what, event };
                 keep(&mut self.objections, &objection);
-                todo.push((self.on_violation.clone(), objection));
+                let reaction = match &self.on_violation {
+                    OnViolation::Panic if heard.registered.listener.is_inconclusive() => OnViolation::Log,
+                    reaction => reaction.clone(),
+                };
+                todo.push((reaction, objection));
                 false
             });
             match (is_hot, heard.hot_since) {

@@ -18,6 +18,8 @@ pub(crate) trait Listener: Send {
     /// Hears an event of its own type.
     fn on(&mut self, event: &dyn Any) -> Result<(), String>;
     fn is_hot(&self) -> bool;
+    fn is_inconclusive(&self) -> bool;
+    fn explanation(&self) -> Option<String>;
 }
 
 impl<M: Monitor> Listener for M {
@@ -27,6 +29,14 @@ impl<M: Monitor> Listener for M {
 
     fn is_hot(&self) -> bool {
         Monitor::is_hot(self)
+    }
+
+    fn is_inconclusive(&self) -> bool {
+        Monitor::is_inconclusive(self)
+    }
+
+    fn explanation(&self) -> Option<String> {
+        Monitor::explanation(self)
     }
 }
 
@@ -63,34 +73,32 @@ impl Ears {
 
 /// A monitor outside a controlled execution.
 pub(crate) struct Registered {
-    /// None once it has objected.
-    pub(crate) listener: Option<Box<dyn Listener>>,
+    pub(crate) listener: Box<dyn Listener>,
+    has_objected: bool,
     pub(crate) name: String,
     pub(crate) ears: Ears,
 }
 
 impl Registered {
     pub(crate) fn new<M: Monitor>(monitor: M) -> Self {
-        Self { name: short_type_name::<M>(), listener: Some(Box::new(monitor)), ears: Ears::of::<M>() }
+        Self { name: short_type_name::<M>(), listener: Box::new(monitor), has_objected: false, ears: Ears::of::<M>() }
     }
 
     /// Tells it an event, if it listens to its type; whether it is hot then. A panic is an objection with the panic's text, and who has
     /// objected listens no more.
     pub(crate) fn hear(&mut self, event: &dyn Told) -> Option<Result<bool, String>> {
         let event: &dyn Any = event;
-        let ear = self.ears.get(event.type_id())?;
-        let listener = self.listener.as_deref_mut()?;
+        let ear = self.ears.get(event.type_id()).filter(|_| !self.has_objected)?;
+        let listener = self.listener.as_mut();
         let said = panic::catch_unwind(AssertUnwindSafe(|| ear(listener, event).map(|()| listener.is_hot())));
         let said = said.unwrap_or_else(|payload| Err(text_of(payload.as_ref())));
-        if said.is_err() {
-            self.listener = None;
-        }
+        self.has_objected = said.is_err();
         Some(said)
     }
 
     /// Whether something is owed to it.
     pub(crate) fn is_hot(&self) -> bool {
-        self.listener.as_ref().is_some_and(|listener| listener.is_hot())
+        !self.has_objected && self.listener.is_hot()
     }
 }
 

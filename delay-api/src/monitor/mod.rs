@@ -82,6 +82,8 @@ pub(crate) fn collect<R>(specification: impl FnOnce() -> R) -> Monitors {
 /// Its whole state must take part in `Hash`: it is part of the program state, and what it leaves out makes a state
 /// cache unsound. A returned error, or a panic, is the violation.
 ///
+/// Under `cargo delay test` and nextest, the schedule in a report shows what [`on`](Self::on) prints, below the announcement.
+///
 /// ```
 /// # use delay_api::{monitor::{Monitor, register}};
 /// /// Every request is answered.
@@ -138,6 +140,22 @@ pub trait Monitor: Hash + Send + 'static {
     /// Its state as `cargo delay show` displays it, such as `Some(format!("{self:?}"))`. By default the diagram lists the values
     /// that the monitor hashes.
     fn state_text(&self) -> Option<String> {
+        None
+    }
+
+    /// Whether the error that [`on`](Self::on) has just returned is a limit of the monitor itself, and no violation.
+    ///
+    /// The search then ends, and the test is `OPEN` with that error as its cause. So is a check of recordings. A [`Watch`]
+    /// reports the error, but does not panic. A monitor that wraps another one should forward this method.
+    fn is_inconclusive(&self) -> bool {
+        false
+    }
+
+    /// Further lines for the report, after [`on`](Self::on) has returned an error.
+    ///
+    /// It is called for the reported execution only, so it may take long. Traces do not hold the text, so it may use fields
+    /// that take no part in `Hash`, such as a log of events.
+    fn explanation(&self) -> Option<String> {
         None
     }
 }

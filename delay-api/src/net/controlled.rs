@@ -1,6 +1,10 @@
 //! A network under test: its endpoints are mailboxes of the World.
 
-use super::{Address, Delivery, Envelope, Link, SendError, Unsent, unknown};
+use super::{
+    Address, Delivery, Envelope, Link, SendError, Unsent,
+    script::{Matched, Running},
+    unknown,
+};
 use crate::{
     backend,
     owned::Owned,
@@ -30,7 +34,7 @@ use std::{
 };
 
 /// How the engine sees an envelope: its message by the user's payload, and always its sender.
-struct Letter<M>(Payload<M>);
+pub(super) struct Letter<M>(Payload<M>);
 
 impl<M> Clone for Letter<M> {
     fn clone(&self) -> Self {
@@ -63,14 +67,17 @@ impl<M> View<Envelope<M>> for Letter<M> {
     }
 }
 
-type Mailbox<M> = Core<Envelope<M>, Letter<M>>;
+pub(super) type Mailbox<M> = Core<Envelope<M>, Letter<M>>;
 
 /// A link, with the budget it pays from and its number among the links of the execution.
 struct Known<M> {
-    link: Link<M>,
+    link: Arc<Link<M>>,
     budget: BudgetId,
     number: usize,
 }
+
+/// A link with its script.
+type Scripted<M> = (Arc<Link<M>>, Arc<Running<M>>);
 
 pub(super) struct Controlled<M> {
     execution: u64,
@@ -78,13 +85,15 @@ pub(super) struct Controlled<M> {
     letter: Letter<M>,
     /// What may happen to which messages.
     links: Vec<Known<M>>,
+    /// The links with scripts, in their order.
+    scripts: Vec<Scripted<M>>,
     /// The mailbox of each endpoint, by the key of its address.
     mailboxes: Owned<IdMap<usize, Arc<Mailbox<M>>>>,
 }
 
 impl<M> Controlled<M> {
     pub(super) fn new(delivery: Delivery, payload: Payload<M>, links: Vec<Link<M>>) -> Self {
-        let known = |link: Link<M>| {
+        let known = |link: Arc<Link<M>>| {
             let text = link.to_string();
             let known = context::with(|context| {
                 // A link without faults spares messages: it need not match any.
@@ -94,10 +103,21 @@ impl<M> Controlled<M> {
             let (budget, number) = known.unwrap_or_else(|| backend::misplaced());
             Known { link, budget, number }
         };
-        let links = links.into_iter().map(known).collect();
+        let (letter, mut budgeted, mut scripts) = (Letter(payload), Vec::new(), Vec::new());
+        for mut link in links {
+            let (script, link) = (link.script.take(), Arc::new(link));
+            // A link that only has a script leaves the budget of its other messages as it is.
+            if script.is_none() || link.faults.is_any() {
+                budgeted.push(known(Arc::clone(&link)));
+            }
+            if let Some(script) = script {
+                let running = script.start(format!("scripted {link}"), letter);
+                scripts.push((link, Arc::new(running)));
+            }
+        }
         let made = context::with(|context| (context.execution, Owned::new(context, IdMap::default())));
         let (execution, mailboxes) = made.unwrap_or_else(|| backend::misplaced());
-        Self { execution, delivery, letter: Letter(payload), links, mailboxes }
+        Self { execution, delivery, letter, links: budgeted, scripts, mailboxes }
     }
 
     /// Makes a name known.
@@ -150,7 +170,15 @@ impl<M> Controlled<M> {
         let by =
             (self.delivery == Delivery::PerSender).then(|| Process::of_endpoint(self.mailbox(envelope.from).object));
         let mailbox = self.mailbox(to);
-        Sending { mailbox, leaf: Leaf::new(self.execution, site), parcel: Parcel::under(budget, by, envelope) }
+        let scripts = if self.scripts.is_empty() { None } else { self.scripts_for(to, &envelope) };
+        Sending { mailbox, leaf: Leaf::new(self.execution, site), parcel: Parcel::under(budget, by, envelope), scripts }
+    }
+
+    #[cold]
+    fn scripts_for(&self, to: Address, Envelope { from, message }: &Envelope<M>) -> Option<Box<Matched<M>>> {
+        let matching = self.scripts.iter().filter(|(link, _)| link.matches(*from, to, message));
+        let scripts: Vec<_> = matching.map(|(_, script)| Arc::clone(script)).collect();
+        (!scripts.is_empty()).then(|| Box::new(Matched { to, letter: self.letter, scripts }))
     }
 
     #[track_caller]
@@ -231,11 +259,18 @@ pub(super) struct Sending<M> {
     mailbox: Arc<Mailbox<M>>,
     leaf: Leaf,
     parcel: Parcel<Envelope<M>>,
+    /// The scripts that match the message, until the first poll offers it to them.
+    scripts: Option<Box<Matched<M>>>,
 }
 
 impl<M> Sending<M> {
     #[inline]
     pub(super) fn poll(&mut self, cx: &task::Context<'_>) -> Poll<Result<(), SendError<M>>> {
+        if let Some(scripts) = self.scripts.take()
+            && scripts.intercept(&self.mailbox, &mut self.parcel, self.leaf.site())
+        {
+            return Poll::Ready(Ok(()));
+        }
         let sent = self.mailbox.poll_send(&mut self.leaf, &mut self.parcel, cx);
         sent.map_err(|envelope| SendError(envelope.message, Unsent::Dropped))
     }

@@ -1,8 +1,8 @@
 //! Configuring a network: what may happen to which messages.
 
-use super::{Address, Controlled, Delivery, Faults, Inner, Network, Side, outlet::Deployed};
+use super::{Address, Controlled, Delivery, Faults, Inner, Network, Side, outlet::Deployed, script::Script};
 use crate::{backend, payload::Payload};
-use delay_formats::settings::fault::Kind;
+use delay_formats::{settings::fault::Kind, site::Site};
 use std::{fmt, sync::Arc};
 
 type Predicate<M> = dyn Fn(Address, Address, &M) -> bool + Send + Sync;
@@ -21,23 +21,36 @@ type Predicate<M> = dyn Fn(Address, Address, &M) -> bool + Send + Sync;
 /// let net = Network::builder(Delivery::Fifo).link(votes).build();
 /// # let _ = net;
 /// ```
+///
+/// # Scripts
+///
+/// The search decides whether and where the faults of a budget happen. A *script*, [`drop_once`](Self::drop_once) or
+/// [`hold_until`](Self::hold_until), instead hits the first matching message of every execution, and costs no delay. Use it
+/// to reproduce a known incident.
+///
+/// A message goes to the first matching script that has not had its message yet, so two equal links hit two messages. A
+/// script changes nothing for other messages: unless the link also has [`faults`](Self::faults), their budget is that of the
+/// other links or of the test. If no message reaches a script in any execution, the test does not pass.
+///
+/// Outside a `#[delay_test]`, links and their scripts have no effect.
 pub struct Link<M> {
     from: Option<String>,
     to: Option<String>,
     when: Option<Box<Predicate<M>>>,
     pub(super) faults: Faults,
+    pub(super) script: Option<Script<M>>,
 }
 
 impl<M> fmt::Debug for Link<M> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { from, to, when: _, faults } = self;
+        let Self { from, to, when: _, faults, script: _ } = self;
         f.debug_struct("Link").field("from", from).field("to", to).field("faults", faults).finish_non_exhaustive()
     }
 }
 
 impl<M> fmt::Display for Link<M> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { from, to, when, faults: _ } = self;
+        let Self { from, to, when, faults: _, script: _ } = self;
         f.write_str("link")?;
         if let Some(from) = from {
             write!(f, " from {from}")?;
@@ -53,7 +66,7 @@ impl<M> Link<M> {
     /// All messages.
     #[must_use]
     pub fn any() -> Self {
-        Self { from: None, to: None, when: None, faults: Faults::NONE }
+        Self { from: None, to: None, when: None, faults: Faults::NONE, script: None }
     }
 
     /// What one endpoint sends to another.
@@ -94,6 +107,66 @@ impl<M> Link<M> {
         }
         self.faults = faults;
         self
+    }
+
+    /// Loses the first matching message of every execution. See [scripts](Self#scripts).
+    ///
+    /// ```
+    /// use delay_api::net::{Delivery, Link, Network};
+    ///
+    /// let commit = Link::to("replica").when(|_, _, message: &&str| *message == "commit");
+    /// let net = Network::builder(Delivery::PerSender).link(commit.drop_once()).build();
+    /// # let _ = net;
+    /// ```
+    ///
+    /// # Panics
+    /// If the link has a script already.
+    #[must_use]
+    #[track_caller]
+    pub fn drop_once(self) -> Self {
+        self.scripted(Script::drop_once(Site::caller()))
+    }
+
+    /// Holds the first matching message of every execution back until `condition` completes. See [scripts](Self#scripts).
+    ///
+    /// ```
+    /// use delay_api::{
+    ///     net::{Delivery, Link, Network},
+    ///     sync::watch,
+    /// };
+    ///
+    /// let (term, mut current) = watch::channel(1);
+    /// let stale_vote = Link::<&str>::between("follower", "leader").hold_until(async move {
+    ///     current.wait_for(|term| *term > 1).await.expect("the sender is kept");
+    /// });
+    /// let net = Network::builder(Delivery::PerSender).link(stale_vote).build();
+    /// # let _ = (net, term);
+    /// ```
+    ///
+    /// The condition is first polled once the message is held, so `async { sleep(time).await }` holds the message for that time.
+    /// It runs in a task named `script`, which [`Builder::build`] spawns and which is scheduled like any other. Wait for
+    /// something that stays true, and build the network outside any node.
+    ///
+    /// Later messages overtake the held one, and no crash or partition loses it meanwhile. At its release it is sent anew
+    /// in the name of its endpoint, so it is lost if its receiver is down then.
+    ///
+    /// If no execution releases the message, the test is `OPEN`. If only some end without the release, the result says so.
+    ///
+    /// # Panics
+    /// If the link has a script already.
+    #[must_use]
+    #[track_caller]
+    pub fn hold_until(self, condition: impl Future<Output = ()> + Send + 'static) -> Self
+    where
+        M: 'static,
+    {
+        self.scripted(Script::hold_until(condition, Site::caller()))
+    }
+
+    #[track_caller]
+    fn scripted(self, script: Script<M>) -> Self {
+        assert!(self.script.is_none(), "the {self} has a script already: add another link for another message");
+        Self { script: Some(script), ..self }
     }
 
     /// Whether it speaks of a message.

@@ -16,6 +16,8 @@ mod controlled;
 mod link;
 mod outlet;
 mod recorded;
+#[cfg_attr(not(feature = "controlled"), path = "../plain/script.rs")]
+mod script;
 #[cfg(feature = "tcp")]
 pub mod transport;
 

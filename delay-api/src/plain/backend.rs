@@ -61,6 +61,9 @@ pub(crate) fn draw() -> Option<u64> {
     None
 }
 
+/// No poll is cut off.
+pub(crate) fn allow_long_poll() {}
+
 /// Nobody asks what a task's future depends on.
 pub(crate) fn checkpoint(_state: impl FnOnce(&mut dyn Hasher)) -> bool {
     true

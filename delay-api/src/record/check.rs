@@ -78,6 +78,8 @@ pub struct Violation {
     pub event: Happened,
     /// The last events before it, the oldest first.
     pub before: Vec<Happened>,
+    /// The monitor's [explanation](monitor::Monitor::explanation).
+    pub explanation: Option<String>,
 }
 
 /// Something recorded, for people.
@@ -102,6 +104,8 @@ pub struct Happened {
 pub struct Checked {
     /// Of each monitor at most one: then it hears nothing more.
     pub violations: Vec<Violation>,
+    /// The errors of monitors that [reached a limit of their own](monitor::Monitor::is_inconclusive), and heard nothing after it.
+    pub undecided: Vec<Violation>,
     /// Monitors that are hot at the end.
     pub hot: Vec<String>,
     /// Whether that is a violation.
@@ -129,7 +133,7 @@ pub enum Verdict {
     Holds,
     /// One does.
     Violated,
-    /// No monitor heard anything, so nothing was checked.
+    /// No monitor heard anything, or one is [undecided](Checked::undecided) and did not hear the rest. Nothing is claimed.
     Unheard,
 }
 
@@ -176,13 +180,14 @@ pub fn check<P: AsRef<Path>>(
             }
         }
     }
-    let Hearing { monitors, heard_by, heard, violations, before: _ } = hearing;
+    let Hearing { monitors, heard_by, heard, violations, undecided, before: _ } = hearing;
     let names = |wanted: &dyn Fn(usize) -> bool| -> Vec<String> {
         let wanted = monitors.iter().enumerate().filter(|(index, _)| wanted(*index));
         wanted.map(|(_, monitor)| monitor.name.clone()).collect()
     };
     Ok(Checked {
         violations,
+        undecided,
         hot: names(&|index| monitors[index].is_hot()),
         extent,
         events,
@@ -265,6 +270,7 @@ struct Hearing {
     heard_by: Vec<u64>,
     heard: u64,
     violations: Vec<Violation>,
+    undecided: Vec<Violation>,
     /// The last few events.
     before: VecDeque<Rc<Past>>,
 }
@@ -278,8 +284,9 @@ impl Hearing {
             *heard_by += 1;
             if let Err(what) = said {
                 let before = self.before.iter().map(|past| past.happened()).collect();
-                let monitor = monitor.name.clone();
-                self.violations.push(Violation { monitor, what, event: past.happened(), before });
+                let list = if monitor.listener.is_inconclusive() { &mut self.undecided } else { &mut self.violations };
+                let (monitor, explanation) = (monitor.name.clone(), monitor.listener.explanation());
+                list.push(Violation { monitor, what, event: past.happened(), before, explanation });
             }
         }
         self.heard += u64::from(is_heard);
@@ -296,7 +303,7 @@ impl Checked {
         let is_hot = !self.hot.is_empty() && self.extent == Extent::Whole;
         if !self.violations.is_empty() || is_hot {
             Verdict::Violated
-        } else if self.heard == 0 {
+        } else if self.heard == 0 || !self.undecided.is_empty() {
             Verdict::Unheard
         } else {
             Verdict::Holds
@@ -330,6 +337,13 @@ impl Checked {
         }
         if !gaps.is_empty() {
             text.push_str("; the recordings have gaps: a violation may have been missed, or be none");
+        }
+        for Violation { monitor, what, event: Happened { recording, line, .. }, .. } in &self.undecided {
+            let _ = write!(
+                text,
+                "\n  inconclusive: monitor {monitor} cannot decide at {}:{line}: {what}",
+                recording.display()
+            );
         }
         text
     }
@@ -390,6 +404,9 @@ impl fmt::Display for Violation {
         let Happened { recording, line, time, process, text: _ } = &self.event;
         writeln!(f, "{}", self.title())?;
         writeln!(f, "  at {}:{line}, process {process}, {time}\n", recording.display())?;
+        if let Some(explanation) = &self.explanation {
+            writeln!(f, "{}\n", explanation.trim_end())?;
+        }
         let all: Vec<&Happened> = self.before.iter().chain([&self.event]).collect();
         let width = all.iter().map(|happened| happened.process.chars().count()).max().unwrap_or_default();
         let mut lines = String::new();

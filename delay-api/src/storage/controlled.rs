@@ -1,6 +1,6 @@
 //! A store under test: the World knows what was written and what a crash may lose of it; the values are here.
 
-use super::{Stored, handle::Contents, lock, opened_as_another};
+use super::{Stored, handle::Contents, lock, opened_as_another, text};
 use crate::{
     backend,
     payload::{Payload, View},
@@ -11,6 +11,7 @@ use delay_core::{
         context::{self, Context, OpenStore},
         leaf::Leaf,
         point, prints,
+        showing::{Purpose, text_for},
     },
     world::op::{Answer, Op, Store, StoreOp},
 };
@@ -123,7 +124,7 @@ impl<T: Stored> Asking<T> {
     }
 }
 
-impl<T: Clone> Controlled<T> {
+impl<T: Stored> Controlled<T> {
     /// A store is its node's disk: one that is opened elsewhere would not lose what it should.
     #[track_caller]
     fn check_home(&self) {
@@ -146,13 +147,21 @@ impl<T: Clone> Controlled<T> {
         held.iter().map(value_of).collect()
     }
 
+    /// Without a payload that shows it, only a report shows the value: saved traces have the name of its type.
+    fn text(&self, value: &T) -> String {
+        if self.payload.shows() || context::with(|context| context.labels.is_narrated()) != Some(true) {
+            return self.payload.text(value);
+        }
+        text_for(Purpose::Trace, || text::like_debug(value).unwrap_or_else(|| self.payload.text(value)))
+    }
+
     fn words(&self, access: StoreOp, value: Option<&T>, held: &[T]) -> String {
         match (access, value) {
-            (StoreOp::Write(_), Some(value)) => format!("writes {} to", self.payload.text(value)),
+            (StoreOp::Write(_), Some(value)) => format!("writes {} to", self.text(value)),
             (StoreOp::Write(_), None) => "writes to".to_owned(),
             (StoreOp::Sync, _) => "syncs".to_owned(),
             (StoreOp::Read, _) => {
-                let held: Vec<String> = held.iter().map(|value| self.payload.text(value)).collect();
+                let held: Vec<String> = held.iter().map(|value| self.text(value)).collect();
                 format!("reads [{}] from", held.join(", "))
             }
         }

@@ -3,6 +3,9 @@
 //! What is written may be lost in a crash until it was synced. A store is opened by its name: the same name on the same node, also
 //! after it has started again, is the same store. Every operation is a scheduling point, so that a crash can come between any two.
 //!
+//! A report shows stored values by their `Serialize`, unless the store has a [`Payload`] that shows them by `Debug`. A trace holds
+//! the values only with such a payload.
+//!
 //! Outside a controlled execution a store is one of the operating system's process, for each node and name. It lives in memory,
 //! unless [`keep_in`] names a directory: then what was synced survives the process and the machine.
 //!
@@ -31,6 +34,8 @@ mod deployed;
 mod file;
 mod handle;
 mod place;
+#[cfg(feature = "controlled")]
+mod text;
 mod watermark;
 
 use super::payload::Payload;

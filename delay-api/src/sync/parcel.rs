@@ -23,4 +23,9 @@ impl<T> Parcel<T> {
     pub(crate) fn under(budget: BudgetId, by: Option<Process>, value: T) -> Self {
         Self { value: Some(value), content: None, budget, by }
     }
+
+    /// Moves the value into a parcel with the same budget and sender.
+    pub(crate) fn take(&mut self) -> Self {
+        Self { value: self.value.take(), ..*self }
+    }
 }

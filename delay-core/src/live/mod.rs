@@ -21,7 +21,7 @@ pub use memory::{guards, is_watched, statics, symbol_bytes};
 pub use native::streams;
 pub use run::{
     Footprint, GaveUp, Live, Options, Status, has_body_timed_out, has_ever_returned, last_access, learnt_bytes,
-    mechanism, relies_on_waker,
+    mechanism, monitor_explanation, relies_on_waker,
 };
 pub use task::{
     body::{Body, BodyFuture, Effort, Make},

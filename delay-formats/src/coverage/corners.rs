@@ -50,10 +50,14 @@ pub enum Corner {
     SetOnce,
     /// A destructor at a crash changes memory outside its node, and could not be stopped.
     Survives,
+    /// The search has ended at a [`Violation::Undecided`](crate::verdict::Violation::Undecided).
+    Undecided,
+    /// An execution has ended while a scripted link held a message.
+    StillHeld,
 }
 
 impl Corner {
-    const ALL: [Self; 20] = [
+    const ALL: [Self; 22] = [
         Self::Unwatched,
         Self::Unhooked,
         Self::Lasting,
@@ -74,6 +78,8 @@ impl Corner {
         Self::Unfamiliar,
         Self::SetOnce,
         Self::Survives,
+        Self::Undecided,
+        Self::StillHeld,
     ];
 
     /// Its bit among several.
@@ -121,6 +127,8 @@ impl Corner {
             Self::Unmodelled => "still open: the search was cut off where delay does not follow tokio",
             Self::Hashed => "still open: other orders of std's `HashMap` than that of this seed",
             Self::Locals => "still open: tasks change thread-locals, and none was moved to another thread",
+            Self::Undecided => "still open",
+            Self::StillHeld => "warning: some executions ended before a scripted link had released its message",
             Self::NoReturn => "the body never returned",
             Self::LongBody => "it may hang, or need more steps",
             Self::Stuck => "still open: a task spins or blocks in code that delay does not control, and was cut off",
@@ -141,14 +149,17 @@ impl Coverage {
 
     /// Whether the search has ended in the user's code.
     pub fn is_cut_off(&self) -> bool {
-        self.has_met(Corner::Stuck) || self.has_met(Corner::Unmodelled)
+        self.has_met(Corner::Stuck) || self.has_met(Corner::Unmodelled) || self.has_met(Corner::Undecided)
     }
 
     /// `is_claimed`: the statement says that all of something was visited, which needs its condition.
     pub(super) fn corners(&self, is_claimed: bool, add: &mut impl FnMut(String)) {
         for corner in Corner::ALL.into_iter().filter(|corner| self.has_met(*corner)) {
             match (corner, &self.totals.still_running) {
-                (Corner::Stuck | Corner::Unmodelled, Some(task)) => add(format!("{}: {task}", corner.line())),
+                (Corner::Stuck | Corner::Unmodelled | Corner::Undecided, Some(cause)) => {
+                    add(format!("{}: {cause}", corner.line()));
+                }
+                (Corner::StillHeld, _) if self.unreleased_link().is_some() => {}
                 (Corner::Unwatched | Corner::Together | Corner::Hashed | Corner::Locals, _) if !is_claimed => {}
                 (Corner::Statics, _) if let Some(statics) = &self.totals.statics => {
                     add(format!("{}; {FRESH_STATICS}", corner.line().replace("a static", statics)));

@@ -28,6 +28,10 @@ pub enum Doubt {
     NoReturn,
     /// No message has matched a link with faults of its own.
     UnmatchedLink,
+    /// A scripted link has released its message in no execution.
+    UnreleasedLink,
+    /// A monitor has reached a limit of its own.
+    Undecided,
 }
 
 impl Doubt {
@@ -48,6 +52,8 @@ impl Doubt {
             Self::SetOnce => "a static can be set only once",
             Self::NoReturn => Corner::NoReturn.line(),
             Self::UnmatchedLink => "the faults of a link were never tried",
+            Self::UnreleasedLink => "a held message was never released",
+            Self::Undecided => "a monitor reached its limit",
             Self::NoChoice => "there was nothing to schedule",
             Self::OnlyFailures => "a task's sends and receives all failed",
         }
@@ -77,6 +83,7 @@ impl Coverage {
     fn doubt_beside(&self, stop: &Stop, has_answer: bool) -> Option<Doubt> {
         let is_waiting = self.has_met(Corner::LongBody) && self.baseline.as_ref().is_some_and(|it| it.pending == 0);
         let doubts = [
+            (self.has_met(Corner::Undecided), Doubt::Undecided),
             (self.has_cut_off(), Doubt::CutOff),
             (is_waiting && matches!(stop, Stop::Time | Stop::States), Doubt::NoReturn),
             (!stop.is_end() && !has_answer, Doubt::Unfinished),
@@ -88,6 +95,7 @@ impl Coverage {
             (self.totals.merged_ops && *stop == Stop::Exhausted, Doubt::Races),
             (self.has_met(Corner::SetOnce), Doubt::SetOnce),
             (self.unmatched_link().is_some(), Doubt::UnmatchedLink),
+            (self.unreleased_link().is_some(), Doubt::UnreleasedLink),
             (self.has_input_gaps(), Doubt::Inputs),
             // A shard's share may be empty.
             (!self.met_choice && !self.is_partial() && self.totals.inputs.is_none(), Doubt::NoChoice),

@@ -461,6 +461,12 @@ impl Coverage {
         unmatched.map(|(link, _)| link.as_str())
     }
 
+    /// A scripted link that has released its message in no execution. Other shards may have seen the release.
+    fn unreleased_link(&self) -> Option<&str> {
+        let unreleased = self.totals.releases.iter().find(|(_, released)| !released && !self.is_partial());
+        unreleased.map(|(link, _)| link.as_str())
+    }
+
     /// What was noticed of the program.
     fn remarks(&self, mut add: impl FnMut(String)) {
         if self.totals.merged_ops {
@@ -479,6 +485,8 @@ impl Coverage {
         }
         if let Some(link) = self.unmatched_link() {
             add(format!("warning: no message has matched the {link}: are its names right?"));
+        } else if let Some(link) = self.unreleased_link() {
+            add(format!("warning: the {link} has never released its message: can its condition become true?"));
         }
         if self.totals.unheard > 0 {
             let events = count(self.totals.unheard, "event");

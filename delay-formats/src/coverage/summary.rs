@@ -157,6 +157,8 @@ impl Coverage {
                 | Doubt::Races
                 | Doubt::Inputs
                 | Doubt::UnmatchedLink
+                | Doubt::UnreleasedLink
+                | Doubt::Undecided
                 | Doubt::OnlyFailures,
                 _,
             )

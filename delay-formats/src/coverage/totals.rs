@@ -37,6 +37,8 @@ pub struct Totals {
     pub met_faults: u8,
     /// Links that let something happen to messages, and whether one matched.
     pub links: Vec<(String, bool)>,
+    /// Scripted links that hold a message, and whether they released it in some execution.
+    pub releases: Vec<(String, bool)>,
     /// An endpoint that was sent to and never bound.
     pub unbound: Option<String>,
     /// The user's statics that were changed, in words.
@@ -92,6 +94,7 @@ impl Totals {
             possible_faults,
             met_faults,
             links,
+            releases,
             unbound,
             statics,
             unseen,
@@ -132,11 +135,17 @@ impl Totals {
         if self.copies.as_ref().is_none_or(|known| known.apart.is_none()) && copies.is_some() {
             self.copies.clone_from(copies);
         }
-        for (number, (link, matched)) in links.iter().enumerate() {
-            match self.links.get_mut(number) {
-                Some(known) => known.1 |= matched,
-                None => self.links.push((link.clone(), *matched)),
-            }
+        merge_links(&mut self.links, links);
+        merge_links(&mut self.releases, releases);
+    }
+}
+
+/// Links are identified by their position. A link's flag is set if any execution has set it.
+fn merge_links(known: &mut Vec<(String, bool)>, other: &[(String, bool)]) {
+    for (number, (link, flag)) in other.iter().enumerate() {
+        match known.get_mut(number) {
+            Some(known) => known.1 |= flag,
+            None => known.push((link.clone(), *flag)),
         }
     }
 }

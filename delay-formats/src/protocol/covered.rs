@@ -222,6 +222,9 @@ pub struct Noticed {
     pub met_faults: u8,
     /// Links with faults of their own, and whether a message matched.
     pub links: Vec<(String, bool)>,
+    /// Scripted links that hold a message, and whether they released it in some execution.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub releases: Vec<(String, bool)>,
     /// An endpoint that was sent to and never bound.
     pub unbound: Option<String>,
     /// The statics that were changed, in words.

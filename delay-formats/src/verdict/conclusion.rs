@@ -21,6 +21,8 @@ pub enum Unsupported {
     Stuck(String),
     /// tokio would go on in this way, which the model does not have.
     Unmodelled(String),
+    /// A monitor has reached this limit of its own.
+    Undecided(String),
 }
 
 impl Conclusion {
@@ -64,6 +66,7 @@ impl From<Finding> for Conclusion {
             Violation::Premises(premises) => Self::Refuted(premises),
             Violation::Stuck { process } => Self::Unsupported(Unsupported::Stuck(process)),
             Violation::Unmodelled { what } => Self::Unsupported(Unsupported::Unmodelled(what)),
+            violation @ Violation::Undecided { .. } => Self::Unsupported(Unsupported::Undecided(violation.to_string())),
             _ => Self::Finished(Stop::Found(finding)),
         }
     }

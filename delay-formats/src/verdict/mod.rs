@@ -118,6 +118,13 @@ pub enum Violation {
         /// What the program does.
         what: String,
     },
+    /// A monitor has reached a limit of its own, and cannot tell whether the events are allowed. No failure.
+    Undecided {
+        /// The monitor's type.
+        monitor: String,
+        /// The limit, and what to do.
+        message: String,
+    },
     /// The search took something wrong for granted, and begins anew with these. No violation a user ever sees.
     Premises(Premises),
     /// The program asked for something this configuration cannot do.
@@ -168,6 +175,7 @@ impl Violation {
             Self::Spinning { .. } => "spinning",
             Self::Stuck { .. } => "stuck",
             Self::Unmodelled { .. } => "unmodelled",
+            Self::Undecided { .. } => "undecided",
             Self::Premises(_) => "premises",
             Self::Refused { .. } => "refused",
         }
@@ -264,6 +272,7 @@ impl fmt::Display for Violation {
                 )
             }
             Self::Stuck { process } => write!(f, "{process} spins or blocks in code that delay does not control"),
+            Self::Undecided { monitor, message } => write!(f, "monitor {monitor} cannot decide: {message}"),
             Self::Premises(premises) => write!(f, "the search needs {premises:?}"),
             Self::Refused { message } | Self::Unmodelled { what: message } => f.write_str(message),
         }

@@ -46,6 +46,9 @@ pub(super) fn report_within(columns: usize, failure: &Failure, how: &str, replay
     if let Violation::Panic { place: Some(place), .. } = &failure.violation {
         let _ = writeln!(text, "  at {place}");
     }
+    if let Some(explanation) = &failure.story.explanation {
+        let _ = writeln!(text, "\n{}", explanation.trim_end());
+    }
     let trace = &failure.trace;
     let inputs: Vec<String> = trace.inputs().map(|(name, value)| format!("{name} = {value}")).collect();
     if !inputs.is_empty() {

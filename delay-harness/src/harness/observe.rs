@@ -73,6 +73,7 @@ fn answer(emitter: &Emitter, make: fn() -> Observer) -> (VerdictEvent, String) {
     match checked.verdict() {
         Verdict::Holds => (VerdictEvent::Passed, checked.sentences()),
         Verdict::Violated => (VerdictEvent::Failed, checked.sentences()),
+        Verdict::Unheard if !checked.undecided.is_empty() => (VerdictEvent::Unfinished, checked.sentences()),
         Verdict::Unheard => {
             let message = format!("nothing was checked: {}", checked.sentences());
             (VerdictEvent::Error { kind: ErrorKind::Unheard, message }, checked.sentences())

@@ -96,6 +96,10 @@ impl Run<'_, '_> {
         if let Some(mistake) = now.violation.as_ref().and_then(Violation::own_mistake) {
             return Err((ErrorKind::Invalid, mistake));
         }
+        // Such an execution has neither failed nor passed.
+        if let Some(undecided @ Violation::Undecided { .. }) = &now.closest().violation {
+            return Err((ErrorKind::Diverged, undecided.to_string()));
+        }
         if trace.verdict == Verdict::Pass && now.repaired.as_ref().is_some_and(|it| it.replayed.violation.is_none()) {
             // A task that panics does not end, so a repair that aims for these events avoids the bug.
             let events = trace.events.iter().filter(|line| Action::of(&line.text) != Action::Ends).cloned().collect();

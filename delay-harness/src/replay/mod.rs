@@ -9,7 +9,7 @@ pub mod stall;
 pub mod story;
 mod untangle;
 
-use delay_core::live::{Live, Status};
+use delay_core::live::{Live, Status, monitor_explanation};
 use delay_explorers::{
     any::AnyExplorer,
     search::{Ran, budget::Meter, execution::driven::Position, liveness::dead_end::Walks, run},
@@ -92,8 +92,9 @@ pub fn replay(live: &mut Live<'_>, explorer: &AnyExplorer, trace: &Trace, meter:
     now.violation = violation.as_ref().map(Violation::lines).unwrap_or_default();
     now.steps = live.path().len() as u64;
     now.delays = now.schedule.iter().map(|deviation| u64::from(deviation.delays)).sum();
-    let story = Story { violation: violation.clone(), ..Story::of(live, &deviations) };
-    Replayed { trace: now, events: live.events().to_vec(), violation, repaired: None, story }
+    let (story, events) = (Story::of(live, &deviations), live.events().to_vec());
+    let story = Story { violation: violation.clone(), explanation: monitor_explanation(live), ..story };
+    Replayed { trace: now, events, violation, repaired: None, story }
 }
 
 /// Follows a trace by its decisions, and also by its events unless the decisions still lead to those events or to a failure.

@@ -5,7 +5,7 @@
 use super::{causes, stall::Stall};
 use delay_core::{
     ids::Process,
-    live::{Live, Status, event::Event, has_body_timed_out},
+    live::{Live, Status, event::Event, has_body_timed_out, monitor_explanation},
 };
 use delay_explorers::{
     any::AnyExplorer,
@@ -32,6 +32,8 @@ const DEVIATIONS_MAX: usize = 12;
 pub struct Story {
     /// What was violated.
     pub violation: Option<Violation>,
+    /// What a monitor adds to its objection.
+    pub explanation: Option<String>,
     /// The events, at least one for each step.
     pub events: Vec<Event>,
     /// Where the execution leaves the explorer's order.
@@ -142,6 +144,7 @@ impl Story {
         {
             return;
         }
+        self.explanation = monitor_explanation(live);
         let deviations: Vec<Deviation> = self.turns.iter().map(|turn| turn.deviation).collect();
         let (length, faults, doubts) = (
             live.path().len() as u32,
@@ -243,7 +246,8 @@ impl Trials<'_, '_, '_> {
         (!matches!(ran, Ran::Spent(_) | Ran::Unsound(_))).then_some(ran)
     }
 
-    /// How the last run ended. `None` if that proves nothing: tokio may not have its order, or it was cut with a monitor hot.
+    /// How the last run ended. `None` if that proves nothing: tokio may not have its order, it was cut with a monitor hot,
+    /// or a monitor could not decide.
     fn ending(&self) -> Option<Ending> {
         let world = self.live.world();
         if !world.ledger.assumptions.splits.doubts().is_empty()
@@ -259,6 +263,7 @@ impl Trials<'_, '_, '_> {
             Status::Truncated => {
                 world.state.specifications.hot().next().is_none().then_some(Ending::Cut(self.live.path().len()))
             }
+            Status::Violated if matches!(self.live.violation()?, Violation::Undecided { .. }) => None,
             Status::Violated if self.live.violation()?.is_like(self.violation) => Some(Ending::FailsAlike),
             Status::Violated => Some(Ending::FailsOtherwise),
             Status::Running | Status::Diverged => None,

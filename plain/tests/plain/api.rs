@@ -167,7 +167,9 @@ enum Message {
 #[tokio::test]
 async fn messages_go_over_networks_and_inboxes() {
     let link = net::Link::to("server").when(|_, _, message| *message == Message::Noise).faults(Faults::NONE.drop(1));
-    let net = net::Network::builder(net::Delivery::PerSender).payload(Payload::visible()).link(link).build();
+    let builder = net::Network::builder(net::Delivery::PerSender).payload(Payload::visible()).link(link);
+    // Scripts do nothing outside a test.
+    let net = builder.link(net::Link::any().drop_once()).link(net::Link::any().hold_until(pending())).build();
     let (client, server) = (net.endpoint("client"), net.endpoint("server"));
     let to = server.address();
     for message in [Message::Noise, Message::Request(1)] {

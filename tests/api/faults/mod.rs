@@ -9,5 +9,6 @@ mod messages;
 mod nodes;
 mod outcomes;
 mod sans_io;
+mod scripts;
 mod storage;
 mod time;

@@ -194,3 +194,38 @@ fn a_store_is_opened_as_one_thing() {
         assert!(told.contains("the store \"x\" is already open as another kind"), "{told}");
     }
 }
+
+#[derive(Clone, Debug, serde::Serialize, serde::Deserialize)]
+enum Record {
+    Empty,
+    Term(u64),
+    Vote(Option<char>, Option<i8>),
+    Entry { text: String, by: std::collections::BTreeMap<(u8, bool), Vec<f32>>, place: Place },
+}
+
+#[derive(Clone, Debug, serde::Serialize, serde::Deserialize)]
+struct Place {
+    unit: (),
+    nothing: Vec<u128>,
+}
+
+#[test]
+fn a_report_shows_stored_values_as_debug_would_and_the_trace_keeps_their_type() {
+    let (by, place) = ([((1, true), vec![0.5, 2.0]), ((2, false), vec![])].into(), Place { unit: (), nothing: vec![] });
+    let entry = Record::Entry { text: "a \"b\"".to_owned(), by, place };
+    let records = &[Record::Empty, Record::Term(7), Record::Vote(Some('x'), None), entry];
+    let body = || async {
+        let log = Log::open("log");
+        for record in records {
+            log.append(record.clone()).await;
+        }
+        assert!(log.read().await.records.is_empty());
+    };
+    let failure = Checker::new().check(body).failure.unwrap();
+    let mut expected: Vec<String> = records.iter().map(|record| format!("writes {record:?} to \"log\"")).collect();
+    expected.push(format!("reads {records:?} from \"log\""));
+    let shown: Vec<&str> = failure.story.events.iter().map(|event| event.text.as_str()).take(5).collect();
+    assert_eq!(shown, expected);
+    assert_eq!(failure.trace.events[0].text, "writes Record to \"log\"");
+    assert_eq!(Checker::new().replay(&failure.trace, body), failure.trace);
+}

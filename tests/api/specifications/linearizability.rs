@@ -14,10 +14,10 @@ use rand::{RngExt, SeedableRng, rngs::SmallRng};
 
 /// A call of the brute force: when it was invoked and returned, and what it got.
 #[derive(Clone)]
-struct Call<S: Sequential> {
-    op: S::Op,
-    invoked: usize,
-    returned: Option<(usize, S::Ret)>,
+pub(super) struct Call<S: Sequential> {
+    pub(super) op: S::Op,
+    pub(super) invoked: usize,
+    pub(super) returned: Option<(usize, S::Ret)>,
 }
 
 /// Whether some order of the calls explains the history: tries them all.
@@ -43,7 +43,7 @@ fn brute<S: Sequential>(state: &S, calls: &[Call<S>]) -> bool {
 }
 
 /// The calls of a history.
-fn calls<S: Sequential>(history: &[Event<S>]) -> Vec<Call<S>> {
+pub(super) fn calls<S: Sequential>(history: &[Event<S>]) -> Vec<Call<S>> {
     let mut calls: Vec<(String, Call<S>)> = Vec::new();
     for (at, event) in history.iter().enumerate() {
         match event.clone() {
@@ -60,13 +60,13 @@ fn calls<S: Sequential>(history: &[Event<S>]) -> Vec<Call<S>> {
 }
 
 /// How long the longest beginning is that the monitor accepts.
-fn accepted<S: Sequential>(initial: &S, history: &[Event<S>]) -> usize {
+pub(super) fn accepted<S: Sequential>(initial: &S, history: &[Event<S>]) -> usize {
     let mut monitor = Linearizable::new(initial.clone());
     history.iter().take_while(|event| monitor.on(event).is_ok()).count()
 }
 
 /// Both agree on every beginning of the history; says whether all of it is linearizable.
-fn agree<S: Sequential>(initial: &S, history: &[Event<S>]) -> bool {
+pub(super) fn agree<S: Sequential>(initial: &S, history: &[Event<S>]) -> bool {
     let accepted = accepted(initial, history);
     let explained = (1..=history.len()).take_while(|n| brute(initial, &calls(&history[..*n]))).count();
     assert_eq!(accepted, explained, "{history:?}");
@@ -74,7 +74,7 @@ fn agree<S: Sequential>(initial: &S, history: &[Event<S>]) -> bool {
 }
 
 /// A random history in which results are mostly, but not always, those of some order.
-fn random_history<S: Sequential>(
+pub(super) fn random_history<S: Sequential>(
     rng: &mut SmallRng,
     initial: &S,
     op: impl Fn(&mut SmallRng) -> S::Op,
@@ -147,11 +147,11 @@ fn random_map_histories_are_judged_as_by_brute_force() {
     assert!((100..900).contains(&good), "the histories are too much alike: {good} of 1,000 are linearizable");
 }
 
-fn calls_for(client: &str, op: RegisterOp<u32>) -> Event<Register<u32>> {
+pub(super) fn calls_for(client: &str, op: RegisterOp<u32>) -> Event<Register<u32>> {
     Event::Invoke { client: client.to_owned(), op }
 }
 
-fn gets(client: &str, ret: Returned<u32>) -> Event<Register<u32>> {
+pub(super) fn gets(client: &str, ret: Returned<u32>) -> Event<Register<u32>> {
     Event::Return { client: client.to_owned(), ret }
 }
 

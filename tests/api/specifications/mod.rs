@@ -5,5 +5,8 @@ mod inbox;
 mod invariants;
 mod linearizability;
 mod long_histories;
+#[cfg(all(unix, not(delay_portable)))]
+mod prints;
+mod timelines;
 
 use crate::verdicts::{exhaustive, found, passes};

@@ -48,6 +48,8 @@ impl Alarm {
     pub(in crate::live) fn clear(&self) {}
 
     pub(in crate::live) fn end_patience(&self) {}
+
+    pub(in crate::live) fn extend_to(&self, _: u32) {}
 }
 
 pub(in crate::live) fn catch_abort() -> bool {

@@ -376,6 +376,11 @@ pub(in crate::live) fn end_patience() {
     alarm().inspect(|alarm| alarm.end_patience());
 }
 
+/// The running call has at least so many seconds in all.
+pub(in crate::live) fn extend_alarm_to(seconds: u32) {
+    alarm().inspect(|alarm| alarm.extend_to(seconds));
+}
+
 /// That of the running call.
 pub(super) fn alarm() -> Option<&'static Alarm> {
     with_running(|running| running.alarm.get()).filter(|_| is_running())

@@ -4,15 +4,15 @@
 //! was meant to go; a stream that cannot be turned stays as it is, which costs tidiness and nothing else.
 
 #[cfg(any(not(unix), delay_portable))]
-pub use elsewhere::{Capture, Redirected, aloud};
+pub use elsewhere::{Capture, Excerpt, Redirected, aloud};
 #[cfg(all(unix, not(delay_portable)))]
-pub use unix::{Capture, Redirected, aloud};
+pub use unix::{Capture, Excerpt, Redirected, aloud};
 
 #[cfg(all(unix, not(delay_portable)))]
 mod unix {
     use std::{
         fs::{self, File},
-        io::{self, Write as _},
+        io::{self, Read as _, Seek as _, Write as _},
         os::{
             fd::{AsFd, BorrowedFd, OwnedFd},
             unix::fs::FileExt as _,
@@ -26,6 +26,9 @@ mod unix {
         stderr: OwnedFd,
         to: File,
         kept: Kept,
+        /// The empty file of the last [`Excerpt`], for the next one.
+        spare: Option<File>,
+        has_excerpt: bool,
     }
 
     /// Whether what is written there is read.
@@ -88,7 +91,7 @@ mod unix {
                 }
                 let stdout = io::stdout().as_fd().try_clone_to_owned().ok()?;
                 let stderr = io::stderr().as_fd().try_clone_to_owned().ok()?;
-                let new = Turned { stdout, stderr, to: file, kept };
+                let new = Turned { stdout, stderr, to: file, kept, spare: None, has_excerpt: false };
                 if new.away().is_err() {
                     let _ = new.back();
                     return None;
@@ -106,6 +109,37 @@ mod unix {
                     let _ = turned.back();
                 }
             });
+        }
+    }
+
+    /// Keeps a part of the prints that would otherwise go to the null device.
+    #[derive(Debug)]
+    pub struct Excerpt(File);
+
+    impl Excerpt {
+        /// None unless the streams lead to the null device: they may be shared with other tests, or somebody reads them.
+        pub fn begin() -> Option<Self> {
+            let mut turned = TURNED.try_lock().ok()?;
+            let turned = turned.as_mut().filter(|turned| turned.kept == Kept::No && !turned.has_excerpt)?;
+            let file = turned.spare.take().or_else(|| tempfile::tempfile().ok())?;
+            turn(file.as_fd(), file.as_fd()).ok()?;
+            turned.has_excerpt = true;
+            Some(Self(file))
+        }
+
+        /// The first `limit` bytes that were printed since the beginning.
+        pub fn end(self, limit: u64) -> String {
+            let (mut file, mut bytes) = (self.0, Vec::new());
+            with_turned(|turned| {
+                let turned = turned.as_mut()?;
+                turned.has_excerpt = false;
+                turned.away().ok()?;
+                file.rewind().ok()?;
+                (&file).take(limit).read_to_end(&mut bytes).ok()?;
+                file.set_len(0).and_then(|()| file.rewind()).ok()?;
+                turned.spare.replace(file)
+            });
+            String::from_utf8_lossy(&bytes).into_owned()
         }
     }
 
@@ -156,8 +190,22 @@ mod elsewhere {
     #[derive(Debug)]
     pub enum Capture {}
 
+    /// Cannot be made here.
+    #[derive(Debug)]
+    pub enum Excerpt {}
+
     pub fn aloud<R>(f: impl FnOnce() -> R) -> R {
         f()
+    }
+
+    impl Excerpt {
+        pub fn begin() -> Option<Self> {
+            None
+        }
+
+        pub fn end(self, _limit: u64) -> String {
+            match self {}
+        }
     }
 
     impl Redirected {

@@ -171,7 +171,11 @@ impl Live<'_> {
         if !body_ended {
             return self.fail(Violation::Deadlock { waits });
         }
-        if forbids_waiting && !waits.is_empty() {
+        // The task of a scripted link need not get a message in every execution.
+        let is_left_waiting = |task: &Process| {
+            world.state.tasks.is_live(*task) && self.outside().cluster.holds_message(world, *task) != Some(false)
+        };
+        if forbids_waiting && world.state.tasks.present().iter().any(is_left_waiting) {
             return self.fail(Violation::Waiting { waits });
         }
         self.finished_cold()
@@ -189,6 +193,10 @@ impl Live<'_> {
 
     /// The execution is at its end: nothing may be owed.
     fn finished_cold(&mut self) -> Status {
+        let Context { world, cluster, .. } = self.outside();
+        if cluster.couriers.iter().any(|(courier, _)| cluster.holds_message(world, *courier) == Some(true)) {
+            self.totals.corners |= Corner::StillHeld.bit();
+        }
         let context = self.outside_mut();
         context.inputs.noticed.has_kept = true;
         if let Some((_, panic)) = context.tasks.unjoined.first().cloned() {

@@ -54,7 +54,7 @@ use learning::Learning;
 pub use learning::{GaveUp, learnt_bytes};
 pub use options::Options;
 pub use reexecute::Footprint;
-pub use report::{has_body_timed_out, last_access, relies_on_waker};
+pub use report::{has_body_timed_out, last_access, monitor_explanation, relies_on_waker};
 use std::sync::{
     Arc,
     atomic::{AtomicU64, Ordering},
@@ -381,6 +381,7 @@ impl<'b> Live<'b> {
             possible_faults: context.world.ledger.recorder.possible_faults,
             met_faults: context.world.ledger.recorder.met_faults,
             links: std::mem::take(&mut context.cluster.links),
+            releases: std::mem::take(&mut context.cluster.releases),
             unbound: None,
             statics: None,
             still_running: None,

@@ -1,14 +1,15 @@
 //! What a report asks of a recorded execution.
 
-use super::Live;
+use super::{Live, poll::guarded};
 use crate::{
     ids::Process,
     live::task::{
         context::{Context, Further},
         event::{Event, Subject},
+        monitors,
     },
 };
-use delay_formats::{site::Site, trace::notes::MonitorState};
+use delay_formats::{site::Site, trace::notes::MonitorState, verdict::Violation};
 
 impl Live<'_> {
     /// Narrates all executions from the next on. Their events must not be saved in a trace.
@@ -85,6 +86,15 @@ pub fn relies_on_waker(live: &mut Live<'_>) -> Option<String> {
     })?;
     let context = live.outside();
     Some(context.labels.process_at(&context.world, task))
+}
+
+/// If a monitor's objection has ended the narrated execution: what the monitor adds for a report.
+pub fn monitor_explanation(live: &mut Live<'_>) -> Option<String> {
+    if !live.is_narrated() || !matches!(live.violation(), Some(Violation::Monitor { .. })) {
+        return None;
+    }
+    // The report is of use without an explanation that panics.
+    live.call(Process::BODY, || guarded(monitors::explanation))?.ok()?
 }
 
 /// Where a task has used watched memory, if nobody has since.

@@ -2,15 +2,21 @@
 
 use super::{
     context, panics, point,
-    showing::{Purpose, text_for},
+    showing::{Purpose, text_for, unwatched},
 };
-use crate::world::op::{MonitorOp, Op};
+use crate::{
+    live::native::streams::Excerpt,
+    world::op::{MonitorOp, Op},
+};
 use delay_formats::{hash::Fingerprint, limits, settings::splits::Class, site::Site, verdict::Violation};
 use std::{
     any::{Any, TypeId},
     fmt,
     sync::atomic::{AtomicU8, Ordering},
 };
+
+/// Most bytes that a report shows of what a monitor prints for one event.
+const PRINTED_BYTES_MAX: u64 = 2 << 10;
 
 /// Who may hear what is announced, as bits. Zero: no listener, in the whole process. The lowest bit is the engine's, the others are `delay-api`'s.
 pub static LISTENERS: AtomicU8 = AtomicU8::new(0);
@@ -30,6 +36,10 @@ pub trait Monitor: Any {
     fn state(&self) -> (Fingerprint, bool);
     /// What follows its name in a diagram.
     fn shown(&self) -> String;
+    /// Whether its last error is a limit of its own, and no violation.
+    fn is_inconclusive(&self) -> bool;
+    /// What a report adds to its objection.
+    fn explanation(&self) -> Option<String>;
 }
 
 pub(crate) struct Registered {
@@ -81,10 +91,14 @@ pub fn announce(event: &dyn Any, shown: &dyn fmt::Debug, type_name: fn() -> Stri
     });
     let Some(count) = count.flatten() else { return };
     let (mut heard, event_type) = (false, event.type_id());
+    let mut narrated_at = None;
     if context::with(|context| context.recorder.is_some()) == Some(true) {
         // Shown outside the borrow: `Debug` is the user's code.
         let text = text_for(Purpose::Trace, || format!("announces {shown:?}"));
-        context::with(|context| context.record_text(context.world.actor(), site, text));
+        context::with(|context| {
+            narrated_at = context.recorder.as_ref().map(Vec::len).filter(|_| context.labels.is_narrated());
+            context.record_text(context.world.actor(), site, text);
+        });
     }
     for index in 0..count {
         let taken = context::with(|context| {
@@ -95,7 +109,7 @@ pub fn announce(event: &dyn Any, shown: &dyn fmt::Debug, type_name: fn() -> Stri
         });
         if let Some(monitor) = taken.flatten() {
             heard = true;
-            tell(index, monitor, event);
+            tell(index, monitor, event, narrated_at);
         }
     }
     if !heard {
@@ -111,8 +125,14 @@ fn shown(monitor: &dyn Monitor) -> Option<String> {
     context::with(|context| context.labels.is_narrated())?.then(|| text_for(Purpose::Trace, || monitor.shown()))
 }
 
-fn tell(index: usize, mut monitor: Box<dyn Monitor>, event: &dyn Any) {
+/// `narrated_at` is the index of the announcement among the events of a narrated execution.
+fn tell(index: usize, mut monitor: Box<dyn Monitor>, event: &dyn Any, narrated_at: Option<usize>) {
+    let excerpt = narrated_at.and_then(|at| Some((at, unwatched(Excerpt::begin)?)));
     let said = panics::said(|| monitor.on(event));
+    if let Some((at, excerpt)) = excerpt {
+        unwatched(|| add_prints(at, index, &excerpt.end(PRINTED_BYTES_MAX)));
+    }
+    let is_inconclusive = said.is_err() && monitor.is_inconclusive();
     let (state, is_hot) = monitor.state();
     let shown = shown(monitor.as_ref());
     context::with(|context| {
@@ -123,8 +143,35 @@ fn tell(index: usize, mut monitor: Box<dyn Monitor>, event: &dyn Any) {
         context.specifications.monitors[index].monitor = Some(monitor);
         if let Err(message) = said {
             let monitor = (context.specifications.monitors[index].name)();
+            if is_inconclusive {
+                return context.violate(Violation::Undecided { monitor, message });
+            }
+            if context.violation.is_none() {
+                context.specifications.objector = index;
+            }
             let process = context.labels.process(&context.world, context.world.actor());
             context.violate(Violation::Monitor { monitor, process, message });
         }
     });
+}
+
+/// Puts what a monitor has printed below the announcement that it was handling.
+fn add_prints(announcement: usize, monitor: usize, printed: &str) {
+    context::with(|context| {
+        let name = (context.specifications.monitors[monitor].name)();
+        let text = &mut context.recorder.as_mut()?.get_mut(announcement)?.text;
+        printed.lines().for_each(|line| text.extend(["\n", &name, " prints: ", line]));
+        Some(())
+    });
+}
+
+/// Asks the monitor whose objection has ended the execution for its explanation.
+pub(crate) fn explanation() -> Option<String> {
+    let (index, monitor) = context::with(|context| {
+        let index = context.specifications.objector;
+        Some((index, context.specifications.monitors.get_mut(index)?.monitor.take()?))
+    })??;
+    let text = text_for(Purpose::Trace, || monitor.explanation().unwrap_or_default());
+    context::with(|context| context.specifications.monitors[index].monitor = Some(monitor));
+    Some(text).filter(|text| !text.is_empty())
 }

@@ -125,6 +125,11 @@ pub fn may_stall() -> bool {
     stack::is_beside() && context::is_free()
 }
 
+/// The poll has begun a long computation of ours that is certain to end, and must not be mistaken for a poll that spins.
+pub fn allow_long_poll() {
+    stack::extend_alarm_to(limits::POLL_SECONDS_DEFAULT);
+}
+
 /// Lets the paused polls go on first.
 pub fn stall() {
     context::pause(Pause::Stalled);

@@ -30,11 +30,12 @@ pub fn text_for(_: Purpose, text: impl FnOnce() -> String) -> String {
     unwatched(text)
 }
 
-fn unwatched(text: impl FnOnce() -> String) -> String {
+/// Runs code that only some executions run. What the code does to memory is no op.
+pub(super) fn unwatched<R>(f: impl FnOnce() -> R) -> R {
     let before = set_showing(true);
-    let text = text();
+    let result = f();
     set_showing(before);
-    text
+    result
 }
 
 fn set_showing(is_showing: bool) -> bool {

@@ -149,7 +149,12 @@ pub fn survey_near(mut program: Program<'_>, explorer: &AnyExplorer, path: &[Cho
 fn is_slow(live: &Live<'_>) -> bool {
     matches!(
         live.violation(),
-        Some(Violation::Uncontrolled { .. } | Violation::Spinning { .. } | Violation::Stuck { .. })
+        Some(
+            Violation::Uncontrolled { .. }
+                | Violation::Spinning { .. }
+                | Violation::Stuck { .. }
+                | Violation::Undecided { .. }
+        )
     )
 }
 

@@ -151,7 +151,8 @@ impl<'s, 'b> Shared<'s, 'b> {
         counted.clone_from(&totals);
         if program.options.premises_are_given && !self.program.options.premises_are_given {
             // What only steps of single ops run into limits no claim.
-            totals = Totals { links: totals.links, possible_faults: totals.possible_faults, ..Totals::default() };
+            let Totals { links, releases, possible_faults, .. } = totals;
+            totals = Totals { links, releases, possible_faults, ..Totals::default() };
         }
         self.learn(program, &totals)?;
         Ok(executions + steps)

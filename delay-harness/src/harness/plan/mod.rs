@@ -172,6 +172,7 @@ impl Run<'_, '_, '_> {
                 let (corner, what) = match why {
                     Unsupported::Stuck(task) => (Corner::Stuck, task),
                     Unsupported::Unmodelled(what) => (Corner::Unmodelled, what),
+                    Unsupported::Undecided(why) => (Corner::Undecided, why),
                 };
                 (coverage.totals.corners, coverage.totals.still_running) =
                     (coverage.totals.corners | corner.bit(), Some(what));

@@ -104,6 +104,11 @@ impl Alarm {
         }
     }
 
+    /// Gives the running call at least so many seconds in all.
+    pub(in crate::live) fn extend_to(&self, seconds: u32) {
+        self.seconds.fetch_max(seconds, Relaxed);
+    }
+
     /// For how many ticks it has been ringing.
     pub(super) fn overdue(&self) -> u32 {
         let seconds = self.seconds.load(Relaxed) * if self.is_patient.load(Relaxed) { PATIENCE } else { 1 };

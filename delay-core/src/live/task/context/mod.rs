@@ -15,7 +15,7 @@ use super::{
     waker::Wakers,
 };
 use crate::{
-    ids::Process,
+    ids::{Object, Process},
     world::{
         World,
         op::{Answer, ClockOp, Hint, Op},
@@ -54,8 +54,22 @@ pub struct Cluster {
     pub nodes: Vec<(Process, Init)>,
     /// Links that let something happen to messages: in words, and whether one matched.
     pub links: Vec<(String, bool)>,
+    /// Scripted links that hold a message: in words, and whether they have released it.
+    pub releases: Vec<(String, bool)>,
+    /// The task of each such link, and the semaphore whose permit the sender of the message takes. The list outlives
+    /// executions, because learned steps reach the end of an execution without running the program.
+    pub couriers: Vec<(Process, Object)>,
     /// What is stored, by node and name.
     pub stores: Vec<OpenStore>,
+}
+
+impl Cluster {
+    /// If the task belongs to a scripted link and has not ended: whether it holds a message.
+    pub(crate) fn holds_message(&self, world: &World, task: Process) -> Option<bool> {
+        let (_, claim) = self.couriers.iter().find(|(courier, _)| *courier == task)?;
+        let exists = world.state.tasks.is_live(task) && world.state.shared.present().contains(claim);
+        exists.then(|| !world.state.shared[*claim].holders().is_empty())
+    }
 }
 
 /// What tasks leave behind between polls.
@@ -89,6 +103,8 @@ impl TypeFacts {
 #[derive(Default)]
 pub struct Specifications {
     pub(crate) monitors: Vec<Registered>,
+    /// The number of the monitor that has objected, if the execution's violation is a monitor's.
+    pub(crate) objector: usize,
     pub observations: Observations,
     /// Events announced while no monitor listened to their type, and the type of the first.
     pub(crate) unheard: u64,
