@@ -248,7 +248,7 @@ named! {
         Selects = "selects",
         /// It has asked for random numbers, other than the keys of std's hash maps.
         Draws = "draws",
-        /// It has asked for such numbers beside a named server, and so has got others than any earlier execution.
+        /// The test has a named server and has asked for random bytes, which then differ in every execution.
         DrawsFresh = "draws-fresh",
         /// Two tasks or threads were ready at once.
         HasOrders = "has-orders",

@@ -80,7 +80,7 @@ pub(crate) fn collect<R>(specification: impl FnOnce() -> R) -> Monitors {
 /// A monitor: a state machine over announced events that says what must not happen, and what has to.
 ///
 /// Its whole state must take part in `Hash`: it is part of the program state, and what it leaves out makes a state
-/// cache unsound. A returned error, or a panic, is the violation.
+/// cache unsound. Only fields that nothing but [`explanation`](Self::explanation) reads may be left out. A returned error, or a panic, is the violation.
 ///
 /// Under `cargo delay test` and nextest, the schedule in a report shows what [`on`](Self::on) prints, below the announcement.
 ///

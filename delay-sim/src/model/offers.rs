@@ -108,7 +108,7 @@ impl Model {
     fn racing(&self, entries: &[Entry]) -> Vec<Racing> {
         // For each process, the call and the line in which a later step races.
         let mut ahead = vec![(None, None); self.processes.len()];
-        // No execution has had only some of a sweep's deviations, so all its races are news.
+        // A sweep does not extend an earlier schedule, so none of its races has been reported yet.
         let since = if self.schedule.sweep.is_empty() { self.last_deviation() } else { 0 };
         let mut is_last = true;
         let look = |entry: &Entry| {

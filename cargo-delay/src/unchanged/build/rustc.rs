@@ -39,7 +39,7 @@ const SELF_CONTAINED_MINOR: u32 = 39;
 /// Names the user's own wrapper of rustc, if there is one.
 pub(crate) const WRAPPER_ENV: &str = "CARGO_DELAY_RUSTC_WRAPPER";
 
-/// Makes calls between codegen units direct, which unoptimised code has many of. LLVM needs this pass before those for functions.
+/// Makes calls between codegen units bypass the GOT. LLVM needs this module pass before the function passes of [`HOOKED`].
 const DIRECT_CALLS: [&str; 2] = ["-Cpasses=forceattrs", "-Cllvm-args=-force-remove-attribute=nonlazybind"];
 
 /// What each crate under test is compiled with. Cargo also asks through this wrapper which `cfg`s hold.

@@ -136,7 +136,7 @@ impl<'a> Server<'a> {
         let _ = self.requests.write_all(request.as_bytes());
         let (mut execution, mut bytes) = (Execution::default(), Vec::new());
         while self.replies.read_until(b'\n', &mut bytes)? > 0 {
-            // The check alone is much quicker than the lossy conversion.
+            // `from_utf8` is quicker than the lossy conversion, and nearly all lines are valid.
             let line = str::from_utf8(&bytes).map_or_else(|_| String::from_utf8_lossy(&bytes), Into::into);
             match Reply::parse(line.trim_end_matches('\n')) {
                 Some(Reply::Candidate(candidate)) => execution.candidates.push(candidate),
