@@ -3,6 +3,7 @@
 //!
 //! Source: Ecoffet, Huizinga, Lehman, Stanley, Clune, "First return, then explore" (Go-Explore), 2021.
 
+use super::SHORT;
 use crate::search::execution::driven::Position;
 use delay_core::random::SplitMix64;
 use delay_formats::hash::IdMap;
@@ -28,9 +29,16 @@ struct Shelf {
 pub(super) struct Archive {
     shelves: Vec<Shelf>,
     numbers: IdMap<u64, usize>,
+    prefers_short: bool,
 }
 
 impl Archive {
+    /// An archive that draws a stage less often the more steps it takes to reach. Most stages come late in an execution, when the faults
+    /// are spent, and would otherwise get most samples.
+    pub(super) fn preferring_short() -> Self {
+        Self { prefers_short: true, ..Self::default() }
+    }
+
     /// An execution has entered a stage, or reached something new in it.
     pub(super) fn offer(&mut self, stage: u64, at: &Position, has_faults_left: bool, random: &mut SplitMix64) {
         if !self.numbers.contains_key(&stage) && self.shelves.len() < STAGES_MAX {
@@ -54,7 +62,8 @@ impl Archive {
         let Some(shelf) = least_used.and_then(|number| self.shelves.get_mut(number)) else {
             return Position::default();
         };
-        shelf.uses += shelf.cost;
+        let steps = u64::from(shelf.positions[0].steps + SHORT);
+        shelf.uses += shelf.cost * if self.prefers_short { steps * steps } else { 1 };
         let count = shelf.positions.len();
         let kept = &shelf.positions[random.below(count).min(random.below(count))];
         let reach = [1, 1, 8, 32][random.below(4)].min(kept.steps + 1);

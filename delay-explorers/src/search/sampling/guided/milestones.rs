@@ -9,14 +9,23 @@ use std::collections::BTreeMap;
 /// Most milestones that are kept. A program with n conditions can have n² of them.
 const MILESTONES_MAX: usize = 64;
 
+/// Once a condition has held, one sample in so many starts elsewhere.
+const ELSEWHERE_ONE_IN: usize = 4;
+
 /// The executions that have reached one milestone.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub(super) struct Reached {
     /// They end at the step in which the condition has become true.
     pub(super) entries: Archive,
     /// They have gone on from there to new behavior.
     pub(super) continuations: Archive,
     uses: u64,
+}
+
+impl Default for Reached {
+    fn default() -> Self {
+        Self { entries: Archive::preferring_short(), continuations: Archive::preferring_short(), uses: 0 }
+    }
 }
 
 /// See the module.
@@ -31,11 +40,11 @@ impl Milestones {
         (milestone.count > 0 && has_room).then(|| self.0.entry(milestone).or_default())
     }
 
-    /// Where the next sample begins, for every other sample. Draws no random number until a condition has held.
+    /// Where the next sample begins, unless it is to begin elsewhere. Draws no random number until a condition has held.
     ///
     /// The share of a milestone grows with its number of conditions. A new one gets all turns until it has caught up.
     pub(super) fn draw(&mut self, random: &mut SplitMix64) -> Option<Position> {
-        if self.0.is_empty() || random.below(2) == 0 {
+        if self.0.is_empty() || random.below(ELSEWHERE_ONE_IN) == 0 {
             return None;
         }
         let (_, reached) = self.0.iter_mut().min_by_key(|(milestone, it)| it.uses / u64::from(milestone.count))?;

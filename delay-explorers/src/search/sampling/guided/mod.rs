@@ -5,7 +5,9 @@
 //! Executions are grouped by their faults and by how often the monitors have changed. Longer samples, adaptive shares,
 //! the contents of messages, and stalls that outlast a sample found no more bugs on the scoreboard.
 //!
-//! Once a `sometimes!` condition has held, half of all samples start at or after a step at which one did (`milestones.rs`).
+//! Once a `sometimes!` condition has held, most samples start at or after a step at which one did (`milestones.rs`). These samples
+//! prefer short executions, deviate within their first few steps, and often keep a stalled task waiting. Separate small searches from
+//! each such step, and archives that tell more executions apart, found bugs no sooner.
 
 mod archive;
 mod milestones;
@@ -67,10 +69,11 @@ impl Guided {
         let length = if random.below((SHORT + LONG) as usize) < LONG as usize { SHORT } else { LONG };
         let is_tip = tip.is_some();
         let start = tip.or_else(|| milestones.draw(random));
+        let new_pace = if start.is_some() { Pace::after_condition } else { Pace::new };
         let start = start.or_else(|| (random.below(2) == 0).then(|| archive.draw(random))).unwrap_or_default();
         // The steps of a position from one of the archives have been offered before.
         let kept_steps = if is_tip { start.steps } else { start.steps + 1 }..KEPT_STEPS_MAX;
-        let mut pace = Pace::new(start.steps, length, random);
+        let mut pace = new_pace(start.steps, length, random);
         let (mut stage, mut passed) = (0, Milestone::default());
         novelty.begin();
         while let Some(first) = driven.first().filter(|_| driven.at.steps < start.steps + length) {
@@ -80,6 +83,7 @@ impl Guided {
                 driven.step(pace.choose(driven.live.world(), first, random))
             };
             let (world, Some(choice)) = (driven.live.world(), made.and(driven.live.path().last())) else { break };
+            pace.note_step(world);
             let before = std::mem::replace(&mut passed, milestone(driven.live));
             let is_new = novelty.is_new(world, *choice, passed);
             let has_entered = std::mem::replace(&mut stage, novelty.stage(world)) != stage;

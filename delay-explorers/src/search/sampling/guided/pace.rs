@@ -9,9 +9,13 @@ use delay_core::{
     random::SplitMix64,
     world::{Choice, Demand, World},
 };
+use delay_formats::hash::IdMap;
 
 /// Most departures that a sample expects.
 const DEPARTURES_MAX: usize = 8;
+
+/// After a condition has held, the first departure comes within so many steps.
+const SOON: usize = 8;
 
 /// See the module.
 #[derive(Debug)]
@@ -30,6 +34,8 @@ pub(super) struct Pace {
     recovers_at: u64,
     /// The last fault is mended at once: a node is back before the messages of its last life have arrived.
     bounces: bool,
+    /// If the sample is to keep a task stalled: the last step of each task, until the sample has reached its starting point.
+    last_steps: Option<IdMap<u32, u64>>,
 }
 
 impl Pace {
@@ -40,12 +46,44 @@ impl Pace {
         // What is left broken, later samples build on.
         let (heals, recovers_at) = (random.below(3) == 0, u64::from(from) + span(length, random));
         let departs_at = (from > 0 && random.below(4) > 0).then_some(from.into());
-        Self { length, one_in, departs_at, shuffles, stalled: Vec::new(), recovers_at, heals, bounces: false }
+        Self {
+            length,
+            one_in,
+            departs_at,
+            shuffles,
+            stalled: Vec::new(),
+            recovers_at,
+            heals,
+            bounces: false,
+            last_steps: None,
+        }
+    }
+
+    /// The same for a sample that starts where a `sometimes!` condition has held, or later.
+    ///
+    /// The code that handles the situation comes next, so the first departure comes early. A stall has often caused the situation, so in half
+    /// of the samples the task that has waited longest goes on waiting.
+    pub(super) fn after_condition(from: u32, length: u32, random: &mut SplitMix64) -> Self {
+        let departs_at = Some(u64::from(from) + random.below(SOON).min(random.below(SOON)) as u64);
+        let last_steps = (random.below(2) == 0).then(IdMap::default);
+        Self { departs_at, last_steps, ..Self::new(from, length, random) }
+    }
+
+    /// Takes note of the step that was just made.
+    pub(super) fn note_step(&mut self, world: &World) {
+        if let Some(last_steps) = &mut self.last_steps {
+            last_steps.insert(world.actor().number(), world.choices());
+        }
     }
 
     /// The next choice, where the explorer's is `first`.
     pub(super) fn choose(&mut self, world: &World, first: Choice, random: &mut SplitMix64) -> Choice {
         let step = world.choices();
+        if let Some(last_steps) = self.last_steps.take() {
+            let enabled = world.state.tasks.present().iter().filter(|task| world.state.alternatives_of(**task) > 0);
+            let until = step + 1 + random.below(self.length as usize) as u64;
+            self.stalled.extend(enabled.min_by_key(|task| last_steps.get(&task.number())).map(|task| (*task, until)));
+        }
         let departs = self.departs_at == Some(step) || random.below(self.one_in) == 0;
         if let Some((process, _)) = world.state.choosing() {
             let is_drawn = departs || (self.shuffles || process.is_environment()) && random.below(2) == 0;
