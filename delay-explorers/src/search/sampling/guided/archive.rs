@@ -39,6 +39,10 @@ impl Archive {
         Self { prefers_short: true, ..Self::default() }
     }
 
+    pub(super) fn is_empty(&self) -> bool {
+        self.shelves.is_empty()
+    }
+
     /// An execution has entered a stage, or reached something new in it.
     pub(super) fn offer(&mut self, stage: u64, at: &Position, has_faults_left: bool, random: &mut SplitMix64) {
         if !self.numbers.contains_key(&stage) && self.shelves.len() < STAGES_MAX {

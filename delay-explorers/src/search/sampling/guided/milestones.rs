@@ -1,5 +1,10 @@
 //! The executions in which `sometimes!` conditions have held. The user has said that these matter, so they are kept apart from
 //! the many others, which would crowd them out.
+//!
+//! A bug behind a condition is found either soon or very late, because the kept executions grow in number and length. So the search runs in
+//! rounds, and each round starts again from the *tips*: the steps at which the conditions first held.
+//!
+//! Source of the lengths of the rounds: Luby, Sinclair, Zuckerman, "Optimal speedup of Las Vegas algorithms", 1993.
 
 use super::archive::Archive;
 use crate::search::execution::driven::Position;
@@ -11,6 +16,9 @@ const MILESTONES_MAX: usize = 64;
 
 /// Once a condition has held, one sample in so many starts elsewhere.
 const ELSEWHERE_ONE_IN: usize = 4;
+
+/// The shortest round has so many samples beside those that start at a tip.
+const ROUND_SAMPLES: u64 = 64;
 
 /// The executions that have reached one milestone.
 #[derive(Debug)]
@@ -30,26 +38,85 @@ impl Default for Reached {
 
 /// See the module.
 #[derive(Debug, Default)]
-pub(super) struct Milestones(BTreeMap<Milestone, Reached>);
+pub(super) struct Milestones {
+    reached: BTreeMap<Milestone, Reached>,
+    pub(super) tips: Vec<Position>,
+    /// The number of the present round, and the tips and other samples that it has had.
+    round: u64,
+    used_tips: usize,
+    samples: u64,
+}
 
 impl Milestones {
     /// Where the executions with this milestone are kept. None if no condition has held, or if there is no room.
     pub(super) fn reached(&mut self, milestone: Milestone) -> Option<&mut Reached> {
         // Each condition has room at least when it holds alone.
-        let has_room = self.0.len() < MILESTONES_MAX || milestone.count == 1 || self.0.contains_key(&milestone);
-        (milestone.count > 0 && has_room).then(|| self.0.entry(milestone).or_default())
+        let has_room =
+            self.reached.len() < MILESTONES_MAX || milestone.count == 1 || self.reached.contains_key(&milestone);
+        (milestone.count > 0 && has_room).then(|| self.reached.entry(milestone).or_default())
+    }
+
+    /// Starts the next round if the present one has had its samples. Returns whether it has done so.
+    pub(super) fn restart_if_due(&mut self) -> bool {
+        let is_due = self.samples >= ROUND_SAMPLES * luby(self.round);
+        if is_due {
+            *self = Self { tips: std::mem::take(&mut self.tips), round: self.round + 1, ..Self::default() };
+        }
+        is_due
+    }
+
+    /// The next tip that the present round has not started from.
+    pub(super) fn next_tip(&mut self) -> Option<Position> {
+        self.tips.get(self.used_tips).cloned().inspect(|_| self.used_tips += 1)
     }
 
     /// Where the next sample begins, unless it is to begin elsewhere. Draws no random number until a condition has held.
     ///
     /// The share of a milestone grows with its number of conditions. A new one gets all turns until it has caught up.
     pub(super) fn draw(&mut self, random: &mut SplitMix64) -> Option<Position> {
-        if self.0.is_empty() || random.below(ELSEWHERE_ONE_IN) == 0 {
+        let (_, reached) =
+            self.reached.iter_mut().min_by_key(|(milestone, it)| it.uses / u64::from(milestone.count))?;
+        self.samples += 1;
+        if random.below(ELSEWHERE_ONE_IN) == 0 {
             return None;
         }
-        let (_, reached) = self.0.iter_mut().min_by_key(|(milestone, it)| it.uses / u64::from(milestone.count))?;
         reached.uses += 1;
-        let archive = if random.below(2) == 0 { &mut reached.entries } else { &mut reached.continuations };
-        Some(archive.draw(random))
+        let takes_entry = random.below(2) == 0 || reached.continuations.is_empty();
+        Some(if takes_entry { &mut reached.entries } else { &mut reached.continuations }.draw(random))
+    }
+}
+
+/// The sequence 1, 1, 2, 1, 1, 2, 4, 1, and so on, in which each power of two gets the same sum.
+fn luby(index: u64) -> u64 {
+    let exponent = (index + 2).ilog2();
+    if (index + 2).is_power_of_two() { 1 << (exponent - 1) } else { luby(index + 1 - (1 << exponent)) }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn rounds_have_the_lengths_of_the_paper() {
+        assert_eq!((0..16).map(luby).collect::<Vec<_>>(), [1, 1, 2, 1, 1, 2, 4, 1, 1, 2, 1, 1, 2, 4, 8, 1]);
+    }
+
+    #[test]
+    fn each_round_starts_from_every_tip_and_keeps_nothing_else() {
+        let tips = [3, 5].map(|steps| Position { steps, ..Position::default() });
+        let (mut milestones, mut random) = (Milestones::default(), SplitMix64::new(0));
+        let mut milestone = Milestone::default();
+        milestone.count = 1;
+        milestones.tips.extend(tips.clone());
+        for length in [1, 1, 2, 1] {
+            assert_eq!(std::iter::from_fn(|| milestones.next_tip()).collect::<Vec<_>>(), tips);
+            assert_eq!(milestones.draw(&mut random), None);
+            milestones.reached(milestone).unwrap().entries.offer(0, &tips[0], true, &mut random);
+            for _ in 0..length * ROUND_SAMPLES {
+                assert!(!milestones.restart_if_due());
+                milestones.draw(&mut random);
+            }
+            assert!(milestones.restart_if_due());
+        }
     }
 }

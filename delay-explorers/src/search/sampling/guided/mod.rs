@@ -55,7 +55,7 @@ impl Guided {
         }
     }
 
-    /// Takes one sample, and keeps what it reaches. A `tip` is a position at which another strategy has made a condition true.
+    /// Takes one sample, and keeps what it reaches. A `tip` is a position at which some strategy has first made a condition true.
     ///
     /// # Errors
     /// The budget is spent.
@@ -67,6 +67,11 @@ impl Guided {
     ) -> Result<(), Spent> {
         let Self { novelty, archive, milestones, random } = self;
         let length = if random.below((SHORT + LONG) as usize) < LONG as usize { SHORT } else { LONG };
+        if milestones.restart_if_due() {
+            novelty.forget_after_conditions();
+        }
+        milestones.tips.extend(tip);
+        let tip = milestones.next_tip();
         let is_tip = tip.is_some();
         let start = tip.or_else(|| milestones.draw(random));
         let new_pace = if start.is_some() { Pace::after_condition } else { Pace::new };

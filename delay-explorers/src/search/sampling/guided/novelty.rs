@@ -22,7 +22,8 @@ const SEEN_MAX: usize = 1 << 20;
 /// See the module.
 #[derive(Debug, Default)]
 pub(super) struct Novelty {
-    seen: IdSet<u64>,
+    /// The steps that were made before any `sometimes!` condition had held, and those after one.
+    seen: [IdSet<u64>; 2],
     monitors: IdSet<u64>,
     /// Of the present execution: where each task waits, and how often each step was made.
     places: IdMap<u32, u64>,
@@ -40,6 +41,11 @@ impl Novelty {
         self.places.clear();
         self.times.clear();
         (self.faults, self.monitored, self.changes) = (0, 0, 0);
+    }
+
+    /// Makes all steps new again that follow a `sometimes!` condition.
+    pub(super) fn forget_after_conditions(&mut self) {
+        self.seen[1] = IdSet::default();
     }
 
     /// How far the execution has come: its faults in order, and roughly how much its monitors have seen.
@@ -66,8 +72,8 @@ impl Novelty {
             .with(step)
             .with(self.faults ^ milestone.id())
             .with(world.state.environment.faults().into());
-        let is_new =
-            self.seen.len() < SEEN_MAX && self.seen.insert(feature.with((*times).min(TIMES_MAX).into()).short());
+        let seen = &mut self.seen[usize::from(milestone.count > 0)];
+        let is_new = seen.len() < SEEN_MAX && seen.insert(feature.with((*times).min(TIMES_MAX).into()).short());
         let monitors = world.state.specifications.monitors();
         self.changes += u32::from(std::mem::replace(&mut self.monitored, monitors) != monitors);
         is_new | (self.monitors.len() < MONITOR_STATES_MAX && self.monitors.insert(monitors))
