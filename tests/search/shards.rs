@@ -103,7 +103,7 @@ fn a_shard_claims_nothing_of_the_whole() {
     assert!(!report.is_complete() && matches!(report.coverage.part, Part::Of(_)));
     let text = report.sentences();
     assert!(!text.contains("every reachable state") && text.contains("nothing left to this shard"), "{text}");
-    assert!(text.contains("shard 2 of 3: one of 3 of the "), "{text}");
+    assert!(text.contains("shard 2 of 3 continues from one in 3 of the "), "{text}");
 }
 
 #[test]
@@ -116,7 +116,7 @@ fn a_search_that_is_too_small_is_done_by_each_shard() {
         let report = Checker::new().shard(number, 2).check(two);
         assert!(report.is_complete());
         assert_eq!(report.coverage.states, whole.coverage.states);
-        assert!(report.sentences().contains("too small to be divided: each of the 2 shards has done all of it"));
+        assert!(report.sentences().contains("too small to be divided: each of the 2 shards ran the whole search"));
     }
 }
 

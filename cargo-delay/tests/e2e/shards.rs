@@ -49,7 +49,12 @@ fn the_shards_of_a_run_are_put_together() {
 fn a_shard_says_what_it_did_and_claims_no_more() {
     let outcome = LONG.delay_in_ci(&["test", "-v", "--exact", "every_order", "--shard", "2/3"]).ends_with(0);
     outcome
-        .says(&["PASS", "nothing left to this shard", "shard 2 of 3: one of 3 of the", "`cargo delay merge`"])
+        .says(&[
+            "PASS",
+            "nothing left to this shard",
+            "shard 2 of 3 continues from one in 3 of the",
+            "`cargo delay merge`",
+        ])
         .does_not_say("every reachable state");
     let alone = ["--lib", "--", "--exact", "every_order", "--nocapture"];
     let plain = LONG.cargo_test(&[("DELAY_SHARD", "2/3")], &alone).ends_with(0);

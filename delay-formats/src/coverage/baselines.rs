@@ -16,14 +16,14 @@ impl Coverage {
             Algorithm::Sparse => "the explorer, with a uniform choice at a few steps",
             _ => "a uniform choice at each step",
         };
-        format!("{} sampled by {how}; nothing is claimed of the others", count(self.executions, "execution"))
+        format!("{} sampled by {how}; other executions were not checked", count(self.executions, "execution"))
     }
 
     pub(super) fn preemption_bounded(&self, stop: &Stop) -> String {
         let counts = format!("{} and {}", count(self.states, "state"), count(self.transitions, "transition"));
         let left = if *stop == Stop::Exhausted { "none left".to_owned() } else { self.completed() };
         format!(
-            "{counts} visited within {} ({left}); nothing is claimed of loops, or of memory that tasks share",
+            "{counts} visited within {} ({left}); loops, and memory that tasks share, were not checked",
             self.preemptions()
         )
     }

@@ -98,7 +98,7 @@ impl Baseline {
         let all = count(self.schedules + self.pending + self.cut, "schedule");
         match self.schedules {
             0 => "the default schedule did not run far enough".to_owned(),
-            done => format!("the baseline has {done} of its {all}"),
+            done => format!("the baseline ran {done} of its {all}"),
         }
     }
 }
@@ -107,8 +107,8 @@ impl LongWait {
     pub(super) fn words(&self) -> String {
         let (time, steps) = (rounded_down(self.nanos), count(RUN_ON_STEPS.into(), "step"));
         match &self.place {
-            Some(place) => format!("the wait of {time:?} at {place} was not outlived in {steps}"),
-            None => format!("a deadline {time:?} ahead was not outlived in {steps}"),
+            Some(place) => format!("the wait of {time:?} at {place} did not end within {steps}"),
+            None => format!("a deadline {time:?} ahead was not reached within {steps}"),
         }
     }
 }

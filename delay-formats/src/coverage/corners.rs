@@ -100,15 +100,17 @@ impl Corner {
                 "not watched: std's locks and atomics on a stack, or on the heap from before the test body"
             }
             Self::Unsteady => {
-                "not watched: memory shared through std's locks and atomics; the same schedule used it in different ways"
+                "not watched: memory shared through std's locks and atomics; two runs of one schedule accessed that memory differently"
             }
 
-            Self::Spinning => "still open: a task goes on reading memory that nobody changes, and was cut off there",
+            Self::Spinning => {
+                "still open: a task keeps reading memory that no other task changes, so the execution was stopped there"
+            }
             Self::Unfamiliar => {
                 "not watched: memory shared through std's locks and atomics; delay does not recognise this build of std or of a lock crate"
             }
             Self::Statics | Self::SetOnce => {
-                "still open: tasks change a static, which only the first execution finds fresh"
+                "still open: tasks change a static, so only the first execution sees the initial value"
             }
             Self::Survives => "still open: after a crash within a poll, a destructor changes memory outside its node",
             Self::Sleeps => {
@@ -118,15 +120,17 @@ impl Corner {
                 "still open: a thread of std spawns a task, which panics on tokio unless it has entered the runtime"
             }
             Self::Served => {
-                "still open: after `close`, tokio's `try_recv` says `Empty` while a sender that waited has its room"
+                "still open: after `close`, tokio's `try_recv` returns `Empty` while a waiting sender holds a permit"
             }
             Self::Together => {
                 "still open: polls in which several futures of a task are ready at once were only sampled"
             }
-            Self::Coarse => "still open: some ops are one step that are several on a machine",
-            Self::Unmodelled => "still open: the search was cut off where delay does not follow tokio",
-            Self::Hashed => "still open: other orders of std's `HashMap` than that of this seed",
-            Self::Locals => "still open: tasks change thread-locals, and none was moved to another thread",
+            Self::Coarse => {
+                "still open: some operations ran as one step, although another thread could run in the middle of them"
+            }
+            Self::Unmodelled => "still open: the search stopped where delay behaves differently from tokio",
+            Self::Hashed => "still open: std's `HashMap` was only tried in the iteration order of this seed",
+            Self::Locals => "still open: tasks change thread-locals, and no task was moved to another thread",
             Self::Undecided => "still open",
             Self::StillHeld => "warning: some executions ended before a scripted link had released its message",
             Self::NoReturn => "the body never returned",

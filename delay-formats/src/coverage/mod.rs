@@ -322,7 +322,7 @@ impl Coverage {
     /// What states were counted up to.
     fn reductions(&self) -> String {
         let copies = match &self.totals.copies {
-            Some(Alike { count, apart: None }) => format!(" up to which of {count} identical tasks is which"),
+            Some(Alike { count, apart: None }) => format!(" up to permutations of {count} identical tasks"),
             _ => String::new(),
         };
         if self.has_movers { copies + ", independent steps in one order" } else { copies }
@@ -385,10 +385,10 @@ impl Coverage {
             let samples = count(stratum.exact, "sample");
             let _ = match miss {
                 _ if hit >= 1.0 => write!(text, "\n  {delays}: visited"),
-                0.9995.. => write!(text, "\n  {delays}: {samples}, too few to say anything"),
+                0.9995.. => write!(text, "\n  {delays}: {samples}, too few for an estimate"),
                 _ => write!(
                     text,
-                    "\n  {delays}: a violation that needs them is missed by these {samples} with probability at most {}",
+                    "\n  {delays}: these {samples} miss a failure with that many delays with probability at most {}",
                     probability(miss)
                 ),
             };
@@ -412,7 +412,7 @@ impl Coverage {
             Stop::Memory if self.out_of_memory.is_some() => add(format!("stopped by {}", self.memory_limit())),
             Stop::Memory => {
                 let most = bytes(self.cache_max);
-                add(format!("stopped by its memory budget, {most} for what was visited: nothing found yet"));
+                add(format!("stopped by its memory budget, {most} for visited states: nothing found yet"));
             }
             Stop::Interrupted => add("interrupted: nothing found yet".to_owned()),
             Stop::Exhausted
@@ -437,7 +437,7 @@ impl Coverage {
         }
         if self.asleep > 0 {
             let executions = count(self.asleep, "execution");
-            add(format!("{executions} given up on the way: all that could follow is visited elsewhere"));
+            add(format!("{executions} ended early, because other executions cover all continuations"));
         }
         // Who asked for more than is usual wants to see what it gives.
         let matters = self.collision_chance() > 1e-9 || self.fingerprints == Fingerprints::Bits128;
@@ -456,7 +456,7 @@ impl Coverage {
         self.remarks(&mut add);
         // What was refused was not looked at.
         if !self.met_choice && self.totals.inputs.is_none() && !matches!(stop, Stop::Irreducible(_)) {
-            add("warning: no choice was met, one execution is all there is: either the test is sequential, or its channels, tasks and timers are not those of delay".to_owned());
+            add("warning: no choice was met, so the test has only one execution: either the test is sequential, or its channels, tasks and timers are not those of delay".to_owned());
         }
         self.corners(is_claimed, &mut add);
     }
@@ -476,15 +476,17 @@ impl Coverage {
     /// What was noticed of the program.
     fn remarks(&self, mut add: impl FnMut(String)) {
         if self.totals.merged_ops {
-            add("still open: other tasks were not tried between some ops that do not wait".to_owned());
+            add("still open: other tasks were not run between some operations that do not wait".to_owned());
         }
         if self.totals.reads_clock {
-            add("still open: limits on `elapsed()`, as the clock stopped only at known deadlines".to_owned());
+            add("still open: comparisons with `elapsed()` were not explored, because the clock stopped only at known deadlines".to_owned());
         }
         if self.totals.foreign_wakes > 0 {
             let who = self.totals.woken_first.as_deref().unwrap_or("a task");
             let wakes = count(self.totals.foreign_wakes, "wake");
-            add(format!("partly uncontrolled: {wakes} by code delay does not control, first of {who}"));
+            add(format!(
+                "partly uncontrolled: {wakes} came from code that delay does not control, and the first one woke {who}"
+            ));
         }
         if let Some(endpoint) = &self.totals.unbound {
             add(format!("warning: messages were left for endpoint {endpoint}, which nobody binds: is its name right?"));
@@ -498,7 +500,7 @@ impl Coverage {
             let events = count(self.totals.unheard, "event");
             let first = self.totals.unheard_first.as_deref().unwrap_or("an event");
             add(format!(
-                "{events} announced and heard by no monitor, first of type {first}: register one that hears it"
+                "{events} announced and heard by no monitor, the first of type {first}: register a monitor for that type"
             ));
         }
         if self.totals.unseen > 0 {

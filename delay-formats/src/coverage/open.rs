@@ -32,9 +32,9 @@ impl Coverage {
             Algorithm::Irs => "at the depth bound, max_steps or the horizon",
             _ => "at max_steps or the horizon",
         };
-        add(format!("{} cut {limit}: nothing is claimed of what follows", count(self.truncated, "execution")));
+        add(format!("{} cut {limit}: later steps were not checked", count(self.truncated, "execution")));
         if let Some(task) = &self.totals.still_running {
-            add(format!("still running then: {task}"));
+            add(format!("still running at that limit: {task}"));
             add("if it never ends, call `checkpoint` in its loop, or set `end = \"body\"` or a `horizon`".to_owned());
         }
     }
@@ -56,11 +56,11 @@ impl Coverage {
         let graph = format!("{} and {}", count(states, "state"), count(transitions, "transition"));
         match unconfirmed {
             0 if self.is_complete(stop) && self.shared.is_none() => {
-                format!("no fair loop stays hot: looked for in all {graph}")
+                format!("no fair loop stays hot: checked all {graph}")
             }
-            0 => format!("no fair loop that stays hot is among the {graph} seen; nothing is claimed of others"),
+            0 => format!("found no fair loop that stays hot in the {graph} visited; other states were not checked"),
             loops => format!(
-                "{} seemed to stay hot, or to keep the body from returning, among {graph} and did not when gone around (colliding fingerprints, or too low a `max_steps`?): nothing is claimed of loops",
+                "{} in {graph} seemed to stay hot or to keep the body from returning, but running the loop did not confirm that, so loops remain unchecked; raise `max_steps`, or set `fingerprints = 128`",
                 count(loops, "fair loop")
             ),
         }

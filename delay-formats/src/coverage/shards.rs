@@ -119,19 +119,23 @@ impl Coverage {
         Some(match (self.part, self.shared) {
             (Part::Of(shard), _) if shard.is_whole() => return None,
             (Part::Of(shard), _) if !is_exhaustive => format!(
-                "shard {} of {}: one of {} samples is its own; `cargo delay merge` puts the shards together",
+                "shard {} of {} takes one in {} samples; `cargo delay merge` puts the shards together",
                 shard.number(),
                 shard.of(),
                 shard.of()
             ),
             (Part::Of(shard), None) if stop.is_end() => {
-                format!("too small to be divided: each of the {} shards has done all of it", shard.of())
+                format!("too small to be divided: each of the {} shards ran the whole search", shard.of())
             }
             (Part::Of(shard), None) => {
-                format!("shard {} of {}: not divided yet, each shard does this part", shard.number(), shard.of())
+                format!(
+                    "shard {} of {}: the search is not divided yet, so every shard has done the same work",
+                    shard.number(),
+                    shard.of()
+                )
             }
             (Part::Of(shard), Some(shared)) => format!(
-                "shard {} of {}: one of {} of the {} left after {}; {} and {} before that are every shard's; `cargo delay merge` puts the shards together",
+                "shard {} of {} continues from one in {} of the {} left after {}; every shard visits the {} and {} before that; `cargo delay merge` puts the shards together",
                 shard.number(),
                 shard.of(),
                 shard.of(),
@@ -141,11 +145,11 @@ impl Coverage {
                 count(shared.transitions, "transition")
             ),
             (Part::All(shards), None) if is_exhaustive => {
-                format!("too small to be divided: each of the {shards} shards has done all of it")
+                format!("too small to be divided: each of the {shards} shards ran the whole search")
             }
             (Part::All(shards), None) => format!("samples of {shards} shards"),
             (Part::All(shards), Some(shared)) => format!(
-                "each of the {shards} shards knows its own states only: one that several visited is counted by each, but for the {} of the first {}, which all visited",
+                "a state that several of the {shards} shards visited is counted once for each shard, except for the {} of the first {}",
                 count(shared.states, "state"),
                 count(u64::from(shared.bound) + 1, "bound")
             ),

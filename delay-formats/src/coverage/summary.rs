@@ -182,7 +182,7 @@ impl Coverage {
                 "raise `max_steps`"
             }
             (Doubt::Unfinished | Doubt::NoReturn, _) if self.has_met(Corner::LongBody) => {
-                "it may hang in a loop that polls; if it is meant to run for ever, set `endless = true`"
+                "the body may hang in a loop that polls; if it is meant to run for ever, set `endless = true`"
             }
             (_, Stop::States) => "raise `max_states`",
             (Doubt::AllCut, _) if self.truncated == 0 => "an `assume` ends every execution",
@@ -192,7 +192,7 @@ impl Coverage {
             (Doubt::AllCut, _) => {
                 let task = self.totals.still_running.as_deref().unwrap_or("a task");
                 return Some(format!(
-                    "{task} goes on and on: set `end = \"body\"` if the test is over when its body returns"
+                    "{task} never ends: set `end = \"body\"` if the test is over when its body returns"
                 ));
             }
             _ if matches!(self.mode, Mode::Ss | Mode::Random) => "set `samples` to say how many are enough",
@@ -212,7 +212,7 @@ impl Coverage {
         self.remarks(&mut add);
         self.gaps_of_inputs(&mut add);
         if self.lassos.is_some_and(|looked| looked.unconfirmed > 0) {
-            add("still open: a loop seemed to go on for ever, and did not when it was run".to_owned());
+            add("still open: a loop seemed to be endless, but running the loop did not confirm that".to_owned());
         }
         // The headline says this.
         lines.retain(|line| line != Corner::NoReturn.line());

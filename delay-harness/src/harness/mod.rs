@@ -133,10 +133,12 @@ fn problem(stop: &Stop) -> Option<String> {
             Some(format!("uncontrolled nondeterminism: {divergence}\n  {NONDETERMINISM}"))
         }
         Stop::Unsound(process) => Some(format!(
-            "the explorer is not sound: it named {process}, which cannot run or had been named at the same state before; check it with delay::explorer::check_soundness"
+            "the explorer is not sound: it chose {process}, which cannot run or was already chosen in the same state; check the explorer with delay::explorer::check_soundness"
         )),
         Stop::Impossible(what) => Some(what.clone()),
-        Stop::Irreducible(what) => Some(format!("reduction \"dpor\" has no place for {what}: leave the reduction out")),
+        Stop::Irreducible(what) => {
+            Some(format!("reduction \"dpor\" does not support {what}: remove the key `reduction`"))
+        }
         Stop::Exhausted
         | Stop::Delays
         | Stop::Samples

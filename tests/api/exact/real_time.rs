@@ -98,7 +98,7 @@ fn a_limit_on_elapsed_is_open_until_a_timer_reaches_it() {
         task::yield_now().await;
         assert!(start.elapsed() < TICK, "expired");
     };
-    assert!(passes(&CHECKER, || body(false)).sentences().contains("still open: limits on `elapsed()`"));
+    assert!(passes(&CHECKER, || body(false)).sentences().contains("still open: comparisons with `elapsed()`"));
     finds(&CHECKER, "expired", || body(true));
     assert!(!passes(&CHECKER, || async { sleep(TICK).await }).sentences().contains("elapsed"));
 }

@@ -58,7 +58,7 @@ fn an_execution_goes_on_until_the_longest_wait_is_over() {
     for checker in [lossy, lossy.explorer("rtc").mode(Mode::Ses).max_delays(1)] {
         assert!(checker.check(|| lease(short, long)).is_failure());
         let fixed = checker.check(|| lease(long, short));
-        assert!(passes(&fixed) && !fixed.summary().contains("not outlived"), "{}", fixed.sentences());
+        assert!(passes(&fixed) && !fixed.summary().contains("did not end within"), "{}", fixed.sentences());
     }
     assert!(!lossy.max_delays(0).check(|| lease(short, long)).is_failure(), "a loss costs a delay");
 }
@@ -71,7 +71,7 @@ fn a_pass_names_the_wait_that_the_limit_on_steps_cut_short() {
         task::spawn(sleep(Duration::from_hours(1)));
         delay::flip().await;
     });
-    let words = format!("the wait of 3600s at {}:{line} was not outlived in 8,192 steps", file!());
+    let words = format!("the wait of 3600s at {}:{line} did not end within 8,192 steps", file!());
     assert!(passes(&report) && report.summary().lines().next().unwrap().ends_with(&words), "{}", report.summary());
 }
 

@@ -87,6 +87,6 @@ fn an_execution_that_was_cut_is_not_at_its_end() {
     }
     let report = exhaustive().max_steps(100).check(endless);
     assert!(!report.is_failure() && report.coverage.truncated > 0, "{}", report.sentences());
-    assert!(report.sentences().contains("cut at max_steps or the horizon: nothing is claimed of what follows"));
+    assert!(report.sentences().contains("cut at max_steps or the horizon: later steps were not checked"));
     passes(&exhaustive().check(endless));
 }

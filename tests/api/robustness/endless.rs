@@ -35,7 +35,7 @@ fn a_truncated_run_never_claims_everything() {
     assert_eq!(report.coverage.truncated, 1);
     assert!(!report.is_complete());
     let said = report.sentences();
-    assert!(said.contains("1 execution cut at max_steps or the horizon: nothing is claimed of what follows"), "{said}");
+    assert!(said.contains("1 execution cut at max_steps or the horizon: later steps were not checked"), "{said}");
     assert!(!said.contains("every"), "{said}");
 }
 
@@ -131,7 +131,7 @@ fn long_executions_are_still_searched_to_their_ends() {
 fn a_cut_execution_names_its_loop_and_the_remedies() {
     let said = PATIENT.max_steps(50).check(spins_for_ever).sentences();
     let line = include_str!("endless.rs").lines().position(|line| line.contains("yield_now")).expect("the loop") + 1;
-    assert!(said.contains(&format!("still running then: loop at {}:{line}", file!())), "{said}");
+    assert!(said.contains(&format!("still running at that limit: loop at {}:{line}", file!())), "{said}");
     assert!(said.contains("`checkpoint`") && said.contains("end = \"body\"") && said.contains("`horizon`"), "{said}");
 }
 

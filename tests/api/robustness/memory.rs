@@ -23,7 +23,7 @@ fn stopped_by_memory(report: &Report) {
     assert!(!report.is_complete() && report.coverage.frontier > 0);
     let text = report.sentences();
     assert!(text.contains("visited so far (all of bound "), "{text}");
-    assert!(text.contains("stopped by its memory budget, 4 KiB for what was visited: nothing found yet"), "{text}");
+    assert!(text.contains("stopped by its memory budget, 4 KiB for visited states: nothing found yet"), "{text}");
 }
 
 #[test]

@@ -53,15 +53,15 @@ async fn the_attribute_takes_an_algorithm() {
 #[test]
 fn each_says_what_it_covered() {
     let statements = [
-        "9 executions sampled by a uniform choice at each step, up to a rising depth; nothing is claimed",
-        "9 executions sampled by PCT (d = 5, k estimated); nothing is claimed",
-        "9 executions sampled by PCT (d = 5, k = 5,000); nothing is claimed",
-        "16 states and 32 transitions visited within 0 preemptions (none left); nothing is claimed of loops",
-        "9 executions sampled by partial order sampling; nothing is claimed",
-        "9 executions sampled by PCT over causal chains (d = 5); nothing is claimed",
-        "9 executions sampled by a walk weighted by the steps left; nothing is claimed",
-        "9 executions sampled by a walk weighted by the steps left on one object; nothing is claimed",
-        "9 executions sampled by the explorer, with a uniform choice at a few steps; nothing is claimed",
+        "9 executions sampled by a uniform choice at each step, up to a rising depth; other executions were not checked",
+        "9 executions sampled by PCT (d = 5, k estimated); other executions were not checked",
+        "9 executions sampled by PCT (d = 5, k = 5,000); other executions were not checked",
+        "16 states and 32 transitions visited within 0 preemptions (none left); loops, and memory that tasks share, were not checked",
+        "9 executions sampled by partial order sampling; other executions were not checked",
+        "9 executions sampled by PCT over causal chains (d = 5); other executions were not checked",
+        "9 executions sampled by a walk weighted by the steps left; other executions were not checked",
+        "9 executions sampled by a walk weighted by the steps left on one object; other executions were not checked",
+        "9 executions sampled by the explorer, with a uniform choice at a few steps; other executions were not checked",
         "every reachable state visited: 16 states and 32 transitions",
         "every execution visited up to the order of independent steps: ",
     ];

@@ -77,7 +77,7 @@ fn a_task_that_has_seen_another() {
 #[test]
 fn of_two_each_may_have_seen_the_other() {
     let report = checker().check(|| answers_mention_others(2, Spawned::Identical));
-    assert!(words(&report).contains("up to which of 2 identical tasks is which"), "{}", words(&report));
+    assert!(words(&report).contains("up to permutations of 2 identical tasks"), "{}", words(&report));
     let each = visited(&checker().check(|| answers_mention_others(2, Spawned::Each)));
     assert!(visited(&report).0 < each.0);
 }

@@ -97,7 +97,7 @@ fn as_many_states_are_visited_as_there_are_orbits() {
 fn the_statement_says_what_states_were_counted_up_to() {
     let report = checker().check(|| serve(3, Spawned::Identical, SCRIPTS[1], None));
     let (states, transitions) = visited(&report);
-    let said = format!("{states} states and {transitions} transitions up to which of 3 identical tasks is which");
+    let said = format!("{states} states and {transitions} transitions up to permutations of 3 identical tasks");
     assert!(words(&report).contains(&said), "{}", words(&report));
 }
 

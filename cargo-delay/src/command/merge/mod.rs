@@ -381,7 +381,10 @@ mod tests {
         let (status, text) = merged(&two(|shard| passed(shard, &[])));
         assert_eq!(status, Status::Passed);
         assert!(text.contains("100 executions sampled"), "{text}");
-        assert!(text.contains("missed by these 100 samples with probability at most 2.5e-18"), "{text}");
+        assert!(
+            text.contains("these 100 samples miss a failure with that many delays with probability at most 2.5e-18"),
+            "{text}"
+        );
     }
 
     #[test]
