@@ -191,7 +191,7 @@ mod tests {
         let text = one.sentences(&Stop::Exhausted);
         assert_eq!(
             text,
-            "15 states and 30 transitions visited within 3 delays; nothing left to this shard\n  shard 2 of 3: one of 3 of the 30 states left after 1 delay; 10 states and 20 transitions before that are every shard's; `cargo delay merge` puts the shards together"
+            "15 states and 30 transitions visited within 3 delays; nothing left to this shard\n  shard 2 of 3 continues from one in 3 of the 30 states left after 1 delay; every shard visits the 10 states and 20 transitions before that; `cargo delay merge` puts the shards together"
         );
         assert!(!one.is_complete(&Stop::Exhausted));
     }
@@ -203,7 +203,7 @@ mod tests {
         assert!(all.is_complete(&stop));
         assert_eq!(
             all.sentences(&stop),
-            "every reachable state visited by 3 shards: at most 25 states and 50 transitions, within 4 delays\n  each of the 3 shards knows its own states only: one that several visited is counted by each, but for the 10 states of the first 2 bounds, which all visited"
+            "every reachable state visited by 3 shards: at most 25 states and 50 transitions, within 4 delays\n  a state that several of the 3 shards visited is counted once for each shard, except for the 10 states of the first 2 bounds"
         );
         let off = shards.map(|(coverage, stop)| (Coverage { cache: Cache::Off, ..coverage }, stop));
         let (all, stop) = Coverage::together(&off).expect("there are shards");
@@ -241,11 +241,11 @@ mod tests {
             |number, states| Coverage { states, completed_bound: Some(2), ..coverage(Mode::Ses, shard(number, 2)) };
         let text = alone(1, 9).sentences(&Stop::Exhausted);
         assert!(text.starts_with("every reachable state visited: 9 states"), "{text}");
-        assert!(text.contains("too small to be divided: each of the 2 shards has done all of it"), "{text}");
+        assert!(text.contains("too small to be divided: each of the 2 shards ran the whole search"), "{text}");
         let shards = [(alone(1, 5), Stop::Time), (alone(2, 9), Stop::Exhausted)];
         let (all, stop) = Coverage::together(&shards).expect("there are shards");
         assert_eq!((all.states, stop), (9, Stop::Exhausted), "one has done all there is");
-        assert!(alone(1, 5).sentences(&Stop::Time).contains("shard 1 of 2: not divided yet"));
+        assert!(alone(1, 5).sentences(&Stop::Time).contains("shard 1 of 2: the search is not divided yet"));
     }
 
     #[test]
@@ -260,10 +260,13 @@ mod tests {
         let (all, stop) = Coverage::together(&shards).expect("there are shards");
         assert_eq!((all.strata.as_slice(), all.choices), (&[Stratum { delays: 1, samples: 72, exact: 70 }][..], 5));
         let text = all.sentences(&stop);
-        assert!(text.contains("missed by these 70 samples with probability at most 1.6e-7"), "{text}");
+        assert!(
+            text.contains("these 70 samples miss a failure with that many delays with probability at most 1.6e-7"),
+            "{text}"
+        );
         assert!(text.contains("samples of 2 shards"), "{text}");
         let one = shards[0].0.sentences(&Stop::Samples);
-        assert!(one.contains("shard 1 of 2: one of 2 samples is its own"), "{one}");
+        assert!(one.contains("shard 1 of 2 takes one in 2 samples"), "{one}");
     }
 
     #[test]
