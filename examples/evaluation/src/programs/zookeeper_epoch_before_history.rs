@@ -160,3 +160,25 @@ pub(super) fn scenario(version: Version, variant: Variant) {
         Node::start(name, move || server(net.clone(), id, version, variant.period(PING)));
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+
+    #[test]
+    #[ignore = "long tier"]
+    fn two_conditions_lead_to_the_lost_write() {
+        // The clock counts executions, at about the rate of a release build.
+        static EXECUTIONS: AtomicU64 = AtomicU64::new(0);
+        let clock = || Duration::from_micros(250 * EXECUTIONS.load(Relaxed));
+        let row = crate::programs::all().into_iter().find(|row| row.mutation == "zookeeper").unwrap();
+        let checker = row.environment.budget(Duration::from_secs(10)).clock(clock);
+        let measured = checker.measure(|| {
+            EXECUTIONS.fetch_add(1, Relaxed);
+            (row.body)(Version::Annotated)
+        });
+        let violation = measured.report.failure.expect("the search finds the bug").violation.to_string();
+        assert!(violation.contains("was committed, and epoch"), "{violation}");
+    }
+}
