@@ -58,12 +58,15 @@ fn describe((name, Condition { status, place }): (&String, &Condition)) -> Strin
 
 /// Whether a `sometimes!` is written in the function of a `test`. `item` is the path of an item that the macro has declared.
 ///
-/// rstest keeps the body in one function, and puts a test for each case in a module of that name. So either path may extend the other.
+/// The item may be in a function inside the test. The test may also be inside a module with the function's name, because rstest puts
+/// its cases there. Those have a number in their names, as in `case_1`, which tells them from the tests of a helper with that name.
 pub fn is_written_in(item: &str, test: &str) -> bool {
     let scope = item.rsplit_once("::").map_or(item, |(scope, _)| scope);
     // Closures and `async` blocks have names in braces.
     let function = scope.split_once("::{").map_or(scope, |(function, _)| function);
+    let is_case = |name: &str| name.split('_').skip(1).any(|word| word.parse::<u32>().is_ok());
     function.split("::").zip(test.split("::")).all(|(one, other)| one == other)
+        && test.split("::").skip(function.split("::").count()).all(is_case)
 }
 
 impl Coverage {
@@ -83,7 +86,7 @@ impl Coverage {
             Stop::Delays => "check the condition, or raise `max_delays`",
             Stop::Samples => "check the condition, or raise `samples`",
             Stop::States => "check the condition, or raise `max_states`",
-            _ => "check the condition, or raise `budget` (--budget for the whole run)",
+            _ => "check the condition and the allowed faults, or raise `budget` (--budget for the whole run)",
         }
     }
 }
@@ -114,6 +117,8 @@ mod tests {
             ("k::t::{{closure}}::{{closure}}::LINE", "k::t", true),
             ("k::t::{closure#0}::helper::LINE", "k::t", true),
             ("k::t::{{closure}}::LINE", "k::t::case_1", true),
+            ("k::t::LINE", "k::t::case_02_empty::max_size_1_10", true),
+            ("k::replica::{{closure}}::LINE", "k::replica::catches_up", false),
             ("k::t2::LINE", "k::t", false),
             ("k::helper::LINE", "k::t", false),
             ("<k::Server as k::Run>::run::LINE", "k::t", false),

@@ -17,8 +17,17 @@ const MILESTONES_MAX: usize = 64;
 /// Once a condition has held, one sample in so many starts elsewhere.
 const ELSEWHERE_ONE_IN: usize = 4;
 
-/// The shortest round has so many samples beside those that start at a tip.
+/// The shortest round has so many samples, or so many for each tip if that is more.
 const ROUND_SAMPLES: u64 = 64;
+const SAMPLES_PER_TIP: u64 = 8;
+
+/// Where a sample begins.
+#[derive(PartialEq, Eq, Debug)]
+pub(super) struct Start {
+    pub(super) position: Position,
+    /// Its last step has not been offered to the archives of this round.
+    pub(super) is_tip: bool,
+}
 
 /// The executions that have reached one milestone.
 #[derive(Debug)]
@@ -41,7 +50,7 @@ impl Default for Reached {
 pub(super) struct Milestones {
     reached: BTreeMap<Milestone, Reached>,
     pub(super) tips: Vec<Position>,
-    /// The number of the present round, and the tips and other samples that it has had.
+    /// The number of the present round, and the tips and samples that it has had.
     round: u64,
     used_tips: usize,
     samples: u64,
@@ -58,31 +67,34 @@ impl Milestones {
 
     /// Starts the next round if the present one has had its samples. Returns whether it has done so.
     pub(super) fn restart_if_due(&mut self) -> bool {
-        let is_due = self.samples >= ROUND_SAMPLES * luby(self.round);
+        let is_due = self.samples >= ROUND_SAMPLES.max(SAMPLES_PER_TIP * self.tips.len() as u64) * luby(self.round);
         if is_due {
             *self = Self { tips: std::mem::take(&mut self.tips), round: self.round + 1, ..Self::default() };
         }
         is_due
     }
 
-    /// The next tip that the present round has not started from.
-    pub(super) fn next_tip(&mut self) -> Option<Position> {
-        self.tips.get(self.used_tips).cloned().inspect(|_| self.used_tips += 1)
-    }
-
     /// Where the next sample begins, unless it is to begin elsewhere. Draws no random number until a condition has held.
     ///
-    /// The share of a milestone grows with its number of conditions. A new one gets all turns until it has caught up.
-    pub(super) fn draw(&mut self, random: &mut SplitMix64) -> Option<Position> {
-        let (_, reached) =
-            self.reached.iter_mut().min_by_key(|(milestone, it)| it.uses / u64::from(milestone.count))?;
+    /// A round first takes each tip. Then the share of a milestone grows with its number of conditions. A new one gets all turns until it has caught up.
+    pub(super) fn draw(&mut self, random: &mut SplitMix64) -> Option<Start> {
+        if self.tips.is_empty() && self.reached.is_empty() {
+            return None;
+        }
         self.samples += 1;
         if random.below(ELSEWHERE_ONE_IN) == 0 {
             return None;
         }
+        if let Some(tip) = self.tips.get(self.used_tips) {
+            self.used_tips += 1;
+            return Some(Start { position: tip.clone(), is_tip: true });
+        }
+        let (_, reached) =
+            self.reached.iter_mut().min_by_key(|(milestone, it)| it.uses / u64::from(milestone.count))?;
         reached.uses += 1;
         let takes_entry = random.below(2) == 0 || reached.continuations.is_empty();
-        Some(if takes_entry { &mut reached.entries } else { &mut reached.continuations }.draw(random))
+        let archive = if takes_entry { &mut reached.entries } else { &mut reached.continuations };
+        Some(Start { position: archive.draw(random), is_tip: false })
     }
 }
 
@@ -109,13 +121,15 @@ mod tests {
         milestone.count = 1;
         milestones.tips.extend(tips.clone());
         for length in [1, 1, 2, 1] {
-            assert_eq!(std::iter::from_fn(|| milestones.next_tip()).collect::<Vec<_>>(), tips);
-            assert_eq!(milestones.draw(&mut random), None);
+            assert!(milestones.reached.is_empty());
             milestones.reached(milestone).unwrap().entries.offer(0, &tips[0], true, &mut random);
+            let mut starts = Vec::new();
             for _ in 0..length * ROUND_SAMPLES {
                 assert!(!milestones.restart_if_due());
-                milestones.draw(&mut random);
+                starts.extend(milestones.draw(&mut random));
             }
+            assert_eq!(starts[..2], tips.clone().map(|position| Start { position, is_tip: true }));
+            assert!(starts[2..].iter().all(|start| !start.is_tip));
             assert!(milestones.restart_if_due());
         }
     }

@@ -71,9 +71,9 @@ impl Guided {
             novelty.forget_after_conditions();
         }
         milestones.tips.extend(tip);
-        let tip = milestones.next_tip();
-        let is_tip = tip.is_some();
-        let start = tip.or_else(|| milestones.draw(random));
+        let start = milestones.draw(random);
+        let is_tip = start.as_ref().is_some_and(|start| start.is_tip);
+        let start = start.map(|start| start.position);
         let new_pace = if start.is_some() { Pace::after_condition } else { Pace::new };
         let start = start.or_else(|| (random.below(2) == 0).then(|| archive.draw(random))).unwrap_or_default();
         // The steps of a position from one of the archives have been offered before.
@@ -92,12 +92,16 @@ impl Guided {
             let before = std::mem::replace(&mut passed, milestone(driven.live));
             let is_new = novelty.is_new(world, *choice, passed);
             let has_entered = std::mem::replace(&mut stage, novelty.stage(world)) != stage;
-            if (is_new || has_entered || passed != before) && kept_steps.contains(&driven.at.steps) {
-                let has_faults_left = world.state.environment.has_faults_left();
-                archive.offer(stage, &driven.at, has_faults_left, random);
-                if let Some(reached) = milestones.reached(passed) {
+            if kept_steps.contains(&driven.at.steps) {
+                let has_faults_left = || world.state.environment.has_faults_left();
+                if is_new.overall || has_entered {
+                    archive.offer(stage, &driven.at, has_faults_left(), random);
+                }
+                if (is_new.at_milestone || has_entered || passed != before)
+                    && let Some(reached) = milestones.reached(passed)
+                {
                     let archive = if passed == before { &mut reached.continuations } else { &mut reached.entries };
-                    archive.offer(stage, &driven.at, has_faults_left, random);
+                    archive.offer(stage, &driven.at, has_faults_left(), random);
                 }
             }
             meter.tick(Progress::default).map_or(Ok(()), Err)?;

@@ -19,11 +19,21 @@ const MONITOR_STATES_MAX: usize = 256;
 /// Most steps that are remembered. Their number grows with every new sequence of faults.
 const SEEN_MAX: usize = 1 << 20;
 
+/// For which archives a step is new.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct IsNew {
+    /// For the main archive. Conditions do not change this, so unrelated conditions cannot fill that archive with old behavior.
+    pub(super) overall: bool,
+    /// For the archives of the execution's milestone.
+    pub(super) at_milestone: bool,
+}
+
 /// See the module.
 #[derive(Debug, Default)]
 pub(super) struct Novelty {
-    /// The steps that were made before any `sometimes!` condition had held, and those after one.
-    seen: [IdSet<u64>; 2],
+    seen: IdSet<u64>,
+    /// The steps that were made after a `sometimes!` condition, each together with its milestone.
+    seen_after_conditions: IdSet<u64>,
     monitors: IdSet<u64>,
     /// Of the present execution: where each task waits, and how often each step was made.
     places: IdMap<u32, u64>,
@@ -45,7 +55,7 @@ impl Novelty {
 
     /// Makes all steps new again that follow a `sometimes!` condition.
     pub(super) fn forget_after_conditions(&mut self) {
-        self.seen[1] = IdSet::default();
+        self.seen_after_conditions = IdSet::default();
     }
 
     /// How far the execution has come: its faults in order, and roughly how much its monitors have seen.
@@ -58,8 +68,8 @@ impl Novelty {
             .short()
     }
 
-    /// Whether the step that was just made has reached something new. After another `milestone`, every step is new again.
-    pub(super) fn is_new(&mut self, world: &World, choice: Choice, milestone: Milestone) -> bool {
+    /// Whether the step that was just made has reached something new.
+    pub(super) fn is_new(&mut self, world: &World, choice: Choice, milestone: Milestone) -> IsNew {
         if choice.process == Process::FAULTS {
             self.faults = Fingerprint::default().with(self.faults).with(choice.alternative.into()).short();
             // After a fault, what was usual is new.
@@ -68,15 +78,16 @@ impl Novelty {
         let step = self.step(world).short();
         let times = self.times.entry(step).or_default();
         *times = times.saturating_add(1);
-        let feature = Fingerprint::default()
-            .with(step)
-            .with(self.faults ^ milestone.id())
-            .with(world.state.environment.faults().into());
-        let seen = &mut self.seen[usize::from(milestone.count > 0)];
-        let is_new = seen.len() < SEEN_MAX && seen.insert(feature.with((*times).min(TIMES_MAX).into()).short());
+        let feature = Fingerprint::default().with(step).with(self.faults).with(world.state.environment.faults().into());
+        let feature = feature.with((*times).min(TIMES_MAX).into());
+        let insert =
+            |seen: &mut IdSet<u64>, feature: Fingerprint| seen.len() < SEEN_MAX && seen.insert(feature.short());
+        let is_new = insert(&mut self.seen, feature);
+        let at_milestone = milestone.count > 0 && insert(&mut self.seen_after_conditions, feature.with(milestone.id()));
         let monitors = world.state.specifications.monitors();
         self.changes += u32::from(std::mem::replace(&mut self.monitored, monitors) != monitors);
-        is_new | (self.monitors.len() < MONITOR_STATES_MAX && self.monitors.insert(monitors))
+        let has_new_monitors = self.monitors.len() < MONITOR_STATES_MAX && self.monitors.insert(monitors);
+        IsNew { overall: is_new || has_new_monitors, at_milestone: at_milestone || has_new_monitors }
     }
 
     fn step(&mut self, world: &World) -> Fingerprint {
