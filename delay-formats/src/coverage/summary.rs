@@ -192,7 +192,7 @@ impl Coverage {
             (Doubt::AllCut, _) => {
                 let task = self.totals.still_running.as_deref().unwrap_or("a task");
                 return Some(format!(
-                    "{task} never ends: set `end = \"body\"` if the test is over when its body returns"
+                    "{task} was still running at the limit: set `end = \"body\"` if the test is over when its body returns"
                 ));
             }
             _ if matches!(self.mode, Mode::Ss | Mode::Random) => "set `samples` to say how many are enough",

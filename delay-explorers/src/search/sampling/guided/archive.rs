@@ -1,4 +1,4 @@
-//! The executions that samples go on from. They are filed by their *stage*, and each stage gets the same attention: most of what is new is
+//! The executions that samples go on from. They are filed by their *stage*, and a sample draws a stage first: most of what is new is
 //! a variant of the first steps, and would crowd out the one execution that has come to a second election.
 //!
 //! Source: Ecoffet, Huizinga, Lehman, Stanley, Clune, "First return, then explore" (Go-Explore), 2021.

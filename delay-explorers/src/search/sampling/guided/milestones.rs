@@ -4,7 +4,7 @@
 //! A bug behind a condition is found either soon or very late, because the kept executions grow in number and length. So the search runs in
 //! rounds, and each round starts again from the *tips*: the steps at which the conditions first held.
 //!
-//! Source of the lengths of the rounds: Luby, Sinclair, Zuckerman, "Optimal speedup of Las Vegas algorithms", 1993.
+//! The lengths of the rounds follow the Luby sequence, which mixes many short rounds with a few long ones.
 
 use super::archive::Archive;
 use crate::search::execution::driven::Position;
@@ -76,7 +76,8 @@ impl Milestones {
 
     /// Where the next sample begins, unless it is to begin elsewhere. Draws no random number until a condition has held.
     ///
-    /// A round first takes each tip. Then the share of a milestone grows with its number of conditions. A new one gets all turns until it has caught up.
+    /// A round first takes each tip. Then the share of a milestone grows with its number of conditions.
+    /// A new milestone gets all turns until it has caught up.
     pub(super) fn draw(&mut self, random: &mut SplitMix64) -> Option<Start> {
         if self.tips.is_empty() && self.reached.is_empty() {
             return None;
