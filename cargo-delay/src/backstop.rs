@@ -35,7 +35,7 @@ impl Excess {
     pub(crate) fn conclude(self, story: &mut Story, elapsed: Duration) -> End {
         let (cause, remedy) = self.words(elapsed);
         if story.finished.is_some() {
-            story.warnings.push(format!("{cause}; it had given its verdict"));
+            story.warnings.push(format!("{cause}; the test had already reported its result"));
         } else if let Some((terms, _)) = story.terms {
             let covered = story.progress.as_ref().map_or("it had reported no progress".to_owned(), progress_words);
             let statement = format!("{cause}\n  until then: {covered}\n  {remedy}");
@@ -68,7 +68,7 @@ impl Excess {
                 "look for code that blocks or never returns, or raise --budget",
             ),
             Self::Memory(bytes) => (
-                format!("the test was killed at {} MiB, far past its limit on memory", grouped(bytes >> 20)),
+                format!("the test was killed at {} MiB, far past its memory limit", grouped(bytes >> 20)),
                 "look for code that allocates without end, or raise --max-memory",
             ),
         }

@@ -482,7 +482,7 @@ mod tests {
         let tests = [script(directory.path(), "large", &format!("{}; {holds}", agreeing("null", 32 << 20)))];
         let (_, run) = run_all(&tests, 1, OnFailure::Stop, &Interrupt::default()).remove(0);
         assert_eq!(run.status(), Status::Unfinished);
-        assert!(run.story.finished.unwrap().coverage.contains("far past its limit on memory"));
+        assert!(run.story.finished.unwrap().coverage.contains("far past its memory limit"));
         let holder = run.output.lines().next().unwrap().parse().unwrap();
         while delay_formats::memory::resident_of(holder).is_some_and(|bytes| bytes > 0) {
             thread::yield_now();

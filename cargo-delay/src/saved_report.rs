@@ -194,7 +194,7 @@ mod tests {
             refused(&report.replace("report_version\":6", "report_version\":1"))
                 .contains("it is of version 1, this cargo-delay reads 4 to 6")
         );
-        assert!(refused(&report.replace("1/1", "3/2")).contains("\"3/2\" is no shard"));
+        assert!(refused(&report.replace("1/1", "3/2")).contains("\"3/2\" is not a shard"));
         fs::remove_file(&path).unwrap();
         assert!(SavedReport::load(&path).unwrap_err().to_string().contains("cannot use the report"));
     }

@@ -46,6 +46,6 @@ pub fn checkpoint<S: Hash + ?Sized>(state: &S) {
 pub fn checkpoint_with(state: impl FnOnce(&mut dyn Hasher)) {
     assert!(
         backend::checkpoint(state),
-        "checkpoint while another op of this task is pending (another branch of a join!, a timer or receiver that was polled and kept): its state is not in the checkpoint; call checkpoint where nothing else is in flight"
+        "checkpoint while another operation of this task is pending (another branch of a join!, a timer or receiver that was polled and kept): its state is not in the checkpoint; call checkpoint where nothing else is in flight"
     );
 }

@@ -123,7 +123,7 @@ fn unless_a_schedule_passes<R: Runner>(
     if searched.schedules() >= FLAVOR_SCHEDULES || searched.sampler.has_done_enough() {
         return Ok(Some(MultiThread::AlwaysFails(failing.clone())));
     }
-    searched.unknown.insert("it fails, and the time ran out before one passed".to_owned());
+    searched.unknown.insert("it fails, and the time ran out before a passing schedule was found".to_owned());
     searched.is_postponed = driver.budget.is_first_pass;
     Ok(Some(MultiThread::Searched(Box::new(searched))))
 }

@@ -25,7 +25,7 @@ const NOTHING_CAN_CRASH: &str =
 /// Separates the clauses of a summary. The most important clause comes first, so a narrow line can leave out the last ones.
 pub const CLAUSE_SEPARATOR: &str = "; ";
 
-const SAMPLED: &str = "\"complete\" is for one seed, and delays until the others wait; other schedules are sampled, \
+const SAMPLED: &str = "\"complete\" covers one seed, and delays that last until the other tasks wait; other schedules are sampled, \
                        so a pass is no proof";
 
 /// The result of a test without a failure, in words.
@@ -112,7 +112,7 @@ impl Statement {
             self.doubts.push("the run ended before any task was made to yield (see --run-budget)".to_owned());
         }
         if survey.first.has(Fact::IsTooLong) {
-            self.doubts.push("only the first million operations of an execution had delays".to_owned());
+            self.doubts.push("delays were tried only in the first million operations of an execution".to_owned());
         }
     }
 }
@@ -126,10 +126,10 @@ fn baseline_places(coverage: &Coverage) -> u64 {
 fn missing_baseline(coverage: &Coverage) -> Option<String> {
     let schedules = count(coverage.schedules, "schedule");
     if coverage.lacks_default {
-        return Some("the first schedule has run out of time".to_owned());
+        return Some("the first schedule ran out of time".to_owned());
     }
     if coverage.lacks_baseline_faults {
-        return Some(format!("some calls on files have had no fault in {schedules}"));
+        return Some(format!("some file operations were not tried with a fault in {schedules}"));
     }
     if !coverage.has_baseline() {
         let places = baseline_places(coverage);

@@ -12,7 +12,8 @@ use std::{
 pub const TEST_DEFAULT: u64 = 4 << 30;
 
 /// The message for a process that got SIGKILL from somebody else.
-pub const KILLED: &str = "the system killed it, most likely for want of memory: set --max-memory below what is free";
+pub const KILLED: &str =
+    "the system killed it, most likely because memory ran out: set --max-memory below the amount of free memory";
 
 const IS_KNOWN: bool = cfg!(all(target_os = "linux", not(delay_portable), not(miri)));
 

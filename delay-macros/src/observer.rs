@@ -39,7 +39,7 @@ fn signature(signature: &Signature, errors: &mut Vec<Error>) {
         errors.push(Error::new_spanned(at.to_token_stream(), format!("an observer {message}")));
     };
     if let Some(asyncness) = &signature.asyncness {
-        reject(asyncness, "is no test and does not wait: write `fn`");
+        reject(asyncness, "is not a test and cannot be async: write `fn`");
     }
     if let Safety::Unsafe(token) = &signature.safety {
         reject(token, "cannot be an `unsafe fn`");

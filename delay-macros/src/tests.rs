@@ -367,7 +367,7 @@ fn an_observer_stays_a_function_and_is_found_through_a_test() {
 #[test]
 fn functions_that_cannot_be_observers_are_refused() {
     let refuses = |item: &str, fragments: &[&str]| expect(&messages(observer("", item)), fragments);
-    refuses("async fn f() {}", &["does not wait: write `fn`"]);
+    refuses("async fn f() {}", &["cannot be async: write `fn`"]);
     refuses("fn f<T>() {}", &["cannot be generic"]);
     refuses("fn f(x: u8) {}", &["takes no parameters"]);
     refuses("fn f(&self) {}", &["cannot take `self`"]);

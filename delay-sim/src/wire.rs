@@ -425,7 +425,7 @@ impl FromStr for Settings {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, String> {
-        let mut words = text.strip_prefix(Self::PREFIX).ok_or("it is not of an unchanged test")?.split(' ');
+        let mut words = text.strip_prefix(Self::PREFIX).ok_or("it does not belong to an unchanged test")?.split(' ');
         let explorer = words.next().unwrap_or_default().parse()?;
         let mut settings = Self { explorer, revision: 1, ..Self::new(Vec::new(), Vec::new()) };
         for word in words {

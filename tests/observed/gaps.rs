@@ -19,9 +19,9 @@ fn warns(files: &Files, path: &PathBuf, expected: &[&str]) {
     assert_eq!(checked.verdict(), Verdict::Holds, "{checked}");
     let warnings: Vec<String> = checked.warnings().iter().map(|warning| files.stable(warning)).collect();
     assert_eq!(warnings, expected);
-    let claims_less = checked
-        .sentences()
-        .ends_with("no objection; the recordings have gaps: a violation may have been missed, or be none");
+    let claims_less = checked.sentences().ends_with(
+        "no objection; the recordings have gaps: a violation may have been missed, and a reported one may be false",
+    );
     assert_eq!(claims_less, !expected.is_empty(), "{}", checked.sentences());
 }
 
@@ -51,7 +51,9 @@ fn a_recording_without_its_end_is_checked_and_said() {
     warns(
         &files,
         &path,
-        &["DIR/a of alpha: there is no end: the process was killed, or goes on, and its last events may be missing"],
+        &[
+            "DIR/a of alpha: the recording has no end: the process was killed or is still running, and its last events may be missing",
+        ],
     );
     let torn = "DIR/b of alpha: a line is torn: the process was killed while it wrote, and its last events are missing";
     let next = asked(3, 8);
@@ -74,8 +76,7 @@ fn a_process_that_was_started_again_goes_on_in_the_same_file() {
     let path = files.with("a", [&*one, &asked(1, 7), &last(2), &two, &answered(1, 7), &last(2)].concat());
     warns(&files, &path, &[]);
     let path = files.with("a", [&*one, &asked(1, 7), &two, &answered(1, 7), &last(2)].concat());
-    let unended =
-        "DIR/a of alpha: there is no end: the process was killed, or goes on, and its last events may be missing";
+    let unended = "DIR/a of alpha: the recording has no end: the process was killed or is still running, and its last events may be missing";
     warns(&files, &path, &[unended]);
 }
 
@@ -98,10 +99,10 @@ fn what_the_recorder_could_not_keep_is_said() {
         &files,
         &path,
         &[
-            "DIR/a of alpha: 15 events found no room while the disk was slow, and are lost",
+            "DIR/a of alpha: 15 events were lost, because the buffer filled up while the disk was slow",
             "DIR/a of alpha: 1 events `x` could not be recorded (key must be a string)",
-            "DIR/a of alpha: 2 messages came from clocks more than an hour ahead, which were not believed: the order may be wrong",
-            "DIR/a of alpha: 2 lines were taken out of the file",
+            "DIR/a of alpha: 2 messages came from clocks more than an hour ahead, which were ignored: the order may be wrong",
+            "DIR/a of alpha: 2 lines are missing from the file",
         ],
     );
 }
@@ -112,12 +113,15 @@ fn damage_is_no_gap() {
     let one = first("alpha", "1");
     let refuses = |text: &str, expected: &str| refuses(&files, &files.with("a", text), expected);
     refuses("", "cannot read the recording DIR/a: the file is empty");
-    refuses("fn main() {}\n", "DIR/a:1: no line of a recording (");
+    refuses("fn main() {}\n", "DIR/a:1: not a line of a recording (");
     refuses(&asked(0, 1), "DIR/a:1: a recording begins with a line of type `recording`");
-    refuses(&[&*one, "oops\n", &asked(1, 7)].concat(), "DIR/a:2: no line of a recording (");
+    refuses(&[&*one, "oops\n", &asked(1, 7)].concat(), "DIR/a:2: not a line of a recording (");
     refuses(&[&*one, &asked(1, 7), &asked(1, 8)].concat(), "DIR/a:3: line 1 of the recording comes after line 1");
     refuses(&[&*one, &last(1), &asked(2, 8)].concat(), "DIR/a:3: this recording has ended before");
-    refuses(&one.replace("\"version\":1", "\"version\":9"), "DIR/a:1: a recording of version 9, this can read 1");
+    refuses(
+        &one.replace("\"version\":1", "\"version\":9"),
+        "DIR/a:1: a recording of version 9, but this release reads version 1",
+    );
     refuses(&[&*one, &one].concat(), "DIR/a:2: this recording was read already, from DIR/a");
     let other = line(1, "\"type\":\"event\",\"at\":[1764329700000002,0],\"name\":\"said\",\"data\":{\"Shouted\":1}");
     refuses(

@@ -68,12 +68,15 @@ fn what_is_owed_at_the_end_counts_unless_the_recording_is_a_part() {
     let checked = check(&[&path]).expect("it can be read");
     assert_eq!(checked.verdict(), Verdict::Violated);
     assert!(checked.to_string().starts_with(
-        "monitor Answers is hot at the end of the recording: something is owed that has not happened\n(if the recording is a part"
+        "monitor Answers is hot at the end of the recording: the event that it waits for has not happened\n(if the recording covers only part"
     ));
     let observer = Observer::new(vocabulary(), specification);
     let part = record::check([&path], observer, Extent::Part).expect("it can be read");
     assert_eq!(part.verdict(), Verdict::Holds);
-    assert_eq!(part.warnings(), ["monitor Answers is hot at the end of the recording, which is a part"]);
+    assert_eq!(
+        part.warnings(),
+        ["monitor Answers is hot at the end of the recording, which covers only part of the run"]
+    );
 }
 
 #[test]
@@ -85,7 +88,7 @@ fn what_nobody_hears_is_no_success() {
     assert_eq!(checked.verdict(), Verdict::Unheard);
     assert_eq!(
         checked.warnings(),
-        ["monitor Answers heard nothing", "1 event `said` met, a name the observer does not know"]
+        ["monitor Answers heard nothing", "1 event named `said`, which the observer does not know"]
     );
 }
 
@@ -275,7 +278,7 @@ fn a_recording_goes_on_where_another_ended_and_never_in_another_file() {
 
     let source = files.with("main.rs", "fn main() {}\n");
     let error = record::start(&source, "alpha", vocabulary()).expect_err("it is no recording");
-    assert_eq!(files.stable(&error), "cannot record into DIR/main.rs: the file is there and is no recording");
+    assert_eq!(files.stable(&error), "cannot record into DIR/main.rs: the file exists and is not a recording");
     assert_eq!(fs::read_to_string(&source).expect("text"), "fn main() {}\n");
 }
 
@@ -287,7 +290,7 @@ fn a_process_has_one_recording_at_a_time() {
     let error = record::start(files.path("b"), "alpha", vocabulary()).expect_err("one is enough");
     assert_eq!(
         files.stable(&error),
-        "cannot record into DIR/b: this process records already: finish that recording first"
+        "cannot record into DIR/b: this process is already recording: finish that recording first"
     );
     drop(recording);
     record::start(files.path("b"), "alpha", vocabulary()).expect("now it can").finish().expect("it was written");

@@ -121,7 +121,10 @@ fn what_is_owed_at_the_end_is_an_objection() {
     let watch = Watch::new(OnViolation::Log).install(|| monitor::register(Judge::<3>::default()));
     announce(Is::<3>::Owed);
     let [objection] = watch.finish().try_into().expect("one");
-    assert_eq!(objection.to_string(), "monitor Judge<3>: hot at the end: something is owed that has not happened");
+    assert_eq!(
+        objection.to_string(),
+        "monitor Judge<3>: hot at the end: the event that the monitor waits for has not happened"
+    );
 
     let watch = Watch::new(OnViolation::Log).install(|| monitor::register(Judge::<3>::default()));
     announce(Is::<3>::Owed);
@@ -141,7 +144,7 @@ fn what_is_owed_for_too_long_is_noticed_though_nobody_announces_anything() {
             .hot_for(Duration::from_millis(1))
             .install(|| monitor::register(Judge::<4>::default()));
     announce(Is::<4>::Owed);
-    let expected = "monitor Judge<4>: hot for more than 1ms: something is owed that has not happened";
+    let expected = "monitor Judge<4>: hot for more than 1ms: the event that the monitor waits for has not happened";
     assert_eq!(tells.recv().as_deref(), Ok(expected));
     announce(Is::<4>::Done);
     announce(Is::<4>::Owed);

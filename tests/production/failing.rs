@@ -218,8 +218,8 @@ async fn of_two_processes_of_one_name_the_later_is_heard() {
         a.send(later_alpha.address("b"), later.to_owned()).await.expect("it is queued");
         while guard(b.recv()).await.message != later {}
         // Those before it have tried again, and not come in.
-        events.with("another process has connected under this node's name since").await;
-        events.with("who says that it is \"alpha\" was replaced by another process of this name").await;
+        events.with("another process has connected under this node's name").await;
+        events.with("the process that calls itself \"alpha\" was replaced by another process of this name").await;
         events.clear();
         for n in 0..100 {
             first.send(alpha.address("b"), "stale".to_owned()).await.expect("it is queued or lost");
@@ -227,7 +227,7 @@ async fn of_two_processes_of_one_name_the_later_is_heard() {
             assert_eq!(guard(b.recv()).await.message, format!("{later} {n}"));
         }
         let told = events.all();
-        assert!(!told.iter().any(|told| told.contains("it takes over")), "once is enough: {told:?}");
+        assert!(!told.iter().any(|told| told.contains("replaces that node")), "once is enough: {told:?}");
         all.push(later_alpha);
     }
 }
@@ -238,7 +238,7 @@ async fn a_node_that_takes_over_is_told_of() {
     let ([alpha, beta, _gamma], addresses) = three(limits()).await;
     until_one_arrives(&alpha.endpoint("a"), &mut beta.endpoint("b")).await;
     let _later = host(&cluster(limits(), addresses), "alpha", listener().await.0);
-    let told = events.with("it takes over. If both run, stop one").await;
+    let told = events.with("replaces that node; if both processes are running, stop one").await;
     assert!(told.contains("node=alpha"), "{told}");
 }
 
@@ -260,7 +260,7 @@ async fn a_frame_that_trickles_is_not_waited_for() {
     });
     let mut rest = [0; 64];
     while let Ok(1..) = guard(read.read(&mut rest)).await {}
-    let told = events.with("a frame was begun and was not whole within 500ms").await;
+    let told = events.with("a frame did not arrive completely within 500ms").await;
     assert!(told.contains("node=beta"), "{told}");
     drip.abort();
     // One that says nothing at all, and is not closed either.

@@ -34,15 +34,15 @@ fn what_contradicts_itself_is_refused() {
     let with = |more: &str| wrong(&format!("{one}{more}"));
     assert_eq!(
         with("[node.beta]\naddress = '127.0.0.1:7002'\nhosts = ['a']"),
-        "the nodes alpha and beta both host a: a name is hosted once"
+        "the nodes alpha and beta both host a: only one node can host a name"
     );
     assert_eq!(
         with("[node.beta]\naddress = '127.0.0.1:7002'\nhosts = ['b', 'b']"),
-        "the node beta hosts b twice: a name is hosted once"
+        "the node beta hosts b twice: list each name only once"
     );
     assert_eq!(
         with("[node.beta]\naddress = '127.0.0.1:7001'\nhosts = ['b']"),
-        "the nodes alpha and beta have the same address 127.0.0.1:7001: give each one of its own"
+        "the nodes alpha and beta have the same address 127.0.0.1:7001: give each node its own address"
     );
     assert_eq!(
         with("[limits]\nsilence_ms = 100"),
@@ -71,16 +71,18 @@ fn what_is_unknown_missing_or_misspelt_is_shown() {
         let told = wrong(&format!("[node.alpha]\naddress = '{bad}'\nhosts = ['a']"));
         assert_eq!(
             told,
-            format!("\"{bad}\" of the node alpha is no address: write host:port, like 127.0.0.1:7001 or [::1]:7001")
+            format!(
+                "\"{bad}\" of the node alpha is not a valid address: write host:port, like 127.0.0.1:7001 or [::1]:7001"
+            )
         );
     }
     for bad in ["''", "\"\\n\"", &format!("'{}'", "x".repeat(129))] {
         let told = wrong(&format!("[node.alpha]\naddress = '127.0.0.1:7001'\nhosts = [{bad}]"));
-        assert!(told.ends_with("is no name: 1 to 128 bytes without control characters"), "{told}");
+        assert!(told.ends_with("is not a valid name: use 1 to 128 bytes without control characters"), "{told}");
     }
     let cluster: Cluster = "[node.alpha]\naddress = 'localhost:7001'\nhosts = ['a']".parse().expect("it is good");
     let error = cluster.host("beta").expect_err("there is no beta");
-    assert_eq!(error.to_string(), "there is no node beta in the cluster; there are: alpha");
+    assert_eq!(error.to_string(), "there is no node beta in the cluster; the nodes are: alpha");
     let error = Cluster::read("/nowhere/cluster.toml").expect_err("there is no such file");
     assert!(error.to_string().starts_with("the cluster file /nowhere/cluster.toml cannot be read: "), "{error}");
 }
@@ -99,7 +101,7 @@ async fn a_node_that_runs_already_is_not_hosted_again() {
     let cluster: Cluster = text.parse().expect("it is good");
     let made: Result<Network<u32>, _> = cluster.host("alpha").expect("there").network(Delivery::PerSender).await;
     let told = made.expect_err("somebody listens there").to_string();
-    assert!(told.contains("is another process there, or this node a second time"), "{told}");
+    assert!(told.contains("such as a second copy of this node"), "{told}");
     drop(listener);
     let once = cluster.host("alpha").expect("there").network::<u32>(Delivery::PerSender).await.expect("it is free");
     let twice = cluster.host("alpha").expect("there").network::<u32>(Delivery::PerSender).await;

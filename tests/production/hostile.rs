@@ -141,7 +141,7 @@ async fn malformed_frames_close_their_connection() {
         stranger.frame(frame).await;
         stranger.ends().await;
         let told = events.with("the node's connection was closed").await;
-        assert!(told.contains("a malformed frame") || told.contains("a frame that has no place here"), "{told}");
+        assert!(told.contains("a malformed frame") || told.contains("an unexpected frame"), "{told}");
         events.clear();
     }
     all_is_well(&nets).await;
@@ -214,7 +214,7 @@ async fn messages_from_or_to_names_that_are_not_hosted_there_are_dropped() {
     let mut stranger = Stranger::welcomed(gamma, "beta", "gamma").await;
     stranger.message("b", "nobody", "no such recipient").await;
     stranger.message("b", "a", "not hosted here").await;
-    stranger.message("a", "c", "not hosted there").await;
+    stranger.message("a", "c", "does not host the sender").await;
     stranger.message("b", "c", "good").await;
     let got = guard(c.recv()).await;
     assert_eq!((got.from.name(), got.message.as_str()), ("b", "good"));

@@ -102,7 +102,7 @@ async fn nodes_tell_each_other_how_large_a_message_may_be() {
     a.send(alpha.address("b"), "x".repeat(2_000)).await.expect("it is queued");
     a.send(alpha.address("b"), "x".repeat(900)).await.expect("it is queued");
     assert_eq!(guard(b.recv()).await.message.len(), 900);
-    let told = events.with("a message was lost: it was sent before the node said what it accepts").await;
+    let told = events.with("a message was lost: it was sent before the other node had announced its size limit").await;
     assert!(told.contains("node=beta") && told.contains("bytes=2015 bytes_max=1000"), "{told}");
     let error = a.send(alpha.address("b"), "x".repeat(2_000)).await.expect_err("it is too large there");
     assert_eq!(error.1, Unsent::Oversized { bytes: 2_015, bytes_max: 1_000 });

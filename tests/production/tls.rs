@@ -126,7 +126,7 @@ async fn a_node_cannot_claim_to_be_another() {
     guard(gamma_calls.read_exact(&mut answer)).await.expect("there is an answer");
     assert_eq!(answer[4..], [b"delay\x02\x00\x01".as_slice(), &[2]].concat(), "it is refused as an impostor");
     let told = events.with("a connection was refused").await;
-    assert!(told.contains("who says that it is \"alpha\" has not proven to be it"), "{told}");
+    assert!(told.contains("the process that calls itself \"alpha\" has a certificate for another name"), "{told}");
     // As itself it is welcome.
     let mut gamma_calls = authority.calls("beta", beta.1, Some("gamma")).await;
     gamma_calls.write_all(&framed(&hello(VERSION, "gamma", "beta"))).await.expect("it listens");
@@ -157,7 +157,8 @@ async fn who_has_no_certificate_or_a_bad_one_is_shown_out() {
     let (beta, gamma) = (listener().await, listener().await);
     let cluster = secured(&authority, limits(), [at_nobody(), beta.1, gamma.1]);
     let _beta = host(&cluster, "beta", beta.0).expect("it starts");
-    let cases = [(None, "no certificate"), (Some("expired"), "expired"), (Some("foreign"), "of another authority")];
+    let cases =
+        [(None, "no certificate"), (Some("expired"), "expired"), (Some("foreign"), "not issued by the authority")];
     for (file, words) in cases {
         let mut stream = authority.calls("beta", beta.1, file).await;
         // It may be shown out while it speaks.
@@ -179,7 +180,7 @@ async fn a_node_makes_sure_whom_it_has_reached() {
     for (signer, file, words) in [
         (&authority, "gamma", "not valid for name"),
         (&authority, "expired", "expired"),
-        (&other, "beta", "of another authority"),
+        (&other, "beta", "not issued by the authority"),
     ] {
         let (alpha, beta, gamma) = (listener().await, listener().await, listener().await);
         let cluster = secured(&authority, limits(), [alpha.1, beta.1, gamma.1]);
@@ -313,10 +314,10 @@ async fn files_that_cannot_be_used_are_told_at_the_start() {
     }
     put("broken.crt", "-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n");
     let told = problem(Tls { authority: at("broken.crt"), ..authority.tls() }).await;
-    assert!(told.contains("is no authority's certificate"), "{told}");
+    assert!(told.contains("is not the certificate of an authority"), "{told}");
     put("cut.crt", "-----BEGIN CERTIFICATE-----\nAAAA\n");
     let told = problem(Tls { certificate: at("cut.crt"), ..authority.tls() }).await;
-    assert!(told.contains("is no PEM file"), "{told}");
+    assert!(told.contains("is not a PEM file"), "{told}");
     let told = problem(Tls { key: at("beta.key"), ..authority.tls() }).await;
     let pair =
         format!("{} is not the key of the certificate in {}", at("beta.key").display(), at("alpha.crt").display());
@@ -333,20 +334,20 @@ async fn certificates_that_others_would_refuse_are_told_at_the_start() {
     let mut one_way = names(&["alpha"]);
     one_way.extended_key_usages = vec![ExtendedKeyUsagePurpose::ServerAuth];
     for (params, words) in [
-        (late, "make a new one, if both clocks are right"),
-        (early, "make a new one, if both clocks are right"),
-        (one_way, "the certificate must be for serverAuth and clientAuth"),
+        (late, "check the clocks of both machines, or issue a new certificate"),
+        (early, "check the clocks of both machines, or issue a new certificate"),
+        (one_way, "its certificate must be for serverAuth and clientAuth"),
         (names(&["beta"]), "a node's certificate has the node's name as a DNS name"),
     ] {
         authority.signs("wrong", &params);
         let at = |file: &str| authority.path().join(file);
         let told = problem(Tls { certificate: at("wrong.crt"), key: at("wrong.key"), ..authority.tls() }).await;
-        let begin = format!("{} is no certificate for the node alpha: ", at("wrong.crt").display());
+        let begin = format!("{} is not a valid certificate for the node alpha: ", at("wrong.crt").display());
         assert!(told.starts_with(&begin) && told.contains(words), "{told}");
     }
     let other = Authority::new();
     let told = problem(Tls { authority: other.tls().authority, ..authority.tls() }).await;
-    assert!(told.contains("it is of another authority than the one in `[tls]`"), "{told}");
+    assert!(told.contains("the certificate was not issued by the authority in `[tls]`"), "{told}");
 }
 
 #[tokio::test]
@@ -415,7 +416,7 @@ fn what_is_wrong_with_the_table_is_told() {
     for name in ["Alpha", "1", "a.1", "10.0.0.1", "a b", "-a", "a-", "a..b", "ä", "_a", &"a".repeat(64)] {
         let text = format!("{table}[node.\"{name}\"]\naddress = '127.0.0.1:7001'\nhosts = ['a']\n");
         assert!(
-            wrong(&text).starts_with(&format!("the node's name \"{name}\" cannot stand in a certificate: ")),
+            wrong(&text).starts_with(&format!("the node's name \"{name}\" cannot be used in a certificate: ")),
             "{name}"
         );
     }

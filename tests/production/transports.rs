@@ -134,8 +134,8 @@ async fn what_a_transport_has_proven_counts() {
         let cables = Cables::new(1 << 10);
         let _false_alpha = host(&cluster, "alpha", cables.plug("mallory", "cable:1"));
         let beta = host(&cluster, "beta", cables.plug("beta", "cable:2"));
-        events.with("who says that it is \"alpha\" has not proven to be it").await;
-        events.with("the other side does not take this node's certificate for one of its name").await;
+        events.with("the process that calls itself \"alpha\" has a certificate for another name").await;
+        events.with("the other side has refused this node's certificate, which was issued for another name").await;
         assert_eq!(beta.endpoint("b").try_recv(), None);
     }
 }

@@ -104,6 +104,6 @@ fn unknown_options_are_refused() {
     for bad in ["0/2", "2/0", "3/2", "half", ""] {
         let error = parse(&["test", "--shard", bad]).unwrap_err();
         assert_eq!(error.exit_code(), 2);
-        assert!(error.to_string().contains("is no shard, expected i/n with 1 <= i <= n"), "{error}");
+        assert!(error.to_string().contains("is not a shard, expected i/n with 1 <= i <= n"), "{error}");
     }
 }

@@ -82,7 +82,7 @@ fn chosen(observers: Vec<Test>, wanted: Option<&str>) -> Result<Vec<Test>, Error
     let nearest = names.iter().max_by(|a, b| similarity(a).total_cmp(&similarity(b)));
     let hint = nearest.filter(|name| similarity(name) > SIMILARITY_MIN);
     let hint = hint.map(|name| format!("; did you mean `{name}`?")).unwrap_or_default();
-    Err(Error::NoTests(format!("there is no observer `{wanted}`{hint}\nthere are: {}", names.join(", "))))
+    Err(Error::NoTests(format!("there is no observer `{wanted}`{hint}\nthe observers are: {}", names.join(", "))))
 }
 
 /// Why the observer could not say anything, if it says so.
@@ -134,9 +134,9 @@ mod tests {
         assert_eq!(names(Some("atomic")), "atomic");
         assert_eq!(names(Some("linear")), "bank::linear");
         assert_eq!(names(Some("bank::linear")), "bank::linear");
-        let text = "there is no observer `atomc`; did you mean `atomic`?\nthere are: atomic, bank::linear";
+        let text = "there is no observer `atomc`; did you mean `atomic`?\nthe observers are: atomic, bank::linear";
         assert_eq!(names(Some("atomc")), text);
-        assert_eq!(names(Some("x")), "there is no observer `x`\nthere are: atomic, bank::linear");
+        assert_eq!(names(Some("x")), "there is no observer `x`\nthe observers are: atomic, bank::linear");
         assert!(chosen(Vec::new(), None).unwrap_err().to_string().starts_with("no observer to check with"));
     }
 

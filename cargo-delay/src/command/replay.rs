@@ -36,7 +36,8 @@ pub(crate) fn replay(arguments: &ReplayArgs, output: &OutputArgs) -> Result<Code
     let trace = path::absolute(trace).map_err(|error| Error::File { path: trace.clone(), error })?;
     if !workspace.has_package(&header.package) {
         let TraceHeader { package, test, .. } = header;
-        let text = format!("the trace is of the test `{test}` of package `{package}`, which is not in this workspace");
+        let text =
+            format!("the trace belongs to the test `{test}` of package `{package}`, which is not in this workspace");
         return Err(Error::TraceTest(text));
     }
     let mut cargo = for_trace(cargo, &header);
@@ -125,7 +126,7 @@ pub(super) fn the_test<'a>(tests: &'a [Test], header: &TraceHeader) -> Result<&'
     match found.as_slice() {
         [test] => Ok(test),
         [] => Err(Error::TraceTest(format!(
-            "the trace is of the test `{krate}::{name}` of package `{package}`, and there is no such test (renamed, or \
+            "the trace belongs to the test `{krate}::{name}` of package `{package}`, and there is no such test (renamed, or \
              left out by the target and feature options?){}",
             near_test(name, tests)
         ))),
@@ -206,7 +207,7 @@ mod tests {
         assert_eq!(found("ex", None), several);
         assert!(
             found("other", None)
-                .starts_with("the trace is of the test `other::correct` of package `ex`, and there is no")
+                .starts_with("the trace belongs to the test `other::correct` of package `ex`, and there is no")
         );
     }
 

@@ -110,7 +110,7 @@ impl<W: Write> Terminal<W> {
             // A test that is alone in its process lets nothing through while it explores.
             let TestRecord { package, path, .. } = &test.record;
             let how = format!("cargo test -p {package} -- {path} --nocapture");
-            self.details("its last prints may be missing here; they show in:")?;
+            self.details("the test's last output may be missing here; to see it, run:")?;
             writeln!(self.out, "{INDENT}{how}")?;
         }
         self.coverage(run, why)?;

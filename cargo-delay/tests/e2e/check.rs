@@ -48,10 +48,13 @@ fn recordings_of_several_processes_are_checked_as_one() {
     hot.says(&[
         "FAIL",
         "monitor Atomicity is hot at the end of the recording",
-        "if the recording is a part of the run only: --part",
+        "if the recording covers only part of the run, use --part",
     ]);
     let part = project.delay(&["check", "--part", "run/beta.jsonl"]).ends_with(0);
-    part.says(&["PASS", "warning: monitor Atomicity is hot at the end of the recording, which is a part"]);
+    part.says(&[
+        "PASS",
+        "warning: monitor Atomicity is hot at the end of the recording, which covers only part of the run",
+    ]);
 }
 
 #[test]
@@ -60,7 +63,7 @@ fn a_torn_recording_is_checked_and_said() {
     project.write("torn.jsonl", &recording("alpha", &[(10, AGREED), (20, COMMITTED)], "{\"seq\":3,\"ty"));
     project.delay(&["check", "torn.jsonl"]).ends_with(0).says(&[
         "PASS",
-        "no objection; the recordings have gaps: a violation may have been missed, or be none",
+        "no objection; the recordings have gaps: a violation may have been missed, and a reported one may be false",
         "warning: ",
         "torn.jsonl of alpha: a line is torn: the process was killed while it wrote",
     ]);
@@ -89,11 +92,11 @@ fn what_cannot_be_checked_is_no_success() {
     project
         .delay(&["check", "damaged.jsonl"])
         .ends_with(96)
-        .says(&["ERROR", "damaged.jsonl:3: no line of a recording ("]);
+        .says(&["ERROR", "damaged.jsonl:3: not a line of a recording ("]);
     project.delay(&["check", "unheard.jsonl"]).ends_with(4).says(&[
         "ERROR",
         "nothing was checked: checked 1 event of 1 process against monitor Atomicity, which heard 0",
-        "warning: 1 event `progres` met, a name the observer does not know",
+        "warning: 1 event named `progres`, which the observer does not know",
     ]);
     project
         .delay(&["check", "good.jsonl", "--observer", "atomc"])

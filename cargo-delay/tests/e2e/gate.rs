@@ -264,7 +264,7 @@ fn partitions_are_merged() {
         .ends_with(100)
         .says(&["FINDING", "2 tests run: 1 passed (1 had no choice), 1 failed"]);
     merge(&["1.json", "3.json"]).ends_with(96).says(&["no report of partition 2/3"]);
-    merge(&["1.json", "2.json", "1.json"]).ends_with(96).says(&["partition 1/3 is there twice"]);
+    merge(&["1.json", "2.json", "1.json"]).ends_with(96).says(&["partition 1/3 appears twice"]);
     explore(&project, "sums --partition slice:2/3 --report 2.json").ends_with(0);
     merge(&["1.json", "2.json", "3.json"])
         .ends_with(96)
@@ -333,7 +333,7 @@ fn a_test_that_takes_too_much_memory_is_open() {
     explore(&project, "--samples 5").ends_with(0).says(&[
         "OPEN",
         "more than 48 MiB",
-        "the same outside",
+        "the same happens outside",
         "2 tests run",
     ]);
     explore(&project, "hoards --max-memory 64MiB --inconclusive deny").ends_with(100).says(&["more than 64 MiB"]);

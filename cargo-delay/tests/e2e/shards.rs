@@ -74,7 +74,7 @@ fn what_no_shard_could_meet_cannot_happen() {
 fn what_does_not_fit_together_is_refused() {
     let [one, two] = ["1/2", "2/2"].map(|part| report(part, &["sampled"]));
     merge(&[&one]).ends_with(96).says(&["error: no report of shard 2/2"]);
-    merge(&[&one, &two, &one]).ends_with(96).says(&["error: shard 1/2 is there twice"]);
+    merge(&[&one, &two, &one]).ends_with(96).says(&["error: shard 1/2 appears twice"]);
     let seeded = report("2/2", &["sampled", "--seed=9"]);
     merge(&[&one, &seeded])
         .ends_with(96)
@@ -87,7 +87,9 @@ fn what_does_not_fit_together_is_refused() {
     merge(&[whole]).ends_with(96).says(&["is the report of a whole run, made without --shard"]);
     merge(&["nowhere.json"]).ends_with(96).says(&["cannot use the report nowhere.json"]);
     merge(&[]).ends_with(2).says(&["<REPORT>..."]);
-    LONG.delay(&["test", "--shard", "0/2"]).ends_with(2).says(&["\"0/2\" is no shard, expected i/n with 1 <= i <= n"]);
+    LONG.delay(&["test", "--shard", "0/2"])
+        .ends_with(2)
+        .says(&["\"0/2\" is not a shard, expected i/n with 1 <= i <= n"]);
     let divided = LONG.delay_in_ci(&["test", "sampled", "--shard", "1/2", "--mode", "ses+ss"]).ends_with(100);
     divided.says(&[
         "mode is \"ses+ss\", expected \"ses\", \"ss\" or \"random\", because the search is divided into shards",

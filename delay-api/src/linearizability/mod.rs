@@ -221,7 +221,7 @@ impl<S: Sequential> Linearizable<S> {
     fn invoked(&mut self, client: &str, op: &S::Op) -> Result<(), String> {
         if self.calling.contains_key(client) {
             return Err(format!(
-                "{client} called {op:?} while an earlier call of it had not returned: a client that gives a call up announces `abandon`, or goes on under another name"
+                "{client} called {op:?} while its earlier call had not returned: a client that gives up a call must announce `abandon`, or continue under another name"
             ));
         }
         let at = S::part(op);
@@ -239,7 +239,7 @@ impl<S: Sequential> Linearizable<S> {
 
     fn abandoned(&mut self, client: &str) -> Result<(), String> {
         let Some((_, part)) = self.ended(client) else {
-            return Err(format!("{client} gave a call up without having called"));
+            return Err(format!("{client} abandoned a call without having called"));
         };
         part.abandon(client);
         self.history.end(client, End::Abandoned);

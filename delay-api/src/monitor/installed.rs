@@ -119,7 +119,7 @@ impl fmt::Debug for OnViolation {
 /// let watch = Watch::new(OnViolation::Log).install(specification);
 /// announce(Said::Asked);
 /// let objections = watch.finish();
-/// assert_eq!(objections[0].to_string(), "monitor Answers: hot at the end: something is owed that has not happened");
+/// assert_eq!(objections[0].to_string(), "monitor Answers: hot at the end: the event that the monitor waits for has not happened");
 /// ```
 #[derive(Debug)]
 pub struct Watch {
@@ -210,7 +210,7 @@ impl Installed {
         for heard in monitors.iter().filter(|heard| heard.hot_since.is_some()) {
             let objection = Objection {
                 monitor: heard.registered.name.clone(),
-                what: "hot at the end: something is owed that has not happened".to_owned(),
+                what: "hot at the end: the event that the monitor waits for has not happened".to_owned(),
                 event: None,
             };
             if on_violation.act(&objection) {
@@ -304,7 +304,7 @@ impl Watching {
                 continue;
             }
             heard.is_told = true;
-            let what = format!("hot for more than {most:?}: something is owed that has not happened");
+            let what = format!("hot for more than {most:?}: the event that the monitor waits for has not happened");
             let objection = Objection { monitor: heard.registered.name.clone(), what, event: None };
             keep(&mut self.objections, &objection);
             objections.push(objection);
@@ -354,7 +354,7 @@ fn feel(id: u64) {
     };
     let started = thread::Builder::new().name("delay watch".to_owned()).spawn(feel);
     if let Err(error) = started {
-        tracing::error!(%error, "no thread could be started: monitors that are hot for too long are told at the end only");
+        tracing::error!(%error, "no thread could be started, so a monitor that is hot for too long is reported only at the end");
     }
 }
 

@@ -240,7 +240,7 @@ pub fn register<M: Monitor>(monitor: M) -> Monitoring<M> {
         collected(monitor)
     };
     let Some(at) = at else {
-        panic!("more than {} monitors: let one listen to what several do", limits::MONITORS_MAX);
+        panic!("more than {} monitors: combine several of them into one monitor", limits::MONITORS_MAX);
     };
     Monitoring { at, monitor: PhantomData }
 }

@@ -17,7 +17,7 @@ impl<M> Endpoint<M> {
     /// sent before may still arrive. A message that is lost by `faults(drop = ..)`, or a dropped endpoint, breaks nothing.
     ///
     /// # Panics
-    /// If the address is of another network.
+    /// If the address belongs to another network.
     #[track_caller]
     pub fn disconnected(&self, peer: Address) -> impl Future<Output = ()> + Send + use<M> {
         let side = match &self.network.inner.side {

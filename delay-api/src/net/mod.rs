@@ -185,7 +185,7 @@ impl<M> Network<M> {
             Side::Tokio(deployed) => deployed.bind(address).map(Side::Tokio),
         };
         let Some(inner) = inner else {
-            panic!("the network already has an endpoint named {address}: a name is bound once")
+            panic!("the network already has an endpoint named {address}: a name can be bound only once")
         };
         Endpoint { network: self.clone(), address, inner }
     }
@@ -221,7 +221,7 @@ fn route_to<S: Clone, R>(routes: &Routes<S, R>, to: Address) -> S {
 
 #[track_caller]
 fn unknown(address: Address) -> ! {
-    panic!("this network has no endpoint named {address}: the address is of another network")
+    panic!("this network has no endpoint named {address}: the address belongs to another network")
 }
 
 /// One end of a network. Dropping it makes every later send to it fail.
@@ -272,7 +272,7 @@ impl<M> Endpoint<M> {
     /// The message, if the endpoint it is for was dropped, or it is too large for the cluster.
     ///
     /// # Panics
-    /// If the address is of another network.
+    /// If the address belongs to another network.
     #[track_caller]
     #[inline]
     pub fn send(&self, to: Address, message: M) -> SendTo<M> {

@@ -336,7 +336,9 @@ impl Checked {
             text.push_str(": no objection");
         }
         if !gaps.is_empty() {
-            text.push_str("; the recordings have gaps: a violation may have been missed, or be none");
+            text.push_str(
+                "; the recordings have gaps: a violation may have been missed, and a reported one may be false",
+            );
         }
         for Violation { monitor, what, event: Happened { recording, line, .. }, .. } in &self.undecided {
             let _ = write!(
@@ -353,15 +355,15 @@ impl Checked {
         let mut warnings: Vec<String> = self.gaps.iter().map(ToString::to_string).collect();
         warnings.extend(self.deaf.iter().map(|monitor| format!("monitor {monitor} heard nothing")));
         warnings.extend(
-            self.unknown
-                .iter()
-                .map(|(name, met)| format!("{} `{name}` met, a name the observer does not know", count(*met, "event"))),
+            self.unknown.iter().map(|(name, met)| {
+                format!("{} named `{name}`, which the observer does not know", count(*met, "event"))
+            }),
         );
         if self.extent == Extent::Part {
             let hot = self.hot.iter();
-            warnings.extend(
-                hot.map(|monitor| format!("monitor {monitor} is hot at the end of the recording, which is a part")),
-            );
+            warnings.extend(hot.map(|monitor| {
+                format!("monitor {monitor} is hot at the end of the recording, which covers only part of the run")
+            }));
         }
         warnings
     }
@@ -373,9 +375,10 @@ impl Checked {
         if self.extent == Extent::Whole {
             findings.extend(self.hot.iter().map(|monitor| {
                 let title = format!(
-                    "monitor {monitor} is hot at the end of the recording: something is owed that has not happened"
+                    "monitor {monitor} is hot at the end of the recording: the event that it waits for has not happened"
                 );
-                let text = format!("{title}\n(if the recording is a part of the run only: --part, or Extent::Part)");
+                let text =
+                    format!("{title}\n(if the recording covers only part of the run, use --part or Extent::Part)");
                 (title, text)
             }));
         }

@@ -87,7 +87,7 @@ pub(crate) fn carried() -> u64 {
 pub(crate) fn heard(carried: u64) {
     if carried != 0 && !hear_of(&LAST, carried, micros()) && DISBELIEVED.fetch_add(1, Ordering::Relaxed) == 0 {
         tracing::warn!(
-            "the clock of another node is more than an hour ahead, and is not believed: recordings may be out of order"
+            "the clock of another node is more than an hour ahead, and is ignored: recordings may be out of order"
         );
     }
 }

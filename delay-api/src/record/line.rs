@@ -188,11 +188,11 @@ impl fmt::Display for Unread {
         match self {
             Self::Version(found) => write!(
                 f,
-                "a recording of version {found}, this can read {VERSION}: check it with the release of delay that recorded it"
+                "a recording of version {found}, but this release reads version {VERSION}: check it with the release of delay that recorded it"
             ),
-            Self::Malformed(error) => write!(f, "no line of a recording ({error})"),
-            Self::Time => f.write_str("`at` is no time"),
-            Self::Fields => f.write_str("the fields are not those of a line of this type"),
+            Self::Malformed(error) => write!(f, "not a line of a recording ({error})"),
+            Self::Time => f.write_str("`at` is not a time"),
+            Self::Fields => f.write_str("the fields do not match the type of this line"),
         }
     }
 }

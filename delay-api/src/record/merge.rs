@@ -88,18 +88,18 @@ impl fmt::Display for Gap {
         let Self { recording, process, what, count } = self;
         write!(f, "{} of {process}: ", recording.display())?;
         match what {
-            Lack::Lost => write!(f, "{count} events found no room while the disk was slow, and are lost"),
+            Lack::Lost => write!(f, "{count} events were lost, because the buffer filled up while the disk was slow"),
             Lack::Unwritable { name, why } => write!(f, "{count} events `{name}` could not be recorded ({why})"),
             Lack::Skew => write!(
                 f,
-                "{count} messages came from clocks more than an hour ahead, which were not believed: the order may be wrong"
+                "{count} messages came from clocks more than an hour ahead, which were ignored: the order may be wrong"
             ),
-            Lack::Missing => write!(f, "{count} lines were taken out of the file"),
+            Lack::Missing => write!(f, "{count} lines are missing from the file"),
             Lack::Torn => {
                 f.write_str("a line is torn: the process was killed while it wrote, and its last events are missing")
             }
             Lack::Unended => {
-                f.write_str("there is no end: the process was killed, or goes on, and its last events may be missing")
+                f.write_str("the recording has no end: the process was killed or is still running, and its last events may be missing")
             }
             Lack::Unsent => write!(
                 f,
@@ -244,9 +244,9 @@ impl Source {
         let read = self.file.by_ref().take(most).read_until(b'\n', &mut line);
         read.map_err(|error| cannot_read(&self.path, &error))?;
         if line.len() as u64 == most {
-            return Err(
-                self.unreadable(format!("a line of more than {most} bytes: this is no recording, or it is damaged"))
-            );
+            return Err(self.unreadable(format!(
+                "a line of more than {most} bytes: the file is not a recording, or it is damaged"
+            )));
         }
         Ok(line)
     }
@@ -374,7 +374,9 @@ impl Source {
                 self.run = Run::Ended;
                 return Ok(None);
             }
-            Line::Recording { process: _, run: _ } => crate::bug!("the beginning of a recording is no line within it"),
+            Line::Recording { process: _, run: _ } => {
+                crate::bug!("a line of type `recording` can only be the first line")
+            }
         };
         let (recording, line, name) = (Rc::clone(&self.path), self.number, name.into_owned());
         Ok(Some(Entry { at, process, recording, line, name, message, data: data.to_owned() }))

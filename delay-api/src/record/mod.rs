@@ -120,7 +120,7 @@ pub fn start(path: impl AsRef<Path>, process: &str, vocabulary: Vocabulary) -> R
     );
     let mut active = active_mut();
     if active.is_some() {
-        return Err(unrecorded(io::Error::other("this process records already: finish that recording first")));
+        return Err(unrecorded(io::Error::other("this process is already recording: finish that recording first")));
     }
     let writer = Writer::start(path, process).map_err(unrecorded)?;
     let new = Arc::new(Active { writer, vocabulary, has_met_nameless: AtomicBool::new(false) });

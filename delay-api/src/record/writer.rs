@@ -184,7 +184,7 @@ fn look_at_the_beginning(file: &mut File) -> io::Result<()> {
     if BEGINNING.as_bytes().starts_with(&first) {
         return Ok(());
     }
-    Err(io::Error::new(io::ErrorKind::AlreadyExists, "the file is there and is no recording"))
+    Err(io::Error::new(io::ErrorKind::AlreadyExists, "the file exists and is not a recording"))
 }
 
 /// Whether the last line of the file is torn. The clock goes on after the last whole one.

@@ -88,7 +88,7 @@ impl Gate {
         let op = (!is_repeated).then(|| point::op(class));
         let Some(object) = (!platform::is_static(self)).then(|| self.object(word, site)).flatten() else {
             block::refuse(&format!(
-                "this {word} outlives an execution, so the next would not begin as this one did: create it in the test body, or use std's type for a static"
+                "this {word} outlives an execution, so the next execution would start from another state: create it in the test body, or use std's type for a static"
             ));
             return if thread::panicking() { None } else { context::unwind() };
         };
@@ -174,7 +174,7 @@ impl Visit {
         while !is_late && !self.is(until) {
             if !may_block {
                 block::refuse(
-                    "a task blocks where delay cannot set it aside: in a destructor after an abort or a crash, or within another operation",
+                    "a task blocks where delay cannot suspend it: in a destructor after an abort or a crash, or within another operation",
                 );
                 return None;
             }

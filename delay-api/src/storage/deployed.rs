@@ -196,7 +196,7 @@ fn decode<T: Stored>(payload: &[u8]) -> Result<T, String> {
     match postcard::take_from_bytes(payload) {
         Ok((value, [])) => Ok(value),
         Ok(_) | Err(_) => Err(format!(
-            "holds something that is no {}: open it with the type it was written with, or convert it",
+            "holds a value that is not a {}: open it with the type it was written with, or convert it",
             type_name::<T>()
         )),
     }

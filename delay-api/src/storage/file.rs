@@ -56,11 +56,11 @@ impl fmt::Display for Trouble {
             Self::Foreign => f.write_str("is not a store's file of this version of delay: move it away"),
             Self::Damaged { at, next } => write!(
                 f,
-                "is damaged: the record at byte {at} is not whole, but one at byte {next} is, so that this is no interrupted write; restore the file from a copy, or cut it at byte {at} if what follows may be lost"
+                "is damaged: the record at byte {at} is incomplete, but the record at byte {next} is complete, so the cause is not an interrupted write; restore the file from a copy, or cut it at byte {at} if what follows may be lost"
             ),
             Self::DamagedEnd { at } => write!(
                 f,
-                "is damaged: the record at byte {at} is not whole, although it was synced; restore the file from a copy, or cut it at byte {at} if what follows may be lost"
+                "is damaged: the record at byte {at} is incomplete, although it was synced; restore the file from a copy, or cut it at byte {at} if what follows may be lost"
             ),
             Self::DamagedCell => f.write_str("is damaged: its checksum does not match; restore the file from a copy"),
         }

@@ -199,7 +199,7 @@ fn another_type_is_refused() {
     store.write((1, 2));
     synced(&store).unwrap();
     let told = Deployed::<u8>::on_disk(path.clone(), keeps).unwrap_err();
-    assert!(told.contains("x.log") && told.contains("no u8"), "{told}");
+    assert!(told.contains("x.log") && told.contains("not a u8"), "{told}");
     assert_eq!(Deployed::<(u8, u8)>::on_disk(path, keeps).unwrap().read(), (vec![(1, 2)], false));
 }
 

@@ -119,7 +119,7 @@ impl Instant {
         match self.0 {
             At::Real(instant) => instant,
             At::Virtual { .. } => panic!(
-                "a virtual instant stands for no real time: it cannot become one of std, or leave its controlled execution"
+                "a virtual instant stands for no real time: it cannot be converted to std's `Instant`, or leave its controlled execution"
             ),
         }
     }
@@ -129,7 +129,9 @@ impl Instant {
     pub(super) fn since_start(self) -> u64 {
         match self.look() {
             At::Virtual { nanos, .. } => on_clock(nanos),
-            At::Real(_) => panic!("a real instant is used inside a controlled execution: take it there"),
+            At::Real(_) => panic!(
+                "a real instant is used inside a controlled execution: call `Instant::now()` inside the execution"
+            ),
         }
     }
 

@@ -97,10 +97,7 @@ fn the_places_that_a_sweep_reveals_belong_to_the_baseline() {
 fn a_search_whose_first_schedule_runs_out_of_time_has_no_baseline() {
     let slow = || Fake { cost: Duration::from_secs(6), facts: vec![Fact::HasTasks, Fact::UsesTime], ..Fake::new(0) };
     let (limited, _) = statement(slow(), Budget { time: Some(Duration::from_secs(10)), ..Budget::default() });
-    assert_eq!(
-        limited.summary(),
-        "inconclusive: with a slow task, the first schedule has run out of time (see --budget)"
-    );
+    assert_eq!(limited.summary(), "inconclusive: with a slow task, the first schedule ran out of time (see --budget)");
     let (extended, _) = statement(slow(), Budget::default());
     assert!(extended.doubts.is_empty() && !extended.summary().contains("no verdict"), "{extended:?}");
 }

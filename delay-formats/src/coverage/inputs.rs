@@ -63,7 +63,7 @@ impl Coverage {
             };
             let why = match gap {
                 Gap::Plain => {
-                    "a plain integer was made of an input (keep it a `Sym`, or `assume` a small range of the `Sym` first)"
+                    "an input was converted to a plain integer (keep it a `Sym`, or `assume` a small range of the `Sym` first)"
                 }
                 Gap::Solver => "the solver gave up",
                 Gap::Uninterruptible => {

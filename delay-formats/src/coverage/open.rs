@@ -58,7 +58,9 @@ impl Coverage {
             0 if self.is_complete(stop) && self.shared.is_none() => {
                 format!("no fair loop stays hot: checked all {graph}")
             }
-            0 => format!("found no fair loop that stays hot in the {graph} visited; other states were not checked"),
+            0 => format!(
+                "found no fair loop in which a monitor stays hot in the {graph} visited; other states were not checked"
+            ),
             loops => format!(
                 "{} in {graph} seemed to stay hot or to keep the body from returning, but running the loop did not confirm that, so loops remain unchecked; raise `max_steps`, or set `fingerprints = 128`",
                 count(loops, "fair loop")

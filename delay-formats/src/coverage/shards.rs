@@ -149,9 +149,9 @@ impl Coverage {
             }
             (Part::All(shards), None) => format!("samples of {shards} shards"),
             (Part::All(shards), Some(shared)) => format!(
-                "a state that several of the {shards} shards visited is counted once for each shard, except for the {} of the first {}",
+                "a state that several of the {shards} shards visited is counted once for each shard, except for the {} with up to {}",
                 count(shared.states, "state"),
-                count(u64::from(shared.bound) + 1, "bound")
+                count(u64::from(shared.bound), "delay")
             ),
         })
     }
@@ -203,7 +203,7 @@ mod tests {
         assert!(all.is_complete(&stop));
         assert_eq!(
             all.sentences(&stop),
-            "every reachable state visited by 3 shards: at most 25 states and 50 transitions, within 4 delays\n  a state that several of the 3 shards visited is counted once for each shard, except for the 10 states of the first 2 bounds"
+            "every reachable state visited by 3 shards: at most 25 states and 50 transitions, within 4 delays\n  a state that several of the 3 shards visited is counted once for each shard, except for the 10 states with up to 1 delay"
         );
         let off = shards.map(|(coverage, stop)| (Coverage { cache: Cache::Off, ..coverage }, stop));
         let (all, stop) = Coverage::together(&off).expect("there are shards");

@@ -195,8 +195,12 @@ impl Coverage {
                     "{task} was still running at the limit: set `end = \"body\"` if the test is over when its body returns"
                 ));
             }
-            _ if matches!(self.mode, Mode::Ss | Mode::Random) => "set `samples` to say how many are enough",
-            _ if self.baseline.is_none() && self.max_delays.is_none() => "set `max_delays` to say how far is enough",
+            _ if matches!(self.mode, Mode::Ss | Mode::Random) => {
+                "set `samples` to the number of samples that is enough"
+            }
+            _ if self.baseline.is_none() && self.max_delays.is_none() => {
+                "set `max_delays` to the number of delays that is enough"
+            }
             _ => "raise `budget` (--budget for the whole run)",
         };
         Some(advice.to_owned())

@@ -54,7 +54,7 @@ pub struct ShardError(String);
 
 impl fmt::Display for ShardError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "\"{}\" is no shard, expected {EXPECTED}", self.0)
+        write!(f, "\"{}\" is not a shard, expected {EXPECTED}", self.0)
     }
 }
 
@@ -115,7 +115,7 @@ mod tests {
             assert_eq!(
                 error,
                 format!(
-                    "\"{bad}\" is no shard, expected i/n with 1 <= i <= n, such as 2/4 for the second of four shards"
+                    "\"{bad}\" is not a shard, expected i/n with 1 <= i <= n, such as 2/4 for the second of four shards"
                 )
             );
         }

@@ -103,12 +103,12 @@ impl fmt::Display for TraceErrorKind {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Foreign { found } if found.is_empty() => {
-                write!(f, "not a delay trace: it is empty, a trace begins with `delay trace` and its version")
+                write!(f, "not a delay trace: it is empty, but a trace begins with `delay trace` and its version")
             }
             Self::Foreign { found } => {
                 write!(
                     f,
-                    "not a delay trace: it begins with {found:?}, a trace begins with `delay trace` and its version"
+                    "not a delay trace: it begins with {found:?}, but a trace begins with `delay trace` and its version"
                 )
             }
             Self::Newer { version } => {

@@ -160,9 +160,9 @@ impl Checker {
     /// How an exhaustive search knows what a task does next. See [`Execution`].
     ///
     /// The search checks its records by really running some of the schedules. If a task then behaves differently, the
-    /// search starts again with live execution, and says `tasks that share what delay does not see`. One cause is a
-    /// sender that tasks share in an `Arc`, because the search cannot see which task drops the last clone and so closes
-    /// the channel. Give each task its own clone of the sender instead.
+    /// search starts again with live execution, and says `tasks that share memory that delay does not see`. One cause
+    /// is a sender that tasks share in an `Arc`, because the search cannot see which task drops the last clone and so
+    /// closes the channel. Give each task its own clone of the sender instead.
     #[must_use]
     pub const fn execution(mut self, execution: Execution) -> Self {
         self.config.execution = execution;

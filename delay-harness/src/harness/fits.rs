@@ -33,7 +33,7 @@ impl Resolved {
                 "inputs",
                 "in that search, each outcome of a choice costs a delay",
             )?;
-            none(shard.is_whole(), "shard", "it is searched as a whole")?;
+            none(shard.is_whole(), "shard", "that search cannot be divided")?;
         }
         if !shard.is_whole() && mode == Algorithm::SesSs {
             let allowed = "\"ses\", \"ss\" or \"random\", because the search is divided into shards: in ses+ss, each shard would end its exhaustive part at another point";

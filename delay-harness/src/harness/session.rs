@@ -321,11 +321,13 @@ impl<'b> Session<'_, 'b> {
 fn missing(kind: Kind) -> &'static str {
     match kind {
         Kind::Drop | Kind::Delay => {
-            "no message comes to an endpoint of a `delay::net::Network`, or each to a link with faults of its own"
+            "no message is sent over a `delay::net::Network`, or every message uses a link with faults of its own"
         }
         Kind::Duplicate => "no message that can be copied is sent; give the network a payload with `.cloned()`",
         Kind::Reorder => "no two messages are kept in order (Delivery::Fifo or PerSender) at an endpoint",
         Kind::Partition | Kind::PartialPartition => "the test starts fewer than two nodes (`delay::node::Node`)",
-        Kind::Crash | Kind::Restart => "the test starts no node (`delay::node::Node`), or each has a budget of its own",
+        Kind::Crash | Kind::Restart => {
+            "the test starts no node (`delay::node::Node`), or every node has a fault budget of its own"
+        }
     }
 }

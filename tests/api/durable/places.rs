@@ -131,7 +131,7 @@ fn damage_is_never_passed_over() {
     for at in [12, 17, 22] {
         damage("l.log", at);
         let told = failure(&script(&[keep, &["log", "l"]]));
-        assert!(told.contains("l.log: is damaged: the record at byte 12 is not whole"), "{told}");
+        assert!(told.contains("l.log: is damaged: the record at byte 12 is incomplete"), "{told}");
         damage("l.log", at);
     }
     assert_eq!(run(&script(&[keep, &["log", "l"]])), [r#"["one", "two"]"#]);

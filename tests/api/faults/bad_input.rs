@@ -30,8 +30,8 @@ fn a_fault_without_anything_to_happen_to_is_told() {
     let spared = || async { drop(Node::builder("a").faults(Faults::NONE).start(pending)) };
     let faults = Faults::NONE;
     for (told, fragment) in [
-        (told(&Checker::new().faults(faults.drop(1)).check(none)), "no message comes"),
-        (told(&Checker::new().faults(faults.delay(1)).check(none)), "no message comes"),
+        (told(&Checker::new().faults(faults.drop(1)).check(none)), "no message is sent"),
+        (told(&Checker::new().faults(faults.delay(1)).check(none)), "no message is sent"),
         (told(&Checker::new().faults(faults.duplicate(1)).check(unordered)), "`.cloned()`"),
         (told(&Checker::new().faults(faults.reorder(1)).check(unordered)), "kept in order"),
         (told(&Checker::new().faults(faults.crash(1)).check(none)), "starts no node"),

@@ -237,7 +237,7 @@ fn misuse_is_named() {
     monitor.on(&gives_up("ada")).expect("it may");
     monitor.on(&calls_for("ada", RegisterOp::Read)).expect("and goes on");
     let error = monitor.on(&gives_up("bob")).expect_err("it never called");
-    assert_eq!(error, "bob gave a call up without having called");
+    assert_eq!(error, "bob abandoned a call without having called");
 }
 
 #[derive(Clone, Copy, Hash, Debug)]

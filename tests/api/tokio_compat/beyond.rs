@@ -98,12 +98,12 @@ fn panics_with(words: &str, body: impl FnOnce() + std::panic::UnwindSafe) {
 
 #[test]
 fn mistakes_say_what_they_are() {
-    panics_with("a name is bound once", || {
+    panics_with("a name can be bound only once", || {
         let net = Network::<u8>::new(Delivery::Fifo);
         let _first = net.endpoint("one");
         drop(net.endpoint("one"));
     });
-    panics_with("the address is of another network", || {
+    panics_with("the address belongs to another network", || {
         let stranger = Network::<u8>::new(Delivery::Fifo).address("stranger");
         let one = Network::<u8>::new(Delivery::Fifo).endpoint("one");
         drop(one.send(stranger, 1));
@@ -188,7 +188,7 @@ fn checkpoints_at_different_places_are_different_states() {
 
 #[test]
 fn a_checkpoint_beside_another_op_is_refused() {
-    panics_with("another op of this task is pending", || {
+    panics_with("another operation of this task is pending", || {
         first_schedule(|| async {
             let (_sender, mut receiver) = mpsc::channel::<u8>(1);
             tokio::join!(receiver.recv(), async { delay::checkpoint(&0) }).0

@@ -108,7 +108,7 @@ fn tasks_that_share_what_nobody_sees_are_said_to() {
         drop(sender);
         while receiver.recv().await.is_some() {}
     });
-    assert_eq!(reasons(&report), "tasks that share what delay does not see");
+    assert_eq!(reasons(&report), "tasks that share memory that delay does not see");
 }
 
 /// Each task does what the others do not, and only after a few turns: who meets which reason first is up to the threads.

@@ -69,7 +69,7 @@ fn rooms_that_others_may_take_are_refused() {
                 _ = receiver.recv() => {}
             }
         }),
-        "beside other ops",
+        "also waits for other operations",
     );
     assert_refused(
         &checker().check(|| async {
@@ -92,7 +92,7 @@ fn settings_that_do_not_fit_are_refused() {
     assert!(said(checker().end(End::Body)).contains("end is \"body\""));
     let faults = "`faults` has no meaning with reduction \"dpor\": that search does not support faults";
     assert_eq!(said(checker().faults(Faults::NONE.drop(1))), faults);
-    let shard = "`shard` has no meaning with reduction \"dpor\": it is searched as a whole";
+    let shard = "`shard` has no meaning with reduction \"dpor\": that search cannot be divided";
     assert_eq!(said(checker().shard(1, 2)), shard);
 }
 

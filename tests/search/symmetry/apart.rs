@@ -70,7 +70,7 @@ async fn answers_mention_others(count: usize, spawned: Spawned) {
 
 #[test]
 fn a_task_that_has_seen_another() {
-    is_told_apart("comes from another of them", |spawned| answers_mention_others(3, spawned));
+    is_told_apart("has received something from another of them", |spawned| answers_mention_others(3, spawned));
 }
 
 /// Of two the other one is always the same.
@@ -85,7 +85,7 @@ fn of_two_each_may_have_seen_the_other() {
 /// What the server says comes from all it has heard, and may be received in any order.
 #[test]
 fn messages_without_an_order_that_come_from_two() {
-    is_told_apart("comes from two of them", |spawned| async move {
+    is_told_apart("depends on two of these tasks", |spawned| async move {
         let (server, mut heard) = mpsc::unbounded_channel::<Opaque>();
         let _tasks = spawned.spawn(3, move || async move {
             task::yield_now().await;
@@ -180,7 +180,7 @@ impl Monitor for Waits {
 
 #[test]
 fn loops_that_are_looked_for() {
-    is_told_apart("something can be owed for ever", |spawned| async move {
+    is_told_apart("the search checks liveness", |spawned| async move {
         monitor::register(Waits(0));
         spawned
             .spawn(3, || async {
@@ -215,14 +215,14 @@ fn a_closure_that_counts_its_calls() {
         }
         assert!(all != [1, 0, 2] || wrong != 1, "the second came first");
     };
-    is_told_apart("that had seen the same", |spawned| body(spawned, 0));
+    is_told_apart("received the same inputs but behaved differently", |spawned| body(spawned, 0));
     assert!(checker().check(|| body(Spawned::Identical, 1)).is_failure());
 }
 
 /// One of them goes on otherwise when it has its second turn: until then it looks like the others.
 #[test]
 fn a_closure_that_counts_its_calls_and_shows_it_late() {
-    is_told_apart("went on otherwise", |spawned| async move {
+    is_told_apart("behaved differently when these tasks changed places", |spawned| async move {
         let calls = Arc::new(AtomicU32::new(0));
         let (sender, mut receiver) = mpsc::unbounded_channel_with(Payload::visible());
         let _tasks = spawned.spawn(3, move || async move {
@@ -293,7 +293,7 @@ fn what_one_of_several_threads_has_seen() {
     for jobs in [2, 4] {
         is_told_apart_by(
             &checker().jobs(jobs).mode(Mode::Ses).reduction(Reduction::None),
-            "comes from another of them",
+            "has received something from another of them",
             |spawned| answers_mention_others(3, spawned),
         );
     }

@@ -221,7 +221,7 @@ fn all(shards: &[(Shard, &SavedTest)]) -> Result<(Verdict, String), String> {
             }
             // Stopped before it could say anything: there is nothing to put together.
             let is_stopped = test.end == Some(Status::Stopped);
-            let says_nothing = || by(*shard, "it does not say what it covered");
+            let says_nothing = || by(*shard, "its report does not say what the search covered");
             return is_stopped.then(|| (Verdict::Unfinished, String::new())).ok_or_else(says_nothing);
         };
         expects_failure |= covered.settings.get(EXPECT).is_some_and(|expect| expect == "fail");
@@ -229,7 +229,7 @@ fn all(shards: &[(Shard, &SavedTest)]) -> Result<(Verdict, String), String> {
             && test.end != Some(Status::Stopped);
         let (coverage, stop) = delay_formats::coverage::Coverage::from_wire(covered.clone())
             .map_err(|error| by(*shard, &error.to_string()))?;
-        parts.push((coverage, stop.ok_or_else(|| by(*shard, "it does not say why it stopped"))?));
+        parts.push((coverage, stop.ok_or_else(|| by(*shard, "its report does not say why the search stopped"))?));
     }
     if let Some(unmet) = parts.iter().map(|(coverage, _)| coverage.unmet.clone()).collect::<Option<Vec<_>>>() {
         // None of them has seen it.
@@ -350,7 +350,7 @@ mod tests {
         assert_eq!(fit_of(vec![whole()]), format!("1.json {text}"));
         assert_eq!(fit_of(vec![of(1, 2), whole(), of(2, 2)]), format!("2.json {text}"));
         assert_eq!(fit_of(vec![of(1, 4), of(3, 4)]), "no report of shard 2/4, 4/4");
-        assert_eq!(fit_of(vec![of(1, 2), of(2, 2), of(1, 2)]), "shard 1/2 is there twice: 1.json and 3.json");
+        assert_eq!(fit_of(vec![of(1, 2), of(2, 2), of(1, 2)]), "shard 1/2 appears twice: 1.json and 3.json");
         assert_eq!(
             fit_of(vec![of(1, 2), of(2, 3)]),
             "the reports come from different runs: shard 1/2 in 1.json, 2/3 in 2.json"

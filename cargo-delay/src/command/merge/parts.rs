@@ -13,7 +13,7 @@ pub(super) fn each_once<'a>(word: &str, parts: impl Iterator<Item = (Shard, &'a 
     for (part, path) in parts {
         of = part.of();
         if let Some(other) = paths.insert(part.number(), path) {
-            return Err(format!("{word} {part} is there twice: {} and {}", other.display(), path.display()));
+            return Err(format!("{word} {part} appears twice: {} and {}", other.display(), path.display()));
         }
     }
     let missing: Vec<String> =

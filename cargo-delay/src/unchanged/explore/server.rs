@@ -165,7 +165,10 @@ impl<'a> Server<'a> {
         let Self { gateway, emitter, request, terms, .. } = self;
         gateway.grant(execution, || {
             if is_withdrawn(request.as_deref()) {
-                return Err(io::Error::new(io::ErrorKind::Interrupted, "not explored: another test had its server"));
+                return Err(io::Error::new(
+                    io::ErrorKind::Interrupted,
+                    "not explored: another test was using the server",
+                ));
             }
             terms.inspect(|terms| emitter.send(Event::Terms(*terms)));
             Ok(())

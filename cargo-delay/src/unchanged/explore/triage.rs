@@ -30,7 +30,7 @@ fn describe(plain: &Plain, first: &Execution, patience: Duration) -> String {
         Plain::Passes => "it passes outside the simulator".to_owned(),
         Plain::Fails => "it fails outside the simulator too".to_owned(),
         Plain::OutOfMemory(why) if first.outcome == Outcome::Unknown(why.clone()) => {
-            "it is the same outside the simulator".to_owned()
+            "the same happens outside the simulator".to_owned()
         }
         Plain::OutOfMemory(why) => format!("outside the simulator {why}"),
         Plain::Refused(address) => refusal(address),

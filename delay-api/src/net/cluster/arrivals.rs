@@ -149,7 +149,7 @@ where
             tracing::warn!(
                 node,
                 origin,
-                "another process has connected under the name of a node that was connected: it takes over. If both run, stop one"
+                "a new process has connected under the name of a connected node, and replaces that node; if both processes are running, stop one"
             );
         }
         // It stays in its seat until it has ended: this may be cut short, too.
@@ -275,7 +275,7 @@ impl<M: DeserializeOwned> Arrivals<M> {
                     node,
                     from,
                     to,
-                    "messages are dropped: the one is not hosted there, or the other not here; is the cluster file the same on every node?"
+                    "messages are dropped: the other node does not host the sender, or this node does not host the receiver; is the cluster file the same on every node?"
                 );
             }
             return Ok(());
@@ -285,7 +285,7 @@ impl<M: DeserializeOwned> Arrivals<M> {
         let Ok(room) = room else { return Ok(()) };
         let envelope = Envelope { from: *from, message };
         if inbox.arrived.send(Arrived::from_afar(envelope, room)).is_err() {
-            tracing::debug!(node, to = inbox.address.name(), "a message was dropped: the endpoint was");
+            tracing::debug!(node, to = inbox.address.name(), "a message was dropped, because its endpoint was dropped");
         }
         Ok(())
     }

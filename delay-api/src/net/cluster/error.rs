@@ -101,28 +101,28 @@ impl fmt::Display for ClusterError {
             Self::InFile { path, error } => write!(f, "in the cluster file {}: {error}", path.display()),
             Self::Syntax(what) => f.write_str(what.trim_end()),
             Self::NoNodes => f.write_str("there is no node: add a table `[node.NAME]` with `address` and `hosts`"),
-            Self::NodeTwice(node) => write!(f, "the node {node} is there twice: give each node a name of its own"),
+            Self::NodeTwice(node) => write!(f, "the node {node} appears twice: give each node a name of its own"),
             Self::BadName(name) => {
-                write!(f, "\"{name}\" is no name: 1 to 128 bytes without control characters")
+                write!(f, "\"{name}\" is not a valid name: use 1 to 128 bytes without control characters")
             }
             Self::BadAddress { node, address } => {
                 write!(
                     f,
-                    "\"{address}\" of the node {node} is no address: write host:port, like 127.0.0.1:7001 or [::1]:7001"
+                    "\"{address}\" of the node {node} is not a valid address: write host:port, like 127.0.0.1:7001 or [::1]:7001"
                 )
             }
             Self::AddressTwice { address, nodes: [one, other] } => {
-                write!(f, "the nodes {one} and {other} have the same address {address}: give each one of its own")
+                write!(f, "the nodes {one} and {other} have the same address {address}: give each node its own address")
             }
             Self::HostedTwice { name, nodes: [one, other] } if one == other => {
-                write!(f, "the node {one} hosts {name} twice: a name is hosted once")
+                write!(f, "the node {one} hosts {name} twice: list each name only once")
             }
             Self::HostedTwice { name, nodes: [one, other] } => {
-                write!(f, "the nodes {one} and {other} both host {name}: a name is hosted once")
+                write!(f, "the nodes {one} and {other} both host {name}: only one node can host a name")
             }
             Self::Limits(problem) => f.write_str(problem),
             Self::NoNode { node, known } => {
-                write!(f, "there is no node {node} in the cluster; there are: {}", known.join(", "))
+                write!(f, "there is no node {node} in the cluster; the nodes are: {}", known.join(", "))
             }
             Self::NotLoopback { node, address } => write!(
                 f,
@@ -131,7 +131,7 @@ impl fmt::Display for ClusterError {
             ),
             Self::Listen { address, error } => write!(
                 f,
-                "no connections can be accepted at {address}: {error}; is another process there, or this node a second time, is the address this machine's?"
+                "no connections can be accepted at {address}: {error}; check that the address belongs to this machine, and that no other process, such as a second copy of this node, uses it"
             ),
             Self::NoTls => f.write_str(
                 "the cluster has a table `[tls]` and this program was built without TLS: add the feature `tls` of delay to its Cargo.toml",
@@ -142,7 +142,7 @@ impl fmt::Display for ClusterError {
             ),
             Self::TlsName(node) => write!(
                 f,
-                "the node's name \"{node}\" cannot stand in a certificate: with `[tls]` a name is made of a-z, 0-9, - and _, has at most 63 bytes, and \
+                "the node's name \"{node}\" cannot be used in a certificate: with `[tls]` a name is made of a-z, 0-9, - and _, has at most 63 bytes, and \
                  begins with a letter; several such words may be joined by dots"
             ),
             Self::Tls { path, problem } => write!(f, "{} {problem}", path.display()),

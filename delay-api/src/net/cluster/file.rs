@@ -110,7 +110,7 @@ impl Cluster {
     /// With TLS between the nodes. Relative paths begin in the working directory.
     ///
     /// # Errors
-    /// If the name of a node cannot stand in a certificate.
+    /// If the name of a node cannot be used in a certificate.
     pub fn tls(mut self, tls: Tls) -> Result<Self, ClusterError> {
         self.tls = Some(tls);
         self.check()?;

@@ -168,7 +168,7 @@ impl<T: Transport> Peer<T> {
                 node,
                 bytes,
                 bytes_max,
-                "a message was lost: it was sent before the node said what it accepts"
+                "a message was lost: it was sent before the other node had announced its size limit"
             );
             true
         };

@@ -45,7 +45,7 @@ impl<T> Secured<T> {
         let provider = Arc::new(ring::default_provider());
         let mut roots = RootCertStore::empty();
         for certificate in certificates(&files.authority)? {
-            let refused = |error| format!("is no authority's certificate: {error}");
+            let refused = |error| format!("is not the certificate of an authority: {error}");
             roots.add(certificate).map_err(refused).map_err(at(&files.authority))?;
         }
         let roots = Arc::new(roots);
@@ -156,7 +156,9 @@ fn check(
     let now = UnixTime::now();
     let called = servers.verify_server_cert(first, others, &server_name(node), &[], now).map(drop);
     let calls = clients.verify_client_cert(first, others, now).map(drop);
-    called.and(calls).map_err(|error| format!("is no certificate for the node {node}: {error}{}", advice(&error)))
+    called
+        .and(calls)
+        .map_err(|error| format!("is not a valid certificate for the node {node}: {error}{}", advice(&error)))
 }
 
 fn certificates(path: &Path) -> Result<Vec<CertificateDer<'static>>, ClusterError> {
@@ -172,7 +174,7 @@ fn unreadable(path: &Path, what: &str, error: &PemError) -> ClusterError {
     let problem = match error {
         PemError::NoItemsFound => format!("has no {what} in it: it must be PEM, and not encrypted"),
         PemError::Io(error) => format!("cannot be read: {error}"),
-        error => format!("is no PEM file: {error}"),
+        error => format!("is not a PEM file: {error}"),
     };
     ClusterError::Tls { path: path.to_owned(), problem }
 }
@@ -206,19 +208,21 @@ fn advice(error: &Error) -> &'static str {
             CertificateError::Expired
             | CertificateError::ExpiredContext { .. }
             | CertificateError::NotValidYet
-            | CertificateError::NotValidYetContext { .. } => "; make a new one, if both clocks are right",
+            | CertificateError::NotValidYetContext { .. } => {
+                "; check the clocks of both machines, or issue a new certificate"
+            }
             CertificateError::UnknownIssuer | CertificateError::BadSignature => {
-                "; it is of another authority than the one in `[tls]`"
+                "; the certificate was not issued by the authority in `[tls]`"
             }
             CertificateError::NotValidForName | CertificateError::NotValidForNameContext { .. } => {
                 "; a node's certificate has the node's name as a DNS name (subjectAltName)"
             }
             CertificateError::InvalidPurpose | CertificateError::InvalidPurposeContext { .. } => {
-                "; a node calls and is called: the certificate must be for serverAuth and clientAuth"
+                "; a node both opens and accepts connections, so its certificate must be for serverAuth and clientAuth"
             }
             _ => "",
         },
-        Error::AlertReceived(_) => "; the other side says why in its events",
+        Error::AlertReceived(_) => "; the log of the other side gives the reason",
         _ => "",
     }
 }

@@ -113,7 +113,7 @@ impl fmt::Display for Ended {
             Self::Io(error) => error.fmt(f),
             Self::Closed => f.write_str("closed by the other side"),
             Self::Silent(time) => write!(f, "nothing was heard for {time:?}"),
-            Self::Unfinished(time) => write!(f, "a frame was begun and was not whole within {time:?}"),
+            Self::Unfinished(time) => write!(f, "a frame did not arrive completely within {time:?}"),
             Self::Slow(time) => write!(f, "nothing could be written for {time:?}"),
             Self::Oversized { bytes, bytes_max } => {
                 write!(f, "a frame of {bytes} bytes was announced, at most {bytes_max} are allowed here")
@@ -121,13 +121,13 @@ impl fmt::Display for Ended {
             Self::Malformed(error) => {
                 write!(f, "a malformed frame ({error}): do all nodes run the same version of the program?")
             }
-            Self::Unexpected => f.write_str("a frame that has no place here"),
-            Self::Foreign => f.write_str("the other side does not speak this protocol: is the address a node's?"),
+            Self::Unexpected => f.write_str("an unexpected frame"),
+            Self::Foreign => f.write_str("the other side does not speak this protocol: does the address belong to a node?"),
             Self::Tls => f.write_str(
                 "the other side speaks TLS, and this node does not: is the table `[tls]` in the cluster file of every node?",
             ),
             Self::Version(theirs) => {
-                write!(f, "the other side speaks version {theirs} and this one {VERSION}: run the same on every node")
+                write!(f, "the other side speaks version {theirs} and this node version {VERSION}: run the same version on every node")
             }
             Self::Refused(Refusal::WrongNode) => {
                 f.write_str("the other side is another node: is the cluster file the same on every node?")
@@ -136,19 +136,19 @@ impl fmt::Display for Ended {
                 f.write_str("the other side does not know this node: is the cluster file the same on every node?")
             }
             Self::Refused(Refusal::Impostor) => f.write_str(
-                "the other side does not take this node's certificate for one of its name: is the cluster file the same on every node?",
+                "the other side has refused this node's certificate, which was issued for another name: is the cluster file the same on every node?",
             ),
             Self::Refused(Refusal::Replaced) => f.write_str(
-                "another process has connected under this node's name since: stop one of the two, a node is one process",
+                "another process has connected under this node's name: stop one of the two processes",
             ),
             Self::Unwelcome { why, claimed } => {
                 let why = match why {
-                    Refusal::WrongNode => "calls another node: is the cluster file the same on every node?",
-                    Refusal::Stranger => "is no other node here: is the cluster file the same on every node?",
-                    Refusal::Impostor => "has not proven to be it: its certificate is for another name",
+                    Refusal::WrongNode => "expected another node at this address: is the cluster file the same on every node?",
+                    Refusal::Stranger => "is not a peer of this node: is the cluster file the same on every node?",
+                    Refusal::Impostor => "has a certificate for another name",
                     Refusal::Replaced => "was replaced by another process of this name: stop one of the two",
                 };
-                write!(f, "who says that it is {claimed:?} {why}")
+                write!(f, "the process that calls itself {claimed:?} {why}")
             }
             Self::Unintroduced(time) => write!(f, "no introduction within {time:?}"),
         }

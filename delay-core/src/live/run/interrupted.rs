@@ -152,8 +152,7 @@ impl Live<'_> {
         }
         if self.unblocked().next().is_some() {
             let names: Vec<String> = self.paused_processes().map(|process| self.label(process)).collect();
-            let message =
-                format!("deadlock: {} block their threads on locks that they hold among them", names.join(" and "));
+            let message = format!("deadlock: {} block their threads on each other's locks", names.join(" and "));
             let context = self.outside_mut();
             context.violate(Violation::Refused { message });
             // A task that is not interrupted may hold the lock. Then these can wait for it, once each has thread-locals of its own.

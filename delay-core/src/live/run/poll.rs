@@ -337,7 +337,7 @@ impl<'b> Live<'b> {
             && context.world.task(process).is_aborted()
             && process != Process::BODY
         {
-            let what = format!("a destructor of {name} panics after an abort, which its `JoinError` would tell");
+            let what = format!("a destructor of {name} panics after an abort, which its `JoinError` would report");
             context.violate(Violation::Unmodelled { what });
         }
         context.violate(Violation::Panic { process: name, message, place });

@@ -122,7 +122,7 @@ pub enum Copies {
 }
 
 const HEAT: &str =
-    "something can be owed for ever: a loop may lead from a state to one in which they have changed places";
+    "the search checks liveness, and a loop may lead to a state in which these tasks have changed places";
 
 /// What the present execution has broken. It is taken back with a step.
 #[derive(Clone, Copy, Debug, Default)]
@@ -324,7 +324,7 @@ impl Assumptions {
                 return no.is_none();
             }
             Copies::Exchanged(known) if known != class && known.overlaps(class) => {
-                self.refute(Assumption::Symmetric("their number is not the same in all executions"));
+                self.refute(Assumption::Symmetric("the number of these tasks is not the same in all executions"));
             }
             Copies::Exchanged(_) | Copies::Apart(..) => {}
         }

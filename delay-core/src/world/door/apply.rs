@@ -608,7 +608,7 @@ impl World {
         if ahead == 0 {
             return;
         }
-        self.ledger.recorder.accesses.refuse("a timeout, or a biased select!, of what is ready at once");
+        self.ledger.recorder.accesses.refuse("a timeout or biased select! around a future that is already ready");
         self.state.tasks.totals.has_order = true;
         for slot in Slot::each(ahead) {
             // Had it become ready later, the others could have won.

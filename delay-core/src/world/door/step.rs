@@ -489,7 +489,7 @@ impl World {
             self.ledger
                 .recorder
                 .accesses
-                .refuse("a send to a bounded channel beside other ops that a task waits for (select!, join!)");
+                .refuse("a send to a bounded channel while the task also waits for other operations (select!, join!)");
         }
         self.wake().task(task);
     }

@@ -51,10 +51,10 @@ use delay_formats::hash::{Domain, Fingerprint, IdMap};
 const FOLLOWED_MAX: usize = 1 << 20;
 
 pub(in crate::world) const UNFOLLOWED: &str =
-    "the program does what is followed by names only (locks, notifications, timers, nodes, storage)";
-pub(in crate::world) const SHAPE: &str = "one of them did something else than another that had seen the same";
+    "the program uses locks, notifications, timers, nodes or storage, which the search tracks by task name";
+pub(in crate::world) const SHAPE: &str = "two of these tasks received the same inputs but behaved differently";
 pub(in crate::world) const ID: &str = "the program asks for the id of one of them";
-const MANY: &str = "they have seen too many different things";
+const MANY: &str = "these tasks have too many different histories";
 
 /// The outside look at a print, and each copy's; none if it mentions no copy.
 pub(in crate::world) type Followed = IdMap<Fingerprint, Option<Box<[Fingerprint]>>>;

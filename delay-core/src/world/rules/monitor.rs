@@ -105,7 +105,7 @@ impl Specifications {
 
     /// Which task changed a value last is none of its print, so the step of one that changes it looks at it first.
     fn show(&mut self, name: Fingerprint, value: Fingerprint, ledger: &mut Ledger) {
-        ledger.recorder.accesses.refuse("observe(..) (an invariant looks at states, of which it leaves some out)");
+        ledger.recorder.accesses.refuse("observe(..) (an invariant needs every state, and the reduction skips some)");
         let next = self.names.len() as u32;
         let (number, checks) = (*self.names.entry(name).or_insert(next) as usize, &mut *self.now);
         ledger.recorder.read_set.note_if_open(|| Seen::Part(Part::shown(number)));
@@ -190,7 +190,7 @@ impl Checks {
         monitor.hot_since = monitor.hot_since.or(Some(ledger.progress.choices)).filter(|_| is_hot);
         if is_hot {
             ledger.refute(Assumption::NeverHot);
-            let why = "a monitor that can be hot (what goes on for ever is looked for among states, of which it leaves some out)";
+            let why = "a monitor that can be hot (the check for endless loops needs every state, and the reduction skips some)";
             ledger.recorder.accesses.refuse(why);
         }
     }

@@ -25,8 +25,8 @@ use std::{collections::BTreeSet, mem};
 /// Most lists of messages whose looks are kept; they can be made again, and there are as many as orders of arrival.
 const QUEUES_MAX: usize = 1 << 16;
 
-const MENTION: &str = "what one of them has seen comes from another of them";
-const PAIR: &str = "a message that may overtake others comes from two of them";
+const MENTION: &str = "one of these tasks has received something from another of them";
+const PAIR: &str = "a message that may overtake others depends on two of these tasks";
 
 /// Makes keys, and refutes that copies can be exchanged where it cannot.
 pub struct Symmetry<'w> {

@@ -55,15 +55,15 @@ pub(super) fn no_exchange(options: &Options, settings: &Settings, keep: Option<&
         return Some("a test looks at other states");
     }
     if settings.cache != Cache::State {
-        Some("what counts as visited is not the state alone (cache)")
+        Some("the cache does not compare states alone (cache)")
     } else if settings.mode != Mode::Ses {
         Some("the search samples, too (mode)")
     } else if !settings.shard.is_whole() {
-        Some("the search is divided into shards, which would not notice the same")
+        Some("the search is divided into shards, which could come to different conclusions about these tasks")
     } else if keep.is_some_and(|keep| !keep.is_nowhere()) {
-        Some("the search is saved, without what was noticed of them (checkpoint)")
+        Some("a saved search does not store what is known about these tasks (checkpoint)")
     } else if options.temperature.is_some() {
-        Some("how a state was reached counts (temperature)")
+        Some("the result depends on how a state was reached (temperature)")
     } else {
         None
     }

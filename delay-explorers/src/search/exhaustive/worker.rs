@@ -45,7 +45,7 @@ use std::{ops::Range, sync::Arc};
 const LOOK: u64 = 1 << 10;
 
 /// Why copies are told apart that were exchanged and should not have been.
-const OTHERWISE: &str = "an execution went on otherwise than one in which they have changed places";
+const OTHERWISE: &str = "an execution behaved differently when these tasks changed places";
 
 /// See the module.
 pub(super) struct Worker<'s, 'b> {

@@ -162,7 +162,7 @@ impl<'s> Front<'s> {
 fn to_json(coverage: &Coverage, head: &Head) -> Json {
     // Why it stopped is not known: it goes on.
     let covered = coverage.to_wire(&Stop::Interrupted, head.subject.settings.clone());
-    serde_json::to_string(&covered).unwrap_or_else(|error| crate::bug!("what was covered is no JSON: {error}"))
+    serde_json::to_string(&covered).unwrap_or_else(|error| crate::bug!("its coverage is not valid JSON: {error}"))
 }
 
 fn from_json(text: &str) -> io::Result<Coverage> {

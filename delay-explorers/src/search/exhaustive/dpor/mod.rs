@@ -85,7 +85,7 @@ pub(crate) fn search(context: &Context<'_, '_>) -> Outcome {
     // What is found is real. But classes can be left out there, so nothing is claimed.
     let stop = match (stop, dpor.doubtful) {
         (Finished(Stop::Exhausted | Stop::Delays), Some(what)) => {
-            Stop::Irreducible(format!("{what} (it looks for violations, and cannot say that there are none)")).into()
+            Stop::Irreducible(format!("{what} (the search found no violation, but cannot rule one out)")).into()
         }
         (stop, _) => stop,
     };
