@@ -172,7 +172,7 @@ fn shard(search: &SearchArgs, config: &CargoConfig) -> Result<Option<Shard>, Err
 fn without_tests(action: NoTests, found: &Found, filter: &Filter) -> Result<Code, Error> {
     let built = &found.tests;
     let text = match built.len() {
-        0 if found.has_ordinary => "no tests to run: the selected packages have none".to_owned(),
+        0 if found.has_ordinary => "no tests to run: the selected packages have no ordinary tests".to_owned(),
         0 => "no delay tests to run: is `delay-test` a (dev-)dependency of the selected packages?".to_owned(),
         all if built.iter().any(is_unchanged) => {
             format!(

@@ -3,7 +3,7 @@
 //! Updates only, as there. Differs from it: all processes share one machine with the clients, answers are counted where clients get them, and
 //! what is acknowledged is on disk.
 //!
-//! The results in `docs/figures/` come from an earlier version of the code, on two cores.
+//! `judge figures` writes these files:
 //!
 //! - `throughput.svg` and `throughput.csv` correspond to Figure 4. They count closed-loop updates for four seconds
 //!   after one second of warm-up, and the figure shows the best of 3, 32, 128 and 512 clients. 1FT and 2FT tolerate one
@@ -13,7 +13,7 @@
 //!   whose middle replica is killed after five seconds. Answers stop until the master removes it, after `tick_ms` times
 //!   `patience_ticks`, which is half a second here.
 //!
-//! The results differ from the report's for three reasons. All replicas and clients share two cores, so extra replicas
+//! The results differ from the report's for three reasons. All replicas and clients share the cores, so extra replicas
 //! mostly cost CPU time. Replicas sync before they acknowledge, one after another in a chain but in parallel in
 //! Multi-Paxos, so Multi-Paxos beats a chain of three with few clients. Syncs are batched, so the report's three
 //! clients do not saturate these services.

@@ -5,7 +5,7 @@
 //! ```text
 //! cargo build --release -p delay-examples --bins
 //! target/release/judge rounds --protocol chain        # or paxos; --service table, lists or commit
-//! target/release/judge figures                        # docs/figures/*.svg and *.csv, in four minutes
+//! target/release/judge figures                        # target/figures/*.svg and *.csv, in four minutes
 //! ```
 
 mod chart;
@@ -63,7 +63,7 @@ enum Command {
     /// Measures throughput without failures and around one, and draws the figures.
     Figures {
         /// Where the figures and their numbers go.
-        #[arg(long, default_value = "docs/figures")]
+        #[arg(long, default_value = "target/figures")]
         dir: PathBuf,
         /// How long each deployment is measured.
         #[arg(long, default_value_t = 4.0)]
