@@ -133,6 +133,6 @@ fn an_edited_recording_is_read_and_huge_numbers_do_not_overflow() {
     let lost = |seq: u64| format!("{{\"seq\":{seq},\"type\":\"lost\",\"at\":[1,0],\"count\":{}}}\n", u64::MAX);
     check(format!("\u{feff}\r\n\n{}", with("END"))).ends_with(0).does_not_say("gaps");
     check("\u{feff}\n".to_owned()).ends_with(96).says(&["the file is empty"]);
-    check(with(&(lost(3) + &lost(4)))).ends_with(0).says(&["18446744073709551615 events found no room"]);
+    check(with(&(lost(3) + &lost(4)))).ends_with(0).says(&["18446744073709551615 events were lost"]);
     check(with(&lost(u64::MAX))).ends_with(96).says(&["edited.jsonl:4: `seq` is", "damaged"]);
 }
