@@ -112,9 +112,11 @@ pub(crate) struct Turn {
     pub(crate) is_first_pass: bool,
     /// What its first pass has taken of its budget.
     pub(crate) spent: Duration,
+    /// Its first pass has ended as a `PASS`.
+    pub(crate) has_passed: bool,
     /// When the time of the run is up.
     pub(crate) ends: SystemTime,
-    /// How many tests its thread of the runner has still to run, itself included.
+    /// Among how many tests its thread of the runner divides the rest of the time, itself included.
     pub(crate) sharers: u32,
 }
 

@@ -3,7 +3,7 @@
 //! Invariants: events are folded in their order and a gap is noticed; what is kept is bounded, whatever a test sends; a test
 //! counts as passed only if it said so itself and its process agrees.
 
-use delay_driver::statement::NO_CHOICE;
+use delay_driver::statement::{CLAUSE_SEPARATOR, NO_CHOICE, SEQUENTIAL};
 use delay_formats::{
     memory::KILLED,
     numbers::grouped,
@@ -12,7 +12,10 @@ use delay_formats::{
     },
 };
 use serde::{Deserialize, Serialize};
-use std::time::{Duration, Instant};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    time::{Duration, Instant},
+};
 
 /// How many findings, pins, warnings and notes are kept of one test.
 const KEPT_MAX: usize = 100;
@@ -39,6 +42,12 @@ pub(crate) struct Story {
     pub(crate) reach: Option<Reach>,
     /// It wants another turn.
     pub(crate) is_postponed: bool,
+    /// By the title of a finding, the key that findings with the same cause share.
+    pub(crate) causes: BTreeMap<String, String>,
+    /// The kinds of risk that `--accept-risks` writes for it.
+    pub(crate) risks: BTreeSet<String>,
+    /// By the hashes of their names, the databases that it has created or dropped, and whether they exist now.
+    pub(crate) databases: BTreeMap<u64, bool>,
     /// The end.
     pub(crate) finished: Option<Finished>,
     /// Why what was told cannot be trusted.
@@ -86,6 +95,9 @@ impl Story {
             Event::Note { text } => push_bounded(&mut self.notes, text),
             Event::Reach(reach) => self.reach = Some(reach),
             Event::Postponed => self.is_postponed = true,
+            Event::Cause { title, key } => drop(self.causes.insert(title, key)),
+            Event::Risk { kind } => drop(self.risks.insert(kind)),
+            Event::Database { name, exists } => drop(self.databases.insert(name, exists)),
             Event::Finished(finished) => {
                 if matches!(finished.verdict, Verdict::Error { kind: ErrorKind::Nondeterministic, message: _ }) {
                     // Their schedules are not what made the test fail.
@@ -195,6 +207,13 @@ impl TestRun {
     pub(crate) fn had_no_choice(&self) -> bool {
         let is_once = |finished: &Finished| finished.covered.is_none() && finished.coverage.starts_with(NO_CHOICE);
         self.status() == Status::Passed && self.story.finished.as_ref().is_some_and(is_once)
+    }
+
+    /// Whether an unchanged test has passed, and no two lines of the workspace's code overlap in it.
+    pub(crate) fn is_sequential(&self) -> bool {
+        let summary = self.story.finished.as_ref().and_then(|finished| finished.summary.as_ref());
+        self.status() == Status::Passed
+            && summary.is_some_and(|summary| summary.split(CLAUSE_SEPARATOR).any(|clause| clause == SEQUENTIAL))
     }
 
     /// What became of the test: its own verdict, unless its process contradicts.

@@ -1,17 +1,22 @@
 //! How long and how deep a test is searched.
 
-use delay_sim::wire::{Explorer, Limits};
+use delay_sim::wire::{Explorer, Limits, Pace};
 use std::time::Duration;
 
 const DEFAULT_TIME: Duration = Duration::from_secs(10);
 
 /// How much longer a test with the default budget may take to complete its baseline. The model allows the same.
 const BASELINE_OVERTIME: Duration = Duration::from_secs(30);
+/// The same where the budget of the whole run keeps the sum in check.
+const BASELINE_OVERTIME_IN_RUN: Duration = Duration::from_secs(110);
 
 /// One execution gets at least this much real time, even if the budget is spent.
 const EXECUTION_TIME_MIN: Duration = Duration::from_secs(2);
 /// One execution gets at most this much real time, unless the user has set a larger budget.
 const EXECUTION_TIME_MAX: Duration = Duration::from_secs(30);
+
+/// A paced execution waits through a silence of at least this long. After that its clock jumps, or it counts as a deadlock.
+const PATIENCE_MIN: Duration = Duration::from_secs(10);
 
 /// The default limit on the steps of the first schedule, which is about ten seconds of work.
 const FIRST_STEPS_MAX: u32 = 20_000_000;
@@ -34,7 +39,7 @@ pub struct Budget {
     pub run_share: Duration,
     /// The time that an earlier first pass has taken.
     pub spent: Duration,
-    /// The run gives every test a short first pass. The search then stops early, and asks for another turn.
+    /// The run gives every test a short first pass. A test with more to do may then ask for another turn.
     pub is_first_pass: bool,
     /// The number of schedules that the user has asked for, in each search.
     pub samples: Option<u64>,
@@ -48,8 +53,10 @@ pub struct Budget {
     pub seed: u64,
     /// The only explorer to use. Without one, all take turns.
     pub explorer: Option<Explorer>,
-    /// The test has been seen to depend on the real time of a server or a child process.
-    pub is_paced: bool,
+    /// This is [`Pace::Sleeps`] once the test has been seen to depend on the real time of a server or a child process.
+    pub pace: Pace,
+    /// The longest silence that a paced execution waits through.
+    pub patience: Duration,
 }
 
 impl Default for Budget {
@@ -66,7 +73,8 @@ impl Default for Budget {
             memory: u64::MAX,
             seed: 0,
             explorer: None,
-            is_paced: false,
+            pace: Pace::Virtual,
+            patience: PATIENCE_MIN,
         }
     }
 }
@@ -84,6 +92,18 @@ impl Budget {
         }
     }
 
+    /// Lets paced executions wait through the whole `virtual_time` of an execution, if that fits into the time of one.
+    pub fn adapt_patience(&mut self, virtual_time: Duration) {
+        if virtual_time <= self.longest_real_sleep() {
+            self.patience = self.patience.max(virtual_time);
+        }
+    }
+
+    /// The longest sleep that fits into the real time of one execution.
+    pub fn longest_real_sleep(&self) -> Duration {
+        self.execution_time(Duration::MAX).saturating_sub(EXECUTION_TIME_MIN)
+    }
+
     /// The time of both passes. A number of samples alone has no time limit, so that its result is the same on every machine.
     pub(crate) fn total_time(&self) -> Duration {
         self.time.unwrap_or(if self.samples.is_some() { Duration::MAX } else { DEFAULT_TIME })
@@ -96,20 +116,29 @@ impl Budget {
 
     /// The time of this pass while the baseline is incomplete.
     pub fn baseline_time(&self) -> Duration {
-        let overtime = if self.is_default() { BASELINE_OVERTIME } else { Duration::ZERO };
+        let overtime = match self.run_share {
+            _ if !self.is_default() => Duration::ZERO,
+            Duration::MAX => BASELINE_OVERTIME,
+            _ => BASELINE_OVERTIME_IN_RUN,
+        };
         self.total_time().saturating_add(overtime).saturating_sub(self.spent).min(self.run_share)
     }
 
-    /// Whether the user has left the length open. The search then ends once it has tried each place often.
+    /// Whether the user has left the length open. The search then ends once it has used its allowance (`allowance.rs`).
     pub(crate) fn is_default(&self) -> bool {
         self.time.is_none() && self.samples.is_none()
+    }
+
+    /// Whether the test's share of the run's time is less than it could use for its baseline.
+    pub(crate) fn is_limited_by_run(&self) -> bool {
+        self.baseline_time() == self.run_share && self.run_share != Duration::MAX
     }
 
     /// The option that would let the search complete its baseline.
     pub(crate) fn limiting_option(&self) -> &'static str {
         match (self.time, self.samples) {
             _ if self.max_delays == Some(0) => "--max-delays",
-            _ if self.baseline_time() == self.run_share && self.run_share != Duration::MAX => "--run-budget",
+            _ if self.is_limited_by_run() => "--run-budget",
             (None, Some(_)) => "--samples",
             (Some(_), Some(_)) => "--budget and --samples",
             (_, None) => "--budget",
@@ -131,7 +160,8 @@ impl Budget {
             is_narrated: false,
             is_proving: false,
             is_profiled: false,
-            is_paced: self.is_paced,
+            pace: self.pace,
+            patience: self.patience.as_millis().try_into().unwrap_or(u32::MAX),
             probe: 0,
         }
     }

@@ -6,7 +6,7 @@ use crate::{
     outside::Outside,
 };
 use delay_formats::coverage::{ConditionStatus, Conditions};
-use delay_sim::wire::{Evaluation, Event, Fact, Limits, Schedule};
+use delay_sim::wire::{Evaluation, Event, Fact, Limits, Pace, Schedule};
 use std::{collections::HashMap, io, rc::Rc, time::Duration};
 
 /// How often a nondeterministic schedule is run again to find the step at which its executions differ.
@@ -71,13 +71,15 @@ impl<R: Runner> Driver<R> {
     }
 
     /// The time that is left while the baseline is incomplete.
-    pub(crate) fn baseline_time_left(&self) -> Duration {
+    pub fn baseline_time_left(&self) -> Duration {
         self.budget.baseline_time().saturating_sub(self.runner.elapsed())
     }
 
     /// Runs a schedule and judges its execution.
     pub(crate) fn run(&mut self, schedule: &Schedule, limits: Limits) -> io::Result<Rc<Execution>> {
+        let start = self.runner.elapsed();
         let mut execution = self.runner.run(schedule, limits)?;
+        execution.time = self.runner.elapsed().saturating_sub(start);
         execution.outcome = execution.judge(limits, self.passing.as_ref().map(|passing| passing.totals));
         for Evaluation { place, name, held_after } in execution.evaluations() {
             let status = if held_after.is_some() { ConditionStatus::Held } else { ConditionStatus::NeverTrue };
@@ -122,7 +124,8 @@ impl<R: Runner> Driver<R> {
     pub(crate) fn check_determinism(&mut self, schedule: &Schedule, execution: &Execution) -> io::Result<()> {
         if self.divergence.is_none()
             && execution.passes()
-            && self.run(schedule, self.budget.limits(self.time_left()))?.totals != execution.totals
+            && self.budget.pace == Pace::Virtual
+            && !self.run(schedule, self.budget.limits(self.time_left()))?.repeats(execution)
         {
             // Fresh random bytes explain the difference already.
             let is_expected = execution.has(Fact::DrawsFresh);

@@ -4,7 +4,7 @@ use delay_formats::{memory::KILLED, numbers};
 use delay_sim::wire::{
     Addresses, Candidate, Evaluation, Event, Fact, Limits, MILLISECOND, Schedule, Suspect, Taken, Totals,
 };
-use std::{collections::BTreeMap, str::FromStr};
+use std::{collections::BTreeMap, str::FromStr, time::Duration};
 
 const MINUTE: u64 = 60_000 * MILLISECOND;
 
@@ -55,6 +55,8 @@ pub struct Execution {
     pub status: i32,
     pub facts: BTreeMap<Fact, String>,
     pub totals: Totals,
+    /// The real time that it has taken.
+    pub time: Duration,
     /// The deviations that could be added to the schedule.
     pub candidates: Vec<Candidate>,
     /// The places at which a sweep has deviated.
@@ -94,8 +96,18 @@ impl Execution {
     }
 
     /// What its servers and child processes have cost, in steps.
-    pub(crate) fn outside_work(&self) -> u64 {
+    pub fn outside_work(&self) -> u64 {
         self.list(Fact::OutsideWork).next().unwrap_or(0)
+    }
+
+    pub fn virtual_time(&self) -> Duration {
+        Duration::from_nanos(self.totals.nanoseconds)
+    }
+
+    /// Whether both executions took the same steps. The time of a server or a child process differs from run to run.
+    pub(crate) fn repeats(&self, other: &Self) -> bool {
+        let nanoseconds = if self.has(Fact::OutsideWork) { self.totals } else { other.totals }.nanoseconds;
+        self.totals == Totals { nanoseconds, ..other.totals }
     }
 
     pub fn failure(&self) -> Option<Failure> {

@@ -5,10 +5,11 @@
 //!
 //! From the top down:
 //! - [`phases`] searches the test as it is written, and then under each harsher condition. A [`survey::Survey`] collects the results.
-//! - [`search`] runs the schedules of one phase, which the [`strategies`] choose.
+//! - [`search`] runs the schedules of one phase, which the [`strategies`] choose. `allowance.rs` says how many those are.
 //! - [`minimise`] shrinks a failing schedule and confirms that it repeats. [`neighbour`] finds a passing one beside it.
 //! - [`statement`] says what was covered if nothing has failed.
 
+mod allowance;
 pub mod budget;
 pub mod driver;
 pub mod execution;

@@ -9,7 +9,7 @@ use crate::{
     strategies::Sampler,
 };
 use delay_formats::shrink::remove_unneeded;
-use delay_sim::wire::{Branch, Deviation, Explorer, Fact, LATENESS, Schedule, Switch, delay};
+use delay_sim::wire::{Branch, Deviation, Explorer, Fact, LATENESS, Pace, Schedule, Switch, delay};
 use std::{collections::BTreeSet, io, rc::Rc, time::Duration};
 
 /// The most schedules in one search for a simpler schedule with the same failure.
@@ -54,6 +54,11 @@ impl Finding {
         Self { schedule, execution, origin: origin.to_owned(), risks: BTreeSet::new() }
     }
 
+    /// The risk to accept, so that the search no longer has this finding. It is the one whose loss takes the least from the search.
+    pub fn principal_risk(&self) -> Option<Risk> {
+        self.risks.last().copied()
+    }
+
     /// The risks, as `--deny` takes them.
     pub fn risk_names(&self) -> String {
         self.risks.iter().map(ToString::to_string).collect::<Vec<_>>().join(",")
@@ -77,7 +82,10 @@ pub fn confirm<R: Runner>(
     let schedule = minimiser.reduce_delays(schedule)?;
     let schedule = minimiser.simplify_crashes(schedule)?;
     let schedule = minimiser.reduce_lateness(schedule)?;
-    let schedule = minimiser.prefer_one_thread(schedule)?;
+    let mut schedule = minimiser.prefer_one_thread(schedule)?;
+    if driver.budget.pace != Pace::Virtual {
+        schedule.settings = schedule.settings.with(Switch::RealSleeps);
+    }
     let mut execution = driver.narrate(&schedule)?;
     for _ in 0..RETRIES_WITH_REAL_PROCESSES {
         if execution.outcome != failure.outcome && failure.has(Fact::OutsideWork) {

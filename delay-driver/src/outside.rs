@@ -15,6 +15,8 @@ pub struct Outside {
     pub(crate) has_looked_for_bindings: bool,
     /// The failures that have also occurred in a paced execution.
     pub(crate) confirmed: Vec<Rc<Execution>>,
+    /// The test passes under `cargo test`, although its default schedule has failed with real sleeps.
+    pub distrusts_real_time: bool,
 }
 
 impl Outside {

@@ -1,56 +1,82 @@
 //! The searches of one test, in order: as the test is written, on several threads, with a late task, and with forced yields.
 //!
 //! Each phase decides from the default execution whether it applies. After a risk, a phase starts again without that risk.
+//! All phases have their first pass, which completes the baseline, before any has its second.
 
 use crate::{
+    allowance::{self, Allowance},
     budget::SIDE_SEARCH_SHARE,
     driver::{Driver, Runner},
     execution::Execution,
     risk::Risk,
-    search::{find_execution, find_failure},
+    search::{Pass, Searched, find_execution, find_failure},
     strategies::Sampler,
-    survey::{MultiThread, Stop, Survey, may_postpone},
+    survey::{MultiThread, Stop, Survey},
 };
 use delay_sim::wire::{Fact, Schedule, Settings, Switch};
-use std::{io, time::Duration};
+use std::{io, mem, time::Duration};
 
 /// If this many schedules fail on several threads and none passes, the test is taken to depend on its flavor.
 const FLAVOR_SCHEDULES: u64 = 32;
 
-/// The search with a late task is sure of this much time, including overtime, but of no more than half of the test's.
-const LATENESS_BASELINE_TIME: Duration = Duration::from_secs(5);
+/// A postponed test begins anew. So it is postponed only if its baselines have taken less than this.
+const REPEATED_TIME_MAX: Duration = Duration::from_secs(2);
 
-/// The last argument is the time to leave for later phases.
-type Phase<R> = fn(&mut Driver<R>, &mut Survey, Duration) -> Result<(), Stop>;
+/// What a phase is given.
+#[derive(Clone, Copy)]
+struct Turn {
+    pass: Pass,
+    /// The time to leave for later phases.
+    reserved: Duration,
+}
+
+type Phase<R> = fn(&mut Driver<R>, &mut Survey, Turn) -> Result<(), Stop>;
 
 /// Runs all phases, and adds their results to `survey`.
 pub fn explore<R: Runner>(driver: &mut Driver<R>, survey: &mut Survey) -> Result<(), Stop> {
-    loop {
-        let for_lateness = survey.lateness_settings().map_or(Duration::ZERO, |_| time_for_lateness(driver));
-        let for_yields = survey.yield_settings().map_or(Duration::ZERO, |_| driver.time_left() / SIDE_SEARCH_SHARE);
-        let phases: [(Phase<R>, Duration); 4] = [
-            (as_written, for_lateness + for_yields),
-            (on_several_threads, for_lateness + for_yields),
-            (with_a_late_task, for_yields),
-            (with_forced_yields, Duration::ZERO),
-        ];
-        for (phase, reserved) in phases {
-            phase(driver, survey, reserved)?;
-        }
-        if !survey.is_postponed() || survey.risks.is_empty() && may_postpone(driver) {
-            return Ok(());
-        }
-        // The second pass follows at once if there is a risk to report, or if the test would get no further later.
-        driver.budget.is_first_pass = false;
-        survey.multi_thread = MultiThread::NotTried;
+    survey.check_surroundings(driver)?;
+    run_phases(driver, survey, Pass::First)?;
+    survey.is_postponed = should_postpone(driver, survey);
+    if survey.is_postponed || driver.runner.is_interrupted() {
+        Ok(())
+    } else {
+        run_phases(driver, survey, Pass::Second)
     }
 }
 
-/// The time that earlier phases leave for the one with a late task, so that their samples do not crowd out its baseline.
-fn time_for_lateness<R: Runner>(driver: &Driver<R>) -> Duration {
-    let time_left = driver.time_left();
-    let overtime = driver.baseline_time_left().saturating_sub(time_left);
-    (time_left / 2).min(LATENESS_BASELINE_TIME).saturating_sub(overtime).max(time_left / SIDE_SEARCH_SHARE)
+/// Whether the other tests of the run should have their first passes before this one goes on.
+fn should_postpone<R: Runner>(driver: &Driver<R>, survey: &Survey) -> bool {
+    let has_more = survey.searches().any(|searched| searched.is_unfinished)
+        || survey.late.is_empty() && survey.lateness_settings().is_some();
+    let is_cheap = driver.runner.elapsed() < REPEATED_TIME_MAX && survey.searches().all(|it| it.sampler.is_quick());
+    let needs_more_time = !survey.has_baseline() && driver.budget.is_limited_by_run();
+    driver.budget.is_first_pass && survey.risks.is_empty() && has_more && (is_cheap || needs_more_time)
+}
+
+fn run_phases<R: Runner>(driver: &mut Driver<R>, survey: &mut Survey, pass: Pass) -> Result<(), Stop> {
+    let share = driver.time_left() / SIDE_SEARCH_SHARE;
+    let for_lateness = survey.lateness_settings().map_or(Duration::ZERO, |_| share);
+    let for_yields = survey.yield_settings().map_or(Duration::ZERO, |_| share);
+    let phases: [(Phase<R>, Duration); 4] = [
+        (as_written, for_lateness + for_yields),
+        (on_several_threads, for_lateness + for_yields),
+        (with_a_late_task, for_yields),
+        (with_forced_yields, Duration::ZERO),
+    ];
+    phases.into_iter().try_for_each(|(phase, reserved)| phase(driver, survey, Turn { pass, reserved }))
+}
+
+/// Looks for a failure under `settings`, in one of so many `parts` of the turn's time. Continues the search of the first pass if that
+/// is among the `earlier` ones.
+fn search<R: Runner>(
+    driver: &mut Driver<R>,
+    earlier: &mut Vec<Searched>,
+    settings: Settings,
+    (turn, parts): (Turn, u32),
+) -> io::Result<Searched> {
+    let same = earlier.extract_if(.., |searched| *searched.sampler.settings() == settings).next();
+    let searched = same.unwrap_or_else(|| Searched::for_failure(settings, &driver.budget));
+    find_failure(driver, searched, turn.pass, driver.time_left().saturating_sub(turn.reserved) / parts)
 }
 
 /// Whether the test leaves its flavor open, and has tasks that several threads could run.
@@ -58,7 +84,7 @@ fn may_use_several_threads(first: &Execution) -> bool {
     first.has(Fact::MayConvert) && first.has(Fact::HasTasks) && !first.has(Fact::PausesTime)
 }
 
-fn as_written<R: Runner>(driver: &mut Driver<R>, survey: &mut Survey, reserved: Duration) -> Result<(), Stop> {
+fn as_written<R: Runner>(driver: &mut Driver<R>, survey: &mut Survey, turn: Turn) -> Result<(), Stop> {
     // Without races or `select!`, a seed changes only hash orders and random numbers. Those are for a user who asks for a longer search.
     let first = &survey.first;
     let wants_seeds = first.has(Fact::Selects) || first.has(Fact::HasRuntime) && !driver.budget.is_default();
@@ -66,9 +92,10 @@ fn as_written<R: Runner>(driver: &mut Driver<R>, survey: &mut Survey, reserved: 
         return Ok(());
     }
     let flavors = if may_use_several_threads(first) { 2 } else { 1 };
+    let mut earlier = Vec::from_iter(survey.as_written.take());
     loop {
-        let time = driver.time_left().saturating_sub(reserved) / flavors;
-        let searched = find_failure(driver, &survey.without_known_risks(&survey.default.settings), time)?;
+        let searched =
+            search(driver, &mut earlier, survey.without_known_risks(&survey.default.settings), (turn, flavors))?;
         let Some((schedule, execution)) = &searched.found else {
             survey.as_written = Some(searched);
             return Ok(());
@@ -78,15 +105,23 @@ fn as_written<R: Runner>(driver: &mut Driver<R>, survey: &mut Survey, reserved: 
     }
 }
 
-fn on_several_threads<R: Runner>(driver: &mut Driver<R>, survey: &mut Survey, reserved: Duration) -> Result<(), Stop> {
+fn on_several_threads<R: Runner>(driver: &mut Driver<R>, survey: &mut Survey, turn: Turn) -> Result<(), Stop> {
     if !may_use_several_threads(&survey.first) {
         return Ok(());
     }
+    let mut earlier = match mem::replace(&mut survey.multi_thread, MultiThread::NotTried) {
+        MultiThread::Searched(searched) => vec![*searched],
+        MultiThread::NotTried => Vec::new(),
+        result @ MultiThread::AlwaysFails(_) => {
+            survey.multi_thread = result;
+            return Ok(());
+        }
+    };
     let punctual = Risk::excluded(&Risk::SIDE_SEARCHES, &survey.requested);
     while let settings = survey.without_known_risks(&punctual)
         && !settings.has(Switch::AsWritten)
     {
-        let searched = find_failure(driver, &settings, driver.time_left().saturating_sub(reserved))?;
+        let searched = search(driver, &mut earlier, settings.clone(), (turn, 1))?;
         let Some((schedule, execution)) = &searched.found else {
             survey.multi_thread = MultiThread::Searched(Box::new(searched));
             break;
@@ -115,7 +150,7 @@ fn unless_a_schedule_passes<R: Runner>(
     settings: Settings,
     failing: &Schedule,
 ) -> io::Result<Option<MultiThread>> {
-    let (sampler, time) = (Sampler::new(settings, &driver.budget), driver.time_left());
+    let (sampler, time) = (Sampler::new(settings, &driver.budget), driver.baseline_time_left());
     let mut searched = find_execution(driver, sampler, FLAVOR_SCHEDULES, time, Execution::passes)?;
     if searched.found.is_some() {
         return Ok(None);
@@ -124,21 +159,27 @@ fn unless_a_schedule_passes<R: Runner>(
         return Ok(Some(MultiThread::AlwaysFails(failing.clone())));
     }
     searched.unknown.insert("it fails, and the time ran out before a passing schedule was found".to_owned());
-    searched.is_postponed = driver.budget.is_first_pass;
     Ok(Some(MultiThread::Searched(Box::new(searched))))
 }
 
 /// One task is late, for another task's timer or for its own.
-fn with_a_late_task<R: Runner>(driver: &mut Driver<R>, survey: &mut Survey, reserved: Duration) -> Result<(), Stop> {
-    survey.late.clear();
-    // A second pass begins anew, so a first pass that has more to do can skip this phase.
-    let Some(requested) = survey.lateness_settings().filter(|_| !survey.is_postponed()) else { return Ok(()) };
+fn with_a_late_task<R: Runner>(driver: &mut Driver<R>, survey: &mut Survey, turn: Turn) -> Result<(), Stop> {
+    let mut earlier = mem::take(&mut survey.late);
+    let Some(requested) = survey.lateness_settings() else { return Ok(()) };
+    // The timers of dependencies are not part of the baseline.
+    let can_afford = || {
+        let allowance = Allowance::new(&survey.first, &requested).work / u64::from(SIDE_SEARCH_SHARE);
+        let is_allowed = allowance > 2 * allowance::work(&survey.first) || !driver.budget.is_default();
+        turn.pass == Pass::Second && is_allowed && !driver.time_left().is_zero()
+    };
+    if !survey.first.has(Fact::HasOwnTimer) && !can_afford() {
+        return Ok(());
+    }
     let works_on_several_threads = survey.multi_thread_search().is_some_and(|searched| searched.unknown.is_empty());
     let mut flavors = Vec::from_iter(works_on_several_threads.then(|| requested.clone()));
     flavors.push(requested.with(Switch::AsWritten));
-    while let Some(settings) = flavors.last().map(|it| remaining_lateness(survey, it)).filter(Settings::has_lateness) {
-        let time = driver.time_left().saturating_sub(reserved) / flavors.len() as u32;
-        let searched = find_failure(driver, &settings, time)?;
+    while let Some(settings) = flavors.last().map(|it| survey.without_known_risks(it)).filter(Settings::has_lateness) {
+        let searched = search(driver, &mut earlier, settings, (turn, flavors.len() as u32))?;
         if let Some((schedule, execution)) = &searched.found {
             survey.classify(driver, schedule, execution, &searched.found_after())?;
         } else {
@@ -149,20 +190,13 @@ fn with_a_late_task<R: Runner>(driver: &mut Driver<R>, survey: &mut Survey, rese
     Ok(())
 }
 
-/// A slow task and a cancellation often show the same bug. So once either is found, the other is searched only if it is denied.
-fn remaining_lateness(survey: &Survey, settings: &Settings) -> Settings {
-    let is_found = survey.risks.iter().any(|finding| finding.execution.has(Fact::IsLate));
-    let skipped = Risk::LATE.iter().filter(|risk| is_found && !survey.is_denied(**risk));
-    Risk::excluded(skipped, &survey.without_known_risks(settings))
-}
-
-/// Tasks use up their cooperative budgets. That often shows the same bug as another risk, so after a risk this search runs
-/// only if `yields` is denied.
-fn with_forced_yields<R: Runner>(driver: &mut Driver<R>, survey: &mut Survey, _: Duration) -> Result<(), Stop> {
-    survey.yields = None;
-    let Some(settings) = survey.yield_settings().filter(|_| !survey.is_postponed()) else { return Ok(()) };
-    while survey.risks.is_empty() || survey.is_denied(Risk::Yields) {
-        let searched = find_failure(driver, &survey.without_known_risks(&settings), driver.time_left())?;
+/// Tasks use up their cooperative budgets.
+fn with_forced_yields<R: Runner>(driver: &mut Driver<R>, survey: &mut Survey, turn: Turn) -> Result<(), Stop> {
+    let mut earlier = Vec::from_iter(survey.yields.take());
+    while let Some(settings) = survey.yield_settings().map(|it| survey.without_known_risks(&it))
+        && settings.has(Switch::Yields)
+    {
+        let searched = search(driver, &mut earlier, settings, (turn, 1))?;
         let Some((schedule, execution)) = &searched.found else {
             survey.yields = Some(searched);
             break;

@@ -1,12 +1,13 @@
 //! Judges executions that depend on something outside the test's process: a refused connection, or a real server.
 
 use crate::{
+    budget::Budget,
     driver::{Driver, Runner},
     execution::{Execution, Outcome},
     outside::{local, refusal},
     survey::Stop,
 };
-use delay_sim::wire::{Fact, Limits, Schedule};
+use delay_sim::wire::{Fact, Limits, Pace, Schedule};
 use std::{io, rc::Rc, time::Duration};
 
 /// How many schedules may show that a refused address is one at which the test itself listens.
@@ -44,26 +45,53 @@ impl<R: Runner> Driver<R> {
         Ok(())
     }
 
-    /// Repeats a `failure` in which the clock has run ahead of a server. Unless the paced execution fails too, returns that one.
+    /// Repeats in real time a `failure` in which the test's clock has parted from that of a server or a child process. Returns the
+    /// repetition, unless that fails in the same way.
     pub(crate) fn repeat_paced(
         &mut self,
         schedule: &Schedule,
         failure: &Rc<Execution>,
         limits: Limits,
     ) -> io::Result<Option<Rc<Execution>>> {
-        let expected_panics = self.expected_panics();
+        let (expected_panics, is_late) = (self.expected_panics(), failure.has(Fact::IsLate));
         let is_known = self.outside.confirmed.iter().any(|it| it.ends_like(failure, &expected_panics));
-        if limits.is_paced || failure.failure().is_none() || !failure.has(Fact::SkipsRealTime) || is_known {
+        let pace = if is_late { Pace::All } else { Pace::Sleeps };
+        if limits.pace >= pace || failure.failure().is_none() || !failure.has(Fact::SkipsRealTime) || is_known {
             return Ok(None);
         }
-        let milliseconds = self.budget.limits(Duration::MAX).milliseconds;
-        let paced = self.run(schedule, Limits { is_paced: true, milliseconds, ..limits })?;
+        let mut budget = Budget { pace, ..self.budget };
+        budget.adapt_patience(failure.virtual_time());
+        let Limits { milliseconds, patience, .. } = budget.limits(Duration::MAX);
+        let paced = self.run(schedule, Limits { milliseconds, pace, patience, ..limits })?;
         if paced.ends_like(failure, &expected_panics) {
             self.outside.confirmed.push(Rc::clone(failure));
             return Ok(None);
         }
-        self.budget.is_paced = true;
+        // Other schedules would fail for the same reason. But real lateness in each of them would cost too much.
+        if !is_late {
+            self.budget = budget;
+        }
         Ok(Some(paced))
+    }
+
+    /// Runs the `default` schedule again after it has passed as `first`, now with the data that it has left on its servers, and
+    /// with real sleeps. Returns whether a sleep was too long for that.
+    pub(crate) fn check_default_in_real_time(&mut self, default: &Schedule, first: &Execution) -> Result<bool, Stop> {
+        if !first.has(Fact::SkipsRealTime) || self.outside.distrusts_real_time {
+            return if first.has(Fact::UsesServer) { self.check_default(default).map(|()| false) } else { Ok(false) };
+        }
+        let mut paced = Budget { pace: Pace::Sleeps, ..self.budget };
+        paced.adapt_patience(first.virtual_time());
+        let mut execution = self.run(default, paced.limits(Duration::MAX))?;
+        if execution.failure().is_some() {
+            self.check_default(default)?;
+            // A busy machine can make a timeout expire once.
+            execution = self.run(default, paced.limits(Duration::MAX))?;
+        }
+        if execution.failure().is_some() {
+            return Err(Stop::FailsInRealTime(Box::new(default.clone()), execution));
+        }
+        Ok(execution.has(Fact::SkipsRealTime) || execution.has(Fact::TimedOut))
     }
 
     /// Stops the exploration if the `default` schedule, which has passed before, fails now.

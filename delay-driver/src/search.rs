@@ -1,10 +1,11 @@
 //! One search: runs the schedules of a sampler until one is wanted, the sampler is done, or the time is up.
 //!
-//! A default search ends by counted work. Its schedules are therefore the same on every machine that completes the baseline in an
-//! eighth of the search's time, and the rest of the work within the budget. While a `sometimes!` condition has not held, the search
-//! goes on until it is exhausted or its time is up.
+//! A default search ends by counted work (`allowance.rs`). Its schedules are therefore the same on every machine that completes the
+//! baselines in an eighth of the test's time, and the rest of the work within the budget. While a `sometimes!` condition has not
+//! held, the search goes on until it is exhausted or its time is up.
 
 use crate::{
+    budget::Budget,
     driver::{Driver, Runner},
     execution::{Execution, Outcome},
     strategies::Sampler,
@@ -15,19 +16,28 @@ use std::{collections::BTreeSet, io, rc::Rc, time::Duration};
 
 /// One in this many schedules runs twice, to notice a nondeterministic test. The second schedule is the first of those.
 const DETERMINISM_CHECK_PERIOD: u64 = 64;
-/// That check is left out unless there is time for this many more executions.
+/// That check is left out unless the test is quick, and there is time for this many more executions.
 const DETERMINISM_CHECK_EXECUTIONS: u32 = 10;
 
-/// The baseline becomes urgent after one part in this many of the search's time.
+/// The baseline becomes urgent after one part in this many of the test's time.
 const HURRY_DIVISOR: u32 = 8;
 
-/// An execution is an outlier if it takes this many times the average, or one part in this many of the search's time.
+/// An execution is an outlier if it takes this many times the average.
 const OUTLIER_FACTOR: u32 = 10;
 
-/// A first pass is measured in work, which misses what a test computes between its steps. So it also ends after this time.
+/// A first pass is measured in work, which misses what a test computes between its steps. So with its baseline, it also ends after this time.
 const FIRST_PASS_TIME_MAX: Duration = Duration::from_millis(500);
 
-/// The result of one search.
+/// How far a search goes.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Pass {
+    /// It completes its baseline, and a quick test gets a few samples too.
+    First,
+    /// It uses its allowance, or the budget that the user has set.
+    Second,
+}
+
+/// One search, as far as it has got.
 #[derive(Debug)]
 pub struct Searched {
     pub(crate) sampler: Sampler,
@@ -35,13 +45,35 @@ pub struct Searched {
     pub found: Option<(Schedule, Rc<Execution>)>,
     /// The reasons why some executions had no verdict.
     pub(crate) unknown: BTreeSet<String>,
-    /// This was a first pass, and the search has more to do.
-    pub(crate) is_postponed: bool,
+    /// The search looks for a failure, and has more to do than its time or its pass has allowed.
+    pub(crate) is_unfinished: bool,
+    /// The real time of its schedules.
+    time: Duration,
 }
 
 impl Searched {
+    fn new(sampler: Sampler) -> Self {
+        Self { sampler, found: None, unknown: BTreeSet::new(), is_unfinished: false, time: Duration::ZERO }
+    }
+
+    /// A search for a failure under `settings` that has not begun.
+    pub(crate) fn for_failure(settings: Settings, budget: &Budget) -> Self {
+        Self { is_unfinished: true, ..Self::new(Sampler::with_bounds(settings, budget)) }
+    }
+
     pub(crate) fn schedules(&self) -> u64 {
         self.sampler.coverage().schedules
+    }
+
+    /// Whether so many `executions` of the usual length fit into the time that is `left`.
+    fn has_time_for(&self, left: Duration, executions: u32) -> bool {
+        self.time / self.schedules().max(1) as u32 * executions < left
+    }
+
+    /// Whether the baseline is incomplete, and the overtime for baselines has room for one more schedule.
+    fn may_overrun<R: Runner>(&self, driver: &Driver<R>) -> bool {
+        let coverage = self.sampler.coverage();
+        !coverage.has_baseline() && !coverage.lacks_default && self.has_time_for(driver.baseline_time_left(), 1)
     }
 
     pub(crate) fn found_after(&self) -> String {
@@ -57,10 +89,11 @@ enum Overtime {
     ForBaseline,
 }
 
-/// Looks for a failing schedule under `settings`, for as long as the budget says and for about `time` at most.
+/// Continues a search for a failing schedule to the end of a `pass`, and for about `time` at most.
 pub(crate) fn find_failure<R: Runner>(
     driver: &mut Driver<R>,
-    settings: &Settings,
+    mut searched: Searched,
+    pass: Pass,
     time: Duration,
 ) -> io::Result<Searched> {
     let budget = driver.budget;
@@ -71,14 +104,16 @@ pub(crate) fn find_failure<R: Runner>(
                 || budget.is_default() && sampler.has_done_enough() && driver.conditions.have_all_held()
         }
     };
-    let stops = |driver: &Driver<R>, sampler: &Sampler, elapsed| {
-        is_done(driver, sampler)
-            || budget.is_first_pass && (sampler.is_first_pass_done() || elapsed > FIRST_PASS_TIME_MAX)
+    let stops = |driver: &Driver<R>, Searched { sampler, time, .. }: &Searched| {
+        let has_first_pass =
+            sampler.coverage().has_baseline() && (sampler.is_first_pass_done() || *time > FIRST_PASS_TIME_MAX);
+        is_done(driver, sampler) || pass == Pass::First && has_first_pass
     };
-    let sampler = Sampler::with_bounds(settings.clone(), &budget);
-    let mut searched =
-        search(driver, sampler, time, Overtime::ForBaseline, |execution| execution.failure().is_some(), stops)?;
-    searched.is_postponed = budget.is_first_pass && searched.found.is_none() && !is_done(driver, &searched.sampler);
+    let has_time = searched.schedules() == 0 || searched.has_time_for(time, 1) || searched.may_overrun(driver);
+    if searched.is_unfinished && has_time {
+        search(driver, &mut searched, time, Overtime::ForBaseline, |execution| execution.failure().is_some(), stops)?;
+        searched.is_unfinished = searched.found.is_none() && !is_done(driver, &searched.sampler);
+    }
     Ok(searched)
 }
 
@@ -90,66 +125,62 @@ pub fn find_execution<R: Runner>(
     time: Duration,
     is_wanted: impl Fn(&Execution) -> bool,
 ) -> io::Result<Searched> {
-    let stops =
-        |_: &Driver<R>, sampler: &Sampler, _| sampler.coverage().schedules >= schedules || sampler.has_done_enough();
-    search(driver, sampler, time, Overtime::Refused, is_wanted, stops)
+    let stops = |_: &Driver<R>, it: &Searched| it.schedules() >= schedules || it.sampler.has_done_enough();
+    let mut searched = Searched::new(sampler);
+    search(driver, &mut searched, time, Overtime::Refused, is_wanted, stops).map(|()| searched)
 }
 
+/// Runs at least one schedule.
 fn search<R: Runner>(
     driver: &mut Driver<R>,
-    mut sampler: Sampler,
+    searched: &mut Searched,
     time: Duration,
     overtime: Overtime,
     is_wanted: impl Fn(&Execution) -> bool,
-    stops: impl Fn(&Driver<R>, &Sampler, Duration) -> bool,
-) -> io::Result<Searched> {
-    let start = driver.runner.elapsed();
-    let elapsed = |driver: &Driver<R>| driver.runner.elapsed().saturating_sub(start);
-    let (mut unknown, mut is_overtime) = (BTreeSet::new(), false);
-    let found = loop {
-        let (requested, began) = (sampler.next_schedule(), elapsed(driver));
+    stops: impl Fn(&Driver<R>, &Searched) -> bool,
+) -> io::Result<()> {
+    let end = driver.runner.elapsed().saturating_add(time);
+    let left = |driver: &Driver<R>| end.saturating_sub(driver.runner.elapsed());
+    loop {
         // The first schedule shows what the baseline is, so that schedule may need the overtime too.
-        let needs_overtime = is_overtime || overtime == Overtime::ForBaseline && sampler.coverage().schedules == 1;
-        let time_left = if needs_overtime { driver.baseline_time_left() } else { driver.time_left() };
-        let limits = Limits { is_proving: sampler.needs_branches(), ..driver.budget.limits(time_left) };
+        let is_for_baseline = searched.schedules() == 0 || !searched.sampler.coverage().has_baseline();
+        let has_overtime = overtime == Overtime::ForBaseline && is_for_baseline;
+        let time_left = if has_overtime { driver.baseline_time_left() } else { driver.time_left() };
+        let (requested, began) = (searched.sampler.next_schedule(), driver.runner.elapsed());
+        let limits = Limits { is_proving: searched.sampler.needs_branches(), ..driver.budget.limits(time_left) };
         let execution = match &driver.default {
             Some((default, execution)) if *default == requested => Rc::clone(execution),
             _ => driver.run(&requested, limits)?,
         };
         if is_wanted(&execution) {
-            break Some((execution.resolved(&requested), execution));
+            searched.found = Some((execution.resolved(&requested), execution));
+            return Ok(());
         }
-        let (schedules, took) = (sampler.coverage().schedules, elapsed(driver).saturating_sub(began));
-        let has_time_for = |driver: &Driver<R>, executions: u32| {
-            elapsed(driver).saturating_add(took.min(time / OUTLIER_FACTOR) * executions) < time
-        };
-        if schedules % DETERMINISM_CHECK_PERIOD == 2 && has_time_for(driver, DETERMINISM_CHECK_EXECUTIONS) {
-            driver.check_determinism(&execution.resolved(&requested), &execution)?;
-        }
+        let (schedules, took) = (searched.schedules(), driver.runner.elapsed().saturating_sub(began));
         // The end of the budget may cut the last schedule short. That is no fault of the test, unless the others were far quicker.
-        let is_cut_by_budget = execution.has(Fact::TimedOut) && began / schedules as u32 * OUTLIER_FACTOR > took;
+        let is_cut_by_budget =
+            execution.has(Fact::TimedOut) && searched.time / schedules as u32 * OUTLIER_FACTOR > took;
         if let Outcome::Unknown(why) = &execution.outcome
             && !is_cut_by_budget
         {
-            unknown.insert(why.clone());
+            searched.unknown.insert(why.clone());
         }
-        sampler.learn(&requested, &execution);
+        searched.time += took.max(execution.time);
+        let is_checked = schedules % DETERMINISM_CHECK_PERIOD == 2 && searched.sampler.is_quick();
+        if is_checked && searched.has_time_for(left(driver), DETERMINISM_CHECK_EXECUTIONS) {
+            driver.check_determinism(&execution.resolved(&requested), &execution)?;
+        }
+        searched.sampler.learn(&requested, &execution);
         if driver.divergence.is_some() {
-            sampler.withdraw_bound();
+            searched.sampler.withdraw_bound();
         }
-        is_overtime = !has_time_for(driver, 1);
-        if is_overtime || elapsed(driver) > time / HURRY_DIVISOR {
-            sampler.hurry();
+        let is_overtime = !searched.has_time_for(left(driver), 1);
+        if is_overtime || driver.runner.elapsed() > driver.budget.pass_time() / HURRY_DIVISOR {
+            searched.sampler.hurry();
         }
-        let may_overrun = || {
-            overtime == Overtime::ForBaseline
-                && !sampler.coverage().has_baseline()
-                && !sampler.coverage().lacks_default
-                && driver.baseline_time_left() > took
-        };
-        if stops(driver, &sampler, elapsed(driver)) || is_overtime && !may_overrun() || driver.runner.is_interrupted() {
-            break None;
+        let may_overrun = || overtime == Overtime::ForBaseline && searched.may_overrun(driver);
+        if stops(driver, searched) || is_overtime && !may_overrun() || driver.runner.is_interrupted() {
+            return Ok(());
         }
-    };
-    Ok(Searched { sampler, found, unknown, is_postponed: false })
+    }
 }

@@ -19,6 +19,12 @@ use std::io;
 /// How the statement begins for a test that needed no search.
 pub const NO_CHOICE: &str = "its first schedule offers no choice";
 
+/// The clause in the summary of a test in which no two lines of the workspace's code overlap.
+pub const SEQUENTIAL: &str = "sequential";
+
+const SLEEPS_TOO_LONG: &str =
+    "it was not run beside the real clock of its server or child, because it sleeps for too long";
+
 const NOTHING_CAN_CRASH: &str =
     "nothing in it can crash; run its storage code in `delay_tokio::delay::crash_test`, or on a `Node`";
 
@@ -105,11 +111,8 @@ impl Statement {
                 texts.extend((!texts.contains(&text)).then_some(text));
             }
         }
-        if survey.is_postponed() && survey.late.is_empty() && survey.lateness_settings().is_some() {
-            self.doubts.push("the run ended before any task was made late (see --run-budget)".to_owned());
-        }
-        if survey.is_postponed() && survey.yields.is_none() && survey.yield_settings().is_some() {
-            self.doubts.push("the run ended before any task was made to yield (see --run-budget)".to_owned());
+        if survey.sleeps_too_long {
+            self.doubts.push(format!("{SLEEPS_TOO_LONG} (see --budget)"));
         }
         if survey.first.has(Fact::IsTooLong) {
             self.doubts.push("delays were tried only in the first million operations of an execution".to_owned());
@@ -119,7 +122,7 @@ impl Statement {
 
 /// How many places the baseline has.
 fn baseline_places(coverage: &Coverage) -> u64 {
-    coverage.baseline.len() as u64
+    coverage.baseline().count() as u64
 }
 
 /// How far the baseline has got, unless it is complete.
@@ -136,7 +139,7 @@ fn missing_baseline(coverage: &Coverage) -> Option<String> {
         let tried = grouped(places - coverage.untried().count() as u64);
         return Some(format!("{tried} of {} tried in {schedules}", count(places, "place")));
     }
-    (!coverage.places.is_empty() && coverage.most_delays == 0).then(|| format!("no delay in {schedules}"))
+    (!coverage.places.is_empty() && coverage.allows_no_delay).then(|| format!("no delay in {schedules}"))
 }
 
 /// The summary of a pass: the number of schedules, the gaps, and what was exhaustive.
@@ -144,6 +147,7 @@ fn claim(survey: &Survey, conditions: &Conditions) -> String {
     let schedules: u64 = survey.searches().map(Searched::schedules).sum();
     // Without any search, the default schedule has still run.
     let mut clauses = vec![count(schedules.max(1), "schedule")];
+    clauses.extend(is_sequential(survey).then(|| SEQUENTIAL.to_owned()));
     let gaps = [
         (matches!(survey.multi_thread, MultiThread::AlwaysFails(_)), "it needs its flavor"),
         (lacks_multi_thread_runtime(survey), "one thread only"),
@@ -156,17 +160,26 @@ fn claim(survey: &Survey, conditions: &Conditions) -> String {
     // A bound is claimed only if it is complete in each flavor. Searches with a late task are always sampled.
     let flavors = survey.as_written.iter().chain(survey.multi_thread_search());
     let bounds = flavors.map(|searched| searched.sampler.coverage().complete.map_or(0, |bound| bound.delays));
-    let places = survey.searches().map(|searched| baseline_places(searched.sampler.coverage())).max();
-    match (bounds.min(), places) {
+    let coverages = || survey.searches().map(|searched| searched.sampler.coverage());
+    match bounds.min() {
         _ if schedules == 0 => clauses.push("it offers no choice".to_owned()),
-        _ if survey.searches().all(|searched| searched.sampler.coverage().places.is_empty()) => {
-            clauses.push("nothing raced".to_owned());
+        _ if coverages().all(|it| it.places.is_empty()) => clauses.push("nothing raced".to_owned()),
+        Some(delays @ 1..) => clauses.push(format!("one seed complete up to {}", count(delays as u64, "delay"))),
+        _ if coverages().all(Coverage::has_all_calls) && coverages().any(|it| !it.calls.is_empty()) => {
+            clauses.push("a delay at each call that races".to_owned());
         }
-        (Some(delays @ 1..), _) => clauses.push(format!("one seed complete up to {}", count(delays as u64, "delay"))),
-        (_, Some(1..)) => clauses.push("a delay at each call that races".to_owned()),
+        _ if coverages().any(|it| it.has_overlap) => clauses.push("a delay at each line that overlaps".to_owned()),
         _ => {}
     }
     clauses.join(CLAUSE_SEPARATOR)
+}
+
+/// Whether no two lines of the workspace's code overlap. Only several threads would show that for tasks that share a thread.
+fn is_sequential(survey: &Survey) -> bool {
+    let has_hidden_tasks = survey.first.has(Fact::HasTasks)
+        && !survey.first.has(Fact::HasOrders)
+        && survey.multi_thread_search().is_none();
+    !has_hidden_tasks && survey.searches().all(|searched| !searched.sampler.coverage().has_overlap)
 }
 
 /// How many single crashes and I/O errors a search has tried, if any.
@@ -217,7 +230,9 @@ fn lacks_multi_thread_runtime(Survey { first, requested, .. }: &Survey) -> bool 
 fn remarks(survey: &Survey) -> impl Iterator<Item = String> {
     let is_sampled = survey.as_written.is_some() || survey.multi_thread_search().is_some();
     let is_punctual = !survey.requested.has(Switch::RealTime) && !survey.requested.has_lateness();
+    let lacks_late_search = survey.lateness_settings().is_some() && survey.late.is_empty() && survey.risks.is_empty();
     let remarks = [
+        (lacks_late_search, "no task was made late, because only dependencies have timers (see --budget)"),
         (is_sampled, SAMPLED),
         (is_sampled && is_punctual, "timers fired only when all tasks waited (see --time)"),
         (

@@ -28,6 +28,8 @@ pub enum Stop {
     DefaultFailsLater(Rc<Execution>),
     /// The default schedule does not pass. The cause may be the test, or something that is not simulated.
     DefaultDoesNotPass(Box<Schedule>, Rc<Execution>),
+    /// The default schedule passes with virtual sleeps, and fails like this with real ones.
+    FailsInRealTime(Box<Schedule>, Rc<Execution>),
     /// The default schedule has run out of time in a first pass, and the second pass may have more.
     Postponed,
     /// The runner has failed.
@@ -65,6 +67,10 @@ pub struct Survey {
     /// The searches with a late task, one for each flavor.
     pub(crate) late: Vec<Searched>,
     pub(crate) yields: Option<Searched>,
+    /// The test has had its first pass, and asks for another turn after those of the other tests.
+    pub is_postponed: bool,
+    /// The default schedule sleeps for too long to be run beside its server's clock.
+    pub(crate) sleeps_too_long: bool,
 }
 
 impl Survey {
@@ -81,24 +87,26 @@ impl Survey {
             multi_thread: MultiThread::NotTried,
             late: Vec::new(),
             yields: None,
+            is_postponed: false,
+            sleeps_too_long: false,
         };
         loop {
             let settings = survey.without_known_risks(&punctual).with(Switch::AsWritten);
             let default = Sampler::new(settings, &driver.budget).next_schedule();
             let first = driver.run(
                 &default,
-                Limits { is_proving: true, is_profiled: true, ..driver.budget.limits(driver.time_left()) },
+                Limits { is_proving: true, is_profiled: true, ..driver.budget.limits(driver.baseline_time_left()) },
             )?;
             if first.passes() {
                 driver.default = Some((default.clone(), Rc::clone(&first)));
                 driver.budget.adapt_steps(first.totals.steps);
-                // No search may follow that would notice what the test has left in its server.
-                if first.has(Fact::UsesServer) {
-                    driver.check_default(&default)?;
-                }
                 return Ok(Self { default, first, ..survey });
             }
-            if first.has(Fact::TimedOut) && may_postpone(driver) && driver.outside.refusal.is_none() {
+            if first.has(Fact::TimedOut)
+                && driver.budget.is_first_pass
+                && driver.budget.is_limited_by_run()
+                && driver.outside.refusal.is_none()
+            {
                 return Err(Stop::Postponed);
             }
             // A task that panics for want of an outside server must not fail the run.
@@ -110,9 +118,15 @@ impl Survey {
         }
     }
 
-    /// Whether a search has ended its first pass, and has more to do.
-    pub fn is_postponed(&self) -> bool {
-        self.searches().any(|searched| searched.is_postponed)
+    /// Runs the default schedule of a test with a server or a child process once more. No search would notice what the test has left in
+    /// its server, or that it passes only because its sleeps take no time.
+    pub(crate) fn check_surroundings<R: Runner>(&mut self, driver: &mut Driver<R>) -> Result<(), Stop> {
+        self.sleeps_too_long = driver.check_default_in_real_time(&self.default, &self.first)?;
+        Ok(())
+    }
+
+    pub(crate) fn has_baseline(&self) -> bool {
+        self.searches().all(|searched| searched.sampler.coverage().has_baseline())
     }
 
     pub(crate) fn multi_thread_search(&self) -> Option<&Searched> {
@@ -143,9 +157,9 @@ impl Survey {
         applies.then(|| Risk::excluded(Risk::LATE.iter().chain(&[Risk::Flavor, Risk::ShortIo]), &self.requested))
     }
 
-    /// `settings` without the risks that have been found already, unless the user has denied them.
+    /// `settings` without one risk of each finding so far. That is the risk that the user would accept, unless it is denied.
     pub(crate) fn without_known_risks(&self, settings: &Settings) -> Settings {
-        Risk::excluded(self.risks.iter().flat_map(|finding| finding.risks.difference(&self.denied)), settings)
+        Risk::excluded(self.risks.iter().filter_map(|finding| finding.risks.difference(&self.denied).last()), settings)
     }
 
     /// Minimises a failing schedule. Keeps the finding if it is a risk, and stops the exploration otherwise.
@@ -178,11 +192,6 @@ impl Survey {
         self.risks.push(finding);
         Ok(())
     }
-}
-
-/// Whether a second pass may get further. That pass begins anew, so it needs more time than the first has taken.
-pub(crate) fn may_postpone<R: Runner>(driver: &Driver<R>) -> bool {
-    driver.budget.is_first_pass && driver.runner.elapsed() < driver.budget.total_time() / 2
 }
 
 /// Whether the failure is a task's panic that also occurs without any delay, once the tasks are left to finish.

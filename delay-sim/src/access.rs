@@ -5,7 +5,7 @@
 //! other test, and keeps its fixed random numbers.
 
 use std::{
-    collections::BTreeMap,
+    collections::{BTreeMap, BTreeSet},
     fmt, fs,
     net::{IpAddr, SocketAddr},
     path::Path,
@@ -87,6 +87,10 @@ pub struct Access {
     pub allowed: Vec<Address>,
     /// Each open server with the ids of its processes, if those are known.
     pub open: BTreeMap<Address, Vec<u32>>,
+    /// The allowed addresses at which nobody listens.
+    pub closed: BTreeSet<Address>,
+    /// Other tests may use the open servers at the same time.
+    pub is_shared: bool,
     /// A free port is one that is free on the machine, because the test passes it to a child process.
     pub has_real_ports: bool,
 }
@@ -99,6 +103,10 @@ impl fmt::Display for Access {
             write!(f, "open\t{address}")?;
             processes.iter().try_for_each(|process| write!(f, "\t{process}"))?;
             writeln!(f)?;
+        }
+        self.closed.iter().try_for_each(|address| writeln!(f, "closed\t{address}"))?;
+        if self.is_shared {
+            writeln!(f, "shared")?;
         }
         if self.has_real_ports { writeln!(f, "real ports") } else { Ok(()) }
     }
@@ -116,6 +124,8 @@ impl Access {
                     let processes = processes.iter().map(|id| id.parse().ok()).collect::<Option<_>>()?;
                     access.open.insert(address.parse().ok()?, processes);
                 }
+                ["closed", address] => drop(access.closed.insert(address.parse().ok()?)),
+                ["shared"] => access.is_shared = true,
                 ["real ports"] => access.has_real_ports = true,
                 _ => return None,
             }
@@ -138,6 +148,8 @@ mod tests {
             hosts: [("db".to_owned(), [10, 0, 0, 7].into())].into(),
             allowed: vec![address("10.0.0.7:0"), address("/run/my db.sock"), address("[::1]:6379")],
             open: [(address("[::1]:6379"), vec![7, 8]), (address("10.0.0.7:5432"), Vec::new())].into(),
+            closed: [address("10.0.0.7:1")].into(),
+            is_shared: true,
             has_real_ports: true,
         };
         assert_eq!(Access::parse(&access.to_string()), Some(access));

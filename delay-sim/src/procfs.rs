@@ -59,6 +59,11 @@ pub fn status(process: u32, thread: u32) -> Option<Status> {
     Some(Status { state, parent, threads: fields.nth(15)?.parse().ok()? })
 }
 
+/// The number of the system call in which the first thread of `process` waits. Only its ancestors and root can find that out.
+pub fn system_call(process: u32) -> Option<i64> {
+    fs::read_to_string(format!("/proc/{process}/syscall")).ok()?.split(' ').next()?.parse().ok()
+}
+
 /// Whether a debugger is attached to `process`.
 pub fn is_traced(process: u32) -> bool {
     let status = fs::read(format!("/proc/{process}/status")).unwrap_or_default();

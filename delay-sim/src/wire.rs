@@ -19,6 +19,9 @@ pub const REQUEST_ENV: &str = "CARGO_DELAY_SIM_REQUEST";
 /// The alignment of functions.
 pub const CODE_BYTES: usize = if cfg!(target_arch = "x86_64") { 16 } else { 4 };
 
+/// In the file of [`MAP_ENV`], this bit marks the code with which tokio's runtime keeps track of tasks, timers and sockets.
+pub const HOUSEKEEPING: u8 = 0x80;
+
 /// The name of the thread that runs the test's body.
 pub const MAIN: &str = "main";
 
@@ -32,7 +35,7 @@ pub const MISSING_SYNC: &str = "missing: a sync of ";
 pub const FILES: usize = 1;
 pub const SOCKETS: usize = 2;
 
-/// The weight of a place inside one call of a lock or channel. A search can pass without having tried these.
+/// The weight of a place inside one call of a lock or channel. Only samples try these places.
 pub const WITHIN_CALL: u32 = 1;
 
 /// The weight of a place at a request to a server. No other place has this weight.
@@ -49,7 +52,7 @@ pub const LATENESS: u32 = 100;
 
 /// The revision of the simulator's rules. A rule that adds steps would shift the deviations of a saved trace, so such a rule
 /// applies only from a new revision on. Traces that name no revision have the first.
-pub const REVISION: u32 = 3;
+pub const REVISION: u32 = 4;
 
 /// The alternatives of a [`Deviation`] at an operation. Traces hold these numbers.
 pub mod delay {
@@ -139,6 +142,11 @@ impl Code {
         Self::Crate,
         Self::Own,
     ];
+
+    /// Reads a byte of the file of [`MAP_ENV`].
+    pub fn of(byte: u8) -> Self {
+        Self::ALL[usize::from(byte & !HOUSEKEEPING)]
+    }
 }
 
 named! {
@@ -188,6 +196,31 @@ named! {
         Workers = "workers",
         /// A task may use up its cooperative budget at any of tokio's resources. No task is delayed.
         Yields = "yields",
+        /// The failure was found with real sleeps, so its replay needs them too. The simulator itself goes by [`Pace`].
+        RealSleeps = "real-sleeps",
+    }
+}
+
+named! {
+    /// Which waits take real time once the test has a server or a child process. Waits for an answer always do.
+    Pace {
+        Virtual = "virtual",
+        /// Sleeps take real time, and the time of a slow request passes on the test's clock.
+        Sleeps = "sleeps",
+        /// So does the wait of a late task.
+        All = "all",
+    }
+}
+
+named! {
+    /// What a place has to do with the workspace's code. Only the first execution of a search and its sweeps say this.
+    Relevance {
+        /// The race lies within dependencies.
+        Dependency = "dependency",
+        /// A line of the workspace overlaps with another, or a fault or one of the workspace's timers applies there.
+        Workspace = "workspace",
+        /// The same, and this place stands for its line in the baseline.
+        Baseline = "baseline",
     }
 }
 
@@ -208,8 +241,7 @@ named! {
         Choice = "choice",
         /// It has done so.
         Deviation = "deviation",
-        /// A server gets a request on the connection whose index is the address. The text is its bytes in hexadecimal.
-        /// An event without a text names one more task that has a part in the next request.
+        /// A server gets a statement. The text holds no values, and the address is a hash of its first table or key, or 0.
         Request = "request",
         /// The same, and the other tasks go on before the server has answered.
         Unanswered = "unanswered",
@@ -272,6 +304,10 @@ named! {
         HasShortIo = "has-short-io",
         /// The program has slept, or waited with a timeout.
         UsesTime = "uses-time",
+        /// The workspace's code has done so itself. Only the first execution of a search says this.
+        HasOwnTimer = "has-own-timer",
+        /// Two lines of the workspace's code overlap. See [`Relevance`].
+        Overlaps = "overlaps",
         /// A task was late.
         IsLate = "is-late",
         /// It was late for its own `timeout` or `select!`.
@@ -339,9 +375,13 @@ named! {
         UsesServer = "uses-server",
         /// A server has closed a connection that the test still used.
         ServerHangsUp = "server-hangs-up",
+        /// With each [`Database`] that a server has created or dropped, in order, and a tab after it.
+        Databases = "databases",
+        /// On its servers it has used only databases that it has created, and the Redis keys whose hashes follow, each before a tab.
+        OwnData = "own-data",
         /// With the number of steps that take about as long as its servers and child processes have.
         OutsideWork = "outside-work",
-        /// Virtual time has passed faster than real time, which a server or a child process could notice.
+        /// The test's clock has run ahead of that of a server or child process, or has stood still while one of them was slow.
         SkipsRealTime = "skips-real-time",
         /// With [`Addresses`]: for every few milliseconds of processor time, the running code of a dependency or 0.
         Samples = "samples",
@@ -377,6 +417,11 @@ impl Settings {
     /// Whether a crash can lose any unsynced block, length or name. Before revision 3 it only reverted whole files.
     pub fn has_power_cuts(&self) -> bool {
         self.revision >= 3
+    }
+
+    /// Whether a request to a server takes virtual time. Before revision 4 it took none.
+    pub fn has_request_time(&self) -> bool {
+        self.revision >= 4
     }
 
     pub fn has(&self, switch: Switch) -> bool {
@@ -565,6 +610,7 @@ record! {
         after: usize,
         /// It is a short read or a fault, and no delay.
         is_choice: bool,
+        relevance: Relevance,
         /// The step of this execution at which it would take place.
         step: u32,
         deviation: Deviation,
@@ -627,6 +673,16 @@ record! {
 }
 
 record! {
+    /// A database that a server has created or dropped.
+    #[derive(Copy)]
+    Database ':' {
+        /// A hash.
+        name: u64,
+        exists: bool,
+    }
+}
+
+record! {
     /// The size of an execution.
     #[derive(Copy, Default)]
     Totals '\t' {
@@ -651,12 +707,13 @@ record! {
         stop: u32,
         /// Events instead of candidates.
         is_narrated: bool,
-        /// Also [`Fact::Branches`].
+        /// Also [`Fact::Branches`] and, without deviations, the [`Relevance`] of each candidate.
         is_proving: bool,
         /// Also [`Fact::Samples`].
         is_profiled: bool,
-        /// Sleeps take real time once the test has a server or a child process.
-        is_paced: bool,
+        pace: Pace,
+        /// In milliseconds, the longest silence that a paced execution waits through before its clock jumps.
+        patience: u32,
         /// The scope of a [`Suspect`], or 0. The first timer there expires before the work beside it has begun.
         probe: u64,
     }
@@ -798,11 +855,12 @@ mod tests {
             ("tokio rr workers drop=1", 1, None),
             ("tokio prr yields drop=1 revision=2 date=1800000000", 2, Some(1_800_000_000)),
             ("tokio rr crash=2 io-error=1 revision=3", 3, None),
+            ("tokio rr real-sleeps revision=4", 4, None),
         ] {
             let settings: Settings = text.parse().unwrap();
             assert_eq!((settings.revision, settings.date, settings.to_string().as_str()), (revision, date, text));
         }
-        assert!("tokio rr revision=4".parse::<Settings>().is_err());
+        assert!("tokio rr revision=5".parse::<Settings>().is_err());
         assert!("tokio rr date=today".parse::<Settings>().is_err());
     }
 }

@@ -1,6 +1,6 @@
 //! The options of `cargo delay test` for unchanged tests.
 
-use crate::named_server::ServerAddress;
+use crate::named_server::{AddressParser, ServerAddress};
 use clap::{Args, ValueEnum};
 use delay_driver::risk::Risk;
 use delay_formats::numbers::parse_milliseconds;
@@ -18,6 +18,9 @@ pub(crate) struct UnchangedArgs {
     /// Do not search for these kinds of RISK, even if they are denied.
     #[arg(long, value_enum, value_name = "KIND", value_delimiter = ',')]
     pub(crate) without: Vec<RiskName>,
+    /// Accept the risks that this run finds, in .config/delay.toml. `--deny risks` then fails only on new ones.
+    #[arg(long)]
+    pub(crate) accept_risks: bool,
     /// The runtimes on which a `#[tokio::test]` is explored [default: multi-thread].
     #[arg(long, value_enum)]
     pub(crate) flavor: Option<Flavor>,
@@ -30,7 +33,7 @@ pub(crate) struct UnchangedArgs {
     pub(crate) faults: Vec<(Fault, u32)>,
     /// The time that all tests share, after the build [default: 5m; with --budget or --samples, no limit].
     ///
-    /// Each test first gets a short search of at least one schedule. The tests that need more divide the remaining
+    /// Each test first gets up to 2m of its share for its baseline, and at least one schedule. The tests that need more divide the remaining
     /// time.
     #[arg(long, value_name = "TIME", value_parser = parse_milliseconds)]
     pub(crate) run_budget: Option<u64>,
@@ -42,7 +45,7 @@ pub(crate) struct UnchangedArgs {
 #[derive(Debug, Default, PartialEq, Eq, Args)]
 pub(crate) struct ServerArgs {
     /// Let unchanged tests connect to this real server: HOST:PORT, HOST or a Unix socket; may be repeated.
-    #[arg(long = "server", value_name = "ADDRESS")]
+    #[arg(long = "server", value_name = "ADDRESS", value_parser = AddressParser)]
     pub(crate) addresses: Vec<ServerAddress>,
 }
 

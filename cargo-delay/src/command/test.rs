@@ -11,6 +11,7 @@ use crate::{
     filter::Filter,
     filterset,
     interrupt::Interrupt,
+    outcome::Status,
     partition,
     report::{Report, Summary, progress::Meter, reach::ReachTable, style::WARNING, terminal::Terminal},
     run::{OnFailure, Plan, RunEvent},
@@ -23,7 +24,7 @@ use delay_formats::{
     protocol::{self, Command, Shard},
     variables::{BUDGET, SAMPLES},
 };
-use std::{io::Write as _, thread};
+use std::{collections::BTreeMap, io::Write as _, thread};
 
 /// The variables by which a person sets the threads of a search and its part, without this command.
 const JOBS_ENV: &str = "DELAY_JOBS";
@@ -71,7 +72,7 @@ pub(crate) fn test(arguments: &TestArgs, output: &OutputArgs) -> Result<Code, Er
     report.begin()?;
     let mut saved = SavedReport::of(shard, &tests);
     saved.partition = runner.partition.map(|partition| (partition, whole));
-    let mut reach = ReachTable::default();
+    let (mut reach, mut risks) = (ReachTable::default(), BTreeMap::new());
     let is_bounded =
         budget.or(search.samples).is_some() || workspace.config.variable(SAMPLES.name).is_some_and(|it| !it.is_empty());
     let optimise = |crates: &[String]| {
@@ -87,6 +88,10 @@ pub(crate) fn test(arguments: &TestArgs, output: &OutputArgs) -> Result<Code, Er
         if let RunEvent::Ended(index, run) = &happening {
             saved.tests[*index].end(run);
             reach.add(&tests[*index].label(), run.story.reach.as_ref());
+            let Test { binary, record, .. } = &tests[*index];
+            if matches!(run.status(), Status::Risk(_)) {
+                risks.insert((binary.id.clone(), record.path.clone()), run.story.risks.clone());
+            }
         }
         export.tell(&tests, &happening)?;
         report.tell(happening)
@@ -97,6 +102,9 @@ pub(crate) fn test(arguments: &TestArgs, output: &OutputArgs) -> Result<Code, Er
     let summary = report.finish()?;
     export.finish(&tests, &summary)?;
     result?;
+    if unchanged.accept_risks {
+        say(&[file.accept(&risks)?])?;
+    }
     say(&remarks)?;
     if runner.reach {
         reach.write(&mut anstream::stderr(), workspace.root().as_std_path()).map_err(Error::Output)?;

@@ -36,11 +36,25 @@ pub(super) fn test_finished(test: &Test, run: &TestRun) -> Value {
 }
 
 pub(super) fn run_finished(summary: &Summary) -> Value {
-    let Summary { meant, skipped, passed, without_choice, risks, unfinished, expected, failures, pending: _ } = summary;
+    let Summary {
+        meant,
+        skipped,
+        passed,
+        without_choice,
+        sequential,
+        databases: _,
+        risks,
+        unfinished,
+        expected,
+        failures,
+        pending: _,
+    } = summary;
     json!({
         "type": "run-finished",
         "passed": passed,
         "without-choice": without_choice,
+        "sequential": sequential,
+        "databases-left": summary.databases_left(),
         "risks": risks.len(),
         "open": unfinished,
         "expected-failures": expected,

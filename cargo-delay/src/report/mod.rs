@@ -81,6 +81,8 @@ impl<'a, W: Write> Report<'a, W> {
     fn count(&mut self, index: usize, run: &TestRun) {
         let summary = &mut self.summary;
         summary.without_choice += usize::from(run.had_no_choice());
+        summary.sequential += usize::from(run.is_sequential());
+        summary.databases.extend(&run.story.databases);
         match run.status() {
             status @ Status::Risk(_) => summary.risks.push((index, run.elapsed, status)),
             Status::Passed => summary.passed += 1,

@@ -1,7 +1,7 @@
 //! What the parts of the report share: how much to say, and how the run went.
 
 use crate::outcome::Status;
-use std::time::Duration;
+use std::{collections::BTreeMap, time::Duration};
 
 /// How much to say.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -25,6 +25,10 @@ pub(crate) struct Summary {
     pub(crate) passed: usize,
     /// Those of them that offered no choice.
     pub(crate) without_choice: usize,
+    /// Those of them in which no two lines of the workspace's code overlap.
+    pub(crate) sequential: usize,
+    /// By the hashes of their names, the databases that the tests have created or dropped, and whether they exist now.
+    pub(crate) databases: BTreeMap<u64, bool>,
     /// Test, how long it took and its status, of those with a risk.
     pub(crate) risks: Vec<(usize, Duration, Status)>,
     /// Tests whose search was inconclusive.
@@ -38,6 +42,11 @@ pub(crate) struct Summary {
 }
 
 impl Summary {
+    /// How many databases the tests have created and not dropped.
+    pub(crate) fn databases_left(&self) -> usize {
+        self.databases.values().filter(|exists| **exists).count()
+    }
+
     /// How many tests ended.
     pub(crate) fn run(&self) -> usize {
         self.passed + self.risks.len() + self.unfinished + self.expected + self.failures.len()

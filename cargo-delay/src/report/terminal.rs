@@ -21,7 +21,7 @@ use delay_formats::{
     trace::wrap::wrap,
 };
 use std::{
-    collections::BTreeSet,
+    collections::{BTreeMap, BTreeSet},
     env,
     io::{self, Write},
     path::{Path, PathBuf},
@@ -51,6 +51,8 @@ pub(crate) struct Terminal<W> {
     /// How many tests the run has; 0 outside a run.
     tests: usize,
     footnotes: Footnotes,
+    /// By the key of a cause, the name of the first test whose finding with that cause was shown.
+    causes: BTreeMap<String, String>,
     columns: usize,
 }
 
@@ -65,7 +67,15 @@ impl<W: Write> Terminal<W> {
     /// A terminal that writes to `out`.
     pub(crate) fn new(out: W, verbosity: Verbosity) -> Self {
         let here = env::current_dir().unwrap_or_default();
-        Self { out, verbosity, here, tests: 0, footnotes: Footnotes::default(), columns: usize::MAX }
+        Self {
+            out,
+            verbosity,
+            here,
+            tests: 0,
+            footnotes: Footnotes::default(),
+            causes: BTreeMap::new(),
+            columns: usize::MAX,
+        }
     }
 
     /// What will run.
@@ -116,7 +126,11 @@ impl<W: Write> Terminal<W> {
         self.coverage(run, why)?;
         self.notes(run, why)?;
         for finding in &run.story.findings {
-            self.finding(test, finding)?;
+            let cause = run.story.causes.get(&finding.title).filter(|_| self.verbosity != Verbosity::Verbose);
+            match cause.map(|key| self.causes.entry(key.clone()).or_insert_with(|| name(test)).clone()) {
+                Some(first) if first != name(test) => self.repeated_finding(finding, &first)?,
+                _ => self.finding(test, finding)?,
+            }
         }
         let prints = match status {
             Status::Failed | Status::Error(_) => true,
@@ -239,6 +253,13 @@ impl<W: Write> Terminal<W> {
         writeln!(self.out)
     }
 
+    /// A finding that has been shown in full for the `first` test that had it.
+    fn repeated_finding(&mut self, Finding { title, replay, .. }: &Finding, first: &str) -> io::Result<()> {
+        self.details(title)?;
+        writeln!(self.out, "{INDENT}the same finding as in {first}, shown above")?;
+        writeln!(self.out, "{INDENT}replay it with: {replay}")
+    }
+
     /// What the process printed, without what is shown already.
     fn output(&mut self, test: &Test, run: &TestRun) -> io::Result<()> {
         let mut text = libtest::without_its_lines(&run.output, &test.record.path);
@@ -300,6 +321,13 @@ impl<W: Write> Terminal<W> {
             let how = "`cargo insta review`, or rename .snap.new to .snap";
             self.details(&format!("{traces} to be accepted: {how}"))?;
         }
+        if let left @ 1.. = summary.databases_left() {
+            self.details(&format!(
+                "note: the tests created {} and did not drop {}; a test runs its set-up once for each schedule",
+                plural(left, "database"),
+                if left == 1 { "it" } else { "them" },
+            ))?;
+        }
         let left = summary.meant - summary.run();
         let is_stopped = summary.failures.iter().any(|(_, _, status)| *status == Status::Stopped);
         if left > 0 && !is_stopped {
@@ -359,13 +387,13 @@ fn name(test: &Test) -> String {
 }
 
 fn counts(summary: &Summary) -> String {
-    let Summary { meant, skipped, passed, without_choice, risks, unfinished, expected, failures, pending: _ } = summary;
+    let Summary { meant, skipped, passed, sequential, risks, unfinished, expected, failures, .. } = summary;
     let stopped = failures.iter().filter(|(_, _, status)| *status == Status::Stopped).count();
     let failed = failures.len() - stopped;
     let tests = plural_of(summary.run(), "test", "tests");
     let of = if summary.run() == *meant { String::new() } else { format!(" of {meant}") };
-    let once =
-        if *without_choice == 0 { "passed".to_owned() } else { format!("passed ({without_choice} had no choice)") };
+    let word_for_passed =
+        if *sequential == 0 { "passed".to_owned() } else { format!("passed ({sequential} sequential)") };
     let parts = [
         (risks.len(), "with a risk", WARNING),
         (*unfinished, "inconclusive", WARNING),
@@ -375,7 +403,7 @@ fn counts(summary: &Summary) -> String {
         (*skipped, "skipped", WARNING),
     ];
     let present = parts.into_iter().filter(|(count, _, _)| *count > 0);
-    let present = [(*passed, once.as_str(), GOOD)].into_iter().chain(present);
+    let present = [(*passed, word_for_passed.as_str(), GOOD)].into_iter().chain(present);
     let texts: Vec<String> =
         present.map(|(count, words, style)| format!("{COUNT}{count}{COUNT:#} {style}{words}{style:#}")).collect();
     format!("{tests}{of} run: {}", texts.join(", "))

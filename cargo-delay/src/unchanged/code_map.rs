@@ -1,7 +1,7 @@
 //! Tells by their symbols whose code the functions of a binary are. This says where delays may go, and what reports show.
 
 use super::own_code::OwnCode;
-use delay_sim::wire::{CODE_BYTES, Code};
+use delay_sim::wire::{CODE_BYTES, Code, HOUSEKEEPING};
 use object::{Object as _, ObjectSymbol as _, SymbolKind};
 use std::{collections::BTreeMap, io, ops::Range, sync::LazyLock};
 
@@ -64,7 +64,8 @@ pub(super) fn map(functions: &[Function], own: &OwnCode) -> (Vec<u8>, String) {
         let (start, end) = (addresses.start as usize / CODE_BYTES, (addresses.end as usize).div_ceil(CODE_BYTES));
         let code = classify(name, own);
         map.resize(map.len().max(end), Code::Glue as u8);
-        map[start..end].fill(code as u8);
+        let is_housekeeping = name.trim_start_matches('<').starts_with("tokio::runtime::");
+        map[start..end].fill(code as u8 | if is_housekeeping { HOUSEKEEPING } else { 0 });
         if code > Code::Logging {
             names.insert(addresses.start, format!("{} {}\n", addresses.start, short_name(name)));
         }

@@ -50,6 +50,7 @@ impl UnchangedArgs {
         without.extend(Risk::LATE.iter().filter(|_| time.is_some()));
         without.extend(Risk::SIDE_SEARCHES.iter().filter(|risk| denies_all && !denied.contains(risk)));
         denied.extend(Risk::ALL.iter().filter(|_| denies_all));
+        denied.retain(|_| !self.accept_risks);
         let mut unwanted = self.without.iter().chain(entries.iter().flat_map(|entry| &entry.accept));
         let mut switches = vec![Switch::SlowTasks, Switch::Cancellation, Switch::Yields];
         switches.extend((!unwanted.any(|name| *name == RiskName::Workers)).then_some(Switch::Workers));
@@ -85,7 +86,8 @@ impl UnchangedArgs {
             return Ok(());
         }
         Err(Error::Usage(
-            "--deny, --without, --flavor, --time, --faults, --server and --run-budget need --unchanged".to_owned(),
+            "--deny, --without, --accept-risks, --flavor, --time, --faults, --server and --run-budget need --unchanged"
+                .to_owned(),
         ))
     }
 

@@ -1,4 +1,4 @@
-//! Shares the time of a run: first a short pass over every test, then the rest for those that want more.
+//! Shares the time of a run: first the baseline of every test, then the rest for those that want more.
 //!
 //! Until time runs short a search is a function of its seed, so the second round loses little by beginning it again.
 //! A test also waits for the second round if it has asked for optimised dependencies, which are built between the rounds.
@@ -9,7 +9,7 @@ use crate::{
     error::Error,
     interrupt::Wish,
     job::{Optimised, Turn},
-    outcome::{Leave, TestRun},
+    outcome::{Leave, Status, TestRun},
     run::{self, OnFailure, Plan, RunEvent},
 };
 use delay_formats::protocol::{ErrorKind, Verdict};
@@ -19,6 +19,29 @@ use std::{
 };
 
 const RUN_BUDGET: Duration = Duration::from_mins(5);
+
+/// A test in a round.
+#[derive(Default)]
+struct Entry {
+    /// In the plan.
+    index: usize,
+    /// The time and the result of its first pass.
+    spent: Duration,
+    has_passed: bool,
+}
+
+/// The tests of a round that `ends` at that time. Those that have not passed yet come first, and do not share their time with the others.
+fn with_turns(plan: &Plan<'_>, entries: &[Entry], is_first_pass: bool, ends: Option<SystemTime>) -> Vec<Test> {
+    let open = entries.partition_point(|entry| !entry.has_passed);
+    let with_turn = |(at, &Entry { index, spent, has_passed }): (usize, &Entry)| {
+        let sharers = (if has_passed { entries.len() } else { open } - at).div_ceil(plan.threads) as u32;
+        let (mut test, turn) =
+            (plan.tests[index].clone(), ends.map(|ends| Turn { is_first_pass, spent, has_passed, ends, sharers }));
+        test.unchanged.iter_mut().for_each(|job| job.turn = turn);
+        test
+    };
+    entries.iter().enumerate().map(with_turn).collect()
+}
 
 /// As [`run::run`]. `is_bounded` says that the user has given each test its length. `optimise` builds the same tests again,
 /// with the named crates optimised.
@@ -31,21 +54,9 @@ pub(crate) fn run(
 ) -> Result<(), Error> {
     let budget = arguments.run_budget.map(Duration::from_millis).or((!is_bounded).then_some(RUN_BUDGET));
     let ends = budget.and_then(|budget| SystemTime::now().checked_add(budget));
-    let round = |indices: &[(usize, Duration)], is_first_pass, ends: Option<SystemTime>| -> Vec<Test> {
-        let with_turn = |(at, &(index, spent)): (usize, &(usize, Duration))| {
-            let (mut test, sharers) = (plan.tests[index].clone(), (indices.len() - at).div_ceil(plan.threads) as u32);
-            let turn = ends.map(|ends| Turn { is_first_pass, spent, ends, sharers });
-            test.unchanged.iter_mut().for_each(|job| job.turn = turn);
-            test
-        };
-        indices.iter().enumerate().map(with_turn).collect()
-    };
     let (mut postponed, mut is_halted) = (BTreeMap::new(), false);
-    let all = round(
-        &(0..plan.tests.len()).map(|index| (index, Duration::ZERO)).collect::<Vec<_>>(),
-        plan.tests.len() > plan.threads,
-        ends,
-    );
+    let entries: Vec<Entry> = (0..plan.tests.len()).map(|index| Entry { index, ..Entry::default() }).collect();
+    let all = with_turns(plan, &entries, plan.tests.len() > plan.threads, ends);
     run::run(&plan.with(&all), |event| match event {
         RunEvent::Ended(index, run) if run.story.is_postponed && run.leave == Leave::Undisturbed => {
             postponed.insert(index, run);
@@ -56,21 +67,27 @@ pub(crate) fn run(
             tell(event)
         }
     })?;
-    let indices: Vec<_> = postponed.iter().map(|(index, run)| (*index, run.elapsed)).collect();
+    let entry = |(&index, run): (&usize, &Box<TestRun>)| Entry {
+        index,
+        spent: run.elapsed,
+        has_passed: run.status() == Status::Passed,
+    };
+    let mut entries: Vec<Entry> = postponed.iter().map(entry).collect();
+    entries.sort_by_key(|entry| entry.has_passed);
     let is_stopped = is_halted && plan.on_failure == OnFailure::Stop || plan.interrupt.wish() != Wish::GoOn;
-    if !is_stopped && !indices.is_empty() {
+    if !is_stopped && !entries.is_empty() {
         let optimised = plan.tests.iter().find_map(|test| test.unchanged.as_ref()?.optimised.as_ref());
         let (requested, began) = (optimised.map(Optimised::requested).unwrap_or_default(), Instant::now());
         if !requested.is_empty() {
             optimise(&requested)?;
         }
         // The build is not part of the run's time.
-        let mut tests = round(&indices, false, ends.map(|ends| ends + began.elapsed()));
+        let mut tests = with_turns(plan, &entries, false, ends.map(|ends| ends + began.elapsed()));
         tests.iter_mut().filter_map(|test| test.unchanged.as_mut()).for_each(|job| job.optimised = None);
         run::run(&plan.with(&tests), |event| match event {
-            RunEvent::Progress(at, progress) => tell(RunEvent::Progress(indices[at].0, progress)),
+            RunEvent::Progress(at, progress) => tell(RunEvent::Progress(entries[at].index, progress)),
             RunEvent::Ended(at, run) => {
-                tell(RunEvent::Ended(indices[at].0, further(postponed.remove(&indices[at].0), run)))
+                tell(RunEvent::Ended(entries[at].index, further(postponed.remove(&entries[at].index), run)))
             }
             RunEvent::Started(_) | RunEvent::Postponed(_) | RunEvent::Quiet => tell(RunEvent::Quiet),
         })?;
@@ -83,16 +100,21 @@ pub(crate) fn run(
     })
 }
 
-/// The run that has got further, with the time of both.
+/// The run that has got further, with the time and the databases of both.
 fn further(first: Option<Box<TestRun>>, second: Box<TestRun>) -> Box<TestRun> {
     let Some(first) = first else { return second };
-    let steps = |run: &TestRun| run.story.finished.as_ref().map(|finished| finished.steps);
+    let reach = |run: &TestRun| (run.status() == Status::Passed, run.story.finished.as_ref().map(|it| it.steps));
     let verdict = second.story.finished.as_ref().map(|finished| &finished.verdict);
     let has_nothing = matches!(
         verdict,
         Some(Verdict::Passed | Verdict::Unfinished | Verdict::Error { kind: ErrorKind::Inconclusive, .. })
     );
-    let has_less = has_nothing && second.leave == Leave::Undisturbed && steps(&second) < steps(&first);
-    let elapsed = first.elapsed + second.elapsed;
-    Box::new(TestRun { elapsed, ..*if has_less { first } else { second } })
+    let ((has_passed, steps), (passes_again, more_steps)) = (reach(&first), reach(&second));
+    let has_less =
+        has_nothing && second.leave == Leave::Undisturbed && more_steps < steps && has_passed >= passes_again;
+    let (elapsed, mut databases) = (first.elapsed + second.elapsed, first.story.databases.clone());
+    databases.extend(&second.story.databases);
+    let mut run = if has_less { first } else { second };
+    (run.elapsed, run.story.databases) = (elapsed, databases);
+    run
 }

@@ -5,13 +5,17 @@ use crate::{
     discover::Test,
     error::Error,
     filterset::Filterset,
-    named_server::NamedServer,
+    named_server::{NamedServer, without_passwords},
     workspace::Workspace,
 };
-use delay_formats::numbers::parse_milliseconds;
+use delay_formats::numbers::{count, parse_milliseconds};
 use delay_sim::wire::{Fault, parse_fault};
 use serde::Deserialize;
-use std::{fs, io, num::NonZeroU64};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    fs, io,
+    num::NonZeroU64,
+};
 
 /// From the workspace's directory, beside nextest's file.
 pub(super) const FILE: &str = ".config/delay.toml";
@@ -114,7 +118,10 @@ impl<'a> SettingsFile<'a> {
         let path = workspace.root().join(FILE).into_std_path_buf();
         let file = match fs::read_to_string(&path) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(File::default()),
-            read => read.and_then(|text| toml::from_str(&text).map_err(io::Error::other)),
+            // The message quotes a line of the file.
+            read => read.and_then(|text| {
+                toml::from_str(&text).map_err(|error| io::Error::other(without_passwords(&error.to_string())))
+            }),
         };
         let File { overrides, servers } = file.map_err(|error| Error::File { path, error })?;
         Ok(Self { workspace, entries: overrides, servers })
@@ -132,6 +139,35 @@ impl<'a> SettingsFile<'a> {
 
     pub(super) fn of(&self, test: &Test) -> Vec<&Entry> {
         self.entries.iter().filter(|entry| self.matches(entry, test)).collect()
+    }
+
+    /// Adds an entry for each of the `tests` that accepts its kinds of risk. Returns a sentence that says so.
+    pub(crate) fn accept(&self, tests: &BTreeMap<(String, String), BTreeSet<String>>) -> Result<String, Error> {
+        let risks = count(tests.values().map(BTreeSet::len).sum::<usize>() as u64, "risk");
+        if tests.is_empty() {
+            return Ok(format!("no new risk was found, so {FILE} is unchanged"));
+        }
+        let path = self.workspace.root().join(FILE).into_std_path_buf();
+        let entry = |((binary_id, test), kinds): (&(String, String), &BTreeSet<String>)| {
+            lines_to_paste(binary_id, test, &format!("accept = {:?}\n", Vec::from_iter(kinds)))
+        };
+        let append = || {
+            let before = if path.exists() { fs::read_to_string(&path)? } else { String::new() };
+            let gap = if before.is_empty() {
+                ""
+            } else if before.ends_with('\n') {
+                "\n"
+            } else {
+                "\n\n"
+            };
+            let text = [before, gap.to_owned(), tests.iter().map(entry).collect::<Vec<_>>().join("\n")].concat();
+            // A list that is written as `overrides = [..]` cannot be extended by such entries.
+            toml::from_str::<File>(&text)
+                .map_err(|error| io::Error::other(format!("cannot add entries: {}", error.message())))?;
+            fs::create_dir_all(path.with_file_name("")).and_then(|()| fs::write(&path, text))
+        };
+        append().map_err(|error| Error::File { path: path.clone(), error })?;
+        Ok(format!("{FILE} now accepts {risks} in {}", count(tests.len() as u64, "test")))
     }
 
     /// A sentence for each entry that none of `tests` matches.

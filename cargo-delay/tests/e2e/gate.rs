@@ -98,7 +98,7 @@ fn what_is_right_passes_and_says_how_far() {
     // That one holds only while no thread is late.
     explore(&GATE, "--samples 150 outlasts").ends_with(0).says(&["RISK", "is 1 ms late"]);
     let once = GATE.delay(&["test", "passes::alone", "names_its_flavor"]).ends_with(0);
-    once.says(&["1 schedule; it offers no choice", "2 passed (2 had no choice)"]);
+    once.says(&["1 schedule; sequential; it offers no choice", "2 passed (2 sequential)"]);
     let open = explore(&GATE, "open::").ends_with(0);
     open.says(&[
         "it calls `alarm`, which is not simulated",
@@ -262,7 +262,7 @@ fn partitions_are_merged() {
     let merge = |reports: &[&str]| project.delay_alone(&[&["merge"], reports].concat());
     merge(&["3.json", "1.json", "2.json"])
         .ends_with(100)
-        .says(&["FINDING", "2 tests run: 1 passed (1 had no choice), 1 failed"]);
+        .says(&["FINDING", "2 tests run: 1 passed (1 sequential), 1 failed"]);
     merge(&["1.json", "3.json"]).ends_with(96).says(&["no report of partition 2/3"]);
     merge(&["1.json", "2.json", "1.json"]).ends_with(96).says(&["partition 1/3 appears twice"]);
     explore(&project, "sums --partition slice:2/3 --report 2.json").ends_with(0);

@@ -22,6 +22,8 @@ mod pins;
 mod plain;
 #[cfg(delay_portable)]
 mod portable;
+#[cfg(all(target_os = "linux", target_env = "gnu", not(delay_portable)))]
+mod postgres;
 mod project;
 #[cfg(all(unix, not(delay_portable)))]
 mod quiet;

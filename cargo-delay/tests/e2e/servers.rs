@@ -120,7 +120,7 @@ fn correct_tests_pass_with_waits_random_names_and_children() {
     setup
         .explore("passes:: --samples 30 --without slow-tasks,cancellation,yields")
         .ends_with(0)
-        .says(&["7 tests run: 7 passed"]);
+        .says(&["8 tests run: 8 passed"]);
     assert!(!fs::exists(format!("/proc/{}", setup.project.read("daemon").trim())).unwrap());
 }
 
@@ -167,4 +167,56 @@ fn a_server_that_ends_during_the_search_is_an_error() {
     setup.reset_with(&format!("[ $({cli} incr schedules) != 4 ] || {cli} shutdown nosave"));
     let told = setup.explore("one_request_waits --samples 25").ends_with(100);
     told.says(&["ERROR", "cannot connect to the server at 127.0.0.1:"]).does_not_say("FINDING");
+}
+
+#[test]
+fn a_test_that_always_fails_in_real_time_fails_and_replays() {
+    let setup = Setup::new();
+    setup.explore("outlives --samples 1").ends_with(100).says(&["with real sleeps", "the lease has run out"]);
+    let trace = Project::trace("clients", "clients__servers__outlives_its_lease");
+    let replay = format!("replay {} --server {}", trace.display(), setup.address());
+    setup.delay(&setup.address(), &replay).ends_with(0).says(&["as recorded"]);
+    setup.explore("after_a_slow --budget 1s").ends_with(100).says(&["FAIL", "FINDING", "no job has come", "BLPOP"]);
+}
+
+#[test]
+fn neither_a_long_poll_nor_the_date_after_a_late_task_is_a_finding() {
+    let setup = Setup::new();
+    setup.explore("polls_for_long --samples 1 --without risks").ends_with(0).says(&["1 passed"]);
+    setup
+        .explore("its_date --samples 4 --without short-io,yields,flavor --deny risks")
+        .ends_with(0)
+        .does_not_say("FINDING");
+}
+
+#[test]
+fn no_trace_or_error_repeats_a_password() {
+    let setup = Setup::new();
+    setup.explore("before_it_connects --samples 40 --deny flavor").ends_with(100).says(&["not ready for"]);
+    let trace = Project::trace("clients", "clients__servers__panics_before_it_connects");
+    assert!(!fs::read_to_string(&trace).unwrap().contains("secret"));
+    setup.delay("", &format!("replay {}", trace.display())).ends_with(0).says(&["as recorded"]);
+    let url = "redis://app:secret@localhost:6379/0";
+    setup.delay("", &format!("test --server {url}")).ends_with(2).says(&["app:***@localhost"]).does_not_say("secret");
+    setup.project.write(".config/delay.toml", &format!("[[servers]]\naddress = '{url}'"));
+    setup.delay("", "test").says(&["app:***@localhost", "expected HOST:PORT"]).does_not_say("secret");
+}
+
+#[test]
+fn a_closed_port_of_a_named_host_refuses() {
+    let setup = Setup::new();
+    let words = "test probes_a_closed --samples 3 --without risks --server 127.0.0.1";
+    setup.delay(&format!("127.0.0.1:{}", setup.port), words).ends_with(0).says(&["1 passed"]);
+}
+
+#[test]
+fn a_risk_of_two_tests_is_shown_once_and_can_be_accepted() {
+    let setup = Setup::new();
+    let explore = |flags: &str| setup.explore(&format!("one_read:: --samples 20 --deny risks{flags}"));
+    explore("").ends_with(100);
+    let told = explore(" --accept-risks").ends_with(0);
+    assert_eq!(told.stderr.matches("--- FINDING").count(), 1, "{}", told.stderr);
+    told.says(&["the baseline is complete", "the same finding as in", "now accepts 2 risks in 2 tests"]);
+    explore("").ends_with(0).says(&["2 passed"]);
+    explore(" --accept-risks").ends_with(0).says(&["no new risk was found"]);
 }

@@ -139,6 +139,77 @@ fn differs_from_its_snapshot() {
     insta::assert_snapshot!("baked".to_owned(), @"raw");
 }
 
+/// This fails in every run of `cargo test`.
+#[tokio::test]
+async fn outlives_its_lease() {
+    let mut redis = Redis::named().await;
+    redis.call("SET short-lease 1 PX 200").await;
+    time::sleep(Duration::from_millis(400)).await;
+    assert_eq!(redis.call("EXISTS short-lease").await, ":1", "the lease has run out");
+}
+
+/// So does this, after more time than one schedule gets from a small budget.
+#[tokio::test]
+async fn fails_after_a_slow_request() {
+    assert_eq!(Redis::named().await.call("BLPOP nothing 3").await, "a job", "no job has come");
+}
+
+/// Only the first schedule waits, for longer than any silence that would count as a deadlock.
+#[tokio::test]
+async fn polls_for_long() {
+    let mut redis = Redis::named().await;
+    if redis.call("SETNX polled 1").await == ":1" {
+        assert_eq!(redis.call("BLPOP nothing 12").await, "*-1");
+    }
+}
+
+/// A late task makes the simulated clock jump, and the server's clock does not follow.
+#[tokio::test]
+async fn compares_its_date_with_the_servers() {
+    let mut redis = Redis::named().await;
+    _ = time::timeout(Duration::from_millis(1500), Redis::named().await.call("PING")).await;
+    let now = std::time::UNIX_EPOCH.elapsed().unwrap().as_millis();
+    redis.call(&format!("SET due 1 PXAT {}", now + 1)).await;
+    assert!(redis.call("PTTL due").await[1..].parse::<i64>().unwrap() < 500, "the date is ahead of the server's");
+}
+
+#[tokio::test]
+async fn panics_before_it_connects() {
+    let task = tokio::spawn(async {});
+    tokio::task::yield_now().await;
+    assert!(task.is_finished(), "not ready for redis://:secret@db");
+    Redis::named().await;
+}
+
+#[tokio::test]
+async fn probes_a_closed_port() {
+    assert_eq!(TcpStream::connect("127.0.0.1:1").await.unwrap_err().kind(), io::ErrorKind::ConnectionRefused);
+    assert_eq!(Redis::named().await.call("PING").await, "+PONG");
+}
+
+/// Two tests of a helper that expects a whole answer from one read.
+mod one_read {
+    use super::*;
+    use tokio::io::AsyncReadExt;
+
+    async fn ping() {
+        let (mut stream, mut answer) = (TcpStream::connect(env::var("REDIS").unwrap()).await.unwrap(), [0; 7]);
+        stream.write_all(b"*1\r\n$4\r\nPING\r\n").await.unwrap();
+        assert_eq!(stream.read(&mut answer).await.unwrap(), answer.len(), "half an answer");
+    }
+
+    #[tokio::test]
+    async fn once() {
+        ping().await;
+    }
+
+    #[tokio::test]
+    async fn after_a_yield() {
+        tokio::task::yield_now().await;
+        ping().await;
+    }
+}
+
 mod passes {
     use super::*;
 
@@ -160,6 +231,13 @@ mod passes {
         redis.call("SET lease 1 PX 30").await;
         time::sleep(Duration::from_millis(60)).await;
         assert_eq!(redis.call("EXISTS lease").await, ":0");
+    }
+
+    #[test]
+    fn a_child_takes_time() {
+        let start = std::time::Instant::now();
+        std::process::Command::new("sleep").arg("0.05").status().unwrap();
+        assert!(start.elapsed() >= Duration::from_millis(50));
     }
 
     #[tokio::test]

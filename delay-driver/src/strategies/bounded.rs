@@ -73,7 +73,8 @@ impl Bounded {
             Priority::Never => false,
             Priority::BetweenSamples => {
                 let work_per_schedule = shared.work / shared.coverage.schedules;
-                let affordable = (AFFORDABLE_WORK / shared.divisor()).max(shared.work / AFFORDABLE_WORK_DIVISOR);
+                let allowed = AFFORDABLE_WORK.min(shared.allowance.work) / shared.divisor();
+                let affordable = allowed.max(shared.work / AFFORDABLE_WORK_DIVISOR);
                 remaining * work_per_schedule <= affordable
             }
             Priority::BeforeSamples => true,

@@ -3,8 +3,8 @@
 //! | strategy | what it runs |
 //! |---|---|
 //! | `faults.rs` | each single crash and I/O error, with the simplest states of the disk first |
-//! | `sweeps.rs` | the rest of the baseline of a long test, many places in one schedule |
-//! | `baseline.rs` | the rest of the baseline where sweeps do not apply, one place in each schedule |
+//! | `sweeps.rs` | the untried places of a long test, many places in one schedule |
+//! | `baseline.rs` | the untried places where sweeps do not apply, one place in each schedule |
 //! | `bounded.rs` | every schedule with up to two delays, if there are few enough |
 //! | `guided.rs` | further deviations after the step at which a `sometimes!` condition has held |
 //! | `stratified.rs` | samples with up to three delays, and other seeds and explorers |
@@ -12,7 +12,7 @@
 //! For each schedule the strategies are asked in this order, and the first that wants the turn gets it. All of them learn from
 //! every execution. The first schedule is always the default one.
 //!
-//! Turns are counted in schedules and steps. The clock has one say: if the baseline is incomplete after an eighth of a search's
+//! Turns are counted in schedules and steps. The clock has one say: if the baseline is incomplete after an eighth of the test's
 //! time, the rest of the baseline comes next.
 
 mod baseline;
@@ -115,13 +115,15 @@ impl Sampler {
     /// Learns from the execution of the latest schedule.
     pub(crate) fn learn(&mut self, schedule: &Schedule, execution: &Execution) {
         let (strategies, shared) = self.strategies();
+        let had_baseline = shared.coverage.schedules > 1 && shared.coverage.has_baseline();
         shared.record(schedule, execution);
         for strategy in strategies {
             strategy.learn(shared, schedule, execution);
         }
+        shared.end_turn(had_baseline);
     }
 
-    /// Puts the rest of the baseline before all other schedules.
+    /// Puts the untried places before all samples.
     pub(crate) fn hurry(&mut self) {
         self.shared.is_short_of_time = true;
     }
@@ -129,6 +131,10 @@ impl Sampler {
     /// Withdraws the claim of a complete bound, which means nothing for a nondeterministic test.
     pub(crate) fn withdraw_bound(&mut self) {
         self.shared.coverage.complete = None;
+    }
+
+    pub(crate) fn settings(&self) -> &Settings {
+        &self.shared.settings
     }
 
     pub(crate) fn coverage(&self) -> &Coverage {
@@ -154,6 +160,11 @@ impl Sampler {
             && !self.faults.has_work(shared)
             && !self.guided.has_work(shared)
             && shared.coverage.has_baseline()
+            && !shared.owes_calls()
+    }
+
+    pub(crate) fn is_quick(&self) -> bool {
+        self.shared.allowance.is_quick
     }
 
     pub(crate) fn is_first_pass_done(&self) -> bool {

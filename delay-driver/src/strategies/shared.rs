@@ -1,13 +1,18 @@
 //! What a strategy is, and the state that the strategies of one search share.
 
 use crate::{
+    allowance::{self, Allowance},
     budget::{Budget, SIDE_SEARCH_SHARE},
     execution::Execution,
 };
 use delay_sim::wire::{
-    Candidate, Deviation, Explorer, Fact, Fault, REQUEST, Schedule, Settings, Switch, WITHIN_CALL, delay, mix,
+    Candidate, Deviation, Explorer, Fact, Fault, REQUEST, Relevance, Schedule, Settings, Switch, WITHIN_CALL, delay,
+    mix,
 };
-use std::collections::{BTreeMap, BTreeSet, HashSet};
+use std::{
+    cmp::Reverse,
+    collections::{BTreeMap, BTreeSet, HashSet},
+};
 
 /// The most delays in a sample, unless the user sets `--max-delays`.
 const DEFAULT_DELAYS_MAX: u32 = 3;
@@ -22,14 +27,11 @@ const SEEDS_WITH_RANDOM_NUMBERS: u64 = 460;
 const SAMPLES_PER_WEIGHT: u32 = 3;
 const SAMPLES_PER_STEP: u32 = 8;
 
-/// The cost of a schedule apart from its steps, such as the start of libtest, counted in steps.
-const WORK_PER_PROCESS: u64 = 4_000;
+/// A search that has completed its highest bound and tried its seeds stops sampling after this much work. Only deeper schedules are left.
+const SAMPLING_WORK_BEYOND_BOUND: u64 = allowance::WORK_MAX / 4;
 
-/// After this much work a default search takes no more samples. At two million steps a second, that is four of its ten seconds.
-const SAMPLING_WORK_MAX: u64 = 8_000_000;
-
-/// The same for a search that has completed its highest bound and tried its seeds. Only deeper schedules are left to sample.
-const SAMPLING_WORK_BEYOND_BOUND: u64 = SAMPLING_WORK_MAX / 4;
+/// After this much work, untried places no longer wait for samples. A short test has tried most of them by then.
+const WORK_BEFORE_HURRY: u64 = 500_000;
 
 /// The highest bound that a search completes. With a third delay, two delays of one task can differ from one even if nothing
 /// between them races, so the simulator's branches would be incomplete.
@@ -62,9 +64,13 @@ pub(crate) struct Coverage {
     pub(crate) places: BTreeSet<u64>,
     /// The places that have had a deviation.
     pub(crate) tried: BTreeSet<u64>,
-    /// The baseline is one deviation at each of these: the places of the default schedule, except those inside one call, and
-    /// the user's lines whose races a sweep has revealed.
-    pub(crate) baseline: Vec<Candidate>,
+    /// The places of the default schedule, except those inside one call, and the user's lines whose races a sweep has revealed.
+    /// The baseline is one deviation at each of those with [`Relevance::Baseline`].
+    pub(crate) calls: Vec<Candidate>,
+    /// The user has set `--max-delays 0`.
+    pub(crate) allows_no_delay: bool,
+    /// Two lines of the workspace's code overlap.
+    pub(crate) has_overlap: bool,
     /// The default schedule has not run to its end, so its places are unknown.
     pub(crate) lacks_default: bool,
     pub(crate) complete: Option<CompleteBound>,
@@ -75,14 +81,32 @@ pub(crate) struct Coverage {
 }
 
 impl Coverage {
+    pub(crate) fn baseline(&self) -> impl Iterator<Item = &Candidate> + Clone {
+        self.calls.iter().filter(|candidate| candidate.relevance == Relevance::Baseline)
+    }
+
     /// The places of the baseline that have had no deviation yet.
     pub(crate) fn untried(&self) -> impl Iterator<Item = &Candidate> + Clone {
-        self.baseline.iter().filter(|candidate| !self.tried.contains(&candidate.place))
+        self.baseline().filter(|candidate| !self.tried.contains(&candidate.place))
+    }
+
+    /// Those places, or else the other calls that have had no deviation yet.
+    pub(super) fn next_calls(&self) -> impl Iterator<Item = &Candidate> + Clone {
+        let (is_done, least) = (self.has_one_delay(), self.untried().next().map(|it| it.relevance));
+        self.calls.iter().filter(move |it| !is_done && Some(it.relevance) >= least && !self.tried.contains(&it.place))
+    }
+
+    fn has_one_delay(&self) -> bool {
+        self.complete.is_some_and(|bound| bound.delays >= 1)
     }
 
     pub(crate) fn has_baseline(&self) -> bool {
-        let has_places = self.complete.is_some_and(|bound| bound.delays >= 1) || self.untried().next().is_none();
-        has_places && !self.lacks_baseline_faults && !self.lacks_default
+        (self.has_one_delay() || self.untried().next().is_none()) && !self.lacks_baseline_faults && !self.lacks_default
+    }
+
+    /// Whether each call that races has had a deviation, also within dependencies.
+    pub(crate) fn has_all_calls(&self) -> bool {
+        self.has_baseline() && self.next_calls().next().is_none()
     }
 }
 
@@ -99,6 +123,9 @@ pub(super) struct Shared {
     pub(super) seen: HashSet<Schedule>,
     /// The steps of all executions, and the fixed cost of each. Unlike time, work is the same on every machine.
     pub(super) work: u64,
+    pub(super) allowance: Allowance,
+    /// The work until the baseline was complete. It does not count against the allowance of a slow test.
+    baseline_work: u64,
     /// The clock says that the baseline is urgent. Work alone misses what a test computes between its steps.
     pub(super) is_short_of_time: bool,
     /// How many schedules the bounded strategy and that for faults have chosen. These do not count as samples.
@@ -121,9 +148,11 @@ impl Shared {
             seed: budget.seed,
             max_delays: budget.max_delays.unwrap_or(DEFAULT_DELAYS_MAX),
             alternative_max: u32::MAX,
-            coverage: Coverage::default(),
+            coverage: Coverage { allows_no_delay: budget.max_delays == Some(0), ..Coverage::default() },
             seen: HashSet::new(),
             work: 0,
+            allowance: Allowance::FULL,
+            baseline_work: 0,
             is_short_of_time: false,
             bounded_schedules: 0,
             guided_schedules: 0,
@@ -168,7 +197,24 @@ impl Shared {
 
     /// Whether a default search has done the most work that it spends on samples.
     pub(super) fn is_work_spent(&self) -> bool {
-        self.work >= SAMPLING_WORK_MAX / self.divisor()
+        self.work - self.baseline_work >= self.allowance.work / self.divisor()
+    }
+
+    /// Whether the default search of a quick test goes on for calls that have had no deviation. A side search gets the whole allowance for those.
+    pub(super) fn owes_calls(&self) -> bool {
+        self.allowance.is_quick && !self.coverage.has_all_calls() && self.work < self.allowance.work
+    }
+
+    /// Whether the untried places can no longer be left to samples.
+    pub(super) fn is_in_a_hurry(&self) -> bool {
+        self.is_short_of_time || !self.allowance.is_quick || self.work >= WORK_BEFORE_HURRY
+    }
+
+    /// Ends the latest turn, in which all strategies have learnt.
+    pub(super) fn end_turn(&mut self, had_baseline: bool) {
+        if !had_baseline && !self.allowance.is_quick {
+            self.baseline_work = self.work;
+        }
     }
 
     /// This search gets one part in so many of the usual samples and work.
@@ -183,7 +229,8 @@ impl Shared {
 
     /// Counts the latest execution, and the places that it has offered.
     pub(super) fn record(&mut self, schedule: &Schedule, execution: &Execution) {
-        self.work += WORK_PER_PROCESS + u64::from(execution.totals.steps) + execution.outside_work();
+        self.work += allowance::work(execution);
+        self.coverage.has_overlap |= execution.has(Fact::Overlaps);
         self.coverage.tried.extend(&execution.swept);
         self.coverage.most_delays = self.coverage.most_delays.max(execution.resolved(schedule).deviations.len());
         self.depends_on_seed |= execution.has(Fact::Draws) || execution.has(Fact::Selects);
@@ -191,11 +238,11 @@ impl Shared {
             self.seeds_wanted = SEEDS_WITH_RANDOM_NUMBERS;
         }
         if !schedule.sweep.is_empty() {
-            let Coverage { places, baseline, .. } = &mut self.coverage;
-            return baseline.extend(execution.candidates.iter().filter(|it| places.insert(it.place)).cloned());
+            let Coverage { places, calls, .. } = &mut self.coverage;
+            return calls.extend(execution.candidates.iter().filter(|it| places.insert(it.place)).cloned());
         }
         for candidate in &execution.candidates {
-            let Candidate { place, weight, steps, after, deviation, is_choice: _, step: _ } = candidate;
+            let Candidate { place, weight, steps, after, deviation, relevance, is_choice: _, step: _ } = candidate;
             let delays = *after as u32 + 1;
             // With `--max-delays 0` the places still count, so that the result can say that none was tried.
             if delays <= self.max_delays.max(1) && self.coverage.places.insert(*place) {
@@ -203,18 +250,20 @@ impl Shared {
                 self.samples_wanted += u64::from(samples).div_ceil(self.divisor());
             }
             // A line at which all tasks can be held is also offered as an ordinary place.
-            let is_call = *weight > WITHIN_CALL && deviation.alternative != delay::ALL;
+            let is_call =
+                *weight > WITHIN_CALL && deviation.alternative != delay::ALL || *relevance == Relevance::Baseline;
             if self.coverage.schedules == 1 && is_call && delays <= self.max_delays {
-                self.coverage.baseline.push(candidate.clone());
+                self.coverage.calls.push(candidate.clone());
             }
         }
         if self.coverage.schedules == 1 {
             self.coverage.lacks_default = execution.has(Fact::TimedOut);
+            self.allowance = Allowance::new(execution, &self.settings);
             // Time may run out with a real server. So its requests come first, and those of the set-up no sooner than others.
             let (seed, mut indices) = (self.seed, 0..);
-            let rank =
+            let mut rank =
                 |it: &Candidate| indices.next().filter(|_| it.weight == REQUEST).map_or(u64::MAX, |at| mix(seed, at));
-            self.coverage.baseline.sort_by_cached_key(rank);
+            self.coverage.calls.sort_by_cached_key(|it| (Reverse(it.relevance), rank(it)));
         }
     }
 }

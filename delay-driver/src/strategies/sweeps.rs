@@ -1,4 +1,4 @@
-//! Completes the baseline of a long test, which cannot afford a schedule for each place.
+//! Tries the places of a long test, which cannot afford a schedule for each: first those of the baseline, and then the other calls.
 //!
 //! A *sweep* is one schedule that deviates once at every place that has had no deviation yet. Its delays can reveal
 //! further races, such as those with a task that the test otherwise aborts before it runs. The next sweep includes those places.
@@ -6,9 +6,6 @@
 use super::shared::{Shared, Strategy};
 use crate::execution::Execution;
 use delay_sim::wire::{Candidate, Fact, REQUEST, Schedule, Switch, Visit};
-
-/// Sweeps begin after this much work. A short test has tried most places one by one until then.
-const WORK_BEFORE_SWEEPS: u64 = 500_000;
 
 #[derive(Debug)]
 pub(super) struct Sweeps {
@@ -33,11 +30,10 @@ impl Sweeps {
 impl Strategy for Sweeps {
     fn next(&mut self, shared: &mut Shared) -> Option<Schedule> {
         // The search with forced yields has too few schedules to try its places one by one.
-        let is_due =
-            shared.work >= WORK_BEFORE_SWEEPS || shared.is_short_of_time || shared.settings.has(Switch::Yields);
+        let is_due = shared.is_in_a_hurry() || shared.settings.has(Switch::Yields);
         // To delay all requests at once would mostly keep their order.
-        let untried = shared.coverage.untried().filter(|candidate| candidate.weight != REQUEST);
-        if !self.is_enabled || !is_due || shared.coverage.has_baseline() || untried.clone().next().is_none() {
+        let untried = shared.coverage.next_calls().filter(|candidate| candidate.weight != REQUEST);
+        if !self.is_enabled || !is_due || untried.clone().next().is_none() {
             return None;
         }
         let visit = |(candidate, index): (&Candidate, u64)| Visit {

@@ -10,9 +10,10 @@ use crate::{
     survey::{Stop, Survey},
 };
 use delay_sim::wire::{
-    Branch, Candidate, Deviation, Evaluation, Fact, Label, Limits, Schedule, Settings, Switch, Taken, Totals, delay,
+    Branch, Candidate, Deviation, Evaluation, Fact, Label, Limits, Relevance, Schedule, Settings, Switch, Taken,
+    Totals, delay,
 };
-use std::{collections::BTreeSet, io, time::Duration};
+use std::{collections::BTreeSet, io, ops::Range, time::Duration};
 
 /// The status from `waitpid` of a test that libtest reports as failed.
 pub(super) const FAILED: i32 = 101 << 8;
@@ -34,6 +35,8 @@ pub(super) struct Fake {
     pub(super) is_deterministic: bool,
     /// How many further places race only in a sweep.
     pub(super) hidden_places: u32,
+    /// The places that lie within dependencies.
+    pub(super) dependency_places: Range<u32>,
     /// Every schedule that has run, with a sweep replaced by its deviations.
     pub(super) log: Vec<Schedule>,
 }
@@ -51,13 +54,14 @@ impl Fake {
             evaluates: |_| Vec::new(),
             is_deterministic: true,
             hidden_places: 0,
+            dependency_places: 0..0,
             log: Vec::new(),
         }
     }
 
     /// A correct `#[tokio::test]` with tasks and timers, which race only on several threads.
     pub(super) fn tokio(places: u32) -> Self {
-        Self { facts: vec![Fact::MayConvert, Fact::HasTasks, Fact::UsesTime], ..Self::new(places) }
+        Self { facts: vec![Fact::MayConvert, Fact::HasTasks, Fact::UsesTime, Fact::HasOwnTimer], ..Self::new(places) }
     }
 
     /// The places that had a deviation in some schedule whose settings `count`.
@@ -92,11 +96,23 @@ impl Runner for Fake {
         let revealed = (self.places..self.places + self.hidden_places).filter(|_| !swept.is_empty());
         let candidate = |place: u32| {
             let deviation = deviation(place, alternative);
-            Candidate { place: place.into(), weight: 8, steps: 1, after, is_choice: false, step: place + 1, deviation }
+            let relevance =
+                if self.dependency_places.contains(&place) { Relevance::Dependency } else { Relevance::Baseline };
+            Candidate {
+                place: place.into(),
+                weight: 8,
+                steps: 1,
+                after,
+                is_choice: false,
+                relevance,
+                step: place + 1,
+                deviation,
+            }
         };
         let branch = |place| Branch { after, deviation: deviation(place, alternative) }.to_string() + "\t";
         let taken = |it: &Deviation| Taken { step: it.label.operation + 1, deviation: it.clone(), text: String::new() };
         let mut facts = [&self.facts[..], &[Fact::HasBody]].concat();
+        facts.extend((self.dependency_places.len() < self.places as usize).then_some(Fact::Overlaps));
         let is_converted = facts.contains(&Fact::MayConvert) && !schedule.settings.has(Switch::AsWritten);
         facts.extend(is_converted.then_some(Fact::IsConverted));
         facts.extend((has_lateness && after > 0).then_some(Fact::IsLate));

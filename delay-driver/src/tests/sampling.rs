@@ -95,7 +95,11 @@ fn the_places_that_a_sweep_reveals_belong_to_the_baseline() {
 
 #[test]
 fn a_search_whose_first_schedule_runs_out_of_time_has_no_baseline() {
-    let slow = || Fake { cost: Duration::from_secs(6), facts: vec![Fact::HasTasks, Fact::UsesTime], ..Fake::new(0) };
+    let slow = || Fake {
+        cost: Duration::from_secs(6),
+        facts: vec![Fact::HasTasks, Fact::UsesTime, Fact::HasOwnTimer],
+        ..Fake::new(0)
+    };
     let (limited, _) = statement(slow(), Budget { time: Some(Duration::from_secs(10)), ..Budget::default() });
     assert_eq!(limited.summary(), "inconclusive: with a slow task, the first schedule ran out of time (see --budget)");
     let (extended, _) = statement(slow(), Budget::default());
@@ -141,5 +145,28 @@ fn a_nondeterministic_test_has_no_complete_bound() {
 #[test]
 fn a_test_without_a_choice_runs_once() {
     let (statement, fake) = statement(Fake { facts: Vec::new(), ..Fake::new(0) }, Budget::default());
-    assert_eq!((statement.summary().as_str(), fake.log.len()), ("1 schedule; it offers no choice", 1));
+    assert_eq!((statement.summary().as_str(), fake.log.len()), ("1 schedule; sequential; it offers no choice", 1));
+}
+
+#[test]
+fn a_slow_test_gets_schedules_for_its_own_places_and_a_quick_one_for_its_dependencies_too() {
+    let search = |steps, own_places| {
+        let fake = Fake { steps, dependency_places: own_places..100, ..Fake::tokio(100) };
+        let (statement, fake) = statement(fake, Budget::default());
+        assert!(statement.doubts.is_empty(), "{statement:?}");
+        let delayed = fake.delayed_places(Settings::has_lateness);
+        assert!((0..own_places).all(|place| delayed.contains(&place)), "{delayed:?}");
+        (statement.summary(), fake.log.len(), delayed.len())
+    };
+    let [sequential, few, many] = [0, 3, 12].map(|own_places| search(1_000_000, own_places));
+    assert_eq!(sequential, ("3 schedules; sequential".to_owned(), 4, 0));
+    assert!(few.1 < 20 && few.1 * 2 < many.1 && !few.0.contains("sequential"), "{few:?} {many:?}");
+    assert_eq!(search(1_000, 0).2, 100);
+}
+
+#[test]
+fn all_baselines_come_before_the_samples_of_any_search() {
+    let budget = Budget { run_share: Duration::from_millis(400), ..Budget::default() };
+    let (statement, _) = statement(Fake { cost: Duration::from_millis(1), ..Fake::tokio(80) }, budget);
+    assert!(statement.doubts.is_empty(), "{statement:?}");
 }

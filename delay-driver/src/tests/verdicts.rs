@@ -1,7 +1,7 @@
 //! Whether a failing schedule ends as a failure, as a risk or without a verdict.
 
 use super::fake::{Fake, places_of, statement, survey};
-use crate::{budget::Budget, driver::Driver, risk::Risk, survey::Stop};
+use crate::{budget::Budget, driver::Driver, minimise::Finding, risk::Risk, survey::Stop};
 use delay_sim::wire::{Schedule, Switch};
 
 fn driver(fake: Fake) -> Driver<Fake> {
@@ -39,6 +39,16 @@ fn a_risk_does_not_hide_a_denied_one() {
         |it: &Schedule, _| races_on_several_threads(it, 0) || it.settings.has_lateness() && places_of(it) == [5];
     let result = survey(&mut driver(Fake { fails, ..Fake::tokio(8) }), &[Risk::SlowTasks]);
     assert!(matches!(&result, Err(Stop::Failed(finding)) if finding.risk_names() == "slow-tasks"), "{result:?}");
+}
+
+#[test]
+fn a_risk_does_not_end_the_search_for_others() {
+    let fails = |it: &Schedule, _| {
+        races_on_several_threads(it, 0) || it.settings.has(Switch::SlowTasks) && places_of(it) == [5]
+    };
+    let survey = survey(&mut driver(Fake { fails, ..Fake::tokio(8) }), &[]).unwrap();
+    assert_eq!(survey.risks.iter().map(Finding::risk_names).collect::<Vec<_>>(), ["flavor", "slow-tasks"]);
+    assert!(survey.has_baseline());
 }
 
 #[test]

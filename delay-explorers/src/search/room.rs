@@ -6,6 +6,10 @@
 use delay_core::live::{native::platform, symbol_bytes};
 use delay_formats::{memory, settings::Settings};
 
+/// The allocator may keep one part in this many of a test's limit as freed memory. That memory is resident, so more of it would look
+/// like a leak, or leave no room for the next search.
+const KEPT_HEAP_DIVISOR: u64 = 16;
+
 /// One test's limit.
 #[derive(Clone, Copy, Debug)]
 pub struct Room {
@@ -28,6 +32,7 @@ impl Room {
         let (resident, ceiling) = (memory::resident().unwrap_or(0), settings.limits.process_memory());
         let bytes = settings.limits.test_memory().min(ceiling.saturating_sub(resident) / 8 * 7);
         platform::limit_polls(resident + bytes);
+        platform::limit_kept_heap(bytes / KEPT_HEAP_DIVISOR / u64::from(settings.jobs.max(1)));
         Self {
             bytes,
             ceiling,

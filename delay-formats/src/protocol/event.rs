@@ -55,6 +55,25 @@ pub enum Event {
     Reach(Reach),
     /// This was a first look, and the test wants another turn. Only cargo-delay's own explorer of unchanged tests sends it.
     Postponed,
+    /// What a finding of an unchanged test has in common with those of other tests that have the same cause.
+    Cause {
+        /// The title of the finding.
+        title: String,
+        /// Equal for findings with the same cause.
+        key: String,
+    },
+    /// The kind of risk that the settings file would have to accept for one finding of an unchanged test.
+    Risk {
+        /// As `--without` takes it.
+        kind: String,
+    },
+    /// A server has created or dropped a database for an unchanged test.
+    Database {
+        /// A hash of its name.
+        name: u64,
+        /// Whether it was created.
+        exists: bool,
+    },
     /// The test ended; always the last.
     Finished(Finished),
 }

@@ -23,6 +23,7 @@ impl Model {
     pub(crate) fn may_race_with_child(&mut self) {
         if let Some(step) = self.unawaited_child.take() {
             self.log.set_offer(step, Offer::Made);
+            self.learn(Fact::Overlaps, "");
         }
     }
 

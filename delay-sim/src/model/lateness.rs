@@ -8,7 +8,7 @@
 //! timeout within a shorter one.
 
 use super::{Model, Wait, log::Entry};
-use crate::wire::{Fact, Kind, LATENESS, MILLISECOND, Site, Switch};
+use crate::wire::{Fact, Kind, LATENESS, MILLISECOND, Relevance, Site, Switch};
 
 /// A later timer is not meant to expire.
 const LONGEST: u64 = 3_600_000 * MILLISECOND;
@@ -88,6 +88,9 @@ impl Model {
                 self.timeout_to_outlast(entry, deadline).and_then(|timeout| timeout.checked_sub(self.clock.now()));
             let entry = &mut self.log.entries[entry as usize];
             entry.meet_rival(self.steps + 1);
+            if entry.site.is_direct() {
+                entry.relevance = Relevance::Baseline;
+            }
             entry.too_late = left.filter(|left| *left <= LONGEST).map_or(entry.too_late, lateness_beyond);
         }
     }

@@ -1,7 +1,7 @@
 //! What happened in an execution.
 
 use super::{Model, origins::Origin};
-use crate::wire::{Addresses, Event, Fact, Kind, Label, Reply, Site, Totals, mix};
+use crate::wire::{Addresses, Event, Fact, Kind, Label, Relevance, Reply, Site, Totals, mix};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Later operations are not kept, but for a few after each deviation.
@@ -42,6 +42,10 @@ pub(super) struct Entry {
     pub(super) hands_over: bool,
     /// It is a choice at a request to a server, and its address is its place.
     pub(super) is_request: bool,
+    /// For an operation, [`Relevance::Baseline`] means that it overlaps with a line of another process.
+    pub(super) relevance: Relevance,
+    /// A task or thread of the workspace was ready to run. Only an execution that finds overlaps knows this.
+    pub(super) has_own_bystander: bool,
     /// The first step of another process that races with it, or 0.
     pub(super) rival: u32,
     /// The milliseconds of lateness at which it loses a race with a timer; or 0.
@@ -67,6 +71,8 @@ impl Entry {
             hides_more,
             hands_over,
             is_request: false,
+            relevance: if kind == Kind::Choice { Relevance::Baseline } else { Relevance::Dependency },
+            has_own_bystander: false,
             rival,
             too_late: 0,
             origin: Origin::default(),
@@ -124,10 +130,14 @@ impl Log {
         }
     }
 
+    pub(super) fn choice_at(&mut self, step: u32) -> Option<&mut Entry> {
+        let from = self.entries.partition_point(|entry| entry.step < step);
+        self.entries.get_mut(from).filter(|it| it.step == step && it.kind == Kind::Choice)
+    }
+
     /// Decides in hindsight whether the search is offered the choice at `step`, which has one alternative.
     pub(super) fn set_offer(&mut self, step: u32, offer: Offer) -> Option<&mut Entry> {
-        let from = self.entries.partition_point(|entry| entry.step < step);
-        let entry = self.entries.get_mut(from).filter(|it| it.step == step && it.kind == Kind::Choice)?;
+        let entry = self.choice_at(step)?;
         entry.alternatives = (offer == Offer::Made).into();
         Some(entry)
     }
@@ -230,6 +240,8 @@ impl Model {
         self.judge_panics();
         self.judge_io_error_at_end();
         self.log.hand_over();
+        self.mark_overlapping_requests();
+        self.facts.extend(self.own_data().map(|text| (Fact::OwnData, text)));
         self.facts.extend(self.branches().map(|text| (Fact::Branches, text)));
         self.facts.extend(self.fault_points().map(|text| (Fact::FaultPoints, text)));
         self.facts.extend(self.evaluations().map(|text| (Fact::Conditions, text)));
@@ -250,7 +262,7 @@ impl Model {
         let is_in_any_execution =
             |entry: &&Entry| !matches!(entry.kind, Kind::Print | Kind::Poll | Kind::Fires | Kind::Disk);
         let digest = self.log.entries.iter().filter(is_in_any_execution).map(of_entry).fold(0, mix);
-        let mut replies = if self.limits.is_narrated { self.events() } else { self.candidates() };
+        let mut replies = if self.limits.is_narrated { self.events() } else { self.offers() };
         replies.extend(self.sweep.done.iter().copied().map(Reply::Swept));
         replies.extend(self.taken.iter().cloned().map(Reply::Taken));
         replies.extend(self.facts.iter().map(|(fact, text)| Reply::Fact(*fact, text.clone())));

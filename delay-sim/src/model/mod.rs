@@ -17,13 +17,16 @@ mod lateness;
 pub(crate) mod log;
 mod offers;
 mod origins;
+mod overlaps;
 mod overtime;
 pub(crate) mod queue;
 pub(crate) mod races;
 pub(crate) mod requests;
 mod rivals;
 mod senders;
+mod server_data;
 mod sleeps;
+mod statements;
 mod steps;
 mod sweep;
 mod table;
@@ -85,6 +88,8 @@ pub(crate) struct Process {
     is_thinned: bool,
 
     past: Past,
+    /// The request whose answer has led to its present turn (`overlaps.rs`).
+    cause: Option<usize>,
     /// Its rival has passed. If its present call waits for that one's lock, it goes on as soon as that is free.
     is_hurried: bool,
     /// At how many more wake-ups it comes before its waker.
@@ -178,6 +183,7 @@ pub(crate) struct Model {
     /// The kinds of processes, by that call.
     kinds: table::Table<u32, u32>,
     races: Races,
+    overlaps: overlaps::Overlaps,
     /// The processes that are delayed until another has used a word, with that word and what they will do to it.
     watchers: Vec<(usize, usize, races::Use)>,
     /// The running process has ended such a delay, and gives way at its next step.
@@ -191,6 +197,7 @@ pub(crate) struct Model {
     io_errors: io_errors::IoErrors,
     pub(crate) requests: requests::Requests,
     senders: senders::Senders,
+    server_data: server_data::ServerData,
     /// The step at which the latest child process was started, until the test waits for a child.
     unawaited_child: Option<u32>,
     /// By the text of a `sometimes!` line: the last step before it first held.
@@ -208,6 +215,7 @@ impl Model {
             sweep: sweep::Sweep::new(&schedule.sweep),
             taken: Vec::new(),
             races: Races::new(),
+            overlaps: overlaps::Overlaps::default(),
             watchers: Vec::new(),
             has_passed: false,
             labels: Labels::new(functions),
@@ -237,6 +245,7 @@ impl Model {
             io_errors: io_errors::IoErrors::default(),
             requests: requests::Requests::default(),
             senders: senders::Senders::default(),
+            server_data: server_data::ServerData::default(),
             unawaited_child: None,
             conditions: BTreeMap::new(),
             log: Log::default(),
@@ -319,6 +328,7 @@ impl Model {
             self.log.hand_over();
         }
         if !has_crashed {
+            self.processes[process].cause = self.overlaps.cause;
             self.queue.push(process, turn, (hash, steps), self.steps);
         }
     }
@@ -405,6 +415,7 @@ impl Model {
         self.log.last_step = None;
         self.expire();
         self.current = self.next_with_worker()?;
+        self.resume_cause();
         self.sweep.begin_turn(self.current as u32, self.queue.len());
         Some(self.current)
     }
@@ -413,8 +424,9 @@ impl Model {
     pub(crate) fn idle(&mut self) -> bool {
         let is_quiet = self.stalled.is_empty() && self.late_process().is_none();
         let is_soon = |deadline| deadline <= self.clock.after(u64::from(LATENESS) * MILLISECOND);
-        if is_quiet && !(self.may_be_slow() && self.deadlines().any(is_soon)) {
-            self.races.settle();
+        let may_be_outlasted = !is_quiet || self.may_be_slow() && self.deadlines().any(is_soon);
+        if !may_be_outlasted {
+            self.settle_races();
         }
         if is_quiet && self.wake(usize::MAX, |wait| *wait == Wait::Idle) > 0 {
             return true;
@@ -424,6 +436,7 @@ impl Model {
             None if self.stalled.is_empty() => return false,
             None => self.release_stalled(),
         }
+        self.note_jump(may_be_outlasted);
         true
     }
 }

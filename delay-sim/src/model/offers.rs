@@ -6,14 +6,19 @@
 //! The step to delay is drawn by *kind* first, where processes that begin at the same line are of one kind. If a delay
 //! shows that an earlier step races too, the simulator offers that step instead. The log of a long execution keeps a
 //! sample of the calls that repeat, so it still has every place.
+//!
+//! Each offer has a [`Relevance`]. For each line that overlaps (`overlaps.rs`), its first place belongs to the baseline.
 
 use super::{
     Model, lateness,
     log::Entry,
     table::{self, Table},
 };
-use crate::wire::{Candidate, Deviation, Kind, REQUEST, Reply, Site, WITHIN_CALL, delay, mix};
-use std::{cell::LazyCell, collections::BTreeMap};
+use crate::wire::{Candidate, Deviation, Fact, Kind, REQUEST, Relevance, Reply, Site, WITHIN_CALL, delay, mix};
+use std::{
+    cell::LazyCell,
+    collections::{BTreeMap, BTreeSet},
+};
 
 /// Weights of places. Most bugs are in the user's own code, and few need a delay inside one call of a lock or channel.
 const OWN: u32 = 16;
@@ -33,8 +38,8 @@ const CROWD: usize = 2;
 /// The steps of an execution at one place.
 struct Visits<'a> {
     first: &'a Entry,
-    /// The one with the highest lot.
-    drawn: (u64, &'a Entry),
+    /// The most relevant one, and among those the one with the highest lot.
+    drawn: (Relevance, u64, &'a Entry),
     steps: u32,
     /// The first few of the first one's kind.
     processes: Vec<u32>,
@@ -42,10 +47,13 @@ struct Visits<'a> {
 
 /// What races from a step on: it, the rest of its call, or the rest of its line in the user's code.
 #[derive(Clone, Copy, Default)]
+#[expect(clippy::struct_excessive_bools, reason = "independent flags")]
 struct Racing {
     step: bool,
     call: bool,
     line: bool,
+    /// The rest of its line overlaps with a line of another process.
+    overlaps: bool,
 }
 
 impl Entry {
@@ -70,7 +78,7 @@ impl Entry {
 
     /// Its place if it races, for a sweep, which cannot know that yet.
     pub(super) fn place_before(&self) -> Option<u64> {
-        self.place(Racing { step: true, call: true, line: true }, 0).map(|(place, _)| place)
+        self.place(Racing { step: true, call: true, line: true, overlaps: true }, 0).map(|(place, _)| place)
     }
 
     /// Whether it offers the choice to let a timeout expire.
@@ -106,8 +114,8 @@ impl Model {
 
     /// For each of the `entries`, the races that are news.
     fn racing(&self, entries: &[Entry]) -> Vec<Racing> {
-        // For each process, the call and the line in which a later step races.
-        let mut ahead = vec![(None, None); self.processes.len()];
+        // For each process, the call and the line in which a later step races, and the line in which a later step overlaps.
+        let mut ahead = vec![(None, None, None); self.processes.len()];
         // A sweep does not extend an earlier schedule, so none of its races has been reported yet.
         let since = if self.schedule.sweep.is_empty() { self.last_deviation() } else { 0 };
         let mut is_last = true;
@@ -119,16 +127,37 @@ impl Model {
             if matches!(entry.kind, Kind::Count | Kind::Note | Kind::Print | Kind::Panic) {
                 return Racing { step, ..Racing::default() };
             }
-            let ((call, line), Site { caller, own, .. }) = (&mut ahead[entry.process as usize], entry.site);
-            let racing = Racing { step, call: step || *call == Some(caller), line: step || *line == Some(own) };
+            let ((call, line, overlapping), Site { caller, own, .. }) =
+                (&mut ahead[entry.process as usize], entry.site);
+            let has_own_rival = entry.kind != Kind::Choice && entry.relevance == Relevance::Baseline;
+            let overlaps = has_own_rival || is_end && entry.has_own_bystander || entry.may_stall();
+            let overlaps = own != 0 && (overlaps || *overlapping == Some(own));
+            let racing =
+                Racing { step, call: step || *call == Some(caller), line: step || *line == Some(own), overlaps };
             let is_within = !matches!(entry.kind, Kind::Resume | Kind::End | Kind::Deviation);
             *call = (racing.call && is_within && !entry.is_new_call).then_some(caller);
             *line = (racing.line && is_within && !entry.is_new_line).then_some(own);
+            *overlapping = (overlaps && is_within && !entry.is_new_line).then_some(own);
             racing
         };
         let mut answers: Vec<Racing> = entries.iter().rev().map(look).collect();
         answers.reverse();
         answers
+    }
+
+    /// What a deviation at `entry` has to do with the workspace's code.
+    fn relevance(&self, entry: &Entry, racing: Racing) -> Relevance {
+        let of_delay = match entry.kind {
+            Kind::Choice => entry.relevance,
+            _ if racing.overlaps || entry.too_late > 0 && entry.site.own != 0 => Relevance::Baseline,
+            _ => Relevance::Dependency,
+        };
+        match entry.is_expiry() {
+            _ if !self.finds_overlaps() => Relevance::Dependency,
+            true if entry.site.is_direct() => Relevance::Baseline,
+            false if !self.schedule.settings.has_lateness() || self.may_miss_own_timer(entry) => of_delay,
+            _ => Relevance::Dependency,
+        }
     }
 
     /// By place, weight, whether the delay comes after the operation, and the number of deviations before it.
@@ -149,14 +178,16 @@ impl Model {
             }
             let after = (entry.hides_more && racing.step).then(|| (entry.place_after(), CRATE, true));
             let is_open = entry.alternatives > 0 && (entry.kind != Kind::Choice || entry.step > self.last_deviation());
+            let relevance = if is_open { self.relevance(entry, racing) } else { Relevance::Dependency };
             for (place, weight, is_after) in before.into_iter().chain(after).filter(|_| is_open) {
-                let new = || Visits { first: entry, drawn: (0, entry), steps: 0, processes: Vec::new() };
+                let new = || Visits { first: entry, drawn: (relevance, 0, entry), steps: 0, processes: Vec::new() };
                 let Visits { first, drawn, steps, processes } =
                     places.entry((place, weight, is_after, self.deviations_before(entry))).or_insert_with(new);
                 // A kind is drawn first, so that one task has the chance of a hundred that run other code.
                 let of_kind = mix(salt ^ u64::from(first.step), kind(entry).into());
                 let lot = of_kind << 48 | mix(salt, entry.step.into()) >> 16;
-                *drawn = std::cmp::max_by_key(*drawn, (lot, entry), |(lot, _)| *lot);
+                *drawn =
+                    std::cmp::max_by_key(*drawn, (relevance, lot, entry), |(relevance, lot, _)| (*relevance, *lot));
                 *steps += 1;
                 if processes.len() < CROWD && kind(first) == kind(entry) && !processes.contains(&entry.process) {
                     processes.push(entry.process);
@@ -180,42 +211,58 @@ impl Model {
         self.processes[entry.process as usize].kind
     }
 
-    /// One random step for each place.
-    pub(super) fn candidates(&self) -> Vec<Reply> {
-        let mut replies = Vec::new();
+    /// The places in the order of their first steps. Of those on one line, only the first keeps [`Relevance::Baseline`].
+    fn ranked_visits(&self) -> Vec<((u64, u32, bool, usize), Visits<'_>)> {
         let salt = self.taken.iter().fold(self.schedule.seed, |salt, taken| mix(salt, taken.step.into()));
-        let mut visits = Vec::from_iter(self.visits(salt));
-        visits.sort_by_key(|((_, _, is_after, _), visits)| (visits.first.step, *is_after));
-        let last_uses = LazyCell::new(|| self.last_uses());
-        for ((place, weight, is_after, after), visits) in visits {
-            let Visits { first, drawn: (lot, entry), steps, processes } = visits;
-            let is_choice = entry.kind == Kind::Choice;
-            let mut offer = |place, weight, steps, deviation| {
-                replies.push(Reply::Candidate(Candidate {
-                    place,
-                    weight,
-                    steps,
-                    after,
-                    is_choice,
-                    step: entry.step,
-                    deviation,
-                }));
+        let (mut places, mut lines) = (Vec::from_iter(self.visits(salt)), BTreeSet::new());
+        places.sort_by_key(|((_, _, is_after, _), visits)| (visits.first.step, *is_after));
+        for ((_, weight, is_after, _), Visits { drawn: (relevance, _, entry), .. }) in &mut places {
+            // Each other choice, such as a fault, has a place of its own for each call.
+            if *relevance != Relevance::Baseline || entry.kind == Kind::Choice && !entry.is_expiry() {
+                continue;
+            }
+            let is_within_call = *is_after || *weight == WITHIN_CALL && !self.schedule.settings.has_lateness();
+            if is_within_call || !lines.insert((entry.site.own, entry.is_expiry())) {
+                *relevance = if *weight == OWN { Relevance::Workspace } else { Relevance::Dependency };
+            }
+        }
+        places
+    }
+
+    /// The candidates, and whether they show an overlap.
+    pub(super) fn offers(&self) -> Vec<Reply> {
+        let candidates = self.candidates();
+        // With a late task, a sleep belongs to the baseline although it overlaps with nothing.
+        let overlaps = !self.schedule.settings.has_lateness()
+            && candidates.iter().any(|it| !it.is_choice && it.relevance == Relevance::Baseline);
+        let fact = overlaps.then(|| Reply::Fact(Fact::Overlaps, String::new()));
+        candidates.into_iter().map(Reply::Candidate).chain(fact).collect()
+    }
+
+    /// One random step for each place.
+    fn candidates(&self) -> Vec<Candidate> {
+        let (mut candidates, last_uses) = (Vec::new(), LazyCell::new(|| self.last_uses()));
+        for ((place, weight, is_after, after), visits) in self.ranked_visits() {
+            let Visits { first, drawn: (relevance, lot, entry), steps, processes } = visits;
+            let (is_choice, step) = (entry.kind == Kind::Choice, entry.step);
+            let mut offer = |place, weight, steps, relevance, deviation| {
+                candidates.push(Candidate { place, weight, steps, after, is_choice, relevance, step, deviation });
             };
             // A sweep has too many deviations to be extended. It only names the user's lines that race, for the next sweep.
             if !self.schedule.sweep.is_empty() {
                 if weight == OWN && !is_choice {
-                    offer(place, weight, steps, self.deviation(entry, delay::LONG));
+                    offer(place, weight, steps, relevance, self.deviation(entry, delay::LONG));
                 }
                 continue;
             }
             if after == 0 && self.schedule.settings.has_lateness() {
                 // Other searches have tried the schedules in which nobody is late.
                 if entry.is_expiry() {
-                    offer(place, CANCELLATION, steps, self.deviation(entry, 1));
+                    offer(place, CANCELLATION, steps, relevance, self.deviation(entry, 1));
                 } else if (!is_choice || entry.is_request) && !is_after && self.may_be_slow() {
                     let lateness =
                         if entry.too_late > 0 && lot % 3 > 0 { entry.too_late } else { lateness::drawn(lot) };
-                    offer(place, weight, steps, self.deviation(entry, delay::LATE + lateness));
+                    offer(place, weight, steps, relevance, self.deviation(entry, delay::LATE + lateness));
                 }
                 continue;
             }
@@ -226,18 +273,25 @@ impl Model {
                 2 if entry.kind.is_operation() && entry.rival > 0 => delay::UNTIL_PASSED,
                 _ => 1 + (lot >> 2) as u32 % u32::from(entry.alternatives),
             };
-            offer(place, weight, steps, self.deviation(entry, alternative));
+            offer(place, weight, steps, relevance, self.deviation(entry, alternative));
+            let (relevance, each_time) = (relevance.min(Relevance::Workspace), mix(place, delay::EACH_TIME.into()));
             if weight == OWN && first.rival > 0 && after == 0 {
-                offer(mix(place, delay::EACH_TIME.into()), WITHIN_CALL, 1, self.deviation(first, delay::EACH_TIME));
+                offer(each_time, WITHIN_CALL, 1, Relevance::Dependency, self.deviation(first, delay::EACH_TIME));
             }
             if processes.len() == CROWD && weight == OWN && !is_choice {
                 // Holding a crowd shows most if another kind is still to come, so that case has a place of its own.
                 let mut uses = last_uses.get(&first.address).into_iter().flatten();
                 let is_followed = uses.any(|(kind, step)| *kind != self.kind_of(first) && *step > first.step);
                 let weight = if is_followed { OWN } else { RESUME };
-                offer(mix(place, (delay::ALL + weight).into()), weight, 1, self.deviation(first, delay::ALL));
+                offer(
+                    mix(place, (delay::ALL + weight).into()),
+                    weight,
+                    1,
+                    relevance,
+                    self.deviation(first, delay::ALL),
+                );
             }
         }
-        replies
+        candidates
     }
 }

@@ -39,6 +39,10 @@ impl Queue {
         self.ready.len()
     }
 
+    pub(super) fn processes(&self) -> impl Iterator<Item = usize> {
+        self.ready.values().map(|(process, _)| *process)
+    }
+
     pub(super) fn has_only_delayed(&self) -> bool {
         self.ready.keys().next().is_none_or(|(turn, ..)| *turn == Turn::Delayed)
     }

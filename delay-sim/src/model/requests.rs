@@ -2,21 +2,30 @@
 //!
 //! The program's socket is a simulated one, whose other end is a *relay* that belongs to the simulator. A *request* is whatever the
 //! program writes to one connection until all its tasks wait. Requests then go to their servers one at a time, in the order in
-//! which they began, and the tasks run after each answer. Nothing here knows a protocol.
+//! which they began, and the tasks run after each answer. That needs no knowledge of the protocol.
 //!
 //! The schedule may hold back a request or its answer until the others wait, as a slow network would. That stops no thread, so it
 //! also reorders the tasks of `current_thread` and the futures of a `join!`. Such a deviation is offered only if something else
 //! could have run in the meantime.
 
-use super::{Model, Wait, kernel::Endpoint, lateness::Late, log::Offer, senders::Sender, table::Table};
-use crate::wire::{Fact, Fault, Kind, LATENESS, MILLISECOND, Site, Switch, delay, mix, mix_bytes};
-use std::{collections::VecDeque, fmt::Write as _};
+use super::{
+    Model, Wait,
+    kernel::Endpoint,
+    lateness::Late,
+    log::Offer,
+    overlaps::Served,
+    senders::Sender,
+    statements::{Data, Reader, Statement},
+    table::Table,
+};
+use crate::wire::{Fact, Fault, Kind, LATENESS, MILLISECOND, Relevance, Site, Switch, delay, mix, mix_bytes};
+use std::collections::VecDeque;
 
 /// A busy program keeps a request waiting for about this many steps.
 const SERVICE_PERIOD_STEPS: u32 = 20_000;
 
 /// A hold ends after this many other requests or steps, because the others may be polling for its effect.
-const HOLD_REQUESTS_MAX: u32 = 100;
+pub(super) const HOLD_REQUESTS_MAX: u32 = 100;
 const HOLD_STEPS_MAX: u32 = 200_000;
 
 /// The first requests from one line each have a place of their own, and all later ones share the next.
@@ -25,6 +34,9 @@ const PLACES_PER_LINE: u32 = 4;
 /// In the steps of a test, about the time of a request and of a new connection.
 const WORK_PER_REQUEST: u64 = 1_000;
 const WORK_PER_CONNECTION: u64 = 5_000;
+
+/// The virtual time of each request, in nanoseconds. No server is much faster, and timers fire beside a series of requests.
+const REQUEST_TIME: u64 = 50_000;
 
 /// What the schedule can do to a request.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -53,6 +65,8 @@ struct Request {
     choices: Vec<(Mishap, u32)>,
     /// The virtual time at which a late request reaches the relay.
     arrives: u64,
+    /// Its parent in the tree of `overlaps.rs`.
+    cause: Option<usize>,
 }
 
 struct Hold {
@@ -69,8 +83,10 @@ pub(crate) struct Connection {
     relay: usize,
     /// What the server has sent, and the program cannot read yet.
     answer: Vec<u8>,
-    /// The server has sent nothing since the last request.
+    /// The server has sent nothing since the last request, and the program can still read an answer.
     pub(crate) is_awaited: bool,
+    /// The server may still be working on a request, whether or not the program has closed its socket.
+    pub(crate) has_unanswered_request: bool,
     loses_answer: bool,
     /// The server has been told that the program sends no more, or that its socket is closed.
     is_shut: bool,
@@ -79,6 +95,16 @@ pub(crate) struct Connection {
     has_hung_up: bool,
     /// The step at which the last request began.
     last_request: u32,
+    /// The index of its last delivered request in the tree of `overlaps.rs`.
+    node: Option<usize>,
+    pub(crate) reader: Reader,
+}
+
+impl Connection {
+    /// Whether the server may send something that the program has not just asked for.
+    pub(crate) fn may_be_notified(&self) -> bool {
+        self.reader.postgres().is_none_or(|session| session.listens)
+    }
 }
 
 /// What a server gets next.
@@ -90,6 +116,7 @@ pub(crate) struct Delivery {
     /// It also reads no more.
     pub(crate) closes: bool,
     request: Option<Request>,
+    statements: Vec<Statement>,
 }
 
 #[derive(Default)]
@@ -132,11 +159,14 @@ impl Model {
             relay,
             answer,
             is_awaited,
+            has_unanswered_request: false,
             loses_answer,
             is_shut,
             is_closed,
             has_hung_up,
             last_request,
+            node: self.overlaps.cause,
+            reader: Reader::default(),
         });
         self.learn(Fact::UsesServer, "");
         self.add_outside_work(WORK_PER_CONNECTION);
@@ -151,7 +181,7 @@ impl Model {
         let since = std::mem::replace(&mut self.requests.connections[connection].last_request, self.steps);
         let senders = self.senders_of_request(site, stack, since);
         let sender = *senders.last().expect("a request has a sender");
-        let mut request = Request { connection, senders, choices: Vec::new(), arrives: 0 };
+        let mut request = Request { connection, senders, choices: Vec::new(), arrives: 0, cause: self.overlaps.cause };
         for mishap in [Mishap::SlowRequest, Mishap::SlowAnswer, Mishap::LostRequest, Mishap::LostAnswer] {
             let is_fault = matches!(mishap, Mishap::LostRequest | Mishap::LostAnswer);
             if is_fault && self.budgets.get(&Fault::Drop).is_none_or(|left| *left == 0) {
@@ -188,6 +218,9 @@ impl Model {
         let place = mix(mix_bytes(sender.stack, mishap.text()), PLACES_PER_LINE.min(*offered - 1).into());
         if let Some(entry) = self.log.set_offer(step, Offer::Made) {
             (entry.address, entry.is_request) = (place as usize, true);
+            // The relevance of a hold shows only later.
+            let is_own_fault = matches!(mishap, Mishap::LostRequest | Mishap::LostAnswer) && sender.site.own != 0;
+            entry.relevance = if is_own_fault { Relevance::Baseline } else { Relevance::Dependency };
         }
     }
 
@@ -264,15 +297,40 @@ impl Model {
         it.is_closed = self.kernel.is_closed(it.socket);
         it.is_shut = it.is_closed || self.kernel.has_heard_the_end(it.relay);
         it.is_awaited = !it.is_closed && (it.is_awaited || !bytes.is_empty());
-        let delivery = Delivery { connection, bytes, shuts: it.is_shut, closes: it.is_closed, request };
+        let statements = it.reader.read_request(&bytes);
+        it.has_unanswered_request |= !bytes.is_empty();
+        for statement in &statements {
+            self.server_data.note_statement(&it.reader, statement);
+        }
+        let delivery = Delivery { connection, bytes, shuts: it.is_shut, closes: it.is_closed, request, statements };
         (self.requests.served, self.requests.served_at) = (self.requests.served + 1, self.steps);
         self.add_outside_work(WORK_PER_REQUEST);
         delivery
     }
 
+    /// Whether PostgreSQL has answered a `delivery` in full, and has no reason to send anything on another connection.
+    pub(crate) fn is_done_with(&self, delivery: &Delivery) -> bool {
+        let connections = &self.requests.connections;
+        let is_quiet = |it: &Connection| {
+            it.is_closed || it.reader.postgres().map_or(!it.is_awaited, |it| it.is_ready() && !it.listens)
+        };
+        // A statement such as `SELECT pg_terminate_backend($1)` concerns other connections.
+        connections[delivery.connection].reader.postgres().is_some()
+            && connections.iter().all(is_quiet)
+            && delivery.statements.iter().all(|statement| statement.data != Data::Any)
+            && !delivery.shuts
+    }
+
     /// The server has answered a `delivery`, or seems to wait for something. Logs the request, and offers its choices if it raced.
-    pub(crate) fn after_delivery(&mut self, Delivery { connection, bytes, request, .. }: Delivery) {
-        let Some(Request { senders, choices, .. }) = request else { return };
+    pub(crate) fn after_delivery(&mut self, Delivery { connection, request, statements, .. }: Delivery) {
+        let Some(request) = request else { return };
+        if self.schedule.settings.has_request_time() {
+            self.clock.pass(REQUEST_TIME);
+        }
+        if self.finds_overlaps() {
+            self.add_to_tree(&request, &statements);
+        }
+        let Request { senders, choices, .. } = request;
         let Requests { connections, queue, holds, .. } = &self.requests;
         let is_soon = |deadline| deadline <= self.clock.after(u64::from(LATENESS) * MILLISECOND);
         let has_rival = !queue.is_empty()
@@ -288,24 +346,37 @@ impl Model {
             }
         }
         if !has_rival && !answers_others && self.stalled.is_empty() && self.late_process().is_none() {
-            self.races.settle();
+            self.settle_races();
         }
-        if self.limits.is_narrated && self.log.is_whole() && !bytes.is_empty() {
-            for other in &senders[..senders.len() - 1] {
-                self.note_for(*other, Kind::Request, connection, String::new());
+        if self.limits.is_narrated && self.log.is_whole() {
+            // Several tasks may have put one statement each into a shared connection. Otherwise all are of the last sender.
+            let first = senders.len().checked_sub(statements.len());
+            let kind = if is_unanswered { Kind::Unanswered } else { Kind::Request };
+            for (index, Statement { text, subject, .. }) in statements.into_iter().enumerate() {
+                self.note_for(first.map_or(sender, |first| senders[first + index]), kind, subject, text);
             }
-            let mut text = String::new();
-            for byte in bytes {
-                _ = write!(text, "{byte:02x}");
-            }
-            self.note_for(sender, if is_unanswered { Kind::Unanswered } else { Kind::Request }, connection, text);
         }
+    }
+
+    fn add_to_tree(&mut self, Request { connection, senders, choices, cause, .. }: &Request, statements: &[Statement]) {
+        let lines: Vec<u32> = senders.iter().map(|sender| sender.site.own).filter(|line| *line != 0).collect();
+        let mut data = Data::default();
+        statements.iter().filter(|_| !lines.is_empty()).for_each(|statement| data.add(&statement.data));
+        self.overlaps.sending_lines.extend(lines);
+        let (stack, choices) = (senders[senders.len() - 1].stack, choices.iter().map(|(_, step)| *step).collect());
+        self.requests.connections[*connection].node =
+            Some(self.overlaps.add(Served { parent: *cause, data, stack, choices }));
     }
 
     /// The server has sent `bytes` on a `connection`. None at all mean that it has closed the connection.
     pub(crate) fn receive_answer(&mut self, connection: usize, bytes: &[u8]) {
         let it = &mut self.requests.connections[connection];
         it.answer.extend(bytes);
+        it.reader.read_answer(bytes);
+        it.has_unanswered_request = it.reader.postgres().is_some_and(|session| !session.is_ready());
+        if it.is_closed {
+            return it.answer.clear();
+        }
         (it.is_awaited, it.has_hung_up) = (false, bytes.is_empty());
         if it.has_hung_up && !it.is_shut {
             self.learn(Fact::ServerHangsUp, "");
@@ -314,7 +385,7 @@ impl Model {
 
     /// Lets the program read the answers that are not held back. Returns whether there were any.
     pub(crate) fn pass_on_answers(&mut self) -> bool {
-        let mut has_news = false;
+        let (mut has_news, mut cause) = (false, None);
         for index in 0..self.requests.connections.len() {
             let is_unsent = self.requests.queue.iter().any(|request| request.connection == index);
             let is_held = self.requests.is_held(index, Mishap::SlowAnswer);
@@ -333,7 +404,10 @@ impl Model {
             if it.answer.is_empty() && std::mem::take(&mut it.has_hung_up) {
                 self.kernel.hang_up(it.relay);
             }
-            has_news = true;
+            (has_news, cause) = (true, cause.max(it.node));
+        }
+        if has_news {
+            self.overlaps.cause = cause;
         }
         has_news
     }
@@ -346,6 +420,11 @@ impl Model {
             None if self.stalled.is_empty() => u64::MAX,
             None => 0,
         }
+    }
+
+    /// The nanoseconds until the next deadline, or `u64::MAX` if there is none.
+    pub(crate) fn time_to_next_timer(&self) -> u64 {
+        self.deadlines().min().map_or(u64::MAX, |deadline| deadline.saturating_sub(self.clock.now()))
     }
 
     pub(crate) fn is_anything_late(&self) -> bool {

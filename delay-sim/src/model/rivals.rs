@@ -3,8 +3,9 @@
 use super::{
     Model,
     queue::Turn,
-    races::{Moment, Touch, Use},
+    races::{Moment, Touch},
 };
+use crate::wire::FILES;
 
 impl Model {
     fn moment(&self, process: usize) -> Moment {
@@ -34,14 +35,10 @@ impl Model {
         self.enqueue(process, if is_hurried { Turn::First } else { Turn::Ranked });
     }
 
-    /// The running process uses the word at `address`. If that is no step, it counts for the step before it.
-    pub(crate) fn touch(&mut self, address: usize, usage: Use) {
-        self.touch_word(Touch { address, usage, read: None });
-    }
-
-    /// The same for an atomic operation, whose value is known.
-    pub(crate) fn touch_word(&mut self, touch @ Touch { address, usage, .. }: Touch) {
-        if address == crate::wire::FILES {
+    /// The running process uses a word. If that is no step, it counts for the step before it. `line` is the workspace's line that has
+    /// led there, or 0 if the use cannot make that line overlap with another.
+    pub(crate) fn touch_word(&mut self, touch @ Touch { address, usage, .. }: Touch, line: u32) {
+        if address == FILES {
             self.may_race_with_child();
         }
         self.sweep.touch(address, usage, self.steps);
@@ -49,6 +46,9 @@ impl Model {
         self.races.access(touch, moment, &self.processes[self.current].past, log.last_step, |entry| {
             log.entries[entry as usize].meet_rival(moment.step);
         });
+        if line != 0 && self.finds_overlaps() {
+            self.touch_from_line(touch, moment, line);
+        }
         if let Some(at) = self.watchers.iter().position(|(_, word, its)| *word == address && its.conflicts_with(usage))
         {
             let (watcher, ..) = self.watchers.remove(at);

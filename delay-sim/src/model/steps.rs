@@ -17,7 +17,7 @@
 //! 1,500 steps, and a delay lasts about 10,000 steps. The starved process also runs at once when it is next woken.
 
 use super::{Model, log::Entry, queue::Turn, races::Use};
-use crate::wire::{Fault, Kind, Label, Site, Switch, Taken, delay, mix_bytes};
+use crate::wire::{Fault, Kind, Label, Relevance, Site, Switch, Taken, delay, mix_bytes};
 
 /// After this many reads of the same few words, and nothing else, a process is taken to wait for another.
 const REREADS_MAX: u32 = 200;
@@ -74,7 +74,8 @@ impl Model {
         let deviation = deviation.copied().unwrap_or(0);
         let (bare, origin) = (Entry::of(kind, step, process, me.steps, site, address), me.origin);
         let too_late = if me.is_backing_out && kind == Kind::Write { self.past_next_timer() } else { 0 };
-        let entry = Entry { label, visit, alternatives, is_new_line, is_new_call, too_late, origin, ..bare };
+        let mut entry = Entry { label, visit, alternatives, is_new_line, is_new_call, too_late, origin, ..bare };
+        entry.has_own_bystander = site.own != 0 && self.finds_overlaps() && self.has_own_bystander();
         let deviation = if deviation == 0 && self.log.is_open { self.sweep.alternative(&entry) } else { deviation };
         if deviation > 0 {
             let text = self.labels.functions.text(kind, site);
@@ -207,8 +208,18 @@ impl Model {
 
     /// Returns 0, or the number from 1 of one of the `outcomes`.
     pub(crate) fn choose(&mut self, site: Site, outcomes: &[&str]) -> u32 {
-        let what = mix_bytes(0, outcomes[0]) as usize;
-        let alternative = self.step(Kind::Choice, site, what, outcomes.len() as u8).min(outcomes.len() as u32);
+        self.choose_with_relevance(site, outcomes, Some(Relevance::Baseline))
+    }
+
+    /// The same for a choice of this `relevance`. Without one, the search is not offered the choice, but a saved trace may make it.
+    pub(crate) fn choose_with_relevance(&mut self, site: Site, outcomes: &[&str], relevance: Option<Relevance>) -> u32 {
+        let (what, offered) = (mix_bytes(0, outcomes[0]) as usize, relevance.map_or(0, |_| outcomes.len() as u8));
+        let alternative = self.step(Kind::Choice, site, what, offered).min(outcomes.len() as u32);
+        if let Some(relevance) = relevance.filter(|it| *it != Relevance::Baseline)
+            && let Some(entry) = self.log.entries.last_mut().filter(|entry| entry.step == self.steps)
+        {
+            entry.relevance = relevance;
+        }
         if alternative > 0 {
             self.note(Kind::Deviation, site, 0, outcomes[alternative as usize - 1].to_owned());
         }

@@ -15,13 +15,28 @@ pub(super) struct Activity {
     /// Every process that the last scan has seen.
     known: BTreeSet<u32>,
     newest_id: Option<u32>,
+    /// The servers work for other tests too. Of their descendants, only those count that serve a connection of this test.
+    is_shared: bool,
     /// At the last look, a descendant of the test had not ended.
     pub(super) has_children: bool,
 }
 
 impl Activity {
-    pub(super) fn of_servers(processes: impl Iterator<Item = u32>) -> Self {
-        Self { members: processes.map(|process| (process, false)).collect(), ..Self::default() }
+    pub(super) fn of_servers(processes: impl Iterator<Item = u32>, is_shared: bool) -> Self {
+        Self { members: processes.map(|process| (process, false)).collect(), is_shared, ..Self::default() }
+    }
+
+    /// A server says that `process` serves one of the test's connections. In a container that id means another process.
+    pub(super) fn add_session(&mut self, process: u32) {
+        if procfs::status(process, process).is_some_and(|it| self.members.get(&it.parent) == Some(&false)) {
+            self.members.insert(process, false);
+        }
+    }
+
+    /// Whether a descendant of the test is in a sleep, which ends by itself.
+    pub(super) fn has_sleeping_child(&mut self) -> bool {
+        let is_sleep = |call| [libc::SYS_nanosleep, libc::SYS_clock_nanosleep].contains(&call);
+        self.children().any(|child| procfs::system_call(child).is_some_and(is_sleep))
     }
 
     /// The descendants of the test.
@@ -40,7 +55,10 @@ impl Activity {
         let with_parent = |id: &u32| Some((*id, procfs::status(*id, *id)?.parent));
         let (mut new, test): (Vec<_>, _) =
             (all.difference(&self.known).filter_map(with_parent).collect(), std::process::id());
-        while let Some(at) = new.iter().position(|(_, parent)| *parent == test || self.members.contains_key(parent)) {
+        let is_followed = |members: &BTreeMap<u32, bool>, parent| {
+            parent == test || members.get(&parent).is_some_and(|is_child| *is_child || !self.is_shared)
+        };
+        while let Some(at) = new.iter().position(|(_, parent)| is_followed(&self.members, *parent)) {
             let (process, parent) = new.swap_remove(at);
             self.members.insert(process, parent == test || self.members[&parent]);
         }

@@ -9,7 +9,7 @@ use super::{
 };
 use crate::{
     model::races::{Touch, Use},
-    wire::{Code, Kind},
+    wire::{Code, Kind, SOCKETS, Site},
 };
 
 impl Sim {
@@ -21,10 +21,23 @@ impl Sim {
         }
     }
 
+    /// The running process uses the word at `address` in a call of libc.
+    pub(super) fn touch(&mut self, address: usize, usage: Use) {
+        let site = if self.model.finds_overlaps() { frames::site() } else { Site::default() };
+        // One word stands for all sockets, so it says nothing about those that libraries keep to themselves.
+        let line = if address == SOCKETS && !site.is_direct() { 0 } else { self.overlapping_line(site) };
+        self.model.touch_word(Touch { address, usage, read: None }, line);
+    }
+
+    /// The workspace's line at `site`, if the present operation can make that line overlap with another; or else 0.
+    fn overlapping_line(&self, site: Site) -> u32 {
+        if site.own != 0 && self.model.finds_overlaps() && !frames::is_housekeeping() { site.own } else { 0 }
+    }
+
     /// The step of a call that changes the lock or condition at `address`.
     pub(super) fn access(&mut self, address: usize) {
         self.before(frames::walk(), Kind::Write, address);
-        self.model.touch(address, Use::Write);
+        self.touch(address, Use::Write);
     }
 }
 
@@ -61,7 +74,9 @@ pub(super) fn on_atomic<T: Into<u128>>(
     if !call.is_logging {
         // Others may have changed the word meanwhile.
         let usage = usage(is_refcount);
-        sim.model.touch_word(Touch { address, usage, read: (usage == Use::Read).then(|| peek() as u64) });
+        let read = (usage == Use::Read).then(|| peek() as u64);
+        let line = sim.overlapping_line(call.site);
+        sim.model.touch_word(Touch { address, usage, read }, line);
         if !sim.outside.links.is_empty()
             && call.site.caller != 0
             && usage != Use::Count

@@ -1,6 +1,6 @@
 //! Child processes, which run for real. Starting one, signalling it and waiting for it are steps.
 //!
-//! A child works in no virtual time: after each step that may have given it work, the simulator waits until it has ended or
+//! After each step that may have given a child work, the simulator waits until that child has ended or
 //! sleeps (`outside.rs`). A schedule may instead stop a new child until the test waits for a child, or all tasks wait.
 //! What is still running at the end of an execution is killed.
 
@@ -51,8 +51,8 @@ impl Sim {
     /// The step before a call that concerns a child. A child can use any file or pipe.
     pub(super) fn before_child_use(&mut self) {
         self.point(Kind::Write, Some(frames::site()).filter(|site| site.caller != 0), FILES);
-        self.model.touch(FILES, Use::Write);
-        self.model.touch(SOCKETS, Use::Write);
+        self.touch(FILES, Use::Write);
+        self.touch(SOCKETS, Use::Write);
     }
 
     /// Makes a `call` that starts a child, which must not inherit the simulator's hold on this thread. `id` has the child's id
@@ -117,6 +117,7 @@ impl Sim {
             }
             self.block(Wait::Child(kind, id, options), None);
         }
+        self.account_for_children();
     }
 }
 

@@ -30,7 +30,7 @@ impl Sim {
         self.model.me().is_at_file_call = true;
         self.point(Kind::Write, Some(frames::site()), FILES);
         self.model.me().is_at_file_call = false;
-        self.model.touch(FILES, Use::Write);
+        self.touch(FILES, Use::Write);
     }
 
     pub(super) fn before_file_change(&mut self) {

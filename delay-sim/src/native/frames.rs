@@ -1,11 +1,14 @@
 //! Finds who has called an operation, by the frame pointers on the stack.
 
 use super::shared::stack::return_addresses;
-use crate::wire::{Addresses, CODE_BYTES, Code, Site, mix};
+use crate::wire::{Addresses, CODE_BYTES, Code, HOUSEKEEPING, Site, mix};
 use std::{cell::Cell, ffi::c_void, hint::select_unpredictable, ptr, sync::OnceLock};
 
 /// The address of the executable, and whose code each part of it is.
 static MAP: OnceLock<(usize, Vec<Code>)> = OnceLock::new();
+
+/// For the same parts, whether they have the mark [`HOUSEKEEPING`].
+static IS_HOUSEKEEPING: OnceLock<Vec<bool>> = OnceLock::new();
 
 const FRAMES_MAX: usize = 256;
 
@@ -39,7 +42,8 @@ pub(super) fn set_map(map: Vec<u8>) {
     let mut start = 0_usize;
     // SAFETY: `first` writes a value of this type. The first object is the executable.
     unsafe { libc::dl_iterate_phdr(Some(first), (&raw mut start).cast()) };
-    MAP.get_or_init(|| (start, map.into_iter().map(|code| Code::ALL[usize::from(code)]).collect()));
+    IS_HOUSEKEEPING.get_or_init(|| map.iter().map(|code| code & HOUSEKEEPING != 0).collect());
+    MAP.get_or_init(|| (start, map.into_iter().map(Code::of).collect()));
 }
 
 /// The start and the size of this thread's stack.
@@ -154,6 +158,12 @@ pub(super) fn panicking_calls() -> Vec<u32> {
 /// Whether the present call is part of the drop of a value.
 pub(super) fn is_in_drop() -> bool {
     callers().take_while(|(_, code)| *code != Code::Runtime).any(|(_, code)| matches!(code, Code::Drop | Code::Cleanup))
+}
+
+/// Whether the present operation is on the memory of tokio's runtime.
+pub(super) fn is_housekeeping() -> bool {
+    let marks = IS_HOUSEKEEPING.get().map_or(&[][..], Vec::as_slice);
+    callers().take_while(|(_, code)| *code < Code::Crate).any(|(address, _)| marks[address as usize / CODE_BYTES])
 }
 
 /// Whether the user's code or another crate has led to the present call, and not the runtime alone.

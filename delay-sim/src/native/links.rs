@@ -4,7 +4,7 @@
 
 use super::{
     address, checked, descriptors, errno, io, real_time, server,
-    sockets::{connect, getsockname, getsockopt, setsockopt, shutdown, socket},
+    sockets::{connect, getpeername, getsockname, getsockopt, setsockopt, shutdown, socket},
     turns::Sim,
 };
 use crate::{
@@ -31,10 +31,13 @@ pub(super) struct Link {
     pub(super) is_unix: bool,
     /// The server's processes are known.
     pub(super) is_watched: bool,
+    /// The server is one that the user has named, and no child of the test.
+    pub(super) is_named: bool,
     unsent: Vec<u8>,
-    /// What to do once all is sent.
+    /// The test's half of the connection ends once all is sent.
     shuts: bool,
-    closes: bool,
+    /// The program has closed its socket.
+    pub(super) is_abandoned: bool,
     has_ended: bool,
 }
 
@@ -59,7 +62,23 @@ impl Link {
             descriptors::close::real(fd);
             return Err(error);
         }
-        Ok(Self { fd, is_unix, is_watched, unsent: Vec::new(), shuts: false, closes: false, has_ended: false })
+        let (is_named, unsent, shuts, is_abandoned, has_ended) = Default::default();
+        Ok(Self { fd, is_unix, is_watched, is_named, unsent, shuts, is_abandoned, has_ended })
+    }
+
+    /// Sends `bytes` to the same server on a connection of their own. A server that takes no more connections is left alone.
+    pub(super) fn send_on_new_connection(&self, bytes: &[u8]) {
+        // SAFETY: the calls get this link's descriptor, and an address that the kernel has written.
+        unsafe {
+            let (mut peer, mut size) =
+                (mem::zeroed::<libc::sockaddr_storage>(), size_of::<libc::sockaddr_storage>() as u32);
+            if getpeername::real(self.fd, (&raw mut peer).cast(), &raw mut size) == 0
+                && let Ok(mut link) = Self::connect((&raw const peer).cast(), size, false)
+            {
+                link.write(bytes, true);
+                descriptors::close::real(link.fd);
+            }
+        }
     }
 
     pub(super) fn is_open(&self) -> bool {
@@ -72,9 +91,9 @@ impl Link {
         self.is_open().then_some(pollfd { fd: self.fd, events, revents: 0 })
     }
 
-    pub(super) fn write(&mut self, bytes: &[u8], shuts: bool, closes: bool) {
+    pub(super) fn write(&mut self, bytes: &[u8], shuts: bool) {
         self.unsent.extend(bytes);
-        (self.shuts, self.closes) = (shuts, closes);
+        self.shuts = shuts;
         self.flush();
     }
 
@@ -93,12 +112,17 @@ impl Link {
             }
             if self.fd >= 0 && self.unsent.is_empty() && mem::take(&mut self.shuts) {
                 shutdown::real(self.fd, libc::SHUT_WR);
-                if self.closes {
-                    descriptors::close::real(mem::replace(&mut self.fd, -1));
-                }
             }
         }
         self.unsent.len() < before
+    }
+
+    /// Closes the real socket, once the program has closed its own and all is sent.
+    pub(super) fn close_if_abandoned(&mut self) {
+        if self.is_abandoned && self.fd >= 0 && self.unsent.is_empty() {
+            // SAFETY: the descriptor is this link's.
+            unsafe { descriptors::close::real(mem::replace(&mut self.fd, -1)) };
+        }
     }
 
     /// The next bytes from the server. Its end comes once, as no bytes.
@@ -179,11 +203,14 @@ impl Sim {
         if is_own_port || !self.outside.access.allowed.iter().any(|allowed| allowed.includes(address)) {
             return None;
         }
+        if self.outside.access.closed.contains(address) {
+            return Some(Err(libc::ECONNREFUSED));
+        }
         let Some(processes) = self.outside.access.open.get(address) else {
             self.end(Fact::WantsServer, &address.to_string());
         };
         match Link::connect(to, size, !processes.is_empty()) {
-            Ok(link) => Some(Ok(link)),
+            Ok(link) => Some(Ok(Link { is_named: true, ..link })),
             Err(error) => {
                 self.end(Fact::ServerIsDown, &format!("{address}: {}", std::io::Error::from_raw_os_error(error)))
             }
@@ -193,7 +220,7 @@ impl Sim {
     fn relay(&mut self, socket: usize, to: Endpoint, link: Link) -> Result<(), i32> {
         let connection = self.model.add_connection(socket, to)?;
         self.outside.links.push(link);
-        self.settle(connection, false);
+        self.settle(connection, None);
         self.deliver();
         Ok(())
     }

@@ -33,14 +33,14 @@ impl Sim {
     fn wait_at(&mut self, address: usize, deadline: Option<u64>) -> bool {
         self.mark_wait();
         // std's compiled code uses the word on both sides of the wait, without steps.
-        self.model.touch(address, Use::Write);
+        self.touch(address, Use::Write);
         let is_woken = self.block(Wait::Futex(address), deadline);
-        self.model.touch(address, Use::Write);
+        self.touch(address, Use::Write);
         is_woken
     }
 
     fn wake(&mut self, address: usize, most: usize) -> usize {
-        self.model.touch(address, Use::Write);
+        self.touch(address, Use::Write);
         self.model.causes_work();
         self.model.wake(most, |wait| *wait == Wait::Futex(address))
     }

@@ -40,6 +40,7 @@ macro_rules! wrap {
     )*};
 }
 
+mod abandoned;
 mod activity;
 mod address;
 mod ancillary;

@@ -1,16 +1,21 @@
-//! Waits in real time for servers and child processes, so that their work takes no virtual time.
+//! Waits in real time for servers and child processes.
 //!
-//! After each request the simulator waits until the server has *settled*: until all its processes sleep, or, if they cannot be
-//! watched, until it has been silent for a while. A request without an answer by then may be waiting for a lock, so the other
-//! tasks go on. Its answer is picked up when the server has settled after a later request, or when all tasks wait.
+//! After each request the simulator waits until the server has *settled*: until PostgreSQL says so, until all the server's processes
+//! sleep, or, if they cannot be watched, until it has been silent for a while. The test's clock moves by a fixed step, however long that takes. A request
+//! without an answer by then may be waiting for a lock, so the other tasks go on. Its answer is picked up when the server has settled
+//! after a later request, or when all tasks wait.
 //!
-//! While an answer or a child's end is expected, the clock jumps to a timer only after as much real time has passed. So a timeout
-//! expires only if it would under `cargo test`. Other jumps take no real time, unless the execution is *paced*. The driver repeats
-//! a failing schedule in that way, since a server may be slower than it seemed, or have timers of its own.
+//! While all tasks wait for an answer or a child's end, the test's clock keeps up with real time. So a timeout expires only if it would
+//! under `cargo test`. Other jumps of the clock take no real time, unless the execution has another [`Pace`]. An execution says if the
+//! two clocks have parted, and the driver then repeats the default schedule and each failing one in real time.
 
-use super::{activity::Activity, links::Link, real_time, turns::Sim};
-use crate::{access::Access, model::requests::Delivery, wire::Fact};
-use std::{collections::BTreeSet, time::Duration};
+use super::{activity::Activity, links::Link, real_time, server, turns::Sim};
+use crate::{
+    access::Access,
+    model::requests::Delivery,
+    wire::{Fact, Limits, MILLISECOND, Pace},
+};
+use std::{collections::BTreeSet, mem, time::Duration};
 
 const fn milliseconds(count: u64) -> Duration {
     Duration::from_millis(count)
@@ -23,14 +28,22 @@ const SILENCE_IF_UNWATCHED: [Duration; 2] = [milliseconds(100), milliseconds(2)]
 /// A server that is not watched gets this long for what it does not answer itself, such as the request that waited for a lock.
 const SILENCE_FOR_SIDE_EFFECTS: Duration = milliseconds(15);
 
+/// Most answers come within this time, and then a look at the server's processes may not be needed.
+const QUICK_ANSWER: Duration = milliseconds(1);
+
 /// Processes that stay busy for longer without a word have other work, and are no longer waited for.
 const BUSY_MAX: Duration = milliseconds(1_000);
 const BUSY_MAX_WITHOUT_ANSWER: Duration = milliseconds(10_000);
 
-/// The silence after which the clock jumps without further waits: usually, while a task is late, and in a paced execution.
+/// The silence after which the clock of an unpaced execution jumps without further waits: usually, and while a task is late.
 const PATIENCE: Duration = milliseconds(1_500);
 const PATIENCE_IF_LATE: Duration = milliseconds(100);
-const PATIENCE_IF_PACED: Duration = milliseconds(10_000);
+
+/// Work that takes less than this never passes on the test's clock. A fast machine could have done it in no time to speak of.
+const SLOW_WORK: Duration = milliseconds(10);
+
+/// An execution that waits for a server ends this long before it would be killed, so that it can end its requests.
+const TIME_TO_END: Duration = milliseconds(300);
 
 /// The real side of the test's servers and child processes.
 #[derive(Default)]
@@ -48,6 +61,12 @@ pub(super) struct Outside {
     has_hidden_work: bool,
     /// The real time for which all tasks have waited since anything last came from outside.
     pub(super) silence: Duration,
+    /// The real time that the server has had for the latest request, if that is unanswered and the clock has stood still.
+    unanswered_for: Duration,
+    /// The real time for which children have worked since the test last waited for one.
+    children_time: Duration,
+    /// When the execution has had its real time.
+    pub(super) deadline: Duration,
     /// The Unix sockets that the test has bound, by device and inode or by their abstract names.
     pub(super) own_sockets: BTreeSet<String>,
     /// How many connections were refused, and the virtual time of the first.
@@ -55,12 +74,10 @@ pub(super) struct Outside {
 }
 
 impl Outside {
-    pub(super) fn new(access: Access) -> Self {
-        Self { activity: Activity::of_servers(access.open.values().flatten().copied()), access, ..Self::default() }
-    }
-
-    fn is_watched(&self, link: &Link) -> bool {
-        link.is_watched && !self.is_restless && !self.has_hidden_work
+    pub(super) fn new(access: Access, limits: Limits) -> Self {
+        let activity = Activity::of_servers(access.open.values().flatten().copied(), access.is_shared);
+        let deadline = real_time::now() + milliseconds(limits.milliseconds.into()).saturating_sub(TIME_TO_END);
+        Self { access, activity, deadline, ..Self::default() }
     }
 
     /// Whether a watched process has work to do.
@@ -68,20 +85,34 @@ impl Outside {
         (self.has_started_child || self.links.iter().any(|link| link.is_watched)) && !self.activity.is_at_rest()
     }
 
-    fn nap(&self, time: Duration) {
+    pub(super) fn nap(&self, time: Duration) {
         real_time::nap(&mut self.links.iter().filter_map(Link::interest).collect::<Vec<_>>(), time);
     }
 }
 
 impl Sim {
+    /// Whether the processes that work for a `connection` are known. A shared server may have others for each client.
+    fn is_watched(&self, connection: usize) -> bool {
+        let (outside, reader) = (&self.outside, &self.model.requests.connections[connection].reader);
+        let is_known = !outside.access.is_shared
+            || !outside.links[connection].is_named
+            || reader.is_redis()
+            || reader.postgres().is_some_and(|session| session.process().is_some());
+        outside.links[connection].is_watched && is_known && !outside.is_restless && !outside.has_hidden_work
+    }
+
     /// Moves the bytes that the real sockets can take or give. Returns whether there were any.
-    fn exchange(&mut self) -> bool {
+    pub(super) fn exchange(&mut self) -> bool {
         let mut has_moved = false;
         for index in 0..self.outside.links.len() {
             has_moved |= self.outside.links[index].flush();
             while let Some(bytes) = self.outside.links[index].read() {
-                self.model.receive_answer(index, &bytes);
-                has_moved = true;
+                self.receive_from_server(index, &bytes);
+                has_moved |= !self.outside.links[index].is_abandoned;
+            }
+            // A query that the program has given up has to be ended first (`abandoned.rs`).
+            if !self.is_running_request(index) {
+                self.outside.links[index].close_if_abandoned();
             }
         }
         if has_moved {
@@ -90,25 +121,76 @@ impl Sim {
         has_moved
     }
 
-    /// Waits until the server of a `connection` has done what it can. `wants_answer` is for a request that has just gone out.
-    pub(super) fn settle(&mut self, connection: usize, wants_answer: bool) {
-        let start = real_time::now();
+    fn receive_from_server(&mut self, connection: usize, bytes: &[u8]) {
+        let process = |sim: &Self| sim.model.requests.connections[connection].reader.postgres()?.process();
+        let before = process(self);
+        self.model.receive_answer(connection, bytes);
+        if let Some(process) = process(self).filter(|_| before.is_none()) {
+            self.outside.activity.add_session(process);
+        }
+        if self.model.note_databases(connection) {
+            // The execution may be killed before it answers.
+            server::tell(Fact::Databases, &self.model.facts[&Fact::Databases]);
+        }
+    }
+
+    /// Ends an execution that is about to be killed for its time. Under a debugger there is no limit.
+    fn check_deadline(&mut self) {
+        if !self.outside.links.is_empty() && server::has_driver() && real_time::now() > self.outside.deadline {
+            self.end(Fact::TimedOut, "");
+        }
+    }
+
+    /// Lets real `time` pass on the test's clock, but not beyond its next timer. Whole milliseconds keep the phase of tokio's ticks.
+    fn pass_real_time(&mut self, time: Duration) {
+        let time = (time.as_nanos() as u64).next_multiple_of(MILLISECOND).min(self.model.time_to_next_timer());
+        self.model.clock.pass(time);
+    }
+
+    /// A server or child has worked for this long while the test's clock stood still.
+    fn account_for(&mut self, work: Duration) {
+        match self.model.limits.pace {
+            _ if work < SLOW_WORK => {}
+            Pace::Virtual => self.model.learn(Fact::SkipsRealTime, ""),
+            Pace::Sleeps | Pace::All => self.pass_real_time(work),
+        }
+    }
+
+    /// The test waits for a child, and so for the work that its children have done.
+    pub(super) fn account_for_children(&mut self) {
+        let work = mem::take(&mut self.outside.children_time);
+        self.account_for(work);
+    }
+
+    /// Waits until the server of a `connection` has done what it can, after a `delivery` that has just gone out if there is one.
+    pub(super) fn settle(&mut self, connection: usize, delivery: Option<&Delivery>) {
+        let (start, wants_answer) = (real_time::now(), delivery.is_some_and(|it| !it.bytes.is_empty()));
+        // In real time, a timeout can expire while the server works.
+        let is_paced = self.model.limits.pace != Pace::Virtual;
+        let time_max = Duration::from_nanos(if is_paced { self.model.time_to_next_timer() } else { u64::MAX });
         let (mut last_byte, mut last_work, mut has_rested) = (start, start, false);
-        loop {
+        if wants_answer {
+            self.outside.nap(QUICK_ANSWER);
+            self.exchange();
+        }
+        while !delivery.is_some_and(|it| self.model.is_done_with(it))
+            && real_time::since(start) < time_max.max(SLOW_WORK)
+        {
+            self.check_deadline();
             // The processes are looked at first, so that all they have sent before their rest is read.
             let is_busy = !self.outside.is_restless && self.outside.is_busy();
             if self.exchange() {
                 (last_byte, last_work) = (real_time::now(), real_time::now());
-                self.outside.has_hidden_work |= has_rested;
+                self.outside.has_hidden_work |= has_rested && self.is_watched(connection);
                 // A server that has waited for room in its socket goes on now.
-                if !is_busy && real_time::since(start) < BUSY_MAX_WITHOUT_ANSWER {
+                if real_time::since(start) < BUSY_MAX_WITHOUT_ANSWER {
                     continue;
                 }
             }
             let connections = &self.model.requests.connections;
             let is_done = !wants_answer || !connections[connection].is_awaited;
             let has_side_effects = connections.iter().enumerate().any(|(at, it)| at != connection && it.is_awaited);
-            let silence = match self.outside.is_watched(&self.outside.links[connection]) {
+            let silence = match self.is_watched(connection) {
                 true => SILENCE_IF_WATCHED[usize::from(is_done)],
                 false if is_done && has_side_effects => SILENCE_FOR_SIDE_EFFECTS,
                 false => SILENCE_IF_UNWATCHED[usize::from(is_done)],
@@ -120,10 +202,16 @@ impl Sim {
                 self.outside.nap(real_time::backoff(real_time::since(start)));
             } else if let Some(left) = silence.checked_sub(real_time::since(last_work)).filter(|it| !it.is_zero()) {
                 has_rested = true;
-                self.outside.nap(left);
+                self.outside.nap(left.min(time_max.max(SLOW_WORK)));
             } else {
-                return;
+                break;
             }
+        }
+        if wants_answer && self.model.requests.connections[connection].is_awaited {
+            self.outside.unanswered_for = real_time::since(start);
+        } else if wants_answer {
+            self.outside.unanswered_for = Duration::ZERO;
+            self.account_for(last_byte.saturating_sub(start));
         }
     }
 
@@ -137,11 +225,14 @@ impl Sim {
             self.outside.is_restless = real_time::since(start) > BUSY_MAX;
             real_time::nap(&mut [], real_time::backoff(real_time::since(start)));
         }
+        self.outside.children_time += real_time::since(start);
     }
 
     fn forward(&mut self, Delivery { connection, bytes, shuts, closes, .. }: &Delivery) {
         self.model.may_race_with_child();
-        self.outside.links[*connection].write(bytes, *shuts, *closes);
+        let link = &mut self.outside.links[*connection];
+        link.write(bytes, *shuts);
+        link.is_abandoned = *closes;
         self.outside.silence = Duration::ZERO;
     }
 
@@ -151,7 +242,7 @@ impl Sim {
         let is_served = delivery.is_some();
         if let Some(delivery) = delivery {
             self.forward(&delivery);
-            self.settle(delivery.connection, !delivery.bytes.is_empty());
+            self.settle(delivery.connection, Some(&delivery));
             self.model.after_delivery(delivery);
         }
         let has_news = self.model.pass_on_answers();
@@ -167,6 +258,7 @@ impl Sim {
         let errno = super::errno();
         self.exchange();
         self.serve();
+        self.model.resume_cause();
         super::set_errno(errno);
     }
 
@@ -178,16 +270,24 @@ impl Sim {
     }
 
     /// How long the servers and children may be silent before the clock makes a `jump` without them.
-    fn patience(&self, jump: u64) -> Duration {
-        let mut open = self.outside.links.iter().zip(&self.model.requests.connections).filter(|(it, _)| it.is_open());
+    fn patience(&mut self, jump: u64) -> Duration {
+        let (connections, Limits { pace, patience, .. }) = (&self.model.requests.connections, self.model.limits);
+        let open = (0..connections.len())
+            .filter(|it| self.outside.links[*it].is_open() && !self.outside.links[*it].is_abandoned);
+        let (is_late, is_stuck) = (self.model.is_anything_late(), jump == u64::MAX);
         let is_expected =
-            self.outside.activity.has_children || open.clone().any(|(_, it)| it.is_awaited || jump == u64::MAX);
-        match (self.model.is_anything_late(), is_expected) {
-            (true, true) => PATIENCE_IF_LATE,
-            (false, _) if self.model.limits.is_paced && (is_expected || jump != u64::MAX) => PATIENCE_IF_PACED,
-            (false, true) => PATIENCE,
-            _ if open.any(|(link, _)| !self.outside.is_watched(link)) => SILENCE_FOR_SIDE_EFFECTS,
-            _ => Duration::ZERO,
+            self.outside.activity.has_children || open.clone().any(|it| connections[it].is_awaited || is_stuck);
+        let has_time_limit = open.clone().any(|it| connections[it].is_awaited && connections[it].reader.has_time_limit);
+        let is_unwatched = open.clone().any(|it| !self.is_watched(it) && connections[it].may_be_notified());
+        let is_paced = pace == Pace::All || pace == Pace::Sleeps && !is_late;
+        match is_expected {
+            // A wait that ends by itself is no deadlock, however long it takes.
+            true if is_stuck && (has_time_limit || self.outside.activity.has_sleeping_child()) => Duration::MAX,
+            _ if is_paced && (is_expected || !is_stuck) => milliseconds(patience.into()),
+            true if is_late => PATIENCE_IF_LATE,
+            true => PATIENCE,
+            false if is_unwatched => SILENCE_FOR_SIDE_EFFECTS,
+            false => Duration::ZERO,
         }
     }
 
@@ -199,13 +299,17 @@ impl Sim {
         if self.model.end_hold() || self.continue_children() {
             return true;
         }
-        let (jump, start) = (self.model.next_jump(), real_time::now());
+        let jump = self.model.next_jump();
+        let start = real_time::now().saturating_sub(mem::take(&mut self.outside.unanswered_for));
         loop {
+            self.check_deadline();
             if self.exchange() {
-                self.settle(self.outside.links.len() - 1, false);
+                self.pass_real_time(real_time::since(start));
+                self.settle(self.outside.links.len() - 1, None);
                 return true;
             }
             if self.outside.has_started_child && self.deliver() {
+                self.pass_real_time(real_time::since(start));
                 self.outside.silence = Duration::ZERO;
                 return true;
             }
@@ -213,10 +317,8 @@ impl Sim {
             if left.is_zero() {
                 return false;
             }
-            if self.outside.silence >= self.patience(jump) {
-                if !self.model.is_anything_late()
-                    && (self.outside.activity.has_children || !self.outside.links.is_empty())
-                {
+            if self.patience(jump) <= self.outside.silence {
+                if self.outside.activity.has_children || !self.outside.links.is_empty() {
                     self.model.learn(Fact::SkipsRealTime, "");
                 }
                 return false;

@@ -92,7 +92,7 @@ impl Sim {
 
     /// Returns whether one of `fds` became ready within the time.
     fn await_any(&mut self, fds: &[(i32, i16)], time: Option<u64>) -> bool {
-        self.model.touch(SOCKETS, Use::Read);
+        self.touch(SOCKETS, Use::Read);
         let deadline = time.map(|time| self.model.clock.after(time));
         while !is_any_ready(self.model.kernel_now(), fds) {
             if time == Some(0) || !self.block(Wait::Io(fds.to_vec()), deadline) {
@@ -104,7 +104,7 @@ impl Sim {
 
     /// Passes on the result of a call that has made room, or let go of something.
     pub(super) fn made_room<T>(&mut self, result: T) -> T {
-        self.model.touch(SOCKETS, Use::Write);
+        self.touch(SOCKETS, Use::Write);
         self.model.wake(usize::MAX, |wait| *wait == Wait::Release);
         self.delivered(result)
     }

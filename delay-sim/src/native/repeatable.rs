@@ -7,7 +7,7 @@
 //! makes up. Only the seeds of std's hash maps and of `select!` stay fixed.
 
 use super::{real_time, turns::Sim};
-use crate::wire::{Fact, Kind, Schedule};
+use crate::wire::{Fact, Kind, Pace, Schedule};
 use libc::{c_void, timespec};
 use std::ffi::{CStr, c_char};
 
@@ -38,7 +38,7 @@ pub(super) fn to_timespec(nanoseconds: u64) -> timespec {
 
 /// What the clocks show at the start of an execution that has a named server.
 pub(super) struct FreshEpochs {
-    /// This moves forward so that the date is never behind the server's, whose work takes no virtual time.
+    /// This moves so that the date is never behind the server's. In a paced execution the date is not ahead either.
     date: u64,
     uptime: u64,
 }
@@ -101,11 +101,14 @@ impl Sim {
         self.before(call, Kind::Read, 0);
         // Tests assert that `elapsed().as_micros()` is not 0, and loops wait for the clock.
         let site = call.site;
-        let is_slow = site.own != 0 && site.own == site.caller || self.model.is_rereading();
+        let is_slow = site.is_direct() || self.model.is_rereading();
         self.model.clock.pass(if is_slow { 1000 } else { 0 });
         let now = self.model.clock.now();
+        // Until the test has a connection, its sleeps take no real time.
+        let is_paced = self.model.limits.pace != Pace::Virtual && !self.outside.links.is_empty();
         if let Some(fresh) = self.fresh_epochs.as_mut().filter(|_| is_date(clock)) {
-            fresh.date = fresh.date.max(real_time::read(clock).unwrap_or(0).saturating_sub(now));
+            let real = real_time::read(clock).unwrap_or(0).saturating_sub(now);
+            fresh.date = if is_paced { real } else { fresh.date.max(real) };
         }
         to_timespec(self.epoch(clock) + now)
     }

@@ -206,8 +206,14 @@ unsafe extern "C" fn at_exit(status: i32, _: usize) {
 pub(super) fn answer() -> Option<Sim> {
     let mut sim = Sim::enter()?;
     sim.send_last_requests();
+    sim.end_abandoned_requests();
     reply(&mut sim.model);
     Some(sim)
+}
+
+/// Whether cargo-delay waits for an answer, which it does not under a debugger.
+pub(super) fn has_driver() -> bool {
+    REPLIES.get().is_some()
 }
 
 /// Says one thing, where the model cannot be reached.

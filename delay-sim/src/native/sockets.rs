@@ -41,7 +41,7 @@ impl Sim {
     pub(super) fn before_socket_use(&mut self) -> Site {
         let site = frames::site();
         self.point(Kind::Write, Some(site).filter(|site| site.caller != 0), SOCKETS);
-        self.model.touch(SOCKETS, Use::Write);
+        self.touch(SOCKETS, Use::Write);
         site
     }
 

@@ -22,6 +22,10 @@ impl Sim {
             "sleep" => {
                 model.learn(Fact::UsesTime, "");
                 model.me().sleep = sleep;
+                if model.finds_overlaps() && !model.facts.contains_key(&Fact::HasOwnTimer) && frames::site().is_direct()
+                {
+                    model.learn(Fact::HasOwnTimer, "");
+                }
                 return Some(model.schedule.settings.has_lateness());
             }
             "timer" => return Some(self.poll_timer(number)),
@@ -76,9 +80,12 @@ impl Sim {
         } else {
             // A dependency may poll several timers within one `await` of the user's.
             let stack = mix(stack, site.caller.into());
-            Timer { stack, scope: stack, is_timeout: false, is_own_sleep: site.own != 0 && site.caller == site.own }
+            Timer { stack, scope: stack, is_timeout: false, is_own_sleep: site.is_direct() }
         };
         let (sleep, deadline) = (self.model.me().sleep, self.model.clock.after(left));
+        if site.is_direct() {
+            self.model.sets_own_timer(deadline);
+        }
         let has_expired = self.model.sleeps.expired.remove(&sleep) && left == 0;
         let expires = has_expired || self.model.probes(timer, deadline) || self.offer_expiry(timer, site, left);
         if expires {
@@ -121,6 +128,9 @@ impl Sim {
     pub(super) fn begin_timed_wait(&mut self, wait: &Wait, deadline: u64) -> Option<Timer> {
         let stack = frames::stack_hash()?;
         self.model.learn(Fact::UsesTime, "");
+        if self.model.finds_overlaps() && frames::site().is_direct() {
+            self.model.sets_own_timer(deadline);
+        }
         (*wait != Wait::Time).then(|| {
             let timer = Timer { stack, scope: stack, is_timeout: true, is_own_sleep: false };
             self.model.sets_timer(timer, deadline);

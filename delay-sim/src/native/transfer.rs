@@ -5,7 +5,7 @@ use super::{
 };
 use crate::{
     model::kernel::{IN, OUT},
-    wire::{Fact, Fault, Site, Switch},
+    wire::{Fact, Fault, Relevance, Site, Switch},
 };
 use libc::{iovec, msghdr};
 
@@ -34,7 +34,15 @@ impl Sim {
             IN => ["reads only half of the bytes", "reads only one byte", "reads one byte less"],
             _ => ["writes only half of the bytes", "writes only one byte", "writes one byte less"],
         };
-        let iov_len = [whole / 2, 1, whole - 1][self.model.choose(site, &outcomes).checked_sub(1)? as usize];
+        // What a client library does with a short read says nothing about the program, and every test would report it.
+        let socket = self.model.kernel.socket(fd);
+        let relevance = match socket.and_then(|socket| self.model.requests.connection_of(socket)) {
+            _ if site.is_direct() => Some(Relevance::Baseline),
+            Some(connection) if self.outside.links[connection].is_named => None,
+            _ => Some(Relevance::Dependency),
+        };
+        let alternative = self.model.choose_with_relevance(site, &outcomes, relevance);
+        let iov_len = [whole / 2, 1, whole - 1][alternative.checked_sub(1)? as usize];
         self.model.learn(Fact::HasShortIo, "");
         self.model.kernel_now().signal_again(fd, events);
         Some(iovec { iov_len, ..*first })

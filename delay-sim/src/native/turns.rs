@@ -86,12 +86,13 @@ impl Sim {
         let gate = Gate::of_first_thread();
         let (owners, files, printable, pthreads, stacks, idle_workers, lenders, running_onces) = Default::default();
         let gates = [(0, gate)].into();
+        let limits = model.limits;
         let state = Box::new(State {
             model,
             owners,
             files,
             fresh_epochs: (!access.open.is_empty()).then(FreshEpochs::new),
-            outside: Outside::new(access),
+            outside: Outside::new(access, limits),
             printable,
             gates,
             pthreads,
@@ -326,6 +327,7 @@ impl Sim {
 
     pub(super) fn end(&mut self, fact: Fact, text: &str) -> ! {
         self.model.learn(fact, text);
+        self.end_abandoned_requests();
         server::reply(&mut self.model);
         // SAFETY: it has no preconditions.
         unsafe { libc::_exit(0) }

@@ -63,8 +63,8 @@ pub(super) fn build(
     command.env(rustc::HOST_FLAGS_ENV, workspace.config.host_rustflags.join(rustc::FLAG_SEPARATOR));
     // A `build.build-dir` would mix these artifacts with ordinary ones.
     command.env("CARGO_BUILD_BUILD_DIR", directory.join("build"));
-    let optimised = Optimised::read(directory.join("build/hot-crates"));
-    command.envs(optimised.crates.iter().map(|krate| (optimise::variable(krate), "1")));
+    let hot = Optimised::read(optimise::list(&directory)).crates;
+    command.envs(hot.iter().map(|krate| (optimise::variable(krate), optimise::HOT)));
     let products = simulator::build_beside(&directory, target, arguments, output, || build::run_cargo(command))?;
     let mut binaries = build::binaries(workspace, &products, arguments, |_| true);
     // The unit tests of a macro are built for the host, without the simulator.
@@ -77,6 +77,8 @@ pub(super) fn build(
     for binary in &mut binaries {
         binary.variables.retain(|(name, _)| name != build::INSTA_OUTPUT);
     }
+    // The build may have added to the list.
+    let optimised = Optimised::read(optimise::list(&directory));
     Ok(Built { binaries, replaced_tokio: lockfile.replaced_tokio.clone(), optimised })
 }
 

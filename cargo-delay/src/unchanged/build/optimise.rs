@@ -5,13 +5,18 @@
 //!
 //! Optimising takes about three times as long as a plain build. So it is done only for the *hot* crates, which a test has asked for
 //! (`explore/profile.rs`). Each of those has an empty file in one directory, where later builds find it too.
+//!
+//! Nearly every service hashes a password or compresses something, and would have to be built twice for that. So a dependency that
+//! only computes is hot from the first build on.
 
 use crate::{instrument, unchanged::code_map::demangle};
+use serde::Deserialize;
 use std::{
     collections::{HashMap, HashSet},
     ffi::OsString,
     fs::{self, File},
     io::{self, BufRead, BufReader, Write as _},
+    path::{Path, PathBuf},
     process::{Command, Output},
 };
 
@@ -21,9 +26,33 @@ const LOOP_PASSES: &str = "correlated-propagation,loop-mssa(licm),gvn,sccp,loop(
 /// The beginnings of the names of functions outside a crate that lead to no step.
 const PURE_FUNCTIONS: [&str; 8] = ["llvm.", "core::", "alloc::", "__rust", "memcmp", "bcmp", "memchr", "strlen"];
 
+/// The value of a hot crate's [`variable`].
+pub(super) const HOT: &str = "1";
+
 /// Is set for cargo if `krate` is hot. Cargo builds the crate again when this changes.
 pub(super) fn variable(krate: &str) -> String {
     format!("CARGO_DELAY_OPTIMISE_{krate}")
+}
+
+/// The directory with a file for each hot crate.
+pub(super) fn list(directory: &Path) -> PathBuf {
+    directory.join("build/hot-crates")
+}
+
+/// Whether a package's `manifest` shows that it only computes: by its categories on crates.io, and because it wraps no C library.
+pub(super) fn only_computes(manifest: &str) -> bool {
+    #[derive(Deserialize)]
+    struct Manifest {
+        package: Package,
+    }
+    #[derive(Deserialize)]
+    struct Package {
+        categories: Vec<String>,
+        links: Option<String>,
+    }
+    let Ok(Manifest { package: Package { categories, links: None } }) = toml::from_str(manifest) else { return false };
+    let has = |wanted: &str| categories.iter().any(|category| category == wanted);
+    (has("cryptography") || has("compression")) && !has("network-programming") && !has("asynchronous")
 }
 
 /// The name in the first `@name` of `text`. There is none if a local value comes first, as in an indirect call.
@@ -106,6 +135,18 @@ pub(super) fn compile(words: &[OsString], flags: &[String]) -> io::Result<bool> 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_package_only_computes_if_its_categories_say_so() {
+        for (keys, expected) in [
+            ("categories = ['cryptography', 'no-std']", true),
+            ("categories = ['cryptography', 'network-programming']", false),
+            ("categories = ['compression']\nlinks = 'z'", false),
+            ("name = 'plain'", false),
+        ] {
+            assert_eq!(only_computes(&format!("[package]\n{keys}")), expected, "{keys}");
+        }
+    }
 
     #[test]
     fn a_function_keeps_its_frame_if_any_chain_of_calls_leads_to_a_step() {

@@ -11,7 +11,7 @@ use crate::instrument::{HOOKED, READABLE};
 use std::{
     env,
     ffi::OsString,
-    fs::File,
+    fs::{self, File},
     io,
     path::{Path, PathBuf},
     process::{Command, ExitCode},
@@ -158,6 +158,18 @@ fn keep_assertions(words: &mut Vec<OsString>) {
     }
 }
 
+/// Lists a dependency that only computes as a hot crate, so that later builds set its variable. Returns whether it is one.
+fn is_hot_from_the_start(words: &[OsString], directory: &Path) -> io::Result<bool> {
+    let package = env::var_os("CARGO_MANIFEST_DIR").map(PathBuf::from).unwrap_or_default();
+    let is_hot =
+        fs::read_to_string(package.join("Cargo.toml")).is_ok_and(|manifest| optimise::only_computes(&manifest));
+    if is_hot {
+        fs::create_dir_all(optimise::list(directory))?;
+        fs::write(optimise::list(directory).join(value(words, "--crate-name").unwrap_or_default()), "")?;
+    }
+    Ok(is_hot)
+}
+
 /// The arguments of this process are the compiler, perhaps behind a wrapper for the workspace, and its own.
 pub(crate) fn compile(directory: &Path) -> io::Result<ExitCode> {
     let mut words = compiler_words();
@@ -167,13 +179,16 @@ pub(crate) fn compile(directory: &Path) -> io::Result<ExitCode> {
     let mut corrections: Vec<_> = copied.iter().map(|[original, copy]| Correction::Copied { original, copy }).collect();
     let host_flags = env::var(HOST_FLAGS_ENV).unwrap_or_default();
     let hot_variable = optimise::variable(value(&words, "--crate-name").unwrap_or_default());
-    let (hot_value, mut is_compiled) = (env::var(&hot_variable).ok(), false);
+    let (mut hot_value, mut is_compiled) = (env::var(&hot_variable).ok(), false);
     if is_under_test {
         let flags = instrument(&mut words, directory);
         if dep_info.is_some() && links(&words) {
             File::open(directory.join(SIMULATOR_LOCK)).map_or(Ok(()), |lock| lock.lock_shared())?;
         }
         if is_library && dep_info.is_some() && !is_optimised(&words) {
+            if hot_value.is_none() && !is_local(&words) && is_hot_from_the_start(&words, directory)? {
+                hot_value = Some(optimise::HOT.to_owned());
+            }
             corrections.push(Correction::Variable { name: &hot_variable, value: hot_value.as_deref() });
             keep_assertions(&mut words);
             is_compiled = hot_value.is_some() && optimise::compile(&words, &flags)?;

@@ -5,7 +5,6 @@
 use super::{
     server::{self, print_output},
     session::Session,
-    story::Story,
 };
 use crate::{attach_args::AttachArgs, exit_code::Code};
 use delay_driver::execution::Execution;
@@ -39,7 +38,7 @@ fn find(notes: &[Note], from: usize, wanted: &str) -> Option<usize> {
 impl Session<'_> {
     pub(super) fn attach(&mut self, trace: &Path, arguments: &AttachArgs) -> io::Result<ExitCode> {
         let (then, schedule, execution) = self.load_and_run(trace)?;
-        let story = Story::titled(&self.names()?, &execution, then.violation.first());
+        let story = self.titled_story(&execution, then.violation.first())?;
         let notes = story.notes(usize::MAX);
         let stop = arguments.stop().map(|wanted| find(&notes, 0, wanted).ok_or(wanted));
         let stop = stop.transpose().unwrap_or_else(|wanted| {
@@ -60,12 +59,12 @@ impl Session<'_> {
         Ok(code.into())
     }
 
-    fn debug(&self, debugger: &[String], schedule: &Schedule, stop: u32) -> io::Result<ExitCode> {
+    fn debug(&mut self, debugger: &[String], schedule: &Schedule, stop: u32) -> io::Result<ExitCode> {
         let (temporary, limits) =
             (tempfile::tempdir()?, Limits { stop, ..self.driver.budget.limits(self.driver.time_left()) });
         let mut command = server::simulated(self.job, debugger, temporary.path());
         command.env(ACCESS_ENV, &self.driver.runner.gateway.file);
-        self.driver.runner.gateway.reset()?;
+        self.driver.runner.prepare_servers(true)?;
         if stop > 0 {
             eprintln!(
                 "the test will stop with SIGTRAP before step {stop}; `backtrace` shows your code below the simulator's"

@@ -10,11 +10,10 @@ use delay_driver::{
     driver::Divergence,
     execution::Execution,
     minimise::{Finding, confirm},
-    risk::Risk,
 };
 use delay_formats::protocol::{self, Event, Verdict, quoted, suggested};
 use delay_sim::wire::{Fact, Schedule};
-use std::io;
+use std::{collections::BTreeSet, io, path::Path};
 
 /// A report fits on so many rows if it can. With its heading, that is 30.
 const REPORT_ROWS: usize = 28;
@@ -71,15 +70,37 @@ impl Session<'_> {
         if self.job.policy.expects_failure { Verdict::ExpectedFailure } else { Verdict::Failed }
     }
 
-    /// Saves a finding in a trace whose name ends in `suffix`, and sends its report to the runner.
-    pub(super) fn report(&mut self, found: &Finding, suffix: &str) -> io::Result<()> {
-        let neighbour = self.driver.passing_neighbour(&found.schedule)?;
-        let story = Story::of(self.names()?, &found.execution, &self.driver.expected_panics());
-        let path = self.save(&found.schedule, &story, suffix)?;
-        let shown = quoted(&self.job.shown(&path));
+    /// Reports the first of the `risks` that lead to each failure, and names the others. Each gets a trace of its own.
+    pub(super) fn report_risks(&mut self, risks: &[Finding]) -> io::Result<()> {
+        let mut titles = BTreeSet::new();
+        for (index, found) in risks.iter().enumerate() {
+            let suffix = if index == 0 { String::new() } else { format!(".{}", found.risk_names()) };
+            let story = self.story(&found.execution)?;
+            if titles.insert(story.title()) {
+                self.report(found, &suffix)?;
+            } else {
+                let replay = self.command("replay", &self.save(&found.schedule, &story, &suffix)?, found);
+                let text = format!("the risk `{}` leads to the same failure: {replay}", found.risk_names());
+                self.emitter.send(Event::Note { text });
+            }
+            found.principal_risk().inspect(|risk| self.emitter.send(Event::Risk { kind: risk.to_string() }));
+        }
+        Ok(())
+    }
+
+    /// The command that does `verb` with the trace of a finding.
+    fn command(&self, verb: &str, trace: &Path, found: &Finding) -> String {
         let flags = self.job.server_flags.iter().map(|address| format!(" --server {}", quoted(&address.to_string())));
         let flags = flags.filter(|_| found.execution.has(Fact::UsesServer)).collect::<Vec<_>>().concat();
-        let [replay, pin] = ["replay", "pin"].map(|verb| suggested(&format!("{verb} {shown}{flags}")));
+        suggested(&format!("{verb} {}{flags}", quoted(&self.job.shown(trace))))
+    }
+
+    /// Saves a finding in a trace whose name ends in `suffix`, and sends its report to the runner.
+    fn report(&mut self, found: &Finding, suffix: &str) -> io::Result<()> {
+        let neighbour = self.driver.passing_neighbour(&found.schedule)?;
+        let story = self.story(&found.execution)?;
+        let path = self.save(&found.schedule, &story, suffix)?;
+        let [replay, pin] = ["replay", "pin"].map(|verb| self.command(verb, &path, found));
         let mut parts = Vec::from_iter(neighbour.map(|neighbour| story.why(&found.schedule, &neighbour)));
         let risks = found.risks.iter().map(|risk| format!("risk `{risk}`: {}", risk.assumption()));
         let advice = risks.chain((!self.job.policy.expects_failure).then(|| self.advice(found))).collect::<Vec<_>>();
@@ -98,6 +119,9 @@ impl Session<'_> {
         let fitting = (least..REPORT_ROWS).rev().map(with_lines).find(|report| report.lines().count() <= REPORT_ROWS);
         let report = fitting.unwrap_or_else(|| with_lines(least));
         let (title, trace_path) = (story.title(), Some(path.display().to_string()));
+        if let Some(cause) = story.cause(&self.job.path) {
+            self.emitter.send(Event::Cause { title: title.clone(), key: format!("{} {cause}", found.risk_names()) });
+        }
         self.emitter.send(Event::Finding(protocol::Finding { title, report, trace_path, replay }));
         Ok(())
     }
@@ -106,8 +130,7 @@ impl Session<'_> {
     fn advice(&self, found: &Finding) -> String {
         let lines = |setting: &str| settings_file::lines_to_paste(&self.job.binary_id, &self.job.path, setting);
         let (file, kinds) = (settings_file::FILE, found.risk_names());
-        let Some(risk) = found.risks.last().filter(|risk| Risk::SIDE_SEARCHES.contains(risk)).or(found.risks.first())
-        else {
+        let Some(risk) = found.principal_risk() else {
             return format!(
                 "until it is fixed, these lines in {file} make it a known failure:\n{}",
                 lines("expect = \"fail\"")
@@ -119,14 +142,19 @@ impl Session<'_> {
             format!("`--deny {kinds}` makes it fail the run.")
         };
         format!(
-            "{denial} To accept it, use `--without {risk}` or add to {file}:\n{}",
+            "{denial} To accept it, use `--without {risk}` or `--accept-risks`, or add to {file}:\n{}",
             lines(&format!("accept = [\"{risk}\"]"))
         )
+    }
+
+    fn story<'e>(&self, execution: &'e Execution) -> io::Result<Story<'e>> {
+        let may_hold_secrets = !self.job.servers.is_empty() || execution.has(Fact::UsesServer);
+        Ok(Story::of(self.names()?, execution, &self.driver.expected_panics(), may_hold_secrets))
     }
 
     /// One line on how `schedule` ends.
     pub(super) fn title(&mut self, schedule: &Schedule) -> io::Result<String> {
         let execution = self.driver.narrate(schedule)?;
-        Ok(Story::of(self.names()?, &execution, &self.driver.expected_panics()).title())
+        Ok(self.story(&execution)?.title())
     }
 }

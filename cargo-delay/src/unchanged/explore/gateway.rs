@@ -1,27 +1,24 @@
 //! Opens the named servers that a test asks for: waits for the test's turn, finds the server's processes, and resets its state.
 
+use super::sharing::{Locks, Mode, OwnData};
 use crate::{
     job::Job,
-    named_server::{NamedServer, ServerAddress},
+    named_server::{NamedServer, ServerAddress, without_passwords},
 };
 use delay_driver::execution::Execution;
 use delay_sim::{
     access::{Access, Address},
     procfs,
-    wire::{Fact, mix_bytes},
+    wire::Fact,
 };
 use std::{
-    collections::BTreeMap,
-    fs::{self, File, TryLockError},
-    io, iter,
+    collections::{BTreeMap, BTreeSet},
+    fs, io, iter, mem,
     net::{IpAddr, Ipv4Addr, Ipv6Addr, ToSocketAddrs as _},
     path::PathBuf,
     process::{self, Command, Stdio},
-    thread,
     time::{Duration, Instant},
 };
-
-const TURN_POLL: Duration = Duration::from_millis(20);
 
 /// The servers of one test.
 pub(super) struct Gateway<'a> {
@@ -33,16 +30,19 @@ pub(super) struct Gateway<'a> {
     entries: Vec<&'a NamedServer>,
     /// The named hosts that have no address, with the errors.
     unresolved: BTreeMap<&'a str, String>,
-    /// The locked files that give this test its turn at the open servers.
-    turns: Vec<File>,
+    locks: Locks,
+    own_data: OwnData,
+    /// The open servers that have taken a connection.
+    reached: BTreeSet<Address>,
     /// How long the test has waited for other tests.
     pub(super) waited: Duration,
 }
 
 impl<'a> Gateway<'a> {
     pub(super) fn new(job: &'a Job, file: PathBuf) -> io::Result<Self> {
-        let (access, entries, unresolved, turns, waited) = Default::default();
-        let mut gateway = Self { job, file, access, entries, unresolved, turns, waited };
+        let (access, entries, unresolved, own_data, reached, waited) = Default::default();
+        let locks = Locks::new(job.traces.with_file_name(".servers"));
+        let mut gateway = Self { job, file, access, entries, unresolved, locks, own_data, reached, waited };
         for server in &job.servers {
             let addresses = match &server.address {
                 ServerAddress::Unix(path) => vec![Address::unix(path)],
@@ -96,58 +96,81 @@ impl<'a> Gateway<'a> {
         self.job.servers.iter().filter(is_used)
     }
 
-    /// Gives an `execution` what it has ended for, and returns whether to run its schedule again. `on_wait` is called again and again
-    /// while another test has the server.
-    pub(super) fn grant(&mut self, execution: &Execution, on_wait: impl Fn() -> io::Result<()>) -> io::Result<bool> {
-        if let Some(cause) = execution.facts.get(&Fact::ServerIsDown) {
-            return Err(io::Error::other(format!("cannot connect to the server at {cause}")));
+    /// Learns from an `execution`, and gives it what it has ended for. Returns whether to run its schedule again.
+    pub(super) fn grant(&mut self, execution: &Execution) -> io::Result<bool> {
+        self.own_data.learn(execution);
+        if self.may_share() || self.locks.mode == Some(Mode::Shared) {
+            self.locks.release();
         }
         for host in execution.items(Fact::Refused) {
             if let Some(error) = self.unresolved.get(host.to_ascii_lowercase().as_str()) {
                 return Err(io::Error::other(format!("cannot find the server {host}: {error}")));
             }
         }
-        if let Some(address) = execution.facts.get(&Fact::WantsServer) {
+        if let Some(cause) = execution.facts.get(&Fact::ServerIsDown) {
+            self.close(cause)?;
+        } else if let Some(address) = execution.facts.get(&Fact::WantsServer) {
             let address: Address = address.parse().map_err(io::Error::other)?;
-            // A server that works for other tests too is never at rest.
-            let processes = if self.is_parallel(&address) { Vec::new() } else { processes_of(&address) };
-            self.access.open.insert(address, processes);
-            self.take_turns(on_wait)?;
+            self.access.open.insert(address.clone(), processes_of(&address));
+            self.locks.release();
         } else if execution.has(Fact::WantsRealPorts) {
             self.access.has_real_ports = true;
         } else {
+            self.reached.extend(self.access.open.keys().cloned());
             return Ok(false);
         }
         self.save().map(|()| true)
     }
 
-    /// Locks all open servers anew, in one order for all tests, so that no two tests wait for each other.
-    fn take_turns(&mut self, on_wait: impl Fn() -> io::Result<()>) -> io::Result<()> {
-        let (start, directory) = (Instant::now(), self.job.traces.with_file_name(".servers"));
-        // The loopback addresses with one port are mostly one server.
-        let name = |address: &Address| if address.is_local() { address.binding() } else { address.to_string() };
-        let mut names: Vec<String> = self.access.open.keys().filter(|it| !self.is_parallel(it)).map(name).collect();
-        // One server may also have a port and a Unix socket.
-        names.extend(self.access.open.values().filter_map(|ids| Some(format!("process {}", ids.iter().min()?))));
-        names.sort();
-        names.dedup();
-        self.turns.clear();
-        fs::create_dir_all(&directory)?;
-        for name in names {
-            let file = File::create(directory.join(format!("{:016x}.lock", mix_bytes(0, name))))?;
-            while let Err(error) = file.try_lock() {
-                let TryLockError::WouldBlock = error else { return Err(error.into()) };
-                on_wait()?;
-                thread::sleep(TURN_POLL);
-            }
-            self.turns.push(file);
-        }
-        self.waited += start.elapsed();
+    /// A server has taken no connection, for this `cause`. That is an error, unless the user has named only its host and the port
+    /// has never been open.
+    fn close(&mut self, cause: &str) -> io::Result<()> {
+        let refused = format!(": {}", io::Error::from(io::ErrorKind::ConnectionRefused));
+        let address = cause.to_lowercase().split_once(&refused).and_then(|(address, _)| address.parse().ok());
+        let Some(address) = address.filter(|it| !self.access.allowed.contains(it) && !self.reached.contains(it)) else {
+            return Err(io::Error::other(format!("cannot connect to the server at {cause}")));
+        };
+        self.access.open.remove(&address);
+        self.access.closed.insert(address);
+        self.locks.release();
         Ok(())
     }
 
+    fn may_share(&self) -> bool {
+        self.own_data.is_certain && self.used().all(|server| server.reset.is_none())
+    }
+
+    /// Waits for the test's turn at the open servers, and resets them. An execution that decides about a finding `is_alone`, so that
+    /// no other test can be its cause. `on_wait` is called again and again while another test has a server.
+    pub(super) fn prepare(&mut self, is_alone: bool, on_wait: impl Fn() -> io::Result<()>) -> io::Result<()> {
+        let mode = if self.may_share() && !is_alone { Mode::Shared } else { Mode::Exclusive };
+        if self.access.open.is_empty() {
+            return Ok(());
+        }
+        if self.locks.mode != Some(mode) {
+            let (start, servers) = (Instant::now(), self.lock_names());
+            self.locks.acquire(&servers, &self.own_data.database_locks, mode, on_wait)?;
+            self.waited += start.elapsed();
+        }
+        let is_shared = mode == Mode::Shared || self.access.open.keys().any(|address| self.is_parallel(address));
+        if mem::replace(&mut self.access.is_shared, is_shared) != is_shared {
+            self.save()?;
+        }
+        self.reset()
+    }
+
+    /// The names of the open servers at which tests take turns.
+    fn lock_names(&self) -> BTreeSet<String> {
+        let names = |(address, processes): (&Address, &Vec<u32>)| {
+            // The loopback addresses with one port are mostly one server. One server may also have a port and a Unix socket.
+            let name = if address.is_local() { address.binding() } else { address.to_string() };
+            iter::once(name).chain(processes.iter().min().map(|id| format!("process {id}")))
+        };
+        self.access.open.iter().filter(|(address, _)| !self.is_parallel(address)).flat_map(names).collect()
+    }
+
     /// Runs the `reset` commands of the open servers.
-    pub(super) fn reset(&self) -> io::Result<()> {
+    fn reset(&self) -> io::Result<()> {
         for (address, command) in self.used().filter_map(|server| Some((&server.address, server.reset.as_ref()?))) {
             let mut shell = Command::new("/bin/sh");
             let output = shell.args(["-c", command]).current_dir(&self.job.root).stdin(Stdio::null()).output()?;
@@ -155,7 +178,7 @@ impl<'a> Gateway<'a> {
                 let printed =
                     String::from_utf8_lossy(if output.stderr.is_empty() { &output.stdout } else { &output.stderr });
                 let text = format!("the `reset` command of {address} has failed ({})\n{printed}", output.status);
-                return Err(io::Error::other(text.trim_end()));
+                return Err(io::Error::other(without_passwords(text.trim_end())));
             }
         }
         Ok(())

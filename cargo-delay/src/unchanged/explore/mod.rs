@@ -11,7 +11,7 @@ mod profile;
 mod repair;
 mod server;
 mod session;
-mod statements;
+mod sharing;
 mod story;
 mod traces;
 mod triage;

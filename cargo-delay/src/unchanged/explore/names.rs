@@ -42,8 +42,7 @@ impl Names {
 
     pub(super) fn frame(&self, address: u32) -> Rc<Frame> {
         let read = || {
-            let code =
-                self.map.get(address as usize / CODE_BYTES).map_or(Code::Glue, |code| Code::ALL[usize::from(*code)]);
+            let code = self.map.get(address as usize / CODE_BYTES).map_or(Code::Glue, |code| Code::of(*code));
             let symbol = self.symbol(address);
             // The lines of other frames are never shown, and finding a line takes time.
             let line = (code >= Code::Crate).then(|| self.line(address)).flatten().map(|(line, _)| line);

@@ -13,6 +13,10 @@ use std::{
 const SAMPLES_MIN: usize = 5;
 const SHARE_DIVISOR: usize = 10;
 
+/// A test that mostly waits for a server gains little. So a crate also needs a sample for this much of the server's work, which makes
+/// its time half that of the server.
+const OUTSIDE_WORK_PER_SAMPLE: u64 = 16_000;
+
 impl Session<'_> {
     /// Lists the hot crates of the default execution, `first`, that are not optimised yet. Returns whether there are any.
     pub(super) fn requests_optimisation(&self, first: &Execution) -> io::Result<bool> {
@@ -30,7 +34,8 @@ impl Session<'_> {
                 *counts.entry(krate.to_owned()).or_default() += 1;
             }
         }
-        counts.retain(|_, count| *count >= SAMPLES_MIN.max(samples.len() / SHARE_DIVISOR));
+        let beside_server = (first.outside_work() / OUTSIDE_WORK_PER_SAMPLE) as usize;
+        counts.retain(|_, count| *count >= SAMPLES_MIN.max(samples.len() / SHARE_DIVISOR).max(beside_server));
         let hot: BTreeSet<String> = counts.into_keys().filter(|krate| !optimised.crates.contains(krate)).collect();
         fs::create_dir_all(&optimised.list)?;
         hot.iter().try_for_each(|krate| fs::write(optimised.list.join(krate), ""))?;

@@ -3,10 +3,10 @@
 //! Most edits leave its deviations as they are. One more task, or one more call of the same operation in the same
 //! function, shifts their numbers. So if the failure is gone, the nearest steps of the same functions are tried.
 
-use super::{session::Session, story::Story};
+use super::session::Session;
 use delay_driver::execution::Execution;
 use delay_formats::trace::Trace;
-use delay_sim::wire::{Deviation, Event, Kind, Schedule};
+use delay_sim::wire::{Deviation, Event, Kind, Pace, Schedule, Switch};
 use std::{io, rc::Rc};
 
 /// The pin of a bug that is fixed costs this much in every run.
@@ -35,6 +35,18 @@ fn words(title: &str) -> String {
 impl Session<'_> {
     /// Narrates the schedule of `trace`, or a near one that ends as the trace says.
     pub(super) fn run_saved(&mut self, saved: Schedule, trace: &Trace) -> io::Result<(Schedule, Rc<Execution>)> {
+        if !saved.settings.has(Switch::RealSleeps) {
+            return self.narrate_or_repair(saved, trace);
+        }
+        let before = self.driver.budget;
+        self.driver.budget.pace = Pace::Sleeps;
+        self.driver.budget.adapt_patience(self.driver.budget.longest_real_sleep());
+        let result = self.narrate_or_repair(saved, trace);
+        self.driver.budget = before;
+        result
+    }
+
+    fn narrate_or_repair(&mut self, saved: Schedule, trace: &Trace) -> io::Result<(Schedule, Rc<Execution>)> {
         let (execution, wanted) = (self.driver.narrate(&saved)?, saved.deviations.clone());
         let Some(title) = trace.violation.first().filter(|_| execution.passes() && !wanted.is_empty()) else {
             return Ok((saved, execution));
@@ -50,7 +62,7 @@ impl Session<'_> {
             let schedule = Schedule { deviations, ..best.0.clone() };
             let execution = self.driver.narrate(&schedule)?;
             if execution.failure().is_some()
-                && words(&Story::titled(&self.names()?, &execution, Some(title)).saved_violation[0]) == words(title)
+                && words(&self.titled_story(&execution, Some(title))?.saved_violation[0]) == words(title)
             {
                 return Ok((schedule, execution));
             }

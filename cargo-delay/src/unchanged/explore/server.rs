@@ -1,6 +1,6 @@
 //! Has the test binary run one schedule after another.
 
-use super::{gateway::Gateway, statements};
+use super::{gateway::Gateway, sharing};
 use crate::{
     family::Family,
     job::{JOB_ENV, Job},
@@ -16,7 +16,7 @@ use delay_formats::{
 };
 use delay_sim::{
     access::{ACCESS_ENV, CONFINED_ENV},
-    wire::{Limits, MAP_ENV, OUTPUT_ENV, Reply, Schedule},
+    wire::{Database, Limits, MAP_ENV, OUTPUT_ENV, Reply, Schedule},
 };
 use std::{
     fs::{self, File},
@@ -119,14 +119,16 @@ impl<'a> Server<'a> {
             let _ = fs::remove_dir_all(&self.temporary);
             fs::create_dir_all(&self.temporary)?;
         }
-        self.gateway.reset()?;
+        self.prepare_servers(limits.is_narrated)?;
         let output = limits.is_narrated.then(|| self.new_output()).transpose()?;
         // What a report shows must not depend on earlier executions, so an empty request ends the process that has run those.
         if limits.is_narrated {
             self.ask("\n")?;
         }
         let mut execution = self.ask(&schedule.request(limits))?;
-        statements::decode(&mut execution.events);
+        for Database { name, exists } in sharing::databases(&execution) {
+            self.emitter.send(Event::Database { name, exists });
+        }
         output.map(|file| file.take(OUTPUT_BYTES_MAX).read_to_end(&mut execution.output)).transpose()?;
         Ok(execution)
     }
@@ -160,10 +162,10 @@ impl<'a> Server<'a> {
         )))
     }
 
-    /// Returns whether the gateway has given `execution` something that it lacked, so that its schedule has to run again.
-    fn grant(&mut self, execution: &Execution) -> io::Result<bool> {
+    /// Waits for the test's turn at its servers, which it has to itself if it `is_alone`.
+    pub(super) fn prepare_servers(&mut self, is_alone: bool) -> io::Result<()> {
         let Self { gateway, emitter, request, terms, .. } = self;
-        gateway.grant(execution, || {
+        gateway.prepare(is_alone, || {
             if is_withdrawn(request.as_deref()) {
                 return Err(io::Error::new(
                     io::ErrorKind::Interrupted,
@@ -185,7 +187,7 @@ impl<'a> Server<'a> {
 impl Runner for Server<'_> {
     fn run(&mut self, schedule: &Schedule, limits: Limits) -> io::Result<Execution> {
         let mut execution = self.execute(schedule, limits)?;
-        while self.grant(&execution)? {
+        while self.gateway.grant(&execution)? {
             execution = self.execute(schedule, limits)?;
         }
         let (elapsed_ms, progress) = (self.elapsed().as_millis() as u64, &mut self.progress);

@@ -1,8 +1,11 @@
 //! What all requests for one unchanged test need: its driver, the names in its binary, and the way back to the runner.
 
-use super::{budget, names::Names, server::Server};
+use super::{budget, names::Names, server::Server, story::Story};
 use crate::job::Job;
-use delay_driver::driver::{Driver, Runner as _};
+use delay_driver::{
+    driver::{Driver, Runner as _},
+    execution::Execution,
+};
 use delay_formats::protocol::{Emitter, ErrorKind, Overrides, Terms, Verdict};
 use std::{cell::OnceCell, io, path::Path, rc::Rc};
 
@@ -42,6 +45,11 @@ impl<'a> Session<'a> {
     pub(super) fn names(&self) -> io::Result<Rc<Names>> {
         let names = self.names.get().cloned().map_or_else(|| Names::of(self.job).map(Rc::new), Ok)?;
         Ok(Rc::clone(self.names.get_or_init(|| names)))
+    }
+
+    /// The story of an `execution` that follows a trace with this `title`.
+    pub(super) fn titled_story<'e>(&self, execution: &'e Execution, title: Option<&String>) -> io::Result<Story<'e>> {
+        Ok(Story::titled(&self.names()?, execution, title, !self.job.servers.is_empty()))
     }
 
     pub(super) fn denies_inconclusive(&self) -> bool {

@@ -108,7 +108,7 @@ impl Session<'_> {
 
     pub(super) fn replay(&mut self, path: &Path) -> io::Result<Ended> {
         let (then, schedule, execution) = self.load_and_run(path)?;
-        let story = Story::titled(&self.names()?, &execution, then.violation.first());
+        let story = self.titled_story(&execution, then.violation.first())?;
         self.emitter.send(Event::Replayed(self.compare(&then, &schedule, &story)));
         print_output(&execution, self.job, ..)?;
         Ok(Ended::new(if execution.passes() { Verdict::Passed } else { Verdict::Failed }, ""))
@@ -134,7 +134,7 @@ impl Session<'_> {
 
     pub(super) fn follow(&mut self, path: &Path, to: &Path) -> io::Result<Ended> {
         let (then, schedule, execution) = self.load_and_run(path)?;
-        let mut now = self.trace(&schedule, &Story::titled(&self.names()?, &execution, then.violation.first()));
+        let mut now = self.trace(&schedule, &self.titled_story(&execution, then.violation.first())?);
         // An earlier release has told the same execution in other words, which is no change of the program.
         let is_same =
             (now.steps, &now.schedule, now.violation.first()) == (then.steps, &then.schedule, then.violation.first());

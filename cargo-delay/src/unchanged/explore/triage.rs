@@ -8,13 +8,14 @@ use super::{
     session::{Ended, Session},
 };
 use delay_driver::{
-    driver::Runner as _,
+    driver::{Driver, Runner as _},
     execution::{Execution, Failure, Outcome},
     outside::refusal,
     search::find_execution,
     strategies::Sampler,
 };
-use delay_sim::wire::{Fact, IDLE_STEPS, Schedule};
+use delay_formats::protocol::{Event, Terms};
+use delay_sim::wire::{Fact, IDLE_STEPS, Pace, Schedule};
 use std::{io, mem, rc::Rc, time::Duration};
 
 /// Schedules to try before a test is taken to fail under all of them.
@@ -23,6 +24,10 @@ const SAMPLES_IF_ENDLESS: u64 = 4;
 
 /// A test that is stuck in the simulator is taken to hang outside too, if it has not ended there after this long.
 const HANGS_AFTER: Duration = Duration::from_secs(5);
+
+/// Any other plain run gets this long, and also time for the sleeps that the simulator has seen, up to [`SLEEPS_MAX`].
+const PLAIN_TIME: Duration = Duration::from_mins(1);
+const SLEEPS_MAX: Duration = Duration::from_mins(5);
 
 /// Says how a `plain` run with this `patience` has ended, beside the `first` simulated one.
 fn describe(plain: &Plain, first: &Execution, patience: Duration) -> String {
@@ -58,15 +63,43 @@ impl Session<'_> {
         self.driver.outside.refusal.as_ref().map(|why| self.inconclusive(&format!("not explored: {why}")))
     }
 
-    /// How long a plain run may take, after the default schedule has ended as `first`.
+    /// How long a plain run may take, after the default schedule has ended as `first`. The budget of the search has no say in this.
     fn patience(&self, first: &Execution) -> Duration {
-        let usual = self.driver.budget.execution_time(self.driver.time_left());
-        match first.failure() {
-            Some(Failure::Deadlock) => usual.min(HANGS_AFTER),
-            // It has used up the budget by now.
-            Some(Failure::Endless) => HANGS_AFTER,
-            _ => usual,
+        let is_stuck = matches!(first.failure(), Some(Failure::Deadlock | Failure::Endless));
+        // A server or a child process may only have been slow.
+        if is_stuck && !first.has(Fact::OutsideWork) {
+            return HANGS_AFTER;
         }
+        let sleeps = if is_stuck { Duration::ZERO } else { (2 * first.virtual_time()).min(SLEEPS_MAX) };
+        let time = if is_stuck { self.driver.budget.execution_time(Duration::MAX) } else { PLAIN_TIME };
+        time.max(self.driver.budget.time.unwrap_or_default()).saturating_add(sleeps)
+    }
+
+    /// Runs the test as `cargo test` would, for at most this long.
+    fn run_plainly(&mut self, patience: Duration, is_shown: bool) -> io::Result<Plain> {
+        self.driver.runner.prepare_servers(true)?;
+        let deadline_ms = self.terms.deadline_ms.map(|it| it.saturating_add(patience.as_millis() as u64));
+        self.emitter.send(Event::Terms(Terms { deadline_ms, ..self.driver.runner.terms.unwrap_or(self.terms) }));
+        let Driver { runner, budget, .. } = &self.driver;
+        let gives_up = |time| time > patience || runner.is_interrupted();
+        server::run_plainly(self.job, &runner.gateway, is_shown, budget.memory, gives_up)
+    }
+
+    /// The result of a test whose `default` schedule ends in this `failure` only with real sleeps. There is none if the test passes
+    /// under `cargo test`, since the simulator's own slowness may then be the cause.
+    pub(super) fn triage_real_time(&mut self, default: &Schedule, failure: &Execution) -> io::Result<Option<Ended>> {
+        let patience = self.patience(failure);
+        if self.run_plainly(patience, false)? == Plain::Passes {
+            let text = "it fails when its sleeps take real time in the simulator, but not under `cargo test`; \
+                        does it depend on the speed of its server?";
+            self.emitter.send(Event::Warning { text: text.to_owned() });
+            self.driver.outside.distrusts_real_time = true;
+            return Ok(None);
+        }
+        self.driver.budget.pace = Pace::Sleeps;
+        self.driver.budget.adapt_patience(failure.virtual_time());
+        let origin = "found in the first schedule with real sleeps; it does not pass outside the simulator either";
+        self.minimise_and_fail(default, failure, origin).map(Some)
     }
 
     pub(super) fn triage(&mut self, default: &Schedule, first: &Execution) -> io::Result<Ended> {
@@ -95,22 +128,19 @@ impl Session<'_> {
         if let Some(ended) = self.refused() {
             return Ok(ended);
         }
-        self.driver.runner.gateway.reset()?;
         let patience = self.patience(first);
-        let gives_up = |time| time > patience || self.driver.runner.is_interrupted();
-        let plain = server::run_plainly(
-            self.job,
-            &self.driver.runner.gateway,
-            !is_finding,
-            self.driver.budget.memory,
-            gives_up,
-        )?;
+        let plain = self.run_plainly(patience, !is_finding)?;
+        // The default schedule may only have lacked the time to get to the same failure.
+        let may_get_further = plain == Plain::Fails && first.has(Fact::TimedOut);
+        let longer = may_get_further.then(|| self.driver.run_to_end(default)).transpose()?;
+        let first = longer.as_deref().filter(|it| it.failure().is_some()).unwrap_or(first);
+        let is_finding = first.failure().is_some();
         let plainly = describe(&plain, first, patience);
         if matches!(plain, Plain::Refused(_)) {
             return Ok(self.inconclusive(&format!("not explored: {plainly}")));
         }
-        let hangs_too =
-            plain == Plain::GoesOn && !self.driver.runner.is_interrupted() && patience == HANGS_AFTER && is_finding;
+        let is_stuck = matches!(first.failure(), Some(Failure::Deadlock | Failure::Endless));
+        let hangs_too = plain == Plain::GoesOn && !self.driver.runner.is_interrupted() && is_stuck;
         let fails_too = plain == Plain::Fails || hangs_too;
         if let Some(version) = self.job.replaced_tokio.as_ref().filter(|_| fails_too && first.has(Fact::HasRuntime)) {
             // The binary is all that we have, so nothing shows that it fails with the tokio that its authors use.
@@ -133,7 +163,12 @@ impl Session<'_> {
         };
         let statement = format!("not explored: {why}; {plainly}");
         // The simulator has ended the first run before it could tidy up.
-        if plain == Plain::Fails && self.driver.run_to_end(default)?.outcome != first.outcome {
+        let again = if plain == Plain::Fails && longer.is_none() {
+            Some(self.driver.run_to_end(default)?)
+        } else {
+            longer.clone()
+        };
+        if again.is_some_and(|again| again.failure().is_some() && again.outcome != first.outcome) {
             return Ok(self.inconclusive(&format!("{statement}, perhaps due to files left by the first run")));
         }
         if plain == Plain::Fails {

@@ -5,12 +5,14 @@ use crate::unchanged::settings_file::FILE;
 use delay_driver::{
     execution::Execution,
     phases,
-    statement::Statement,
+    statement::{CLAUSE_SEPARATOR, Statement},
     survey::{Stop, Survey},
 };
 use delay_formats::protocol::{Event, Verdict};
 use delay_sim::wire::{Fact, Settings};
 use std::{io, time::UNIX_EPOCH};
+
+const NO_TIME: &str = "not explored: the run had no time left for this test (see --run-budget)";
 
 /// The Unix time at which the simulated clock starts: the next full hour. A certificate that was issued before the run is then
 /// valid, and runs that follow each other mostly save the same traces.
@@ -21,6 +23,10 @@ fn start_date() -> u64 {
 impl Session<'_> {
     /// Runs the default schedule, the test's pins, and then the searches.
     pub(super) fn test(&mut self) -> io::Result<Ended> {
+        // The second pass begins anew, so it would get no further than the first.
+        if self.job.turn.is_some_and(|turn| turn.has_passed && turn.share() <= turn.spent) {
+            return Ok(self.inconclusive(NO_TIME));
+        }
         let settings =
             Settings { date: Some(start_date()), ..self.job.policy.settings.parse().map_err(io::Error::other)? };
         let mut survey = match Survey::begin(&mut self.driver, settings, self.job.policy.denied.clone()) {
@@ -40,7 +46,13 @@ impl Session<'_> {
         if let Some(ended) = self.replay_pins()? {
             return Ok(ended);
         }
-        let explored = phases::explore(&mut self.driver, &mut survey);
+        let mut explored = phases::explore(&mut self.driver, &mut survey);
+        if let Err(Stop::FailsInRealTime(schedule, failure)) = &explored {
+            match self.triage_real_time(schedule, failure)? {
+                Some(ended) => return Ok(ended),
+                None => explored = phases::explore(&mut self.driver, &mut survey),
+            }
+        }
         // Executions that get fresh random bytes, such as the nonce of a login, are meant to differ.
         if let Some(divergence) = self.driver.divergence.as_ref().filter(|_| !survey.first.has(Fact::DrawsFresh)) {
             self.emitter.send(Event::Warning { text: self.describe(divergence)? });
@@ -59,10 +71,12 @@ impl Session<'_> {
                 let cause = self.cause_of_later_failure(&execution);
                 Ok(self.inconclusive(&format!("not explored: it passes at first and fails when run again; {cause}")))
             }
-            Stop::DefaultDoesNotPass(schedule, execution) => self.triage(&schedule, &execution),
+            Stop::DefaultDoesNotPass(schedule, execution) | Stop::FailsInRealTime(schedule, execution) => {
+                self.triage(&schedule, &execution)
+            }
             Stop::Postponed => {
                 self.emitter.send(Event::Postponed);
-                Ok(self.inconclusive("not explored: the run had no time left for this test (see --run-budget)"))
+                Ok(self.inconclusive(NO_TIME))
             }
             Stop::Error(error) => Err(error),
         }
@@ -84,7 +98,7 @@ impl Session<'_> {
 
     /// The result of a test whose searches have found risks at most.
     fn conclude(&mut self, mut survey: Survey) -> io::Result<Ended> {
-        if survey.is_postponed() {
+        if survey.is_postponed {
             self.emitter.send(Event::Postponed);
         }
         let (budget, conditions, policy) = (self.driver.budget, self.driver.conditions.clone(), &self.job.policy);
@@ -109,14 +123,12 @@ impl Session<'_> {
         let Some(first) = survey.risks.first() else {
             return Ok(Ended { verdict: Verdict::Passed, details, summary: Some(summary) });
         };
-        for (index, finding) in survey.risks.iter().enumerate() {
-            // Each further risk gets a trace file of its own.
-            self.report(finding, &if index == 0 { String::new() } else { format!(".{}", finding.risk_names()) })?;
-        }
+        self.report_risks(&survey.risks)?;
+        let baseline = if statement.doubts.is_empty() { "apart from that, the baseline is complete" } else { &summary };
         Ok(Ended {
             verdict: if policy.expects_failure { Verdict::ExpectedFailure } else { Verdict::Risk(first.risk_names()) },
             details: format!("{}\napart from this risk, {details}", first.origin),
-            summary: Some(first.origin.clone()),
+            summary: Some(format!("{}{CLAUSE_SEPARATOR}{baseline}", first.origin)),
         })
     }
 }

@@ -80,6 +80,8 @@ pub fn break_into_debugger() -> bool {
 
 pub fn trim_heap() {}
 
+pub fn limit_kept_heap(_: u64) {}
+
 pub fn limit_polls(_: u64) {}
 
 /// There is none.

@@ -35,6 +35,8 @@ pub(super) struct Story<'a> {
     violation: Vec<String>,
     /// The same for a trace, which holds no values that may have come from a server.
     pub(super) saved_violation: Vec<String>,
+    /// The test has a server, so its messages may hold passwords or the server's data.
+    may_hold_secrets: bool,
     lines: Vec<Line<'a>>,
     /// The numbers of the locks by their addresses, from 1.
     locks: HashMap<usize, usize>,
@@ -42,7 +44,7 @@ pub(super) struct Story<'a> {
 
 impl<'a> Story<'a> {
     /// `usual` are the panics that a passing execution has too.
-    pub(super) fn of(names: Rc<Names>, execution: &'a Execution, usual: &[u32]) -> Self {
+    pub(super) fn of(names: Rc<Names>, execution: &'a Execution, usual: &[u32], may_hold_secrets: bool) -> Self {
         let events = &execution.events[..];
         let panics = || events.iter().enumerate().filter(|(_, event)| event.kind == Kind::Panic);
         // The panic that makes it a failure. `resume_unwind` passes that of a task on without a word.
@@ -63,7 +65,15 @@ impl<'a> Story<'a> {
             let next = locks.len() + 1;
             locks.entry(lock).or_insert(next);
         }
-        let mut story = Self { names, execution, violation: Vec::new(), saved_violation: Vec::new(), lines, locks };
+        let mut story = Self {
+            names,
+            execution,
+            violation: Vec::new(),
+            saved_violation: Vec::new(),
+            may_hold_secrets,
+            lines,
+            locks,
+        };
         let last = last.map(|(_, event)| event);
         story.violation = story.violation(last);
         let cause = cause.filter(|cause| execution.failure().is_some() && Some(*cause) != last);
@@ -79,13 +89,29 @@ impl<'a> Story<'a> {
         story
     }
 
-    /// The story that begins with `title`, if there is one. A trace does not say which panics are usual.
-    pub(super) fn titled(names: &Rc<Names>, execution: &'a Execution, title: Option<&String>) -> Self {
-        let panics = execution.panics();
-        let mut stories = (0..=panics.len()).map(|usual| Self::of(Rc::clone(names), execution, &panics[..usual]));
-        stories
-            .find(|story| story.saved_violation.first() == title)
-            .unwrap_or_else(|| Self::of(Rc::clone(names), execution, &[]))
+    /// The story whose saved violation begins with `title`, if there is one. A trace does not say which panics are usual, or whether a
+    /// server was named when it was saved.
+    pub(super) fn titled(
+        names: &Rc<Names>,
+        execution: &'a Execution,
+        title: Option<&String>,
+        has_servers: bool,
+    ) -> Self {
+        let (panics, uses_server) = (execution.panics(), execution.has(Fact::UsesServer));
+        let story = |usual, may_hold_secrets| Self::of(Rc::clone(names), execution, &panics[..usual], may_hold_secrets);
+        let mut stories = (0..=panics.len()).flat_map(|usual| [story(usual, true), story(usual, uses_server)]);
+        let is_titled = |story: &Self| story.saved_violation.first() == title;
+        stories.find(is_titled).unwrap_or_else(|| story(0, uses_server || has_servers))
+    }
+
+    /// What this story has in common with those of other tests that fail for the same reason: the lines of its deviations, and that of
+    /// its first panic unless that lies in the function of the `test`. There is nothing to compare without any of these.
+    pub(super) fn cause(&self, test: &str) -> Option<String> {
+        let is_in_test = |line: &Line<'_>| self.names.frame(line.event.site.caller).symbol.contains(test);
+        let panic = self.lines.iter().find(|line| line.event.kind == Kind::Panic).filter(|line| !is_in_test(line));
+        let deviations = self.lines.iter().filter(|line| line.event.kind == Kind::Deviation);
+        let places: Option<Vec<String>> = deviations.chain(panic).map(|line| self.note(line).place).collect();
+        Some(places?.join(", ")).filter(|places| !places.is_empty())
     }
 
     pub(super) fn title(&self) -> String {
@@ -147,9 +173,7 @@ impl<'a> Story<'a> {
     /// The same for a trace.
     pub(super) fn saved_notes(&self, most: usize) -> Vec<Note> {
         let note = |line: &Line<'_>| match line.event.kind {
-            Kind::Panic if self.execution.has(Fact::UsesServer) => {
-                Note { text: "panics".to_owned(), ..self.note(line) }
-            }
+            Kind::Panic if self.may_hold_secrets => Note { text: "panics".to_owned(), ..self.note(line) },
             _ => self.note(line),
         };
         self.selected(most).into_iter().map(note).collect()

@@ -53,10 +53,10 @@ impl Story<'_> {
         }
     }
 
-    /// The violation with its first `panic`, but without any message of a test that has used a server.
+    /// The violation with its first `panic`, but without any message of a test that has a server.
     pub(super) fn violation_without_values(&self, panic: Option<&Event>) -> Vec<String> {
         match panic {
-            _ if !self.execution.has(Fact::UsesServer) => self.violation.clone(),
+            _ if !self.may_hold_secrets => self.violation.clone(),
             Some(panic) => {
                 let function = code_map::short_name(&self.names.frame(panic.site.caller).symbol);
                 vec![format!("panic in {}: in {function}", who(panic)), format!("  at {}", self.panic(panic).0)]

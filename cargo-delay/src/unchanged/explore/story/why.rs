@@ -25,7 +25,12 @@ impl Story<'_> {
         if self.execution.has(Fact::Crashes) && !neighbour.execution.has(Fact::Crashes) {
             return "why: the test passes without the crash".to_owned();
         }
-        let passing = Story::of(Rc::clone(&self.names), &neighbour.execution, &neighbour.execution.panics());
+        let passing = Story::of(
+            Rc::clone(&self.names),
+            &neighbour.execution,
+            &neighbour.execution.panics(),
+            self.may_hold_secrets,
+        );
         let other = &neighbour.schedule;
         let is_prefix = (&other.settings, other.seed) == (&schedule.settings, schedule.seed);
         let removed = self.execution.taken.get(neighbour.execution.taken.len()).filter(|_| is_prefix);

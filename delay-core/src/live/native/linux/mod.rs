@@ -17,7 +17,11 @@ use libc::c_long;
 pub(in crate::live) use locals::{forget_panics, hasher_keys, set_hasher_keys, thread_locals};
 pub(in crate::live) use seat::Seat;
 pub(in crate::live) use signals::catch_abort;
-use std::{arch::asm, ptr};
+use std::{
+    arch::asm,
+    ptr,
+    sync::atomic::{AtomicU64, Ordering::Relaxed},
+};
 
 /// Whether a task that blocks in std is seen to.
 pub const SEES_WAITS: bool = true;
@@ -39,6 +43,22 @@ pub fn break_into_debugger() -> bool {
 pub fn trim_heap() {
     // SAFETY: it has no preconditions.
     unsafe { libc::malloc_trim(0) };
+}
+
+/// The most freed memory that glibc keeps at the end of a thread's arena, unless it is told otherwise.
+const KEPT_BY_ARENA_MAX: u64 = 64 << 20;
+
+/// Has the system's allocator keep at most this many freed `bytes` at the end of each thread's arena, which [`trim_heap`] does not
+/// reach. Later calls only lower the limit.
+pub fn limit_kept_heap(bytes: u64) {
+    static LIMIT: AtomicU64 = AtomicU64::new(KEPT_BY_ARENA_MAX);
+    if bytes < LIMIT.fetch_min(bytes, Relaxed) {
+        // SAFETY: it has no preconditions. glibc itself keeps the two thresholds in this ratio.
+        unsafe {
+            libc::mallopt(libc::M_TRIM_THRESHOLD, bytes as i32);
+            libc::mallopt(libc::M_MMAP_THRESHOLD, bytes as i32 / 2);
+        }
+    }
 }
 
 /// # Safety

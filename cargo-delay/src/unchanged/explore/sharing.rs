@@ -1,0 +1,164 @@
+//! Decides which tests may use a server at the same time, and makes the others take turns.
+//!
+//! A test has its servers to itself until its executions show that it shares no data: it works only in PostgreSQL databases that it
+//! has created, and its Redis keys differ from one execution to the next. From then on it takes a shared lock for each execution, and
+//! a lock on the names of its databases. The locks are files, because each test has a process of its own.
+
+use delay_driver::execution::Execution;
+use delay_sim::wire::{Database, Fact, mix_bytes};
+use std::{
+    collections::BTreeSet,
+    fs::{self, File, TryLockError},
+    io,
+    path::PathBuf,
+    thread,
+    time::Duration,
+};
+
+const TURN_POLL: Duration = Duration::from_millis(10);
+
+/// The names of databases share this many lock files, so that random names do not fill the directory.
+const NAME_LOCKS: u64 = 256;
+
+/// What the executions of a test have shown about its data.
+#[derive(Default, Debug)]
+pub(super) struct OwnData {
+    /// The Redis keys of the latest execution that has passed.
+    keys: Option<BTreeSet<String>>,
+    /// The locks for the databases that it has created.
+    pub(super) database_locks: BTreeSet<u64>,
+    pub(super) is_certain: bool,
+    is_refuted: bool,
+}
+
+impl OwnData {
+    pub(super) fn learn(&mut self, execution: &Execution) {
+        // One that ended early may not have created its database yet.
+        let has_ended_early =
+            execution.status != 0 || execution.totals.steps == 0 || ENDS.iter().any(|it| execution.has(*it));
+        if has_ended_early || !execution.has(Fact::UsesServer) {
+            return;
+        }
+        let keys: BTreeSet<String> = execution.items(Fact::OwnData).map(str::to_owned).collect();
+        let are_new = self.keys.as_ref().map(|earlier| earlier.is_disjoint(&keys));
+        self.is_refuted |= !execution.has(Fact::OwnData) || are_new == Some(false);
+        self.is_certain = !self.is_refuted && (keys.is_empty() || are_new.is_some());
+        self.keys = Some(keys);
+        self.database_locks = databases(execution).map(|database| database.name % NAME_LOCKS).collect();
+    }
+}
+
+/// The facts of an execution that the simulator has ended.
+const ENDS: [Fact; 7] = [
+    Fact::Cut,
+    Fact::Deadlock,
+    Fact::TimedOut,
+    Fact::Unsupported,
+    Fact::WantsServer,
+    Fact::WantsRealPorts,
+    Fact::ServerIsDown,
+];
+
+/// The databases that an execution has created or dropped, in order.
+pub(super) fn databases(execution: &Execution) -> impl Iterator<Item = Database> {
+    execution.items(Fact::Databases).filter_map(|item| item.parse().ok())
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Mode {
+    Exclusive,
+    Shared,
+}
+
+/// The lock files that one test holds.
+pub(super) struct Locks {
+    directory: PathBuf,
+    files: Vec<File>,
+    pub(super) mode: Option<Mode>,
+}
+
+impl Locks {
+    pub(super) fn new(directory: PathBuf) -> Self {
+        Self { directory, files: Vec::new(), mode: None }
+    }
+
+    pub(super) fn release(&mut self) {
+        self.files.clear();
+        self.mode = None;
+    }
+
+    /// Locks the `servers` in this `mode`, and then the `databases`. All tests lock in one order, so no two wait for each other.
+    /// `on_wait` is called again and again while another test is in the way.
+    pub(super) fn acquire(
+        &mut self,
+        servers: &BTreeSet<String>,
+        databases: &BTreeSet<u64>,
+        mode: Mode,
+        on_wait: impl Fn() -> io::Result<()>,
+    ) -> io::Result<()> {
+        self.release();
+        fs::create_dir_all(&self.directory)?;
+        let lock = |name: String, mode| {
+            let file = File::create(self.directory.join(format!("{:016x}.lock", mix_bytes(0, name))))?;
+            while let Err(error) = if mode == Mode::Shared { file.try_lock_shared() } else { file.try_lock() } {
+                let TryLockError::WouldBlock = error else { return Err(io::Error::from(error)) };
+                on_wait()?;
+                thread::sleep(TURN_POLL);
+            }
+            Ok(file)
+        };
+        for server in servers {
+            // A test that waits for a server keeps its place here. Otherwise the tests that share the server would never all leave.
+            let _queue = lock(format!("queue for {server}"), Mode::Exclusive)?;
+            self.files.push(lock(server.clone(), mode)?);
+        }
+        for database in databases.iter().filter(|_| mode == Mode::Shared && !servers.is_empty()) {
+            self.files.push(lock(format!("database {database}"), Mode::Exclusive)?);
+        }
+        self.mode = Some(mode);
+        Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use delay_sim::wire::Totals;
+
+    /// Whether a test may share its servers after each execution. An execution has its keys, or `None` for data that is not its own.
+    fn may_share(executions: &[Option<&str>]) -> Vec<bool> {
+        let mut data = OwnData::default();
+        let learn = |keys: &Option<&str>| {
+            let facts = keys.map(|keys| (Fact::OwnData, keys.to_owned())).into_iter();
+            let facts = facts.chain([(Fact::UsesServer, String::new())]).collect();
+            data.learn(&Execution { facts, totals: Totals { steps: 1, ..Totals::default() }, ..Execution::default() });
+            data.is_certain
+        };
+        executions.iter().map(learn).collect()
+    }
+
+    #[test]
+    fn a_test_shares_its_server_only_while_all_its_data_is_new() {
+        assert_eq!(may_share(&[Some(""), None, Some("")]), [true, false, false]);
+        assert_eq!(may_share(&[Some("1\t"), Some("2\t"), Some("3\t2\t"), Some("4\t")]), [false, true, false, false]);
+    }
+
+    #[test]
+    fn only_shared_locks_with_other_databases_go_together() {
+        let (directory, servers) = (tempfile::tempdir().unwrap(), BTreeSet::from(["5432".to_owned()]));
+        for (modes, database, go_together) in [
+            ([Mode::Shared, Mode::Shared], 2, true),
+            ([Mode::Shared, Mode::Shared], 1, false),
+            ([Mode::Shared, Mode::Exclusive], 2, false),
+            ([Mode::Exclusive, Mode::Shared], 2, false),
+        ] {
+            let [mut first, mut second] = [(); 2].map(|()| Locks::new(directory.path().to_owned()));
+            let gives_up = || Err(io::ErrorKind::WouldBlock.into());
+            // A child that another test is starting may still hold a copy of a lock that was released.
+            first.acquire(&servers, &[1].into(), modes[0], || Ok(())).unwrap();
+            let second = second
+                .acquire(&servers, &[database].into(), modes[1], || if go_together { Ok(()) } else { gives_up() });
+            assert_eq!(second.is_ok(), go_together, "{modes:?}");
+        }
+    }
+}

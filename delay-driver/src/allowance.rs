@@ -1,0 +1,57 @@
+//! How much a default search does after its baseline.
+//!
+//! A quick test gets hundreds of schedules, which also find the races that lie within dependencies. A slow test could afford only a
+//! few of the thousands that those races need. So the slower a schedule is, the more the allowance depends on the places in the
+//! workspace's own code.
+
+use crate::execution::Execution;
+use delay_sim::wire::{Fact, Relevance, Settings};
+
+/// The cost of a schedule apart from its steps, such as the start of libtest, counted in steps.
+const WORK_PER_PROCESS: u64 = 4_000;
+
+/// About how many steps the simulator takes in a second.
+const WORK_PER_SECOND: u64 = 2_000_000;
+
+/// Counted work misses what a test computes between its steps. So real time decides if it is this many times the expected time.
+const SLOWNESS_FACTOR: u64 = 4;
+
+/// The largest allowance, which takes about four of the ten seconds of a test.
+pub(crate) const WORK_MAX: u64 = 4 * WORK_PER_SECOND;
+
+/// A test is quick if its default schedule takes at most this much work.
+const QUICK_WORK: u64 = 100_000;
+
+/// The schedules that a slow test gets for each place in the workspace's code.
+const SCHEDULES_PER_PLACE: u64 = 1;
+
+/// The work of an execution. Unlike time, work is the same on every machine.
+pub(crate) fn work(execution: &Execution) -> u64 {
+    WORK_PER_PROCESS + u64::from(execution.totals.steps) + execution.outside_work()
+}
+
+/// What one search may spend, judging by its first execution.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Allowance {
+    pub(crate) is_quick: bool,
+    /// The work after the baseline.
+    pub(crate) work: u64,
+}
+
+impl Allowance {
+    pub(crate) const FULL: Self = Self { is_quick: true, work: WORK_MAX };
+
+    pub(crate) fn new(first: &Execution, settings: &Settings) -> Self {
+        let counted = work(first);
+        let cost = counted.max(first.time.as_micros() as u64 * (WORK_PER_SECOND / 1_000_000) / SLOWNESS_FACTOR);
+        let is_quick = cost <= QUICK_WORK;
+        // The user has asked for these faults, and a bug may need a race beside one of them.
+        if is_quick || !settings.faults.is_empty() || first.has(Fact::HasNodes) || first.has(Fact::MayCrash) {
+            return Self { is_quick, ..Self::FULL };
+        }
+        let own_places = first.candidates.iter().filter(|it| it.relevance > Relevance::Dependency).count() as u64;
+        // This falls steeply: 80 schedules at the limit for quick tests, 10 at twice that cost, and none at five times.
+        let for_dependencies = (0..2).fold(WORK_MAX, |work, _| work * QUICK_WORK / cost) / cost;
+        Self { is_quick, work: ((for_dependencies + SCHEDULES_PER_PLACE * own_places) * counted).min(WORK_MAX) }
+    }
+}

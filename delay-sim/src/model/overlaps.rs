@@ -1,0 +1,219 @@
+//! Finds the lines of the workspace's code that *overlap*: they can run in either order, and use the same memory or table.
+//!
+//! The baseline of a search consists of these lines, and of those at which a fault or one of the workspace's own timers applies.
+//! A race with a task that runs only code of dependencies, such as a pool's housekeeping, is no overlap. Nor is one in the
+//! memory of tokio's runtime, which any two lines that spawn a task or set a timer share.
+//!
+//! There are two ways to change an order. A delay at a step lets other threads pass, and a second race detector that sees only the
+//! workspace's accesses finds where that matters. A request that is held back lets everything pass that does not wait for its
+//! answer, also on one thread. Servers get one request at a time, and the tasks run after each answer. So the requests form a
+//! tree, in which the parent of a request is the one whose answer has woken its sender, directly or through others. A request can be passed by all later ones
+//! but its descendants, until the clock next jumps.
+
+use super::{
+    Model,
+    log::Entry,
+    races::{Moment, Races, Touch, Use},
+    requests::HOLD_REQUESTS_MAX,
+    statements::Data,
+    table::Table,
+};
+use crate::wire::{Fact, Kind, LATENESS, MILLISECOND, Relevance, SOCKETS, Site};
+use std::collections::BTreeSet;
+
+/// So many of the ready processes are looked at to find one of the workspace's.
+const BYSTANDERS_MAX: usize = 32;
+
+/// A request that a server has got.
+pub(super) struct Served {
+    pub(super) parent: Option<usize>,
+    /// What its statements use, if the workspace's code has sent them.
+    pub(super) data: Data,
+    /// A hash of the calls that have sent it.
+    pub(super) stack: u64,
+    /// The steps of the choices to hold back the request and its answer.
+    pub(super) choices: Vec<u32>,
+}
+
+struct Node {
+    request: Served,
+    /// How often the clock had jumped.
+    period: u32,
+    /// By line and address, whether the workspace's code has changed that word after the answer, or only read it.
+    words: Table<(u32, usize), bool>,
+}
+
+#[derive(Default)]
+pub(super) struct Overlaps {
+    races: Races,
+    nodes: Vec<Node>,
+    period: u32,
+    /// The request whose answer has woken the running process.
+    pub(super) cause: Option<usize>,
+    /// The lines that send requests. They share the memory of their client library, so only their tables count.
+    pub(super) sending_lines: BTreeSet<u32>,
+    /// The deadlines of the workspace's own timers.
+    deadlines: BTreeSet<u64>,
+    /// The step and the new time of each jump of the clock.
+    jumps: Vec<(u32, u64)>,
+}
+
+impl Overlaps {
+    /// Adds a request to the tree, and returns its index.
+    pub(super) fn add(&mut self, request: Served) -> usize {
+        self.nodes.push(Node { request, period: self.period, words: Table::default() });
+        self.nodes.len() - 1
+    }
+
+    /// The indices of the requests that a later one can pass, if both lead to uses of the same table or memory.
+    fn overlapping_requests(&self) -> BTreeSet<usize> {
+        let words = |node: &Node| {
+            let mut words = Table::<usize, bool>::default();
+            for ((_, word), writes) in node.words.iter().filter(|((line, _), _)| !self.sending_lines.contains(line)) {
+                *words.entry(*word).or_default() |= writes;
+            }
+            words
+        };
+        let (words, mut found): (Vec<_>, _) = (self.nodes.iter().map(words).collect(), BTreeSet::new());
+        for (index, later) in self.nodes.iter().enumerate() {
+            let mut ancestor = later.request.parent;
+            let recent = self.nodes[..index].iter().enumerate().rev().take(HOLD_REQUESTS_MAX as usize);
+            for (at, earlier) in recent.take_while(|(_, earlier)| earlier.period == later.period) {
+                let conflicts = |(word, writes): (&usize, &bool)| words[at].get(word).is_some_and(|it| it | writes);
+                if ancestor == Some(at) {
+                    ancestor = earlier.request.parent;
+                } else if earlier.request.data.is_shared_with(&later.request.data) || words[index].iter().any(conflicts)
+                {
+                    found.insert(at);
+                }
+            }
+        }
+        found
+    }
+}
+
+impl Site {
+    /// Whether the workspace's code does this operation itself, and not through another crate.
+    pub(crate) fn is_direct(self) -> bool {
+        self.own != 0 && self.caller == self.own
+    }
+}
+
+impl Model {
+    /// Whether this execution tells its search what the baseline is.
+    pub(crate) fn finds_overlaps(&self) -> bool {
+        self.limits.is_proving && self.schedule.deviations.is_empty() || !self.schedule.sweep.is_empty()
+    }
+
+    /// The running process uses a word within a call from this `line` of the workspace.
+    pub(super) fn touch_from_line(&mut self, touch: Touch, moment: Moment, line: u32) {
+        let (Overlaps { races, nodes, cause, .. }, log) = (&mut self.overlaps, &mut self.log);
+        races.access(touch, moment, &self.processes[self.current].past, log.last_step, |entry| {
+            log.entries[entry as usize].relevance = Relevance::Baseline;
+        });
+        if let Some(cause) = cause.filter(|_| touch.usage != Use::Count && touch.address != SOCKETS) {
+            *nodes[cause].words.entry((line, touch.address)).or_default() |= touch.usage == Use::Write;
+        }
+    }
+
+    /// The running process goes on with the work for which it was last made ready.
+    pub(crate) fn resume_cause(&mut self) {
+        self.overlaps.cause = self.processes[self.current].cause;
+    }
+
+    /// No delay at a step lasts beyond this moment, so earlier steps race with nothing to come.
+    pub(super) fn settle_races(&mut self) {
+        self.races.settle();
+        self.overlaps.races.settle();
+    }
+
+    /// The clock has jumped. Unless a late request could have `outlasted` the jump, that ends every hold.
+    pub(super) fn note_jump(&mut self, may_be_outlasted: bool) {
+        if self.finds_overlaps() {
+            self.overlaps.jumps.push((self.steps, self.clock.now()));
+            self.overlaps.period += u32::from(!may_be_outlasted);
+            self.overlaps.cause = None;
+        }
+    }
+
+    /// Whether a task or thread of the workspace is ready to run.
+    pub(super) fn has_own_bystander(&self) -> bool {
+        let is_own = |process: usize| {
+            let process = &self.processes[process];
+            process.site.is_direct() || process.kind != 0
+        };
+        self.queue.processes().take(BYSTANDERS_MAX).any(is_own)
+    }
+
+    /// The workspace's code waits for a timer of its own.
+    pub(crate) fn sets_own_timer(&mut self, deadline: u64) {
+        if self.finds_overlaps() {
+            self.learn(Fact::HasOwnTimer, "");
+            self.overlaps.deadlines.insert(deadline);
+        }
+    }
+
+    /// Whether a task that is late at `entry` can miss one of the workspace's own timers.
+    pub(super) fn may_miss_own_timer(&self, entry: &Entry) -> bool {
+        let Overlaps { deadlines, jumps, sending_lines, .. } = &self.overlaps;
+        // Such a line is late with its request.
+        if entry.kind != Kind::Choice && !entry.site.is_direct() && sending_lines.contains(&entry.site.own) {
+            return false;
+        }
+        let time = jumps[..jumps.partition_point(|(step, _)| *step < entry.step)].last().map_or(0, |(_, time)| *time);
+        deadlines.range(time..=time + u64::from(LATENESS.max(entry.too_late)) * MILLISECOND).next().is_some()
+    }
+
+    /// Gives the choices at overlapping requests their relevance. For each line, the baseline holds back its first such request.
+    pub(super) fn mark_overlapping_requests(&mut self) {
+        let mut stacks = BTreeSet::new();
+        for index in self.overlaps.overlapping_requests() {
+            let Served { stack, choices, .. } = &self.overlaps.nodes[index].request;
+            for step in choices {
+                if let Some(entry) = self.log.choice_at(*step).filter(|entry| entry.alternatives > 0) {
+                    entry.relevance = if stacks.insert(*stack) { Relevance::Baseline } else { Relevance::Workspace };
+                }
+            }
+        }
+        if !stacks.is_empty() {
+            self.learn(Fact::Overlaps, "");
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Each request has its parent and its table, where 0 stands for a statement that cannot be read.
+    fn tree(requests: &[(Option<usize>, u64)]) -> Overlaps {
+        let mut overlaps = Overlaps::default();
+        for &(parent, table) in requests {
+            let data = if table == 0 { Data::Any } else { Data::Named([table].into()) };
+            overlaps.add(Served { parent, data, stack: 0, choices: Vec::new() });
+        }
+        overlaps
+    }
+
+    #[test]
+    fn a_request_overlaps_only_with_those_on_its_table_that_do_not_follow_from_it() {
+        let chain = tree(&[(None, 1), (Some(0), 1), (Some(1), 0)]);
+        assert_eq!(chain.overlapping_requests(), BTreeSet::new());
+        let branches = |last| tree(&[(None, 1), (Some(0), 1), (Some(0), 2), (Some(2), last)]);
+        assert_eq!([1, 2, 0].map(|last| branches(last).overlapping_requests()), [[1].into(), [].into(), [1].into()]);
+        let mut after_a_sleep = branches(1);
+        after_a_sleep.nodes[3].period = 1;
+        assert_eq!(after_a_sleep.overlapping_requests(), BTreeSet::new());
+    }
+
+    #[test]
+    fn memory_counts_unless_it_is_only_read_or_belongs_to_the_client_library() {
+        for (writes, sends, is_overlap) in [(true, false, true), (false, false, false), (true, true, false)] {
+            let mut overlaps = tree(&[(None, 1), (None, 2)]);
+            overlaps.nodes[0].words.insert((10, 0x100), writes);
+            overlaps.nodes[1].words.insert((20, 0x100), false);
+            overlaps.sending_lines.extend(sends.then_some(10));
+            assert_eq!(overlaps.overlapping_requests().contains(&0), is_overlap);
+        }
+    }
+}
