@@ -22,8 +22,9 @@ pub(crate) const WORK_MAX: u64 = 4 * WORK_PER_SECOND;
 /// A test is quick if its default schedule takes at most this much work.
 const QUICK_WORK: u64 = 100_000;
 
-/// The schedules that a slow test gets for each place in the workspace's code.
-const SCHEDULES_PER_PLACE: u64 = 1;
+/// The schedules that a slow test gets for each place in the workspace's code, if all its cost is in its own steps. A line then has
+/// many steps to delay. A test that mostly waits for a server or computes gets fewer, and at least one.
+const SCHEDULES_PER_PLACE_MAX: u64 = 16;
 
 /// The work of an execution. Unlike time, work is the same on every machine.
 pub(crate) fn work(execution: &Execution) -> u64 {
@@ -36,13 +37,19 @@ pub(crate) struct Allowance {
     pub(crate) is_quick: bool,
     /// The work after the baseline.
     pub(crate) work: u64,
+    /// The work of one schedule, if the test is slow enough for that to matter.
+    schedule_work: u64,
 }
 
 impl Allowance {
-    pub(crate) const FULL: Self = Self { is_quick: true, work: WORK_MAX };
+    pub(crate) const FULL: Self = Self { is_quick: true, work: WORK_MAX, schedule_work: 0 };
 
-    pub(crate) fn new(first: &Execution, settings: &Settings) -> Self {
+    /// A search whose length the user has set gets the full allowance, and its order does not depend on the machine.
+    pub(crate) fn new(first: &Execution, settings: &Settings, is_default: bool) -> Self {
         let counted = work(first);
+        if !is_default {
+            return Self { is_quick: counted <= QUICK_WORK, ..Self::FULL };
+        }
         let cost = counted.max(first.time.as_micros() as u64 * (WORK_PER_SECOND / 1_000_000) / SLOWNESS_FACTOR);
         let is_quick = cost <= QUICK_WORK;
         // The user has asked for these faults, and a bug may need a race beside one of them.
@@ -50,8 +57,15 @@ impl Allowance {
             return Self { is_quick, ..Self::FULL };
         }
         let own_places = first.candidates.iter().filter(|it| it.relevance > Relevance::Dependency).count() as u64;
-        // This falls steeply: 80 schedules at the limit for quick tests, 10 at twice that cost, and none at five times.
-        let for_dependencies = (0..2).fold(WORK_MAX, |work, _| work * QUICK_WORK / cost) / cost;
-        Self { is_quick, work: ((for_dependencies + SCHEDULES_PER_PLACE * own_places) * counted).min(WORK_MAX) }
+        let per_place = (SCHEDULES_PER_PLACE_MAX * u64::from(first.totals.steps) / cost).max(1);
+        // This falls steeply: 80 schedules at the limit for quick tests, and 10 at twice that cost. The last one is left for a sweep.
+        let for_dependencies = ((0..2).fold(WORK_MAX, |work, _| work * QUICK_WORK / cost) / cost).max(1);
+        let work = ((for_dependencies + per_place * own_places) * counted).min(WORK_MAX.max(counted));
+        Self { is_quick, work, schedule_work: counted }
+    }
+
+    /// Whether one of so many `parts` of the allowance has no room for most of another schedule, after this much `work`.
+    pub(crate) fn is_spent(self, work: u64, parts: u64) -> bool {
+        work + self.schedule_work / 2 >= self.work / parts
     }
 }

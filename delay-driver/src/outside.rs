@@ -13,13 +13,19 @@ pub struct Outside {
     /// The ports and Unix sockets at which the test or its children have listened.
     pub(crate) bindings: BTreeSet<String>,
     pub(crate) has_looked_for_bindings: bool,
-    /// The failures that have also occurred in a paced execution.
+    /// The paced executions that have confirmed a failure.
     pub(crate) confirmed: Vec<Rc<Execution>>,
     /// The test passes under `cargo test`, although its default schedule has failed with real sleeps.
     pub distrusts_real_time: bool,
 }
 
 impl Outside {
+    /// Whether a `failure` has a wait that was too long to be confirmed in real time.
+    pub fn has_unconfirmed_wait(&self, failure: &Execution) -> bool {
+        let is_cut_short = |it: &Rc<Execution>| it.outcome == failure.outcome && it.has(Fact::SkipsRealTime);
+        failure.has(Fact::SkipsRealTime) && self.confirmed.iter().any(is_cut_short)
+    }
+
     pub(crate) fn learn_bindings(&mut self, execution: &Execution) {
         self.bindings.extend(execution.items(Fact::Binds).map(str::to_owned));
     }

@@ -168,7 +168,7 @@ fn with_a_late_task<R: Runner>(driver: &mut Driver<R>, survey: &mut Survey, turn
     let Some(requested) = survey.lateness_settings() else { return Ok(()) };
     // The timers of dependencies are not part of the baseline.
     let can_afford = || {
-        let allowance = Allowance::new(&survey.first, &requested).work / u64::from(SIDE_SEARCH_SHARE);
+        let allowance = Allowance::new(&survey.first, &requested, true).work / u64::from(SIDE_SEARCH_SHARE);
         let is_allowed = allowance > 2 * allowance::work(&survey.first) || !driver.budget.is_default();
         turn.pass == Pass::Second && is_allowed && !driver.time_left().is_zero()
     };

@@ -64,7 +64,7 @@ impl<R: Runner> Driver<R> {
         let Limits { milliseconds, patience, .. } = budget.limits(Duration::MAX);
         let paced = self.run(schedule, Limits { milliseconds, pace, patience, ..limits })?;
         if paced.ends_like(failure, &expected_panics) {
-            self.outside.confirmed.push(Rc::clone(failure));
+            self.outside.confirmed.push(paced);
             return Ok(None);
         }
         // Other schedules would fail for the same reason. But real lateness in each of them would cost too much.

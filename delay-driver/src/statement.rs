@@ -147,7 +147,6 @@ fn claim(survey: &Survey, conditions: &Conditions) -> String {
     let schedules: u64 = survey.searches().map(Searched::schedules).sum();
     // Without any search, the default schedule has still run.
     let mut clauses = vec![count(schedules.max(1), "schedule")];
-    clauses.extend(is_sequential(survey).then(|| SEQUENTIAL.to_owned()));
     let gaps = [
         (matches!(survey.multi_thread, MultiThread::AlwaysFails(_)), "it needs its flavor"),
         (lacks_multi_thread_runtime(survey), "one thread only"),
@@ -157,6 +156,7 @@ fn claim(survey: &Survey, conditions: &Conditions) -> String {
     clauses.extend(gaps.into_iter().filter(|(applies, _)| *applies).map(|(_, text)| text.to_owned()));
     clauses.extend(survey.as_written.as_ref().and_then(faults_tried));
     clauses.extend(conditions.all_held());
+    clauses.extend(is_sequential(survey).then(|| SEQUENTIAL.to_owned()));
     // A bound is claimed only if it is complete in each flavor. Searches with a late task are always sampled.
     let flavors = survey.as_written.iter().chain(survey.multi_thread_search());
     let bounds = flavors.map(|searched| searched.sampler.coverage().complete.map_or(0, |bound| bound.delays));

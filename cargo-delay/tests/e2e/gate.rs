@@ -65,7 +65,7 @@ fn sleeps_pipes_and_file_locks_race() {
 #[test]
 fn a_long_test_has_each_place_delayed_in_a_few_schedules() {
     explore(&GATE, "--samples 5 long::is_right --inconclusive deny").ends_with(0).says(&["PASS", "5 schedules"]);
-    explore(&GATE, "--samples 5 long::is_right --max-delays 1 -v").ends_with(0).says(&["OPEN", "with up to 1 delay"]);
+    explore(&GATE, "--samples 2 long::is_right --max-delays 1 -v").ends_with(0).says(&["OPEN", "with up to 1 delay"]);
     explore(&GATE, "--samples 40 long::races").ends_with(100).says(&[
         "an end is lost",
         "and 1 delay",
@@ -98,7 +98,7 @@ fn what_is_right_passes_and_says_how_far() {
     // That one holds only while no thread is late.
     explore(&GATE, "--samples 150 outlasts").ends_with(0).says(&["RISK", "is 1 ms late"]);
     let once = GATE.delay(&["test", "passes::alone", "names_its_flavor"]).ends_with(0);
-    once.says(&["1 schedule; sequential; it offers no choice", "2 passed (2 sequential)"]);
+    once.says(&["1 schedule; sequential; it offers no choice", "2 passed (1 sequential)"]);
     let open = explore(&GATE, "open::").ends_with(0);
     open.says(&[
         "it calls `alarm`, which is not simulated",

@@ -66,7 +66,7 @@ impl Sampler {
         }
     }
 
-    /// A sampler that also completes the bounds that it can afford.
+    /// A sampler that also completes the bounds that it can afford, and whose allowance depends on the test.
     pub(crate) fn with_bounds(settings: Settings, budget: &Budget) -> Self {
         let priority = match budget.max_delays {
             _ if settings.has_lateness() => Priority::Never,
@@ -75,7 +75,7 @@ impl Sampler {
             _ => Priority::BetweenSamples,
         };
         let mut sampler = Self::new(settings, budget);
-        sampler.bounded.priority = priority;
+        (sampler.bounded.priority, sampler.shared.adapts_allowance) = (priority, true);
         sampler
     }
 

@@ -56,6 +56,7 @@ pub(crate) struct CompleteBound {
 
 /// What a search has covered so far. The result of the test quotes these numbers.
 #[derive(Default, Debug)]
+#[expect(clippy::struct_excessive_bools, reason = "independent flags")]
 pub(crate) struct Coverage {
     pub(crate) schedules: u64,
     /// The most deviations in one schedule.
@@ -111,6 +112,7 @@ impl Coverage {
 }
 
 #[derive(Debug)]
+#[expect(clippy::struct_excessive_bools, reason = "independent flags")]
 pub(super) struct Shared {
     pub(super) settings: Settings,
     pub(super) explorer: Option<Explorer>,
@@ -124,6 +126,9 @@ pub(super) struct Shared {
     /// The steps of all executions, and the fixed cost of each. Unlike time, work is the same on every machine.
     pub(super) work: u64,
     pub(super) allowance: Allowance,
+    /// The first execution decides about the allowance. Otherwise the search gets the full one.
+    pub(super) adapts_allowance: bool,
+    has_default_budget: bool,
     /// The work until the baseline was complete. It does not count against the allowance of a slow test.
     baseline_work: u64,
     /// The clock says that the baseline is urgent. Work alone misses what a test computes between its steps.
@@ -152,6 +157,8 @@ impl Shared {
             seen: HashSet::new(),
             work: 0,
             allowance: Allowance::FULL,
+            adapts_allowance: false,
+            has_default_budget: budget.is_default(),
             baseline_work: 0,
             is_short_of_time: false,
             bounded_schedules: 0,
@@ -197,7 +204,7 @@ impl Shared {
 
     /// Whether a default search has done the most work that it spends on samples.
     pub(super) fn is_work_spent(&self) -> bool {
-        self.work - self.baseline_work >= self.allowance.work / self.divisor()
+        self.allowance.is_spent(self.work - self.baseline_work, self.divisor())
     }
 
     /// Whether the default search of a quick test goes on for calls that have had no deviation. A side search gets the whole allowance for those.
@@ -258,7 +265,9 @@ impl Shared {
         }
         if self.coverage.schedules == 1 {
             self.coverage.lacks_default = execution.has(Fact::TimedOut);
-            self.allowance = Allowance::new(execution, &self.settings);
+            if self.adapts_allowance {
+                self.allowance = Allowance::new(execution, &self.settings, self.has_default_budget);
+            }
             // Time may run out with a real server. So its requests come first, and those of the set-up no sooner than others.
             let (seed, mut indices) = (self.seed, 0..);
             let mut rank =

@@ -26,6 +26,8 @@ pub(super) struct Fake {
     /// The steps and the real time that each execution reports.
     pub(super) steps: u32,
     pub(super) cost: Duration,
+    /// What its server costs in each execution, in steps.
+    pub(super) outside_work: u64,
     /// What each execution shows about the test.
     pub(super) facts: Vec<Fact>,
     /// Whether a schedule fails, given how many executions came before.
@@ -49,6 +51,7 @@ impl Fake {
             places,
             steps: places,
             cost,
+            outside_work: 0,
             facts,
             fails: |_, _| false,
             evaluates: |_| Vec::new(),
@@ -120,10 +123,17 @@ impl Runner for Fake {
         let branches = limits.is_proving.then(|| (Fact::Branches, offers.clone().map(branch).collect()));
         let conditions =
             (Fact::Conditions, (self.evaluates)(&schedule).iter().map(|it| it.to_string() + "\t").collect());
+        let outside_work = (self.outside_work > 0).then(|| (Fact::OutsideWork, self.outside_work.to_string()));
         let digest = if self.is_deterministic { 0 } else { self.log.len() as u64 };
         let execution = Execution {
             status: if (self.fails)(&schedule, self.log.len()) { FAILED } else { 0 },
-            facts: facts.into_iter().map(|fact| (fact, String::new())).chain(branches).chain([conditions]).collect(),
+            facts: facts
+                .into_iter()
+                .map(|fact| (fact, String::new()))
+                .chain(branches)
+                .chain([conditions])
+                .chain(outside_work)
+                .collect(),
             totals: Totals { steps: self.steps, nanoseconds: 0, digest },
             candidates: offers.chain(revealed).map(candidate).collect(),
             taken: schedule.deviations.iter().map(taken).collect(),

@@ -150,8 +150,8 @@ fn a_test_without_a_choice_runs_once() {
 
 #[test]
 fn a_slow_test_gets_schedules_for_its_own_places_and_a_quick_one_for_its_dependencies_too() {
-    let search = |steps, own_places| {
-        let fake = Fake { steps, dependency_places: own_places..100, ..Fake::tokio(100) };
+    let search = |outside_work, own_places| {
+        let fake = Fake { outside_work, dependency_places: own_places..100, ..Fake::tokio(100) };
         let (statement, fake) = statement(fake, Budget::default());
         assert!(statement.doubts.is_empty(), "{statement:?}");
         let delayed = fake.delayed_places(Settings::has_lateness);
@@ -159,7 +159,7 @@ fn a_slow_test_gets_schedules_for_its_own_places_and_a_quick_one_for_its_depende
         (statement.summary(), fake.log.len(), delayed.len())
     };
     let [sequential, few, many] = [0, 3, 12].map(|own_places| search(1_000_000, own_places));
-    assert_eq!(sequential, ("3 schedules; sequential".to_owned(), 4, 0));
+    assert_eq!(sequential, ("4 schedules; sequential".to_owned(), 5, 0));
     assert!(few.1 < 20 && few.1 * 2 < many.1 && !few.0.contains("sequential"), "{few:?} {many:?}");
     assert_eq!(search(1_000, 0).2, 100);
 }

@@ -240,7 +240,7 @@ impl Model {
         self.judge_panics();
         self.judge_io_error_at_end();
         self.log.hand_over();
-        self.mark_overlapping_requests();
+        self.mark_overlaps();
         self.facts.extend(self.own_data().map(|text| (Fact::OwnData, text)));
         self.facts.extend(self.branches().map(|text| (Fact::Branches, text)));
         self.facts.extend(self.fault_points().map(|text| (Fact::FaultPoints, text)));

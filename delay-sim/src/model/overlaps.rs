@@ -52,6 +52,10 @@ pub(super) struct Overlaps {
     pub(super) cause: Option<usize>,
     /// The lines that send requests. They share the memory of their client library, so only their tables count.
     pub(super) sending_lines: BTreeSet<u32>,
+    /// The lines that only run the task of a client library's connection (`senders.rs`). They count as code of that library.
+    pub(super) driver_lines: BTreeSet<u32>,
+    /// The entries of the log that race, each with the line of its rival.
+    rivals: Vec<(u32, u32)>,
     /// The deadlines of the workspace's own timers.
     deadlines: BTreeSet<u64>,
     /// The step and the new time of each jump of the clock.
@@ -67,9 +71,10 @@ impl Overlaps {
 
     /// The indices of the requests that a later one can pass, if both lead to uses of the same table or memory.
     fn overlapping_requests(&self) -> BTreeSet<usize> {
+        let is_library = |line: &u32| self.sending_lines.contains(line) || self.driver_lines.contains(line);
         let words = |node: &Node| {
             let mut words = Table::<usize, bool>::default();
-            for ((_, word), writes) in node.words.iter().filter(|((line, _), _)| !self.sending_lines.contains(line)) {
+            for ((_, word), writes) in node.words.iter().filter(|((line, _), _)| !is_library(line)) {
                 *words.entry(*word).or_default() |= writes;
             }
             words
@@ -107,10 +112,12 @@ impl Model {
 
     /// The running process uses a word within a call from this `line` of the workspace.
     pub(super) fn touch_from_line(&mut self, touch: Touch, moment: Moment, line: u32) {
-        let (Overlaps { races, nodes, cause, .. }, log) = (&mut self.overlaps, &mut self.log);
-        races.access(touch, moment, &self.processes[self.current].past, log.last_step, |entry| {
-            log.entries[entry as usize].relevance = Relevance::Baseline;
-        });
+        let Overlaps { races, nodes, cause, driver_lines, rivals, .. } = &mut self.overlaps;
+        if driver_lines.contains(&line) {
+            return;
+        }
+        let past = &self.processes[self.current].past;
+        races.access(touch, moment, past, self.log.last_step, |entry| rivals.push((entry, line)));
         if let Some(cause) = cause.filter(|_| touch.usage != Use::Count && touch.address != SOCKETS) {
             *nodes[cause].words.entry((line, touch.address)).or_default() |= touch.usage == Use::Write;
         }
@@ -140,7 +147,7 @@ impl Model {
     pub(super) fn has_own_bystander(&self) -> bool {
         let is_own = |process: usize| {
             let process = &self.processes[process];
-            process.site.is_direct() || process.kind != 0
+            (process.site.is_direct() || process.kind != 0) && !self.overlaps.driver_lines.contains(&process.site.own)
         };
         self.queue.processes().take(BYSTANDERS_MAX).any(is_own)
     }
@@ -164,8 +171,16 @@ impl Model {
         deadlines.range(time..=time + u64::from(LATENESS.max(entry.too_late)) * MILLISECOND).next().is_some()
     }
 
-    /// Gives the choices at overlapping requests their relevance. For each line, the baseline holds back its first such request.
-    pub(super) fn mark_overlapping_requests(&mut self) {
+    /// Gives the overlapping steps and requests their relevance. For each line, the baseline holds back its first such request.
+    pub(super) fn mark_overlaps(&mut self) {
+        let Overlaps { rivals, driver_lines, .. } = &self.overlaps;
+        for (entry, _) in rivals.iter().filter(|(_, line)| !driver_lines.contains(line)) {
+            if let Some(entry) =
+                self.log.entries.get_mut(*entry as usize).filter(|it| !driver_lines.contains(&it.site.own))
+            {
+                entry.relevance = Relevance::Baseline;
+            }
+        }
         let mut stacks = BTreeSet::new();
         for index in self.overlaps.overlapping_requests() {
             let Served { stack, choices, .. } = &self.overlaps.nodes[index].request;

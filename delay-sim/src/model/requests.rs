@@ -25,8 +25,11 @@ use std::collections::VecDeque;
 const SERVICE_PERIOD_STEPS: u32 = 20_000;
 
 /// A hold ends after this many other requests or steps, because the others may be polling for its effect.
-pub(super) const HOLD_REQUESTS_MAX: u32 = 100;
-const HOLD_STEPS_MAX: u32 = 200_000;
+pub(super) const HOLD_REQUESTS_MAX: u32 = 1_000;
+const HOLD_STEPS_MAX: u32 = 2_000_000;
+
+/// Before revision 4, both limits were lower by this factor.
+const OLD_HOLD_DIVISOR: u32 = 10;
 
 /// The first requests from one line each have a place of their own, and all later ones share the next.
 const PLACES_PER_LINE: u32 = 4;
@@ -269,7 +272,9 @@ impl Model {
     pub(crate) fn next_delivery(&mut self) -> Option<Delivery> {
         let (steps, now, served) = (self.steps, self.clock.now(), self.requests.served);
         self.kernel.advance(now);
-        self.requests.holds.retain(|it| served - it.served < HOLD_REQUESTS_MAX && steps - it.step < HOLD_STEPS_MAX);
+        let divisor = if self.schedule.settings.has_request_time() { 1 } else { OLD_HOLD_DIVISOR };
+        let (requests_max, steps_max) = (HOLD_REQUESTS_MAX / divisor, HOLD_STEPS_MAX / divisor);
+        self.requests.holds.retain(|it| served - it.served < requests_max && steps - it.step < steps_max);
         let (requests, kernel) = (&self.requests, &self.kernel);
         let has_ended = |(index, it): (usize, &Connection)| {
             !it.is_closed
@@ -283,6 +288,11 @@ impl Model {
         let oldest = requests.queue.iter().position(is_due)?;
         let request = self.requests.queue.remove(oldest);
         Some(self.delivery(request.connection, Some(request)))
+    }
+
+    /// The execution is over, so a server that closes a connection now has not hung up on the program.
+    pub(crate) fn shut_connections(&mut self) {
+        self.requests.connections.iter_mut().for_each(|connection| connection.is_shut = true);
     }
 
     /// Takes the requests that are left when the test exits.
@@ -324,7 +334,8 @@ impl Model {
     /// The server has answered a `delivery`, or seems to wait for something. Logs the request, and offers its choices if it raced.
     pub(crate) fn after_delivery(&mut self, Delivery { connection, request, statements, .. }: Delivery) {
         let Some(request) = request else { return };
-        if self.schedule.settings.has_request_time() {
+        // A hold is a delay, and must not make a timeout expire.
+        if self.schedule.settings.has_request_time() && self.requests.holds.is_empty() {
             self.clock.pass(REQUEST_TIME);
         }
         if self.finds_overlaps() {

@@ -83,6 +83,8 @@ impl Model {
         direct.insert((who, stack));
         if senders.is_empty() {
             senders.push(Sender { who, site, stack, step: self.steps });
+        } else {
+            self.overlaps.driver_lines.extend((site.own != 0).then_some(site.own));
         }
         senders
     }

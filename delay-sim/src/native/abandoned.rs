@@ -22,6 +22,7 @@ impl Sim {
 
     pub(super) fn end_abandoned_requests(&mut self) {
         let busy: Vec<usize> = (0..self.outside.links.len()).filter(|index| self.is_running_request(*index)).collect();
+        self.model.shut_connections();
         // One query may wait for a lock that another connection holds.
         self.outside.links.iter_mut().for_each(|link| link.write(&[], true));
         let start = real_time::now();

@@ -4,7 +4,7 @@
 //! sleeps (`outside.rs`). A schedule may instead stop a new child until the test waits for a child, or all tasks wait.
 //! What is still running at the end of an execution is killed.
 
-use super::{frames, repeatable, runner, server, turns::Sim};
+use super::{frames, real_time::Mark, repeatable, runner, server, turns::Sim};
 use crate::{
     model::{Wait, races::Use},
     procfs,
@@ -66,6 +66,7 @@ impl Sim {
         runner::spend();
         adopt_orphans();
         repeatable::release_counter();
+        self.outside.child_start = Some(Mark::new(&self.model.clock));
         let (test, result) = (libc::getpid(), server::on_all_processors(call));
         if libc::getpid() != test {
             self.leave_for_good();

@@ -3,7 +3,9 @@
 //! Invariant: a real connection goes only to a server that the user has named, or to a socket that a child of the test holds.
 
 use super::{
-    address, checked, descriptors, errno, io, real_time, server,
+    address, checked, descriptors, errno, io,
+    real_time::{self, Mark},
+    server,
     sockets::{connect, getpeername, getsockname, getsockopt, setsockopt, shutdown, socket},
     turns::Sim,
 };
@@ -33,6 +35,8 @@ pub(super) struct Link {
     pub(super) is_watched: bool,
     /// The server is one that the user has named, and no child of the test.
     pub(super) is_named: bool,
+    /// When the latest request was sent.
+    pub(super) sent: Mark,
     unsent: Vec<u8>,
     /// The test's half of the connection ends once all is sent.
     shuts: bool,
@@ -62,8 +66,8 @@ impl Link {
             descriptors::close::real(fd);
             return Err(error);
         }
-        let (is_named, unsent, shuts, is_abandoned, has_ended) = Default::default();
-        Ok(Self { fd, is_unix, is_watched, is_named, unsent, shuts, is_abandoned, has_ended })
+        let (is_named, sent, unsent, shuts, is_abandoned, has_ended) = Default::default();
+        Ok(Self { fd, is_unix, is_watched, is_named, sent, unsent, shuts, is_abandoned, has_ended })
     }
 
     /// Sends `bytes` to the same server on a connection of their own. A server that takes no more connections is left alone.

@@ -9,7 +9,13 @@
 //! under `cargo test`. Other jumps of the clock take no real time, unless the execution has another [`Pace`]. An execution says if the
 //! two clocks have parted, and the driver then repeats the default schedule and each failing one in real time.
 
-use super::{activity::Activity, links::Link, real_time, server, turns::Sim};
+use super::{
+    activity::Activity,
+    links::Link,
+    real_time::{self, Mark},
+    server,
+    turns::Sim,
+};
 use crate::{
     access::Access,
     model::requests::Delivery,
@@ -47,6 +53,7 @@ const TIME_TO_END: Duration = milliseconds(300);
 
 /// The real side of the test's servers and child processes.
 #[derive(Default)]
+#[expect(clippy::struct_excessive_bools, reason = "independent flags")]
 pub(super) struct Outside {
     pub(super) access: Access,
     /// In the order of the model's connections.
@@ -63,8 +70,10 @@ pub(super) struct Outside {
     pub(super) silence: Duration,
     /// The real time that the server has had for the latest request, if that is unanswered and the clock has stood still.
     unanswered_for: Duration,
-    /// The real time for which children have worked since the test last waited for one.
-    children_time: Duration,
+    /// When the latest child was started, until a child has ended.
+    pub(super) child_start: Option<Mark>,
+    /// All tasks have had to wait for a child since then.
+    has_awaited_child: bool,
     /// When the execution has had its real time.
     pub(super) deadline: Duration,
     /// The Unix sockets that the test has bound, by device and inode or by their abstract names.
@@ -156,10 +165,17 @@ impl Sim {
         }
     }
 
-    /// The test waits for a child, and so for the work that its children have done.
+    /// The test has seen a child end, so the time of that child has passed.
     pub(super) fn account_for_children(&mut self) {
-        let work = mem::take(&mut self.outside.children_time);
-        self.account_for(work);
+        let lag = self.outside.child_start.take().map_or(Duration::ZERO, |start| start.lag(&self.model.clock));
+        if mem::take(&mut self.outside.has_awaited_child) { self.pass_real_time(lag) } else { self.account_for(lag) }
+    }
+
+    /// The unanswered requests that have time limits, each with the moment at which it was sent.
+    fn timed_requests(&self) -> Vec<(usize, Mark)> {
+        let links = self.outside.links.iter().zip(&self.model.requests.connections).enumerate();
+        let timed = links.filter(|(_, (link, it))| link.is_open() && it.is_awaited && it.reader.has_time_limit);
+        timed.map(|(index, (link, _))| (index, link.sent)).collect()
     }
 
     /// Waits until the server of a `connection` has done what it can, after a `delivery` that has just gone out if there is one.
@@ -172,6 +188,7 @@ impl Sim {
         if wants_answer {
             self.outside.nap(QUICK_ANSWER);
             self.exchange();
+            last_byte = real_time::now();
         }
         while !delivery.is_some_and(|it| self.model.is_done_with(it))
             && real_time::since(start) < time_max.max(SLOW_WORK)
@@ -211,7 +228,8 @@ impl Sim {
             self.outside.unanswered_for = real_time::since(start);
         } else if wants_answer {
             self.outside.unanswered_for = Duration::ZERO;
-            self.account_for(last_byte.saturating_sub(start));
+            let lag = self.outside.links[connection].sent.lag(&self.model.clock);
+            self.account_for(lag.saturating_sub(real_time::since(last_byte)));
         }
     }
 
@@ -225,12 +243,13 @@ impl Sim {
             self.outside.is_restless = real_time::since(start) > BUSY_MAX;
             real_time::nap(&mut [], real_time::backoff(real_time::since(start)));
         }
-        self.outside.children_time += real_time::since(start);
     }
 
     fn forward(&mut self, Delivery { connection, bytes, shuts, closes, .. }: &Delivery) {
         self.model.may_race_with_child();
+        let sent = Mark::new(&self.model.clock);
         let link = &mut self.outside.links[*connection];
+        link.sent = sent;
         link.write(bytes, *shuts);
         link.is_abandoned = *closes;
         self.outside.silence = Duration::ZERO;
@@ -277,12 +296,13 @@ impl Sim {
         let (is_late, is_stuck) = (self.model.is_anything_late(), jump == u64::MAX);
         let is_expected =
             self.outside.activity.has_children || open.clone().any(|it| connections[it].is_awaited || is_stuck);
-        let has_time_limit = open.clone().any(|it| connections[it].is_awaited && connections[it].reader.has_time_limit);
         let is_unwatched = open.clone().any(|it| !self.is_watched(it) && connections[it].may_be_notified());
         let is_paced = pace == Pace::All || pace == Pace::Sleeps && !is_late;
         match is_expected {
             // A wait that ends by itself is no deadlock, however long it takes.
-            true if is_stuck && (has_time_limit || self.outside.activity.has_sleeping_child()) => Duration::MAX,
+            true if is_stuck && (!self.timed_requests().is_empty() || self.outside.activity.has_sleeping_child()) => {
+                Duration::MAX
+            }
             _ if is_paced && (is_expected || !is_stuck) => milliseconds(patience.into()),
             true if is_late => PATIENCE_IF_LATE,
             true => PATIENCE,
@@ -301,16 +321,20 @@ impl Sim {
         }
         let jump = self.model.next_jump();
         let start = real_time::now().saturating_sub(mem::take(&mut self.outside.unanswered_for));
+        let timed = self.timed_requests();
         loop {
             self.check_deadline();
             if self.exchange() {
-                self.pass_real_time(real_time::since(start));
+                // A request that has waited for the server's clock has taken all the real time since it was sent.
+                let answered = timed.iter().filter(|(index, _)| !self.model.requests.connections[*index].is_awaited);
+                let lags = answered.map(|(_, sent)| sent.lag(&self.model.clock));
+                self.pass_real_time(lags.fold(real_time::since(start), Duration::max));
                 self.settle(self.outside.links.len() - 1, None);
                 return true;
             }
             if self.outside.has_started_child && self.deliver() {
                 self.pass_real_time(real_time::since(start));
-                self.outside.silence = Duration::ZERO;
+                (self.outside.silence, self.outside.has_awaited_child) = (Duration::ZERO, true);
                 return true;
             }
             let left = Duration::from_nanos(jump).saturating_sub(real_time::since(start));

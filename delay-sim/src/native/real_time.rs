@@ -1,6 +1,7 @@
 //! The machine's clocks, for waits outside the test. std's `Instant` would read the processor's counter, which is simulated.
 
 use super::{readiness::ppoll, repeatable::to_timespec, syscalls::syscall};
+use crate::model::clock::Clock;
 use std::{ptr, time::Duration};
 
 /// A longer wait would look like a call that blocks for good (`watch.rs`).
@@ -22,6 +23,24 @@ pub(super) fn now() -> Duration {
 
 pub(super) fn since(start: Duration) -> Duration {
     now().saturating_sub(start)
+}
+
+/// A moment on the real clock and on the test's.
+#[derive(Clone, Copy, Default)]
+pub(super) struct Mark {
+    real: Duration,
+    simulated: u64,
+}
+
+impl Mark {
+    pub(super) fn new(clock: &Clock) -> Self {
+        Self { real: now(), simulated: clock.now() }
+    }
+
+    /// How far the test's `clock` has fallen behind the real one since this moment.
+    pub(super) fn lag(self, clock: &Clock) -> Duration {
+        since(self.real).saturating_sub(Duration::from_nanos(clock.now() - self.simulated))
+    }
 }
 
 /// The nanoseconds for which all threads of `process` have run, unless it is gone.

@@ -110,6 +110,11 @@ impl Session<'_> {
                 .iter()
                 .map(|version| format!("note: this ran on a newer tokio than the locked {version}")),
         );
+        if self.driver.outside.has_unconfirmed_wait(&found.execution) {
+            parts.push(
+                "note: a wait in this schedule was too long to be repeated in real time, and was cut short".to_owned(),
+            );
+        }
         parts.extend((!advice.is_empty()).then(|| advice.join("\n")));
         let keep = if found.origin == FOUND_BY_A_PIN { String::new() } else { format!("keep it with:   {pin}\n") };
         parts.push(format!("replay it with: {replay}\n{keep}"));
@@ -119,8 +124,11 @@ impl Session<'_> {
         let fitting = (least..REPORT_ROWS).rev().map(with_lines).find(|report| report.lines().count() <= REPORT_ROWS);
         let report = fitting.unwrap_or_else(|| with_lines(least));
         let (title, trace_path) = (story.title(), Some(path.display().to_string()));
-        if let Some(cause) = story.cause(&self.job.path) {
-            self.emitter.send(Event::Cause { title: title.clone(), key: format!("{} {cause}", found.risk_names()) });
+        // One crash point can leave many states of the disk.
+        if let Some(cause) = story.cause(&self.job.path).filter(|_| !found.execution.has(Fact::Crashes)) {
+            // A delay at one line can show several bugs, so two failures also need the same message.
+            let kind = if found.risks.is_empty() { title.clone() } else { found.risk_names() };
+            self.emitter.send(Event::Cause { title: title.clone(), key: format!("{kind} {cause}") });
         }
         self.emitter.send(Event::Finding(protocol::Finding { title, report, trace_path, replay }));
         Ok(())

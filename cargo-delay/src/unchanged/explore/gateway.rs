@@ -99,7 +99,7 @@ impl<'a> Gateway<'a> {
     /// Learns from an `execution`, and gives it what it has ended for. Returns whether to run its schedule again.
     pub(super) fn grant(&mut self, execution: &Execution) -> io::Result<bool> {
         self.own_data.learn(execution);
-        if self.may_share() || self.locks.mode == Some(Mode::Shared) {
+        if self.wanted_locks(false).values().all(|mode| *mode == Mode::Shared) {
             self.locks.release();
         }
         for host in execution.items(Fact::Refused) {
@@ -143,30 +143,29 @@ impl<'a> Gateway<'a> {
     /// Waits for the test's turn at the open servers, and resets them. An execution that decides about a finding `is_alone`, so that
     /// no other test can be its cause. `on_wait` is called again and again while another test has a server.
     pub(super) fn prepare(&mut self, is_alone: bool, on_wait: impl Fn() -> io::Result<()>) -> io::Result<()> {
-        let mode = if self.may_share() && !is_alone { Mode::Shared } else { Mode::Exclusive };
-        if self.access.open.is_empty() {
-            return Ok(());
-        }
-        if self.locks.mode != Some(mode) {
-            let (start, servers) = (Instant::now(), self.lock_names());
-            self.locks.acquire(&servers, &self.own_data.database_locks, mode, on_wait)?;
+        let wanted = self.wanted_locks(is_alone);
+        let is_shared = wanted.values().any(|mode| *mode == Mode::Shared);
+        if self.locks.modes != wanted {
+            let start = Instant::now();
+            self.locks.acquire(wanted, &self.own_data.database_locks, on_wait)?;
             self.waited += start.elapsed();
         }
-        let is_shared = mode == Mode::Shared || self.access.open.keys().any(|address| self.is_parallel(address));
         if mem::replace(&mut self.access.is_shared, is_shared) != is_shared {
             self.save()?;
         }
         self.reset()
     }
 
-    /// The names of the open servers at which tests take turns.
-    fn lock_names(&self) -> BTreeSet<String> {
-        let names = |(address, processes): (&Address, &Vec<u32>)| {
+    /// The locks on the open servers that the next execution needs.
+    fn wanted_locks(&self, is_alone: bool) -> BTreeMap<String, Mode> {
+        let locks = |(address, processes): (&Address, &Vec<u32>)| {
+            let is_shared = !is_alone && (self.may_share() || self.is_parallel(address));
             // The loopback addresses with one port are mostly one server. One server may also have a port and a Unix socket.
             let name = if address.is_local() { address.binding() } else { address.to_string() };
-            iter::once(name).chain(processes.iter().min().map(|id| format!("process {id}")))
+            let names = iter::once(name).chain(processes.iter().min().map(|id| format!("process {id}")));
+            names.map(move |name| (name, if is_shared { Mode::Shared } else { Mode::Exclusive }))
         };
-        self.access.open.iter().filter(|(address, _)| !self.is_parallel(address)).flat_map(names).collect()
+        self.access.open.iter().flat_map(locks).collect()
     }
 
     /// Runs the `reset` commands of the open servers.

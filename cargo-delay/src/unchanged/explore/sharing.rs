@@ -7,7 +7,7 @@
 use delay_driver::execution::Execution;
 use delay_sim::wire::{Database, Fact, mix_bytes};
 use std::{
-    collections::BTreeSet,
+    collections::{BTreeMap, BTreeSet},
     fs::{self, File, TryLockError},
     io,
     path::PathBuf,
@@ -74,26 +74,26 @@ pub(super) enum Mode {
 pub(super) struct Locks {
     directory: PathBuf,
     files: Vec<File>,
-    pub(super) mode: Option<Mode>,
+    /// By the names of the servers.
+    pub(super) modes: BTreeMap<String, Mode>,
 }
 
 impl Locks {
     pub(super) fn new(directory: PathBuf) -> Self {
-        Self { directory, files: Vec::new(), mode: None }
+        Self { directory, files: Vec::new(), modes: BTreeMap::new() }
     }
 
     pub(super) fn release(&mut self) {
         self.files.clear();
-        self.mode = None;
+        self.modes.clear();
     }
 
-    /// Locks the `servers` in this `mode`, and then the `databases`. All tests lock in one order, so no two wait for each other.
+    /// Locks the `servers` in their modes, and then the `databases`. All tests lock in one order, so no two wait for each other.
     /// `on_wait` is called again and again while another test is in the way.
     pub(super) fn acquire(
         &mut self,
-        servers: &BTreeSet<String>,
+        servers: BTreeMap<String, Mode>,
         databases: &BTreeSet<u64>,
-        mode: Mode,
         on_wait: impl Fn() -> io::Result<()>,
     ) -> io::Result<()> {
         self.release();
@@ -107,15 +107,15 @@ impl Locks {
             }
             Ok(file)
         };
-        for server in servers {
+        for (server, mode) in &servers {
             // A test that waits for a server keeps its place here. Otherwise the tests that share the server would never all leave.
             let _queue = lock(format!("queue for {server}"), Mode::Exclusive)?;
-            self.files.push(lock(server.clone(), mode)?);
+            self.files.push(lock(server.clone(), *mode)?);
         }
-        for database in databases.iter().filter(|_| mode == Mode::Shared && !servers.is_empty()) {
+        for database in databases {
             self.files.push(lock(format!("database {database}"), Mode::Exclusive)?);
         }
-        self.mode = Some(mode);
+        self.modes = servers;
         Ok(())
     }
 }
@@ -145,7 +145,7 @@ mod tests {
 
     #[test]
     fn only_shared_locks_with_other_databases_go_together() {
-        let (directory, servers) = (tempfile::tempdir().unwrap(), BTreeSet::from(["5432".to_owned()]));
+        let (directory, server) = (tempfile::tempdir().unwrap(), |mode| [("5432".to_owned(), mode)].into());
         for (modes, database, go_together) in [
             ([Mode::Shared, Mode::Shared], 2, true),
             ([Mode::Shared, Mode::Shared], 1, false),
@@ -155,9 +155,9 @@ mod tests {
             let [mut first, mut second] = [(); 2].map(|()| Locks::new(directory.path().to_owned()));
             let gives_up = || Err(io::ErrorKind::WouldBlock.into());
             // A child that another test is starting may still hold a copy of a lock that was released.
-            first.acquire(&servers, &[1].into(), modes[0], || Ok(())).unwrap();
-            let second = second
-                .acquire(&servers, &[database].into(), modes[1], || if go_together { Ok(()) } else { gives_up() });
+            first.acquire(server(modes[0]), &[1].into(), || Ok(())).unwrap();
+            let second =
+                second.acquire(server(modes[1]), &[database].into(), || if go_together { Ok(()) } else { gives_up() });
             assert_eq!(second.is_ok(), go_together, "{modes:?}");
         }
     }
