@@ -6,6 +6,7 @@
 use super::shared::{Shared, Strategy};
 use crate::execution::Execution;
 use delay_sim::wire::{Fact, Relevance, Schedule};
+use std::cmp::Reverse;
 
 #[derive(Default, Debug)]
 pub(super) struct Baseline {
@@ -18,10 +19,11 @@ pub(super) struct Baseline {
 impl Strategy for Baseline {
     fn next(&mut self, shared: &mut Shared) -> Option<Schedule> {
         loop {
-            let candidate = shared.coverage.next_calls().find(|it| !self.failed.contains(&it.place))?.clone();
+            let untried = shared.coverage.untried_calls().filter(|it| !self.failed.contains(&it.place));
+            let candidate = untried.min_by_key(|it| Reverse(it.relevance))?.clone();
             // Samples try the untried places first, so the search of a quick test seldom gets here.
-            let is_own = candidate.relevance > Relevance::Dependency;
-            if !(is_own && shared.is_in_a_hurry() || shared.is_sampling_done()) {
+            let is_urgent = candidate.relevance > Relevance::Dependency && shared.is_in_a_hurry();
+            if !is_urgent && !shared.is_sampling_done() {
                 return None;
             }
             let schedule = shared.default_with(vec![shared.capped(candidate.deviation)]);

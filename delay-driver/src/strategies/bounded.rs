@@ -87,7 +87,7 @@ impl Strategy for Bounded {
         let schedules = shared.coverage.schedules;
         let is_regular_turn = schedules >= SCHEDULES_BEFORE_FIRST_TURN
             && schedules.is_multiple_of(TURN_PERIOD)
-            && shared.coverage.has_baseline();
+            && shared.coverage.has_all_calls();
         let has_turn = self.priority == Priority::BeforeSamples || is_regular_turn || shared.is_sampling_done();
         if !has_turn || !self.has_work(shared) {
             return None;

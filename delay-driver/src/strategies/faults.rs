@@ -50,7 +50,7 @@ impl Faults {
 
 impl Strategy for Faults {
     fn next(&mut self, shared: &mut Shared) -> Option<Schedule> {
-        let is_shared_turn = shared.coverage.schedules.is_multiple_of(2) && shared.coverage.has_baseline();
+        let is_shared_turn = shared.coverage.schedules.is_multiple_of(2) && shared.coverage.has_all_calls();
         if self.turns.first()?.is_beyond_baseline && !is_shared_turn && !shared.is_sampling_done() {
             return None;
         }

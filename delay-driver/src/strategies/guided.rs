@@ -58,8 +58,8 @@ impl Guided {
 
 impl Strategy for Guided {
     fn next(&mut self, shared: &mut Shared) -> Option<Schedule> {
-        // The baseline comes first, and samples complete it.
-        if !shared.coverage.has_baseline() || shared.guided_schedules * TURN_PERIOD >= shared.coverage.schedules {
+        // The single delays come first, and samples complete them.
+        if !shared.coverage.has_all_calls() || shared.guided_schedules * TURN_PERIOD >= shared.coverage.schedules {
             return None;
         }
         loop {

@@ -9,10 +9,7 @@ use delay_sim::wire::{
     Candidate, Deviation, Explorer, Fact, Fault, REQUEST, Relevance, Schedule, Settings, Switch, WITHIN_CALL, delay,
     mix,
 };
-use std::{
-    cmp::Reverse,
-    collections::{BTreeMap, BTreeSet, HashSet},
-};
+use std::collections::{BTreeMap, BTreeSet, HashSet};
 
 /// The most delays in a sample, unless the user sets `--max-delays`.
 const DEFAULT_DELAYS_MAX: u32 = 3;
@@ -91,10 +88,9 @@ impl Coverage {
         self.baseline().filter(|candidate| !self.tried.contains(&candidate.place))
     }
 
-    /// Those places, or else the other calls that have had no deviation yet.
-    pub(super) fn next_calls(&self) -> impl Iterator<Item = &Candidate> + Clone {
-        let (is_done, least) = (self.has_one_delay(), self.untried().next().map(|it| it.relevance));
-        self.calls.iter().filter(move |it| !is_done && Some(it.relevance) >= least && !self.tried.contains(&it.place))
+    /// The calls that have had no deviation yet, also those within dependencies.
+    pub(super) fn untried_calls(&self) -> impl Iterator<Item = &Candidate> + Clone {
+        self.calls.iter().filter(|candidate| !self.has_one_delay() && !self.tried.contains(&candidate.place))
     }
 
     fn has_one_delay(&self) -> bool {
@@ -107,7 +103,7 @@ impl Coverage {
 
     /// Whether each call that races has had a deviation, also within dependencies.
     pub(crate) fn has_all_calls(&self) -> bool {
-        self.has_baseline() && self.next_calls().next().is_none()
+        self.has_baseline() && self.untried_calls().next().is_none()
     }
 }
 
@@ -270,9 +266,9 @@ impl Shared {
             }
             // Time may run out with a real server. So its requests come first, and those of the set-up no sooner than others.
             let (seed, mut indices) = (self.seed, 0..);
-            let mut rank =
+            let rank =
                 |it: &Candidate| indices.next().filter(|_| it.weight == REQUEST).map_or(u64::MAX, |at| mix(seed, at));
-            self.coverage.calls.sort_by_cached_key(|it| (Reverse(it.relevance), rank(it)));
+            self.coverage.calls.sort_by_cached_key(rank);
         }
     }
 }

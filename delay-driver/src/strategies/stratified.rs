@@ -8,7 +8,7 @@
 
 use super::shared::{SEEDS_MIN, Shared, Strategy};
 use crate::execution::Execution;
-use delay_sim::wire::{Candidate, Deviation, Explorer, Relevance, Schedule, Settings, mix};
+use delay_sim::wire::{Candidate, Deviation, Explorer, Schedule, Settings, mix};
 use std::{collections::BTreeMap, rc::Rc};
 
 /// The numbers of delays of successive samples. Few delays show most bugs, so half of the samples have one and a quarter have two.
@@ -24,7 +24,7 @@ const EARLY_SEED_PERIOD: u64 = 3;
 
 /// Strides are this number divided by the shares of a place. It is large enough for no stride to round to zero.
 const STRIDE_SCALE: u32 = 1024;
-/// A place within a dependency starts at this `pass`, divided by its weight, and the others at 0. The value is small beside [`STRIDE_SCALE`], so the lightest place has
+/// A place starts at this `pass`, divided by its weight. The value is small beside [`STRIDE_SCALE`], so the lightest place has
 /// its first turn before the heaviest has had many.
 const FIRST_PASS_SCALE: u32 = 64;
 
@@ -42,11 +42,10 @@ struct Place {
 }
 
 impl Place {
-    fn new(index: u64, &Candidate { weight, steps, relevance, .. }: &Candidate) -> Self {
+    fn new(index: u64, &Candidate { weight, steps, .. }: &Candidate) -> Self {
         // A place in a loop has more schedules to offer, so its shares grow with the logarithm of its steps.
         let shares = weight * (steps.ilog2() + 2);
-        let pass = if relevance == Relevance::Dependency { FIRST_PASS_SCALE / weight } else { 0 };
-        Self { index, pass, stride: STRIDE_SCALE / shares, offers: Vec::new() }
+        Self { index, pass: FIRST_PASS_SCALE / weight, stride: STRIDE_SCALE / shares, offers: Vec::new() }
     }
 }
 

@@ -1,11 +1,11 @@
-//! Tries the places of a long test, which cannot afford a schedule for each: first those of the baseline, and then the other calls.
+//! Tries the places of a long test, which cannot afford a schedule for each.
 //!
 //! A *sweep* is one schedule that deviates once at every place that has had no deviation yet. Its delays can reveal
 //! further races, such as those with a task that the test otherwise aborts before it runs. The next sweep includes those places.
 
 use super::shared::{Shared, Strategy};
 use crate::execution::Execution;
-use delay_sim::wire::{Candidate, Fact, REQUEST, Schedule, Switch, Visit};
+use delay_sim::wire::{Candidate, Fact, REQUEST, Relevance, Schedule, Switch, Visit};
 
 #[derive(Debug)]
 pub(super) struct Sweeps {
@@ -32,7 +32,10 @@ impl Strategy for Sweeps {
         // The search with forced yields has too few schedules to try its places one by one.
         let is_due = shared.is_in_a_hurry() || shared.settings.has(Switch::Yields);
         // To delay all requests at once would mostly keep their order.
-        let untried = shared.coverage.next_calls().filter(|candidate| candidate.weight != REQUEST);
+        let untried = shared.coverage.untried_calls().filter(|candidate| candidate.weight != REQUEST);
+        // Each further delay can keep a sweep from a place, which a slow test cannot afford while its baseline is incomplete.
+        let takes_all = shared.allowance.is_quick || shared.coverage.untried().next().is_none();
+        let untried = untried.filter(|candidate| takes_all || candidate.relevance == Relevance::Baseline);
         if !self.is_enabled || !is_due || untried.clone().next().is_none() {
             return None;
         }

@@ -38,8 +38,10 @@ const CROWD: usize = 2;
 /// The steps of an execution at one place.
 struct Visits<'a> {
     first: &'a Entry,
-    /// The most relevant one, and among those the one with the highest lot.
-    drawn: (Relevance, u64, &'a Entry),
+    /// The one with the highest lot. A request that overlaps comes before any that does not.
+    drawn: (u64, &'a Entry),
+    /// The highest of any step.
+    relevance: Relevance,
     steps: u32,
     /// The first few of the first one's kind.
     processes: Vec<u32>,
@@ -180,14 +182,14 @@ impl Model {
             let is_open = entry.alternatives > 0 && (entry.kind != Kind::Choice || entry.step > self.last_deviation());
             let relevance = if is_open { self.relevance(entry, racing) } else { Relevance::Dependency };
             for (place, weight, is_after) in before.into_iter().chain(after).filter(|_| is_open) {
-                let new = || Visits { first: entry, drawn: (relevance, 0, entry), steps: 0, processes: Vec::new() };
-                let Visits { first, drawn, steps, processes } =
+                let new = || Visits { first: entry, drawn: (0, entry), relevance, steps: 0, processes: Vec::new() };
+                let Visits { first, drawn, relevance: highest, steps, processes } =
                     places.entry((place, weight, is_after, self.deviations_before(entry))).or_insert_with(new);
                 // A kind is drawn first, so that one task has the chance of a hundred that run other code.
                 let of_kind = mix(salt ^ u64::from(first.step), kind(entry).into());
                 let lot = of_kind << 48 | mix(salt, entry.step.into()) >> 16;
-                *drawn =
-                    std::cmp::max_by_key(*drawn, (relevance, lot, entry), |(relevance, lot, _)| (*relevance, *lot));
+                let rank = |(lot, entry): &(u64, &Entry)| (entry.is_request.then_some(entry.relevance), *lot);
+                (*drawn, *highest) = (std::cmp::max_by_key(*drawn, (lot, entry), rank), relevance.max(*highest));
                 *steps += 1;
                 if processes.len() < CROWD && kind(first) == kind(entry) && !processes.contains(&entry.process) {
                     processes.push(entry.process);
@@ -216,7 +218,7 @@ impl Model {
         let salt = self.taken.iter().fold(self.schedule.seed, |salt, taken| mix(salt, taken.step.into()));
         let (mut places, mut lines) = (Vec::from_iter(self.visits(salt)), BTreeSet::new());
         places.sort_by_key(|((_, _, is_after, _), visits)| (visits.first.step, *is_after));
-        for ((_, weight, is_after, _), Visits { drawn: (relevance, _, entry), .. }) in &mut places {
+        for ((_, weight, is_after, _), Visits { drawn: (_, entry), relevance, .. }) in &mut places {
             // Each other choice, such as a fault, has a place of its own for each call.
             if *relevance != Relevance::Baseline || entry.kind == Kind::Choice && !entry.is_expiry() {
                 continue;
@@ -243,7 +245,7 @@ impl Model {
     fn candidates(&self) -> Vec<Candidate> {
         let (mut candidates, last_uses) = (Vec::new(), LazyCell::new(|| self.last_uses()));
         for ((place, weight, is_after, after), visits) in self.ranked_visits() {
-            let Visits { first, drawn: (relevance, lot, entry), steps, processes } = visits;
+            let Visits { first, drawn: (lot, entry), relevance, steps, processes } = visits;
             let (is_choice, step) = (entry.kind == Kind::Choice, entry.step);
             let mut offer = |place, weight, steps, relevance, deviation| {
                 candidates.push(Candidate { place, weight, steps, after, is_choice, relevance, step, deviation });
