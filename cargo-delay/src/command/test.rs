@@ -75,15 +75,7 @@ pub(crate) fn test(arguments: &TestArgs, output: &OutputArgs) -> Result<Code, Er
     let (mut reach, mut risks) = (ReachTable::default(), BTreeMap::new());
     let is_bounded =
         budget.or(search.samples).is_some() || workspace.config.variable(SAMPLES.name).is_some_and(|it| !it.is_empty());
-    let optimise = |crates: &[String]| {
-        if !output.quiet {
-            say(&[format!(
-                "  Optimising {}, where tests spend their time; later runs keep this build",
-                crates.join(", ")
-            )])?;
-        }
-        find_tests(&workspace, cargo, output).map(drop)
-    };
+    let optimise = |crates: &[String]| optimise(crates, &workspace, arguments, output);
     let result = rounds::run(&plan, unchanged, is_bounded, optimise, |happening| {
         if let RunEvent::Ended(index, run) = &happening {
             saved.tests[*index].end(run);
@@ -110,6 +102,17 @@ pub(crate) fn test(arguments: &TestArgs, output: &OutputArgs) -> Result<Code, Er
         reach.write(&mut anstream::stderr(), workspace.root().as_std_path()).map_err(Error::Output)?;
     }
     Ok(if summary.failures.is_empty() && summary.run() == summary.meant { Code::Ok } else { Code::TestFailed })
+}
+
+/// Builds the tests again, now that these `crates` are hot.
+fn optimise(crates: &[String], workspace: &Workspace, arguments: &TestArgs, output: &OutputArgs) -> Result<(), Error> {
+    if !output.quiet {
+        say(&[format!(
+            "  Optimising {}, where tests spend their time; later runs keep this build",
+            crates.join(", ")
+        )])?;
+    }
+    find_tests(workspace, &arguments.cargo, output).map(drop)
 }
 
 fn is_unchanged(test: &Test) -> bool {

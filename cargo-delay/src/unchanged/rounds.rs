@@ -30,6 +30,12 @@ struct Entry {
     has_passed: bool,
 }
 
+impl Entry {
+    fn after(index: usize, first_pass: &TestRun) -> Self {
+        Self { index, spent: first_pass.elapsed, has_passed: first_pass.status() == Status::Passed }
+    }
+}
+
 /// The tests of a round that `ends` at that time. Those that have not passed yet come first, and do not share their time with the others.
 fn with_turns(plan: &Plan<'_>, entries: &[Entry], is_first_pass: bool, ends: Option<SystemTime>) -> Vec<Test> {
     let open = entries.partition_point(|entry| !entry.has_passed);
@@ -67,12 +73,7 @@ pub(crate) fn run(
             tell(event)
         }
     })?;
-    let entry = |(&index, run): (&usize, &Box<TestRun>)| Entry {
-        index,
-        spent: run.elapsed,
-        has_passed: run.status() == Status::Passed,
-    };
-    let mut entries: Vec<Entry> = postponed.iter().map(entry).collect();
+    let mut entries: Vec<Entry> = postponed.iter().map(|(index, run)| Entry::after(*index, run)).collect();
     entries.sort_by_key(|entry| entry.has_passed);
     let is_stopped = is_halted && plan.on_failure == OnFailure::Stop || plan.interrupt.wish() != Wish::GoOn;
     if !is_stopped && !entries.is_empty() {

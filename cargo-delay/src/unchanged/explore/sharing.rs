@@ -128,13 +128,13 @@ mod tests {
     /// Whether a test may share its servers after each execution. An execution has its keys, or `None` for data that is not its own.
     fn may_share(executions: &[Option<&str>]) -> Vec<bool> {
         let mut data = OwnData::default();
-        let learn = |keys: &Option<&str>| {
+        let learn = |keys: Option<&str>| {
             let facts = keys.map(|keys| (Fact::OwnData, keys.to_owned())).into_iter();
             let facts = facts.chain([(Fact::UsesServer, String::new())]).collect();
             data.learn(&Execution { facts, totals: Totals { steps: 1, ..Totals::default() }, ..Execution::default() });
             data.is_certain
         };
-        executions.iter().map(learn).collect()
+        executions.iter().copied().map(learn).collect()
     }
 
     #[test]
