@@ -5,7 +5,7 @@
 
 use super::shared::{Shared, Strategy};
 use crate::execution::Execution;
-use delay_sim::wire::{Candidate, Fact, REQUEST, Relevance, Schedule, Switch, Visit};
+use delay_sim::wire::{Candidate, Fact, REQUEST, Schedule, Switch, Visit};
 
 #[derive(Debug)]
 pub(super) struct Sweeps {
@@ -33,9 +33,11 @@ impl Strategy for Sweeps {
         let is_due = shared.is_in_a_hurry() || shared.settings.has(Switch::Yields);
         // To delay all requests at once would mostly keep their order.
         let untried = shared.coverage.untried_calls().filter(|candidate| candidate.weight != REQUEST);
-        // Each further delay can keep a sweep from a place, which a slow test cannot afford while its baseline is incomplete.
-        let takes_all = shared.allowance.is_quick || shared.coverage.untried().next().is_none();
-        let untried = untried.filter(|candidate| takes_all || candidate.relevance == Relevance::Baseline);
+        // The requests of the baseline come before a sweep that has only calls within dependencies.
+        let mut baseline = shared.coverage.untried().peekable();
+        if baseline.peek().is_some() && baseline.all(|candidate| candidate.weight == REQUEST) {
+            return None;
+        }
         if !self.is_enabled || !is_due || untried.clone().next().is_none() {
             return None;
         }

@@ -173,12 +173,12 @@ impl Model {
 
     /// Gives the overlapping steps and requests their relevance. For each line, the baseline holds back its first such request.
     pub(super) fn mark_overlaps(&mut self) {
-        let Overlaps { rivals, driver_lines, .. } = &self.overlaps;
+        let (Overlaps { rivals, driver_lines, .. }, mut has_race) = (&self.overlaps, false);
         for (entry, _) in rivals.iter().filter(|(_, line)| !driver_lines.contains(line)) {
             if let Some(entry) =
                 self.log.entries.get_mut(*entry as usize).filter(|it| !driver_lines.contains(&it.site.own))
             {
-                entry.relevance = Relevance::Baseline;
+                (entry.relevance, has_race) = (Relevance::Baseline, true);
             }
         }
         let mut stacks = BTreeSet::new();
@@ -190,7 +190,8 @@ impl Model {
                 }
             }
         }
-        if !stacks.is_empty() {
+        // A late task can turn the order of two lines that only a sleep keeps apart. Other races show in the offers.
+        if !stacks.is_empty() || has_race && self.schedule.settings.has_lateness() {
             self.learn(Fact::Overlaps, "");
         }
     }
