@@ -41,6 +41,11 @@ fn peak() -> u64 {
     status("VmHWM:") << 10
 }
 
+/// The peak without the pages of this binary. How many of those the kernel maps depends on its page cache, and not on the search.
+fn peak_without_code() -> u64 {
+    peak() - (status("RssFile:") << 10)
+}
+
 async fn heads() -> u32 {
     let mut heads = 0;
     for _ in 0..40 {
@@ -112,7 +117,7 @@ impl Monitor for Owed {
 #[test]
 fn the_graph_for_loops_stays_within_its_allowance() {
     alone(&[], || {
-        let before = peak();
+        let before = peak_without_code();
         let report = PATIENT.mode(Mode::Ses).max_cache(16 * MIB).check(|| async {
             monitor::register(Owed(true));
             heads().await;
@@ -123,7 +128,8 @@ fn the_graph_for_loops_stays_within_its_allowance() {
             "{}",
             report.summary()
         );
-        assert!(peak() - before < (16 + 64) * MIB, "{} MiB", (peak() - before) / MIB);
+        let grown = peak_without_code() - before;
+        assert!(grown < (16 + 64) * MIB, "{} MiB", grown / MIB);
     });
 }
 
