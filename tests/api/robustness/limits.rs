@@ -43,7 +43,9 @@ fn peak() -> u64 {
 
 /// The peak without the pages of this binary. How many of those the kernel maps depends on its page cache, and not on the search.
 fn peak_without_code() -> u64 {
-    peak() - (status("RssFile:") << 10)
+    // Reading the status can map further pages, so the peak is read last.
+    let code = status("RssFile:") << 10;
+    peak().saturating_sub(code)
 }
 
 async fn heads() -> u32 {
