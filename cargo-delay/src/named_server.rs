@@ -22,7 +22,7 @@ pub(crate) struct NamedServer {
     pub(crate) address: ServerAddress,
     /// A shell command that runs before each schedule. It must exit with an error if it fails.
     pub(crate) reset: Option<String>,
-    /// With `true`, all tests may use the server at once. By default only those do that are seen to share no data.
+    /// With `true`, all tests may use the server at once. By default, only tests that are seen to share no data may.
     #[serde(default)]
     pub(crate) parallel: bool,
 }

@@ -58,7 +58,8 @@ impl Allowance {
         }
         let own_places = first.candidates.iter().filter(|it| it.relevance > Relevance::Dependency).count() as u64;
         let per_place = (SCHEDULES_PER_PLACE_MAX * u64::from(first.totals.steps) / cost).max(1);
-        // This falls steeply: 80 schedules at the limit for quick tests, and 10 at twice that cost. The last one is left for a sweep.
+        // This falls steeply: 80 schedules at the limit for quick tests, and 10 at twice that cost.
+        // Even the slowest test gets one, for a sweep of the calls within dependencies.
         let for_dependencies = ((0..2).fold(WORK_MAX, |work, _| work * QUICK_WORK / cost) / cost).max(1);
         let work = ((for_dependencies + per_place * own_places) * counted).min(WORK_MAX.max(counted));
         Self { is_quick, work, schedule_work: counted }

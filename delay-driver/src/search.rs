@@ -1,7 +1,8 @@
 //! One search: runs the schedules of a sampler until one is wanted, the sampler is done, or the time is up.
 //!
 //! A default search ends by counted work (`allowance.rs`). Its schedules are therefore the same on every machine that completes the
-//! baselines in an eighth of the test's time, and the rest of the work within the budget. While a `sometimes!` condition has not
+//! baselines in an eighth of the test's time and the rest of the work within the budget, unless real time makes the test count as
+//! slow. While a `sometimes!` condition has not
 //! held, the search goes on until it is exhausted or its time is up.
 
 use crate::{
@@ -16,7 +17,7 @@ use std::{collections::BTreeSet, io, rc::Rc, time::Duration};
 
 /// One in this many schedules runs twice, to notice a nondeterministic test. The second schedule is the first of those.
 const DETERMINISM_CHECK_PERIOD: u64 = 64;
-/// That check is left out unless the test is quick, and there is time for this many more executions.
+/// That check is left out unless there is time for this many more executions.
 const DETERMINISM_CHECK_EXECUTIONS: u32 = 10;
 
 /// The baseline becomes urgent after one part in this many of the test's time.
@@ -166,7 +167,7 @@ fn search<R: Runner>(
             searched.unknown.insert(why.clone());
         }
         searched.time += took.max(execution.time);
-        let is_checked = schedules % DETERMINISM_CHECK_PERIOD == 2 && searched.sampler.is_quick();
+        let is_checked = schedules % DETERMINISM_CHECK_PERIOD == 2;
         if is_checked && searched.has_time_for(left(driver), DETERMINISM_CHECK_EXECUTIONS) {
             driver.check_determinism(&execution.resolved(&requested), &execution)?;
         }

@@ -23,7 +23,7 @@ pub const NO_CHOICE: &str = "its first schedule offers no choice";
 pub const SEQUENTIAL: &str = "sequential";
 
 const SLEEPS_TOO_LONG: &str =
-    "it was not run beside the real clock of its server or child, because it sleeps for too long";
+    "it sleeps for too long to be run in real time, which is the time of its server or child process";
 
 const NOTHING_CAN_CRASH: &str =
     "nothing in it can crash; run its storage code in `delay_tokio::delay::crash_test`, or on a `Node`";

@@ -43,7 +43,7 @@ pub(crate) struct SearchArgs {
     pub(crate) seed: Option<u64>,
     /// How long to search each test, such as 30s or 5m [default: 10s, and up to 30s more for the baseline].
     ///
-    /// Without this flag, an unchanged test ends sooner if it has little to explore.
+    /// Without this flag, an unchanged test ends sooner if it has little to explore, and --run-budget limits its baseline.
     #[arg(long, value_name = "TIME", value_parser = parse_milliseconds)]
     pub(crate) budget: Option<u64>,
     /// How many schedules to sample.

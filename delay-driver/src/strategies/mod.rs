@@ -12,8 +12,8 @@
 //! For each schedule the strategies are asked in this order, and the first that wants the turn gets it. All of them learn from
 //! every execution. The first schedule is always the default one.
 //!
-//! Turns are counted in schedules and steps. The clock has one say: if the baseline is incomplete after an eighth of the test's
-//! time, the rest of the baseline comes next.
+//! Turns are counted in schedules and steps. Real time matters in two ways: after an eighth of the test's time the untried
+//! places come first, and a default search takes a test for slow if its first schedule was (`allowance.rs`).
 
 mod baseline;
 mod bounded;

@@ -156,7 +156,7 @@ fn a_slow_test_gets_schedules_for_its_own_places_and_a_quick_one_for_its_depende
         assert!(statement.doubts.is_empty(), "{statement:?}");
         let delayed = fake.delayed_places(Settings::has_lateness);
         assert!((0..own_places).all(|place| delayed.contains(&place)), "{delayed:?}");
-        (statement.summary(), fake.log.len(), delayed.len())
+        (statement.summary(), distinct(&fake.log), delayed.len())
     };
     let [sequential, few, many] = [0, 3, 12].map(|own_places| search(1_000_000, own_places));
     assert_eq!(sequential, ("4 schedules; sequential".to_owned(), 5, 0));
@@ -169,4 +169,10 @@ fn all_baselines_come_before_the_samples_of_any_search() {
     let budget = Budget { run_share: Duration::from_millis(400), ..Budget::default() };
     let (statement, _) = statement(Fake { cost: Duration::from_millis(1), ..Fake::tokio(80) }, budget);
     assert!(statement.doubts.is_empty(), "{statement:?}");
+}
+
+#[test]
+fn a_slow_test_is_checked_for_nondeterminism_too() {
+    let (statement, _) = statement(Fake { is_deterministic: false, steps: 1_000_000, ..Fake::new(3) }, samples(200));
+    assert!(!statement.details().contains("complete up to"), "{statement:?}");
 }

@@ -1,8 +1,8 @@
 //! Waits in real time for servers and child processes.
 //!
 //! After each request the simulator waits until the server has *settled*: until PostgreSQL says so, until all the server's processes
-//! sleep, or, if they cannot be watched, until it has been silent for a while. The test's clock moves by a fixed step, however long that takes. A request
-//! without an answer by then may be waiting for a lock, so the other tasks go on. Its answer is picked up when the server has settled
+//! sleep, or, if they cannot be watched, until it has been silent for a while. The test's clock moves by a fixed step, however long that
+//! takes. A request without an answer by then may be waiting for a lock, so the other tasks go on. Its answer is picked up when the server has settled
 //! after a later request, or when all tasks wait.
 //!
 //! While all tasks wait for an answer or a child's end, the test's clock keeps up with real time. So a timeout expires only if it would

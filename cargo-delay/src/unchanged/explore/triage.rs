@@ -63,7 +63,7 @@ impl Session<'_> {
         self.driver.outside.refusal.as_ref().map(|why| self.inconclusive(&format!("not explored: {why}")))
     }
 
-    /// How long a plain run may take, after the default schedule has ended as `first`. The budget of the search has no say in this.
+    /// How long a plain run may take, after the default schedule has ended as `first`. A small budget does not shorten that.
     fn patience(&self, first: &Execution) -> Duration {
         let is_stuck = matches!(first.failure(), Some(Failure::Deadlock | Failure::Endless));
         // A server or a child process may only have been slow.
@@ -89,7 +89,11 @@ impl Session<'_> {
     /// under `cargo test`, since the simulator's own slowness may then be the cause.
     pub(super) fn triage_real_time(&mut self, default: &Schedule, failure: &Execution) -> io::Result<Option<Ended>> {
         let patience = self.patience(failure);
-        if self.run_plainly(patience, false)? == Plain::Passes {
+        let plain = self.run_plainly(patience, false)?;
+        if matches!(plain, Plain::Refused(_) | Plain::OutOfMemory(_)) || self.driver.runner.is_interrupted() {
+            return Ok(Some(self.inconclusive(&format!("not explored: {}", describe(&plain, failure, patience)))));
+        }
+        if plain == Plain::Passes {
             let text = "it fails when its sleeps take real time in the simulator, but not under `cargo test`; \
                         does it depend on the speed of its server?";
             self.emitter.send(Event::Warning { text: text.to_owned() });
