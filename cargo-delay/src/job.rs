@@ -80,6 +80,8 @@ pub(crate) struct Policy {
     pub(crate) denied: BTreeSet<Risk>,
     /// From the settings file.
     pub(crate) accepted: BTreeSet<Risk>,
+    /// Pairs of routes, also from the settings file.
+    pub(crate) accepted_races: Vec<String>,
     pub(crate) budget_ms: Option<u64>,
     pub(crate) samples: Option<u64>,
     pub(crate) max_memory: Option<u64>,

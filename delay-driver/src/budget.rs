@@ -39,6 +39,8 @@ pub struct Budget {
     pub run_share: Duration,
     /// The time that an earlier first pass has taken.
     pub spent: Duration,
+    /// The time for races of requests, which comes on top of the default budget.
+    pub extra: Duration,
     /// The run gives every test a short first pass. A test with more to do may then ask for another turn.
     pub is_first_pass: bool,
     /// The number of schedules that the user has asked for, in each search.
@@ -65,6 +67,7 @@ impl Default for Budget {
             time: None,
             run_share: Duration::MAX,
             spent: Duration::ZERO,
+            extra: Duration::ZERO,
             is_first_pass: false,
             samples: None,
             max_delays: None,
@@ -106,7 +109,7 @@ impl Budget {
 
     /// The time of both passes. A number of samples alone has no time limit, so that its result is the same on every machine.
     pub(crate) fn total_time(&self) -> Duration {
-        self.time.unwrap_or(if self.samples.is_some() { Duration::MAX } else { DEFAULT_TIME })
+        self.time.unwrap_or(if self.samples.is_some() { Duration::MAX } else { DEFAULT_TIME + self.extra })
     }
 
     /// The time of this pass.
@@ -127,6 +130,11 @@ impl Budget {
     /// Whether the user has left the length open. The search then ends once it has used its allowance (`allowance.rs`).
     pub(crate) fn is_default(&self) -> bool {
         self.time.is_none() && self.samples.is_none()
+    }
+
+    /// Whether neither the user nor the run has set a limit that more work would have to fit into.
+    pub(crate) fn is_open_ended(&self) -> bool {
+        self.is_default() && self.run_share == Duration::MAX
     }
 
     /// Whether the test's share of the run's time is less than it could use for its baseline.

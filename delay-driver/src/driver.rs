@@ -4,9 +4,13 @@ use crate::{
     budget::Budget,
     execution::{Execution, Outcome},
     outside::Outside,
+    races::Oracle,
 };
 use delay_formats::coverage::{ConditionStatus, Conditions};
-use delay_sim::wire::{Evaluation, Event, Fact, Limits, Pace, Schedule};
+use delay_sim::{
+    scenario::Callable,
+    wire::{Evaluation, Event, Fact, Limits, Pace, Schedule},
+};
 use std::{collections::HashMap, io, rc::Rc, time::Duration};
 
 /// How often a nondeterministic schedule is run again to find the step at which its executions differ.
@@ -25,6 +29,9 @@ pub trait Runner {
 
     /// Whether the user has asked for an early end.
     fn is_interrupted(&self) -> bool;
+
+    /// The test's budget has grown, so whoever watches its time has to start counting again.
+    fn renew_deadline(&self) {}
 }
 
 /// One schedule has run in two ways. Holds the first events that differ, if further executions have shown them.
@@ -49,6 +56,7 @@ pub struct Driver<R> {
     pub(crate) default: Option<(Schedule, Rc<Execution>)>,
     /// By schedule and scope; see `guards.rs`.
     pub(crate) probes: HashMap<(Schedule, u64), Rc<Execution>>,
+    pub(crate) oracle: Oracle,
 }
 
 impl<R: Runner> Driver<R> {
@@ -63,6 +71,7 @@ impl<R: Runner> Driver<R> {
             conditions: Conditions::default(),
             default: None,
             probes: HashMap::new(),
+            oracle: Oracle::default(),
         }
     }
 
@@ -77,8 +86,8 @@ impl<R: Runner> Driver<R> {
 
     /// Runs a schedule and judges its execution.
     pub(crate) fn run(&mut self, schedule: &Schedule, limits: Limits) -> io::Result<Rc<Execution>> {
-        let start = self.runner.elapsed();
-        let mut execution = self.runner.run(schedule, limits)?;
+        let (completed, start) = (self.with_usual_responses(schedule)?, self.runner.elapsed());
+        let mut execution = self.runner.run(completed.as_ref().unwrap_or(schedule), limits)?;
         execution.time = self.runner.elapsed().saturating_sub(start);
         execution.outcome = execution.judge(limits, self.passing.as_ref().map(|passing| passing.totals));
         for Evaluation { place, name, held_after } in execution.evaluations() {
@@ -88,6 +97,7 @@ impl<R: Runner> Driver<R> {
         if let Some(outcome) = self.judge_refusal(schedule, &execution)? {
             execution.outcome = outcome;
         }
+        self.judge_race(schedule, &mut execution)?;
         if execution.failure().is_some() && self.only_trips_guard(schedule, &execution, limits)? {
             execution.outcome = Outcome::Passed;
         }
@@ -113,6 +123,11 @@ impl<R: Runner> Driver<R> {
     /// As [`Self::run_to_end`], and records the events and the output.
     pub fn narrate(&mut self, schedule: &Schedule) -> io::Result<Rc<Execution>> {
         self.run(schedule, Limits { is_narrated: true, ..self.budget.limits(Duration::MAX) })
+    }
+
+    /// What the scenarios of the test can call, once its default schedule has passed.
+    pub fn callables(&self) -> Option<&[Callable]> {
+        self.default.as_ref().map(|(_, execution)| &execution.callables[..])
     }
 
     /// The panics that a passing execution has too.

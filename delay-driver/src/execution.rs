@@ -1,8 +1,10 @@
 //! What the simulator reports of one schedule, and whether that is a pass or a failure.
 
+use crate::races::Mismatch;
 use delay_formats::{memory::KILLED, numbers};
-use delay_sim::wire::{
-    Addresses, Candidate, Evaluation, Event, Fact, Limits, MILLISECOND, Schedule, Suspect, Taken, Totals,
+use delay_sim::{
+    scenario::{Call, Callable},
+    wire::{Addresses, Candidate, Evaluation, Event, Fact, Limits, MILLISECOND, Schedule, Suspect, Taken, Totals},
 };
 use std::{collections::BTreeMap, str::FromStr, time::Duration};
 
@@ -34,6 +36,8 @@ pub enum Failure {
     Deadlock,
     /// The execution was cut off far beyond the length of a passing one, or nothing wakes the test's body any more.
     Endless,
+    /// No serial order of the racing calls has the same outcome.
+    NotSerial,
 }
 
 /// The verdict on one execution.
@@ -63,6 +67,12 @@ pub struct Execution {
     pub swept: Vec<u64>,
     /// The deviations that took place.
     pub taken: Vec<Taken>,
+    /// What a scenario could call. Only the first execution of a search without a scenario says this.
+    pub callables: Vec<Callable>,
+    /// The calls of its scenario by slot, and then the test's later reads.
+    pub calls: Vec<Call>,
+    /// The driver fills this in with [`Failure::NotSerial`].
+    pub mismatch: Option<Box<Mismatch>>,
     /// Empty unless the execution was narrated.
     pub events: Vec<Event>,
     /// The stacks of those events.
@@ -127,7 +137,8 @@ impl Execution {
     /// Whether both executions have the same outcome and the same first panic, apart from the `expected_panics`.
     pub(crate) fn ends_like(&self, other: &Self, expected_panics: &[u32]) -> bool {
         let first_panic = |execution: &Self| execution.panics().into_iter().find(|it| !expected_panics.contains(it));
-        self.outcome == other.outcome && first_panic(self) == first_panic(other)
+        // After a race, the test's own assertions may fail too.
+        self.outcome == other.outcome && (self.mismatch.is_some() || first_panic(self) == first_panic(other))
     }
 
     /// The `requested` schedule, with its sweep replaced by the deviations that took place.

@@ -27,7 +27,7 @@ impl<R: Runner> Driver<R> {
         let has_passed = self.passing_schedule.is_some();
         candidates
             .extend(others.filter(|_| has_passed).map(|settings| Schedule::new(settings, failing.seed, Vec::new())));
-        candidates.extend(self.passing_schedule.clone());
+        candidates.extend(self.passing_schedule.clone().filter(|_| failing.settings.scenario.is_none()));
         candidates.dedup();
         let deadline = self.runner.elapsed() + SEARCH_TIME_MAX;
         for schedule in candidates.into_iter().filter(|schedule| schedule != failing) {
@@ -36,7 +36,8 @@ impl<R: Runner> Driver<R> {
             }
             let execution = self.narrate(&schedule)?;
             // A test that only gives up on a late task counts as passed, but it is no example of a good end.
-            if execution.passes() && execution.status == 0 && !execution.has(Fact::IsImpatient) {
+            let ends_well = execution.status == 0 || execution.has(Fact::Raced);
+            if execution.passes() && ends_well && !execution.has(Fact::IsImpatient) {
                 return Ok(Some(Neighbour { schedule, execution }));
             }
         }

@@ -1,13 +1,14 @@
 //! The searches of one test, in order: as the test is written, on several threads, with a late task, and with forced yields.
 //!
 //! Each phase decides from the default execution whether it applies. After a risk, a phase starts again without that risk.
-//! All phases have their first pass, which completes the baseline, before any has its second.
+//! All phases have their first pass, which completes the baseline, before any has its second. Generated races come between the passes.
 
 use crate::{
     allowance::{self, Allowance},
     budget::SIDE_SEARCH_SHARE,
     driver::{Driver, Runner},
     execution::Execution,
+    races,
     risk::Risk,
     search::{Pass, Searched, find_execution, find_failure},
     strategies::Sampler,
@@ -36,7 +37,8 @@ type Phase<R> = fn(&mut Driver<R>, &mut Survey, Turn) -> Result<(), Stop>;
 pub fn explore<R: Runner>(driver: &mut Driver<R>, survey: &mut Survey) -> Result<(), Stop> {
     survey.check_surroundings(driver)?;
     run_phases(driver, survey, Pass::First)?;
-    survey.is_postponed = should_postpone(driver, survey);
+    races::explore(driver, survey)?;
+    survey.is_postponed = !races::applies(survey) && should_postpone(driver, survey);
     if survey.is_postponed || driver.runner.is_interrupted() {
         Ok(())
     } else {

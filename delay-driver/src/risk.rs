@@ -13,11 +13,19 @@ pub enum Risk {
     SlowTasks,
     Cancellation,
     Yields,
+    Requests,
 }
 
 impl Risk {
-    pub const ALL: [Self; 6] =
-        [Self::Flavor, Self::ShortIo, Self::TaskPanics, Self::SlowTasks, Self::Cancellation, Self::Yields];
+    pub const ALL: [Self; 7] = [
+        Self::Flavor,
+        Self::ShortIo,
+        Self::TaskPanics,
+        Self::SlowTasks,
+        Self::Cancellation,
+        Self::Yields,
+        Self::Requests,
+    ];
     /// The risks in which a task is late.
     pub const LATE: [Self; 2] = [Self::SlowTasks, Self::Cancellation];
     /// The risks that have short searches of their own, and are left out of the others.
@@ -32,6 +40,7 @@ impl Risk {
             Self::SlowTasks => settings.without(Switch::SlowTasks),
             Self::Cancellation => settings.without(Switch::Cancellation),
             Self::Yields => settings.without(Switch::Yields),
+            Self::Requests => settings.without(Switch::RaceRequests),
         })
     }
 
@@ -46,6 +55,7 @@ impl Risk {
             Self::SlowTasks => "a task is late, as on a loaded machine, and a sleep or a timeout ends meanwhile",
             Self::Cancellation => "a timeout drops a future halfway; the test goes on, and breaks later",
             Self::Yields => "a busy task uses up its cooperative budget, and tokio makes it yield at this `await`",
+            Self::Requests => "the test sends its requests one at a time, but two clients can send these at once",
         }
     }
 }
@@ -59,6 +69,7 @@ impl fmt::Display for Risk {
             Self::SlowTasks => "slow-tasks",
             Self::Cancellation => "cancellation",
             Self::Yields => "yields",
+            Self::Requests => "requests",
         })
     }
 }

@@ -118,6 +118,24 @@ pub(crate) fn find_failure<R: Runner>(
     Ok(searched)
 }
 
+/// Looks for a failure until the bound of `budget` is complete, or for at most this many `schedules`. Time is no limit.
+pub(crate) fn find_bounded_failure<R: Runner>(
+    driver: &mut Driver<R>,
+    settings: Settings,
+    budget: &Budget,
+    schedules: u64,
+) -> io::Result<Searched> {
+    let stops = |driver: &Driver<R>, it: &Searched| {
+        let coverage = it.sampler.coverage();
+        let is_complete =
+            coverage.complete.is_some_and(|bound| Some(bound.delays as u32) >= budget.max_delays.or(Some(2)));
+        is_complete || it.schedules() >= schedules && (coverage.has_baseline() || driver.baseline_time_left().is_zero())
+    };
+    let mut searched = Searched::for_failure(settings, budget);
+    search(driver, &mut searched, Duration::MAX, Overtime::ForBaseline, |it| it.failure().is_some(), stops)?;
+    Ok(searched)
+}
+
 /// Looks for an execution that `is_wanted`, in at most this many `schedules`.
 pub fn find_execution<R: Runner>(
     driver: &mut Driver<R>,
@@ -167,7 +185,9 @@ fn search<R: Runner>(
             searched.unknown.insert(why.clone());
         }
         searched.time += took.max(execution.time);
-        let is_checked = schedules % DETERMINISM_CHECK_PERIOD == 2;
+        // A test may have thousands of scenarios with a few schedules each.
+        let is_checked =
+            schedules % DETERMINISM_CHECK_PERIOD == 2 && (schedules > 2 || requested.settings.scenario.is_none());
         if is_checked && searched.has_time_for(left(driver), DETERMINISM_CHECK_EXECUTIONS) {
             driver.check_determinism(&execution.resolved(&requested), &execution)?;
         }

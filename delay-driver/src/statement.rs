@@ -62,7 +62,9 @@ impl Statement {
         statement.lines.extend(survey.as_written.as_ref().and_then(faults_tried));
         statement.lines.extend(side_search_line("with a slow task or a timeout", &survey.late));
         statement.lines.extend(side_search_line("with forced yields", survey.yields.as_slice()));
+        statement.lines.extend(survey.races.claims.iter().chain(&survey.races.lines).cloned());
         statement.add_doubts(survey, budget);
+        statement.doubts.extend(survey.races.doubts.iter().cloned());
         statement.add_conditions(conditions, survey, budget);
         statement.lines.extend(remarks(survey));
         Ok(statement)
@@ -146,7 +148,8 @@ fn missing_baseline(coverage: &Coverage) -> Option<String> {
 fn claim(survey: &Survey, conditions: &Conditions) -> String {
     let schedules: u64 = survey.searches().map(Searched::schedules).sum();
     // Without any search, the default schedule has still run.
-    let mut clauses = vec![count(schedules.max(1), "schedule")];
+    let (total, mut races) = (count(schedules.max(1) + survey.races.schedules, "schedule"), survey.races.claims.iter());
+    let mut clauses = vec![races.next().map_or(total.clone(), |race| format!("{race} in {total}"))];
     let gaps = [
         (matches!(survey.multi_thread, MultiThread::AlwaysFails(_)), "it needs its flavor"),
         (lacks_multi_thread_runtime(survey), "one thread only"),
@@ -156,6 +159,11 @@ fn claim(survey: &Survey, conditions: &Conditions) -> String {
     clauses.extend(gaps.into_iter().filter(|(applies, _)| *applies).map(|(_, text)| text.to_owned()));
     clauses.extend(survey.as_written.as_ref().and_then(faults_tried));
     clauses.extend(conditions.all_held());
+    clauses.extend(races.cloned());
+    // The remaining clauses would describe only the serial runs of the test.
+    if survey.races.schedules > 0 {
+        return clauses.join(CLAUSE_SEPARATOR);
+    }
     clauses.extend(is_sequential(survey).then(|| SEQUENTIAL.to_owned()));
     // A bound is claimed only if it is complete in each flavor. Searches with a late task are always sampled.
     let flavors = survey.as_written.iter().chain(survey.multi_thread_search());
@@ -195,6 +203,9 @@ fn headline(survey: &Survey) -> String {
         (Some(written), Some(threads)) => format!("{}; on several threads {}", reach(written), reach(threads)),
         (Some(written), None) => reach(written),
         (None, Some(threads)) => format!("no choice on its own thread; on several threads {}", reach(threads)),
+        (None, None) if survey.races.schedules > 0 => {
+            format!("{} of generated races", count(survey.races.schedules, "schedule"))
+        }
         (None, None) if survey.first.has(Fact::HasTasks) => format!("{NO_CHOICE}: its tasks run on one thread"),
         (None, None) => NO_CHOICE.to_owned(),
     }

@@ -7,6 +7,7 @@ use crate::{
     driver::{Divergence, Driver, Runner},
     execution::Execution,
     minimise::{Finding, confirm},
+    races::Races,
     risk::Risk,
     search::Searched,
     strategies::Sampler,
@@ -67,6 +68,9 @@ pub struct Survey {
     /// The searches with a late task, one for each flavor.
     pub(crate) late: Vec<Searched>,
     pub(crate) yields: Option<Searched>,
+    pub(crate) races: Races,
+    /// The pairs of routes that are not to be raced.
+    pub accepted_races: Vec<String>,
     /// The test has had its first pass, and asks for another turn after those of the other tests.
     pub is_postponed: bool,
     /// The default schedule sleeps for too long to be run beside its server's clock.
@@ -87,6 +91,8 @@ impl Survey {
             multi_thread: MultiThread::NotTried,
             late: Vec::new(),
             yields: None,
+            races: Races::default(),
+            accepted_races: Vec::new(),
             is_postponed: false,
             sleeps_too_long: false,
         };
@@ -159,7 +165,9 @@ impl Survey {
 
     /// `settings` without one risk of each finding so far. That is the risk that the user would accept, unless it is denied.
     pub(crate) fn without_known_risks(&self, settings: &Settings) -> Settings {
-        Risk::excluded(self.risks.iter().filter_map(|finding| finding.risks.difference(&self.denied).last()), settings)
+        let found = self.risks.iter().filter_map(|finding| finding.risks.difference(&self.denied).last());
+        // Other searches race no requests, and would begin anew if their settings changed.
+        Risk::excluded(found.filter(|risk| **risk != Risk::Requests), settings)
     }
 
     /// Minimises a failing schedule. Keeps the finding if it is a risk, and stops the exploration otherwise.
@@ -184,6 +192,7 @@ impl Survey {
             Risk::SlowTasks => has(Fact::IsLate) && !has(Fact::Cancels),
             Risk::Cancellation => has(Fact::Cancels),
             Risk::Yields => has(Fact::Yields),
+            Risk::Requests => false,
         };
         finding.risks = Risk::ALL.into_iter().filter(is_needed).collect();
         if finding.risks.is_subset(&self.denied) {

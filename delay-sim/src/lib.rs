@@ -6,6 +6,7 @@
 
 pub mod access;
 pub mod procfs;
+pub mod scenario;
 pub mod wire;
 
 // The unit tests need no `native`, whose functions would replace those of libc in their process.
@@ -21,7 +22,7 @@ macro_rules! sources {
 
 /// The paths below `src` and the texts of this crate.
 pub const SOURCES: &[(&str, &str)] = sources! {
-    "lib.rs" "access.rs" "procfs.rs" "wire.rs"
+    "lib.rs" "access.rs" "procfs.rs" "scenario.rs" "wire.rs"
     "model/mod.rs" "model/clock.rs" "model/hosts.rs" "model/log.rs" "model/offers.rs" "model/queue.rs" "model/steps.rs" "model/tasks.rs"
     "model/branches.rs" "model/labels.rs" "model/overtime.rs" "model/races.rs" "model/rivals.rs"
     "model/sweep.rs" "model/table.rs" "model/guards.rs" "model/lateness.rs" "model/workers.rs"
@@ -29,13 +30,14 @@ pub const SOURCES: &[(&str, &str)] = sources! {
     "model/children.rs" "model/conditions.rs" "model/requests.rs" "model/senders.rs"
     "model/overlaps.rs" "model/server_data.rs" "model/statements/mod.rs" "model/statements/message.rs"
     "model/statements/postgres.rs" "model/statements/redis.rs" "model/statements/sql.rs" "model/statements/tokens.rs"
+    "model/scenario/mod.rs" "model/scenario/http.rs" "model/scenario/traffic.rs"
     "model/disk/mod.rs" "model/disk/crash.rs" "model/fault_points.rs" "model/io_errors.rs"
     "model/kernel/mod.rs" "model/kernel/epoll.rs" "model/kernel/ports.rs" "model/kernel/tcp.rs" "model/kernel/timer.rs"
     "model/kernel/udp.rs"
     "native/mod.rs" "native/address.rs" "native/ancillary.rs" "native/atomics.rs" "native/descriptors.rs" "native/files.rs"
     "native/frames.rs" "native/heap.rs" "native/hooks.rs" "native/io.rs" "native/locks.rs" "native/readiness.rs" "native/repeatable.rs"
     "native/server.rs" "native/sockets.rs" "native/syscalls.rs" "native/threads.rs" "native/transfer.rs" "native/turns.rs"
-    "native/timers.rs" "native/watch.rs"
+    "native/timers.rs" "native/watch.rs" "native/races.rs" "native/http_client.rs"
     "native/abandoned.rs" "native/activity.rs" "native/children.rs" "native/confined.rs" "native/links.rs" "native/outside.rs" "native/real_time.rs"
     "native/context.rs" "native/gates.rs" "native/profile.rs" "native/runner.rs" "native/snapshot.rs"
     "native/disk/mod.rs" "native/disk/crash.rs" "native/disk/errors.rs" "native/disk/inodes.rs" "native/disk/mappings.rs"

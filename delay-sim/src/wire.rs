@@ -2,6 +2,7 @@
 //!
 //! Both sides are built from the same sources, so only the text of [`Settings`], which traces hold, has to stay readable.
 
+use crate::scenario::{Call, Callable, Scenario, Text};
 use std::{fmt, str::FromStr};
 
 /// Names the file with a [`Code`] for each [`CODE_BYTES`] of the executable. Without it the simulator passes every call on.
@@ -103,6 +104,8 @@ macro_rules! named {
     };
 }
 
+pub(crate) use named;
+
 /// Whose code a function is. Of a type and a trait, the later variant wins.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum Code {
@@ -198,6 +201,8 @@ named! {
         Yields = "yields",
         /// The failure was found with real sleeps, so its replay needs them too. The simulator itself goes by [`Pace`].
         RealSleeps = "real-sleeps",
+        /// The simulator follows the test's HTTP requests, so that a [`Scenario`] can race them.
+        RaceRequests = "race-requests",
     }
 }
 
@@ -383,6 +388,8 @@ named! {
         OutsideWork = "outside-work",
         /// The test's clock has run ahead of that of a server or child process, or has stood still while one of them was slow.
         SkipsRealTime = "skips-real-time",
+        /// The race of its [`Scenario`] has begun. With the first and the last step of the racing calls, and a space between them.
+        Raced = "raced",
         /// With [`Addresses`]: for every few milliseconds of processor time, the running code of a dependency or 0.
         Samples = "samples",
     }
@@ -398,6 +405,7 @@ pub struct Settings {
     pub revision: u32,
     /// The Unix time at which the clock starts, in seconds. Without one, it starts on 2027-01-01.
     pub date: Option<u64>,
+    pub scenario: Option<Scenario>,
 }
 
 impl Settings {
@@ -406,7 +414,7 @@ impl Settings {
 
     /// Settings for a new search, still without a date.
     pub fn new(switches: Vec<Switch>, faults: Vec<(Fault, u32)>) -> Self {
-        Self { explorer: Explorer::Rr, switches, faults, revision: REVISION, date: None }
+        Self { explorer: Explorer::Rr, switches, faults, revision: REVISION, date: None, scenario: None }
     }
 
     /// Whether these are the settings of a trace that has the first [`REVISION`].
@@ -462,7 +470,8 @@ impl fmt::Display for Settings {
         if !self.is_legacy() {
             write!(f, " revision={}", self.revision)?;
         }
-        self.date.map_or(Ok(()), |date| write!(f, " date={date}"))
+        self.date.map_or(Ok(()), |date| write!(f, " date={date}"))?;
+        self.scenario.as_ref().map_or(Ok(()), |scenario| write!(f, " race={scenario}"))
     }
 }
 
@@ -479,6 +488,7 @@ impl FromStr for Settings {
                 None => settings.switches.push(word.parse()?),
                 Some(("revision", number)) => settings.revision = number.parse().map_err(invalid)?,
                 Some(("date", seconds)) => settings.date = Some(seconds.parse().map_err(invalid)?),
+                Some(("race", scenario)) => settings.scenario = Some(scenario.parse()?),
                 Some(_) => settings.faults.push(parse_fault(word)?),
             }
         }
@@ -513,6 +523,8 @@ macro_rules! record {
         }
     };
 }
+
+pub(crate) use record;
 
 record! {
     /// What a step does and in which function, as the hashes of their names. Edits elsewhere leave it as it is.
@@ -758,18 +770,23 @@ pub struct Schedule {
     pub deviations: Vec<Deviation>,
     /// Further deviations, by place, since each changes the numbers of the steps after it. The reply tells what they came to.
     pub sweep: Vec<Visit>,
+    /// The responses that the test's requests have had in its default schedule, from the first request that the scenario races to
+    /// the last. The test gets them in place of the responses that a race delays or changes.
+    pub usual_responses: Vec<Text>,
 }
 
 impl Schedule {
     /// One without a sweep.
     pub fn new(settings: Settings, seed: u64, deviations: Vec<Deviation>) -> Self {
-        Self { settings, seed, deviations, sweep: Vec::new() }
+        Self { settings, seed, deviations, sweep: Vec::new(), usual_responses: Vec::new() }
     }
 
     /// The line that asks for this execution.
     pub fn request(&self, limits: Limits) -> String {
         let mut fields = vec![limits.to_string(), self.settings.to_string(), self.seed.to_string()];
         fields.push(self.sweep.iter().map(|visit| visit.to_string() + " ").collect());
+        fields.push(self.usual_responses.len().to_string());
+        fields.extend(self.usual_responses.iter().map(ToString::to_string));
         fields.extend(self.deviations.iter().map(ToString::to_string));
         fields.join("\t") + "\n"
     }
@@ -780,8 +797,10 @@ impl Schedule {
         let (limits, settings, seed) =
             (fields.next()?.parse().ok()?, fields.next()?.parse().ok()?, fields.next()?.parse().ok()?);
         let sweep = fields.next()?.split_whitespace().map(str::parse).collect::<Result<_, _>>().ok()?;
+        let responses = fields.next()?.parse().ok()?;
+        let usual_responses = fields.by_ref().take(responses).map(str::parse).collect::<Result<_, _>>().ok()?;
         let deviations = fields.map(str::parse).collect::<Result<_, _>>().ok()?;
-        Some((Self { settings, seed, deviations, sweep }, limits))
+        Some((Self { settings, seed, deviations, sweep, usual_responses }, limits))
     }
 }
 
@@ -795,6 +814,8 @@ pub enum Reply {
     Event(Event),
     /// The calls that have led to some events, innermost first.
     Stack(Addresses),
+    Callable(Callable),
+    Call(Call),
     Fact(Fact, String),
     Totals(Totals),
     /// The last line: the status from `waitpid`.
@@ -809,6 +830,8 @@ impl fmt::Display for Reply {
             Self::Taken(taken) => write!(f, "taken {taken}"),
             Self::Event(event) => write!(f, "event {event}"),
             Self::Stack(stack) => write!(f, "stack {stack}"),
+            Self::Callable(callable) => write!(f, "callable {callable}"),
+            Self::Call(call) => write!(f, "call {call}"),
             Self::Fact(fact, text) => write!(f, "{fact} {text}"),
             Self::Totals(totals) => write!(f, "totals {totals}"),
             Self::Exit(status) => write!(f, "exit {status}"),
@@ -825,6 +848,8 @@ impl Reply {
             ("taken", rest) => Self::Taken(rest.parse().ok()?),
             ("event", rest) => Self::Event(rest.parse().ok()?),
             ("stack", rest) => Self::Stack(rest.parse().ok()?),
+            ("callable", rest) => Self::Callable(rest.parse().ok()?),
+            ("call", rest) => Self::Call(rest.parse().ok()?),
             ("totals", rest) => Self::Totals(rest.parse().ok()?),
             ("exit", rest) => Self::Exit(rest.parse().ok()?),
             (fact, rest) => Self::Fact(fact.parse().ok()?, rest.to_owned()),
@@ -856,6 +881,7 @@ mod tests {
             ("tokio prr yields drop=1 revision=2 date=1800000000", 2, Some(1_800_000_000)),
             ("tokio rr crash=2 io-error=1 revision=3", 3, None),
             ("tokio rr real-sleeps revision=4", 4, None),
+            ("tokio rr race-requests revision=4 race=0/1/1|2/", 4, None),
         ] {
             let settings: Settings = text.parse().unwrap();
             assert_eq!((settings.revision, settings.date, settings.to_string().as_str()), (revision, date, text));

@@ -40,8 +40,9 @@ const NOT_IN_THE_INNER_RING: [&str; 9] =
     ["String", "format!", "Box<dyn", "Rc<", "Arc<", "HashMap", "Mutex", "println!", "Instant"];
 
 /// The packages that are published, but for the facade at the root.
-const PUBLISHED: [&str; 11] = [
+const PUBLISHED: [&str; 12] = [
     "cargo-delay",
+    "cargo-delay/testkit",
     "cargo-delay/tokio",
     "delay-api",
     "delay-core",

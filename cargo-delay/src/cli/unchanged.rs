@@ -21,6 +21,9 @@ pub(crate) struct UnchangedArgs {
     /// Accept the risks that this run finds, in .config/delay.toml. `--deny risks` then fails only on new ones.
     #[arg(long)]
     pub(crate) accept_risks: bool,
+    /// Race each writing HTTP request of a test against a copy of itself, and against the test's next one.
+    #[arg(long)]
+    pub(crate) race_requests: bool,
     /// The runtimes on which a `#[tokio::test]` is explored [default: multi-thread].
     #[arg(long, value_enum)]
     pub(crate) flavor: Option<Flavor>,
@@ -31,7 +34,7 @@ pub(crate) struct UnchangedArgs {
     /// partial-partition and io-error.
     #[arg(long, value_name = "KIND=N", value_delimiter = ',', value_parser = parse_fault)]
     pub(crate) faults: Vec<(Fault, u32)>,
-    /// The time that all tests share, after the build [default: 5m; with --budget or --samples, no limit].
+    /// The time that all tests share, after the build [default: 5m; with --budget, --samples or --race-requests, no limit].
     ///
     /// Each test first gets up to 2m of its share for its baseline, and at least one schedule. The tests that need more divide the remaining
     /// time.
@@ -85,6 +88,8 @@ pub(crate) enum RiskName {
     Cancellation,
     /// tokio forces a busy task to yield.
     Yields,
+    /// Two HTTP requests of a sequential test overlap. Only --race-requests searches for this.
+    Requests,
     /// All risks above.
     Risks,
     /// This is not a risk, so denying it does nothing. With --without, tasks never wait for a free worker thread.
@@ -101,6 +106,7 @@ impl RiskName {
             Self::SlowTasks => &[Risk::SlowTasks],
             Self::Cancellation => &[Risk::Cancellation],
             Self::Yields => &[Risk::Yields],
+            Self::Requests => &[Risk::Requests],
             Self::Risks => &Risk::ALL,
             Self::Workers => &[],
         };

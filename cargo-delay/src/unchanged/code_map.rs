@@ -35,7 +35,7 @@ const CLASSES: [(Code, &str); 7] = [
     (
         Code::Glue,
         "std:: core:: alloc:: __rustc:: hashbrown:: bytes:: futures_core:: futures_util::future:: tracing \
-         delay_tokio::",
+         delay_testkit:: delay_tokio::",
     ),
 ];
 

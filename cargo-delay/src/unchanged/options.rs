@@ -55,6 +55,8 @@ impl UnchangedArgs {
         let mut switches = vec![Switch::SlowTasks, Switch::Cancellation, Switch::Yields];
         switches.extend((!unwanted.any(|name| *name == RiskName::Workers)).then_some(Switch::Workers));
         switches.extend((time == Some(Time::Real)).then_some(Switch::RealTime));
+        let races_requests = self.race_requests || entries.iter().find_map(|entry| entry.race_requests) == Some(true);
+        switches.extend(races_requests.then_some(Switch::RaceRequests));
         let from_file = entries.iter().find_map(|entry| entry.faults.as_ref()).map_or(&[][..], |faults| &faults.0);
         let has_no_flag = |(fault, _): &&(Fault, u32)| self.faults.iter().all(|(flagged, _)| flagged != fault);
         let all = Settings::new(switches, from_file.iter().filter(has_no_flag).chain(&self.faults).copied().collect());
@@ -62,6 +64,7 @@ impl UnchangedArgs {
             settings: Risk::excluded(&without, &all).to_string(),
             denied,
             accepted,
+            accepted_races: entries.iter().flat_map(|entry| &entry.accept_races).map(|pair| pair.0.clone()).collect(),
             budget_ms: entries.iter().find_map(|entry| entry.budget).map(|budget| budget.0),
             samples: entries.iter().find_map(|entry| entry.samples).map(Into::into),
             max_memory: entries.iter().find_map(|entry| entry.max_memory).map(|bytes| bytes.0),
@@ -86,7 +89,7 @@ impl UnchangedArgs {
             return Ok(());
         }
         Err(Error::Usage(
-            "--deny, --without, --accept-risks, --flavor, --time, --faults, --server and --run-budget need --unchanged"
+            "--deny, --without, --accept-risks, --race-requests, --flavor, --time, --faults, --server and --run-budget need --unchanged"
                 .to_owned(),
         ))
     }

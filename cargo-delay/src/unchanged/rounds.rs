@@ -8,11 +8,12 @@ use crate::{
     discover::Test,
     error::Error,
     interrupt::Wish,
-    job::{Optimised, Turn},
+    job::{Job, Optimised, Turn},
     outcome::{Leave, Status, TestRun},
     run::{self, OnFailure, Plan, RunEvent},
 };
 use delay_formats::protocol::{ErrorKind, Verdict};
+use delay_sim::wire::{Settings, Switch};
 use std::{
     collections::BTreeMap,
     time::{Duration, Instant, SystemTime},
@@ -58,6 +59,9 @@ pub(crate) fn run(
     optimise: impl FnOnce(&[String]) -> Result<(), Error>,
     mut tell: impl FnMut(RunEvent) -> Result<(), Error>,
 ) -> Result<(), Error> {
+    // Each race of requests brings its own time.
+    let races_requests = |job: &Job| job.policy.settings.parse().is_ok_and(|it: Settings| it.has(Switch::RaceRequests));
+    let is_bounded = is_bounded || plan.tests.iter().filter_map(|test| test.unchanged.as_ref()).any(races_requests);
     let budget = arguments.run_budget.map(Duration::from_millis).or((!is_bounded).then_some(RUN_BUDGET));
     let ends = budget.and_then(|budget| SystemTime::now().checked_add(budget));
     let (mut postponed, mut is_halted) = (BTreeMap::new(), false);

@@ -8,6 +8,7 @@ use crate::{
     named_server::{NamedServer, without_passwords},
     workspace::Workspace,
 };
+use delay_driver::races::PAIR_SEPARATOR;
 use delay_formats::numbers::{count, parse_milliseconds};
 use delay_sim::wire::{Fault, parse_fault};
 use serde::Deserialize;
@@ -50,6 +51,12 @@ pub(super) struct Entry {
     pub(super) time: Option<Time>,
     /// Like `--faults`, for example `"io-error=1"`.
     pub(super) faults: Option<Faults>,
+    /// With `true`, like `--race-requests`.
+    pub(super) race_requests: Option<bool>,
+    /// A list of pairs of routes that are not raced, for example `["POST /likes & POST /likes"]`. A segment in braces matches any
+    /// segment.
+    #[serde(default)]
+    pub(super) accept_races: Vec<Pair>,
     /// A list of risks that is added to `--without`. `--deny risks` therefore spares them.
     #[serde(default)]
     pub(super) accept: Vec<RiskName>,
@@ -104,6 +111,24 @@ impl TryFrom<String> for Faults {
     }
 }
 
+/// Two routes, as a finding of `--race-requests` names them.
+#[derive(Debug, Clone, Deserialize)]
+#[serde(try_from = "String")]
+pub(super) struct Pair(pub(super) String);
+
+impl TryFrom<String> for Pair {
+    type Error = String;
+
+    fn try_from(text: String) -> Result<Self, String> {
+        let is_route =
+            |route: &str| route.split_once(' ').is_some_and(|(_, path)| path.starts_with('/') && !path.contains(' '));
+        if text.split_once(PAIR_SEPARATOR).is_some_and(|(first, second)| is_route(first) && is_route(second)) {
+            return Ok(Self(text));
+        }
+        Err("expected two routes, such as \"POST /likes & DELETE /likes/{id}\"".to_owned())
+    }
+}
+
 /// The entries of the file, in its order.
 #[derive(Debug)]
 pub(crate) struct SettingsFile<'a> {
@@ -141,16 +166,23 @@ impl<'a> SettingsFile<'a> {
         self.entries.iter().filter(|entry| self.matches(entry, test)).collect()
     }
 
-    /// Adds an entry for each of the `tests` that accepts its kinds of risk. Returns a sentence that says so.
+    /// Adds an entry for each of the `tests` that accepts its kinds of risk, and one entry for all pairs of routes among those.
+    /// Returns a sentence that says so.
     pub(crate) fn accept(&self, tests: &BTreeMap<(String, String), BTreeSet<String>>) -> Result<String, Error> {
-        let risks = count(tests.values().map(BTreeSet::len).sum::<usize>() as u64, "risk");
         if tests.is_empty() {
             return Ok(format!("no new risk was found, so {FILE} is unchanged"));
         }
         let path = self.workspace.root().join(FILE).into_std_path_buf();
-        let entry = |((binary_id, test), kinds): (&(String, String), &BTreeSet<String>)| {
-            lines_to_paste(binary_id, test, &format!("accept = {:?}\n", Vec::from_iter(kinds)))
-        };
+        let (mut entries, mut all_pairs, mut risks) = (Vec::new(), BTreeSet::new(), 0);
+        for ((binary_id, test), kinds) in tests {
+            let (pairs, kinds): (Vec<&String>, Vec<_>) = kinds.iter().partition(|kind| kind.contains(PAIR_SEPARATOR));
+            entries
+                .extend((!kinds.is_empty()).then(|| lines_to_paste(binary_id, test, &format!("accept = {kinds:?}\n"))));
+            all_pairs.extend(pairs);
+            risks += kinds.len();
+        }
+        let risks = count((risks + all_pairs.len()) as u64, "risk");
+        entries.extend((!all_pairs.is_empty()).then(|| lines_to_accept_races(&Vec::from_iter(all_pairs)) + "\n"));
         let append = || {
             let before = if path.exists() { fs::read_to_string(&path)? } else { String::new() };
             let gap = if before.is_empty() {
@@ -160,7 +192,7 @@ impl<'a> SettingsFile<'a> {
             } else {
                 "\n\n"
             };
-            let text = [before, gap.to_owned(), tests.iter().map(entry).collect::<Vec<_>>().join("\n")].concat();
+            let text = [before, gap.to_owned(), entries.join("\n")].concat();
             // A list that is written as `overrides = [..]` cannot be extended by such entries.
             toml::from_str::<File>(&text)
                 .map_err(|error| io::Error::other(format!("cannot add entries: {}", error.message())))?;
@@ -184,4 +216,9 @@ pub(super) fn lines_to_paste(binary_id: &str, test: &str, setting: &str) -> Stri
     let filter = format!("binary_id(={}) & test(={})", Filterset::escaped(binary_id), Filterset::escaped(test));
     let filter = if filter.contains('\'') { format!("{filter:?}") } else { format!("'{filter}'") };
     format!("[[overrides]]\nfilter = {filter}\n{setting}")
+}
+
+/// The entry that accepts these `pairs` of routes in all tests.
+pub(super) fn lines_to_accept_races(pairs: &[&String]) -> String {
+    format!("[[overrides]]\nfilter = 'all()'\naccept-races = {pairs:?}")
 }

@@ -27,6 +27,8 @@ mod postgres;
 mod project;
 #[cfg(all(unix, not(delay_portable)))]
 mod quiet;
+#[cfg(all(target_os = "linux", target_env = "gnu", not(delay_portable)))]
+mod races;
 mod readme;
 mod refused;
 mod replay;

@@ -13,7 +13,7 @@ pub(crate) static SERVICE: LazyLock<Project> = LazyLock::new(|| {
     project.write("src/disk.rs", include_str!("../unchanged/disk.rs"));
     let chapter = include_str!("../../../docs/guide/storage.md");
     let example = chapter.split("```").nth(1).unwrap().split_once('\n').unwrap().1;
-    project.write("src/guide.rs", &example.replace("delay_tokio::", "tokio::"));
+    project.write("src/guide.rs", &example.replace("delay_testkit::", "tokio::delay::"));
     project.write(".config/delay.toml", "[[overrides]]\nfilter = 'test(faults_in_the_file)'\nfaults = 'io-error=1'\n");
     project.write("src/special.rs", include_str!("../unchanged/special.rs"));
     project
@@ -24,7 +24,7 @@ pub(crate) fn package(name: &str, source: &str, modules: &str) -> Project {
 }
 
 /// A package with `more` lines of dependencies, beside tokio and libc.
-fn package_depending(name: &str, source: &str, modules: &str, more: &str) -> Project {
+pub(crate) fn package_depending(name: &str, source: &str, modules: &str, more: &str) -> Project {
     let features =
         ["fs", "io-util", "macros", "net", "parking_lot", "process", "rt-multi-thread", "signal", "test-util"];
     let tokio = format!("tokio = {{ {source}, features = {features:?} }}\nlibc = '0.2'{more}");

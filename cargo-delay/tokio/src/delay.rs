@@ -1,54 +1,8 @@
-//! Controls for a test that `cargo delay test` explores.
+//! Controls for a test that `cargo delay test` explores. All but `Node` come from the package `delay-testkit`.
 
-pub use crate::{
-    crash_test::{Progress, crash_test},
-    sometimes,
-};
-
-/// What may go wrong.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[non_exhaustive]
-pub enum Fault {
-    /// A datagram is lost, or a connection is refused, times out or is reset.
-    Drop,
-    /// A datagram arrives twice.
-    Duplicate,
-    /// Two hosts cannot reach each other for 30 seconds.
-    Partition,
-    /// A node crashes before it sends or touches a file, and starts again. Its unsynced changes of files may be lost.
-    Crash,
-    /// A call on a file fails with `EIO` or `ENOSPC`.
-    IoError,
-    /// The link between two hosts is cut for 30 seconds, in one direction or in both.
-    ///
-    /// In a cut direction datagrams are lost, and bytes and closes are held back. Datagrams in the other direction arrive. TCP
-    /// gets no acknowledgements there, so one more write of each connection arrives and later writes are held back. A new
-    /// connection waits until both directions work.
-    PartialPartition,
-}
-
-/// Lets `fault` happen up to `most` times from here on. Does nothing under plain `cargo test`.
-pub fn faults(fault: Fault, most: u32) {
-    let name = match fault {
-        Fault::Drop => "drop",
-        Fault::Duplicate => "duplicate",
-        Fault::Partition => "partition",
-        Fault::Crash => "crash",
-        Fault::IoError => "io-error",
-        Fault::PartialPartition => "partial-partition",
-    };
-    call("faults", &format!("{name}={most}"));
-}
-
-/// Spends no delays or faults on what the test has done so far. Does nothing under plain `cargo test`.
-pub fn explore_from_here() {
-    call("explore", "");
-}
-
-/// Whether `cargo delay test` is exploring this test.
-pub fn is_explored() -> bool {
-    call("is explored", "")
-}
+#[cfg(feature = "rt-multi-thread")]
+use delay_testkit::__private::call;
+pub use delay_testkit::{Fault, Progress, crash_test, explore_from_here, faults, is_explored, sometimes};
 
 /// A host with a runtime and an IP address of its own. Its name resolves to that address.
 #[cfg(feature = "rt-multi-thread")]
@@ -92,12 +46,4 @@ impl Node {
         call("crash", &self.0);
         call("settle", "");
     }
-}
-
-#[cfg(delay_sim)]
-pub(crate) use tokio::__delay::call;
-
-#[cfg(not(delay_sim))]
-pub(crate) fn call(_request: &str, _argument: &str) -> bool {
-    false
 }

@@ -3,8 +3,7 @@
 //! With `tokio = { package = "delay-tokio", .. }` in a manifest, `cargo delay test` explores the package's tests as if `--tokio` were given.
 //! Every other build gets tokio's own types and code.
 
-mod conditions;
-mod crash_test;
 pub mod delay;
 
+pub use delay_testkit::sometimes;
 pub use tokio::*;

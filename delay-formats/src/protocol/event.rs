@@ -64,7 +64,7 @@ pub enum Event {
     },
     /// The kind of risk that the settings file would have to accept for one finding of an unchanged test.
     Risk {
-        /// As `--without` takes it.
+        /// As `--without` takes it, or a pair of routes.
         kind: String,
     },
     /// A server has created or dropped a database for an unchanged test.

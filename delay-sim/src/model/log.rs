@@ -156,6 +156,11 @@ impl Log {
         (self.set_up, self.deviated) = (self.entries.len(), self.entries.len());
     }
 
+    /// Whether the search may deviate at a logged `step`.
+    pub(super) fn is_explored(&self, step: u32) -> bool {
+        self.entries[..self.set_up].last().is_none_or(|last| last.step < step)
+    }
+
     /// The caller of the last panic of `process`, which is from now on told as that of `who`.
     pub(super) fn attribute_panic(&mut self, process: usize, who: &str) -> u32 {
         let is_it = |entry: &Entry| entry.kind == Kind::Panic && entry.process as usize == process;
@@ -263,6 +268,7 @@ impl Model {
             |entry: &&Entry| !matches!(entry.kind, Kind::Print | Kind::Poll | Kind::Fires | Kind::Disk);
         let digest = self.log.entries.iter().filter(is_in_any_execution).map(of_entry).fold(0, mix);
         let mut replies = if self.limits.is_narrated { self.events() } else { self.offers() };
+        replies.extend(self.race_replies());
         replies.extend(self.sweep.done.iter().copied().map(Reply::Swept));
         replies.extend(self.taken.iter().cloned().map(Reply::Taken));
         replies.extend(self.facts.iter().map(|(fact, text)| Reply::Fact(*fact, text.clone())));

@@ -23,6 +23,7 @@ pub(crate) mod queue;
 pub(crate) mod races;
 pub(crate) mod requests;
 mod rivals;
+pub(crate) mod scenario;
 mod senders;
 mod server_data;
 mod sleeps;
@@ -34,9 +35,12 @@ pub(crate) mod tasks;
 mod workers;
 mod yields;
 
-use crate::wire::{
-    Fact, Fault, Kind, LATENESS, Label, Limits, MAIN, MILLISECOND, SPAWNS, Schedule, Site, Switch, Taken, mix,
-    mix_bytes,
+use crate::{
+    scenario::CALLER,
+    wire::{
+        Fact, Fault, Kind, LATENESS, Label, Limits, MAIN, MILLISECOND, SPAWNS, Schedule, Site, Switch, Taken, mix,
+        mix_bytes,
+    },
 };
 use clock::Clock;
 use hosts::Hosts;
@@ -98,6 +102,8 @@ pub(crate) struct Process {
     kind: u32,
     draws: u64,
     children: u32,
+    /// The next thread that it starts is that of this caller of a scenario.
+    pub(crate) next_caller: Option<usize>,
     /// The next poll of a task.
     job: Option<Poll>,
     /// The runtime of a task that is in the middle of a poll; 0 after `block_in_place`.
@@ -147,6 +153,12 @@ pub(crate) enum Wait {
     Crash(usize),
     /// The arguments of `waitid`.
     Child(u32, u32, i32),
+    /// A caller of a scenario waits for its next call.
+    Turn(usize),
+    /// Until a racing caller has made its calls.
+    Calls,
+    /// A socket that has no descriptor, and its events.
+    Socket(usize, u32),
 }
 
 struct Blocked {
@@ -196,6 +208,7 @@ pub(crate) struct Model {
     fault_points: fault_points::FaultPoints,
     io_errors: io_errors::IoErrors,
     pub(crate) requests: requests::Requests,
+    pub(crate) race: scenario::Race,
     senders: senders::Senders,
     server_data: server_data::ServerData,
     /// The step at which the latest child process was started, until the test waits for a child.
@@ -244,6 +257,7 @@ impl Model {
             fault_points: fault_points::FaultPoints::default(),
             io_errors: io_errors::IoErrors::default(),
             requests: requests::Requests::default(),
+            race: scenario::Race::default(),
             senders: senders::Senders::default(),
             server_data: server_data::ServerData::default(),
             unawaited_child: None,
@@ -304,6 +318,11 @@ impl Model {
     }
 
     pub(crate) fn add_thread(&mut self, site: Site) -> usize {
+        if let Some(caller) = self.me().next_caller.take() {
+            let thread = self.add(format!("{CALLER}{caller}"), Site::default());
+            self.make_ready(thread);
+            return thread;
+        }
         let name = if self.threads == 0 { MAIN.to_owned() } else { format!("thread {}", self.threads) };
         self.learn(Fact::HasBody, "");
         // Threads of the body may race before it starts a runtime.

@@ -185,7 +185,8 @@ impl Model {
         for index in self.overlaps.overlapping_requests() {
             let Served { stack, choices, .. } = &self.overlaps.nodes[index].request;
             for step in choices {
-                if let Some(entry) = self.log.choice_at(*step).filter(|entry| entry.alternatives > 0) {
+                let is_explored = self.log.is_explored(*step);
+                if let Some(entry) = self.log.choice_at(*step).filter(|entry| is_explored && entry.alternatives > 0) {
                     entry.relevance = if stacks.insert(*stack) { Relevance::Baseline } else { Relevance::Workspace };
                 }
             }

@@ -181,6 +181,7 @@ impl Model {
         if let Some(request) = self.requests.queue.iter().find(|request| request.connection == connection) {
             return request.arrives;
         }
+        self.note_handler();
         let since = std::mem::replace(&mut self.requests.connections[connection].last_request, self.steps);
         let senders = self.senders_of_request(site, stack, since);
         let sender = *senders.last().expect("a request has a sender");
@@ -302,7 +303,10 @@ impl Model {
     }
 
     fn delivery(&mut self, connection: usize, request: Option<Request>) -> Delivery {
+        let sender = request.as_ref().and_then(|request| request.senders.last());
+        let is_later_read = sender.is_some_and(|sender| self.reads_later(sender.who));
         let it = &mut self.requests.connections[connection];
+        it.reader.keep_rows(is_later_read);
         let bytes = self.kernel.receive_bytes(it.relay, usize::MAX, false).unwrap_or_default();
         it.is_closed = self.kernel.is_closed(it.socket);
         it.is_shut = it.is_closed || self.kernel.has_heard_the_end(it.relay);
@@ -341,6 +345,7 @@ impl Model {
         if self.finds_overlaps() {
             self.add_to_tree(&request, &statements);
         }
+        self.note_rows(connection, &statements);
         let Request { senders, choices, .. } = request;
         let Requests { connections, queue, holds, .. } = &self.requests;
         let is_soon = |deadline| deadline <= self.clock.after(u64::from(LATENESS) * MILLISECOND);
@@ -366,6 +371,16 @@ impl Model {
             for (index, Statement { text, subject, .. }) in statements.into_iter().enumerate() {
                 self.note_for(first.map_or(sender, |first| senders[first + index]), kind, subject, text);
             }
+        }
+    }
+
+    /// The rows that the test's own query finds after a race of its requests are part of the outcome.
+    fn note_rows(&mut self, connection: usize, statements: &[Statement]) {
+        let is_query = |it: &&Statement| it.text.get(..6).is_some_and(|word| word.eq_ignore_ascii_case("select"));
+        if let Some(rows) = self.requests.connections[connection].reader.take_rows()
+            && let Some(Statement { text, .. }) = statements.last().filter(is_query)
+        {
+            self.note_later_read(text.clone(), Some(text.clone().into_bytes()), rows);
         }
     }
 

@@ -14,7 +14,7 @@ const SENDERS_MAX: usize = 16;
 /// A task at a line of the user's code.
 #[derive(Clone, Copy)]
 pub(super) struct Sender {
-    who: Who,
+    pub(super) who: Who,
     pub(super) site: Site,
     /// A hash of the calls in the user's code.
     pub(super) stack: u64,

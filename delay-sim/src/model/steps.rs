@@ -54,6 +54,9 @@ impl Model {
     /// Counts a step of the running process, and returns the alternative that the schedule has for it.
     pub(super) fn step(&mut self, kind: Kind, site: Site, address: usize, alternatives: u8) -> u32 {
         self.count_step();
+        if site.own != 0 {
+            self.note_handler();
+        }
         let (process, step) = (self.current as u32, self.steps);
         let (label, visit) = self.labels.visit(process, kind, site);
         let me = &mut self.processes[self.current];

@@ -1,4 +1,4 @@
-//! What the hooks in tokio (`cargo-delay/src/unchanged/build/hooks.rs`) and the package `delay-tokio` call. Each returns false outside a simulation.
+//! What the hooks in tokio (`cargo-delay/src/unchanged/build/hooks.rs`) and the packages `delay-testkit` and `delay-tokio` call. Each returns false outside a simulation.
 
 use super::{frames, turns::Sim};
 use crate::{
@@ -49,7 +49,7 @@ extern "C" fn delay_sim_lend_thread(runtime: usize) {
 /// # Safety
 /// Each pointer and length are those of a `str`.
 #[unsafe(no_mangle)]
-unsafe extern "C" fn delay_sim_call(
+pub(super) unsafe extern "C" fn delay_sim_call(
     request: *const u8,
     length: usize,
     text: *const u8,
@@ -177,6 +177,7 @@ impl Sim {
             }
             "threads" => model.workers.threads = number as usize,
             "runs hooks" => return Some(!model.is_legacy()),
+            "runtime context" => model.race.runtime_context = number as usize,
             "block on" => model.blocks_on(),
             "lingers" => return Some(self.lingers()),
             "return" if model.is_body() => self.body_returns(),

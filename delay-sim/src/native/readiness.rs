@@ -67,6 +67,7 @@ impl Sim {
         self.settle_children();
         let woken = self.model.wake(usize::MAX, |wait| match wait {
             Wait::Io(fds) => is_any_ready(&kernel, fds),
+            Wait::Socket(socket, events) => kernel.events(Object::Socket(*socket)) & (events | ERR | HUP) != 0,
             Wait::Child(kind, id, options) => children::is_wait_over(*kind, *id, *options),
             _ => false,
         });

@@ -7,7 +7,7 @@
 //! makes up. Only the seeds of std's hash maps and of `select!` stay fixed.
 
 use super::{real_time, turns::Sim};
-use crate::wire::{Fact, Kind, Pace, Schedule};
+use crate::wire::{Fact, Kind, MILLISECOND, Pace, Schedule};
 use libc::{c_void, timespec};
 use std::ffi::{CStr, c_char};
 
@@ -103,6 +103,10 @@ impl Sim {
         let site = call.site;
         let is_slow = site.is_direct() || self.model.is_rereading();
         self.model.clock.pass(if is_slow { 1000 } else { 0 });
+        if site.is_direct() && self.model.has_slow_tempo() {
+            let time = MILLISECOND + self.model.schedule.seed % MILLISECOND;
+            self.model.clock.pass(time);
+        }
         let now = self.model.clock.now();
         // Until the test has a connection, its sleeps take no real time.
         let is_paced = self.model.limits.pace != Pace::Virtual && !self.outside.links.is_empty();

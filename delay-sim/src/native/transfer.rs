@@ -183,6 +183,10 @@ impl Sim {
     ) -> Result<isize, i32> {
         let (me, mut release) = (&self.model.kernel.sockets[socket], 0);
         let (host, peer, connection) = (me.host, me.connected_peer(), self.model.requests.connection_of(socket));
+        let follows_requests = connection.is_none() && self.model.has(Switch::RaceRequests);
+        if follows_requests && self.holds_for_race(socket, bytes) {
+            return Ok(bytes.len() as isize);
+        }
         if let Some(peer) = peer.filter(|_| connection.is_none()) {
             if self.model.choose_fault(Fault::Drop, site, &["finds its connection reset"]) > 0 {
                 self.model.kernel_now().reset(socket);
@@ -198,7 +202,11 @@ impl Sim {
                 let (own, stack) = beyond.unwrap_or((site.own, frames::stack_hash().unwrap_or(0)));
                 release = sim.model.before_request(connection, Site { own, ..site }, stack);
             }
-            sim.model.kernel_now().send_bytes(socket, &bytes[sent..], release)
+            let length = sim.model.kernel_now().send_bytes(socket, &bytes[sent..], release)?;
+            if follows_requests {
+                sim.model.after_sending(socket, &bytes[sent..sent + length]);
+            }
+            Ok(length)
         })
     }
 

@@ -27,3 +27,11 @@ async fn the_last_seat_is_sold_once(pool: PgPool) {
     let answers = <[_; 2]>::from(tokio::join!(alice, bob));
     assert!(answers.contains(&StatusCode::CREATED) && answers.contains(&StatusCode::CONFLICT), "{answers:?}");
 }
+
+/// This test is sequential. `--race-requests` sells two seats, and then races two copies of its request for the last one.
+#[sqlx::test]
+async fn a_seat_is_sold(pool: PgPool) {
+    sqlx::query("INSERT INTO concerts VALUES (1, 3)").execute(&pool).await.unwrap();
+    let app = tickets::app(pool).layer(delay_testkit::RaceLayer);
+    assert_eq!(send(&app, "POST", "/concerts/1/tickets/carol").await, StatusCode::CREATED);
+}

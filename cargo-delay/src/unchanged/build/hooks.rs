@@ -13,7 +13,7 @@ extern "C" {
     fn delay_sim_call(request: *const u8, length: usize, text: *const u8, bytes: usize, number: u64) -> bool;
 }
 
-/// Public for the package `delay-tokio`.
+/// Public for earlier releases of the package `delay-tokio`.
 pub fn call(request: &str, text: &str) -> bool {
     // SAFETY: both are a `str`.
     unsafe { delay_sim_call(request.as_ptr(), request.len(), text.as_ptr(), text.len(), 0) }
@@ -93,11 +93,23 @@ impl Drop for Joining {
     }
 }
 
+/// For the package `delay-testkit`, which does not depend on tokio: runs a function within the runtime that is current now.
+#[cfg(feature = "rt")]
+fn runtime_context() -> Option<Box<dyn Fn(&mut dyn FnMut()) + Send + Sync>> {
+    let handle = crate::runtime::Handle::try_current().ok()?;
+    Some(Box::new(move |run| {
+        let _entered = handle.enter();
+        run();
+    }))
+}
+
 /// The future of a `block_on`, and its result while the simulator has it linger.
 pub(crate) struct Watched<F: Future>(Pin<Box<F>>, Option<Box<F::Output>>);
 
 pub(crate) fn watch<F: Future>(future: F) -> Watched<F> {
     tell("block on", 0);
+    #[cfg(feature = "rt")]
+    tell("runtime context", runtime_context as fn() -> _ as usize as u64);
     Watched(Box::pin(future), None)
 }
 

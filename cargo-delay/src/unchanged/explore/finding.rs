@@ -1,6 +1,7 @@
 //! Saves a failing schedule, and reports it.
 
 use super::{
+    pasted_test::test_to_paste,
     server::print_output,
     session::{Ended, Session},
     story::Story,
@@ -10,6 +11,7 @@ use delay_driver::{
     driver::Divergence,
     execution::Execution,
     minimise::{Finding, confirm},
+    races::pair_name,
 };
 use delay_formats::protocol::{self, Event, Verdict, quoted, suggested};
 use delay_sim::wire::{Fact, Schedule};
@@ -74,7 +76,11 @@ impl Session<'_> {
     pub(super) fn report_risks(&mut self, risks: &[Finding]) -> io::Result<()> {
         let mut titles = BTreeSet::new();
         for (index, found) in risks.iter().enumerate() {
-            let suffix = if index == 0 { String::new() } else { format!(".{}", found.risk_names()) };
+            let suffix = match pair_name(found) {
+                _ if index == 0 => String::new(),
+                Some(_) => format!(".{}-{}", found.risk_names(), index + 1),
+                None => format!(".{}", found.risk_names()),
+            };
             let story = self.story(&found.execution)?;
             if titles.insert(story.title()) {
                 self.report(found, &suffix)?;
@@ -83,7 +89,9 @@ impl Session<'_> {
                 let text = format!("the risk `{}` leads to the same failure: {replay}", found.risk_names());
                 self.emitter.send(Event::Note { text });
             }
-            found.principal_risk().inspect(|risk| self.emitter.send(Event::Risk { kind: risk.to_string() }));
+            if let Some(kind) = pair_name(found).or(found.principal_risk().map(|risk| risk.to_string())) {
+                self.emitter.send(Event::Risk { kind });
+            }
         }
         Ok(())
     }
@@ -102,6 +110,7 @@ impl Session<'_> {
         let path = self.save(&found.schedule, &story, suffix)?;
         let [replay, pin] = ["replay", "pin"].map(|verb| self.command(verb, &path, found));
         let mut parts = Vec::from_iter(neighbour.map(|neighbour| story.why(&found.schedule, &neighbour)));
+        parts.extend(self.driver.callables().and_then(|callables| test_to_paste(callables, &found.schedule)));
         let risks = found.risks.iter().map(|risk| format!("risk `{risk}`: {}", risk.assumption()));
         let advice = risks.chain((!self.job.policy.expects_failure).then(|| self.advice(found))).collect::<Vec<_>>();
         parts.extend(
@@ -124,8 +133,10 @@ impl Session<'_> {
         let fitting = (least..REPORT_ROWS).rev().map(with_lines).find(|report| report.lines().count() <= REPORT_ROWS);
         let report = fitting.unwrap_or_else(|| with_lines(least));
         let (title, trace_path) = (story.title(), Some(path.display().to_string()));
+        if let Some(key) = pair_name(found) {
+            self.emitter.send(Event::Cause { title: title.clone(), key });
         // One crash point can leave many states of the disk.
-        if let Some(cause) = story.cause(&self.job.path).filter(|_| !found.execution.has(Fact::Crashes)) {
+        } else if let Some(cause) = story.cause(&self.job.path).filter(|_| !found.execution.has(Fact::Crashes)) {
             // A delay at one line can show several bugs, so two failures also need the same message.
             let kind = if found.risks.is_empty() { title.clone() } else { found.risk_names() };
             self.emitter.send(Event::Cause { title: title.clone(), key: format!("{kind} {cause}") });
@@ -149,6 +160,10 @@ impl Session<'_> {
         } else {
             format!("`--deny {kinds}` makes it fail the run.")
         };
+        if let Some(pair) = pair_name(found) {
+            let lines = settings_file::lines_to_accept_races(&[&pair]);
+            return format!("{denial} To accept it, use `--accept-risks`, or add to {file}:\n{lines}");
+        }
         format!(
             "{denial} To accept it, use `--without {risk}` or `--accept-risks`, or add to {file}:\n{}",
             lines(&format!("accept = [\"{risk}\"]"))

@@ -7,6 +7,7 @@ mod budget;
 mod finding;
 mod gateway;
 mod names;
+mod pasted_test;
 mod profile;
 mod repair;
 mod server;

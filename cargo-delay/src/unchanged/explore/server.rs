@@ -146,6 +146,8 @@ impl<'a> Server<'a> {
                 Some(Reply::Taken(taken)) => execution.taken.push(taken),
                 Some(Reply::Event(event)) => execution.events.push(event),
                 Some(Reply::Stack(stack)) => execution.stacks.push(stack),
+                Some(Reply::Callable(callable)) => execution.callables.push(callable),
+                Some(Reply::Call(call)) => execution.calls.push(call),
                 Some(Reply::Fact(fact, text)) => drop(execution.facts.insert(fact, text)),
                 Some(Reply::Totals(totals)) => execution.totals = totals,
                 Some(Reply::Exit(status)) => return Ok(Execution { status, ..execution }),
@@ -207,6 +209,10 @@ impl Runner for Server<'_> {
 
     fn is_interrupted(&self) -> bool {
         is_withdrawn(self.request.as_deref())
+    }
+
+    fn renew_deadline(&self) {
+        self.terms.inspect(|terms| self.emitter.send(Event::Terms(*terms)));
     }
 }
 

@@ -33,6 +33,7 @@ impl Session<'_> {
             Ok(survey) => survey,
             Err(stop) => return self.stopped(stop),
         };
+        survey.accepted_races.clone_from(&self.job.policy.accepted_races);
         if self.requests_optimisation(&survey.first)? {
             self.emitter.send(Event::Postponed);
             return Ok(

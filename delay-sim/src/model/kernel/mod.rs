@@ -158,7 +158,8 @@ impl Kernel {
         }
     }
 
-    fn release(&mut self, socket: usize) {
+    /// Closes a socket that has no descriptor any more, or never had one.
+    pub(crate) fn release(&mut self, socket: usize) {
         self.unbind(socket);
         self.sockets[socket].datagrams.clear();
         if self.sockets[socket].is_stream() {

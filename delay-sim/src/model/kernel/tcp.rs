@@ -182,6 +182,11 @@ impl Kernel {
         Ok(relay)
     }
 
+    /// The other end of a connected socket.
+    pub(crate) fn other_end(&self, socket: usize) -> Option<usize> {
+        self.sockets[socket].stream.as_ref().filter(|it| it.state == State::Connected).map(|it| it.other)
+    }
+
     /// Whether the other end of the connection sends no more.
     pub(crate) fn has_heard_the_end(&self, socket: usize) -> bool {
         self.sockets[socket].is_read_shut

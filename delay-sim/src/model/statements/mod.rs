@@ -1,6 +1,6 @@
 //! Reads the bytes of a connection to a server, if the protocol is that of PostgreSQL or Redis.
 //!
-//! Invariant: no byte that was sent to a server leaves the simulator. Reports and traces get statements without any values.
+//! Invariant: no byte that was sent to a server leaves the simulator, except as a row that a test reads after a race. Reports and traces get statements without any values.
 //! What is not recognised for certain, such as TLS or a password, shows only as a request.
 
 mod message;
@@ -78,6 +78,19 @@ impl Reader {
 
     pub(crate) fn postgres(&self) -> Option<&postgres::Session> {
         if let Some(Protocol::Postgres(session)) = &self.protocol { Some(session) } else { None }
+    }
+
+    /// Says whether the rows of the next answer are wanted.
+    pub(crate) fn keep_rows(&mut self, are_wanted: bool) {
+        if let Some(Protocol::Postgres(session)) = &mut self.protocol {
+            session.rows = are_wanted.then(Vec::new);
+        }
+    }
+
+    /// Those rows as a list of tuples, if the answer is complete.
+    pub(crate) fn take_rows(&mut self) -> Option<String> {
+        let Some(Protocol::Postgres(session)) = &mut self.protocol else { return None };
+        session.rows.take().filter(|_| session.is_ready()).map(|rows| format!("[{}]", rows.join(", ")))
     }
 
     pub(crate) fn is_redis(&self) -> bool {

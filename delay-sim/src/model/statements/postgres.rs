@@ -4,7 +4,10 @@ use super::{
     message::{Data, Malformed, Message, Statement},
     sql::{self, Effect, Sql},
 };
-use crate::wire::{Database, mix_bytes};
+use crate::{
+    model::scenario::http::readable,
+    wire::{Database, mix_bytes},
+};
 use std::{collections::BTreeMap, mem};
 
 /// The server takes no longer message before it has seen the startup message.
@@ -42,10 +45,27 @@ pub(crate) struct Session {
     /// The database of the latest `CREATE DATABASE` or `DROP DATABASE`, until the server has confirmed that command.
     pending_database: Option<Database>,
     pub(super) changed_databases: Vec<Database>,
+    /// The rows of the present answer, if they are wanted.
+    pub(super) rows: Option<Vec<String>>,
 }
 
 fn length_at_start(bytes: &[u8]) -> Option<usize> {
     bytes.first_chunk().map(|length| u32::from_be_bytes(*length) as usize)
+}
+
+/// The columns in the `body` of a `DataRow`. Their types are unknown, so a few bytes that are no text count as a number.
+fn row(body: &[u8]) -> String {
+    let (mut rest, mut columns) = (body.get(2..).unwrap_or_default(), Vec::new());
+    while let Some(length) = rest.split_off(..4).and_then(length_at_start) {
+        columns.push(match rest.split_off(..length) {
+            None => "NULL".to_owned(),
+            Some(bytes) if bytes.len() <= 8 && bytes.first().is_some_and(|byte| *byte < b' ') => {
+                bytes.iter().fold(0, |number, byte| number << 8 | u64::from(*byte)).to_string()
+            }
+            Some(bytes) => format!("{:?}", readable(bytes)),
+        });
+    }
+    format!("({})", columns.join(", "))
 }
 
 impl Session {
@@ -113,6 +133,7 @@ impl Session {
             && let Some(body) = length_at_start(message).and_then(|length| message.get(4..length))
         {
             match (tag, body) {
+                (b'D', _) if let Some(rows) = &mut self.rows => rows.push(row(body)),
                 (b'K', _) => self.key = body.to_vec(),
                 (b'C', b"CREATE DATABASE\0" | b"DROP DATABASE\0") => {
                     self.changed_databases.extend(self.pending_database.take());

@@ -12,7 +12,7 @@ use crate::unchanged::{
     explore::names::{Frame, Names},
 };
 use delay_driver::execution::Execution;
-use delay_sim::wire::{Event, Kind, SOCKETS, SPAWNS};
+use delay_sim::wire::{Event, Fact, Kind, SOCKETS, SPAWNS};
 use std::{
     collections::{BTreeSet, HashMap},
     rc::Rc,
@@ -100,8 +100,9 @@ pub(super) fn lines<'a>(names: &Names, execution: &Execution, events: &'a [Event
         reader.read(event, call);
     }
     let mut lines = merge_neighbours(reader.lines);
-    // What the first task does before any other has begun is mostly set-up.
-    let set_up = lines.iter().position(|line| line.event.task != lines[0].event.task).unwrap_or(0);
+    // What the first task does before any other has begun is mostly set-up. The events of a generated race have none.
+    let set_up = lines.iter().position(|line| line.event.task != lines[0].event.task);
+    let set_up = set_up.filter(|_| !execution.has(Fact::Raced)).unwrap_or(0);
     for line in lines[..set_up].iter_mut().filter(|line| line.weight == Weight::Direct && line.lock.is_none()) {
         line.weight = Weight::Context;
     }

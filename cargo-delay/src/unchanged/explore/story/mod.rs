@@ -5,6 +5,7 @@ mod disk;
 mod futures;
 mod lines;
 mod open_calls;
+mod outcome;
 mod requests;
 mod violation;
 mod why;
@@ -45,7 +46,7 @@ pub(super) struct Story<'a> {
 impl<'a> Story<'a> {
     /// `usual` are the panics that a passing execution has too.
     pub(super) fn of(names: Rc<Names>, execution: &'a Execution, usual: &[u32], may_hold_secrets: bool) -> Self {
-        let events = &execution.events[..];
+        let events = outcome::racing_events(execution);
         let panics = || events.iter().enumerate().filter(|(_, event)| event.kind == Kind::Panic);
         // The panic that makes it a failure. `resume_unwind` passes that of a task on without a word.
         let last = match execution.failure() {
@@ -60,7 +61,7 @@ impl<'a> Story<'a> {
         let events = &events[..last.map_or(events.len(), |(at, _)| at + 1)];
         let cause = events.iter().find(|event| event.kind == Kind::Panic && !usual.contains(&event.site.caller));
         let (mut lines, mut locks) = (lines::lines(&names, execution, events), HashMap::new());
-        requests::weigh(&mut lines);
+        requests::weigh(&mut lines, execution.has(Fact::Raced));
         for lock in lines.iter().filter(|line| line.weight > Weight::Hidden).filter_map(|line| line.lock) {
             let next = locks.len() + 1;
             locks.entry(lock).or_insert(next);
@@ -76,7 +77,8 @@ impl<'a> Story<'a> {
         };
         let last = last.map(|(_, event)| event);
         story.violation = story.violation(last);
-        let cause = cause.filter(|cause| execution.failure().is_some() && Some(*cause) != last);
+        let cause =
+            cause.filter(|cause| execution.failure().is_some() && Some(*cause) != last && execution.mismatch.is_none());
         if let Some(cause) = cause {
             story.violation[0].insert_str(0, "then: ");
             story.violation.splice(..0, story.panic_lines(cause));

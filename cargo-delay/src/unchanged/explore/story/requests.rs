@@ -4,7 +4,7 @@ use super::{
     calls::Callee,
     lines::{Line, Weight},
 };
-use delay_sim::wire::Kind;
+use delay_sim::wire::{Event, Kind};
 use std::collections::HashSet;
 
 /// So many statements of a delayed task, before and after the delay, show which tables or keys it races for.
@@ -27,12 +27,22 @@ fn contested(lines: &[Line<'_>]) -> HashSet<usize> {
     contested
 }
 
-/// Gives the requests among `lines` their weights, and lowers those of the calls that only carry requests.
-pub(super) fn weigh(lines: &mut [Line<'_>]) {
+/// The tables and keys that one task changes and another one uses.
+fn shared(lines: &[Line<'_>]) -> HashSet<usize> {
+    let requests = || lines.iter().filter(|line| is_request(line) && line.event.address != 0).map(|line| line.event);
+    let changes = requests().filter(|event| !event.text.to_uppercase().starts_with("SELECT"));
+    let is_shared = |change: &&Event| requests().any(|it| it.address == change.address && it.task != change.task);
+    changes.filter(is_shared).map(|event| event.address).collect()
+}
+
+/// Gives the requests among `lines` their weights, and lowers those of the calls that only carry requests. The calls of a
+/// generated race may overlap without any delay.
+pub(super) fn weigh(lines: &mut [Line<'_>], is_generated_race: bool) {
     let frames: Vec<_> = lines.iter().filter(|it| is_request(it)).filter_map(|it| it.frames.first().cloned()).collect();
     let places: HashSet<_> = frames.iter().map(|frame| &frame.line).collect();
     let functions: HashSet<_> = frames.iter().map(|frame| &frame.symbol).collect();
     let (contested, mut previous) = (contested(lines), [None; 2]);
+    let shared = if is_generated_race { shared(lines) } else { HashSet::new() };
     for line in lines {
         if is_request(line) {
             let statement = Some((&line.event.task, &line.event.text, line.event.site, line.event.address));
@@ -41,7 +51,7 @@ pub(super) fn weigh(lines: &mut [Line<'_>]) {
             previous = [previous[1], statement];
             line.races = contested.contains(&line.event.address);
             line.weight = match line.event.address {
-                _ if line.races => Weight::Cause,
+                table if line.races || shared.contains(&table) => Weight::Cause,
                 _ if is_repetition || line.frames.is_empty() => Weight::Context,
                 // Such as `BEGIN` and `COMMIT`.
                 0 => Weight::RacingDependency,

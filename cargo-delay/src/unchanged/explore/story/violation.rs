@@ -1,9 +1,12 @@
 //! Says how an execution has failed. A trace holds these lines.
 
-use super::{Story, lines::call_of};
+use super::{Story, lines::call_of, outcome};
 use crate::unchanged::{code_map, explore::names::Names};
 use delay_driver::execution::{Execution, Failure, Outcome};
-use delay_sim::wire::{Event, Fact, Kind};
+use delay_sim::{
+    scenario::Status,
+    wire::{Event, Fact, Kind},
+};
 
 const WAITS_MAX: usize = 12;
 
@@ -20,9 +23,11 @@ impl Story<'_> {
     }
 
     pub(super) fn violation(&self, panic: Option<&Event>) -> Vec<String> {
-        let Execution { outcome, totals, events, output, .. } = self.execution;
+        let Execution { outcome, totals, events, output, calls, mismatch, .. } = self.execution;
         let waits = |title: String| {
-            let waiting = events.iter().filter(|event| event.kind == Kind::Waits).take(WAITS_MAX);
+            let is_shown =
+                |event: &&Event| mismatch.as_ref().is_none_or(|it| !outcome::is_idle(it, calls, &event.process));
+            let waiting = events.iter().filter(|event| event.kind == Kind::Waits).filter(is_shown).take(WAITS_MAX);
             let lines = |event @ Event { process, site, text, .. }: &Event| {
                 let line =
                     format!("  {process} was last in {} at {}", self.names.operation(*site), self.names.place(*site));
@@ -34,6 +39,11 @@ impl Story<'_> {
         match (outcome, panic) {
             (Outcome::Passed, _) => Vec::new(),
             (Outcome::Unknown(why), _) => vec![why.clone()],
+            (Outcome::Failed(Failure::NotSerial), _) => {
+                let is_stuck = calls.iter().any(|call| call.status == Status::Pending);
+                let waits = if is_stuck { waits("the race does not end:".to_owned()) } else { Vec::new() };
+                mismatch.iter().flat_map(|mismatch| outcome::lines(mismatch)).chain(waits).collect()
+            }
             (_, Some(panic)) => self.panic_lines(panic),
             (Outcome::Failed(Failure::Signal(_)), _) if let Some(name) = self.execution.facts.get(&Fact::Overflow) => {
                 vec![format!("{name} overflows its stack")]
@@ -56,6 +66,8 @@ impl Story<'_> {
     /// The violation with its first `panic`, but without any message of a test that has a server.
     pub(super) fn violation_without_values(&self, panic: Option<&Event>) -> Vec<String> {
         match panic {
+            // Results hold cookies and tokens, and what is masked of them depends on earlier executions.
+            _ if let Some(mismatch) = &self.execution.mismatch => vec![outcome::title(mismatch)],
             _ if !self.may_hold_secrets => self.violation.clone(),
             Some(panic) => {
                 let function = code_map::short_name(&self.names.frame(panic.site.caller).symbol);

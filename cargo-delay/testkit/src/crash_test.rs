@@ -1,6 +1,6 @@
 //! Crash tests for storage code, without a runtime.
 
-use crate::delay::{call, is_explored};
+use crate::{is_explored, simulator::call};
 use std::{
     mem,
     panic::{self, AssertUnwindSafe},
@@ -39,7 +39,7 @@ impl<T> Clone for Progress<T> {
 ///
 /// let path = std::env::temp_dir().join(format!("greeting-{}", std::process::id()));
 /// fs::write(&path, "").unwrap();
-/// delay_tokio::delay::crash_test(
+/// delay_testkit::crash_test(
 ///     |progress| {
 ///         let mut file = fs::File::options().append(true).open(&path).unwrap();
 ///         file.write_all(b"hello").unwrap();

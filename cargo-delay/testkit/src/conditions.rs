@@ -7,7 +7,7 @@
 ///
 /// ```
 /// fn on_reply(attempt: u32) {
-///     delay_tokio::delay::sometimes!(attempt > 1, "a retry succeeds");
+///     delay_testkit::sometimes!(attempt > 1, "a retry succeeds");
 /// }
 /// ```
 ///
@@ -33,12 +33,12 @@ macro_rules! sometimes {
 #[macro_export]
 macro_rules! __evaluate_condition {
     ($condition:expr, $name:literal) => {
-        if $crate::delay::is_explored() {
+        if $crate::is_explored() {
             const __DELAY_TEXT: &str = ::core::concat!(::core::file!(), ":", ::core::line!(), ": ", $name);
             #[used]
             static DELAY_SOMETIMES: [u8; __DELAY_TEXT.len()] = *__DELAY_TEXT.as_bytes().first_chunk().unwrap();
             let holds: bool = $condition;
-            $crate::__delay::call(if holds { "condition holds" } else { "condition is false" }, __DELAY_TEXT);
+            $crate::__private::call(if holds { "condition holds" } else { "condition is false" }, __DELAY_TEXT);
         }
     };
 }

@@ -1,0 +1,139 @@
+//! Shows the outcome of a race beside that of the nearest serial order.
+
+use delay_driver::{
+    execution::Execution,
+    races::{Mismatch, Row},
+};
+use delay_sim::{
+    scenario::{CALLER, Call, REQUESTS, Status},
+    wire::{Event, Fact, MAIN},
+};
+use std::ops::Range;
+
+/// Of a longer result, a report shows the part that differs, with a few characters on each side.
+const RESULT_CHARACTERS_MAX: usize = 56;
+const CONTEXT_CHARACTERS: usize = 16;
+
+/// The events of the racing calls, if the execution has a scenario.
+pub(super) fn racing_events(execution: &Execution) -> &[Event] {
+    let steps = execution.facts.get(&Fact::Raced).and_then(|text| text.split_once(' '));
+    let Some((Ok(first), Ok(last))) = steps.map(|(first, last)| (first.parse::<u32>(), last.parse())) else {
+        return &execution.events;
+    };
+    let start = execution.events.iter().position(|event| event.step >= first).unwrap_or(0);
+    let end = execution.events.iter().rposition(|event| event.step <= last).map_or(start, |at| at + 1);
+    &execution.events[start..end.max(start)]
+}
+
+/// Whether a `process` only waits for the race to end, because it is the test's function or a caller without a pending call.
+pub(super) fn is_idle(mismatch: &Mismatch, calls: &[Call], process: &str) -> bool {
+    let caller = if process == MAIN { Some(0) } else { process.strip_prefix(CALLER).and_then(|it| it.parse().ok()) };
+    let mut pending = mismatch.scenario.slots().zip(calls).filter(|(_, call)| call.status == Status::Pending);
+    caller.is_some_and(|caller| pending.all(|((other, _), _)| other != caller))
+}
+
+/// Names the racing calls. It holds no result, so a trace can have it.
+pub(super) fn title(Mismatch { scenario, rows, .. }: &Mismatch) -> String {
+    let names: Vec<&str> = rows[scenario.racing_slots()].iter().map(|row| row.name.as_str()).collect();
+    match names.split_last() {
+        Some((last, others @ [_, ..])) => {
+            format!("no serial order of {} and {last} gives this outcome", others.join(", "))
+        }
+        _ => format!("{} has happened neither wholly nor not at all", names.concat()),
+    }
+}
+
+/// The status of a response, with its location and body. Other headers are shown only if nothing else differs from the `other` result.
+fn shown(result: &str, other: &str) -> String {
+    let is_main =
+        |(index, line): &(usize, &str)| *index == 0 || line.starts_with("location: ") || line.starts_with("body: ");
+    let is_alike = result.lines().enumerate().filter(is_main).map(|it| it.1).eq(other
+        .lines()
+        .enumerate()
+        .filter(is_main)
+        .map(|it| it.1));
+    let tells = |it: &(usize, &str)| is_main(it) || is_alike && other.lines().all(|line| line != it.1);
+    let lines: Vec<&str> =
+        result.lines().enumerate().filter(tells).map(|(_, line)| line.trim_start_matches("body: ")).collect();
+    lines.join(" ")
+}
+
+/// The part of `text` in `range`, with dots for what is left out. The middle of a long part is left out too.
+fn excerpt(text: &[char], range: Range<usize>) -> String {
+    let (dots, half) = (|is_cut| if is_cut { ".." } else { "" }, RESULT_CHARACTERS_MAX / 2);
+    let (before, after, part) = (dots(range.start > 0), dots(range.end < text.len()), &text[range]);
+    if part.len() <= RESULT_CHARACTERS_MAX {
+        return format!("{before}{}{after}", String::from_iter(part));
+    }
+    format!(
+        "{before}{}..{}{after}",
+        String::from_iter(&part[..half - CONTEXT_CHARACTERS / 2]),
+        String::from_iter(&part[part.len() - half - CONTEXT_CHARACTERS..])
+    )
+}
+
+/// The two results of a row.
+fn results(Row { raced, serial, .. }: &Row) -> [String; 2] {
+    let [a, b] = [shown(raced, serial), shown(serial, raced)].map(|text| text.chars().collect::<Vec<_>>());
+    let prefix = a.iter().zip(&b).take_while(|(a, b)| a == b).count();
+    let suffix = a[prefix..].iter().rev().zip(b[prefix..].iter().rev()).take_while(|(a, b)| a == b).count();
+    [&a, &b].map(|text| match text.len() {
+        length if a == b || a.len().max(b.len()) <= RESULT_CHARACTERS_MAX => {
+            excerpt(text, 0..length.min(RESULT_CHARACTERS_MAX))
+        }
+        length => {
+            excerpt(text, prefix.saturating_sub(CONTEXT_CHARACTERS)..length - suffix.saturating_sub(CONTEXT_CHARACTERS))
+        }
+    })
+}
+
+/// The title, a table of the calls, and what was masked.
+pub(super) fn lines(mismatch @ Mismatch { scenario, rows, nearest, masked }: &Mismatch) -> Vec<String> {
+    let callers: Vec<usize> = scenario.slots().map(|(caller, _)| caller).collect();
+    let order: Vec<String> = nearest.iter().map(|slot| callers[*slot].to_string()).collect();
+    let serially = if order.is_empty() {
+        "without the calls".to_owned()
+    } else {
+        format!("in the order of callers {}", order.join(", "))
+    };
+    let mut table = vec![(' ', [String::new(), String::new(), "at the same time".to_owned(), serially])];
+    for (slot, row) in rows.iter().enumerate() {
+        let who = match callers.get(slot) {
+            Some(caller @ 1..) => format!("{CALLER}{caller}"),
+            _ if slot < scenario.before.len() => "before".to_owned(),
+            // A test may go on with many reads that say nothing about the race.
+            _ if scenario.race == REQUESTS && !row.differs => continue,
+            _ => "then".to_owned(),
+        };
+        let [raced, serial] = results(row);
+        table.push((if row.differs { '>' } else { ' ' }, [who, row.name.clone(), raced, serial]));
+    }
+    let [whos, names, raceds] =
+        [0, 1, 2].map(|column| table.iter().map(|(_, it)| it[column].chars().count()).max().unwrap_or(0));
+    let line = |(mark, [who, name, raced, serial]): &(char, [String; 4])| {
+        format!("{mark} {who:whos$}  {name:names$}  {raced:raceds$}  {serial}")
+    };
+    let masked = (!masked.is_empty()).then(|| format!("  masked: {}", masked.join("; ")));
+    [title(mismatch)].into_iter().chain(table.iter().map(line)).chain(masked).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_long_result_shows_both_ends_of_what_differs() {
+        let response = |signature: &str, message| {
+            format!("303\nset-cookie.flash: {}{message}; HttpOnly; SameSite=Lax\nvary: origin", signature.repeat(60))
+        };
+        let row = Row {
+            name: String::new(),
+            raced: response("a", "changed"),
+            serial: response("b", "incorrect"),
+            differs: true,
+        };
+        let [raced, serial] = results(&row);
+        assert_eq!(raced, "..t-cookie.flash: aaaa..aaaaaaaaaaaaaaaaaaaaachanged; HttpOnly; Same..");
+        assert_eq!(serial, "..t-cookie.flash: bbbb..bbbbbbbbbbbbbbbbbbbincorrect; HttpOnly; Same..");
+    }
+}

@@ -1,0 +1,246 @@
+//! A tower layer that shows the simulator a test's requests, and makes the calls of their races.
+//!
+//! Messages go to the simulator in the syntax of HTTP/1, so that it treats them like those on a socket. A trailer becomes a header
+//! with a prefix.
+
+use crate::{
+    scenario::{self, Catalog, Pending},
+    simulator::{delay_sim_begin_request, delay_sim_end_request, delay_sim_hold_request, held_response},
+};
+use bytes::Bytes;
+use http::{HeaderMap, HeaderName, HeaderValue, Request, Response, StatusCode, request, response};
+use http_body::{Body, Frame, SizeHint};
+use std::{
+    collections::{BTreeMap, VecDeque},
+    fmt::{self, Debug},
+    future, mem,
+    pin::Pin,
+    sync::{Arc, Mutex, PoisonError},
+    task::{Context, Poll},
+};
+
+const TRAILER: &str = "delay-trailer-";
+
+/// Lets `cargo delay test --race-requests` race the requests of a service that a test calls with `oneshot`, by HTTP/2 or with tonic.
+///
+/// Add the layer where the tests build the service, as in `app.layer(RaceLayer)`. In any other run, requests pass through.
+#[derive(Clone, Copy, Default, Debug)]
+pub struct RaceLayer;
+
+impl<S> tower_layer::Layer<S> for RaceLayer {
+    type Service = RaceService<S>;
+
+    fn layer(&self, inner: S) -> RaceService<S> {
+        RaceService(inner)
+    }
+}
+
+/// The service of a [`RaceLayer`].
+#[derive(Clone, Debug)]
+pub struct RaceService<S>(S);
+
+/// The body of a request or response that has passed a [`RaceLayer`].
+pub struct RaceBody<B: Body> {
+    /// The frames that the layer has read ahead.
+    frames: VecDeque<Result<Frame<Bytes>, B::Error>>,
+    rest: Option<Pin<Box<B>>>,
+}
+
+impl<B: Body> Debug for RaceBody<B> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("RaceBody")
+    }
+}
+
+impl<B: Body> Unpin for RaceBody<B> {}
+
+impl<B: Body> Default for RaceBody<B> {
+    fn default() -> Self {
+        Self { frames: VecDeque::new(), rest: None }
+    }
+}
+
+impl<B: Body<Data = Bytes>> RaceBody<B> {
+    fn new(body: B) -> Self {
+        Self { frames: VecDeque::new(), rest: Some(Box::pin(body)) }
+    }
+
+    fn of(Content { data, trailers }: Content) -> Self {
+        let data = (!data.is_empty()).then(|| Frame::data(data.into()));
+        let trailers = (!trailers.is_empty()).then(|| Frame::trailers(trailers));
+        Self { frames: data.into_iter().chain(trailers).map(Ok).collect(), rest: None }
+    }
+
+    fn poll_read_ahead(&mut self, context: &mut Context<'_>) -> Poll<()> {
+        while let Some(rest) = &mut self.rest {
+            let frame = std::task::ready!(rest.as_mut().poll_frame(context));
+            self.rest.take_if(|_| !matches!(frame, Some(Ok(_))));
+            self.frames.extend(frame);
+        }
+        Poll::Ready(())
+    }
+
+    /// What has been read ahead.
+    fn content(&self) -> Content {
+        let frames = || self.frames.iter().flatten();
+        let data = frames().filter_map(Frame::data_ref).flatten().copied().collect();
+        Content { data, trailers: frames().find_map(Frame::trailers_ref).cloned().unwrap_or_default() }
+    }
+}
+
+impl<B: Body<Data = Bytes>> Body for RaceBody<B> {
+    type Data = Bytes;
+    type Error = B::Error;
+
+    fn poll_frame(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Option<Result<Frame<Bytes>, B::Error>>> {
+        match (self.frames.pop_front(), &mut self.rest) {
+            (None, Some(rest)) => rest.as_mut().poll_frame(context),
+            (frame, _) => Poll::Ready(frame),
+        }
+    }
+
+    fn is_end_stream(&self) -> bool {
+        self.frames.is_empty() && self.rest.as_ref().is_none_or(Body::is_end_stream)
+    }
+
+    fn size_hint(&self) -> SizeHint {
+        let ahead = self.frames.iter().flatten().filter_map(Frame::data_ref).map(Bytes::len).sum::<usize>() as u64;
+        let (rest, mut hint) = (self.rest.as_ref().map_or(SizeHint::with_exact(0), Body::size_hint), SizeHint::new());
+        hint.set_lower(rest.lower().saturating_add(ahead));
+        rest.upper().inspect(|upper| hint.set_upper(upper.saturating_add(ahead)));
+        hint
+    }
+}
+
+#[derive(Clone, Default)]
+struct Content {
+    data: Vec<u8>,
+    trailers: HeaderMap,
+}
+
+async fn read_whole(body: impl Body<Data = Bytes>) -> Content {
+    let mut body = RaceBody::new(body);
+    future::poll_fn(|context| body.poll_read_ahead(context)).await;
+    body.content()
+}
+
+fn message(first_line: &str, headers: &HeaderMap, content: &Content) -> Vec<u8> {
+    let mut bytes = format!("{first_line}\r\ncontent-length: {}\r\n", content.data.len()).into_bytes();
+    for (prefix, fields) in [("", headers), (TRAILER, &content.trailers)] {
+        for (name, value) in
+            fields.iter().filter(|(name, _)| !matches!(name.as_str(), "content-length" | "transfer-encoding"))
+        {
+            bytes.extend([prefix.as_bytes(), name.as_ref(), b": ", value.as_bytes(), b"\r\n"].concat());
+        }
+    }
+    [&bytes[..], b"\r\n", &content.data].concat()
+}
+
+fn response_message(head: &response::Parts, content: &Content) -> Vec<u8> {
+    message(&format!("HTTP/1.1 {}", head.status), &head.headers, content)
+}
+
+/// Reads what [`response_message`] has written.
+fn parse_response<B: Body<Data = Bytes>>(bytes: &[u8]) -> Option<Response<RaceBody<B>>> {
+    let (head, data) = bytes.split_at(bytes.windows(4).position(|it| it == b"\r\n\r\n")? + 4);
+    let mut lines = head.split(|byte| *byte == b'\n').map(<[u8]>::trim_ascii_end).filter(|line| !line.is_empty());
+    let status = StatusCode::from_bytes(lines.next()?.split(|byte| *byte == b' ').nth(1)?).ok()?;
+    let (mut headers, mut trailers) = (HeaderMap::new(), HeaderMap::new());
+    for line in lines {
+        let (name, value) = line.split_at(line.iter().position(|byte| *byte == b':')?);
+        let (fields, name) =
+            name.strip_prefix(TRAILER.as_bytes()).map_or((&mut headers, name), |it| (&mut trailers, it));
+        fields.append(HeaderName::from_bytes(name).ok()?, HeaderValue::from_bytes(value[1..].trim_ascii()).ok()?);
+    }
+    let mut response = Response::new(RaceBody::of(Content { data: data.to_vec(), trailers }));
+    (*response.status_mut(), *response.headers_mut()) = (status, headers);
+    Some(response)
+}
+
+/// Sends a copy of one request to its service. The output is the message of the response, which is empty after an error.
+type Sender = Arc<dyn Fn() -> Pending<'static> + Send + Sync>;
+
+/// The requests that wait for their race, by their indices among those of the test.
+static HELD: Mutex<BTreeMap<usize, Sender>> = Mutex::new(BTreeMap::new());
+
+impl Catalog for BTreeMap<usize, Sender> {
+    fn begin(&self, call: usize) -> Pending<'_> {
+        self[&call]()
+    }
+}
+
+fn sender<S, B, R>(service: S, head: request::Parts, content: Content) -> Sender
+where
+    S: tower_service::Service<Request<RaceBody<B>>, Response = Response<R>> + Clone + Send + 'static,
+    B: Body<Data = Bytes> + 'static,
+    R: Body<Data = Bytes>,
+{
+    let service = Mutex::new(service);
+    Arc::new(move || {
+        let mut service = service.lock().unwrap_or_else(PoisonError::into_inner).clone();
+        let request = Request::from_parts(head.clone(), RaceBody::of(content.clone()));
+        Box::pin(async move {
+            let Ok(()) = future::poll_fn(|context| service.poll_ready(context)).await else { return Vec::new() };
+            let Ok((head, body)) = service.call(request).await.map(Response::into_parts) else { return Vec::new() };
+            response_message(&head, &read_whole(body).await)
+        })
+    })
+}
+
+/// Keeps a request for its race, and runs the race if this is its last request. Returns the response that the test gets.
+async fn hold<R: Body<Data = Bytes>>(index: usize, sender: Sender) -> Response<RaceBody<R>> {
+    let held = || HELD.lock().unwrap_or_else(PoisonError::into_inner);
+    held().insert(index, sender);
+    let callers = delay_sim_hold_request();
+    if callers > 0 {
+        let requests = mem::take(&mut *held());
+        scenario::run_async(&requests, callers).await;
+    }
+    parse_response(&held_response()).expect("the simulator has a response for each request that it holds")
+}
+
+impl<S, B, R> tower_service::Service<Request<B>> for RaceService<S>
+where
+    S: tower_service::Service<Request<RaceBody<B>>, Response = Response<R>> + Clone + Send + 'static,
+    S::Future: Send,
+    B: Body<Data = Bytes, Error: Send> + Send + 'static,
+    R: Body<Data = Bytes, Error: Send> + Send + 'static,
+{
+    type Response = Response<RaceBody<R>>;
+    type Error = S::Error;
+    type Future = Pin<Box<dyn Future<Output = Result<Self::Response, S::Error>> + Send>>;
+
+    fn poll_ready(&mut self, context: &mut Context<'_>) -> Poll<Result<(), S::Error>> {
+        self.0.poll_ready(context)
+    }
+
+    fn call(&mut self, request: Request<B>) -> Self::Future {
+        let target = request.uri().path_and_query().map_or("/", |target| target.as_str());
+        let head = message(&format!("{} {target} HTTP/1.1", request.method()), request.headers(), &Content::default());
+        let (mut index, mut is_held) = (0, false);
+        let is_watched = delay_sim_begin_request((&head).into(), &mut index, &mut is_held);
+        if is_held {
+            let (service, (head, body)) = (self.0.clone(), request.into_parts());
+            return Box::pin(async move { Ok(hold(index, sender(service, head, read_whole(body).await)).await) });
+        }
+        let (response, ended) = (self.0.call(request.map(RaceBody::new)), is_watched.then(|| Ended(Vec::new())));
+        Box::pin(async move {
+            let (head, mut body) = response.await?.map(RaceBody::new).into_parts();
+            if let Some(mut ended) = ended {
+                // A stream may never end, so only the frames that are ready count.
+                _ = future::poll_fn(|context| Poll::Ready(body.poll_read_ahead(context))).await;
+                ended.0 = response_message(&head, &body.content());
+            }
+            Ok(Response::from_parts(head, body))
+        })
+    }
+}
+
+/// Tells the simulator the response, also if there is none because the request has failed or was dropped.
+struct Ended(Vec<u8>);
+
+impl Drop for Ended {
+    fn drop(&mut self) {
+        delay_sim_end_request((&self.0).into());
+    }
+}

@@ -1,0 +1,36 @@
+//! Functions for ordinary tests that `cargo delay test` explores. This package needs no runtime.
+//!
+//! - [`race`] runs a few functions at the same time, and compares the outcome with those of the serial orders.
+//! - [`operations!`] generates such races from a list of a type's operations.
+//! - `RaceLayer`, with the feature `tower`, shows `--race-requests` the requests that do not go through a socket as HTTP/1.
+//! - [`crash_test`] cuts the power during a workload, and [`faults`] allows other faults.
+//! - [`sometimes!`] demands that some schedule reaches a line.
+//!
+//! Under plain `cargo test`, all calls run one after another, and no fault happens.
+
+mod conditions;
+mod controls;
+mod crash_test;
+#[cfg(feature = "tower")]
+mod layer;
+mod operations;
+mod race;
+mod scenario;
+mod simulator;
+
+pub use controls::{Fault, explore_from_here, faults, is_explored};
+pub use crash_test::{Progress, crash_test};
+#[cfg(feature = "tower")]
+pub use layer::{RaceBody, RaceLayer, RaceService};
+pub use operations::Operations;
+pub use race::{Callers, Calls, IntoCalls, Race, blocking, cancellable, in_turn, race};
+pub use scenario::block_on;
+
+/// For this package's macros, and for `delay-tokio`.
+#[doc(hidden)]
+pub mod __private {
+    pub use crate::{
+        operations::{Operation, operations, run_list},
+        simulator::call,
+    };
+}

@@ -1,0 +1,232 @@
+//! Sequential tests whose races only `race` and `operations!` show. Each `racy_*` test has a finding, and no `sound_*` test has one.
+
+use delay_testkit::{blocking, cancellable, in_turn, operations, race};
+use std::{
+    collections::{HashMap, VecDeque},
+    hash::{BuildHasher, RandomState},
+    sync::{
+        Condvar, Mutex,
+        atomic::{AtomicU32, Ordering::SeqCst},
+        mpsc,
+    },
+    time::{Duration, Instant, SystemTime},
+};
+
+fn take_seat(seats: &AtomicU32) -> bool {
+    seats.load(SeqCst) > 0 && seats.fetch_sub(1, SeqCst) < u32::MAX
+}
+
+#[test]
+fn racy_last_seat() {
+    let seats = AtomicU32::new(1);
+    race((|| take_seat(&seats), || take_seat(&seats))).then(|| seats.load(SeqCst)).check();
+}
+
+async fn deposit(balance: &tokio::sync::Mutex<u32>, is_atomic: bool) {
+    let mut guard = balance.lock().await;
+    let before = *guard;
+    tokio::time::sleep(Duration::from_millis(1)).await;
+    if !is_atomic {
+        drop(guard);
+        guard = balance.lock().await;
+    }
+    *guard = before + 1;
+}
+
+#[tokio::test]
+async fn racy_deposits() {
+    let balance = tokio::sync::Mutex::new(0);
+    race((deposit(&balance, false), || deposit(&balance, false))).then(async { *balance.lock().await }).await;
+}
+
+/// The assertion holds only in the order of the source, and does not count in any other.
+#[tokio::test]
+async fn sound_deposits() {
+    let (balance, last) = (tokio::sync::Mutex::new(0), AtomicU32::new(0));
+    let first = in_turn((deposit(&balance, true), || last.store(1, SeqCst)));
+    race((first, in_turn((deposit(&balance, true), || last.store(2, SeqCst))))).then(async { *balance.lock().await }).await;
+    assert_eq!(last.load(SeqCst), 2);
+}
+
+#[test]
+fn racy_lock_order() {
+    let (a, b) = (Mutex::new(1), Mutex::new(2));
+    let sum = |first: &Mutex<u32>, second: &Mutex<u32>| *first.lock().unwrap() + *second.lock().unwrap();
+    race((|| sum(&a, &b), || sum(&b, &a))).check();
+}
+
+#[test]
+fn racy_panic() {
+    let slot = Mutex::new(Some(1));
+    let take = || {
+        let is_full = slot.lock().unwrap().is_some();
+        is_full.then(|| slot.lock().unwrap().take().expect("it was full"))
+    };
+    race((take, take)).check();
+}
+
+#[derive(Debug)]
+#[expect(dead_code, reason = "only `Debug` reads the fields")]
+struct Receipt {
+    token: String,
+    issued: SystemTime,
+    took: Duration,
+    number: u32,
+}
+
+fn receipt(next_number: impl Fn() -> u32) -> Receipt {
+    let (began, token) = (Instant::now(), format!("token-{:016x}", RandomState::new().hash_one(0)));
+    Receipt { token, issued: SystemTime::now(), number: next_number(), took: began.elapsed() }
+}
+
+#[test]
+fn sound_receipts() {
+    let (count, keys) = (AtomicU32::new(0), HashMap::<_, _>::from_iter((0..8).zip(0..)));
+    let issue = || receipt(|| count.fetch_add(1, SeqCst));
+    race((issue, issue, issue)).then(|| Vec::from_iter(keys.values().copied().map(|it: u32| it))).check();
+}
+
+#[test]
+fn racy_receipts() {
+    let count = AtomicU32::new(0);
+    let issue = || receipt(|| count.swap(count.load(SeqCst) + 1, SeqCst).min(count.load(SeqCst) - 1));
+    race((issue, issue)).then(|| count.load(SeqCst)).check();
+}
+
+#[tokio::test]
+async fn racy_cancelled_transfer() {
+    let (from, to) = (AtomicU32::new(1), AtomicU32::new(0));
+    let transfer = async {
+        from.fetch_sub(1, SeqCst);
+        tokio::time::sleep(Duration::from_millis(1)).await;
+        to.fetch_add(1, SeqCst);
+    };
+    race((cancellable(transfer),)).then(|| (from.load(SeqCst), to.load(SeqCst))).await;
+}
+
+#[test]
+fn sound_rendezvous() {
+    let (sender, receiver) = mpsc::sync_channel(0);
+    race((blocking(|| sender.send(1)), blocking(|| sender.send(2)), blocking(move || receiver.recv().map(|it| (it, std::mem::forget(receiver)))))).check();
+}
+
+#[test]
+fn sound_map() {
+    operations! {
+        set_up {
+            let map = Mutex::new(HashMap::new());
+        }
+        insert(key in 0..2, value in ['a']) => map.lock().unwrap().insert(key, value),
+        remove(key in 0..2) => map.lock().unwrap().remove(&key),
+        all() => map.lock().unwrap().clone(),
+    }
+    .check();
+}
+
+/// Its race needs two items to be in the stack.
+#[derive(Default)]
+pub struct Stack(Mutex<Vec<u32>>);
+
+impl Stack {
+    pub fn push(&self, item: u32) {
+        self.0.lock().unwrap().push(item);
+    }
+
+    pub fn pop(&self) -> Option<u32> {
+        self.0.lock().unwrap().pop()
+    }
+
+    pub fn second(&self) -> Option<u32> {
+        let has_two = self.0.lock().unwrap().len() > 1;
+        has_two.then(|| self.0.lock().unwrap()[1])
+    }
+}
+
+#[test]
+fn racy_stack() {
+    operations! {
+        set_up {
+            let stack = Stack::default();
+        }
+        push(item in [7]) => stack.push(item),
+        pop() => stack.pop(),
+        second() => stack.second(),
+    }
+    .check();
+}
+
+#[derive(Default)]
+pub struct Queue(Mutex<VecDeque<u32>>, Condvar);
+
+impl Queue {
+    fn push(&self, item: u32) {
+        self.0.lock().unwrap().push_back(item);
+        self.1.notify_one();
+    }
+
+    fn pop(&self, checks_under_lock: bool) -> u32 {
+        if !checks_under_lock && self.0.lock().unwrap().is_empty() {
+            drop(self.1.wait(self.0.lock().unwrap()));
+        }
+        self.1.wait_while(self.0.lock().unwrap(), |items| items.is_empty()).unwrap().pop_front().unwrap()
+    }
+}
+
+#[test]
+fn racy_wake_up() {
+    operations! {
+        set_up {
+            let queue = Queue::default();
+        }
+        push(item in [1]) => queue.push(item),
+        #[blocking]
+        pop() => queue.pop(false),
+    }
+    .check();
+}
+
+#[test]
+fn sound_wake_up() {
+    operations! {
+        set_up {
+            let queue = Queue::default();
+        }
+        push(item in 1..3) => queue.push(item),
+        #[blocking]
+        pop() => queue.pop(true),
+    }
+    .check();
+}
+
+#[tokio::test]
+async fn sound_channel() {
+    operations! {
+        set_up {
+            let (sender, receiver) = tokio::sync::mpsc::unbounded_channel();
+            let receiver = tokio::sync::Mutex::new(receiver);
+        }
+        send(item in 1..3) => sender.send(item),
+        #[blocking]
+        #[cancellable]
+        recv() => receiver.lock().await.recv().await,
+    }
+    .await;
+}
+
+#[tokio::test]
+async fn racy_cancelled_receive() {
+    operations! {
+        set_up {
+            let (inbox, received) = (Mutex::new(vec![1]), Mutex::new(Vec::new()));
+        }
+        #[cancellable]
+        receive() => {
+            let item = inbox.lock().unwrap().pop();
+            tokio::time::sleep(Duration::from_millis(1)).await;
+            received.lock().unwrap().extend(item);
+        },
+        #[observation]
+        all() => (inbox.lock().unwrap().clone(), received.lock().unwrap().clone()),
+    }
+    .await;
+}

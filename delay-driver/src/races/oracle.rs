@@ -1,0 +1,259 @@
+//! Judges the execution of a scenario: some serial order of its calls has to give the same outcome.
+//!
+//! A serial order runs when an outcome first needs it. Before an outcome counts as a failure, all its orders run again with other
+//! seeds. That shows what to mask, and what background tasks can do to a serial outcome.
+
+use super::{
+    masks::Masks,
+    orders::{ORDERS_MAX, possible_orders},
+};
+use crate::{
+    driver::{Driver, Runner},
+    execution::{Execution, Failure, Outcome},
+};
+use delay_sim::{
+    scenario::{Call, Callable, REQUESTS, Scenario, Status, Tempo, Text},
+    wire::{Explorer, Fact, Limits, Schedule, Settings},
+};
+use std::{collections::HashSet, io, rc::Rc, time::Duration};
+
+/// The further runs of each order before an outcome is a failure. Those that are not eager show what to mask.
+const REPETITIONS: [Tempo; 4] = [Tempo::Slow, Tempo::Eager, Tempo::Settled, Tempo::Slow];
+
+/// The date of an execution follows from its seed. With this step, two runs differ in their minutes as well as their seconds.
+const SEED_STEP: u64 = 1_861;
+
+/// An outcome that no serial order gives.
+#[derive(Clone, Debug)]
+pub struct Mismatch {
+    pub scenario: Scenario,
+    /// For each slot of the scenario, and then for each later read of the test.
+    pub rows: Vec<Row>,
+    /// The slots of the serial order whose outcome is nearest.
+    pub nearest: Vec<usize>,
+    /// What was left out of the comparison.
+    pub masked: Vec<String>,
+}
+
+/// One call, in the race and in the nearest serial order.
+#[derive(Clone, Debug)]
+pub struct Row {
+    pub name: String,
+    pub raced: String,
+    pub serial: String,
+    pub differs: bool,
+}
+
+#[derive(Debug)]
+struct SerialRun {
+    order: Vec<usize>,
+    tempo: Tempo,
+    explorer: Explorer,
+    execution: Rc<Execution>,
+}
+
+/// What is known about the serial outcomes of a test.
+#[derive(Default, Debug)]
+pub(crate) struct Oracle {
+    pub(crate) masks: Masks,
+    /// The test's HTTP requests, once its default schedule has reported them.
+    pub(super) requests: Option<Vec<Callable>>,
+    /// The runs are those of the latest scenario.
+    scenario: Scenario,
+    runs: Vec<SerialRun>,
+    /// The outcomes of that scenario for which all orders have had their repetitions.
+    rejected: HashSet<Vec<String>>,
+    pub(super) serial_schedules: u64,
+}
+
+impl Oracle {
+    /// The calls of a `raced` execution beside those of a serial `run`, as far as both have them.
+    fn compare(&self, raced: &[Call], run: &SerialRun) -> Vec<Row> {
+        let pairs: Vec<_> = raced.iter().zip(&run.execution.calls).take_while(|(a, b)| a.name == b.name).collect();
+        let counts = |slot: usize| match pairs[slot].0.status {
+            Status::Cancelled => false,
+            _ => run.order.contains(&slot) || !self.scenario.racing_slots().contains(&slot),
+        };
+        let results = |side: fn(&(&Call, &Call)) -> Call| {
+            let calls: Vec<Call> =
+                (0..pairs.len()).filter(|slot| counts(*slot)).map(|slot| side(&pairs[slot])).collect();
+            self.masks.apply(&calls, self.scenario.race == REQUESTS).into_iter()
+        };
+        let (mut raced, mut serial) = (results(|pair| pair.0.clone()), results(|pair| pair.1.clone()));
+        let row = |(slot, (a, b)): (usize, &(&Call, &Call))| {
+            let text = |call: &Call, results: &mut dyn Iterator<Item = String>| {
+                let result = if counts(slot) { results.next().unwrap_or_default() } else { call.result.0.clone() };
+                status_text(call.status).map_or(result, str::to_owned)
+            };
+            let (raced, serial) = (text(a, &mut raced), text(b, &mut serial));
+            Row {
+                name: a.name.0.clone(),
+                differs: counts(slot) && (a.status != b.status || raced != serial),
+                raced,
+                serial,
+            }
+        };
+        pairs.iter().enumerate().map(row).collect()
+    }
+
+    fn explains(&self, raced: &[Call], run: &SerialRun) -> bool {
+        let (serial, slots) = (&run.execution.calls, self.scenario.slots().count());
+        let is_same = |(a, b): (&Call, &Call)| (a.status, &a.result) == (b.status, &b.result);
+        run.execution.passes()
+            && serial.len() >= slots
+            && raced.iter().zip(serial).take(slots).all(|(a, b)| a.name == b.name)
+            && (raced.iter().zip(serial).all(is_same) || self.compare(raced, run).iter().all(|row| !row.differs))
+    }
+
+    fn is_explained(&self, raced: &[Call], orders: &[Vec<usize>]) -> bool {
+        self.runs.iter().any(|run| orders.contains(&run.order) && self.explains(raced, run))
+    }
+
+    fn signature(&self, raced: &[Call], orders: &[Vec<usize>]) -> Vec<String> {
+        let mut signature = self.masks.apply(raced, self.scenario.race == REQUESTS);
+        signature.push(format!("{orders:?}"));
+        signature
+    }
+
+    /// There is none if no serial order has got as far as the race.
+    fn mismatch(&self, raced: &[Call], orders: &[Vec<usize>]) -> Option<Mismatch> {
+        let slots = self.scenario.slots().count();
+        let runs = self.runs.iter().filter(|run| orders.contains(&run.order) && run.execution.passes());
+        let compared = runs.map(|run| (self.compare(raced, run), run)).filter(|(rows, _)| rows.len() >= slots);
+        let (rows, run) = compared.min_by_key(|(rows, _)| rows.iter().filter(|row| row.differs).count())?;
+        let masked = self.masks.describe(|name| rows.iter().any(|row| row.name == name));
+        Some(Mismatch { scenario: self.scenario.clone(), rows, nearest: run.order.clone(), masked })
+    }
+}
+
+fn status_text(status: Status) -> Option<&'static str> {
+    match status {
+        Status::Returned => None,
+        Status::NotBegun => Some("(not called)"),
+        Status::Pending => Some("(does not return)"),
+        Status::Cancelled => Some("(cancelled)"),
+    }
+}
+
+impl<R: Runner> Driver<R> {
+    /// `schedule`, with the responses that the simulator needs if it races requests.
+    pub(crate) fn with_usual_responses(&mut self, schedule: &Schedule) -> io::Result<Option<Schedule>> {
+        let Some(scenario) = schedule.settings.scenario.as_ref().filter(|it| it.race == REQUESTS) else {
+            return Ok(None);
+        };
+        if self.oracle.requests.is_none() {
+            let default =
+                Schedule::new(Settings { scenario: None, ..schedule.settings.clone() }, schedule.seed, Vec::new());
+            let execution = self.run(&default, Limits { is_proving: true, ..self.budget.limits(Duration::MAX) })?;
+            self.oracle.requests = Some(execution.callables.iter().filter(|it| it.race == REQUESTS).cloned().collect());
+        }
+        let calls = || scenario.slots().map(|(_, call)| call);
+        let held = self.oracle.requests.as_ref().and_then(|all| all.get(calls().min()?..=calls().max()?));
+        let usual_responses: Vec<Text> = held.unwrap_or_default().iter().map(|it| it.response.clone()).collect();
+        let mut schedule = Schedule { usual_responses, ..schedule.clone() };
+        // A saved scenario may name requests that the test no longer sends.
+        schedule.settings.scenario.take_if(|_| held.is_none());
+        Ok(Some(schedule))
+    }
+
+    /// Runs the racing calls of the scenario of `raced` in this `order`.
+    fn run_serially(&mut self, raced: &Schedule, order: &[usize], tempo: Tempo) -> io::Result<Rc<Execution>> {
+        let scenario = raced.settings.scenario.clone().unwrap_or_default();
+        if self.oracle.scenario != scenario {
+            (self.oracle.scenario, self.oracle.runs) = (scenario.clone(), Vec::new());
+            self.oracle.rejected.clear();
+        }
+        let earlier = self.oracle.runs.iter().filter(|run| run.order == order).count() as u64;
+        // An eager run has the random numbers of the race, and its order of background tasks.
+        let (explorer, seed) = match tempo {
+            Tempo::Eager => (raced.settings.explorer, raced.seed),
+            Tempo::Settled | Tempo::Slow => (Explorer::Rr, raced.seed + earlier * SEED_STEP),
+        };
+        let scenario = Some(Scenario { serial: Some((order.to_vec(), tempo)), ..scenario });
+        let execution = self.run_to_end(&Schedule::new(
+            Settings { explorer, scenario, ..raced.settings.clone() },
+            seed,
+            Vec::new(),
+        ))?;
+        let Oracle { masks, runs, scenario, serial_schedules, .. } = &mut self.oracle;
+        let is_comparable =
+            |run: &&SerialRun| run.order == order && run.tempo != Tempo::Eager && run.explorer == explorer;
+        if let Some(first) = runs.iter().find(is_comparable).filter(|_| tempo != Tempo::Eager) {
+            masks.learn(&first.execution.calls, &execution.calls, scenario.race == REQUESTS);
+        }
+        *serial_schedules += 1;
+        runs.push(SerialRun { order: order.to_vec(), tempo, explorer, execution: Rc::clone(&execution) });
+        Ok(execution)
+    }
+
+    /// The first run of the scenario of `raced` in this serial `order`.
+    pub(super) fn serial_run(&mut self, raced: &Schedule, order: &[usize]) -> io::Result<Rc<Execution>> {
+        let is_current = raced.settings.scenario.as_ref() == Some(&self.oracle.scenario);
+        match self.oracle.runs.iter().find(|run| is_current && run.order == order) {
+            Some(run) => Ok(Rc::clone(&run.execution)),
+            None => self.run_serially(raced, order, Tempo::Settled),
+        }
+    }
+
+    /// Runs the `orders` until one gives the outcome of the `raced` calls. Returns whether one does.
+    fn finds_serial_order(&mut self, schedule: &Schedule, raced: &[Call], orders: &[Vec<usize>]) -> io::Result<bool> {
+        for order in orders {
+            self.serial_run(schedule, order)?;
+            if self.oracle.is_explained(raced, orders) {
+                return Ok(true);
+            }
+        }
+        if self.oracle.rejected.contains(&self.oracle.signature(raced, orders)) {
+            return Ok(false);
+        }
+        for (tempo, order) in REPETITIONS.iter().flat_map(|tempo| orders.iter().map(move |order| (*tempo, order))) {
+            self.run_serially(schedule, order, tempo)?;
+            if self.oracle.is_explained(raced, orders) {
+                return Ok(true);
+            }
+        }
+        self.oracle.rejected.insert(self.oracle.signature(raced, orders));
+        Ok(false)
+    }
+
+    /// Replaces the outcome of an `execution` that has come to its race. What the test asserts after the race does not count.
+    pub(crate) fn judge_race(&mut self, schedule: &Schedule, execution: &mut Execution) -> io::Result<()> {
+        let Some(scenario) = &schedule.settings.scenario else { return Ok(()) };
+        let is_over = execution.calls.iter().all(|call| call.status == Status::Returned) && execution.has(Fact::Raced);
+        match execution.outcome {
+            // The response that stands in for an earlier request may have failed the test.
+            Outcome::Failed(_) if !execution.has(Fact::Raced) && scenario.race == REQUESTS => {
+                execution.outcome = Outcome::Passed
+            }
+            Outcome::Failed(Failure::Signal(_)) => return Ok(()),
+            Outcome::Unknown(_) if !is_over || !execution.has(Fact::Cut) => return Ok(()),
+            _ if execution.has(Fact::Raced) => execution.outcome = Outcome::Passed,
+            _ => {}
+        }
+        if scenario.serial.is_some() || !execution.has(Fact::Raced) {
+            return Ok(());
+        }
+        let orders = possible_orders(scenario, &execution.calls);
+        if orders.len() > ORDERS_MAX {
+            execution.outcome = Outcome::Unknown("its calls have too many serial orders".to_owned());
+        } else if !self.finds_serial_order(schedule, &execution.calls, &orders)? {
+            execution.mismatch = self.oracle.mismatch(&execution.calls, &orders).map(Box::new);
+            let no_serial_run = || Outcome::Unknown("no serial order of its calls runs to its end".to_owned());
+            execution.outcome =
+                execution.mismatch.as_ref().map_or_else(no_serial_run, |_| Outcome::Failed(Failure::NotSerial));
+        } else if execution.has(Fact::UnjoinedPanic) && !self.has_serial_task_panic(schedule, &orders)? {
+            execution.outcome = Outcome::Failed(Failure::UnjoinedPanic);
+        }
+        Ok(())
+    }
+
+    /// Whether a task that nobody awaits also panics in one of the serial `orders`.
+    fn has_serial_task_panic(&mut self, schedule: &Schedule, orders: &[Vec<usize>]) -> io::Result<bool> {
+        for order in orders {
+            if self.serial_run(schedule, order)?.has(Fact::UnjoinedPanic) {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+}

@@ -1,0 +1,270 @@
+//! What cargo-delay and the simulator say to each other about generated races.
+//!
+//! An execution without a [`Scenario`] runs the test as it is, and reports each [`Callable`]. With a scenario, some of those calls run
+//! at the same time or in a serial order, and the execution reports each [`Call`] with its result.
+
+use crate::wire::{named, record};
+use std::{fmt, str::FromStr};
+
+/// The number of the race that consists of a test's HTTP requests. The races in its code count from 1.
+pub const REQUESTS: u32 = 0;
+
+/// Begins the name of a caller's thread. Its number follows.
+pub const CALLER: &str = "caller ";
+
+/// The result of an HTTP request whose connection has ended without a response.
+pub const NO_RESPONSE: &str = "no response";
+
+/// Any text, in a form without tabs or line breaks.
+#[derive(Clone, Default, PartialEq, Eq, Hash, Debug)]
+pub struct Text(pub String);
+
+impl Text {
+    /// Holds one character for each byte.
+    pub fn of_bytes(bytes: &[u8]) -> Self {
+        Self(bytes.iter().copied().map(char::from).collect())
+    }
+
+    /// Undoes [`Self::of_bytes`].
+    pub fn to_bytes(&self) -> Vec<u8> {
+        self.0.chars().map(|it| it as u8).collect()
+    }
+}
+
+impl fmt::Display for Text {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.0.replace('\\', r"\b").replace('\t', r"\t").replace('\n', r"\n"))
+    }
+}
+
+impl FromStr for Text {
+    type Err = ();
+
+    fn from_str(text: &str) -> Result<Self, ()> {
+        Ok(Self(text.replace(r"\n", "\n").replace(r"\t", "\t").replace(r"\b", "\\")))
+    }
+}
+
+named! {
+    /// Where the calls of a race come from.
+    Form {
+        /// The test names them, each with its caller.
+        Functions = "functions",
+        /// The test lists them, and the driver combines them.
+        Operations = "operations",
+        /// The test sends them over HTTP.
+        Requests = "requests",
+    }
+}
+
+named! {
+    /// How a [`Callable`] can be used.
+    Role {
+        Call = "call",
+        /// Its result says nothing.
+        Silent = "silent",
+        /// It is only called after a race.
+        Observation = "observation",
+        /// It may wait for another caller.
+        Blocking = "blocking",
+        Cancellable = "cancellable",
+        BlockingCancellable = "blocking-cancellable",
+        /// A request that does not write.
+        Read = "read",
+        /// A writing request that has had no response, that is interactive, or that only a mock from a dependency has served.
+        Unraced = "unraced",
+        /// This is no call, but holds the statements before a list, with a zero byte between them.
+        SetUp = "set-up",
+        /// The same in an async test.
+        AsyncSetUp = "async-set-up",
+    }
+}
+
+impl Role {
+    pub fn is_blocking(self) -> bool {
+        matches!(self, Self::Blocking | Self::BlockingCancellable)
+    }
+
+    pub fn is_cancellable(self) -> bool {
+        matches!(self, Self::Cancellable | Self::BlockingCancellable)
+    }
+
+    pub fn is_set_up(self) -> bool {
+        matches!(self, Self::SetUp | Self::AsyncSetUp)
+    }
+}
+
+record! {
+    /// Something that a scenario can call. Scenarios name it by its index among those of its race.
+    Callable '\t' {
+        race: u32,
+        form: Form,
+        role: Role,
+        /// In [`Form::Functions`], the number of its caller; or 0 for an observation.
+        caller: usize,
+        /// Of a request, its method and its [`route`].
+        name: Text,
+        /// The Rust statements of an operation, or the bytes of a request.
+        source: Text,
+        /// The bytes of the response to a request.
+        response: Text,
+    }
+}
+
+named! {
+    /// How far a call has got.
+    Status {
+        NotBegun = "not-begun",
+        Pending = "pending",
+        Returned = "returned",
+        /// Its future was dropped.
+        Cancelled = "cancelled",
+    }
+}
+
+record! {
+    /// A call of a scenario, or something that a test has read after a race of its requests.
+    Call '\t' {
+        name: Text,
+        status: Status,
+        /// The ranks of its beginning and its end among those of all calls.
+        began: u32,
+        ended: u32,
+        /// A response has a line for its status, one for each header, and one for its body.
+        result: Text,
+    }
+}
+
+named! {
+    /// How the calls of a serial order follow each other.
+    Tempo {
+        /// Each begins when all tasks wait.
+        Settled = "settled",
+        /// The same, and the workspace's code sees its clock run faster, so that the durations that it measures differ.
+        Slow = "slow",
+        /// Each begins as soon as the call before has returned.
+        Eager = "eager",
+    }
+}
+
+/// The calls of one race. A *slot* is the position of a call in [`Self::slots`].
+#[derive(Clone, Default, PartialEq, Eq, Hash, Debug)]
+pub struct Scenario {
+    pub race: u32,
+    pub before: Vec<usize>,
+    /// The calls of each racing caller.
+    pub callers: Vec<Vec<usize>>,
+    pub after: Vec<usize>,
+    /// Instead of racing, the calls in these slots begin one at a time. The other racing calls are left out.
+    pub serial: Option<(Vec<usize>, Tempo)>,
+}
+
+impl Scenario {
+    /// Each call with its caller, which is 0 before and after the race.
+    pub fn slots(&self) -> impl Iterator<Item = (usize, usize)> {
+        let racing = (1..).zip(&self.callers).flat_map(|(caller, calls)| calls.iter().map(move |call| (caller, *call)));
+        self.before.iter().map(|call| (0, *call)).chain(racing).chain(self.after.iter().map(|call| (0, *call)))
+    }
+
+    pub fn racing_slots(&self) -> std::ops::Range<usize> {
+        self.before.len()..self.before.len() + self.callers.iter().map(Vec::len).sum::<usize>()
+    }
+}
+
+fn numbers(list: &[usize]) -> String {
+    list.iter().map(ToString::to_string).collect::<Vec<_>>().join(".")
+}
+
+/// Such as `1/0.3/2|4.4/5`: the race, the calls before it, those of each caller, and those after it.
+impl fmt::Display for Scenario {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let callers: Vec<String> = self.callers.iter().map(|calls| numbers(calls)).collect();
+        write!(f, "{}/{}/{}/{}", self.race, numbers(&self.before), callers.join("|"), numbers(&self.after))?;
+        self.serial.as_ref().map_or(Ok(()), |(slots, tempo)| write!(f, "/{}/{tempo}", numbers(slots)))
+    }
+}
+
+impl FromStr for Scenario {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Self, String> {
+        let list = |text: &str| text.split_terminator('.').map(|it| it.parse().ok()).collect::<Option<Vec<usize>>>();
+        let parse = || {
+            let [race, before, callers, after, serial @ ..] = &text.split('/').collect::<Vec<_>>()[..] else {
+                return None;
+            };
+            let serial = match serial {
+                [] => None,
+                [slots, tempo] => Some((list(slots)?, tempo.parse().ok()?)),
+                _ => return None,
+            };
+            let callers = callers.split('|').map(list).collect::<Option<_>>()?;
+            Some(Self { race: race.parse().ok()?, before: list(before)?, callers, after: list(after)?, serial })
+        };
+        parse().ok_or_else(|| format!("`{text}` is not a scenario"))
+    }
+}
+
+/// The path of a request's `target`, with `{id}` for each segment that may differ between runs or be a secret.
+pub fn route(target: &str) -> String {
+    let is_version = |segment: &str| segment.len() <= 3 && segment.starts_with('v');
+    let is_word = |segment: &str| {
+        segment.len() <= 32 && segment.bytes().all(|it| it.is_ascii_alphabetic() || b"-_.".contains(&it))
+    };
+    // A gRPC service has a dotted name, as in `shop.v1.Orders`.
+    let is_fixed = |segment: &str| segment.split('.').all(|part| is_word(part) || is_version(part));
+    let path = target.split(['?', '#']).next().unwrap_or_default();
+    path.split('/').map(|segment| if is_fixed(segment) { segment } else { "{id}" }).collect::<Vec<_>>().join("/")
+}
+
+/// What the `result` of a request says about success or refusal: the status, and where it redirects to.
+pub fn answer_kind(result: &str) -> String {
+    let kind = |(index, line): (usize, &str)| match line.split_once(": ") {
+        _ if index == 0 => Some(line.to_owned()),
+        Some(("location", target)) => Some(route(target)),
+        Some(("grpc-status", code)) => Some(format!("grpc-status {code}")),
+        _ => None,
+    };
+    result.lines().enumerate().filter_map(kind).collect::<Vec<_>>().join(" ")
+}
+
+/// Whether the `result` of a request is a 4xx, or a status of gRPC that stands for one.
+pub fn is_refusal(result: &str) -> bool {
+    let is_client_error = |code| matches!(code, "3" | "5" | "6" | "7" | "8" | "9" | "10" | "11" | "16");
+    result.starts_with('4') || result.lines().filter_map(|line| line.strip_prefix("grpc-status: ")).any(is_client_error)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_scenario_keeps_its_text() {
+        for text in ["1/0.3/2|4.4/5", "0//1|1/", "0/2.2//", "2//0|1|2/3/1.0/slow", "0//1|1///settled"] {
+            assert_eq!(text.parse::<Scenario>().unwrap().to_string(), text);
+        }
+        let scenario: Scenario = "1/7/2|4.5/6".parse().unwrap();
+        assert_eq!(Vec::from_iter(scenario.slots()), [(0, 7), (1, 2), (2, 4), (2, 5), (0, 6)]);
+        assert_eq!(scenario.racing_slots(), 1..4);
+        assert!(["1//2", "x//1|2/", "1//1|2//0"].iter().all(|text| text.parse::<Scenario>().is_err()));
+    }
+
+    #[test]
+    fn any_bytes_fit_on_a_line() {
+        let bytes: Vec<u8> = (0..=255).chain(*br"\n\\t\b").collect();
+        let line = Text::of_bytes(&bytes).to_string();
+        assert!(!line.contains(['\t', '\n']));
+        assert_eq!(line.parse::<Text>().unwrap().to_bytes(), bytes);
+    }
+
+    #[test]
+    fn a_route_holds_no_ids_or_queries() {
+        for (target, expected) in [
+            ("/v2/orders/17/items?token=secret", "/v2/orders/{id}/items"),
+            ("/users/bo@example.com", "/users/{id}"),
+            ("/shop.v1.Orders/Place", "/shop.v1.Orders/Place"),
+        ] {
+            assert_eq!(route(target), expected);
+        }
+    }
+}
