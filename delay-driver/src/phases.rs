@@ -158,7 +158,7 @@ fn unless_a_schedule_passes<R: Runner>(
         return Ok(None);
     }
     if searched.schedules() >= FLAVOR_SCHEDULES || searched.sampler.has_done_enough() {
-        return Ok(Some(MultiThread::AlwaysFails(failing.clone())));
+        return Ok(Some(MultiThread::AlwaysFails(Box::new(failing.clone()))));
     }
     searched.unknown.insert("it fails, and the time ran out before a passing schedule was found".to_owned());
     Ok(Some(MultiThread::Searched(Box::new(searched))))

@@ -48,7 +48,7 @@ impl From<io::Error> for Stop {
 pub(crate) enum MultiThread {
     NotTried,
     /// Every schedule that was tried fails, as this one does. So the test depends on its flavor.
-    AlwaysFails(Schedule),
+    AlwaysFails(Box<Schedule>),
     Searched(Box<Searched>),
 }
 

@@ -244,7 +244,7 @@ mod tests {
             assert_eq!(text.parse::<Scenario>().unwrap().to_string(), text);
         }
         let scenario: Scenario = "1/7/2|4.5/6".parse().unwrap();
-        assert_eq!(Vec::from_iter(scenario.slots()), [(0, 7), (1, 2), (2, 4), (2, 5), (0, 6)]);
+        assert_eq!(scenario.slots().collect::<Vec<_>>(), [(0, 7), (1, 2), (2, 4), (2, 5), (0, 6)]);
         assert_eq!(scenario.racing_slots(), 1..4);
         assert!(["1//2", "x//1|2/", "1//1|2//0"].iter().all(|text| text.parse::<Scenario>().is_err()));
     }

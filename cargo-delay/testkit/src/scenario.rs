@@ -113,7 +113,9 @@ pub(crate) async fn run_async(catalog: &dyn Catalog, callers: usize) {
     let work = || {
         run_within(catalog, callers, context.as_ref());
         let waker = std::mem::replace(&mut *lock(), (true, None)).1;
-        waker.map(Waker::wake);
+        if let Some(waker) = waker {
+            waker.wake();
+        }
     };
     delay_sim_will_spawn(0);
     // SAFETY: the thread is joined before its borrows end, unless this future is leaked while it is pending. Only a test in the

@@ -265,8 +265,9 @@ pub(super) fn explore<R: Runner>(
     calls: &[Callable],
     parts: u32,
 ) -> Result<(), Stop> {
-    let with =
-        |has_role: &dyn Fn(Role) -> bool| Vec::from_iter((0..calls.len()).filter(|call| has_role(calls[*call].role)));
+    let with = |has_role: &dyn Fn(Role) -> bool| {
+        (0..calls.len()).filter(|call| has_role(calls[*call].role)).collect::<Vec<_>>()
+    };
     let racing = with(&|role| role != Role::Observation);
     if racing.is_empty() {
         survey.races.doubt("its list has only observations".to_owned());

@@ -20,7 +20,7 @@ pub(crate) struct Masks {
 
 fn is_sequence_number(path: &str, word: &str) -> bool {
     let number = word.trim_matches('"').rsplit('/').next().unwrap_or_default();
-    (path.ends_with(".id") || path == ".location") && number.parse::<u64>().is_ok()
+    (path.rsplit('.').next() == Some("id") || path == ".location") && number.parse::<u64>().is_ok()
 }
 
 /// By the name of a call and a path, all words there in the order of their text.
@@ -32,7 +32,9 @@ fn words<'a>(calls: impl Iterator<Item = &'a Call>) -> BTreeMap<(&'a str, String
             None
         });
     }
-    words.values_mut().for_each(|words| words.sort());
+    for words in words.values_mut() {
+        words.sort();
+    }
     words
 }
 

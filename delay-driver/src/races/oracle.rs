@@ -223,7 +223,7 @@ impl<R: Runner> Driver<R> {
         match execution.outcome {
             // The response that stands in for an earlier request may have failed the test.
             Outcome::Failed(_) if !execution.has(Fact::Raced) && scenario.race == REQUESTS => {
-                execution.outcome = Outcome::Passed
+                execution.outcome = Outcome::Passed;
             }
             Outcome::Failed(Failure::Signal(_)) => return Ok(()),
             Outcome::Unknown(_) if !is_over || !execution.has(Fact::Cut) => return Ok(()),

@@ -33,7 +33,7 @@ impl Orders<'_> {
         for &next in left {
             if self.found.len() <= ORDERS_MAX && !left.iter().any(|other| self.must_precede(*other, next)) {
                 order.push(next);
-                self.extend(order, &Vec::from_iter(left.iter().copied().filter(|slot| *slot != next)));
+                self.extend(order, &left.iter().copied().filter(|slot| *slot != next).collect::<Vec<_>>());
                 order.pop();
             }
         }

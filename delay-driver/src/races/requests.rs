@@ -93,7 +93,7 @@ impl<R: Runner> Racer<'_, R> {
     fn can_race(&mut self, name: &str, settings: &Settings, pair: [usize; 2]) -> io::Result<bool> {
         let slots = settings.scenario.as_ref().map_or(0..0, Scenario::racing_slots);
         let serial =
-            self.driver.serial_run(&default_schedule(self.driver, settings), &Vec::from_iter(slots.clone()))?;
+            self.driver.serial_run(&default_schedule(self.driver, settings), &slots.clone().collect::<Vec<_>>())?;
         let is_expected = |(call, request): (&Call, usize)| call.name == self.requests[request].name;
         let is_reached = serial.has(Fact::Raced) && serial.calls[slots.clone()].iter().zip(pair).all(is_expected);
         let doubt = match &serial.outcome {

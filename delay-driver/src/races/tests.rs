@@ -88,7 +88,7 @@ impl Interleaver {
                 0 => self.begin(slots[0]),
                 1 => copy.clone_from(&self.queue),
                 2 if let Some(text) = apply(copy, self.slots[slots[0]].1) => {
-                    (self.queue, *result) = (copy.clone(), text)
+                    (self.queue, *result) = (copy.clone(), text);
                 }
                 2 => slots.clear(),
                 _ => self.end(slots.pop_front().unwrap(), result),

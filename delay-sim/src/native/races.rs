@@ -98,7 +98,7 @@ extern "C" fn delay_sim_control(request: Slice, text: Slice) -> bool {
 #[unsafe(no_mangle)]
 extern "C" fn delay_sim_add_call(role: Slice, caller: usize, name: Slice, source: Slice) {
     in_simulation(|sim| {
-        sim.model.add_callable(role.text().parse().unwrap_or(Role::Call), caller, name.text(), source.text())
+        sim.model.add_callable(role.text().parse().unwrap_or(Role::Call), caller, name.text(), source.text());
     });
 }
 

@@ -60,7 +60,7 @@ pub(super) fn test_to_paste(callables: &[Callable], schedule: &Schedule) -> Opti
     lines.push(if is_async || needs_block_on { ".await;" } else { ".check();" }.to_owned());
     // `stringify!` breaks a long expression at any space.
     let indented =
-        |lines: Vec<String>| Vec::from_iter(lines.iter().map(|line| format!("    {}", line.replace('\n', " "))));
+        |lines: Vec<String>| lines.iter().map(|line| format!("    {}", line.replace('\n', " "))).collect::<Vec<_>>();
     if needs_block_on {
         lines = [vec!["delay_testkit::block_on(async {".to_owned()], indented(lines), vec!["});".to_owned()]].concat();
     }

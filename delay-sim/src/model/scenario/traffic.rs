@@ -119,9 +119,10 @@ impl Model {
         let name = request.as_ref().map_or_else(String::new, Message::name);
         if self.scenario().is_some() {
             let key = request.is_some_and(|it| !it.is_writing()).then_some(bytes);
-            return if is_served {
-                self.note_later_read(name, key, http::result(response.as_ref()))
-            };
+            if is_served {
+                self.note_later_read(name, key, http::result(response.as_ref()));
+            }
+            return;
         }
         let role = match request.filter(Message::is_writing) {
             None => Role::Read,
