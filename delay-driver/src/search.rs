@@ -118,7 +118,7 @@ pub(crate) fn find_failure<R: Runner>(
     Ok(searched)
 }
 
-/// Looks for a failure until the bound of `budget` is complete, or for at most this many `schedules`. Time is no limit.
+/// Looks for a failure until the bound of `budget` is complete, or until it has its baseline and this many `schedules`.
 pub(crate) fn find_bounded_failure<R: Runner>(
     driver: &mut Driver<R>,
     settings: Settings,
@@ -129,7 +129,7 @@ pub(crate) fn find_bounded_failure<R: Runner>(
         let coverage = it.sampler.coverage();
         let is_complete =
             coverage.complete.is_some_and(|bound| Some(bound.delays as u32) >= budget.max_delays.or(Some(2)));
-        is_complete || it.schedules() >= schedules && (coverage.has_baseline() || driver.baseline_time_left().is_zero())
+        is_complete || it.schedules() >= schedules && coverage.has_baseline() || driver.baseline_time_left().is_zero()
     };
     let mut searched = Searched::for_failure(settings, budget);
     search(driver, &mut searched, Duration::MAX, Overtime::ForBaseline, |it| it.failure().is_some(), stops)?;

@@ -15,6 +15,12 @@ pub const CALLER: &str = "caller ";
 /// The result of an HTTP request whose connection has ended without a response.
 pub const NO_RESPONSE: &str = "no response";
 
+/// Begins the result of a call that has panicked.
+pub const PANICS: &str = "panics: ";
+
+/// The same for an observation whose panic fails the test, whatever the serial orders do.
+pub const FAILS: &str = "fails: ";
+
 /// Any text, in a form without tabs or line breaks.
 #[derive(Clone, Default, PartialEq, Eq, Hash, Debug)]
 pub struct Text(pub String);

@@ -181,7 +181,10 @@ impl<'a> SettingsFile<'a> {
             all_pairs.extend(pairs);
             risks += kinds.len();
         }
-        let risks = count((risks + all_pairs.len()) as u64, "risk");
+        let pairs = (!all_pairs.is_empty())
+            .then(|| format!("{} of routes in all tests", count(all_pairs.len() as u64, "pair")));
+        let risks =
+            (risks > 0).then(|| format!("{} in {}", count(risks as u64, "risk"), count(entries.len() as u64, "test")));
         entries.extend((!all_pairs.is_empty()).then(|| lines_to_accept_races(&Vec::from_iter(all_pairs)) + "\n"));
         let append = || {
             let before = if path.exists() { fs::read_to_string(&path)? } else { String::new() };
@@ -199,7 +202,7 @@ impl<'a> SettingsFile<'a> {
             fs::create_dir_all(path.with_file_name("")).and_then(|()| fs::write(&path, text))
         };
         append().map_err(|error| Error::File { path: path.clone(), error })?;
-        Ok(format!("{FILE} now accepts {risks} in {}", count(tests.len() as u64, "test")))
+        Ok(format!("{FILE} now accepts {}", risks.into_iter().chain(pairs).collect::<Vec<_>>().join(" and ")))
     }
 
     /// A sentence for each entry that none of `tests` matches.

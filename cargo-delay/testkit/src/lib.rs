@@ -30,7 +30,7 @@ pub use scenario::block_on;
 #[doc(hidden)]
 pub mod __private {
     pub use crate::{
-        operations::{Operation, operations, run_list},
+        operations::{Binding, Operation, operations, run_list},
         simulator::call,
     };
 }

@@ -44,19 +44,13 @@ use std::{
 macro_rules! operations {
     (
         set_up { $($statement:stmt;)* }
-        $($(#[$attribute:ident])* $name:ident($($argument:ident in $values:expr),* $(,)?) => $call:expr),+ $(,)?
+        $($(#[$attribute:ident $(= $text:literal)?])* $name:ident($($argument:ident in $values:expr),* $(,)?) => $call:expr),+ $(,)?
     ) => {
-        $crate::__private::operations(async |is_awaited: bool| {
-            $($statement)*
+        $crate::__private::operations(#[allow(redundant_semicolons)] async |is_awaited: bool| {
+            $($statement;)*
             let list = [$({
                 let mut arguments = ::std::vec::Vec::new();
-                $crate::__for_each_combination! {
-                    [$($argument in $values),*]
-                    arguments.push((
-                        ($(::std::clone::Clone::clone(&$argument),)*),
-                        ::std::vec![$((stringify!($argument), ::std::format!("{:?}", $argument))),*],
-                    ))
-                }
+                $crate::__add_combinations!(arguments [$($argument in $values),*] []);
                 $crate::__private::Operation::new(stringify!($name), stringify!($call), arguments, async |($($argument,)*)| $call)
                     $(.$attribute())*
             }),+];
@@ -65,13 +59,17 @@ macro_rules! operations {
     };
 }
 
+/// Adds each combination of the arguments' values to `$list`, with its bindings.
 #[doc(hidden)]
 #[macro_export]
-macro_rules! __for_each_combination {
-    ([] $body:expr) => { $body };
-    ([$argument:ident in $values:expr $(, $others:ident in $more:expr)*] $body:expr) => {
-        for $argument in $values {
-            $crate::__for_each_combination! { [$($others in $more),*] $body }
+macro_rules! __add_combinations {
+    ($list:ident [] [$($argument:ident $binding:ident)*]) => {
+        $list.push((($(::std::clone::Clone::clone(&$argument),)*), ::std::vec![$($binding.clone()),*]))
+    };
+    ($list:ident [$argument:ident in $values:expr $(, $others:ident in $more:expr)*] [$($bound:tt)*]) => {
+        for (nth, $argument) in ::std::iter::IntoIterator::into_iter($values).enumerate() {
+            let binding = $crate::__private::Binding::new(stringify!($argument), stringify!($values), nth, &$argument);
+            $crate::__add_combinations!($list [$($others in $more),*] [$($bound)* $argument binding]);
         }
     };
 }
@@ -109,8 +107,26 @@ impl<'a> IntoFuture for Operations<'a> {
     }
 }
 
-/// The names of an operation's arguments, each with the text of a value.
-type Bindings = Vec<(&'static str, String)>;
+/// The value of one argument in one call.
+#[derive(Clone, Debug)]
+pub struct Binding {
+    shown: String,
+    /// The `let` statement that gives the argument this value.
+    statement: String,
+}
+
+impl Binding {
+    /// `value` is the `nth` item of the expression `values`.
+    pub fn new<T: Debug>(name: &str, values: &str, nth: usize, value: &T) -> Self {
+        let (shown, type_name) = (format!("{value:?}"), std::any::type_name::<T>());
+        // Only the text of a primitive is a Rust expression for certain.
+        let is_literal = type_name == "&str" || type_name.chars().all(|it| it.is_ascii_alphanumeric());
+        let expression = if is_literal { shown.clone() } else { format!("({values}).into_iter().nth({nth}).unwrap()") };
+        Self { shown, statement: format!("let {name} = {expression};") }
+    }
+}
+
+type Bindings = Vec<Binding>;
 
 /// A function, and the arguments of its calls.
 struct Function<A, F>(Vec<A>, F);
@@ -162,6 +178,11 @@ impl<'a> Operation<'a> {
         }
     }
 
+    /// A doc comment is an attribute too.
+    pub fn doc(self) -> Self {
+        self
+    }
+
     pub fn blocking(self) -> Self {
         Self { is_blocking: true, ..self }
     }
@@ -180,8 +201,8 @@ impl<'a> Operation<'a> {
 
     /// Tells the simulator one call, with the statements that make the call in a test of its own.
     fn add_call(&self, bindings: &Bindings) {
-        let values: Vec<&str> = bindings.iter().map(|(_, value)| value.as_str()).collect();
-        let mut code: Vec<String> = bindings.iter().map(|(name, value)| format!("let {name} = {value};")).collect();
+        let values: Vec<&str> = bindings.iter().map(|binding| binding.shown.as_str()).collect();
+        let mut code: Vec<String> = bindings.iter().map(|binding| binding.statement.clone()).collect();
         code.push(if self.ignores_result { format!("_ = {};", self.code) } else { self.code.to_owned() });
         let role = match (self.is_blocking, self.is_cancellable) {
             _ if self.is_observation => "observation",

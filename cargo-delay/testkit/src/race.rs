@@ -141,7 +141,7 @@ impl Debug for Race<'_> {
 }
 
 impl<'a> Race<'a> {
-    /// Adds an `observation`, which runs when all calls have returned and all tasks wait.
+    /// Adds an `observation`, which runs when all calls have returned and all tasks wait. A panic in it always fails the test.
     pub fn then<Kind>(mut self, observation: impl IntoCalls<'a, Kind>) -> Self {
         self.0.extend(observation.into_calls().0.into_iter().map(|call| (0, call)));
         self
@@ -182,6 +182,10 @@ impl Catalog for Race<'_> {
 
     fn is_cancellable(&self, call: usize) -> bool {
         self.0[call].1.is_cancellable
+    }
+
+    fn is_assertion(&self, call: usize) -> bool {
+        self.0[call].0 == 0
     }
 }
 

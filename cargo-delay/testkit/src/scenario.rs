@@ -26,6 +26,11 @@ pub(crate) trait Catalog: Sync {
     fn is_cancellable(&self, _call: usize) -> bool {
         false
     }
+
+    /// Whether a panic of the call fails the test, even if a serial order has that panic too.
+    fn is_assertion(&self, _call: usize) -> bool {
+        false
+    }
 }
 
 struct Unparker(Thread);
@@ -58,9 +63,9 @@ pub fn block_on<T>(future: impl Future<Output = T>) -> T {
     poll_until(future, || false).expect("nothing cancels the future")
 }
 
-fn panic_text(payload: &(dyn Any + Send)) -> Vec<u8> {
+fn panic_text(payload: &(dyn Any + Send), is_assertion: bool) -> Vec<u8> {
     let message = payload.downcast_ref::<String>().map(String::as_str).or(payload.downcast_ref::<&str>().copied());
-    format!("panics: {}", message.unwrap_or_default()).into_bytes()
+    format!("{}: {}", if is_assertion { "fails" } else { "panics" }, message.unwrap_or_default()).into_bytes()
 }
 
 fn make_calls(catalog: &dyn Catalog, caller: usize) {
@@ -68,7 +73,8 @@ fn make_calls(catalog: &dyn Catalog, caller: usize) {
     while delay_sim_next_call(caller, &mut call) {
         let cancels = || catalog.is_cancellable(call) && delay_sim_cancels(caller);
         let result = panic::catch_unwind(AssertUnwindSafe(|| poll_until(catalog.begin(call), cancels)));
-        let text = result.map_or_else(|payload| panic_text(&*payload), Option::unwrap_or_default);
+        let text =
+            result.map_or_else(|payload| panic_text(&*payload, catalog.is_assertion(call)), Option::unwrap_or_default);
         delay_sim_call_returns(caller, (&text).into());
     }
 }

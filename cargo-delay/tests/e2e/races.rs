@@ -51,6 +51,7 @@ fn a_race_fails_with_an_outcome_that_no_serial_order_has() {
         ),
         ("deposits", &["> then      observation 1  1                 2"]),
         ("lock_order", &["(does not return)", "caller 1 was last in Mutex::lock", "caller 2 was last in Mutex::lock"]),
+        ("invariant", &["panic in main: the last writer is wrong"]),
         ("panic", &["panics: it was full  None"]),
         ("receipts", &["number: 0", "masked: issued.tv_nsec, issued.tv_sec, token, took of call 1"]),
         ("cancelled_transfer", &["neither wholly nor not at all", "(0, 0)", "caller 1 has its call cancelled"]),
@@ -68,10 +69,12 @@ fn correct_code_passes_and_the_result_says_what_was_masked() {
     explore(&project(), "600", "races::sound_ -v --inconclusive deny").ends_with(0).says(&[
         "each pair of 3 calls from",
         "a race of 4 calls",
-        "each pair of 5 calls from 3 states with every single delay",
+        "each pair of 5 calls from",
+        "states with every single delay",
+        "call 1 can panic, also in a serial order",
         "masked, because they differ between runs of one serial order: issued.tv_nsec",
         "the order of lists in observation 1",
-        "6 passed",
+        "7 passed",
     ]);
 }
 
@@ -79,7 +82,7 @@ fn correct_code_passes_and_the_result_says_what_was_masked() {
 fn a_failing_scenario_is_shrunk_and_printed_as_a_test_that_fails_too() {
     let project = project();
     let report = explore(&project, "2000", "racy_stack").ends_with(100).does_not_say("  then  ").stderr;
-    assert_eq!(report.matches("  before    push(7)").count(), 2, "{report}");
+    assert_eq!(report.matches("  before    push(Some(7))").count(), 2, "{report}");
     let test = report.split("this scenario as a test:\n").nth(1).unwrap().split("\n\n").next().unwrap();
     project.write("tests/pasted.rs", &format!("#[path = \"../src/races.rs\"]\nmod races;\nuse races::Stack;\n{test}"));
     project
@@ -117,7 +120,7 @@ fn a_race_of_requests_replays_and_can_be_pinned_or_accepted() {
     let path = trace("requests::racy_socket::close");
     assert!(!fs::read_to_string(&path).unwrap().contains("SEKRET"));
     project.delay(&["replay", &path, "--lib"]).ends_with(0).says(&["as recorded: no serial order of POST /deposits"]);
-    explore(&project, "30", "racy_socket::close --accept-risks").ends_with(0).says(&["now accepts 1 risk"]);
+    explore(&project, "30", "racy_socket::close --accept-risks").ends_with(0).says(&["now accepts 1 pair of routes"]);
     explore(&project, "30", "::close --deny risks -v")
         .ends_with(0)
         .says(&["because the settings file accepts it", "4 passed"]);

@@ -65,6 +65,21 @@ fn racy_panic() {
     race((take, take)).check();
 }
 
+/// A serial order breaks the invariant too.
+#[test]
+fn racy_invariant() {
+    let last = AtomicU32::new(0);
+    race((|| last.store(1, SeqCst), || last.store(2, SeqCst)))
+        .then(|| assert!(last.load(SeqCst) == 2, "the last writer is wrong"))
+        .check();
+}
+
+#[test]
+fn sound_panic_in_another_order() {
+    let left = AtomicU32::new(1);
+    race((|| assert_eq!(left.swap(0, SeqCst), 1), || left.store(0, SeqCst))).check();
+}
+
 #[derive(Debug)]
 #[expect(dead_code, reason = "only `Debug` reads the fields")]
 struct Receipt {
@@ -147,8 +162,10 @@ fn racy_stack() {
     operations! {
         set_up {
             let stack = Stack::default();
+            stack.pop();
         }
-        push(item in [7]) => stack.push(item),
+        /// The argument is no literal.
+        push(item in [Some(7)]) => stack.push(item.unwrap()),
         pop() => stack.pop(),
         second() => stack.second(),
     }

@@ -4,7 +4,7 @@
 //! call reaches. After that three kinds of scenario take turns: pairs from deeper states, races of three calls, and larger random
 //! ones with two delays. Two sequences of calls lead to the same state if the observers cannot tell them apart.
 
-use super::{check_serial_order, confirmed, default_schedule, settings_for};
+use super::{BOUNDED_SCHEDULES_MAX, check_serial_order, confirmed, default_schedule, settings_for};
 use crate::{
     budget::Budget,
     driver::{Driver, Runner},
@@ -25,8 +25,7 @@ use std::{
 /// The schedules that a default search runs after the baseline.
 const DEFAULT_SCHEDULES: u64 = 10_000;
 
-/// The most schedules of one scenario, with every single delay and with samples of two.
-const BOUNDED_SCHEDULES_MAX: u64 = 400;
+/// The most schedules of a random scenario.
 const SAMPLED_SCHEDULES_MAX: u64 = 40;
 
 /// The most calls that lead to a state whose pairs are enumerated, and to one of a random scenario.

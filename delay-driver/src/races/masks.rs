@@ -4,16 +4,16 @@
 //! same id. A database gives rows in any order and leaves gaps in its sequences. So in a race of requests, the order of lists is
 //! always ignored, and the number in an `id` or a `Location` is always treated as an id.
 
-use super::values::{Place, is_id, rewrite};
+use super::values::{ID_LENGTH_MIN, Place, is_id, rewrite};
 use delay_sim::scenario::Call;
 use std::collections::{BTreeMap, BTreeSet};
 
 const MASKED: &str = "*";
 
-#[derive(Default, Debug)]
+#[derive(Clone, Default, PartialEq, Debug)]
 pub(crate) struct Masks {
-    /// By the name of a call, the paths of its masked values.
-    paths: BTreeMap<String, BTreeSet<String>>,
+    /// By the name of a call, the paths of its masked values, each with whether those are ids.
+    paths: BTreeMap<String, BTreeMap<String, bool>>,
     /// The names of the calls whose lists have come in different orders.
     unordered: BTreeSet<String>,
 }
@@ -21,6 +21,12 @@ pub(crate) struct Masks {
 fn is_sequence_number(path: &str, word: &str) -> bool {
     let number = word.trim_matches('"').rsplit('/').next().unwrap_or_default();
     (path.rsplit('.').next() == Some("id") || path == ".location") && number.parse::<u64>().is_ok()
+}
+
+/// Whether two values of one field look like random ids. Two times that are written as numbers begin alike.
+fn are_ids(first: &str, second: &str) -> bool {
+    let is_long_number = |word: &str| word.len() >= ID_LENGTH_MIN && word.parse::<i128>().is_ok();
+    is_id(first) || is_id(second) || is_long_number(first) && is_long_number(second) && first[..4] != second[..4]
 }
 
 /// By the name of a call and a path, all words there in the order of their text.
@@ -44,8 +50,9 @@ impl Masks {
         let pairs = || first.iter().zip(second).take_while(|(a, b)| (&a.name, a.status) == (&b.name, b.status));
         let others = words(pairs().map(|pair| pair.1));
         for (place, words) in words(pairs().map(|pair| pair.0)) {
-            if others.get(&place).is_some_and(|others| *others != words) {
-                self.paths.entry(place.0.to_owned()).or_default().insert(place.1);
+            if let Some(others) = others.get(&place).filter(|others| **others != words) {
+                let has_ids = words.iter().zip(others).any(|(a, b)| are_ids(a.trim_matches('"'), b.trim_matches('"')));
+                *self.paths.entry(place.0.to_owned()).or_default().entry(place.1).or_default() |= has_ids;
             }
         }
         for (a, b) in pairs().filter(|_| !is_http) {
@@ -56,7 +63,7 @@ impl Masks {
         }
     }
 
-    /// `number` is asked about each word, and is told whether that word is masked.
+    /// `number` is asked about each word, and is told whether that word is a masked id.
     fn masked(
         &self,
         call: &Call,
@@ -65,8 +72,8 @@ impl Masks {
     ) -> String {
         let paths = self.paths.get(&call.name.0);
         rewrite(&call.result.0, sorts_lists, |place, word| {
-            let is_masked = paths.is_some_and(|paths| paths.contains(place.path));
-            number(&place, (word, is_masked)).or_else(|| is_masked.then(|| MASKED.to_owned()))
+            let mask = paths.and_then(|paths| paths.get(place.path));
+            number(&place, (word, mask == Some(&true))).or_else(|| mask.map(|_| MASKED.to_owned()))
         })
     }
 
@@ -75,11 +82,12 @@ impl Masks {
         // Sequences have the same numbers by chance, so each field of each call counts on its own. Random ids count together.
         let mut ids = BTreeMap::<String, Vec<String>>::new();
         let result = |call: &Call| {
-            self.masked(call, is_http || self.unordered.contains(&call.name.0), |place, (word, is_masked)| {
-                let scope = match word.trim_matches('"') {
-                    _ if is_http && is_sequence_number(place.path, word) => format!("{} {}", call.name.0, place.path),
-                    word if is_masked && is_id(word) => String::new(),
-                    _ => return None,
+            self.masked(call, is_http || self.unordered.contains(&call.name.0), |place, (word, is_masked_id)| {
+                let is_counted = is_http && is_sequence_number(place.path, word);
+                let scope = if is_counted {
+                    format!("{} {}", call.name.0, place.path)
+                } else {
+                    is_masked_id.then(String::new)?
                 };
                 // In a set, no item appears first.
                 let (known, word) = (ids.entry(scope).or_default(), word.trim_matches('"'));
@@ -103,7 +111,7 @@ impl Masks {
                 }
                 path => path.to_owned(),
             };
-            format!("{} of {name}", paths.iter().map(shown).collect::<Vec<_>>().join(", "))
+            format!("{} of {name}", paths.keys().map(shown).collect::<Vec<_>>().join(", "))
         });
         values
             .chain(self.unordered.iter().filter(|name| count(name)).map(|name| format!("the order of lists in {name}")))
@@ -154,6 +162,15 @@ mod tests {
         let (first, second) = (["\"ID0\"", "\"ID0\""], ["\"ID1\"", "\"ID1\""]);
         assert!(is_equal(&first, &second, &["\"ID2\"", "\"ID2\""], false));
         assert!(!is_equal(&first, &second, &["\"ID2\"", "\"ID3\""], false));
+    }
+
+    #[test]
+    fn an_id_may_be_a_number_or_lack_digits_but_a_time_is_no_id() {
+        let (first, second) = (["8123456789012345678"; 2], ["5123456789012345678"; 2]);
+        assert!(!is_equal(&first, &second, &["7123456789012345678", "12345"], false));
+        assert!(is_equal(&["ID0"; 2], &["ID1"; 2], &["abcdefabcdefabcdef"; 2], false));
+        let (first, second) = (["1798761600000000000"; 2], ["1798763461000000000"; 2]);
+        assert!(is_equal(&first, &second, &["1798761600000000001", "1798761600000000002"], false));
     }
 
     #[test]

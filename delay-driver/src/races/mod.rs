@@ -22,13 +22,16 @@ use crate::{
 };
 use delay_formats::numbers::count;
 use delay_sim::{
-    scenario::{Callable, Form, REQUESTS, Scenario, Status},
+    scenario::{Callable, Form, PANICS, REQUESTS, Scenario, Status},
     wire::{Fact, Schedule, Settings, Switch},
 };
 pub(crate) use oracle::Oracle;
 pub use oracle::{Mismatch, Row};
 pub use requests::{PAIR_SEPARATOR, pair_name};
 use std::{collections::BTreeMap, io};
+
+/// A search of every single delay in one scenario ends after this many schedules.
+const BOUNDED_SCHEDULES_MAX: u64 = 400;
 
 /// What the races of a test have covered.
 #[derive(Default, Debug)]
@@ -88,8 +91,7 @@ fn check_serial_order<R: Runner>(
         return Ok(Some("the test does not always get as far as its race".to_owned()));
     }
     // The default schedule has run the same calls in the same order, on the test's own thread.
-    let failed =
-        serial.calls.iter().find(|call| call.status == Status::Pending || call.result.0.starts_with("panics: "));
+    let failed = serial.calls.iter().find(|call| call.status == Status::Pending || call.result.0.starts_with(PANICS));
     Ok(failed.map(|call| {
         let problem = if call.status == Status::Pending { "does not return" } else { &call.result.0 };
         format!("on a thread of its own, {} {problem}", call.name.0)
@@ -152,8 +154,11 @@ pub(crate) fn explore<R: Runner>(driver: &mut Driver<R>, survey: &mut Survey) ->
     }
     let (races, masked) = (&mut survey.races, driver.oracle.masks.describe(|_| true));
     races.schedules += driver.oracle.serial_schedules;
+    for name in &driver.oracle.serial_panics {
+        races.claims.push(format!("{name} can panic, also in a serial order"));
+    }
     if !masked.is_empty() {
-        races.claims.push(format!("results of {} partly masked", count(masked.len() as u64, "call")));
+        races.claims.push(format!("masks on the results of {}", count(masked.len() as u64, "call")));
         races
             .lines
             .push(format!("masked, because they differ between runs of one serial order: {}", masked.join("; ")));

@@ -5,17 +5,22 @@
 
 use super::{
     masks::Masks,
-    orders::{ORDERS_MAX, possible_orders},
+    orders::{ORDERS_MAX, keeps_precedence, possible_orders},
 };
 use crate::{
     driver::{Driver, Runner},
     execution::{Execution, Failure, Outcome},
 };
 use delay_sim::{
-    scenario::{Call, Callable, REQUESTS, Scenario, Status, Tempo, Text},
+    scenario::{Call, Callable, FAILS, PANICS, REQUESTS, Scenario, Status, Tempo, Text},
     wire::{Explorer, Fact, Limits, Schedule, Settings},
 };
-use std::{collections::HashSet, io, rc::Rc, time::Duration};
+use std::{
+    collections::{BTreeSet, HashSet},
+    io,
+    rc::Rc,
+    time::Duration,
+};
 
 /// The further runs of each order before an outcome is a failure. Those that are not eager show what to mask.
 const REPETITIONS: [Tempo; 4] = [Tempo::Slow, Tempo::Eager, Tempo::Settled, Tempo::Slow];
@@ -63,6 +68,8 @@ pub(crate) struct Oracle {
     runs: Vec<SerialRun>,
     /// The outcomes of that scenario for which all orders have had their repetitions.
     rejected: HashSet<Vec<String>>,
+    /// The names of the calls that have panicked in a race, and in a serial order with the same outcome.
+    pub(super) serial_panics: BTreeSet<String>,
     pub(super) serial_schedules: u64,
 }
 
@@ -101,12 +108,22 @@ impl Oracle {
         let is_same = |(a, b): (&Call, &Call)| (a.status, &a.result) == (b.status, &b.result);
         run.execution.passes()
             && serial.len() >= slots
+            && keeps_precedence(&run.order, raced, serial)
             && raced.iter().zip(serial).take(slots).all(|(a, b)| a.name == b.name)
             && (raced.iter().zip(serial).all(is_same) || self.compare(raced, run).iter().all(|row| !row.differs))
     }
 
-    fn is_explained(&self, raced: &[Call], orders: &[Vec<usize>]) -> bool {
-        self.runs.iter().any(|run| orders.contains(&run.order) && self.explains(raced, run))
+    /// Whether one of the runs from the index `first` on has one of the `orders`, and the outcome of the `raced` calls.
+    fn is_explained(&self, raced: &[Call], orders: &[Vec<usize>], first: usize) -> bool {
+        self.runs[first..].iter().any(|run| orders.contains(&run.order) && self.explains(raced, run))
+    }
+
+    /// Forgets the runs of another scenario.
+    fn turn_to(&mut self, scenario: &Scenario) {
+        if self.scenario != *scenario {
+            (self.scenario, self.runs) = (scenario.clone(), Vec::new());
+            self.rejected.clear();
+        }
     }
 
     fn signature(&self, raced: &[Call], orders: &[Vec<usize>]) -> Vec<String> {
@@ -120,7 +137,9 @@ impl Oracle {
         let slots = self.scenario.slots().count();
         let runs = self.runs.iter().filter(|run| orders.contains(&run.order) && run.execution.passes());
         let compared = runs.map(|run| (self.compare(raced, run), run)).filter(|(rows, _)| rows.len() >= slots);
-        let (rows, run) = compared.min_by_key(|(rows, _)| rows.iter().filter(|row| row.differs).count())?;
+        // A run with the same results is no witness only because of its timing, and would show the reader nothing.
+        let distance = |rows: &[Row]| rows.iter().filter(|row| row.differs).count().wrapping_sub(1);
+        let (rows, run) = compared.min_by_key(|(rows, _)| distance(rows))?;
         let masked = self.masks.describe(|name| rows.iter().any(|row| row.name == name));
         Some(Mismatch { scenario: self.scenario.clone(), rows, nearest: run.order.clone(), masked })
     }
@@ -159,10 +178,7 @@ impl<R: Runner> Driver<R> {
     /// Runs the racing calls of the scenario of `raced` in this `order`.
     fn run_serially(&mut self, raced: &Schedule, order: &[usize], tempo: Tempo) -> io::Result<Rc<Execution>> {
         let scenario = raced.settings.scenario.clone().unwrap_or_default();
-        if self.oracle.scenario != scenario {
-            (self.oracle.scenario, self.oracle.runs) = (scenario.clone(), Vec::new());
-            self.oracle.rejected.clear();
-        }
+        self.oracle.turn_to(&scenario);
         let earlier = self.oracle.runs.iter().filter(|run| run.order == order).count() as u64;
         // An eager run has the random numbers of the race, and its order of background tasks.
         let (explorer, seed) = match tempo {
@@ -197,9 +213,13 @@ impl<R: Runner> Driver<R> {
 
     /// Runs the `orders` until one gives the outcome of the `raced` calls. Returns whether one does.
     fn finds_serial_order(&mut self, schedule: &Schedule, raced: &[Call], orders: &[Vec<usize>]) -> io::Result<bool> {
+        if self.oracle.is_explained(raced, orders, 0) {
+            return Ok(true);
+        }
         for order in orders {
+            let known = self.oracle.runs.len();
             self.serial_run(schedule, order)?;
-            if self.oracle.is_explained(raced, orders) {
+            if self.oracle.is_explained(raced, orders, known) {
                 return Ok(true);
             }
         }
@@ -207,8 +227,10 @@ impl<R: Runner> Driver<R> {
             return Ok(false);
         }
         for (tempo, order) in REPETITIONS.iter().flat_map(|tempo| orders.iter().map(move |order| (*tempo, order))) {
+            let (known, masks) = (self.oracle.runs.len(), self.oracle.masks.clone());
             self.run_serially(schedule, order, tempo)?;
-            if self.oracle.is_explained(raced, orders) {
+            // With a new mask, an earlier run may fit.
+            if self.oracle.is_explained(raced, orders, if masks == self.oracle.masks { known } else { 0 }) {
                 return Ok(true);
             }
         }
@@ -233,8 +255,11 @@ impl<R: Runner> Driver<R> {
         if scenario.serial.is_some() || !execution.has(Fact::Raced) {
             return Ok(());
         }
+        self.oracle.turn_to(scenario);
         let orders = possible_orders(scenario, &execution.calls);
-        if orders.len() > ORDERS_MAX {
+        if execution.calls.iter().any(|call| call.result.0.starts_with(FAILS)) {
+            execution.outcome = Outcome::Failed(Failure::Test);
+        } else if orders.len() > ORDERS_MAX {
             execution.outcome = Outcome::Unknown("its calls have too many serial orders".to_owned());
         } else if !self.finds_serial_order(schedule, &execution.calls, &orders)? {
             execution.mismatch = self.oracle.mismatch(&execution.calls, &orders).map(Box::new);
@@ -243,6 +268,9 @@ impl<R: Runner> Driver<R> {
                 execution.mismatch.as_ref().map_or_else(no_serial_run, |_| Outcome::Failed(Failure::NotSerial));
         } else if execution.has(Fact::UnjoinedPanic) && !self.has_serial_task_panic(schedule, &orders)? {
             execution.outcome = Outcome::Failed(Failure::UnjoinedPanic);
+        } else {
+            let panics = execution.calls.iter().filter(|call| call.result.0.starts_with(PANICS));
+            self.oracle.serial_panics.extend(panics.map(|call| call.name.0.clone()));
         }
         Ok(())
     }

@@ -59,3 +59,11 @@ pub(super) fn possible_orders(scenario: &Scenario, calls: &[Call]) -> Vec<Vec<us
     }
     orders.found
 }
+
+/// Whether each call of an `order` that had returned before another one began in the race has done so in the `serial` run too. There,
+/// a blocked call can return after later ones have begun.
+pub(super) fn keeps_precedence(order: &[usize], raced: &[Call], serial: &[Call]) -> bool {
+    let precedes =
+        |calls: &[Call], a: usize, b: usize| calls[a].status == Status::Returned && calls[a].ended < calls[b].began;
+    order.iter().all(|a| order.iter().all(|b| !precedes(raced, *a, *b) || precedes(serial, *a, *b)))
+}

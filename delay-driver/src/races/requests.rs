@@ -3,13 +3,15 @@
 //! Two copies may only race at a boundary, such as the last item in stock. So a request is first repeated serially. If its answer
 //! changes, the copies also race from the last state in which the answer was the usual one.
 
-use super::{confirmed, default_schedule, settings_for, values::is_id};
+use super::{BOUNDED_SCHEDULES_MAX, confirmed, default_schedule, settings_for, values::is_id};
 use crate::{
+    allowance::Allowance,
+    budget::Budget,
     driver::{Driver, Runner},
     execution::Outcome,
     minimise::Finding,
     risk::Risk,
-    search::{Pass, Searched, find_failure},
+    search::{Pass, Searched, find_bounded_failure, find_failure},
     survey::{Stop, Survey},
 };
 use delay_formats::numbers::count;
@@ -24,6 +26,9 @@ pub const PAIR_SEPARATOR: &str = " & ";
 
 /// How often a request is repeated in search of a boundary.
 const REPETITIONS: usize = 12;
+
+/// Its copy, its copy at a boundary, and its neighbour in both orders.
+const SCENARIOS_PER_REQUEST: usize = 4;
 
 /// With the default budget, each scenario may take this long on top of the test's time.
 const SCENARIO_TIME: Duration = Duration::from_mins(4);
@@ -57,6 +62,16 @@ fn depends_on(requests: &[Callable], earlier: usize, later: usize) -> bool {
     words.filter(|word| is_id(word)).any(|word| requests[earlier].response.0.contains(word) && !is_known(word))
 }
 
+/// How many of the repetitions with these `results` come before the last one that gets the usual answer. The answer changes where its
+/// kind does, or else where the results stop changing, as when a body says from then on that nothing is left.
+fn calls_before_boundary(results: &[String]) -> Option<usize> {
+    let of_kind = results.iter().position(|result| answer_kind(result) != answer_kind(&results[0]));
+    let of_body = || {
+        results.iter().rposition(|it| Some(it) != results.last()).map(|at| at + 1).filter(|at| at + 1 < results.len())
+    };
+    of_kind.or_else(of_body).map(|change| change - 1).filter(|before| *before > 0)
+}
+
 fn have_responses(calls: &[Call]) -> bool {
     !calls.is_empty() && calls.iter().all(|call| call.status == Status::Returned && call.result.0 != NO_RESPONSE)
 }
@@ -68,25 +83,28 @@ struct Racer<'a, R> {
     /// The names of the pairs that have a finding.
     found: BTreeSet<String>,
     raced: u64,
+    accepted: u64,
     /// The pairs that were left out, with the reasons.
     left_out: BTreeSet<String>,
 }
 
 impl<R: Runner> Racer<'_, R> {
     /// A server has several threads in production, so the race uses those unless the test needs its flavor.
+    fn uses_several_threads(&self) -> bool {
+        self.survey.multi_thread_search().is_some_and(|searched| searched.unknown.is_empty())
+    }
+
     fn settings(&self, before: Vec<usize>, callers: Vec<Vec<usize>>) -> Settings {
         let settings = settings_for(self.survey, Scenario { race: REQUESTS, before, callers, ..Scenario::default() });
-        let works_on_several = self.survey.multi_thread_search().is_some_and(|searched| searched.unknown.is_empty());
-        if works_on_several { settings.without(Switch::AsWritten) } else { settings }
+        if self.uses_several_threads() { settings.without(Switch::AsWritten) } else { settings }
     }
 
     /// How many copies of a request have to come before the last one that gets the usual answer, if the answer changes after that.
     fn boundary(&mut self, request: usize) -> io::Result<Option<usize>> {
         let settings = self.settings(vec![request; REPETITIONS], vec![Vec::new()]);
         let serial = self.driver.serial_run(&default_schedule(self.driver, &settings), &[])?;
-        let kinds: Vec<String> =
-            serial.calls.iter().take(REPETITIONS).map(|call| answer_kind(&call.result.0)).collect();
-        Ok(kinds.iter().position(|kind| *kind != kinds[0]).map(|change| change - 1).filter(|before| *before > 0))
+        let calls = &serial.calls[..serial.calls.len().min(REPETITIONS)];
+        Ok(calls_before_boundary(&self.driver.oracle.masks.apply(calls, true)))
     }
 
     /// Runs a `pair` in its own order. Returns whether both requests get responses, and notes the reason if not.
@@ -111,21 +129,47 @@ impl<R: Runner> Racer<'_, R> {
         Ok(false)
     }
 
+    /// Searches the scenario in `settings` until it has a finding, and returns the last search. `is_quick` says whether the test
+    /// can afford every single delay. A search that the user has given a length gets one of so many `parts` of the time.
+    fn search_scenario(
+        &mut self,
+        name: &str,
+        settings: &Settings,
+        is_quick: bool,
+        parts: usize,
+    ) -> io::Result<Searched> {
+        let budget = self.driver.budget;
+        if is_quick {
+            let bounded = Budget { max_delays: Some(budget.max_delays.map_or(1, |delays| delays.min(1))), ..budget };
+            let searched = find_bounded_failure(self.driver, settings.clone(), &bounded, BOUNDED_SCHEDULES_MAX)?;
+            self.survey.races.add(&searched, name);
+            if searched.found.is_some() || budget.is_default() || self.driver.time_left().is_zero() {
+                return Ok(searched);
+            }
+        }
+        let (pass, parts) = if budget.is_default() { (Pass::First, 1) } else { (Pass::Second, parts as u32) };
+        let time = self.driver.time_left() / parts;
+        let searched = find_failure(self.driver, Searched::for_failure(settings.clone(), &budget), pass, time)?;
+        self.survey.races.add(&searched, name);
+        Ok(searched)
+    }
+
     /// Returns whether the pair was raced without a finding.
-    fn search(&mut self, name: &str, before: Vec<usize>, pair: [usize; 2]) -> Result<bool, Stop> {
-        let settings = self.settings(before, pair.map(|request| vec![request]).into());
+    fn search(&mut self, name: &str, before: Vec<usize>, pair @ [first, second]: [usize; 2]) -> Result<bool, Stop> {
+        let settings = self.settings(before, vec![vec![first], vec![second]]);
         if !self.can_race(name, &settings, pair)? {
             return Ok(false);
         }
-        let (searched, budget) = (Searched::for_failure(settings, &self.driver.budget), self.driver.budget);
-        let (pass, time) = match budget.time {
-            _ if budget.is_default() => (Pass::First, self.driver.time_left()),
-            // Each request has up to three scenarios.
-            _ => (Pass::Second, self.driver.time_left() / (3 * (self.requests.len() - pair[0])) as u32),
-        };
-        let searched = find_failure(self.driver, searched, pass, time)?;
-        self.survey.races.add(&searched, name);
         self.raced += 1;
+        let (budget, parts) = (self.driver.budget, SCENARIOS_PER_REQUEST * (self.requests.len() - first));
+        let is_quick = Allowance::new(&self.survey.first, &settings, budget.is_default()).is_quick;
+        let mut searched = self.search_scenario(name, &settings, is_quick, parts)?;
+        // Without a server, the first caller may be done before the second begins. One delay then interrupts only the first.
+        let may_be_serial = is_quick || !self.survey.first.has(Fact::UsesServer);
+        if may_be_serial && first != second && searched.found.is_none() && searched.sampler.coverage().has_baseline() {
+            let swapped = self.settings(Vec::new(), vec![vec![second], vec![first]]);
+            searched = self.search_scenario(name, &swapped, is_quick, parts)?;
+        }
         let finding = match confirmed(self.driver, &searched, &format!("found in the race of {name}")) {
             Err(Stop::NotRepeatable(_)) => {
                 self.survey.races.doubt(format!("a schedule of {name} failed once, but passed when it was repeated"));
@@ -170,6 +214,7 @@ impl<R: Runner> Racer<'_, R> {
             return Ok(());
         }
         if self.survey.accepted_races.iter().any(|pattern| is_match(pattern, &name)) {
+            self.accepted += 1;
             self.left_out.insert(format!("{name}, because the settings file accepts it"));
         } else if first != second && depends_on(self.requests, first, second) {
             self.left_out.insert(format!("{name}, because the second request needs the response to the first"));
@@ -195,14 +240,17 @@ pub(super) fn explore<R: Runner>(
     requests: &[Callable],
 ) -> Result<(), Stop> {
     let writing: Vec<usize> = (0..requests.len()).filter(|request| requests[*request].role == Role::Call).collect();
-    let mut racer = Racer { driver, survey, requests, found: BTreeSet::new(), raced: 0, left_out: BTreeSet::new() };
+    let mut racer =
+        Racer { driver, survey, requests, found: BTreeSet::new(), raced: 0, accepted: 0, left_out: BTreeSet::new() };
     for (at, request) in writing.iter().enumerate() {
         racer.race([*request; 2])?;
         if let Some(next) = writing.get(at + 1) {
             racer.race([*request, *next])?;
         }
     }
-    let Racer { survey, raced, mut left_out, .. } = racer;
+    let has_tasks = racer.survey.first.has(Fact::HasTasks);
+    let has_one_thread = !racer.uses_several_threads() && racer.survey.first.has(Fact::MayConvert);
+    let Racer { survey, raced, accepted, mut left_out, .. } = racer;
     let unraced = requests.iter().filter(|request| request.role == Role::Unraced);
     left_out.extend(
         unraced.map(|it| {
@@ -210,6 +258,11 @@ pub(super) fn explore<R: Runner>(
         }),
     );
     survey.races.claims.push(format!("{} of requests raced", count(raced, "pair")));
+    survey.races.claims.extend((accepted > 0).then(|| format!("{} accepted", count(accepted, "pair"))));
+    survey
+        .races
+        .claims
+        .extend((has_one_thread && has_tasks && raced > 0).then(|| "tasks on one thread only".to_owned()));
     survey.races.lines.extend(left_out.iter().map(|pair| format!("not raced: {pair}")));
     Ok(())
 }
@@ -217,6 +270,21 @@ pub(super) fn explore<R: Runner>(
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_boundary_is_a_change_of_the_status_or_the_last_change_of_the_body() {
+        for (results, before) in [
+            ("201 201 201 409 409", Some(2)),
+            ("201 409 409", None),
+            ("200|a 200|b 200|c 200|none 200|none", Some(2)),
+            ("200|ok 200|ok 200|none 200|none", Some(1)),
+            ("200|1 200|2 200|3 200|4", None),
+            ("204 204 204", None),
+        ] {
+            let results: Vec<String> = results.split(' ').map(|result| result.replace('|', "\nbody: ")).collect();
+            assert_eq!(calls_before_boundary(&results), before, "{results:?}");
+        }
+    }
 
     #[test]
     fn an_accepted_pair_matches_in_either_order_and_with_placeholders() {

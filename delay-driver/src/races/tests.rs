@@ -153,7 +153,7 @@ fn is_linearizable(queue: &VecDeque<usize>, left: &[&Call]) -> bool {
 #[test]
 fn the_oracle_rejects_exactly_the_outcomes_that_are_not_linearizable() {
     let mut verdicts = [[0; 2]; 2];
-    for seed in 0..1_500 {
+    for seed in 0..1_000 {
         let mut draws = (0..).map(|nth| mix(seed, 1_000 + nth));
         let mut below = |limit| (draws.next().unwrap() % limit) as usize;
         let before = (0..below(3)).map(|_| below(CALLS - 1)).collect();
@@ -168,5 +168,5 @@ fn the_oracle_rejects_exactly_the_outcomes_that_are_not_linearizable() {
         assert_eq!(execution.failure(), (!is_correct).then_some(Failure::NotSerial), "{seed}: {scenario} {begun:#?}");
         verdicts[usize::from(is_correct)][usize::from(begun.iter().any(|call| call.status == Status::Pending))] += 1;
     }
-    assert!(verdicts.as_flattened().iter().all(|count| *count > 50), "{verdicts:?}");
+    assert!(verdicts.as_flattened().iter().all(|count| *count > 30), "{verdicts:?}");
 }

@@ -8,7 +8,7 @@ use std::{iter::Peekable, str::Chars};
 const DEPTH_MAX: usize = 64;
 
 /// A shorter word may be equal in two places by chance.
-const ID_LENGTH_MIN: usize = 16;
+pub(super) const ID_LENGTH_MIN: usize = 16;
 
 enum Part {
     Word(String),

@@ -246,6 +246,10 @@ impl Model {
         let (mut candidates, last_uses) = (Vec::new(), LazyCell::new(|| self.last_uses()));
         for ((place, weight, is_after, after), visits) in self.ranked_visits() {
             let Visits { first, drawn: (lot, entry), relevance, steps, processes } = visits;
+            // A slow test may get only one schedule for this line, so the first caller lets all others pass there.
+            let is_decisive =
+                self.scenario().is_some() && relevance == Relevance::Baseline && entry.kind != Kind::Choice;
+            let (lot, entry) = if is_decisive { (0, first) } else { (lot, entry) };
             let (is_choice, step) = (entry.kind == Kind::Choice, entry.step);
             let mut offer = |place, weight, steps, relevance, deviation| {
                 candidates.push(Candidate { place, weight, steps, after, is_choice, relevance, step, deviation });

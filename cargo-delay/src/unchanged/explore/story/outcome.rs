@@ -1,7 +1,7 @@
 //! Shows the outcome of a race beside that of the nearest serial order.
 
 use delay_driver::{
-    execution::Execution,
+    execution::{Execution, Failure},
     races::{Mismatch, Row},
 };
 use delay_sim::{
@@ -14,13 +14,16 @@ use std::ops::Range;
 const RESULT_CHARACTERS_MAX: usize = 56;
 const CONTEXT_CHARACTERS: usize = 16;
 
-/// The events of the racing calls, if the execution has a scenario.
+const MAIN_LINES: [&str; 3] = ["location: ", "grpc-status: ", "body: "];
+
+/// The events of the racing calls, if the execution has a scenario. Where an observation has failed, its events count too.
 pub(super) fn racing_events(execution: &Execution) -> &[Event] {
     let steps = execution.facts.get(&Fact::Raced).and_then(|text| text.split_once(' '));
     let Some((Ok(first), Ok(last))) = steps.map(|(first, last)| (first.parse::<u32>(), last.parse())) else {
         return &execution.events;
     };
     let start = execution.events.iter().position(|event| event.step >= first).unwrap_or(0);
+    let last = if execution.failure() == Some(Failure::Test) { u32::MAX } else { last };
     let end = execution.events.iter().rposition(|event| event.step <= last).map_or(start, |at| at + 1);
     &execution.events[start..end.max(start)]
 }
@@ -45,13 +48,10 @@ pub(super) fn title(Mismatch { scenario, rows, .. }: &Mismatch) -> String {
 
 /// The status of a response, with its location and body. Other headers are shown only if nothing else differs from the `other` result.
 fn shown(result: &str, other: &str) -> String {
-    let is_main =
-        |(index, line): &(usize, &str)| *index == 0 || line.starts_with("location: ") || line.starts_with("body: ");
-    let is_alike = result.lines().enumerate().filter(is_main).map(|it| it.1).eq(other
-        .lines()
-        .enumerate()
-        .filter(is_main)
-        .map(|it| it.1));
+    let is_main = |(index, line): &(usize, &str)| *index == 0 || MAIN_LINES.iter().any(|start| line.starts_with(start));
+    let main_lines =
+        |result: &str| result.lines().enumerate().filter(is_main).map(|it| it.1.to_owned()).collect::<Vec<_>>();
+    let is_alike = main_lines(result) == main_lines(other);
     let tells = |it: &(usize, &str)| is_main(it) || is_alike && other.lines().all(|line| line != it.1);
     let lines: Vec<&str> =
         result.lines().enumerate().filter(tells).map(|(_, line)| line.trim_start_matches("body: ")).collect();
@@ -96,7 +96,8 @@ pub(super) fn lines(mismatch @ Mismatch { scenario, rows, nearest, masked }: &Mi
     } else {
         format!("in the order of callers {}", order.join(", "))
     };
-    let mut table = vec![(' ', [String::new(), String::new(), "at the same time".to_owned(), serially])];
+    let race = if scenario.race > 1 { format!("race {}", scenario.race) } else { String::new() };
+    let mut table = vec![(' ', [race, String::new(), "at the same time".to_owned(), serially])];
     for (slot, row) in rows.iter().enumerate() {
         let who = match callers.get(slot) {
             Some(caller @ 1..) => format!("{CALLER}{caller}"),
