@@ -43,20 +43,28 @@ use std::{
 #[macro_export]
 macro_rules! operations {
     (
-        set_up { $($statement:stmt;)* }
+        set_up { $($set_up:tt)* }
         $($(#[$attribute:ident $(= $text:literal)?])* $name:ident($($argument:ident in $values:expr),* $(,)?) => $call:expr),+ $(,)?
     ) => {
-        $crate::__private::operations(#[allow(redundant_semicolons)] async |is_awaited: bool| {
-            $($statement;)*
+        $crate::__private::operations(async |is_awaited: bool| {
+            $($set_up)*
             let list = [$({
                 let mut arguments = ::std::vec::Vec::new();
                 $crate::__add_combinations!(arguments [$($argument in $values),*] []);
                 $crate::__private::Operation::new(stringify!($name), stringify!($call), arguments, async |($($argument,)*)| $call)
                     $(.$attribute())*
             }),+];
-            $crate::__private::run_list(&[$(stringify!($statement)),*], &list, is_awaited).await;
+            $crate::__private::run_list($crate::__statements!($($set_up)*), &list, is_awaited).await;
         })
     };
+}
+
+/// The text of each statement, or of all together unless each ends in a semicolon.
+#[doc(hidden)]
+#[macro_export]
+macro_rules! __statements {
+    ($($statement:stmt;)*) => { &[$(stringify!($statement)),*] };
+    ($($token:tt)*) => { &[stringify!($($token)*)] };
 }
 
 /// Adds each combination of the arguments' values to `$list`, with its bindings.

@@ -109,7 +109,7 @@ fn requests_race_only_with_the_flag_and_each_pair_is_shown_once() {
         ]);
     }
     let both = explore(&project, "30", "socket::like layer::like --race-requests").ends_with(0).stderr;
-    assert_eq!((both.matches("--- FINDING").count(), both.matches("> then").count()), (2, 1), "{both}");
+    assert_eq!((both.matches("found in the race of").count(), both.matches("> then").count()), (2, 1), "{both}");
 }
 
 #[test]

@@ -13,6 +13,9 @@ use crate::{
 };
 use std::collections::VecDeque;
 
+/// A future that keeps waking itself is a spin loop. It can be cancelled only in its first rounds.
+const CANCELLATIONS_PER_SITE: u32 = 8;
+
 #[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Stage {
     #[default]
@@ -29,6 +32,8 @@ struct Caller {
     released: VecDeque<usize>,
     /// The slot of its present call.
     running: Option<usize>,
+    /// Where that call has last waited, and how often in a row it could have been cancelled there.
+    waits: (Site, u32),
 }
 
 #[derive(Default)]
@@ -149,6 +154,7 @@ impl Model {
         let Race { callers, calls, rank, stage, .. } = &mut self.race;
         let slot = callers[caller].released.pop_front()?;
         *rank += 1;
+        callers[caller].waits = Default::default();
         (callers[caller].running, calls[slot].status, calls[slot].began) = (Some(slot), Status::Pending, *rank);
         if *stage == Stage::Racing {
             let text = format!("begins {}", calls[slot].name.0);
@@ -160,7 +166,10 @@ impl Model {
     /// Whether the schedule drops the future of a `caller`, which is waiting.
     pub(crate) fn cancels_call(&mut self, caller: usize) -> bool {
         let site = self.me().site;
-        let is_cancelled = caller > 0 && self.choose(site, &["has its call cancelled"]) > 0;
+        let waits = &mut self.race.callers[caller].waits;
+        *waits = (site, if waits.0 == site { waits.1 + 1 } else { 1 });
+        let is_cancelled =
+            caller > 0 && waits.1 <= CANCELLATIONS_PER_SITE && self.choose(site, &["has its call cancelled"]) > 0;
         if let Some(slot) = self.race.callers[caller].running.filter(|_| is_cancelled) {
             self.race.calls[slot].status = Status::Cancelled;
         }
