@@ -3,8 +3,8 @@
 use crate::{
     budget::Budget,
     execution::{Execution, Outcome},
+    oracle::Oracle,
     outside::Outside,
-    races::Oracle,
 };
 use delay_formats::coverage::{ConditionStatus, Conditions};
 use delay_sim::{

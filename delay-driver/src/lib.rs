@@ -5,7 +5,7 @@
 //!
 //! From the top down:
 //! - [`phases`] searches the test as it is written, and then under each harsher condition. A [`survey::Survey`] collects the results.
-//! - [`races`] makes scenarios of the calls that a test only runs one after another, and compares their outcomes with serial ones.
+//! - [`races`] makes scenarios of the calls that a test only runs one after another. `serial.rs` judges their outcomes.
 //! - [`search`] runs the schedules of one phase, which the [`strategies`] choose. `allowance.rs` says how many those are.
 //! - [`minimise`] shrinks a failing schedule and confirms that it repeats. [`neighbour`] finds a passing one beside it.
 //! - [`statement`] says what was covered if nothing has failed.
@@ -16,13 +16,16 @@ pub mod driver;
 pub mod execution;
 mod guards;
 pub mod minimise;
+pub mod mismatch;
 pub mod neighbour;
+mod oracle;
 pub mod outside;
 pub mod phases;
 pub mod races;
 mod rechecks;
 pub mod risk;
 pub mod search;
+mod serial;
 pub mod statement;
 pub mod strategies;
 pub mod survey;

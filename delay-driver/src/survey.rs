@@ -7,7 +7,6 @@ use crate::{
     driver::{Divergence, Driver, Runner},
     execution::Execution,
     minimise::{Finding, confirm},
-    races::Races,
     risk::Risk,
     search::Searched,
     strategies::Sampler,
@@ -50,6 +49,33 @@ pub(crate) enum MultiThread {
     /// Every schedule that was tried fails, as this one does. So the test depends on its flavor.
     AlwaysFails(Box<Schedule>),
     Searched(Box<Searched>),
+}
+
+/// What the races of a test have covered.
+#[derive(Default, Debug)]
+pub(crate) struct Races {
+    /// The concurrent and the serial ones.
+    pub(crate) schedules: u64,
+    /// For the summary of a pass.
+    pub(crate) claims: Vec<String>,
+    /// For the details.
+    pub(crate) lines: Vec<String>,
+    /// The reasons why the baseline is incomplete.
+    pub(crate) doubts: Vec<String>,
+}
+
+impl Races {
+    pub(crate) fn doubt(&mut self, text: String) {
+        self.doubts.extend((!self.doubts.contains(&text)).then_some(text));
+    }
+
+    /// Counts a search that has found nothing. `name` says what it has raced.
+    pub(crate) fn add(&mut self, searched: &Searched, name: &str) {
+        self.schedules += searched.schedules();
+        for why in &searched.unknown {
+            self.doubt(format!("under some schedules of {name}, {why}"));
+        }
+    }
 }
 
 /// The results of a test's searches so far.

@@ -4,7 +4,7 @@
 //! call reaches. After that three kinds of scenario take turns: pairs from deeper states, races of three calls, and larger random
 //! ones with two delays. Two sequences of calls lead to the same state if the observers cannot tell them apart.
 
-use super::{BOUNDED_SCHEDULES_MAX, check_serial_order, confirmed, default_schedule, settings_for};
+use super::searches::{BOUNDED_SCHEDULES_MAX, check_serial_order, confirmed, default_schedule, settings_for};
 use crate::{
     budget::Budget,
     driver::{Driver, Runner},

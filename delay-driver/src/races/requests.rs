@@ -3,13 +3,14 @@
 //! Two copies may only race at a boundary, such as the last item in stock. So a request is first repeated serially. If its answer
 //! changes, the copies also race from the last state in which the answer was the usual one.
 
-use super::{BOUNDED_SCHEDULES_MAX, confirmed, default_schedule, settings_for, values::is_id};
+use super::searches::{BOUNDED_SCHEDULES_MAX, confirmed, default_schedule, settings_for};
 use crate::{
     allowance::Allowance,
     budget::Budget,
     driver::{Driver, Runner},
     execution::Outcome,
     minimise::Finding,
+    oracle::values::is_id,
     risk::Risk,
     search::{Pass, Searched, find_bounded_failure, find_failure},
     survey::{Stop, Survey},

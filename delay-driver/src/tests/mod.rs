@@ -5,5 +5,6 @@ mod fake;
 mod faults;
 mod guards;
 mod minimising;
+mod oracle;
 mod sampling;
 mod verdicts;

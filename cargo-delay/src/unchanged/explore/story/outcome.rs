@@ -2,7 +2,7 @@
 
 use delay_driver::{
     execution::{Execution, Failure},
-    races::{Mismatch, Row},
+    mismatch::{Mismatch, Row},
 };
 use delay_sim::{
     scenario::{CALLER, Call, REQUESTS, Status},

@@ -29,7 +29,7 @@ pub(super) struct Place<'a> {
 }
 
 /// Whether `word` looks like a random id or token, and not like a time or a name.
-pub(super) fn is_id(word: &str) -> bool {
+pub(crate) fn is_id(word: &str) -> bool {
     let has = |class: fn(&u8) -> bool| word.as_bytes().iter().any(class);
     word.len() >= ID_LENGTH_MIN && has(u8::is_ascii_digit) && has(u8::is_ascii_alphabetic) && !word.contains([':', ' '])
 }

@@ -3,156 +3,25 @@
 //! A serial order runs when an outcome first needs it. Before an outcome counts as a failure, all its orders run again with other
 //! seeds. That shows what to mask, and what background tasks can do to a serial outcome.
 
-use super::{
-    masks::Masks,
-    orders::{ORDERS_MAX, keeps_precedence, possible_orders},
-};
 use crate::{
     driver::{Driver, Runner},
     execution::{Execution, Failure, Outcome},
+    oracle::{
+        Oracle, SerialRun,
+        orders::{ORDERS_MAX, possible_orders},
+    },
 };
 use delay_sim::{
-    scenario::{Call, Callable, FAILS, PANICS, REQUESTS, Scenario, Status, Tempo, Text},
+    scenario::{Call, FAILS, PANICS, REQUESTS, Scenario, Status, Tempo, Text},
     wire::{Explorer, Fact, Limits, Schedule, Settings},
 };
-use std::{
-    collections::{BTreeSet, HashSet},
-    io,
-    rc::Rc,
-    time::Duration,
-};
+use std::{io, rc::Rc, time::Duration};
 
 /// The further runs of each order before an outcome is a failure. Those that are not eager show what to mask.
 const REPETITIONS: [Tempo; 4] = [Tempo::Slow, Tempo::Eager, Tempo::Settled, Tempo::Slow];
 
 /// The date of an execution follows from its seed. With this step, two runs differ in their minutes as well as their seconds.
 const SEED_STEP: u64 = 1_861;
-
-/// An outcome that no serial order gives.
-#[derive(Clone, Debug)]
-pub struct Mismatch {
-    pub scenario: Scenario,
-    /// For each slot of the scenario, and then for each later read of the test.
-    pub rows: Vec<Row>,
-    /// The slots of the serial order whose outcome is nearest.
-    pub nearest: Vec<usize>,
-    /// What was left out of the comparison.
-    pub masked: Vec<String>,
-}
-
-/// One call, in the race and in the nearest serial order.
-#[derive(Clone, Debug)]
-pub struct Row {
-    pub name: String,
-    pub raced: String,
-    pub serial: String,
-    pub differs: bool,
-}
-
-#[derive(Debug)]
-struct SerialRun {
-    order: Vec<usize>,
-    tempo: Tempo,
-    explorer: Explorer,
-    execution: Rc<Execution>,
-}
-
-/// What is known about the serial outcomes of a test.
-#[derive(Default, Debug)]
-pub(crate) struct Oracle {
-    pub(crate) masks: Masks,
-    /// The test's HTTP requests, once its default schedule has reported them.
-    pub(super) requests: Option<Vec<Callable>>,
-    /// The runs are those of the latest scenario.
-    scenario: Scenario,
-    runs: Vec<SerialRun>,
-    /// The outcomes of that scenario for which all orders have had their repetitions.
-    rejected: HashSet<Vec<String>>,
-    /// The names of the calls that have panicked in a race, and in a serial order with the same outcome.
-    pub(super) serial_panics: BTreeSet<String>,
-    pub(super) serial_schedules: u64,
-}
-
-impl Oracle {
-    /// The calls of a `raced` execution beside those of a serial `run`, as far as both have them.
-    fn compare(&self, raced: &[Call], run: &SerialRun) -> Vec<Row> {
-        let pairs: Vec<_> = raced.iter().zip(&run.execution.calls).take_while(|(a, b)| a.name == b.name).collect();
-        let counts = |slot: usize| match pairs[slot].0.status {
-            Status::Cancelled => false,
-            _ => run.order.contains(&slot) || !self.scenario.racing_slots().contains(&slot),
-        };
-        let results = |side: fn(&(&Call, &Call)) -> Call| {
-            let calls: Vec<Call> =
-                (0..pairs.len()).filter(|slot| counts(*slot)).map(|slot| side(&pairs[slot])).collect();
-            self.masks.apply(&calls, self.scenario.race == REQUESTS).into_iter()
-        };
-        let (mut raced, mut serial) = (results(|pair| pair.0.clone()), results(|pair| pair.1.clone()));
-        let row = |(slot, (a, b)): (usize, &(&Call, &Call))| {
-            let text = |call: &Call, results: &mut dyn Iterator<Item = String>| {
-                let result = if counts(slot) { results.next().unwrap_or_default() } else { call.result.0.clone() };
-                status_text(call.status).map_or(result, str::to_owned)
-            };
-            let (raced, serial) = (text(a, &mut raced), text(b, &mut serial));
-            Row {
-                name: a.name.0.clone(),
-                differs: counts(slot) && (a.status != b.status || raced != serial),
-                raced,
-                serial,
-            }
-        };
-        pairs.iter().enumerate().map(row).collect()
-    }
-
-    fn explains(&self, raced: &[Call], run: &SerialRun) -> bool {
-        let (serial, slots) = (&run.execution.calls, self.scenario.slots().count());
-        let is_same = |(a, b): (&Call, &Call)| (a.status, &a.result) == (b.status, &b.result);
-        run.execution.passes()
-            && serial.len() >= slots
-            && keeps_precedence(&run.order, raced, serial)
-            && raced.iter().zip(serial).take(slots).all(|(a, b)| a.name == b.name)
-            && (raced.iter().zip(serial).all(is_same) || self.compare(raced, run).iter().all(|row| !row.differs))
-    }
-
-    /// Whether one of the runs from the index `first` on has one of the `orders`, and the outcome of the `raced` calls.
-    fn is_explained(&self, raced: &[Call], orders: &[Vec<usize>], first: usize) -> bool {
-        self.runs[first..].iter().any(|run| orders.contains(&run.order) && self.explains(raced, run))
-    }
-
-    /// Forgets the runs of another scenario.
-    fn turn_to(&mut self, scenario: &Scenario) {
-        if self.scenario != *scenario {
-            (self.scenario, self.runs) = (scenario.clone(), Vec::new());
-            self.rejected.clear();
-        }
-    }
-
-    fn signature(&self, raced: &[Call], orders: &[Vec<usize>]) -> Vec<String> {
-        let mut signature = self.masks.apply(raced, self.scenario.race == REQUESTS);
-        signature.push(format!("{orders:?}"));
-        signature
-    }
-
-    /// There is none if no serial order has got as far as the race.
-    fn mismatch(&self, raced: &[Call], orders: &[Vec<usize>]) -> Option<Mismatch> {
-        let slots = self.scenario.slots().count();
-        let runs = self.runs.iter().filter(|run| orders.contains(&run.order) && run.execution.passes());
-        let compared = runs.map(|run| (self.compare(raced, run), run)).filter(|(rows, _)| rows.len() >= slots);
-        // A run with the same results is no witness only because of its timing, and would show the reader nothing.
-        let distance = |rows: &[Row]| rows.iter().filter(|row| row.differs).count().wrapping_sub(1);
-        let (rows, run) = compared.min_by_key(|(rows, _)| distance(rows))?;
-        let masked = self.masks.describe(|name| rows.iter().any(|row| row.name == name));
-        Some(Mismatch { scenario: self.scenario.clone(), rows, nearest: run.order.clone(), masked })
-    }
-}
-
-fn status_text(status: Status) -> Option<&'static str> {
-    match status {
-        Status::Returned => None,
-        Status::NotBegun => Some("(not called)"),
-        Status::Pending => Some("(does not return)"),
-        Status::Cancelled => Some("(cancelled)"),
-    }
-}
 
 impl<R: Runner> Driver<R> {
     /// `schedule`, with the responses that the simulator needs if it races requests.
@@ -203,7 +72,7 @@ impl<R: Runner> Driver<R> {
     }
 
     /// The first run of the scenario of `raced` in this serial `order`.
-    pub(super) fn serial_run(&mut self, raced: &Schedule, order: &[usize]) -> io::Result<Rc<Execution>> {
+    pub(crate) fn serial_run(&mut self, raced: &Schedule, order: &[usize]) -> io::Result<Rc<Execution>> {
         let is_current = raced.settings.scenario.as_ref() == Some(&self.oracle.scenario);
         match self.oracle.runs.iter().find(|run| is_current && run.order == order) {
             Some(run) => Ok(Rc::clone(&run.execution)),

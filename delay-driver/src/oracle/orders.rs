@@ -6,7 +6,7 @@
 use delay_sim::scenario::{Call, REQUESTS, Scenario, Status, is_refusal};
 
 /// With more orders than this, an outcome gets no verdict.
-pub(super) const ORDERS_MAX: usize = 2_000;
+pub(crate) const ORDERS_MAX: usize = 2_000;
 
 struct Orders<'a> {
     calls: &'a [Call],
@@ -41,7 +41,7 @@ impl Orders<'_> {
 }
 
 /// Each order as a list of slots. Those that leave no call out come first, and among them the one in which the calls have ended.
-pub(super) fn possible_orders(scenario: &Scenario, calls: &[Call]) -> Vec<Vec<usize>> {
+pub(crate) fn possible_orders(scenario: &Scenario, calls: &[Call]) -> Vec<Vec<usize>> {
     let mut begun: Vec<usize> =
         scenario.racing_slots().filter(|slot| calls[*slot].status != Status::NotBegun).collect();
     begun.sort_by_key(|slot| calls[*slot].ended);
@@ -62,7 +62,7 @@ pub(super) fn possible_orders(scenario: &Scenario, calls: &[Call]) -> Vec<Vec<us
 
 /// Whether each call of an `order` that had returned before another one began in the race has done so in the `serial` run too. There,
 /// a blocked call can return after later ones have begun.
-pub(super) fn keeps_precedence(order: &[usize], raced: &[Call], serial: &[Call]) -> bool {
+pub(crate) fn keeps_precedence(order: &[usize], raced: &[Call], serial: &[Call]) -> bool {
     let precedes =
         |calls: &[Call], a: usize, b: usize| calls[a].status == Status::Returned && calls[a].ended < calls[b].began;
     order.iter().all(|a| order.iter().all(|b| !precedes(raced, *a, *b) || precedes(serial, *a, *b)))

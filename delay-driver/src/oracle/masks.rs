@@ -46,7 +46,7 @@ fn words<'a>(calls: impl Iterator<Item = &'a Call>) -> BTreeMap<(&'a str, String
 
 impl Masks {
     /// Learns from the calls of two runs of one serial order.
-    pub(super) fn learn(&mut self, first: &[Call], second: &[Call], is_http: bool) {
+    pub(crate) fn learn(&mut self, first: &[Call], second: &[Call], is_http: bool) {
         let pairs = || first.iter().zip(second).take_while(|(a, b)| (&a.name, a.status) == (&b.name, b.status));
         let others = words(pairs().map(|pair| pair.1));
         for (place, words) in words(pairs().map(|pair| pair.0)) {
@@ -78,7 +78,7 @@ impl Masks {
     }
 
     /// The results of `calls`, as they are compared.
-    pub(super) fn apply<'a>(&self, calls: impl IntoIterator<Item = &'a Call>, is_http: bool) -> Vec<String> {
+    pub(crate) fn apply<'a>(&self, calls: impl IntoIterator<Item = &'a Call>, is_http: bool) -> Vec<String> {
         // Sequences have the same numbers by chance, so each field of each call counts on its own. Random ids count together.
         let mut ids = BTreeMap::<String, Vec<String>>::new();
         let result = |call: &Call| {

@@ -1,0 +1,59 @@
+//! What the searches of all three kinds of race have in common.
+
+use crate::{
+    driver::{Driver, Runner},
+    minimise::{Finding, confirm},
+    risk::Risk,
+    search::Searched,
+    survey::{Stop, Survey},
+};
+use delay_sim::{
+    scenario::{Callable, PANICS, Scenario, Status},
+    wire::{Fact, Schedule, Settings, Switch},
+};
+use std::io;
+
+/// A search of every single delay in one scenario ends after this many schedules.
+pub(super) const BOUNDED_SCHEDULES_MAX: u64 = 400;
+
+/// The settings of a search of a `scenario`. Nothing happens in it that could not happen to the serial orders.
+pub(super) fn settings_for(survey: &Survey, scenario: Scenario) -> Settings {
+    let harsher = [Risk::Flavor, Risk::ShortIo, Risk::SlowTasks, Risk::Cancellation, Risk::Yields];
+    let settings = Risk::excluded(&harsher, &survey.default.settings).without(Switch::RealTime);
+    Settings { scenario: Some(scenario), faults: Vec::new(), ..settings }
+}
+
+pub(super) fn default_schedule<R: Runner>(driver: &Driver<R>, settings: &Settings) -> Schedule {
+    Schedule::new(settings.clone(), driver.budget.seed, Vec::new())
+}
+
+/// Minimises the schedule that a search has found.
+pub(super) fn confirmed<R: Runner>(
+    driver: &mut Driver<R>,
+    searched: &Searched,
+    origin: &str,
+) -> Result<Option<Finding>, Stop> {
+    let Some((schedule, execution)) = &searched.found else { return Ok(None) };
+    confirm(driver, schedule, execution, origin)?.map(Some).map_err(Stop::NotRepeatable)
+}
+
+/// Runs the calls of a scenario in their own order. Says what is wrong if those that should return do not.
+pub(super) fn check_serial_order<R: Runner>(
+    driver: &mut Driver<R>,
+    settings: &Settings,
+    calls: &[Callable],
+) -> io::Result<Option<String>> {
+    let scenario = settings.scenario.clone().unwrap_or_default();
+    let callables: Vec<&Callable> = scenario.slots().map(|(_, call)| &calls[call]).collect();
+    let order: Vec<usize> = scenario.racing_slots().filter(|slot| !callables[*slot].role.is_blocking()).collect();
+    let serial = driver.serial_run(&default_schedule(driver, settings), &order)?;
+    if !serial.has(Fact::Raced) {
+        return Ok(Some("the test does not always get as far as its race".to_owned()));
+    }
+    // The default schedule has run the same calls in the same order, on the test's own thread.
+    let failed = serial.calls.iter().find(|call| call.status == Status::Pending || call.result.0.starts_with(PANICS));
+    Ok(failed.map(|call| {
+        let problem = if call.status == Status::Pending { "does not return" } else { &call.result.0 };
+        format!("on a thread of its own, {} {problem}", call.name.0)
+    }))
+}
