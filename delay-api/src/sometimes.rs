@@ -91,7 +91,7 @@ macro_rules! delay_sometimes_in_model {
     };
 }
 
-/// The request and the static are the same as in the package `delay-tokio`, and `cargo-delay` knows both.
+/// The request and the static are the same as in the package `delay-testkit`, and `cargo-delay` knows both.
 #[cfg(delay_sim)]
 #[doc(hidden)]
 #[macro_export]

@@ -177,8 +177,7 @@ fn with_a_late_task<R: Runner>(driver: &mut Driver<R>, survey: &mut Survey, turn
     if !survey.first.has(Fact::HasOwnTimer) && !can_afford() {
         return Ok(());
     }
-    let works_on_several_threads = survey.multi_thread_search().is_some_and(|searched| searched.unknown.is_empty());
-    let mut flavors = Vec::from_iter(works_on_several_threads.then(|| requested.clone()));
+    let mut flavors = Vec::from_iter(survey.works_on_several_threads().then(|| requested.clone()));
     flavors.push(requested.with(Switch::AsWritten));
     while let Some(settings) = flavors.last().map(|it| survey.without_known_risks(it)).filter(Settings::has_lateness) {
         let searched = search(driver, &mut earlier, settings, (turn, flavors.len() as u32))?;

@@ -7,7 +7,7 @@ use crate::{
     driver::{Driver, Runner},
     execution::{Execution, Failure, Outcome},
     oracle::{
-        Oracle, SerialRun,
+        Oracle, RUNS_MAX, SerialRun,
         orders::{ORDERS_MAX, possible_orders},
     },
 };
@@ -61,13 +61,12 @@ impl<R: Runner> Driver<R> {
             Vec::new(),
         ))?;
         let Oracle { masks, runs, scenario, serial_schedules, .. } = &mut self.oracle;
-        let is_comparable =
-            |run: &&SerialRun| run.order == order && run.tempo != Tempo::Eager && run.explorer == explorer;
+        let is_comparable = |run: &&SerialRun| run.order == order && run.tempo != Tempo::Eager;
         if let Some(first) = runs.iter().find(is_comparable).filter(|_| tempo != Tempo::Eager) {
             masks.learn(&first.execution.calls, &execution.calls, scenario.race == REQUESTS);
         }
         *serial_schedules += 1;
-        runs.push(SerialRun { order: order.to_vec(), tempo, explorer, execution: Rc::clone(&execution) });
+        runs.push(SerialRun { order: order.to_vec(), tempo, execution: Rc::clone(&execution) });
         Ok(execution)
     }
 
@@ -125,6 +124,9 @@ impl<R: Runner> Driver<R> {
             return Ok(());
         }
         self.oracle.turn_to(scenario);
+        if self.oracle.runs.len() > RUNS_MAX {
+            self.oracle.runs.clear();
+        }
         let orders = possible_orders(scenario, &execution.calls);
         if execution.calls.iter().any(|call| call.result.0.starts_with(FAILS)) {
             execution.outcome = Outcome::Failed(Failure::Test);

@@ -26,7 +26,7 @@ const SLEEPS_TOO_LONG: &str =
     "it sleeps for too long to be run in real time, which is the time of its server or child process";
 
 const NOTHING_CAN_CRASH: &str =
-    "nothing in it can crash; run its storage code in `delay_tokio::delay::crash_test`, or on a `Node`";
+    "nothing in it can crash; run its storage code in `delay_testkit::crash_test`, or on a `Node`";
 
 /// Separates the clauses of a summary. The most important clause comes first, so a narrow line can leave out the last ones.
 pub const CLAUSE_SEPARATOR: &str = "; ";

@@ -165,6 +165,11 @@ impl Survey {
         if let MultiThread::Searched(searched) = &self.multi_thread { Some(searched) } else { None }
     }
 
+    /// Whether a test that is written for one thread has run on several, with a verdict for each schedule.
+    pub(crate) fn works_on_several_threads(&self) -> bool {
+        self.multi_thread_search().is_some_and(|searched| searched.unknown.is_empty())
+    }
+
     /// The searches that have ended without a finding.
     pub(crate) fn searches(&self) -> impl Iterator<Item = &Searched> {
         self.as_written.iter().chain(self.multi_thread_search()).chain(&self.late).chain(&self.yields)

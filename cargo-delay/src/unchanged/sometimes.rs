@@ -8,7 +8,7 @@ use delay_sim::wire::Evaluation;
 use object::{Object as _, ObjectSection as _, ObjectSymbol as _};
 use std::io;
 
-/// The name of the static, in the macros of both `delay-api` and `delay-tokio`.
+/// The name of the static, in the macros of both `delay-api` and `delay-testkit`.
 const STATIC: &str = "DELAY_SOMETIMES";
 
 /// The lines of one binary, each with the path of its static.

@@ -70,7 +70,7 @@ fn correct_code_passes_and_the_result_says_what_was_masked() {
         "each pair of 3 calls from",
         "a race of 4 calls",
         "each pair of 5 calls from",
-        "states with every single delay",
+        "states, complete up to 1 delay",
         "call 1 can panic, also in a serial order",
         "masked, because they differ between runs of one serial order: issued.tv_nsec",
         "the order of lists in observation 1",

@@ -8,10 +8,7 @@ use crate::{
     execution::Execution,
     mismatch::{Mismatch, Row},
 };
-use delay_sim::{
-    scenario::{Call, Callable, REQUESTS, Scenario, Status, Tempo},
-    wire::Explorer,
-};
+use delay_sim::scenario::{Call, Callable, REQUESTS, Scenario, Status, Tempo};
 use masks::Masks;
 use orders::keeps_precedence;
 use std::{
@@ -19,11 +16,13 @@ use std::{
     rc::Rc,
 };
 
+/// An outcome that depends on the seed needs serial runs of its own, so a long search would otherwise keep more and more of them.
+pub(crate) const RUNS_MAX: usize = 4_096;
+
 #[derive(Debug)]
 pub(crate) struct SerialRun {
     pub(crate) order: Vec<usize>,
     pub(crate) tempo: Tempo,
-    pub(crate) explorer: Explorer,
     pub(crate) execution: Rc<Execution>,
 }
 

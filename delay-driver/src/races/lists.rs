@@ -308,7 +308,7 @@ pub(super) fn explore<R: Runner>(
     if states.is_empty() {
         survey.races.doubt("one of its operations does not return; should it be `#[blocking]`?".to_owned());
     }
-    let delays = if has_cut_a_pair { "" } else { " with every single delay" };
+    let delays = if has_cut_a_pair { "" } else { ", complete up to 1 delay" };
     let (calls, states) = (count(racing.len() as u64, "call"), count(complete_states, "state"));
     survey.races.claims.extend([count(scenarios, "scenario"), format!("each pair of {calls} from {states}{delays}")]);
     Ok(())

@@ -91,13 +91,9 @@ struct Racer<'a, R> {
 
 impl<R: Runner> Racer<'_, R> {
     /// A server has several threads in production, so the race uses those unless the test needs its flavor.
-    fn uses_several_threads(&self) -> bool {
-        self.survey.multi_thread_search().is_some_and(|searched| searched.unknown.is_empty())
-    }
-
     fn settings(&self, before: Vec<usize>, callers: Vec<Vec<usize>>) -> Settings {
         let settings = settings_for(self.survey, Scenario { race: REQUESTS, before, callers, ..Scenario::default() });
-        if self.uses_several_threads() { settings.without(Switch::AsWritten) } else { settings }
+        if self.survey.works_on_several_threads() { settings.without(Switch::AsWritten) } else { settings }
     }
 
     /// How many copies of a request have to come before the last one that gets the usual answer, if the answer changes after that.
@@ -131,7 +127,7 @@ impl<R: Runner> Racer<'_, R> {
     }
 
     /// Searches the scenario in `settings` until it has a finding, and returns the last search. `is_quick` says whether the test
-    /// can afford every single delay. A search that the user has given a length gets one of so many `parts` of the time.
+    /// can afford all schedules with one delay. A search that the user has given a length gets one of so many `parts` of the time.
     fn search_scenario(
         &mut self,
         name: &str,
@@ -250,14 +246,12 @@ pub(super) fn explore<R: Runner>(
         }
     }
     let has_tasks = racer.survey.first.has(Fact::HasTasks);
-    let has_one_thread = !racer.uses_several_threads() && racer.survey.first.has(Fact::MayConvert);
+    let has_one_thread = !racer.survey.works_on_several_threads() && racer.survey.first.has(Fact::MayConvert);
     let Racer { survey, raced, accepted, mut left_out, .. } = racer;
     let unraced = requests.iter().filter(|request| request.role == Role::Unraced);
-    left_out.extend(
-        unraced.map(|it| {
-            format!("{}, because it is interactive, or no handler of the workspace has answered it", it.name.0)
-        }),
-    );
+    left_out.extend(unraced.map(|it| {
+        format!("{}, because it has `Expect` or `Upgrade`, or no handler of the workspace has answered it", it.name.0)
+    }));
     survey.races.claims.push(format!("{} of requests raced", count(raced, "pair")));
     survey.races.claims.extend((accepted > 0).then(|| format!("{} accepted", count(accepted, "pair"))));
     survey

@@ -4,12 +4,13 @@ use crate::{
     budget::Budget,
     driver::{Driver, Runner},
     execution::{Execution, Failure},
+    oracle::{RUNS_MAX, SerialRun},
 };
 use delay_sim::{
-    scenario::{Call, Scenario, Status, Text},
+    scenario::{Call, Scenario, Status, Tempo, Text},
     wire::{Fact, Limits, Schedule, Settings, mix},
 };
-use std::{collections::VecDeque, io, time::Duration};
+use std::{collections::VecDeque, io, rc::Rc, time::Duration};
 
 /// The calls: 0 and 1 push that number, 2 pops, 3 gives the length, and 4 pops but waits while the queue is empty.
 const CALLS: u64 = 5;
@@ -169,4 +170,16 @@ fn the_oracle_rejects_exactly_the_outcomes_that_are_not_linearizable() {
         verdicts[usize::from(is_correct)][usize::from(begun.iter().any(|call| call.status == Status::Pending))] += 1;
     }
     assert!(verdicts.as_flattened().iter().all(|count| *count > 30), "{verdicts:?}");
+}
+
+#[test]
+fn serial_runs_beyond_the_limit_are_dropped_and_the_verdict_stays() {
+    let scenario = Scenario { race: 1, callers: vec![vec![3], vec![3]], ..Scenario::default() };
+    let settings = Settings { scenario: Some(scenario), ..Settings::new(Vec::new(), Vec::new()) };
+    let (schedule, mut driver) = (Schedule::new(settings, 0, Vec::new()), Driver::new(Queue, Budget::default()));
+    assert!(driver.run_to_end(&schedule).unwrap().passes());
+    let filler = |_| SerialRun { order: Vec::new(), tempo: Tempo::Eager, execution: Rc::default() };
+    driver.oracle.runs.extend((0..RUNS_MAX).map(filler));
+    assert!(driver.run_to_end(&schedule).unwrap().passes());
+    assert!(driver.oracle.runs.len() < 10);
 }
