@@ -43,6 +43,8 @@ pub(crate) struct Job {
     pub(crate) servers: Vec<NamedServer>,
     /// The `--server` options, which a replay needs again.
     pub(crate) server_flags: Vec<ServerAddress>,
+    /// The run prints or saves the details of each result.
+    pub(crate) shows_details: bool,
     /// If the run has a budget.
     pub(crate) turn: Option<Turn>,
     /// Present if the test may ask for more crates to be optimised.

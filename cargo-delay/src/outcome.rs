@@ -8,7 +8,8 @@ use delay_formats::{
     memory::KILLED,
     numbers::grouped,
     protocol::{
-        Envelope, ErrorKind, Event, Finding, Finished, Pin, Progress, Reach, Replayed, Terms, VERSION, Verdict,
+        Envelope, ErrorKind, Event, Finding, Finished, Pin, Progress, Reach, Replayed, SetAside, Terms, VERSION,
+        Verdict,
     },
 };
 use serde::{Deserialize, Serialize};
@@ -31,6 +32,8 @@ pub(crate) struct Story {
     pub(crate) progress: Option<Progress>,
     /// One a title and a file; a smaller form replaces the first.
     pub(crate) findings: Vec<Finding>,
+    /// The failures of an unchanged test that do not count.
+    pub(crate) set_aside: Vec<SetAside>,
     /// In the order they were replayed or written.
     pub(crate) pins: Vec<Pin>,
     /// Of a replay request.
@@ -89,6 +92,7 @@ impl Story {
             Event::Terms(terms) => self.terms = Some((terms, Instant::now())),
             Event::Progress(progress) => self.progress = Some(progress),
             Event::Finding(finding) => self.found(finding),
+            Event::SetAside(failure) => push_bounded(&mut self.set_aside, failure),
             Event::Pin(pin) => push_bounded(&mut self.pins, pin),
             Event::Replayed(replayed) => self.replayed = Some(replayed),
             Event::Warning { text } => push_bounded(&mut self.warnings, text),

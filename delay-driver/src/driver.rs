@@ -1,15 +1,10 @@
 //! Runs single schedules within a budget, and remembers what a passing execution looks like.
 
-use crate::{
-    budget::Budget,
-    execution::{Execution, Outcome},
-    oracle::Oracle,
-    outside::Outside,
-};
+use crate::{budget::Budget, excuse::SetAside, execution::Execution, oracle::Oracle, outside::Outside};
 use delay_formats::coverage::{ConditionStatus, Conditions};
 use delay_sim::{
     scenario::Callable,
-    wire::{Evaluation, Event, Fact, Limits, Pace, Schedule},
+    wire::{Evaluation, Event, Fact, Limits, Pace, Schedule, Totals},
 };
 use std::{collections::HashMap, io, rc::Rc, time::Duration};
 
@@ -57,6 +52,9 @@ pub struct Driver<R> {
     /// By schedule and scope; see `guards.rs`.
     pub(crate) probes: HashMap<(Schedule, u64), Rc<Execution>>,
     pub(crate) oracle: Oracle,
+    pub set_aside: SetAside,
+    /// The first schedule on several threads, once it is known that all others there fail too.
+    pub(crate) fails_for_its_flavor: Option<Schedule>,
 }
 
 impl<R: Runner> Driver<R> {
@@ -72,6 +70,8 @@ impl<R: Runner> Driver<R> {
             default: None,
             probes: HashMap::new(),
             oracle: Oracle::default(),
+            set_aside: SetAside::default(),
+            fails_for_its_flavor: None,
         }
     }
 
@@ -89,7 +89,7 @@ impl<R: Runner> Driver<R> {
         let (completed, start) = (self.with_usual_responses(schedule)?, self.runner.elapsed());
         let mut execution = self.runner.run(completed.as_ref().unwrap_or(schedule), limits)?;
         execution.time = self.runner.elapsed().saturating_sub(start);
-        execution.outcome = execution.judge(limits, self.passing.as_ref().map(|passing| passing.totals));
+        execution.outcome = execution.judge(limits, self.passing_totals());
         for Evaluation { place, name, held_after } in execution.evaluations() {
             let status = if held_after.is_some() { ConditionStatus::Held } else { ConditionStatus::NeverTrue };
             self.conditions.note(&name, &place, status);
@@ -97,16 +97,10 @@ impl<R: Runner> Driver<R> {
         if let Some(outcome) = self.judge_refusal(schedule, &execution)? {
             execution.outcome = outcome;
         }
-        self.judge_race(schedule, &mut execution)?;
-        if execution.failure().is_some() && self.only_trips_guard(schedule, &execution, limits)? {
-            execution.outcome = Outcome::Passed;
-        }
+        let is_race_serial = self.judge_race(schedule, &mut execution)?;
+        let execution = self.set_aside_if_excused(schedule, execution, is_race_serial, limits)?;
         if execution.passes() && !execution.has(Fact::HasBody) {
             return Err(io::Error::other(NOT_SIMULATED));
-        }
-        let execution = Rc::new(execution);
-        if let Some(paced) = self.repeat_paced(schedule, &execution, limits)? {
-            return Ok(paced);
         }
         if self.passing.is_none() && execution.passes() {
             self.passing = Some(Rc::clone(&execution));
@@ -128,6 +122,10 @@ impl<R: Runner> Driver<R> {
     /// What the scenarios of the test can call, once its default schedule has passed.
     pub fn callables(&self) -> Option<&[Callable]> {
         self.default.as_ref().map(|(_, execution)| &execution.callables[..])
+    }
+
+    pub(crate) fn passing_totals(&self) -> Option<Totals> {
+        self.passing.as_ref().map(|passing| passing.totals)
     }
 
     /// The panics that a passing execution has too.

@@ -4,7 +4,9 @@ use crate::mismatch::Mismatch;
 use delay_formats::{memory::KILLED, numbers};
 use delay_sim::{
     scenario::{Call, Callable},
-    wire::{Addresses, Candidate, Evaluation, Event, Fact, Limits, MILLISECOND, Schedule, Suspect, Taken, Totals},
+    wire::{
+        Addresses, Candidate, Evaluation, Event, Fact, LATENESS, Limits, MILLISECOND, Schedule, Suspect, Taken, Totals,
+    },
 };
 use std::{collections::BTreeMap, str::FromStr, time::Duration};
 
@@ -26,7 +28,7 @@ const SIGNAL_MASK: i32 = 0x7f;
 const SIGKILL: i32 = 9;
 
 /// How an execution fails.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum Failure {
     /// libtest reports the test as failed.
     Test,
@@ -46,6 +48,8 @@ pub enum Outcome {
     #[default]
     Passed,
     Failed(Failure),
+    /// It has failed in a way that does not count (`set_aside.rs`).
+    SetAside,
     /// There is no verdict, for this reason.
     Unknown(String),
 }
@@ -91,8 +95,9 @@ impl Execution {
         event.stack.checked_sub(1).and_then(|index| self.stacks.get(index as usize)).map_or(&[], |stack| &stack.0)
     }
 
+    /// Whether it has run to its end without a failure that counts.
     pub fn passes(&self) -> bool {
-        self.outcome == Outcome::Passed
+        matches!(self.outcome, Outcome::Passed | Outcome::SetAside)
     }
 
     /// The items of a fact that has a tab after each.
@@ -134,9 +139,14 @@ impl Execution {
         self.facts.get(&Fact::UnjoinedPanic)?.parse().ok().filter(|_| self.failure() == Some(Failure::UnjoinedPanic))
     }
 
+    /// The code address of the first panic that is none of the `expected` ones.
+    pub(crate) fn first_panic(&self, expected: &[u32]) -> Option<u32> {
+        self.panics().into_iter().find(|panic| !expected.contains(panic))
+    }
+
     /// Whether both executions have the same outcome and the same first panic, apart from the `expected_panics`.
     pub(crate) fn ends_like(&self, other: &Self, expected_panics: &[u32]) -> bool {
-        let first_panic = |execution: &Self| execution.panics().into_iter().find(|it| !expected_panics.contains(it));
+        let first_panic = |execution: &Self| execution.first_panic(expected_panics);
         // After a race, the test's own assertions may fail too.
         self.outcome == other.outcome && (self.mismatch.is_some() || first_panic(self) == first_panic(other))
     }
@@ -165,10 +175,19 @@ impl Execution {
         self.facts.get(&fact).into_iter().flat_map(|text| text.split(' ')).filter_map(|word| word.parse().ok())
     }
 
-    /// Whether the test has merely stopped waiting for a late task.
-    fn only_gives_up(&self, passing: Option<Totals>) -> bool {
-        let expiry = self.facts.get(&Fact::GivesUp).and_then(|text| text.parse::<u64>().ok());
-        self.has(Fact::IsImpatient) || expiry.is_some_and(|expiry| is_early(expiry, passing))
+    /// How many crash points it has passed. Only the first execution of a search says this.
+    pub(crate) fn crash_points(&self) -> u64 {
+        self.list(Fact::CrashPoints).next().unwrap_or(0)
+    }
+
+    /// Whether a task was later than on a loaded machine, only to make a timeout expire.
+    pub(crate) fn has_long_pause(&self) -> bool {
+        self.list(Fact::IsLate).any(|milliseconds: u32| milliseconds > LATENESS)
+    }
+
+    /// Whether the test has failed right after a timeout that was merely too short.
+    pub(crate) fn gives_up(&self, passing: Option<Totals>) -> bool {
+        self.list(Fact::GivesUp).any(|expiry| is_early(expiry, passing))
     }
 
     /// Whether an execution that was cut off would never have ended.
@@ -183,7 +202,7 @@ impl Execution {
         passing.is_some_and(is_far_beyond) || self.has(Fact::IsStuck) && nanoseconds > STUCK_AFTER.max(longest_wait)
     }
 
-    /// The verdict. `passing` is the size of a passing execution of the same test, if one is known.
+    /// The verdict before any excuse. `passing` is the size of a passing execution of the same test, if one is known.
     pub(crate) fn judge(&self, limits: Limits, passing: Option<Totals>) -> Outcome {
         if let Some(why) = self.facts.get(&Fact::Unsupported) {
             return Outcome::Unknown(why.clone());
@@ -199,7 +218,6 @@ impl Execution {
             SIGKILL => return Outcome::Unknown(KILLED.to_owned()),
             // The leaps of the clock may have caused such a failure.
             _ if self.has(Fact::HasLeapt) && (self.status != 0 || self.has(Fact::Deadlock)) => return too_long(),
-            _ if self.only_gives_up(passing) || self.has(Fact::StopsAtIoError) => return Outcome::Passed,
             signal @ 1.. => Failure::Signal(signal),
             _ if self.status != 0 => Failure::Test,
             _ if self.has(Fact::UnjoinedPanic) => Failure::UnjoinedPanic,

@@ -1,14 +1,16 @@
-//! Recognises a timeout that only guards against a hang, in a test that did more before it failed.
+//! Recognises a timeout that only guards against a hang.
 //!
-//! A test that copes with a timeout also copes with one that expires before the work beside it has begun, because that work
-//! then leaves nothing half done. So a *probe* runs the test without deviations, and lets one timer expire in that way. If the
-//! test fails alike, it cannot pass once that timer has expired, and its failure says nothing about the late task.
+//! A timer that also expires in the passing schedule is no guard. For any other, a *probe* runs the test without deviations, and
+//! lets that timer expire at once. A test that passes its probe copes with the timeout, so its failure counts.
+//!
+//! Otherwise the timeout is a guard if the test has failed right after the expiry. If the test has gone on, for example to stop its
+//! server, the probe has to fail in the same way although the work beside the timer had not begun, and so left nothing half done.
 
 use crate::{
     driver::{Driver, Runner},
     execution::Execution,
 };
-use delay_sim::wire::{Fact, Limits, Schedule};
+use delay_sim::wire::{Fact, Limits, Schedule, Switch};
 use std::{io, rc::Rc};
 
 /// The results of so many probes are kept, since many failures have the same suspects.
@@ -22,13 +24,15 @@ impl<R: Runner> Driver<R> {
         failure: &Execution,
         limits: Limits,
     ) -> io::Result<bool> {
-        let punctual = Schedule::new(schedule.settings.clone(), schedule.seed, Vec::new());
-        for scope in failure.suspected_guards(self.passing.as_ref().map(|passing| passing.totals)) {
-            // A timer that also fires when nobody is late serves as a sleep.
+        let punctual = Schedule::new(schedule.settings.with(Switch::NoExcuses), schedule.seed, Vec::new());
+        for scope in failure.suspected_guards(self.passing_totals()) {
             let usual = self.probe(&punctual, 0, limits)?;
-            if usual.passes()
-                && !usual.has_fired(scope)
-                && self.probe(&punctual, scope, limits)?.ends_like(failure, &self.expected_panics())
+            if !usual.passes() || usual.has_fired(scope) {
+                continue;
+            }
+            let probe = self.probe(&punctual, scope, limits)?;
+            if failure.gives_up(self.passing_totals()) && probe.failure().is_some()
+                || !probe.has(Fact::ProbeCutsWork) && probe.ends_like(failure, &self.expected_panics())
             {
                 return Ok(true);
             }

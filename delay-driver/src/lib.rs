@@ -7,12 +7,14 @@
 //! - [`phases`] searches the test as it is written, and then under each harsher condition. A [`survey::Survey`] collects the results.
 //! - [`races`] makes scenarios of the calls that a test only runs one after another. `serial.rs` judges their outcomes.
 //! - [`search`] runs the schedules of one phase, which the [`strategies`] choose. `allowance.rs` says how many those are.
+//! - `set_aside.rs` decides whether a failure counts, and [`excuse`] keeps the tally of those that do not.
 //! - [`minimise`] shrinks a failing schedule and confirms that it repeats. [`neighbour`] finds a passing one beside it.
 //! - [`statement`] says what was covered if nothing has failed.
 
 mod allowance;
 pub mod budget;
 pub mod driver;
+pub mod excuse;
 pub mod execution;
 mod guards;
 pub mod minimise;
@@ -26,6 +28,7 @@ mod rechecks;
 pub mod risk;
 pub mod search;
 mod serial;
+mod set_aside;
 pub mod statement;
 pub mod strategies;
 pub mod survey;

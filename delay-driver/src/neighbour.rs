@@ -2,7 +2,7 @@
 
 use crate::{
     driver::{Driver, Runner},
-    execution::Execution,
+    execution::{Execution, Outcome},
 };
 use delay_sim::wire::{Explorer, Fact, Schedule, Settings};
 use std::{io, rc::Rc, time::Duration};
@@ -35,9 +35,8 @@ impl<R: Runner> Driver<R> {
                 break;
             }
             let execution = self.narrate(&schedule)?;
-            // A test that only gives up on a late task counts as passed, but it is no example of a good end.
-            let ends_well = execution.status == 0 || execution.has(Fact::Raced);
-            if execution.passes() && ends_well && !execution.has(Fact::IsImpatient) {
+            // A failure that was set aside is no example of a good end, unless only a race is compared.
+            if execution.outcome == Outcome::Passed || execution.passes() && execution.has(Fact::Raced) {
                 return Ok(Some(Neighbour { schedule, execution }));
             }
         }

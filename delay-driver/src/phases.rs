@@ -158,7 +158,10 @@ fn unless_a_schedule_passes<R: Runner>(
         return Ok(None);
     }
     if searched.schedules() >= FLAVOR_SCHEDULES || searched.sampler.has_done_enough() {
-        return Ok(Some(MultiThread::AlwaysFails(Box::new(failing.clone()))));
+        // With this evidence, the schedule is set aside when it runs again.
+        driver.fails_for_its_flavor = Some(failing.clone());
+        driver.run_to_end(failing)?;
+        return Ok(Some(MultiThread::AlwaysFails(Box::new(failing.with(Switch::NoExcuses)))));
     }
     searched.unknown.insert("it fails, and the time ran out before a passing schedule was found".to_owned());
     Ok(Some(MultiThread::Searched(Box::new(searched))))

@@ -50,13 +50,13 @@ impl<R: Runner> Driver<R> {
     pub(crate) fn repeat_paced(
         &mut self,
         schedule: &Schedule,
-        failure: &Rc<Execution>,
+        failure: &Execution,
         limits: Limits,
     ) -> io::Result<Option<Rc<Execution>>> {
         let (expected_panics, is_late) = (self.expected_panics(), failure.has(Fact::IsLate));
         let is_known = self.outside.confirmed.iter().any(|it| it.ends_like(failure, &expected_panics));
         let pace = if is_late { Pace::All } else { Pace::Sleeps };
-        if limits.pace >= pace || failure.failure().is_none() || !failure.has(Fact::SkipsRealTime) || is_known {
+        if limits.pace >= pace || !failure.has(Fact::SkipsRealTime) || is_known {
             return Ok(None);
         }
         let mut budget = Budget { pace, ..self.budget };

@@ -13,7 +13,7 @@ use crate::{
 };
 use delay_sim::{
     scenario::{Call, FAILS, PANICS, REQUESTS, Scenario, Status, Tempo, Text},
-    wire::{Explorer, Fact, Limits, Schedule, Settings},
+    wire::{Explorer, Fact, Limits, Schedule, Settings, Switch},
 };
 use std::{io, rc::Rc, time::Duration};
 
@@ -106,22 +106,23 @@ impl<R: Runner> Driver<R> {
         Ok(false)
     }
 
-    /// Replaces the outcome of an `execution` that has come to its race. What the test asserts after the race does not count.
-    pub(crate) fn judge_race(&mut self, schedule: &Schedule, execution: &mut Execution) -> io::Result<()> {
-        let Some(scenario) = &schedule.settings.scenario else { return Ok(()) };
-        let is_over = execution.calls.iter().all(|call| call.status == Status::Returned) && execution.has(Fact::Raced);
-        match execution.outcome {
+    /// Gives an `execution` the failure of its race, if that has one. Returns whether the race has nothing wrong or was not reached,
+    /// so that any failure lies in the rest of the test.
+    pub(crate) fn judge_race(&mut self, schedule: &Schedule, execution: &mut Execution) -> io::Result<bool> {
+        let scenario = schedule.settings.scenario.as_ref().filter(|_| !schedule.settings.has(Switch::NoExcuses));
+        let Some(scenario) = scenario else { return Ok(false) };
+        if !execution.has(Fact::Raced) {
             // The response that stands in for an earlier request may have failed the test.
-            Outcome::Failed(_) if !execution.has(Fact::Raced) && scenario.race == REQUESTS => {
-                execution.outcome = Outcome::Passed;
-            }
-            Outcome::Failed(Failure::Signal(_)) => return Ok(()),
-            Outcome::Unknown(_) if !is_over || !execution.has(Fact::Cut) => return Ok(()),
-            _ if execution.has(Fact::Raced) => execution.outcome = Outcome::Passed,
+            return Ok(scenario.race == REQUESTS);
+        }
+        let is_over = execution.calls.iter().all(|call| call.status == Status::Returned);
+        match execution.outcome {
+            Outcome::Unknown(_) if is_over && execution.has(Fact::Cut) => execution.outcome = Outcome::Passed,
+            Outcome::Failed(Failure::Signal(_)) | Outcome::Unknown(_) => return Ok(false),
             _ => {}
         }
-        if scenario.serial.is_some() || !execution.has(Fact::Raced) {
-            return Ok(());
+        if scenario.serial.is_some() {
+            return Ok(true);
         }
         self.oracle.turn_to(scenario);
         if self.oracle.runs.len() > RUNS_MAX {
@@ -142,8 +143,9 @@ impl<R: Runner> Driver<R> {
         } else {
             let panics = execution.calls.iter().filter(|call| call.result.0.starts_with(PANICS));
             self.oracle.serial_panics.extend(panics.map(|call| call.name.0.clone()));
+            return Ok(true);
         }
-        Ok(())
+        Ok(false)
     }
 
     /// Whether a task that nobody awaits also panics in one of the serial `orders`.

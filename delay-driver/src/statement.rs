@@ -4,6 +4,7 @@
 
 use crate::{
     budget::Budget,
+    excuse::SetAside,
     risk::Risk,
     search::Searched,
     strategies::Coverage,
@@ -39,6 +40,8 @@ const SAMPLED: &str = "\"complete\" covers one seed, and delays that last until 
 pub struct Statement {
     /// The summary of a pass.
     claim: String,
+    /// How many failing schedules were set aside, if any.
+    set_aside: Option<String>,
     /// The numbers of each search, and remarks.
     pub lines: Vec<String>,
     /// The reasons why the test has not passed. The first is the most important.
@@ -51,10 +54,15 @@ impl Statement {
         survey: &Survey,
         budget: &Budget,
         conditions: &Conditions,
+        set_aside: &SetAside,
         title: impl FnOnce(&Schedule) -> io::Result<String>,
     ) -> io::Result<Self> {
-        let mut statement =
-            Self { claim: claim(survey, conditions), lines: vec![headline(survey)], doubts: Vec::new() };
+        let mut statement = Self {
+            claim: claim(survey, conditions, set_aside),
+            set_aside: set_aside.summary(),
+            lines: vec![headline(survey)],
+            doubts: Vec::new(),
+        };
         if let MultiThread::AlwaysFails(schedule) = &survey.multi_thread {
             let title = title(schedule)?;
             statement.lines.push(format!("(it needs its flavor: on several threads every schedule ends with {title})"));
@@ -67,12 +75,20 @@ impl Statement {
         statement.doubts.extend(survey.races.doubts.iter().cloned());
         statement.add_conditions(conditions, survey, budget);
         statement.lines.extend(remarks(survey));
+        statement.lines.extend(set_aside.lines());
         Ok(statement)
     }
 
     /// One line: the first doubt, or what the pass means.
     pub fn summary(&self) -> String {
-        self.doubts.first().map_or_else(|| self.claim.clone(), |doubt| format!("inconclusive: {doubt}"))
+        if self.doubts.is_empty() { self.claim.clone() } else { self.summary_beside_risk() }
+    }
+
+    /// The same for a test that has a risk, of which no pass is claimed.
+    pub fn summary_beside_risk(&self) -> String {
+        let complete = || "apart from that, the baseline is complete".to_owned();
+        let baseline = self.doubts.first().map_or_else(complete, |doubt| format!("inconclusive: {doubt}"));
+        [baseline].into_iter().chain(self.set_aside.clone()).collect::<Vec<_>>().join(CLAUSE_SEPARATOR)
     }
 
     /// The whole statement, for `-v` and the JSON.
@@ -145,11 +161,14 @@ fn missing_baseline(coverage: &Coverage) -> Option<String> {
 }
 
 /// The summary of a pass: the number of schedules, the gaps, and what was exhaustive.
-fn claim(survey: &Survey, conditions: &Conditions) -> String {
+fn claim(survey: &Survey, conditions: &Conditions, set_aside: &SetAside) -> String {
     let schedules: u64 = survey.searches().map(Searched::schedules).sum();
     // Without any search, the default schedule has still run.
     let (total, mut races) = (count(schedules.max(1) + survey.races.schedules, "schedule"), survey.races.claims.iter());
-    let mut clauses = vec![races.next().map_or(total.clone(), |race| format!("{race} in {total}"))];
+    // The first clause is never left out, so it holds all counts of work that was skipped or discarded.
+    let mut counts = vec![races.next().map_or(total.clone(), |race| format!("{race} in {total}"))];
+    counts.extend(set_aside.summary().into_iter().chain(survey.as_written.as_ref().and_then(faults_tried)));
+    let mut clauses = vec![counts.join(", ")];
     let gaps = [
         (matches!(survey.multi_thread, MultiThread::AlwaysFails(_)), "it needs its flavor"),
         (lacks_multi_thread_runtime(survey), "one thread only"),
@@ -157,7 +176,6 @@ fn claim(survey: &Survey, conditions: &Conditions) -> String {
         (survey.first.has(Fact::HasLeapt), "no delays past --max-steps"),
     ];
     clauses.extend(gaps.into_iter().filter(|(applies, _)| *applies).map(|(_, text)| text.to_owned()));
-    clauses.extend(survey.as_written.as_ref().and_then(faults_tried));
     clauses.extend(conditions.all_held());
     clauses.extend(races.cloned());
     // The remaining clauses would describe only the serial runs of the test.
@@ -192,9 +210,13 @@ fn is_sequential(survey: &Survey) -> bool {
 
 /// How many single crashes and I/O errors a search has tried, if any.
 fn faults_tried(searched: &Searched) -> Option<String> {
-    let Coverage { faults, has_untried_faults, .. } = searched.sampler.coverage();
-    let noun = |fault| if fault == Fault::Crash { "crash state" } else { "I/O error" };
-    let counts: Vec<String> = faults.iter().map(|(fault, tried)| count(*tried, noun(*fault))).collect();
+    let Coverage { faults, has_untried_faults, crash_points, tried_crash_points, .. } = searched.sampler.coverage();
+    let points = format!("{} of {}", grouped(*tried_crash_points), count(*crash_points, "crash point"));
+    let text = |(fault, tried): (&Fault, &u64)| match fault {
+        Fault::Crash => format!("{} at {points}", count(*tried, "crash state")),
+        _ => count(*tried, "I/O error"),
+    };
+    let counts: Vec<String> = faults.iter().map(text).collect();
     (!counts.is_empty()).then(|| counts.join(" and ") + if *has_untried_faults { ", with more left" } else { "" })
 }
 

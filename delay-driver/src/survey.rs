@@ -106,9 +106,8 @@ pub struct Survey {
 impl Survey {
     /// Runs the default schedule. The `denied` risks fail the test.
     pub fn begin<R: Runner>(driver: &mut Driver<R>, requested: Settings, denied: BTreeSet<Risk>) -> Result<Self, Stop> {
-        let punctual = Risk::excluded(&Risk::SIDE_SEARCHES, &requested);
         let mut survey = Self {
-            default: Schedule::new(punctual.clone(), 0, Vec::new()),
+            default: Schedule::new(requested.clone(), 0, Vec::new()),
             first: Rc::default(),
             requested,
             denied,
@@ -123,12 +122,17 @@ impl Survey {
             sleeps_too_long: false,
         };
         loop {
+            let punctual = Risk::excluded(&Risk::SIDE_SEARCHES, &survey.requested);
             let settings = survey.without_known_risks(&punctual).with(Switch::AsWritten);
             let default = Sampler::new(settings, &driver.budget).next_schedule();
             let first = driver.run(
                 &default,
                 Limits { is_proving: true, is_profiled: true, ..driver.budget.limits(driver.baseline_time_left()) },
             )?;
+            if first.passes() && first.has(Fact::SharesThreads) && !survey.requested.has(Switch::DeferredCrash) {
+                survey.requested = survey.requested.with(Switch::DeferredCrash);
+                continue;
+            }
             if first.passes() {
                 driver.default = Some((default.clone(), Rc::clone(&first)));
                 driver.budget.adapt_steps(first.totals.steps);

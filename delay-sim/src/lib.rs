@@ -31,7 +31,7 @@ pub const SOURCES: &[(&str, &str)] = sources! {
     "model/overlaps.rs" "model/server_data.rs" "model/statements/mod.rs" "model/statements/message.rs"
     "model/statements/postgres.rs" "model/statements/redis.rs" "model/statements/sql.rs" "model/statements/tokens.rs"
     "model/scenario/mod.rs" "model/scenario/http.rs" "model/scenario/traffic.rs"
-    "model/disk/mod.rs" "model/disk/crash.rs" "model/fault_points.rs" "model/io_errors.rs"
+    "model/disk/mod.rs" "model/disk/crash.rs" "model/fault_points.rs" "model/io_errors.rs" "model/workloads.rs"
     "model/kernel/mod.rs" "model/kernel/epoll.rs" "model/kernel/ports.rs" "model/kernel/tcp.rs" "model/kernel/timer.rs"
     "model/kernel/udp.rs"
     "native/mod.rs" "native/address.rs" "native/ancillary.rs" "native/atomics.rs" "native/descriptors.rs" "native/files.rs"
@@ -41,6 +41,6 @@ pub const SOURCES: &[(&str, &str)] = sources! {
     "native/abandoned.rs" "native/activity.rs" "native/children.rs" "native/confined.rs" "native/links.rs" "native/outside.rs" "native/real_time.rs"
     "native/context.rs" "native/gates.rs" "native/profile.rs" "native/runner.rs" "native/snapshot.rs"
     "native/disk/mod.rs" "native/disk/crash.rs" "native/disk/errors.rs" "native/disk/inodes.rs" "native/disk/mappings.rs"
-    "native/disk/restore.rs" "native/file_locks.rs"
+    "native/disk/restore.rs" "native/file_locks.rs" "native/temporary_files.rs"
     "native/shared/mod.rs" "native/shared/stack.rs" "native/shared/tsan.rs"
 };

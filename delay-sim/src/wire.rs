@@ -203,6 +203,10 @@ named! {
         RealSleeps = "real-sleeps",
         /// The simulator follows the test's HTTP requests, so that a [`Scenario`] can race them.
         RaceRequests = "race-requests",
+        /// The crash of a `crash_test` stops no thread. The workload runs to its end, and then its later changes are undone.
+        DeferredCrash = "deferred-crash",
+        /// The driver sets no failure aside. The trace of a failure that was set aside has this switch.
+        NoExcuses = "no-excuses",
     }
 }
 
@@ -299,7 +303,12 @@ named! {
         MayCrash = "may-crash",
         /// With each [`FaultPoint`] and a tab after it. Only an execution without deviations says this, along with its branches.
         FaultPoints = "fault-points",
-        /// With a [`Branch`] and a tab for each deviation that has crashed a node. Its alternative is the number of disk states.
+        /// With the number of all crash points, of which a long execution lists only some.
+        CrashPoints = "crash-points",
+        /// The workload of a `crash_test` shares a thread or a runtime with the rest of the test.
+        SharesThreads = "shares-threads",
+        /// With a [`Branch`] and a tab for each deviation that has crashed a node. Its alternative is an upper bound on the number of
+        /// disk states, which is exact if the deviation has chosen the last state.
         Crashes = "crashes",
         /// If it fails, it has only stopped at an injected I/O error.
         StopsAtIoError = "stops-at-io-error",
@@ -313,22 +322,24 @@ named! {
         HasOwnTimer = "has-own-timer",
         /// Two lines of the workspace's code overlap. See [`Relevance`].
         Overlaps = "overlaps",
-        /// A task was late.
+        /// A task was late. With the milliseconds.
         IsLate = "is-late",
         /// It was late for its own `timeout` or `select!`.
         Cancels = "cancels",
-        /// If it fails, it has not gone on from a timeout. With the time of that, less the lateness.
+        /// If it fails, it has made no new call since a timeout expired. With the time of the expiry, less the lateness.
         GivesUp = "gives-up",
         /// With a [`Suspect`] and a space for each expired timer that may only guard against a hang.
         Suspects = "suspects",
+        /// The timer of its probe has expired only after the work beside that timer had begun.
+        ProbeCutsWork = "probe-cuts-work",
         /// With the scope of each timer that has fired, and a space after it.
         Fired = "fired",
         /// The user's code has polled one of tokio's resources with a limited cooperative budget.
         UsesBudget = "uses-budget",
         /// A task was made to use up that budget.
         Yields = "yields",
-        /// If it fails, it has only not waited for a task that is later than it has to expect, or that was made to yield.
-        IsImpatient = "is-impatient",
+        /// If it fails, it has not waited for work that the schedule holds back for longer than a test has to expect.
+        DoesNotWait = "does-not-wait",
         /// A timer was set when it ended.
         HasTimer = "has-timer",
         /// A `current_thread` test ran on the multi-threaded runtime.
@@ -429,6 +440,12 @@ impl Settings {
 
     /// Whether a request to a server takes virtual time. Before revision 4 it took none.
     pub fn has_request_time(&self) -> bool {
+        self.revision >= 4
+    }
+
+    /// Whether a crash can come at every call on a file, tear a block, and undo a rename whose new directory is not synced. Before
+    /// revision 4, it could not, and fewer calls were followed.
+    pub fn has_strict_disk(&self) -> bool {
         self.revision >= 4
     }
 
@@ -779,6 +796,12 @@ impl Schedule {
     /// One without a sweep.
     pub fn new(settings: Settings, seed: u64, deviations: Vec<Deviation>) -> Self {
         Self { settings, seed, deviations, sweep: Vec::new(), usual_responses: Vec::new() }
+    }
+
+    /// The same schedule with `switch` on.
+    #[must_use]
+    pub fn with(&self, switch: Switch) -> Self {
+        Self { settings: self.settings.with(switch), ..self.clone() }
     }
 
     /// The line that asks for this execution.

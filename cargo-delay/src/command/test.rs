@@ -3,7 +3,7 @@
 use super::{find_tests, unused_pins, verbosity};
 use crate::{
     cargo_config::CargoConfig,
-    cli::{NoTests, OutputArgs, SearchArgs, TestArgs, UnchangedArgs},
+    cli::{MessageFormat, NoTests, OutputArgs, SearchArgs, TestArgs, UnchangedArgs},
     discover::{Found, Test},
     error::Error,
     exit_code::Code,
@@ -47,7 +47,7 @@ pub(crate) fn test(arguments: &TestArgs, output: &OutputArgs) -> Result<Code, Er
     let remarks = remarks(&workspace, arguments, &file, &found, output);
     let mut tests = filter.select(&found.tests);
     filterset::retain_matching(&arguments.filter.filtersets, &workspace, &mut tests);
-    unchanged.apply(&file, &mut tests);
+    unchanged.apply(&file, &mut tests, shows_details(arguments, output));
     let (is_empty, whole) = (tests.is_empty(), partition::digest(&tests));
     runner.partition.inspect(|partition| partition.narrow(&mut tests));
     let skipped = found.tests.len() - tests.len();
@@ -113,6 +113,11 @@ fn optimise(crates: &[String], workspace: &Workspace, arguments: &TestArgs, outp
         )])?;
     }
     find_tests(workspace, &arguments.cargo, output).map(drop)
+}
+
+/// Whether the run prints or saves the details of each result.
+fn shows_details(TestArgs { runner, export, .. }: &TestArgs, output: &OutputArgs) -> bool {
+    output.verbose || export.message_format == MessageFormat::Json || runner.report.is_some()
 }
 
 fn is_unchanged(test: &Test) -> bool {

@@ -4,7 +4,7 @@
 
 use super::wording::{coverage, message, word};
 use crate::{discover::Test, outcome::TestRun, report::Summary};
-use delay_formats::protocol::Finding;
+use delay_formats::protocol::{Finding, SetAside};
 use serde_json::{Value, json};
 
 /// Rises when a field goes or changes its meaning, and not for a new field or type of line.
@@ -21,6 +21,7 @@ pub(super) fn test_started(test: &Test) -> Value {
 pub(super) fn test_finished(test: &Test, run: &TestRun) -> Value {
     let finished = run.story.finished.as_ref();
     let finding = |Finding { title, report, trace_path, replay }: &Finding| json!({ "title": title, "report": report, "trace": trace_path, "replay": replay });
+    let set_aside = |SetAside { reason, schedules, title, trace_path, replay }: &SetAside| json!({ "reason": reason, "schedules": schedules, "title": title, "trace": trace_path, "replay": replay });
     json!({
         "type": "test-finished",
         "binary": test.binary.id,
@@ -31,6 +32,7 @@ pub(super) fn test_finished(test: &Test, run: &TestRun) -> Value {
         "stop": finished.and_then(|finished| finished.covered.as_ref()).map(|covered| covered.stop),
         "seconds": run.elapsed.as_secs_f64(),
         "findings": run.story.findings.iter().map(finding).collect::<Value>(),
+        "set-aside": run.story.set_aside.iter().map(set_aside).collect::<Value>(),
         "warnings": run.story.warnings,
     })
 }

@@ -125,6 +125,7 @@ fn tests_of(
             policy: UnchangedArgs::default().policy(denies_all, &[]),
             servers: Vec::new(),
             server_flags: Vec::new(),
+            shows_details: false,
             turn: None,
             optimised: Some(built.optimised.clone()),
             attach: None,

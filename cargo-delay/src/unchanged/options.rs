@@ -73,12 +73,12 @@ impl UnchangedArgs {
     }
 
     /// Gives each test its policy, and takes those out that the file skips.
-    pub(crate) fn apply(&self, file: &SettingsFile<'_>, tests: &mut Vec<Test>) {
+    pub(crate) fn apply(&self, file: &SettingsFile<'_>, tests: &mut Vec<Test>, shows_details: bool) {
         self.servers.apply(file, tests);
         tests.retain_mut(|test| {
             let entries = file.of(test);
             let Some(job) = &mut test.unchanged else { return true };
-            job.policy = self.policy(job.denies_all, &entries);
+            (job.policy, job.shows_details) = (self.policy(job.denies_all, &entries), shows_details);
             entries.iter().find_map(|entry| entry.skip) != Some(true)
         });
     }

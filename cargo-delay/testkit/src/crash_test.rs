@@ -16,7 +16,9 @@ impl<T> Progress<T> {
     /// Records a `value` that the storage code has promised to keep. A crash can come just before this call, and any time after it.
     pub fn confirm(&self, value: T) {
         call("may crash", "");
-        self.0.lock().unwrap_or_else(PoisonError::into_inner).push(value);
+        if !call("has crashed", "") {
+            self.0.lock().unwrap_or_else(PoisonError::into_inner).push(value);
+        }
     }
 }
 
@@ -31,6 +33,9 @@ impl<T> Clone for Progress<T> {
 /// Under `cargo delay test`, the workload and the threads that it starts stop at a call on a file, without running destructors.
 /// Their locks are released, and any change that they had not synced may be lost. What the test has written before this call is
 /// safe. One crash is allowed by default. With `--faults crash=2` the check can crash too, and then starts again.
+///
+/// If the workload shares a thread or a runtime with the rest of the test, the crash stops nothing. The workload then runs to its
+/// end, and what it has written or confirmed since the crash is undone before the check begins.
 ///
 /// Without a crash, as under `cargo test`, the workload runs to its end, and then the check runs once.
 ///
@@ -87,11 +92,14 @@ fn crashes(node: &str, work: &(dyn Fn() + Sync)) -> bool {
         call("leave node", "");
         result
     };
+    call("begin workload", node);
     // SAFETY: before this function returns, the thread is joined or has crashed. The simulator never runs a crashed thread again.
     let thread = unsafe { thread::Builder::new().spawn_unchecked(on_node) }.expect("a thread starts");
-    let has_crashed = call("await crash", node);
-    if !has_crashed && let Err(panic) = thread.join().flatten() {
+    let is_stopped = call("await crash", node);
+    let result = if is_stopped { Ok(()) } else { thread.join().flatten() };
+    let is_undone = call("end workload", node);
+    if let Err(panic) = result {
         panic::resume_unwind(panic);
     }
-    has_crashed
+    is_stopped || is_undone
 }

@@ -12,13 +12,14 @@ fn without_the_command_a_crash_test_runs_once() {
 
 #[test]
 fn careful_code_survives_power_cuts() {
-    explore("150", "disk::cuts::right guide:: --inconclusive deny").ends_with(0).says(&["crash states", "19 passed"]);
+    explore("150", "disk::cuts::right guide:: --inconclusive deny").ends_with(0).says(&["crash states", "29 passed"]);
+    explore("100", "has_eight_crash_points").ends_with(0).says(&["crash states at 8 of 8 crash points"]);
 }
 
 #[test]
 fn a_power_cut_is_reported_with_what_it_has_lost() {
-    let outcome = explore("2000", "disk::cuts::wrong").ends_with(100).says(&["18 tests run: 0 passed, 18 failed"]);
-    let reports: [(&str, &[&str]); 7] = [
+    let outcome = explore("2000", "disk::cuts::wrong").ends_with(100).says(&["28 tests run: 0 passed, 28 failed"]);
+    let reports: [(&str, &[&str]); 13] = [
         ("allocation", &["lost: the `fallocate` of `state`, at src/disk.rs:", "missing: a sync of the file `state`"]),
         ("async_files", &["`state`, at src/disk.rs:", "missing: a sync of the file `state`"]),
         (
@@ -35,7 +36,13 @@ fn a_power_cut_is_reported_with_what_it_has_lost() {
         ),
         ("hard_link", &["both names are gone", "lost: the creation of `archive`", "kept: the removal of `state`"]),
         ("memory_map", &["lost: a store to the map of `state`, at src/disk.rs:"]),
-        ("torn_write", &["lost: 1 of 2 blocks of the write of 8192 bytes"]),
+        ("older_map", &["lost: a store to the map of"]),
+        ("older_runtime", &["missing: a sync of the file `next`"]),
+        ("older_runtime_on_one_thread", &["missing: a sync of the file `next`"]),
+        ("older_thread", &["missing: a sync of the file `log`"]),
+        ("static_runtime", &["missing: a sync of the file `next`"]),
+        ("temporary_file", &["lost: the creation of `job-"]),
+        ("torn_write", &["lost: 1 of 2 sectors of the write of 1024 bytes"]),
     ];
     for (test, texts) in reports {
         let heading = format!("--- FINDING: service disk::cuts::wrong::{test} ---");
@@ -57,7 +64,7 @@ fn a_crash_in_an_older_trace_keeps_its_meaning() {
 fn a_test_that_stops_at_a_disk_error_passes() {
     explore("100", "disk::errors::right stops_by_returning --faults io-error=1 --inconclusive deny")
         .ends_with(0)
-        .says(&["I/O errors", "8 passed"]);
+        .says(&["set aside (io-error)", "I/O errors", "8 passed"]);
 }
 
 #[test]

@@ -20,7 +20,7 @@ fn explore(project: &Project, words: &str) -> Outcome {
 
 #[test]
 fn a_slow_task_is_a_risk_with_its_least_lateness() {
-    explore(&TIMED, "slow:: --deny slow-tasks").ends_with(100).says(&["is 5 s late", "6 failed"]);
+    explore(&TIMED, "slow:: --deny slow-tasks").ends_with(100).says(&["is 5 s late", "8 failed"]);
     explore(&TIMED, "thirty --deny flavor").ends_with(0).says(&["RISK", "thread 1 is 30 ms late", "risk `slow-tasks`"]);
     explore(&TIMED, "thirty --deny risks").ends_with(100);
     for off in ["--without slow-tasks", "--time ordered", "--tokio"] {
@@ -60,7 +60,7 @@ fn a_cancelled_future_counts_if_the_test_breaks_later() {
 
 #[test]
 fn a_forced_yield_is_a_risk() {
-    let words = ["used up its cooperative budget", "risk `yields`", "2 failed"];
+    let words = ["used up its cooperative budget", "risk `yields`", "3 failed"];
     explore(&TIMED, "busy:: --deny yields --without flavor").ends_with(100).says(&words);
     explore(&TIMED, "joined_futures").ends_with(0).says(&["RISK"]);
     let trace = Project::trace("timed", "timed__timing__busy__joined_futures_lose_an_update");
@@ -72,8 +72,25 @@ fn a_forced_yield_is_a_risk() {
 
 #[test]
 fn a_test_that_only_gives_up_passes() {
-    explore(&TIMED, "patient:: --deny risks").ends_with(0).says(&["24 passed"]);
+    explore(&TIMED, "patient:: --deny risks").ends_with(0).says(&["28 passed"]);
     explore(&TIMED, "paused -v").ends_with(0).does_not_say("slow task");
+}
+
+#[test]
+fn a_failure_that_is_set_aside_is_counted_named_and_replays() {
+    explore(&TIMED, "it_polls_by_hand").ends_with(0).says(&["PASS", "set aside (no-wait)"]);
+    let named = ["set aside (timeout): ", "(timeout): panic in main: no answer", "replay it with"];
+    explore(&TIMED, "a_guard_by_select -v").ends_with(0).says(&named);
+    let json = explore(&TIMED, "a_guard_by_select --message-format json").ends_with(0).stdout;
+    let line = json.lines().find(|line| line.contains("test-finished")).unwrap();
+    let failure = &serde_json::from_str::<serde_json::Value>(line).unwrap()["set-aside"][0];
+    assert_eq!((&failure["reason"], &failure["title"]), (&"timeout".into(), &"panic in main: no answer".into()));
+    TIMED.delay(&["replay", failure["trace"].as_str().unwrap()]).ends_with(0).says(&["as recorded", "no answer"]);
+}
+
+#[test]
+fn a_fatal_signal_is_never_set_aside() {
+    explore(&TIMED, "aborts_at").ends_with(0).says(&["RISK", "killed by signal 6"]);
 }
 
 #[test]

@@ -1,18 +1,20 @@
 //! Storage code under power cuts and under disk errors. In each module, the tests in `wrong` must fail and those in `right` must pass.
 
 use std::{
+    ffi::CString,
     fs::{self, File},
     io::{self, Write},
     os::{
-        fd::AsRawFd,
+        fd::{AsRawFd, FromRawFd},
         unix::fs::{FileExt, OpenOptionsExt},
     },
     path::Path,
-    sync::mpsc,
+    sync::{LazyLock, mpsc},
     thread,
 };
 use tokio::delay::{self, Fault, Node, crash_test};
 
+const SECTOR: usize = 512;
 const BLOCK: usize = 4096;
 
 fn sync(path: &Path) {
@@ -41,6 +43,8 @@ mod cuts {
     pairs! {
         file_sync directory_sync new_directory removal hard_link moved_directory torn_write synchronous_writes vectored_append
         truncation allocation memory_map copy async_files background_thread group_commit recovery restart
+        rename_between_directories path_descriptor temporary_file raw_rename yielding_worker
+        older_thread older_map older_runtime older_runtime_on_one_thread static_runtime
     }
 
     /// Runs `update` in a directory in which `state` holds "old". After a crash, `is_done` must hold if the update had returned.
@@ -131,7 +135,7 @@ mod cuts {
     }
 
     fn torn_write(is_careful: bool) {
-        let (dir, length) = (tempfile::tempdir().unwrap(), if is_careful { BLOCK } else { 2 * BLOCK });
+        let (dir, length) = (tempfile::tempdir().unwrap(), if is_careful { SECTOR } else { 2 * SECTOR });
         let path = dir.path().join("page");
         fs::write(&path, vec![1; length]).unwrap();
         crash_test::<()>(
@@ -228,6 +232,133 @@ mod cuts {
             thread::sleep(std::time::Duration::from_secs(1));
             is_new(dir)
         });
+    }
+
+    fn rename_between_directories(is_careful: bool) {
+        let update = |dir: &Path| {
+            fs::create_dir(dir.join("done")).unwrap();
+            sync(dir);
+            fs::rename(dir.join("state"), dir.join("done/state")).unwrap();
+            sync(&dir.join(if is_careful { "done" } else { "." }));
+        };
+        updates(update, |dir| text(&dir.join("done/state")) == "old");
+    }
+
+    fn path_descriptor(is_careful: bool) {
+        let update = |dir: &Path| {
+            replace(dir, true, false);
+            let directory = File::options().read(true).custom_flags(if is_careful { 0 } else { libc::O_PATH }).open(dir);
+            assert_eq!(directory.unwrap().sync_all().err().and_then(|it| it.raw_os_error()), (!is_careful).then_some(libc::EBADF));
+        };
+        updates(update, is_new);
+    }
+
+    fn c_path(dir: &Path, name: &str) -> CString {
+        CString::new(dir.join(name).to_str().unwrap()).unwrap()
+    }
+
+    fn temporary_file(is_careful: bool) {
+        let update = |dir: &Path| {
+            unsafe { File::from_raw_fd(libc::mkstemp(c_path(dir, "job-XXXXXX").into_raw())) }.sync_all().unwrap();
+            sync(&dir.join(if is_careful { "." } else { "state" }));
+        };
+        updates(update, |dir| dir.read_dir().unwrap().count() == 2);
+    }
+
+    fn raw_rename(is_careful: bool) {
+        let update = |dir: &Path| unsafe {
+            let (from, to) = (c_path(dir, "state"), c_path(dir, "archive"));
+            #[cfg(target_arch = "x86_64")]
+            assert_eq!(libc::syscall(libc::SYS_rename, from.as_ptr(), to.as_ptr()), 0);
+            #[cfg(not(target_arch = "x86_64"))]
+            assert_eq!(libc::syscall(libc::SYS_renameat2, libc::AT_FDCWD, from.as_ptr(), libc::AT_FDCWD, to.as_ptr(), 0), 0);
+            sync(&dir.join(if is_careful { "." } else { "archive" }));
+        };
+        updates(update, |dir| dir.join("archive").exists());
+    }
+
+    /// The bug shows only at a crash while an idle worker is ready to run.
+    fn yielding_worker(is_careful: bool) {
+        let update = |dir: &Path| {
+            let worker = thread::spawn(|| (0..3).for_each(|_| thread::yield_now()));
+            thread::yield_now();
+            replace(dir, is_careful, false);
+            sync(&dir.join("state"));
+            sync(dir);
+            worker.join().unwrap();
+        };
+        updates(update, is_new);
+    }
+
+    /// The check needs the writer too, and finds none of its writes from after the crash.
+    fn older_thread(is_careful: bool) {
+        let (dir, (jobs, inbox)) = (tempfile::tempdir().unwrap(), mpsc::channel::<(u8, mpsc::Sender<()>)>());
+        let path = dir.path().join("log");
+        let mut log = File::create(&path).unwrap();
+        let writer = thread::spawn(move || {
+            for (record, _done) in inbox {
+                log.write_all(&[record]).unwrap();
+                is_careful.then(|| log.sync_data().unwrap());
+            }
+        });
+        let append = |record| {
+            let (done, end) = mpsc::channel();
+            jobs.send((record, done)).unwrap();
+            end.recv().unwrap_err();
+        };
+        crash_test(
+            |progress| (1..=3).for_each(|record| (append(record), progress.confirm(record)).1),
+            |confirmed| {
+                let found = fs::read(&path).unwrap();
+                assert!(found.starts_with(confirmed) && found.len() <= confirmed.len() + 1, "{found:?} after {confirmed:?}");
+                append(4);
+            },
+        );
+        drop(jobs);
+        writer.join().unwrap();
+    }
+
+    fn older_map(is_careful: bool) {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        fs::write(&file, "old").unwrap();
+        let map = unsafe { libc::mmap(std::ptr::null_mut(), 3, libc::PROT_WRITE, libc::MAP_SHARED, file.as_raw_fd(), 0) } as usize;
+        crash_test(
+            |progress| unsafe {
+                (map as *mut [u8; 3]).write(*b"new");
+                assert_eq!(libc::msync(map as _, 3, if is_careful { libc::MS_SYNC } else { libc::MS_ASYNC }), 0);
+                progress.confirm(());
+            },
+            |confirmed| assert!(text(file.path()) == "new" || confirmed.is_empty(), "a confirmed update is lost"),
+        );
+    }
+
+    fn shares_runtime<'a>(runtime: impl Fn() -> &'a tokio::runtime::Runtime + Sync, is_careful: bool) {
+        let update = async |dir: &Path| {
+            tokio::fs::write(dir.join("next"), "new").await.unwrap();
+            if is_careful {
+                tokio::fs::File::open(dir.join("next")).await.unwrap().sync_all().await.unwrap();
+            }
+            tokio::fs::rename(dir.join("next"), dir.join("state")).await.unwrap();
+            sync(dir);
+        };
+        let check = async |dir: &Path| tokio::fs::metadata(dir.join("state")).await.is_ok() && is_new(dir);
+        updates(|dir| runtime().block_on(update(dir)), |dir| runtime().block_on(check(dir)));
+    }
+
+    fn older_runtime(is_careful: bool) {
+        let runtime = tokio::runtime::Runtime::new().unwrap();
+        shares_runtime(|| &runtime, is_careful);
+    }
+
+    fn older_runtime_on_one_thread(is_careful: bool) {
+        let runtime = tokio::runtime::Builder::new_current_thread().build().unwrap();
+        shares_runtime(|| &runtime, is_careful);
+    }
+
+    /// The workload builds the runtime.
+    fn static_runtime(is_careful: bool) {
+        static RUNTIME: LazyLock<tokio::runtime::Runtime> = LazyLock::new(|| tokio::runtime::Runtime::new().unwrap());
+        shares_runtime(|| &RUNTIME, is_careful);
     }
 
     /// It takes a delay and a crash: the sync comes before the other thread's write.
@@ -371,8 +502,24 @@ mod errors {
 #[test]
 fn writes_a_c_stream() {
     let dir = tempfile::tempdir().unwrap();
-    let path = std::ffi::CString::new(format!("{}/stream", dir.path().display())).unwrap();
+    let path = CString::new(format!("{}/stream", dir.path().display())).unwrap();
     crash_test::<()>(|_| _ = unsafe { libc::fclose(libc::fopen(path.as_ptr(), c"w".as_ptr())) }, |_| ());
+}
+
+/// A crash can come before the `open`, before each of the six calls in the loop, and at the end.
+#[test]
+fn has_eight_crash_points() {
+    let file = tempfile::NamedTempFile::new().unwrap();
+    crash_test(
+        |progress| {
+            let mut log = open(file.path());
+            for record in ["a", "b"] {
+                log.write_all(record.as_bytes()).and_then(|()| log.sync_data()).unwrap();
+                progress.confirm(record);
+            }
+        },
+        |confirmed| assert!(text(file.path()).starts_with(&confirmed.concat())),
+    );
 }
 
 #[test]

@@ -96,6 +96,23 @@ fn reads_before_its_child_has_written() {
     child.wait().unwrap();
 }
 
+fn sleeps_for_its_child(milliseconds: u64) {
+    let script = "i=0; while [ $i -lt 20000 ]; do i=$((i+1)); done";
+    let mut child = std::process::Command::new("sh").args(["-c", script]).spawn().unwrap();
+    std::thread::sleep(Duration::from_millis(milliseconds));
+    assert!(child.try_wait().unwrap().is_some(), "the child still runs");
+}
+
+#[test]
+fn sleeps_briefly_for_its_child() {
+    sleeps_for_its_child(50);
+}
+
+#[test]
+fn sleeps_long_for_its_child() {
+    sleeps_for_its_child(200);
+}
+
 #[test]
 fn waits_for_its_child_at_once() {
     assert_eq!(std::process::Command::new("echo").arg("done").output().unwrap().stdout, b"done\n");

@@ -87,13 +87,49 @@ mod slow {
         }
     }
 
+    /// Despite its name, this is work and no timer.
+    struct ServiceInterval;
+
+    impl ServiceInterval {
+        async fn pass() {
+            sleep(ms(5)).await;
+        }
+    }
+
+    /// The timeout also expires while all is well, so it is no guard.
+    #[tokio::test(flavor = "multi_thread")]
+    async fn a_watchdog_barks_after_a_few_silent_rounds() {
+        let (pings, mut inbox) = mpsc::channel(1);
+        spawn(async move {
+            sleep(ms(15)).await;
+            pings.send(()).await
+        });
+        for silent_rounds in 1.. {
+            if timeout(ms(10), inbox.recv()).await.is_ok() {
+                break;
+            }
+            assert!(silent_rounds < 4, "the peer is taken for dead");
+        }
+    }
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn three_short_tries() {
+        let mut task = spawn(async {});
+        for _ in 0..3 {
+            if timeout(ms(10), &mut task).await.is_ok() {
+                return;
+            }
+        }
+        panic!("all tries have failed");
+    }
+
     #[tokio::test(flavor = "current_thread")]
     async fn a_task_on_the_same_thread_gets_two_orders() {
         let (orders, mut inbox) = mpsc::unbounded_channel::<mpsc::Sender<()>>();
         let shop = spawn(async move {
             let mut served = 0;
             while let Some(receipt) = inbox.recv().await {
-                sleep(ms(5)).await;
+                select! { () = ServiceInterval::pass() => {} }
                 _ = receipt.try_send(());
                 served += 1;
             }
@@ -212,6 +248,20 @@ mod busy {
         assert_eq!(*count.lock().await, 2);
     }
 
+    #[tokio::test]
+    async fn a_library_takes_pending_for_empty() {
+        async fn newest(updates: &mut mpsc::UnboundedReceiver<u32>) -> u32 {
+            let mut newest = None;
+            while let Poll::Ready(update @ Some(_)) = poll_fn(|cx| Poll::Ready(updates.poll_recv(cx))).await {
+                newest = update;
+            }
+            newest.expect("an update was sent")
+        }
+        let (sender, mut updates) = mpsc::unbounded_channel();
+        sender.send(1).unwrap();
+        assert_eq!(newest(&mut updates).await, 1);
+    }
+
     #[tokio::test(start_paused = true)]
     async fn two_tasks_wake_at_once_on_a_paused_clock() {
         let seats = Arc::new(tokio::sync::RwLock::new(1));
@@ -224,6 +274,11 @@ mod busy {
         tokio::try_join!(spawn(book(seats.clone())), spawn(book(seats.clone()))).unwrap();
         assert_eq!(*seats.read().await, 0);
     }
+}
+
+#[tokio::test]
+async fn aborts_at_its_guard() {
+    timeout(LONG, answer()).await.unwrap_or_else(|_| std::process::abort());
 }
 
 mod patient {
@@ -336,6 +391,36 @@ mod patient {
     async fn it_polls_by_hand() {
         let lock = tokio::sync::Mutex::new(());
         assert!(pin!(lock.lock()).poll(&mut Context::from_waker(Waker::noop())).is_ready());
+    }
+
+    #[tokio::test]
+    async fn a_helper_polls_by_hand() {
+        let lock = tokio::sync::Mutex::new(());
+        verify(pin!(lock.lock()).poll(&mut Context::from_waker(Waker::noop())).is_ready());
+    }
+
+    #[tokio::test]
+    async fn it_polls_once_with_its_own_waker() {
+        let lock = tokio::sync::Mutex::new(());
+        let mut guard = pin!(lock.lock());
+        assert!(poll_fn(|cx| Poll::Ready(guard.as_mut().poll(cx))).await.is_ready());
+    }
+
+    #[test]
+    fn a_short_guard_around_the_whole_body() {
+        let runtime = tokio::runtime::Builder::new_current_thread().enable_time().build().unwrap();
+        let _entered = runtime.enter();
+        runtime.block_on(timeout(ms(50), answer())).unwrap();
+    }
+
+    #[tokio::test]
+    async fn a_short_guard_that_polls_its_work_first() {
+        let (mut timer, mut work) = (pin!(sleep(ms(50))), pin!(answer()));
+        let is_in_time = poll_fn(|cx| match work.as_mut().poll(cx) {
+            Poll::Ready(_) => Poll::Ready(true),
+            Poll::Pending => timer.as_mut().poll(cx).map(|()| false),
+        });
+        assert!(is_in_time.await);
     }
 
     async fn block_on_a_lock(wait: fn()) {

@@ -6,7 +6,7 @@
 
 use super::shared::{Shared, Strategy};
 use crate::execution::Execution;
-use delay_sim::wire::{Branch, Deviation, Fact, FaultPoint, Schedule};
+use delay_sim::wire::{Branch, Deviation, Fact, Fault, FaultPoint, Schedule};
 use std::collections::BTreeSet;
 
 /// How many alternatives of a point belong to the baseline.
@@ -65,6 +65,7 @@ impl Strategy for Faults {
     fn learn(&mut self, shared: &mut Shared, _: &Schedule, execution: &Execution) {
         if shared.coverage.schedules == 1 && shared.max_delays > 0 && !shared.is_side_search() {
             self.points = execution.items(Fact::FaultPoints).filter_map(|point| point.parse().ok()).collect();
+            shared.coverage.crash_points = execution.crash_points();
             (0..self.points.len()).for_each(|point| self.add_turn(point, 1));
         }
         match self.running.take() {
@@ -77,6 +78,7 @@ impl Strategy for Faults {
                 }
                 shared.coverage.tried.insert(*place);
                 *shared.coverage.faults.entry(*fault).or_default() += 1;
+                shared.coverage.tried_crash_points += u64::from(*fault == Fault::Crash && alternative == 1);
                 self.add_turn(point, alternative + 1);
             }
             None => {}

@@ -74,6 +74,9 @@ pub(crate) struct Coverage {
     pub(crate) complete: Option<CompleteBound>,
     /// How many schedules with a single crash, or a single I/O error, have run. Others may be left, also of the baseline.
     pub(crate) faults: BTreeMap<Fault, u64>,
+    /// The crash points of the default schedule, and how many of them have had a crash.
+    pub(crate) crash_points: u64,
+    pub(crate) tried_crash_points: u64,
     pub(crate) has_untried_faults: bool,
     pub(crate) lacks_baseline_faults: bool,
 }

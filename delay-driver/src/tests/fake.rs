@@ -164,5 +164,9 @@ pub(super) fn survey(driver: &mut Driver<Fake>, denied: &[Risk]) -> Result<Surve
 pub(super) fn statement(fake: Fake, budget: Budget) -> (Statement, Fake) {
     let mut driver = Driver::new(fake, budget);
     let survey = survey(&mut driver, &[]).unwrap();
-    (Statement::new(&survey, &driver.budget, &driver.conditions, |_| Ok("a panic".to_owned())).unwrap(), driver.runner)
+    (
+        Statement::new(&survey, &driver.budget, &driver.conditions, &driver.set_aside, |_| Ok("a panic".to_owned()))
+            .unwrap(),
+        driver.runner,
+    )
 }

@@ -40,6 +40,7 @@ impl Runner for Loop {
         } else {
             let point =
                 |nth| FaultPoint { fault: Fault::Crash, place: 1, nth, deviation: deviation(nth, OFFERED_STATES) };
+            execution.facts.insert(Fact::CrashPoints, ROUNDS.to_string());
             execution.facts.insert(Fact::FaultPoints, (1..=ROUNDS).map(|nth| point(nth).to_string() + "\t").collect());
         }
         Ok(execution)
@@ -64,7 +65,9 @@ fn search(budget: Budget) -> (String, Vec<(u32, u32)>) {
     let mut survey = Survey::begin(&mut driver, settings(), BTreeSet::new()).unwrap();
     explore(&mut driver, &mut survey).unwrap();
     (
-        Statement::new(&survey, &budget, &driver.conditions, |_| Ok(String::new())).unwrap().summary(),
+        Statement::new(&survey, &budget, &driver.conditions, &driver.set_aside, |_| Ok(String::new()))
+            .unwrap()
+            .summary(),
         driver.runner.crashes,
     )
 }
@@ -74,7 +77,10 @@ fn each_state_of_each_crash_is_tried() {
     let (summary, crashes) = search(Budget::default());
     let all: BTreeSet<_> = (1..=ROUNDS).flat_map(|round| (1..=STATES).map(move |state| (round, state))).collect();
     assert_eq!(BTreeSet::from_iter(crashes), all);
-    assert!(summary.contains("; 27 crash states") && !summary.contains("more left"), "{summary}");
+    assert!(
+        summary.contains(", 27 crash states at 3 of 3 crash points") && !summary.contains("more left"),
+        "{summary}"
+    );
 }
 
 #[test]
@@ -82,7 +88,7 @@ fn the_simplest_states_of_the_first_round_belong_to_the_baseline() {
     let (summary, _) = search(Budget { samples: Some(6), ..Budget::default() });
     assert!(summary.starts_with("inconclusive: some file operations were not tried with a fault"), "{summary}");
     let (summary, crashes) = search(Budget { samples: Some(7), ..Budget::default() });
-    assert!(summary.starts_with("7 schedules; 6 crash states, with more left"), "{summary}");
+    assert!(summary.starts_with("7 schedules, 6 crash states at 1 of 3 crash points, with more left"), "{summary}");
     assert_eq!(BTreeSet::from_iter(crashes), (1..=6).map(|state| (1, state)).collect());
 }
 

@@ -7,4 +7,5 @@ mod guards;
 mod minimising;
 mod oracle;
 mod sampling;
+mod set_aside;
 mod verdicts;

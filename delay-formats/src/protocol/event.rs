@@ -37,6 +37,8 @@ pub enum Event {
     Progress(Progress),
     /// An execution that breaks the property; sent again, with the same title, if a smaller one is found.
     Finding(Finding),
+    /// A failure of an unchanged test that does not count.
+    SetAside(SetAside),
     /// A pinned trace was replayed or recorded.
     Pin(Pin),
     /// The outcome of a replay request.
@@ -144,6 +146,21 @@ pub struct Finding {
     /// Where the trace was saved, if it could be.
     pub trace_path: Option<String>,
     /// The command that replays it; empty without a saved trace.
+    pub replay: String,
+}
+
+/// The schedules of an unchanged test that fail in one way, and that do not count.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct SetAside {
+    /// The name of the reason, such as `timeout`.
+    pub reason: String,
+    /// How many there are.
+    pub schedules: u64,
+    /// One line: how they fail.
+    pub title: String,
+    /// Where the trace of one of them was saved.
+    pub trace_path: String,
+    /// The command that replays that trace.
     pub replay: String,
 }
 

@@ -51,7 +51,7 @@ pub use covered::Covered;
 pub use emit::Emitter;
 pub use event::{
     Envelope, ErrorKind, Event, EventError, Finding, Finished, Pin, PinVerdict, Progress, ReplayOutcome, Replayed,
-    Started, Terms, Verdict,
+    SetAside, Started, Terms, Verdict,
 };
 pub use reach::{Reach, ReachedLine};
 pub use record::{Kind, Record, RecordError, TestRecord, parse_section};

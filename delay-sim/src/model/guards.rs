@@ -1,20 +1,20 @@
-//! Tells a test that a late task breaks from one that only gives up on that task.
+//! Collects the evidence by which the driver tells a test that a late task breaks from one that only stops waiting for that task.
+//! `delay-driver/src/set_aside.rs` has the rules.
 //!
-//! Every timeout that guards against a hang expires under some lateness, so a test that only gives up counts as passed.
-//!
-//! A test gives up if a timeout expires and the test fails without going on. It has gone on if the failing task has since made
+//! A test *gives up* if a timeout expires and the test fails without going on. It has gone on if the failing task has since made
 //! a call that it never made before, or if the same timeout was set again, as in a retry. Drops and joins do not count: they
 //! only pass the timeout on.
 //!
-//! A test that has gone on may merely have stopped its server or called an assertion library. So the expired timers are
-//! reported as *suspects*, which the driver *probes* (`delay-driver/src/guards.rs`). There are no suspects if the last call
-//! before the failure has inspected state that the user's code had changed before the expiry, unless the failing function has
-//! made no call but the one in which the timeout has expired, as in `pool.get().await.unwrap()`.
-//!
-//! A failure also counts as a pass if the test did not wait for a task that is over 100 ms late, or if it slept for its
-//! tasks in a way that is safe on a single thread.
+//! The expired timers are reported as *suspects*, which the driver *probes* (`delay-driver/src/guards.rs`). A test that has gone on
+//! has no suspects if its last call before the failure has inspected state that the user's code had changed before the expiry,
+//! unless the failing function has made no call but the one in which the timeout has expired, as in `pool.get().await.unwrap()`.
 
-use super::{BODY, Model, lateness::ROUNDING, log::Offer, table::Table};
+use super::{
+    BODY, Model,
+    lateness::{Late, ROUNDING},
+    log::Offer,
+    table::Table,
+};
 use crate::wire::{Fact, Kind, LATENESS, MILLISECOND, SOCKETS, Site, Suspect};
 use std::{
     cmp::Reverse,
@@ -40,6 +40,19 @@ pub(crate) struct Timer {
     pub(crate) is_own_sleep: bool,
 }
 
+/// Where a task panics or returns its result.
+#[derive(Clone, Copy)]
+pub(crate) struct FailurePlace {
+    /// How many of the user's functions are on the stack, and at least 1.
+    pub(crate) depth: usize,
+    /// It is the outermost of those functions itself, and no code that this function has called.
+    pub(crate) is_outermost: bool,
+}
+
+impl FailurePlace {
+    pub(crate) const END_OF_TEST: Self = Self { depth: 1, is_outermost: true };
+}
+
 /// A step at which the search may let a timeout expire.
 struct Expiry {
     step: u32,
@@ -53,6 +66,13 @@ struct Expired {
     step: u32,
     /// Less the lateness.
     nanoseconds: u64,
+}
+
+impl Expired {
+    /// Whether it is a timeout, after which a task that last `went_on` at this step has made no new call.
+    fn is_unanswered(&self, went_on: u32) -> bool {
+        self.timer.is_timeout && self.step >= went_on
+    }
 }
 
 #[derive(Default)]
@@ -168,11 +188,11 @@ impl Model {
         self.limits.probe = 0;
         // The hooks hold back the work beside a `timeout` or in a `select!`. Beside another `Sleep`, the work has begun if there
         // was any call but the poll of that `Sleep`.
-        let is_in_time = timer.is_timeout || self.progress().calls_since_new_sleep <= 1;
-        if is_in_time {
-            self.clock.jump_to(deadline);
+        if !timer.is_timeout && self.progress().calls_since_new_sleep > 1 {
+            self.learn(Fact::ProbeCutsWork, "");
         }
-        is_in_time
+        self.clock.jump_to(deadline);
+        true
     }
 
     /// The running task polls a timer, or waits with a deadline.
@@ -240,36 +260,40 @@ impl Model {
     }
 
     /// The latest expired timers that may only be guards. A sleep of another task is part of the program's behaviour.
-    fn suspects(&self, inspects: bool) -> String {
-        let is_suspect = |who: Who, timer: Timer| {
-            timer.scope != 0 && (timer.is_timeout || who == self.who()) && (timer.is_own_sleep || !inspects)
+    fn suspects(&self, went_on: u32, inspects: bool) -> String {
+        let is_suspect = |who: Who, expired @ &Expired { timer, .. }: &Expired| {
+            let may_be_guard = (timer.is_timeout || who == self.who()) && (timer.is_own_sleep || !inspects);
+            timer.scope != 0 && (expired.is_unanswered(went_on) || may_be_guard && !self.is_legacy())
         };
-        let mut suspects: Vec<_> = self.guards.expired.iter().filter(|(key, it)| is_suspect(key.0, it.timer)).collect();
+        let mut suspects: Vec<_> = self.guards.expired.iter().filter(|(key, it)| is_suspect(key.0, it)).collect();
         suspects.sort_by_key(|(_, it)| Reverse(it.step));
         let text = |it: &Expired| Suspect { scope: it.timer.scope, nanoseconds: it.nanoseconds }.to_string() + " ";
         suspects.into_iter().take(SUSPECTS_MAX).map(|(_, it)| text(it)).collect()
     }
 
-    /// The running task panics, or ends the test and may have returned an error. It is in `depth` of the user's functions.
-    pub(crate) fn may_fail(&mut self, depth: usize) {
-        if self.ignores_yield() {
-            self.learn(Fact::IsImpatient, "");
+    /// Whether the running task has not waited for the `late` one, in a way that is safe under the conditions of its test.
+    fn outruns(&mut self, late: Late) -> bool {
+        let is_early = self.progress().has_overslept || self.late_process().is_some();
+        // On its own thread, the body's sleep does let all tasks run.
+        let may_sleep = self.facts.contains_key(&Fact::IsConverted) && (self.is_body() || self.current == BODY);
+        late.milliseconds > LATENESS && (is_early || !self.guards.has_expired) || may_sleep && is_early
+    }
+
+    /// The running task panics, or ends the test and may have returned an error. Only the first time after a lateness or a forced
+    /// yield counts, since later panics may follow from that one.
+    pub(crate) fn may_fail(&mut self, place: FailurePlace) {
+        if self.guards.is_judged || self.late.is_none() && !self.facts.contains_key(&Fact::Yields) {
+            return;
         }
-        let Some(late) = self.late.filter(|_| !self.guards.is_judged) else { return };
         self.guards.is_judged = true;
-        let &mut Progress { went_on, has_overslept, inspects, frames_since_timeout, .. } = self.progress();
-        let unanswered = self.guards.expired.values().filter(|it| it.timer.is_timeout && it.step >= went_on);
+        if self.ignores_yield(place) || self.late.is_some_and(|late| self.outruns(late)) {
+            self.learn(Fact::DoesNotWait, "");
+        }
+        let &mut Progress { went_on, inspects, frames_since_timeout, .. } = self.progress();
+        let unanswered = self.guards.expired.values().filter(|it| it.is_unanswered(went_on));
         if let Some(nanoseconds) = unanswered.map(|it| it.nanoseconds).max() {
             self.learn(Fact::GivesUp, &nanoseconds.to_string());
         }
-        if !self.is_legacy() {
-            self.learn(Fact::Suspects, &self.suspects(inspects && frames_since_timeout < depth));
-        }
-        let is_early = has_overslept || self.late_process().is_some();
-        // On its own thread, the body's sleep does let all tasks run.
-        let may_sleep = self.facts.contains_key(&Fact::IsConverted) && (self.is_body() || self.current == BODY);
-        if late.milliseconds > LATENESS && (is_early || !self.guards.has_expired) || may_sleep && is_early {
-            self.learn(Fact::IsImpatient, "");
-        }
+        self.learn(Fact::Suspects, &self.suspects(went_on, inspects && frames_since_timeout < place.depth));
     }
 }

@@ -76,13 +76,21 @@ impl Model {
         }
     }
 
-    /// Whether `host` can crash now. An interrupted process may hold a lock that all hosts share, such as that of standard
-    /// output. That is no more likely before a call on a file than it is for the running process.
+    /// Whether `host` can crash now.
+    ///
+    /// A process that the schedule has delayed may hold a static lock, which would outlive the crash and hang the test. So there is no
+    /// crash until that process has come to a call on a file. A delay at that call leads to the same states of the disk. Older traces
+    /// also have no crash beside a process that has yielded or was preempted.
     pub(super) fn may_crash(&self, host: usize) -> bool {
-        let has_power_cuts = self.schedule.settings.has_power_cuts();
-        let is_safe = |process: &Process| process.host != host || has_power_cuts && process.is_at_file_call;
+        let settings = &self.schedule.settings;
+        let is_safe = |process: &Process| {
+            process.host != host
+                || settings.has_power_cuts() && process.is_at_file_call
+                || settings.has_strict_disk() && !process.is_delayed
+        };
         let mut interrupted = self.queue.interrupted().chain(self.stalled.clone()).chain(self.late_process());
-        host != 0 && !self.hosts.finished.contains(&host) && interrupted.all(|it| is_safe(&self.processes[it]))
+        let is_running = host != 0 && !self.hosts.finished.contains(&host);
+        is_running && (self.defers_crash_of(host) || interrupted.all(|it| is_safe(&self.processes[it])))
     }
 
     /// The running thread, and all that it starts, belong to `host`.

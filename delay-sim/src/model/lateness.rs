@@ -54,12 +54,19 @@ impl Model {
         self.late.filter(|late| self.clock.now() < late.until).map(|late| late.process)
     }
 
+    /// The running process is late, or its request or child process is. Returns the time at which that ends.
+    pub(super) fn begin_lateness(&mut self, milliseconds: u32) -> u64 {
+        let until = self.clock.after(u64::from(milliseconds) * MILLISECOND);
+        self.late = Some(Late { process: self.current, milliseconds, until });
+        self.learn(Fact::IsLate, &milliseconds.to_string());
+        until
+    }
+
     /// Blocks the running process, and returns the words for that.
     pub(super) fn be_late(&mut self, milliseconds: u32) -> String {
-        let (process, until) = (self.current, self.clock.after(u64::from(milliseconds) * MILLISECOND));
+        let (process, until) = (self.current, self.begin_lateness(milliseconds));
         self.blocked.push(super::Blocked { process, wait: Wait::Late, since: self.clock.now(), deadline: Some(until) });
-        self.late = Some(Late { process, milliseconds, until });
-        self.learn(Fact::IsLate, "");
+        self.me().is_delayed = true;
         format!("is {} late", in_words(milliseconds))
     }
 

@@ -249,6 +249,7 @@ impl Model {
         self.facts.extend(self.own_data().map(|text| (Fact::OwnData, text)));
         self.facts.extend(self.branches().map(|text| (Fact::Branches, text)));
         self.facts.extend(self.fault_points().map(|text| (Fact::FaultPoints, text)));
+        self.facts.extend(self.crash_points().map(|text| (Fact::CrashPoints, text)));
         self.facts.extend(self.evaluations().map(|text| (Fact::Conditions, text)));
         if self.deadlines().next().is_some() {
             self.learn(Fact::HasTimer, "");

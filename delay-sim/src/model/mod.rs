@@ -33,6 +33,7 @@ mod sweep;
 mod table;
 pub(crate) mod tasks;
 mod workers;
+mod workloads;
 mod yields;
 
 use crate::{
@@ -76,6 +77,8 @@ pub(crate) struct Process {
     client_site: Site,
     /// It is at the step before a call on a file.
     pub(crate) is_at_file_call: bool,
+    /// The schedule has delayed it in the middle of its work, and it has not had a turn since.
+    is_delayed: bool,
     /// The calls that led there, if the execution is narrated.
     origin: origins::Origin,
     yields: u32,
@@ -211,8 +214,8 @@ pub(crate) struct Model {
     pub(crate) race: scenario::Race,
     senders: senders::Senders,
     server_data: server_data::ServerData,
-    /// The step at which the latest child process was started, until the test waits for a child.
-    unawaited_child: Option<u32>,
+    children: children::Children,
+    workloads: workloads::Workloads,
     /// By the text of a `sometimes!` line: the last step before it first held.
     conditions: BTreeMap<String, Option<u32>>,
     pub(crate) log: Log,
@@ -226,6 +229,7 @@ impl Model {
             queue: Queue::new(schedule.settings.explorer),
             budgets: schedule.settings.faults.iter().copied().collect(),
             sweep: sweep::Sweep::new(&schedule.sweep),
+            disk: disk::Disk::new(schedule.settings.has_strict_disk()),
             taken: Vec::new(),
             races: Races::new(),
             overlaps: overlaps::Overlaps::default(),
@@ -253,14 +257,14 @@ impl Model {
             kernel: Kernel::default(),
             tasks: Tasks::default(),
             hosts: Hosts::default(),
-            disk: disk::Disk::default(),
             fault_points: fault_points::FaultPoints::default(),
             io_errors: io_errors::IoErrors::default(),
             requests: requests::Requests::default(),
             race: scenario::Race::default(),
             senders: senders::Senders::default(),
             server_data: server_data::ServerData::default(),
-            unawaited_child: None,
+            children: children::Children::default(),
+            workloads: workloads::Workloads::default(),
             conditions: BTreeMap::new(),
             log: Log::default(),
             facts: BTreeMap::new(),
@@ -434,6 +438,7 @@ impl Model {
         self.log.last_step = None;
         self.expire();
         self.current = self.next_with_worker()?;
+        self.me().is_delayed = false;
         self.resume_cause();
         self.sweep.begin_turn(self.current as u32, self.queue.len());
         Some(self.current)

@@ -11,7 +11,6 @@
 use super::{
     Model, Wait,
     kernel::Endpoint,
-    lateness::Late,
     log::Offer,
     overlaps::Served,
     senders::Sender,
@@ -229,9 +228,7 @@ impl Model {
     }
 
     fn make_request_late(&mut self, sender: Sender, milliseconds: u32) -> u64 {
-        let until = self.clock.after(u64::from(milliseconds) * MILLISECOND);
-        self.late = Some(Late { process: self.current, milliseconds, until });
-        self.learn(Fact::IsLate, "");
+        let until = self.begin_lateness(milliseconds);
         self.note_for(sender, Kind::Deviation, 0, format!("is {milliseconds} ms late with its next request"));
         until
     }

@@ -27,6 +27,7 @@ impl Model {
     pub(super) fn make_ready(&mut self, process: usize) {
         self.order(self.current, process);
         self.delegates_to(process);
+        self.wakes_across_hosts(process);
         self.beats_timeout_of(process);
         let woken = &mut self.processes[process];
         let is_hurried = std::mem::take(&mut woken.is_hurried) || woken.favours > 0;

@@ -114,6 +114,7 @@ impl Model {
         if alternative == 0 && self.has_passed {
             self.enqueue(self.current, Turn::Next);
             self.log.postpone(self.steps);
+            self.me().is_delayed = true;
             return true;
         }
         let text = match alternative {
@@ -154,6 +155,7 @@ impl Model {
             _ => self.enqueue(self.current, Turn::Delayed),
         }
         self.log.postpone(self.steps);
+        self.me().is_delayed = true;
         let text = if kind == Kind::End { format!("is about to end and {text}") } else { text.to_owned() };
         self.note(if alternative == 0 { Kind::Note } else { Kind::Deviation }, site, address, text);
         true
@@ -177,8 +179,9 @@ impl Model {
     /// The running process has done the operation after which the schedule delays it.
     pub(crate) fn pause(&mut self) {
         self.enqueue(self.current, Turn::Delayed);
-        self.me().pauses_after = false;
-        let site = self.me().site;
+        let me = self.me();
+        (me.pauses_after, me.is_delayed) = (false, true);
+        let site = me.site;
         self.note(Kind::Deviation, site, 0, "is delayed after this, until the others wait".to_owned());
     }
 

@@ -46,6 +46,7 @@ impl Model {
     /// tokio wants to poll the task `id`. `has_slot` says that its workers keep a LIFO slot to themselves.
     pub(crate) fn schedule(&mut self, id: u64, job: Poll, has_slot: bool, site: impl FnOnce() -> Site) {
         let task = self.tasks.processes.get(&id).copied().unwrap_or_else(|| {
+            self.uses_runtime();
             let name = self.next_child();
             let task = self.add(name, site());
             self.tasks.processes.insert(id, task);
@@ -131,6 +132,7 @@ impl Model {
 
     /// The running process calls `block_on`.
     pub(crate) fn blocks_on(&mut self) {
+        self.uses_runtime();
         let is_first = self.tasks.body.is_none() && self.me().polled_by.is_none();
         if is_first || self.current == BODY && !self.is_body() {
             (self.tasks.body, self.tasks.depth) = (Some(self.current), 0);

@@ -3,10 +3,14 @@
 //! Tests seldom do enough work for that, but a busy task in production can yield at any of tokio's locks, channels, sockets and
 //! timers. Futures that share a task or a thread then interleave at an `await` that otherwise never waits.
 //!
-//! Three failures say nothing about the program, and count as passes: the test has polled a future by hand and expected it to be
-//! ready, it has counted on `yield_now` to let a task finish, or another executor runs within the task and cannot yield to tokio.
+//! A failure says nothing about the program if the test has not waited for the work that was made to yield. An `await` always waits.
+//! But a test may poll a future by hand and expect it to be ready, run another executor within its task, or count on `yield_now`.
 
-use super::{Model, guards::Who, table::Table};
+use super::{
+    Model,
+    guards::{FailurePlace, Who},
+    table::Table,
+};
 use crate::wire::{Fact, Site, Switch};
 
 /// A task that has not returned to tokio this many steps after its budget ended is taken to spin in another executor.
@@ -19,6 +23,10 @@ struct Poll {
     line: u32,
     /// The step at which its budget was made to end.
     exhausted_at: Option<u32>,
+    /// The address of the waker that tokio has passed to the task.
+    waker: usize,
+    /// The resource at which its budget ended was polled with another waker.
+    is_by_hand: bool,
     calls_yield_now: bool,
     follows_yield_now: bool,
 }
@@ -45,8 +53,14 @@ impl Model {
         }
     }
 
-    /// The running task is about to poll a resource. Returns whether the schedule has its budget end here.
-    pub(crate) fn chooses_yield(&mut self, site: Site) -> bool {
+    pub(crate) fn gets_waker(&mut self, waker: usize) {
+        if let Some(poll) = self.present_poll() {
+            poll.waker = waker;
+        }
+    }
+
+    /// The running task is about to poll a resource with this `waker`. Returns whether the schedule has its budget end here.
+    pub(crate) fn chooses_yield(&mut self, site: Site, waker: usize) -> bool {
         if site.own == 0 {
             return false;
         }
@@ -57,7 +71,8 @@ impl Model {
         let yields = is_first && self.choose(site, &["has used up its cooperative budget, and yields"]) > 0;
         if yields {
             self.learn(Fact::Yields, "");
-            self.yields.polls.entry(self.who()).or_default().exhausted_at = Some(self.steps);
+            let poll = self.yields.polls.entry(self.who()).or_default();
+            (poll.exhausted_at, poll.is_by_hand) = (Some(self.steps), poll.waker != waker);
         }
         yields
     }
@@ -75,10 +90,13 @@ impl Model {
         self.exhausted_at().is_some_and(|step| self.steps - step > STEPS_UNTIL_YIELD_MAX)
     }
 
-    /// Whether the running task has gone on without waiting for work that was made to yield.
-    pub(super) fn ignores_yield(&self) -> bool {
+    /// Whether the running task, which fails at `place`, has not waited for work that was made to yield. A macro such as `poll!`
+    /// passes the task's own waker, and then the test's own assertion fails in that poll.
+    pub(super) fn ignores_yield(&self, place: FailurePlace) -> bool {
         let polls = &self.yields.polls;
-        let is_any_exhausted = || polls.values().any(|poll| poll.exhausted_at.is_some());
-        self.is_yielding() || polls.get(&self.who()).is_some_and(|poll| poll.follows_yield_now) && is_any_exhausted()
+        polls.get(&self.who()).is_some_and(|poll| {
+            poll.exhausted_at.is_some() && (poll.is_by_hand || place.is_outermost)
+                || poll.follows_yield_now && polls.values().any(|other| other.exhausted_at.is_some())
+        })
     }
 }

@@ -1,7 +1,7 @@
 //! Child processes, which run for real. Starting one, signalling it and waiting for it are steps.
 //!
 //! After each step that may have given a child work, the simulator waits until that child has ended or
-//! sleeps (`outside.rs`). A schedule may instead stop a new child until the test waits for a child, or all tasks wait.
+//! sleeps (`outside.rs`). A schedule may instead stop a new child for a while (`model/children.rs`).
 //! What is still running at the end of an execution is killed.
 
 use super::{frames, real_time::Mark, repeatable, runner, server, turns::Sim};
@@ -94,6 +94,7 @@ impl Sim {
             unsafe { libc::kill(*child, libc::SIGCONT) };
         }
         if !stopped.is_empty() {
+            self.model.children_go_on();
             self.delivered(0);
         }
         !stopped.is_empty()
@@ -108,11 +109,16 @@ impl Sim {
         if !self.outside.has_started_child {
             return;
         }
-        self.model.awaits_child();
+        let only_looks = options & libc::WNOHANG != 0;
+        if !only_looks {
+            self.model.awaits_child();
+        }
         self.before_child_use();
-        self.continue_children();
+        if !(only_looks && self.model.is_child_late_for(0)) {
+            self.continue_children();
+        }
         while !is_wait_over(kind, id, options) {
-            if options & libc::WNOHANG != 0 {
+            if only_looks {
                 self.polled(0);
                 return;
             }

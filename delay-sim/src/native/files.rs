@@ -2,6 +2,7 @@
 
 use super::{
     answer,
+    descriptors::fcntl,
     disk::{At, Operation, Recorder, descriptor_path, resolve},
     fail,
     file_locks::Locks,
@@ -25,6 +26,12 @@ pub(super) struct Files {
     pub(super) locks: Locks,
 }
 
+/// Whether `fd` stands for an open file. One with `O_PATH` only names a file, and cannot be synced.
+unsafe fn is_open(fd: i32) -> bool {
+    // An error has all bits set.
+    fcntl::real(fd, libc::F_GETFL, 0) & libc::O_PATH == 0
+}
+
 impl Sim {
     pub(super) fn before_file_use(&mut self) {
         self.model.me().is_at_file_call = true;
@@ -38,7 +45,7 @@ impl Sim {
         self.crash_point(Before::FileCall);
     }
 
-    unsafe fn open(&mut self, directory: i32, path: *const c_char, flags: i32, mode: u32) -> i32 {
+    pub(super) unsafe fn open(&mut self, directory: i32, path: *const c_char, flags: i32, mode: u32) -> i32 {
         // The number of processors must not depend on the machine's quotas, nor the number of steps on their layout.
         if !path.is_null() && CStr::from_ptr(path) == c"/proc/self/cgroup" {
             return fail(libc::ENOENT);
@@ -128,7 +135,7 @@ impl Sim {
         }
     }
 
-    unsafe fn create(&mut self, name: At, call: impl FnOnce() -> i32) -> i32 {
+    pub(super) unsafe fn create(&mut self, name: At, call: impl FnOnce() -> i32) -> i32 {
         self.change_directory(Operation::Create, "creation", &[name], call)
     }
 
@@ -143,7 +150,7 @@ impl Sim {
     unsafe fn sync(&mut self, fd: i32) -> i32 {
         self.before_file_change();
         match io::status(fd).st_mode & libc::S_IFMT {
-            libc::S_IFREG | libc::S_IFDIR => answer(self.sync_descriptor(fd).map(|()| 0)),
+            libc::S_IFREG | libc::S_IFDIR if is_open(fd) => answer(self.sync_descriptor(fd).map(|()| 0)),
             _ => fsync::real(fd),
         }
     }
@@ -266,6 +273,11 @@ wrap! {
         fdopen::real(fd, mode)
     }
 
+    fn freopen(sim, path: *const c_char, mode: *const c_char, stream: *mut libc::FILE) -> *mut libc::FILE {
+        sim.opens_stream("freopen", mode);
+        freopen::real(path, mode, stream)
+    }
+
     fn aio_write(sim, request: *mut c_void) -> i32 {
         sim.is_not_modelled("`aio_write`");
         aio_write::real(request)
@@ -370,6 +382,9 @@ wrap_since_power_cuts! {
     }
 
     fn [syncfs](sim, fd: i32) -> i32 {
+        if !is_open(fd) {
+            return fail(libc::EBADF);
+        }
         sim.sync_all();
         0
     }

@@ -2,7 +2,7 @@
 
 use super::{frames, turns::Sim};
 use crate::{
-    model::{Wait, fault_points::Before, hosts::NodeEnd, tasks::Poll},
+    model::{Wait, fault_points::Before, guards::FailurePlace, hosts::NodeEnd, tasks::Poll},
     wire::{Fact, Fault, Kind, MILLISECOND, Switch, parse_fault},
 };
 use std::{env, slice, str};
@@ -83,13 +83,17 @@ impl Sim {
             }
             "block in place" => model.leave_worker((number == 0).then(frames::site)),
             "select" => model.learn(Fact::Selects, ""),
+            "waker" => model.gets_waker(number as usize),
             // The answer says whether the task has used up its cooperative budget.
             "budget" if model.has(Switch::Yields) => {
                 self.keep_stack();
-                return Some(self.model.chooses_yield(frames::site()));
+                return Some(self.model.chooses_yield(frames::site(), number as usize));
             }
             "budget" => {
-                return Some(!model.facts.contains_key(&Fact::UsesBudget) && model.chooses_yield(frames::site()));
+                return Some(
+                    !model.facts.contains_key(&Fact::UsesBudget)
+                        && model.chooses_yield(frames::site(), number as usize),
+                );
             }
             "yield" => {
                 model.calls_yield_now();
@@ -173,6 +177,7 @@ impl Sim {
             }
             "runtime" => {
                 model.learn(Fact::HasRuntime, "");
+                model.builds_runtime();
                 model.log.is_open = true;
             }
             "threads" => model.workers.threads = number as usize,
@@ -204,7 +209,7 @@ impl Sim {
         model.tasks.depth = model.tasks.depth.saturating_sub(1);
         model.log.is_open &= !model.tasks.is_tokio_test || model.tasks.depth > 0;
         if model.tasks.is_tokio_test && model.tasks.depth == 0 {
-            model.may_fail(1);
+            model.may_fail(FailurePlace::END_OF_TEST);
         }
         // A supervisor may not have had its turn yet.
         if model.tasks.depth == 0 && model.tasks.has_unjoined_panic() {
@@ -221,6 +226,10 @@ impl Sim {
                 model.log.is_open |= model.allows(Fault::IoError);
             }
             ("needs a crash", _) => _ = model.budgets.entry(Fault::Crash).or_insert(1),
+            ("begin workload", Some(host)) => self.begin_workload(host),
+            // The answers say whether the workload has had a deferred crash.
+            ("has crashed", _) => return self.has_deferred_crash(),
+            ("end workload", Some(host)) => return self.end_workload(host),
             ("explore", _) => {
                 model.learn(Fact::SkipsSetUp, "");
                 model.log.explore_from_here();

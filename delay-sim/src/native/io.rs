@@ -6,7 +6,7 @@ use super::{
     turns::Sim,
 };
 use crate::{
-    model::kernel::Object,
+    model::{guards::FailurePlace, kernel::Object},
     wire::{Kind, Site},
 };
 use libc::{c_void, iovec, msghdr, sockaddr};
@@ -95,7 +95,7 @@ impl Sim {
             let site = Site { caller: frames::panicking(), ..Site::default() };
             self.model.note(Kind::Panic, site, offset.unwrap_or(0), String::new());
             let calls = frames::panicking_calls();
-            self.model.may_fail(calls.len().max(1));
+            self.model.may_fail(FailurePlace { depth: calls.len().max(1), is_outermost: calls == [site.caller] });
             self.model.judge_io_error_at_panic(&calls);
             self.printable = offset.unwrap_or(0).min(2 * OUTPUT_BYTES_MAX) + PANIC_BYTES_MAX;
         }

@@ -72,6 +72,7 @@ mod shared;
 mod snapshot;
 mod sockets;
 mod syscalls;
+mod temporary_files;
 mod threads;
 mod timers;
 mod transfer;

@@ -51,6 +51,30 @@ fn file_namesake(number: c_long) -> Option<(*const (), bool)> {
     }
 }
 
+/// The same for the calls on paths, which were passed on before revision 4. Only x86-64 has most of them.
+fn path_namesake(number: c_long) -> Option<(*const (), bool)> {
+    let function: *const () = match number {
+        libc::SYS_symlinkat => files::symlinkat as _,
+        libc::SYS_truncate => files::truncate as _,
+        #[cfg(target_arch = "x86_64")]
+        number => match number {
+            libc::SYS_open => files::open as _,
+            libc::SYS_creat => files::creat as _,
+            libc::SYS_rename => files::rename as _,
+            libc::SYS_renameat => files::renameat as _,
+            libc::SYS_link => files::link as _,
+            libc::SYS_symlink => files::symlink as _,
+            libc::SYS_unlink => files::unlink as _,
+            libc::SYS_mkdir => files::mkdir as _,
+            libc::SYS_rmdir => files::rmdir as _,
+            _ => return None,
+        },
+        #[cfg(not(target_arch = "x86_64"))]
+        _ => return None,
+    };
+    Some((function, true))
+}
+
 /// The system calls that can change files, and that the model of the disk does not know.
 const NOT_MODELLED: [(c_long, &str); 4] = [
     (libc::SYS_io_submit, "`io_submit`"),
@@ -61,11 +85,15 @@ const NOT_MODELLED: [(c_long, &str); 4] = [
 
 wrap! {
     fn syscall(sim, number: c_long, a1: usize, a2: usize, a3: usize, a4: usize, a5: usize, a6: usize) -> c_long {
-        let has_power_cuts = sim.model.schedule.settings.has_power_cuts();
+        let settings = &sim.model.schedule.settings;
+        let (has_power_cuts, has_strict_disk) = (settings.has_power_cuts(), settings.has_strict_disk());
         if let Some((_, call)) = NOT_MODELLED.iter().find(|(known, _)| *known == number) {
             sim.is_not_modelled(call);
         }
-        if let Some((function, is_int)) = namesake(number).or_else(|| file_namesake(number).filter(|_| has_power_cuts)) {
+        let namesake = namesake(number)
+            .or_else(|| file_namesake(number).filter(|_| has_power_cuts))
+            .or_else(|| path_namesake(number).filter(|_| has_strict_disk));
+        if let Some((function, is_int)) = namesake {
             // Arguments beyond those that a function has are in registers that it ignores.
             let function = std::mem::transmute::<*const (), unsafe extern "C" fn(usize, usize, usize, usize, usize, usize) -> c_long>(function);
             let result = sim.outside(|| function(a1, a2, a3, a4, a5, a6));
@@ -73,6 +101,10 @@ wrap! {
         }
         match number {
             libc::SYS_futex => sim.futex(a1 as _, a2 as i32, a3 as u32, a4 as _),
+            libc::SYS_sync if has_strict_disk => {
+                sim.sync_all();
+                0
+            }
             // Callers of these have a way for older kernels.
             libc::SYS_io_uring_setup | libc::SYS_epoll_pwait2 | libc::SYS_clone3 => fail(libc::ENOSYS),
             _ => syscall::real(number, a1, a2, a3, a4, a5, a6),

@@ -6,7 +6,7 @@ use super::{
     repeatable::nanoseconds,
     turns::Sim,
 };
-use crate::model::{BODY, Wait};
+use crate::model::{BODY, Wait, guards::FailurePlace};
 use libc::{c_void, pthread_t, timespec};
 use std::{ptr, sync::LazyLock};
 
@@ -39,7 +39,7 @@ fn begin(gate: &'static Gate, routine: Routine, argument: *mut c_void) -> *mut c
     let result = routine(argument);
     if let Some(mut sim) = Sim::enter() {
         if sim.model.current == BODY {
-            sim.model.may_fail(1);
+            sim.model.may_fail(FailurePlace::END_OF_TEST);
         }
         sim.model.me().result = result as usize;
     }

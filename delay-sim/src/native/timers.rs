@@ -10,6 +10,15 @@ use crate::{
 const TIMEOUT_FRAMES: usize = 0;
 const SELECT_FRAMES: usize = 1;
 
+/// The modules of the futures that stand for the timer of a `select!`. Any other future that polls a `Sleep` is work.
+const TIMER_MODULES: [&str; 3] =
+    ["tokio::time::sleep::", "tokio::time::interval::", "tokio_stream::wrappers::interval::"];
+
+/// The scope of the present timer, which is never 0. All timeouts that a runtime polls directly share one.
+fn scope(inner_frames: usize) -> u64 {
+    frames::stack_hash_without(inner_frames).unwrap_or(1)
+}
+
 impl Sim {
     /// Answers the hooks in tokio's timers and in `select!`.
     pub(super) fn hear_timer(&mut self, request: &str, text: &str, number: u64) -> Option<bool> {
@@ -48,7 +57,7 @@ impl Sim {
             "timed work" => return Some(self.is_probed(TIMEOUT_FRAMES)),
             "timeout" => self.expect_timeout(TIMEOUT_FRAMES),
             // The text is the type of a future. The answer says whether to leave that future unpolled.
-            "branch" if text.contains("tokio::time::sleep::") || text.contains("Interval") => {
+            "branch" if TIMER_MODULES.iter().any(|module| text.contains(module)) => {
                 self.expect_timeout(SELECT_FRAMES);
                 return Some(false);
             }
@@ -63,12 +72,12 @@ impl Sim {
 
     fn is_probed(&self, inner_frames: usize) -> bool {
         let probe = self.model.limits.probe;
-        probe != 0 && frames::stack_hash_without(inner_frames) == Some(probe)
+        probe != 0 && scope(inner_frames) == probe
     }
 
     fn expect_timeout(&mut self, inner_frames: usize) {
         if self.model.schedule.settings.has_lateness() {
-            self.model.me().next_timeout = Some(frames::stack_hash_without(inner_frames).unwrap_or(0));
+            self.model.me().next_timeout = Some(scope(inner_frames));
         }
     }
 

@@ -142,7 +142,7 @@ impl Sim {
             self.end(Fact::Cut, "");
         }
         if site.is_some_and(|site| site.caller != 0) && self.model.spins_without_budget() {
-            self.end(Fact::IsImpatient, "");
+            self.end_within_other_executor();
         }
         if self.model.is_service_overdue() {
             self.serve_beside_busy_tasks();
@@ -199,9 +199,8 @@ impl Sim {
 
     /// Returns whether the wait ended before the deadline.
     pub(super) fn block(&mut self, wait: Wait, deadline: Option<u64>) -> bool {
-        // Another executor within the task waits for a wake-up that tokio defers until the task yields.
         if wait != Wait::Time && self.model.is_yielding() && frames::is_in_program() {
-            self.end(Fact::IsImpatient, "");
+            self.end_within_other_executor();
         }
         let is_chosen = matches!(wait, Wait::Time | Wait::Idle);
         let timeout = deadline.and_then(|deadline| self.begin_timed_wait(&wait, deadline));
@@ -318,6 +317,12 @@ impl Sim {
             }
             at.is_none()
         });
+    }
+
+    /// Another executor within a task waits for a wake-up that tokio defers until that task yields, which it never does.
+    fn end_within_other_executor(&mut self) -> ! {
+        self.model.learn(Fact::DoesNotWait, "");
+        self.end(Fact::Deadlock, "")
     }
 
     /// Ends the execution at something that is not simulated.

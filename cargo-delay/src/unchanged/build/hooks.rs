@@ -24,6 +24,10 @@ pub(crate) fn tell(request: &str, number: u64) -> bool {
     unsafe { delay_sim_call(request.as_ptr(), request.len(), "".as_ptr(), 0, number) }
 }
 
+pub(crate) fn tell_waker(request: &str, cx: &Context<'_>) -> bool {
+    tell(request, cx.waker().data() as u64)
+}
+
 #[cfg(feature = "rt")]
 fn number(task: crate::runtime::task::Id) -> u64 {
     // SAFETY: an id is a `u64` or a `NonZeroU64`, with no accessor that all versions have.
@@ -118,6 +122,7 @@ impl<F: Future> Future for Watched<F> {
 
     fn poll(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<F::Output> {
         tell("poll", 0);
+        tell_waker("waker", cx);
         let output = match self.1.take() {
             Some(output) => *output,
             None => std::task::ready!(self.0.as_mut().poll(cx)),

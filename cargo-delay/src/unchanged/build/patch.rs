@@ -29,7 +29,7 @@ const WATCH: &str = "let future = crate::__delay::watch(future);";
 
 const POLL_PROCEED: At = At::If("fn poll_proceed(", &At::Body("fn poll_proceed("));
 const USE_UP_BUDGET: &str = "let _ = context::budget(|cell| \
-    if matches!(cell.get().0, Some(1..)) && crate::__delay::tell(\"budget\", 0) { cell.set(Budget(Some(0))) });";
+    if matches!(cell.get().0, Some(1..)) && crate::__delay::tell_waker(\"budget\", cx) { cell.set(Budget(Some(0))) });";
 
 /// Polls a task between the hooks that `tokio_unstable` offers, which take `$argument`. This method hides the default one below.
 macro_rules! with_poll_hooks {
@@ -135,6 +135,7 @@ pub(super) const TOKIO: &[Hook] = &[
     ),
     ("runtime/task/harness.rs", At::Body("fn complete(self"), "crate::__delay::tell_of(\"end\", self.core().task_id);"),
     ("runtime/task/harness.rs", At::Body("fn poll_inner("), "crate::__delay::tell_of(\"run\", self.core().task_id);"),
+    ("runtime/task/harness.rs", At::Body("fn poll_future<"), "crate::__delay::tell_waker(\"waker\", &cx);"),
     ("runtime/task/harness.rs", At::Body("fn try_read_output("), "let _joining = crate::__delay::Joining;"),
     ("runtime/task/error.rs", At::Body("fn panic("), "crate::__delay::tell_of(\"panic\", id);"),
     ("runtime/task/core.rs", At::Body("fn take_output("), "crate::__delay::tell_of(\"join\", self.task_id);"),

@@ -85,7 +85,7 @@ impl Session<'_> {
             if titles.insert(story.title()) {
                 self.report(found, &suffix)?;
             } else {
-                let replay = self.command("replay", &self.save(&found.schedule, &story, &suffix)?, found);
+                let replay = self.command("replay", &self.save(&found.schedule, &story, &suffix)?, &found.execution);
                 let text = format!("the risk `{}` leads to the same failure: {replay}", found.risk_names());
                 self.emitter.send(Event::Note { text });
             }
@@ -96,10 +96,10 @@ impl Session<'_> {
         Ok(())
     }
 
-    /// The command that does `verb` with the trace of a finding.
-    fn command(&self, verb: &str, trace: &Path, found: &Finding) -> String {
+    /// The command that does `verb` with the trace of an `execution`.
+    pub(super) fn command(&self, verb: &str, trace: &Path, execution: &Execution) -> String {
         let flags = self.job.server_flags.iter().map(|address| format!(" --server {}", quoted(&address.to_string())));
-        let flags = flags.filter(|_| found.execution.has(Fact::UsesServer)).collect::<Vec<_>>().concat();
+        let flags = flags.filter(|_| execution.has(Fact::UsesServer)).collect::<Vec<_>>().concat();
         suggested(&format!("{verb} {}{flags}", quoted(&self.job.shown(trace))))
     }
 
@@ -108,7 +108,7 @@ impl Session<'_> {
         let neighbour = self.driver.passing_neighbour(&found.schedule)?;
         let story = self.story(&found.execution)?;
         let path = self.save(&found.schedule, &story, suffix)?;
-        let [replay, pin] = ["replay", "pin"].map(|verb| self.command(verb, &path, found));
+        let [replay, pin] = ["replay", "pin"].map(|verb| self.command(verb, &path, &found.execution));
         let mut parts = Vec::from_iter(neighbour.map(|neighbour| story.why(&found.schedule, &neighbour)));
         parts.extend(self.driver.callables().and_then(|callables| test_to_paste(callables, &found.schedule)));
         let risks = found.risks.iter().map(|risk| format!("risk `{risk}`: {}", risk.assumption()));
@@ -170,7 +170,7 @@ impl Session<'_> {
         )
     }
 
-    fn story<'e>(&self, execution: &'e Execution) -> io::Result<Story<'e>> {
+    pub(super) fn story<'e>(&self, execution: &'e Execution) -> io::Result<Story<'e>> {
         let may_hold_secrets = !self.job.servers.is_empty() || execution.has(Fact::UsesServer);
         Ok(Story::of(self.names()?, execution, &self.driver.expected_panics(), may_hold_secrets))
     }

@@ -159,12 +159,12 @@ impl Session<'_> {
             let (schedule, execution) = self.run_saved(schedule_of(&trace)?, &trace)?;
             let verdict = match execution.outcome {
                 Outcome::Failed(_) => PinVerdict::Fails,
-                Outcome::Passed if execution.taken.len() < schedule.deviations.len() => {
+                Outcome::Passed | Outcome::SetAside if execution.taken.len() < schedule.deviations.len() => {
                     self.emitter.send(Event::Warning { text: protocol::stale_pin(&self.job.shown(&path), DIVERGED) });
                     PinVerdict::Diverged
                 }
-                Outcome::Passed if trace.verdict == trace::Verdict::Fail => PinVerdict::Fixed,
-                Outcome::Passed => PinVerdict::Passes,
+                Outcome::Passed | Outcome::SetAside if trace.verdict == trace::Verdict::Fail => PinVerdict::Fixed,
+                Outcome::Passed | Outcome::SetAside => PinVerdict::Passes,
                 Outcome::Unknown(ref why) => {
                     let text = format!("the pin {} has no verdict: {why}", self.job.shown(&path));
                     self.emitter.send(Event::Warning { text });

@@ -103,7 +103,9 @@ impl Session<'_> {
             self.emitter.send(Event::Postponed);
         }
         let (budget, conditions, policy) = (self.driver.budget, self.driver.conditions.clone(), &self.job.policy);
-        let mut statement = Statement::new(&survey, &budget, &conditions, |schedule| self.title(schedule))?;
+        let set_aside = self.driver.set_aside.clone();
+        let mut statement = Statement::new(&survey, &budget, &conditions, &set_aside, |schedule| self.title(schedule))?;
+        statement.lines.extend(self.name_excused_failures()?);
         statement
             .lines
             .extend(policy.accepted.iter().map(|risk| format!("`{risk}` was not looked for: {FILE} accepts it")));
@@ -125,7 +127,7 @@ impl Session<'_> {
             return Ok(Ended { verdict: Verdict::Passed, details, summary: Some(summary) });
         };
         self.report_risks(&survey.risks)?;
-        let baseline = if statement.doubts.is_empty() { "apart from that, the baseline is complete" } else { &summary };
+        let baseline = statement.summary_beside_risk();
         Ok(Ended {
             verdict: if policy.expects_failure { Verdict::ExpectedFailure } else { Verdict::Risk(first.risk_names()) },
             details: format!("{}\napart from this risk, {details}", first.origin),

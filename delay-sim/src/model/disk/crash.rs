@@ -35,8 +35,8 @@ pub(crate) struct Fate<'a> {
     pub(crate) call: &'a Call,
     /// The file or directory whose sync would have saved the changes.
     pub(crate) inode: Inode,
-    pub(crate) blocks: usize,
-    pub(crate) lost_blocks: usize,
+    pub(crate) sectors: usize,
+    pub(crate) lost_sectors: usize,
     /// The changes of a name or of the length.
     pub(crate) metadata: usize,
     pub(crate) lost_metadata: usize,
@@ -45,14 +45,14 @@ pub(crate) struct Fate<'a> {
 /// The changes that were unsynced at a crash, oldest first.
 pub(crate) struct Crash {
     changes: Vec<Change>,
-    block_bytes: u64,
+    sector_bytes: u64,
 }
 
 type Values<'a> = BTreeMap<&'a Cell, &'a Value>;
 
 impl Crash {
-    pub(super) fn new(changes: Vec<Change>, block_bytes: u64) -> Self {
-        Self { changes, block_bytes }
+    pub(super) fn new(changes: Vec<Change>, sector_bytes: u64) -> Self {
+        Self { changes, sector_bytes }
     }
 
     pub(crate) fn inodes(&self) -> BTreeSet<Inode> {
@@ -98,10 +98,10 @@ impl Crash {
             let is_lost = usize::from(change.cells().any(|cell| !kept.contains(cell)));
             let call = &*change.call;
             let inode = change.edits[change.edits.len() - 1].cell.inode();
-            let new = Fate { call, inode, blocks: 0, lost_blocks: 0, metadata: 0, lost_metadata: 0 };
+            let new = Fate { call, inode, sectors: 0, lost_sectors: 0, metadata: 0, lost_metadata: 0 };
             let mut fate = fates.pop_if(|last| std::ptr::eq(last.call, call)).unwrap_or(new);
-            if change.is_block() {
-                (fate.blocks, fate.lost_blocks) = (fate.blocks + 1, fate.lost_blocks + is_lost);
+            if change.is_sector() {
+                (fate.sectors, fate.lost_sectors) = (fate.sectors + 1, fate.lost_sectors + is_lost);
             } else {
                 (fate.metadata, fate.lost_metadata) = (fate.metadata + 1, fate.lost_metadata + is_lost);
             }
@@ -119,7 +119,7 @@ impl Crash {
         for at in (1..count).filter(|at| Arc::ptr_eq(&self.changes[at - 1].call, &self.changes[*at].call)) {
             call_of[at] = call_of[at - 1];
         }
-        let is_block = |at: usize| self.changes[at].is_block();
+        let is_sector = |at: usize| self.changes[at].is_sector();
         let calls_with = |has: &dyn Fn(usize) -> bool| {
             let mut calls: Vec<usize> = (0..count).rev().filter(|at| has(*at)).map(|at| call_of[at]).collect();
             calls.dedup();
@@ -130,13 +130,13 @@ impl Crash {
         let mut subsets = vec![vec![false; count]];
         subsets.extend(spread(self.changed_inodes(), seed).into_iter().map(|inode| self.losing(inode)));
         subsets.push(self.losing_all());
-        for call in calls_with(&|at| !is_block(at)) {
-            subsets.push(subset(&|at| call_of[at] == call && !is_block(at)));
+        for call in calls_with(&|at| !is_sector(at)) {
+            subsets.push(subset(&|at| call_of[at] == call && !is_sector(at)));
         }
-        subsets.push(subset(&|at| !is_block(at)));
-        subsets.push(subset(&is_block));
-        for call in calls_with(&is_block) {
-            subsets.push(subset(&|at| call_of[at] == call && is_block(at)));
+        subsets.push(subset(&|at| !is_sector(at)));
+        subsets.push(subset(&is_sector));
+        for call in calls_with(&is_sector) {
+            subsets.push(subset(&|at| call_of[at] == call && is_sector(at)));
         }
         for call in calls_with(&|_| true) {
             subsets.extend([subset(&|at| at >= call), subset(&|at| call_of[at] != call)]);
@@ -184,7 +184,7 @@ impl Crash {
         values
     }
 
-    /// A hash of what a program can see of `values`. `digests` keeps the hashes of blocks, by their addresses and lengths.
+    /// A hash of what a program can see of `values`. `digests` keeps the hashes of sectors, by their addresses and lengths.
     fn fingerprint(
         &self,
         values: &Values<'_>,
@@ -195,13 +195,13 @@ impl Crash {
         let (reachable, mut hasher) = (reachable(values, newest, statuses), DefaultHasher::new());
         for (cell, value) in values.iter().filter(|(cell, _)| reachable.contains(&cell.inode())) {
             match (cell, value) {
-                (Cell::Block(file, index), Value::Bytes(bytes)) => {
+                (Cell::Sector(file, index), Value::Bytes(bytes)) => {
                     let length = match values.get(&Cell::Length(*file)) {
                         Some(Value::Length(length)) => *length,
                         _ => statuses[file].length,
                     };
                     let bytes =
-                        trimmed(&bytes[..bytes.len().min(length.saturating_sub(index * self.block_bytes) as usize)]);
+                        trimmed(&bytes[..bytes.len().min(length.saturating_sub(index * self.sector_bytes) as usize)]);
                     let digest = digests.entry((bytes.as_ptr().addr(), bytes.len())).or_insert_with(|| {
                         let mut hasher = DefaultHasher::new();
                         hasher.write(bytes);
@@ -211,7 +211,7 @@ impl Crash {
                 }
                 (_, Value::Length(length)) => (cell, length).hash(&mut hasher),
                 (_, Value::Link(inode)) => (cell, inode).hash(&mut hasher),
-                (_, Value::Bytes(_)) => unreachable!("only a block holds bytes"),
+                (_, Value::Bytes(_)) => unreachable!("only a sector holds bytes"),
             }
         }
         hasher.finish()

@@ -6,12 +6,13 @@
 use super::{crash::Status, *};
 use crate::wire::mix;
 
-const BLOCK: usize = 4;
+const SECTOR: usize = 4;
+const BLOCK: usize = 2 * SECTOR;
 const HOST: usize = 1;
 const DIRECTORIES: [u64; 2] = [100, 101];
 const NAMES: [Name; 3] = [(DIRECTORIES[0], "a"), (DIRECTORIES[0], "b"), (DIRECTORIES[1], "c")];
 
-/// A sequence ends once it has this many unsynced effects. One more call adds at most four.
+/// A sequence ends once it has this many unsynced effects. One more call adds a few.
 const UNSYNCED_MAX: usize = 7;
 
 type Name = (u64, &'static str);
@@ -21,7 +22,7 @@ type View = BTreeMap<Name, (u64, Vec<u8>)>;
 
 #[derive(Clone, Debug)]
 enum Effect {
-    Block(u64, usize, Vec<u8>),
+    Sector(u64, usize, Vec<u8>),
     Extend(u64, usize),
     Truncate(u64, usize),
     Names(Vec<(Name, Option<u64>)>),
@@ -34,8 +35,8 @@ impl Effect {
 
     fn is_synced_by(&self, inode: u64) -> bool {
         match self {
-            Self::Block(file, ..) | Self::Extend(file, _) | Self::Truncate(file, _) => *file == inode,
-            Self::Names(names) => names.iter().any(|((directory, _), _)| *directory == inode),
+            Self::Sector(file, ..) | Self::Extend(file, _) | Self::Truncate(file, _) => *file == inode,
+            Self::Names(names) => names.last().is_some_and(|((directory, _), _)| *directory == inode),
         }
     }
 }
@@ -44,17 +45,17 @@ impl Effect {
 struct Tree {
     names: BTreeMap<Name, u64>,
     lengths: BTreeMap<u64, usize>,
-    blocks: BTreeMap<(u64, usize), Vec<u8>>,
+    sectors: BTreeMap<(u64, usize), Vec<u8>>,
 }
 
 impl Tree {
     fn apply(&mut self, effect: &Effect) {
         match effect {
-            Effect::Block(file, index, bytes) => _ = self.blocks.insert((*file, *index), bytes.clone()),
+            Effect::Sector(file, index, bytes) => _ = self.sectors.insert((*file, *index), bytes.clone()),
             Effect::Extend(file, length) => _ = self.lengths.insert(*file, *length),
             Effect::Truncate(file, length) => {
                 self.lengths.insert(*file, *length);
-                self.blocks.retain(|(inode, index), _| inode != file || index * BLOCK < *length);
+                self.sectors.retain(|(inode, index), _| inode != file || index * SECTOR < *length);
             }
             Effect::Names(names) => {
                 for (name, file) in names {
@@ -66,7 +67,8 @@ impl Tree {
     }
 
     fn contents(&self, file: u64) -> Vec<u8> {
-        let byte = |at: usize| self.blocks.get(&(file, at / BLOCK)).and_then(|block| block.get(at % BLOCK).copied());
+        let byte =
+            |at: usize| self.sectors.get(&(file, at / SECTOR)).and_then(|sector| sector.get(at % SECTOR).copied());
         (0..self.lengths.get(&file).copied().unwrap_or(0)).map(|at| byte(at).unwrap_or(0)).collect()
     }
 
@@ -86,7 +88,7 @@ struct Both {
 
 impl Both {
     fn new() -> Self {
-        let disk = Disk { block_bytes: BLOCK as u64, ..Disk::default() };
+        let disk = Disk { block_bytes: BLOCK as u64, sector_bytes: SECTOR as u64, ..Disk::new(true) };
         Self { disk, tree: Tree::default(), journal: Vec::new() }
     }
 
@@ -112,14 +114,14 @@ impl Both {
             length: bytes.len() as u64,
             blocks: (0..).zip(bytes.chunks(BLOCK).map(<[u8]>::to_vec)).collect(),
         };
-        self.disk.change_contents(Call { host: HOST, ..Call::default() }, (0, file), image(&old), image(new));
-        for index in 0..new.len().div_ceil(BLOCK) {
-            let end = (index + 1) * BLOCK;
-            let block =
-                |bytes: &[u8]| -> Vec<u8> { (end - BLOCK..end).map(|at| bytes.get(at).map_or(0, |it| *it)).collect() };
-            if block(&old) != block(new) {
-                self.log(Effect::Block(file, index, block(new)));
-                if (old.len() + 1..new.len()).contains(&end) {
+        self.disk.change_contents(Call { host: HOST, ..Call::default() }, (0, file), &image(&old), &image(new));
+        for index in 0..new.len().div_ceil(SECTOR) {
+            let end = (index + 1) * SECTOR;
+            let sector =
+                |bytes: &[u8]| -> Vec<u8> { (end - SECTOR..end).map(|at| bytes.get(at).map_or(0, |it| *it)).collect() };
+            if sector(&old) != sector(new) {
+                self.log(Effect::Sector(file, index, sector(new)));
+                if end.is_multiple_of(BLOCK) && (old.len() + 1..new.len()).contains(&end) {
                     self.log(Effect::Extend(file, end));
                 }
             }
@@ -144,7 +146,7 @@ impl Both {
     fn sync_range(&mut self, file: u64, bytes: Range<usize>) {
         self.disk.sync_range((0, file), bytes.start as u64..bytes.end as u64);
         for (effect, is_synced) in self.journal.iter_mut().filter(|(effect, _)| effect.is_synced_by(file)) {
-            *is_synced |= !matches!(effect, Effect::Block(_, index, _) if bytes.clone().all(|at| at / BLOCK != *index));
+            *is_synced |= !matches!(effect, Effect::Sector(_, index, _) if bytes.clone().all(|at| at / BLOCK != *index * SECTOR / BLOCK));
         }
     }
 
@@ -153,8 +155,8 @@ impl Both {
         let draw = |salt, limit: usize| mix(mix(seed, nth.into()), salt) as usize % limit;
         let (name, other) = (NAMES[draw(0, NAMES.len())], NAMES[draw(1, NAMES.len())]);
         let Some(&file) = self.tree.names.get(&name) else { return self.set_names(&[(name, Some(nth.into()))]) };
-        let (other_file, start) = (self.tree.names.get(&other).copied(), draw(2, 2 * BLOCK));
-        let bytes = start..start + 1 + draw(3, BLOCK);
+        let (other_file, start) = (self.tree.names.get(&other).copied(), draw(2, 3 * SECTOR));
+        let bytes = start..start + 1 + draw(3, SECTOR);
         match draw(4, 12) {
             0 => self.set_names(&[(name, None)]),
             1 | 2 if other_file != Some(file) => self.set_names(&[(name, None), (other, Some(file))]),
@@ -206,7 +208,9 @@ impl Both {
             let mut tree = tree.clone();
             for reverted in crash.reverted(&lost) {
                 tree.apply(&match reverted {
-                    (Cell::Block(file, at), Value::Bytes(bytes)) => Effect::Block(file.1, *at as usize, bytes.clone()),
+                    (Cell::Sector(file, at), Value::Bytes(bytes)) => {
+                        Effect::Sector(file.1, *at as usize, bytes.clone())
+                    }
                     (Cell::Length(file), Value::Length(length)) => Effect::Extend(file.1, *length as usize),
                     (Cell::Name(_, name), Value::Link(file)) => {
                         let name = NAMES.into_iter().find(|it| name == it.1).unwrap();
@@ -227,7 +231,7 @@ fn crash_states_are_those_of_an_independent_enumeration() {
     for seed in 0..500 {
         let mut both = Both::new();
         both.set_names(&[(NAMES[0], Some(0))]);
-        both.write(0, 0..BLOCK + 2, u8::MAX);
+        both.write(0, 0..SECTOR + 2, u8::MAX);
         both.sync(0);
         both.sync(NAMES[0].0);
         for nth in 1..=2 + seed as u8 % 12 {
@@ -249,23 +253,23 @@ fn crash_states_are_those_of_an_independent_enumeration() {
 fn a_lost_length_comes_early_among_many_writes() {
     let mut both = Both::new();
     both.set_names(&[(NAMES[0], Some(0))]);
-    both.write(0, 0..BLOCK, 1);
+    both.write(0, 0..SECTOR, 1);
     both.disk.sync_host(HOST);
-    both.set_contents(0, &[&[1; BLOCK][..], &[0; 100 * BLOCK]].concat());
-    for block in (0..=100).rev() {
-        both.write(0, block * BLOCK..(block + 1) * BLOCK, 2);
+    both.set_contents(0, &[&[1; SECTOR][..], &[0; 100 * SECTOR]].concat());
+    for sector in (0..=100).rev() {
+        both.write(0, sector * SECTOR..(sector + 1) * SECTOR, 2);
     }
     let contents: Vec<_> = both.states_of_model(0).iter().map(|view| view[&NAMES[0]].1.clone()).collect();
-    assert_eq!(contents[..3], [vec![2; 101 * BLOCK], vec![1; BLOCK], vec![2; BLOCK]]);
+    assert_eq!(contents[..3], [vec![2; 101 * SECTOR], vec![1; SECTOR], vec![2; SECTOR]]);
 }
 
 #[test]
 fn a_crash_keeps_what_another_host_has_written() {
-    let mut disk = Disk::default();
+    let mut disk = Disk::new(true);
     let image = |byte| Image { length: 1, blocks: [(0, vec![byte])].into() };
     for (host, byte) in [(HOST, 1), (0, 2), (HOST, 3)] {
-        disk.change_contents(Call { host, ..Call::default() }, (0, 0), image(byte - 1), image(byte));
+        disk.change_contents(Call { host, ..Call::default() }, (0, 0), &image(byte - 1), &image(byte));
     }
     let crash = disk.crash(HOST);
-    assert_eq!(crash.reverted(&crash.losing_all()), [(&Cell::Block((0, 0), 0), &Value::Bytes(vec![2]))]);
+    assert_eq!(crash.reverted(&crash.losing_all()), [(&Cell::Sector((0, 0), 0), &Value::Bytes(vec![2]))]);
 }

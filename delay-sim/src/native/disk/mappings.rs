@@ -1,12 +1,13 @@
 //! Files that are written through shared memory maps.
 //!
 //! A store to a map is no call. So the simulator keeps a copy of each mapped file, and compares the two before each crash point,
-//! write and sync. Whatever differs was stored since then.
+//! write and sync. Whatever differs was stored since then. The maps of the test itself are only listed, until a workload begins.
 
 use super::{WHOLE, descriptor_path, regular_file, shown};
 use crate::{
     model::disk::{Call, Image, Inode},
-    native::{answer, descriptors::fcntl, turns::Sim},
+    native::{answer, descriptors::fcntl, frames, turns::Sim},
+    wire::Site,
 };
 use libc::c_void;
 use std::{collections::BTreeMap, ops::Range};
@@ -16,6 +17,9 @@ struct Mapping {
     file: Inode,
     /// Of its first byte in the file.
     offset: u64,
+    /// Who has made it, and where.
+    host: usize,
+    site: Site,
 }
 
 struct MappedFile {
@@ -32,7 +36,7 @@ pub(super) struct Mappings {
 
 impl Mappings {
     pub(super) fn files(&self) -> impl Iterator<Item = Inode> {
-        self.files.keys().copied()
+        self.mappings.iter().map(|mapping| mapping.file)
     }
 
     /// Brings the copy of `file` up to date with a change that is recorded.
@@ -45,8 +49,8 @@ impl Mappings {
     }
 
     pub(super) fn forget(&mut self, host: usize) {
-        self.files.retain(|_, file| file.call.host != host);
-        self.mappings.retain(|mapping| self.files.contains_key(&mapping.file));
+        self.mappings.retain(|mapping| mapping.host != host);
+        self.files.retain(|file, _| self.mappings.iter().any(|mapping| mapping.file == *file));
     }
 
     fn at(&self, address: usize) -> Option<&Mapping> {
@@ -55,10 +59,11 @@ impl Mappings {
 
     fn unmap(&mut self, addresses: &Range<usize>) {
         let mut rest = Vec::new();
-        for Mapping { addresses: Range { start, end }, file, offset } in self.mappings.drain(..) {
+        for mapping in self.mappings.drain(..) {
+            let Range { start, end } = mapping.addresses;
             for addresses in [start..end.min(addresses.start), start.max(addresses.end)..end] {
-                let offset = offset + (addresses.start - start) as u64;
-                rest.extend((!addresses.is_empty()).then_some(Mapping { addresses, file, offset }));
+                let offset = mapping.offset + (addresses.start - start) as u64;
+                rest.extend((!addresses.is_empty()).then_some(Mapping { addresses, offset, ..mapping }));
             }
         }
         self.files.retain(|file, _| rest.iter().any(|mapping| mapping.file == *file));
@@ -72,7 +77,7 @@ impl Sim {
         for (file, mapped, newest) in self.newest_images() {
             let Call { host, site, text, target } = &mapped.call;
             let call = Call { host: *host, site: *site, text: text.clone(), target: target.clone() };
-            self.model.disk.change_contents(call, file, mapped.copy, newest.clone());
+            self.model.disk.change_contents(call, file, &mapped.copy, &newest);
             self.files.recorder.mappings.files.insert(file, MappedFile { call: mapped.call, copy: newest });
         }
     }
@@ -108,21 +113,41 @@ impl Sim {
         let is_shared = flags & libc::MAP_SHARED != 0;
         // `mprotect` can make the map writable later, so only the mode of the file counts.
         let is_writable = || fcntl::real(fd, libc::F_GETFL, 0) & libc::O_ACCMODE == libc::O_RDWR;
-        if !is_shared || !self.records() || !self.model.schedule.settings.has_power_cuts() || !is_writable() {
+        if !is_shared || regular_file(fd).is_none() || !self.model.schedule.settings.has_power_cuts() || !is_writable()
+        {
             return address;
         }
-        let (Some(file), path) = (regular_file(fd), descriptor_path(fd)) else { return address };
         self.record_stores();
-        let inodes = &mut self.files.recorder.inodes;
-        let copy = inodes.hold(&path).and_then(|file| inodes.image(file, WHOLE));
+        self.release_inodes();
+        let held = self.files.recorder.inodes.hold(&descriptor_path(fd));
+        let Some(file) = self.or_obstruct(held) else { return address };
+        let (addresses, host) = (address.addr()..address.addr() + length, self.model.me().host);
+        let site = self.model.user_site(frames::site());
+        self.files.recorder.mappings.mappings.push(Mapping { addresses, file, offset: offset as u64, host, site });
+        if self.records() {
+            self.watch_stores(file, self.model.disk_host(), site);
+        }
+        address
+    }
+
+    /// From now on, the stores to `file` are changes of `host` at this `site`.
+    fn watch_stores(&mut self, file: Inode, host: usize, site: Site) {
+        let inodes = &self.files.recorder.inodes;
+        let (path, copy) = (inodes.path(file), inodes.image(file, WHOLE));
         if let Some(copy) = self.or_obstruct(copy) {
             let call = self
                 .call(|| [format!("a store to the map of {}", shown(&path)), format!("the map of {}", shown(&path))]);
-            let Mappings { mappings, files } = &mut self.files.recorder.mappings;
-            mappings.push(Mapping { addresses: address.addr()..address.addr() + length, file, offset: offset as u64 });
-            files.insert(file, MappedFile { call, copy });
+            self.files.recorder.mappings.files.insert(file, MappedFile { call: Call { host, site, ..call }, copy });
         }
-        address
+    }
+
+    /// The workload on `host` begins, and may store to any map of the test.
+    pub(super) fn watch_all_maps(&mut self, host: usize) {
+        self.record_stores();
+        let mappings = self.files.recorder.mappings.mappings.iter();
+        for (file, site) in mappings.map(|mapping| (mapping.file, mapping.site)).collect::<Vec<_>>() {
+            self.watch_stores(file, host, site);
+        }
     }
 
     unsafe fn sync_map(&mut self, address: *mut c_void, length: usize, flags: i32) -> i32 {
@@ -132,7 +157,7 @@ impl Sim {
             return result;
         }
         self.before_file_change();
-        let Some(&Mapping { ref addresses, file, offset }) = self.files.recorder.mappings.at(address.addr()) else {
+        let Some(&Mapping { ref addresses, file, offset, .. }) = self.files.recorder.mappings.at(address.addr()) else {
             self.is_not_modelled("`msync` on a map that it has not made for writing");
             return 0;
         };

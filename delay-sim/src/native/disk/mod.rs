@@ -12,7 +12,7 @@ mod restore;
 use super::{descriptors::fcntl, errno, frames, io, set_errno, turns::Sim};
 use crate::{
     model::{
-        disk::{Call, Cell, Edit, Image, Inode, Value},
+        disk::{Call, Cell, Edit, Inode, Value},
         fault_points::Before,
     },
     wire::Fault,
@@ -44,6 +44,8 @@ pub(super) struct Recorder {
     obstacles: BTreeMap<usize, String>,
     /// The files whose last write was cut short, and whose next write fails.
     full: Vec<Inode>,
+    /// The state of the disk that a deferred crash has chosen, until its workload has ended.
+    deferred_crash: Option<crash::Reverted>,
 }
 
 pub(super) unsafe fn resolve((directory, path): At) -> PathBuf {
@@ -70,8 +72,8 @@ fn shown(path: &Path) -> String {
 }
 
 impl Sim {
-    fn records(&mut self) -> bool {
-        self.model.me().host != 0 || self.model.allows(Fault::IoError) || !self.model.disk.is_clean()
+    fn records(&self) -> bool {
+        self.model.disk_host() != 0 || self.model.allows(Fault::IoError) || !self.model.disk.is_clean()
     }
 
     /// The running node has changed files in a way that the model does not know.
@@ -80,7 +82,7 @@ impl Sim {
     }
 
     fn obstruct(&mut self, why: String) {
-        let host = self.model.me().host;
+        let host = self.model.disk_host();
         self.files.recorder.obstacles.entry(host).or_insert(why);
     }
 
@@ -92,7 +94,7 @@ impl Sim {
     /// The present call. `describe` gives its text and its target, which only a report needs.
     fn call(&mut self, describe: impl FnOnce() -> [String; 2]) -> Call {
         let [text, target] = if self.model.limits.is_narrated { describe() } else { Default::default() };
-        Call { host: self.model.me().host, site: self.model.user_site(frames::site()), text, target }
+        Call { host: self.model.disk_host(), site: self.model.user_site(frames::site()), text, target }
     }
 
     /// Makes a `call` that may change these `bytes` of the file at `path`, and its length. `action` begins the call's description.
@@ -115,20 +117,16 @@ impl Sim {
         if let Some((file, before, after)) = self.or_obstruct(images) {
             let call =
                 self.call(|| [format!("{} {}", action(&result), shown(path)), format!("the file {}", shown(path))]);
-            self.record_contents(call, file, before, after);
+            self.files.recorder.mappings.update(file, &before, &after);
+            self.model.disk.change_contents(call, file, &before, &after);
         }
         set_errno(errno);
         result
     }
 
-    fn record_contents(&mut self, call: Call, file: Inode, before: Image, after: Image) {
-        self.files.recorder.mappings.update(file, &before, &after);
-        self.model.disk.change_contents(call, file, before, after);
-    }
-
     /// Makes a `call` that may change what the `names` refer to. `action` is a noun, such as "rename".
     pub(super) unsafe fn change_names(&mut self, names: &[At], action: &str, call: impl FnOnce() -> i32) -> i32 {
-        let host = self.model.me().host;
+        let host = self.model.disk_host();
         if host == 0 && self.model.disk.is_clean() || !self.model.schedule.settings.has_power_cuts() {
             return call();
         }
@@ -233,11 +231,15 @@ impl Sim {
     pub(super) fn sync_all(&mut self) {
         self.before_file_change();
         self.record_stores();
-        let host = self.model.me().host;
+        let host = self.model.disk_host();
         self.model.disk.sync_host(host);
     }
 
+    /// Closes the handles that no crash needs. A deferred crash may need any.
     fn release_inodes(&mut self) {
+        if self.has_deferred_crash() {
+            return;
+        }
         let super::turns::State { model, files, .. } = &mut **self;
         let Recorder { inodes, mappings, .. } = &mut files.recorder;
         inodes.retain(|| model.disk.inodes().into_iter().chain(mappings.files()).collect());

@@ -24,11 +24,11 @@ use std::{
 const ASIDE: &str = ".delay-restores-";
 
 /// Gives each of the `cells` its value.
-pub(super) fn restore(inodes: &mut Inodes, cells: &[(&Cell, &Value)]) -> io::Result<()> {
+pub(super) fn restore(inodes: &mut Inodes, cells: &[(&Cell, &Value)], sector_bytes: u64) -> io::Result<()> {
     let (mut files, mut names) = (BTreeMap::<Inode, (Vec<_>, Option<u64>)>::new(), Vec::new());
     for cell in cells {
         match *cell {
-            (Cell::Block(file, index), Value::Bytes(bytes)) => {
+            (Cell::Sector(file, index), Value::Bytes(bytes)) => {
                 files.entry(*file).or_default().0.push((*index, &bytes[..]));
             }
             (Cell::Length(file), Value::Length(length)) => files.entry(*file).or_default().1 = Some(*length),
@@ -36,22 +36,22 @@ pub(super) fn restore(inodes: &mut Inodes, cells: &[(&Cell, &Value)]) -> io::Res
             _ => unreachable!("each kind of cell has its kind of value"),
         }
     }
-    for (file, (blocks, length)) in files {
-        restore_contents(&inodes.path(file), &blocks, length)?;
+    for (file, (sectors, length)) in files {
+        restore_contents(&inodes.path(file), &sectors, sector_bytes, length)?;
     }
     restore_names(inodes, &names)
 }
 
-fn restore_contents(path: &Path, blocks: &[(u64, &[u8])], length: Option<u64>) -> io::Result<()> {
+fn restore_contents(path: &Path, sectors: &[(u64, &[u8])], sector_bytes: u64, length: Option<u64>) -> io::Result<()> {
     let metadata = fs::metadata(path)?;
     // The program may have made the file read-only after it has written it.
     fs::set_permissions(path, std::os::unix::fs::PermissionsExt::from_mode(metadata.mode() | 0o200))?;
     let file = File::options().write(true).open(path)?;
     file.set_permissions(metadata.permissions())?;
-    for (index, bytes) in blocks {
-        let mut block = bytes.to_vec();
-        block.resize(BLOCK_BYTES as usize, 0);
-        file.write_all_at(&block, index * BLOCK_BYTES)?;
+    for (index, bytes) in sectors {
+        let mut sector = bytes.to_vec();
+        sector.resize(sector_bytes as usize, 0);
+        file.write_all_at(&sector, index * sector_bytes)?;
     }
     file.set_len(length.unwrap_or(metadata.len()))
 }

@@ -37,7 +37,7 @@ impl Story<'_> {
             [title].into_iter().chain(waiting.flat_map(lines)).collect()
         };
         match (outcome, panic) {
-            (Outcome::Passed, _) => Vec::new(),
+            (Outcome::Passed | Outcome::SetAside, _) => Vec::new(),
             (Outcome::Unknown(why), _) => vec![why.clone()],
             (Outcome::Failed(Failure::NotSerial), _) => {
                 let is_stuck = calls.iter().any(|call| call.status == Status::Pending);

@@ -1,0 +1,67 @@
+//! Decides whether a failed execution counts. One that does not is *set aside*: the search goes on, and the result counts it.
+//!
+//! Any test fails under some condition that the simulator invents, such as a pause of an hour or a failing `open`. Two rules tell
+//! such a failure from a bug:
+//!
+//! 1. **The test has stopped at the invented event.** The failing execution shows this. The test has not gone on from an injected
+//!    I/O error, or has not waited out a forced yield or a pause of over 100 ms.
+//! 2. **A control execution clears the program.** The test also fails if the timeout expires without a late task (`guards.rs`), or
+//!    in every schedule on several threads (`phases.rs`). Or a serial order gives the outcome of the race (`serial.rs`), or the
+//!    failure is gone in real time (`rechecks.rs`).
+//!
+//! A fatal signal always counts.
+
+use crate::{
+    driver::{Driver, Runner},
+    excuse::{Excuse, ExcusedFailure},
+    execution::{Execution, Failure, Outcome},
+};
+use delay_sim::wire::{Fact, Limits, Pace, Schedule, Switch};
+use std::{io, rc::Rc, time::Duration};
+
+impl<R: Runner> Driver<R> {
+    /// Sets `execution` aside if it has a failure that does not count. No other function does that. Returns the execution that
+    /// stands for `schedule`. `is_race_serial` says that the failure lies outside a race which has nothing wrong.
+    pub(crate) fn set_aside_if_excused(
+        &mut self,
+        schedule: &Schedule,
+        mut execution: Execution,
+        is_race_serial: bool,
+        limits: Limits,
+    ) -> io::Result<Rc<Execution>> {
+        let may_be_excused =
+            |it: &Failure| !matches!(it, Failure::Signal(_)) && !schedule.settings.has(Switch::NoExcuses);
+        let Some(failure) = execution.failure().filter(may_be_excused) else { return Ok(Rc::new(execution)) };
+        let mut in_real_time = None;
+        let excuse = if is_race_serial {
+            Excuse::Race
+        } else if execution.has(Fact::StopsAtIoError) {
+            Excuse::IoError
+        } else if execution.has_long_pause() && execution.gives_up(self.passing_totals()) {
+            Excuse::Timeout
+        } else if execution.has(Fact::DoesNotWait) {
+            Excuse::NoWait
+        } else if self.fails_for_its_flavor.as_ref() == Some(schedule) {
+            Excuse::Flavor
+        } else if self.only_trips_guard(schedule, &execution, limits)? {
+            Excuse::Timeout
+        } else if let Some(paced) = self.repeat_paced(schedule, &execution, limits)? {
+            in_real_time = Some(paced);
+            Excuse::VirtualTime
+        } else {
+            return Ok(Rc::new(execution));
+        };
+        let example = execution.resolved(schedule).with(Switch::NoExcuses);
+        let example = if limits.pace == Pace::Virtual { example } else { example.with(Switch::RealSleeps) };
+        self.set_aside.add(excuse, failure, execution.first_panic(&self.expected_panics()), example);
+        execution.outcome = Outcome::SetAside;
+        Ok(in_real_time.unwrap_or_else(|| Rc::new(execution)))
+    }
+
+    /// Runs the example of a `failure` that was set aside, and records the events and the output.
+    pub fn narrate_excused(&mut self, failure: &ExcusedFailure) -> io::Result<Rc<Execution>> {
+        let pace = if failure.example.settings.has(Switch::RealSleeps) { Pace::Sleeps } else { Pace::Virtual };
+        self.runner.renew_deadline();
+        self.run(&failure.example, Limits { is_narrated: true, pace, ..self.budget.limits(Duration::MAX) })
+    }
+}
