@@ -202,7 +202,14 @@ impl Survey {
     pub(crate) fn without_known_risks(&self, settings: &Settings) -> Settings {
         let found = self.risks.iter().filter_map(|finding| finding.risks.difference(&self.denied).last());
         // Other searches race no requests, and would begin anew if their settings changed.
-        Risk::excluded(found.filter(|risk| **risk != Risk::Requests), settings)
+        let settings = Risk::excluded(found.filter(|risk| **risk != Risk::Requests), settings);
+        // A late child is the one kind of slow task that needs no search of its own.
+        let has_late_child = self.risks.iter().any(|finding| finding.execution.has(Fact::HasLateChild));
+        if has_late_child && !self.is_denied(Risk::SlowTasks) {
+            settings.with(Switch::NoLateChildren)
+        } else {
+            settings
+        }
     }
 
     /// Minimises a failing schedule. Keeps the finding if it is a risk, and stops the exploration otherwise.
@@ -224,7 +231,7 @@ impl Survey {
             Risk::Flavor => has(Fact::IsConverted),
             Risk::ShortIo => has(Fact::HasShortIo),
             Risk::TaskPanics => is_intended,
-            Risk::SlowTasks => has(Fact::IsLate) && !has(Fact::Cancels),
+            Risk::SlowTasks => has(Fact::IsLate) && !has(Fact::Cancels) || has(Fact::HasLateChild),
             Risk::Cancellation => has(Fact::Cancels),
             Risk::Yields => has(Fact::Yields),
             Risk::Requests => false,

@@ -203,6 +203,8 @@ named! {
         RealSleeps = "real-sleeps",
         /// The simulator follows the test's HTTP requests, so that a [`Scenario`] can race them.
         RaceRequests = "race-requests",
+        /// A delayed child process goes on as soon as the test sleeps.
+        NoLateChildren = "no-late-children",
         /// The crash of a `crash_test` stops no thread. The workload runs to its end, and then its later changes are undone.
         DeferredCrash = "deferred-crash",
         /// The driver sets no failure aside. The trace of a failure that was set aside has this switch.
@@ -324,6 +326,8 @@ named! {
         Overlaps = "overlaps",
         /// A task was late. With the milliseconds.
         IsLate = "is-late",
+        /// A delayed child process has stayed stopped while the test slept.
+        HasLateChild = "has-late-child",
         /// It was late for its own `timeout` or `select!`.
         Cancels = "cancels",
         /// If it fails, it has made no new call since a timeout expired. With the time of the expiry, less the lateness.
@@ -447,6 +451,11 @@ impl Settings {
     /// revision 4, it could not, and fewer calls were followed.
     pub fn has_strict_disk(&self) -> bool {
         self.revision >= 4
+    }
+
+    /// Whether a delayed child process stays stopped while the test sleeps. Before revision 4 it went on.
+    pub fn has_late_children(&self) -> bool {
+        self.revision >= 4 && !self.has(Switch::NoLateChildren)
     }
 
     pub fn has(&self, switch: Switch) -> bool {

@@ -48,12 +48,14 @@ impl UnchangedArgs {
         let mut denied = RiskName::risks(self.deny.iter().chain(entries.iter().flat_map(|entry| &entry.deny)));
         let time = self.time.or(entries.iter().find_map(|entry| entry.time));
         without.extend(Risk::LATE.iter().filter(|_| time.is_some()));
+        let has_punctual_children = without.contains(&Risk::SlowTasks);
         without.extend(Risk::SIDE_SEARCHES.iter().filter(|risk| denies_all && !denied.contains(risk)));
         denied.extend(Risk::ALL.iter().filter(|_| denies_all));
         denied.retain(|_| !self.accept_risks);
         let mut unwanted = self.without.iter().chain(entries.iter().flat_map(|entry| &entry.accept));
         let mut switches = vec![Switch::SlowTasks, Switch::Cancellation, Switch::Yields];
         switches.extend((!unwanted.any(|name| *name == RiskName::Workers)).then_some(Switch::Workers));
+        switches.extend(has_punctual_children.then_some(Switch::NoLateChildren));
         switches.extend((time == Some(Time::Real)).then_some(Switch::RealTime));
         let races_requests = self.race_requests || entries.iter().find_map(|entry| entry.race_requests) == Some(true);
         switches.extend(races_requests.then_some(Switch::RaceRequests));

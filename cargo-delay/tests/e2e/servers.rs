@@ -136,7 +136,8 @@ fn a_child_that_is_not_awaited_can_be_late() {
     let told = setup.delay("", "test before_its_child --samples 10").ends_with(100);
     told.says(&["the child has not written yet", "child process delayed"]);
     let told = setup.delay("", "test sleeps_briefly --samples 10").ends_with(0);
-    told.says(&["RISK", "the child still runs", "starts a child process that is", "ms late", "risk `slow-tasks`"]);
+    told.says(&["RISK", "the child still runs", "the child process stays delayed", "risk `slow-tasks`"]);
+    setup.delay("", "test sleeps_briefly --samples 5 --without slow-tasks").ends_with(0).says(&["PASS"]);
     setup.delay("", "test sleeps_long --samples 5 --deny risks").ends_with(0).says(&["PASS"]);
 }
 

@@ -54,7 +54,7 @@ impl Model {
         self.late.filter(|late| self.clock.now() < late.until).map(|late| late.process)
     }
 
-    /// The running process is late, or its request or child process is. Returns the time at which that ends.
+    /// The running process is late, or its request is. Returns the time at which that ends.
     pub(super) fn begin_lateness(&mut self, milliseconds: u32) -> u64 {
         let until = self.clock.after(u64::from(milliseconds) * MILLISECOND);
         self.late = Some(Late { process: self.current, milliseconds, until });

@@ -10,13 +10,11 @@
 //! Each offer has a [`Relevance`]. For each line that overlaps (`overlaps.rs`), its first place belongs to the baseline.
 
 use super::{
-    Model, children, lateness,
+    Model, lateness,
     log::Entry,
     table::{self, Table},
 };
-use crate::wire::{
-    Candidate, Deviation, Fact, Kind, LATENESS, REQUEST, Relevance, Reply, Site, WITHIN_CALL, delay, mix,
-};
+use crate::wire::{Candidate, Deviation, Fact, Kind, REQUEST, Relevance, Reply, Site, WITHIN_CALL, delay, mix};
 use std::{
     cell::LazyCell,
     collections::{BTreeMap, BTreeSet},
@@ -267,8 +265,6 @@ impl Model {
                 // Other searches have tried the schedules in which nobody is late.
                 if entry.is_expiry() {
                     offer(place, CANCELLATION, steps, relevance, self.deviation(entry, 1));
-                } else if is_choice && entry.address == children::CHILD_START && self.may_be_slow() {
-                    offer(place, weight, steps, relevance, self.deviation(entry, delay::LATE + LATENESS));
                 } else if (!is_choice || entry.is_request) && !is_after && self.may_be_slow() {
                     let lateness =
                         if entry.too_late > 0 && lot % 3 > 0 { entry.too_late } else { lateness::drawn(lot) };

@@ -93,8 +93,8 @@ impl Sim {
             // SAFETY: it has no preconditions.
             unsafe { libc::kill(*child, libc::SIGCONT) };
         }
+        self.model.end_lateness_of_children();
         if !stopped.is_empty() {
-            self.model.children_go_on();
             self.delivered(0);
         }
         !stopped.is_empty()
@@ -110,11 +110,13 @@ impl Sim {
             return;
         }
         let only_looks = options & libc::WNOHANG != 0;
-        if !only_looks {
+        // After a sleep, such a look expects the child to have ended.
+        let has_slept = only_looks && self.model.facts.contains_key(&Fact::UsesTime);
+        if !has_slept {
             self.model.awaits_child();
         }
         self.before_child_use();
-        if !(only_looks && self.model.is_child_late_for(0)) {
+        if !(has_slept && self.model.end_lateness_of_children()) {
             self.continue_children();
         }
         while !is_wait_over(kind, id, options) {

@@ -316,8 +316,7 @@ impl Sim {
         if self.outside.links.is_empty() && !self.outside.has_started_child {
             return false;
         }
-        let is_child_late = self.model.is_child_late_for(self.model.time_to_next_timer());
-        if self.model.end_hold() || !is_child_late && self.continue_children() {
+        if self.model.end_hold() || !self.model.keeps_children_late() && self.continue_children() {
             return true;
         }
         let jump = self.model.next_jump();

@@ -76,6 +76,7 @@ impl Sim {
     }
 
     fn expect_timeout(&mut self, inner_frames: usize) {
+        self.model.end_lateness_of_children();
         if self.model.schedule.settings.has_lateness() {
             self.model.me().next_timeout = Some(scope(inner_frames));
         }
@@ -141,6 +142,7 @@ impl Sim {
             self.model.sets_own_timer(deadline);
         }
         (*wait != Wait::Time).then(|| {
+            self.model.end_lateness_of_children();
             let timer = Timer { stack, scope: stack, is_timeout: true, is_own_sleep: false };
             self.model.sets_timer(timer, deadline);
             timer
