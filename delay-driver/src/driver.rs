@@ -11,6 +11,9 @@ use std::{collections::HashMap, io, rc::Rc, time::Duration};
 /// How often a nondeterministic schedule is run again to find the step at which its executions differ.
 const DIVERGENCE_TRIES: usize = 8;
 
+/// On a busy machine, a short child process can end before the simulator has stopped it. The schedule then runs again.
+const MISSED_CHILD_RETRIES: usize = 8;
+
 const NOT_SIMULATED: &str = "the simulator has not seen the test run. Does the test leave by `_exit`, or does a \
                              sanitizer or a preloaded library take `pthread_create`?";
 
@@ -88,6 +91,11 @@ impl<R: Runner> Driver<R> {
     pub(crate) fn run(&mut self, schedule: &Schedule, limits: Limits) -> io::Result<Rc<Execution>> {
         let (completed, start) = (self.with_usual_responses(schedule)?, self.runner.elapsed());
         let mut execution = self.runner.run(completed.as_ref().unwrap_or(schedule), limits)?;
+        for _ in 0..MISSED_CHILD_RETRIES {
+            if execution.has(Fact::MissesChild) {
+                execution = self.runner.run(completed.as_ref().unwrap_or(schedule), limits)?;
+            }
+        }
         execution.time = self.runner.elapsed().saturating_sub(start);
         execution.outcome = execution.judge(limits, self.passing_totals());
         for Evaluation { place, name, held_after } in execution.evaluations() {

@@ -35,7 +35,7 @@ impl Excuse {
     pub fn explanation(self) -> &'static str {
         match self {
             Self::Timeout => "the test cannot pass once one of its timeouts has expired",
-            Self::NoWait => "the test does not wait for work that is held back for longer than it has to expect",
+            Self::NoWait => "the test does not wait for a task that is late, or for a future that was made to yield",
             Self::IoError => "the test stops at an injected I/O error",
             Self::Race => {
                 "the raced calls behave as in a serial order, and the rest of the test was not written for them"

@@ -328,6 +328,8 @@ named! {
         IsLate = "is-late",
         /// A delayed child process has stayed stopped while the test slept.
         HasLateChild = "has-late-child",
+        /// A child process that was to be delayed has ended before the simulator could stop it.
+        MissesChild = "misses-child",
         /// It was late for its own `timeout` or `select!`.
         Cancels = "cancels",
         /// If it fails, it has made no new call since a timeout expired. With the time of the expiry, less the lateness.

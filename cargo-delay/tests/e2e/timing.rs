@@ -79,12 +79,14 @@ fn a_test_that_only_gives_up_passes() {
 #[test]
 fn a_failure_that_is_set_aside_is_counted_named_and_replays() {
     explore(&TIMED, "it_polls_by_hand").ends_with(0).says(&["PASS", "set aside (no-wait)"]);
+    explore(&TIMED, "drops_its_runtime").ends_with(0).says(&["PASS"]).does_not_say("set aside");
     let named = ["set aside (timeout): ", "(timeout): panic in main: no answer", "replay it with"];
     explore(&TIMED, "a_guard_by_select -v").ends_with(0).says(&named);
     let json = explore(&TIMED, "a_guard_by_select --message-format json").ends_with(0).stdout;
     let line = json.lines().find(|line| line.contains("test-finished")).unwrap();
     let failure = &serde_json::from_str::<serde_json::Value>(line).unwrap()["set-aside"][0];
-    assert_eq!((&failure["reason"], &failure["title"]), (&"timeout".into(), &"panic in main: no answer".into()));
+    assert_eq!(failure["reason"], "timeout");
+    assert!(failure["title"].as_str().unwrap().starts_with("panic in main: no answer, at src/timing.rs:"), "{failure}");
     TIMED.delay(&["replay", failure["trace"].as_str().unwrap()]).ends_with(0).says(&["as recorded", "no answer"]);
 }
 

@@ -276,6 +276,13 @@ mod busy {
     }
 }
 
+/// The drop waits for the blocking thread, with an executor of tokio's own.
+#[test]
+fn drops_its_runtime() {
+    let runtime = tokio::runtime::Builder::new_current_thread().build().unwrap();
+    assert_eq!(runtime.block_on(runtime.spawn_blocking(|| 7)).unwrap(), 7);
+}
+
 #[tokio::test]
 async fn aborts_at_its_guard() {
     timeout(LONG, answer()).await.unwrap_or_else(|_| std::process::abort());

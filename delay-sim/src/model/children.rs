@@ -6,7 +6,7 @@
 //! A delayed child is *late*: it stays stopped while the test sleeps, for up to 100 ms. A wait with a timeout may be a wait for that
 //! child, and so may a sleep after a look at the child's status. Both end the lateness.
 
-use super::{Model, log::Offer};
+use super::{Model, lateness::ROUNDING, log::Offer};
 use crate::wire::{Fact, Kind, LATENESS, MILLISECOND, Site};
 
 #[derive(Default)]
@@ -53,7 +53,9 @@ impl Model {
     /// All processes wait. Returns whether the stopped children stay so until the next timer.
     pub(crate) fn keeps_children_late(&mut self) -> bool {
         let next_timer = self.clock.after(self.time_to_next_timer());
-        let Some((_, site)) = self.children.late.filter(|(until, _)| next_timer < *until) else { return false };
+        let Some((_, site)) = self.children.late.filter(|(until, _)| next_timer < until + ROUNDING) else {
+            return false;
+        };
         if !self.facts.contains_key(&Fact::HasLateChild) {
             self.learn(Fact::HasLateChild, "");
             self.note(Kind::Note, site, 0, "sleeps, and the child process stays delayed".to_owned());

@@ -23,7 +23,7 @@ struct Poll {
     line: u32,
     /// The step at which its budget was made to end.
     exhausted_at: Option<u32>,
-    /// The address of the waker that tokio has passed to the task.
+    /// The address of the waker that tokio has passed to the task, or 0 once its `block_on` has returned.
     waker: usize,
     /// The resource at which its budget ended was polled with another waker.
     is_by_hand: bool,
@@ -72,7 +72,7 @@ impl Model {
         if yields {
             self.learn(Fact::Yields, "");
             let poll = self.yields.polls.entry(self.who()).or_default();
-            (poll.exhausted_at, poll.is_by_hand) = (Some(self.steps), poll.waker != waker);
+            (poll.exhausted_at, poll.is_by_hand) = (Some(self.steps), poll.waker != 0 && poll.waker != waker);
         }
         yields
     }
@@ -81,9 +81,9 @@ impl Model {
         self.yields.polls.get(&self.who())?.exhausted_at
     }
 
-    /// Whether the budget of the running task was made to end in its present poll.
-    pub(crate) fn is_yielding(&self) -> bool {
-        self.exhausted_at().is_some()
+    /// Whether the budget of the running task was made to end in its present poll, under the waker of another executor.
+    pub(crate) fn yields_to_other_executor(&self) -> bool {
+        self.yields.polls.get(&self.who()).is_some_and(|poll| poll.is_by_hand && poll.waker != 0)
     }
 
     pub(crate) fn spins_without_budget(&self) -> bool {

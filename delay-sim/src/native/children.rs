@@ -47,6 +47,14 @@ pub(super) fn is_wait_over(kind: libc::idtype_t, id: libc::id_t, options: i32) -
     }
 }
 
+/// Stops a `child`, which has been running since its start. Returns false if it has ended first.
+unsafe fn stop(child: i32) -> bool {
+    let (mut info, options): (libc::siginfo_t, _) = (mem::zeroed(), libc::WSTOPPED | libc::WEXITED | libc::WNOWAIT);
+    libc::kill(child, libc::SIGSTOP) != 0
+        || waitid::real(libc::P_PID, child as libc::id_t, &raw mut info, options) != 0
+        || info.si_code == libc::CLD_STOPPED
+}
+
 impl Sim {
     /// The step before a call that concerns a child. A child can use any file or pipe.
     pub(super) fn before_child_use(&mut self) {
@@ -74,7 +82,9 @@ impl Sim {
         }
         let errno = super::errno();
         if is_delayed && result == 0 {
-            libc::kill(*id, libc::SIGSTOP);
+            if !stop(*id) {
+                self.model.learn(Fact::MissesChild, "");
+            }
             let step = self.model.steps;
             self.outside.stopped_children.push((*id, step));
         }

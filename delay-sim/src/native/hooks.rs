@@ -185,8 +185,13 @@ impl Sim {
             "runtime context" => model.race.runtime_context = number as usize,
             "block on" => model.blocks_on(),
             "lingers" => return Some(self.lingers()),
-            "return" if model.is_body() => self.body_returns(),
-            "return" | "is explored" => {}
+            "return" => {
+                model.gets_waker(0);
+                if model.is_body() {
+                    self.body_returns();
+                }
+            }
+            "is explored" => {}
             "pause" if model.facts.contains_key(&Fact::IsConverted) => self.end(Fact::PausesTime, ""),
             "pause" | "paused" => model.learn(Fact::PausesTime, ""),
             _ => return None,

@@ -199,7 +199,7 @@ impl Sim {
 
     /// Returns whether the wait ended before the deadline.
     pub(super) fn block(&mut self, wait: Wait, deadline: Option<u64>) -> bool {
-        if wait != Wait::Time && self.model.is_yielding() && frames::is_in_program() {
+        if wait != Wait::Time && self.model.yields_to_other_executor() && frames::is_in_program() {
             self.end_within_other_executor();
         }
         let is_chosen = matches!(wait, Wait::Time | Wait::Idle);

@@ -18,7 +18,11 @@ impl Session<'_> {
             let ExcusedFailure { excuse, schedules, example } = failure;
             let execution = self.driver.narrate_excused(failure)?;
             let story = self.story(&execution)?;
-            let title = if execution.failure().is_some() { story.title() } else { "it did not fail again".to_owned() };
+            let title = if execution.failure().is_some() {
+                story.title_with_place()
+            } else {
+                "it did not fail again".to_owned()
+            };
             let path = self.save(example, &story, &format!(".set-aside-{}", index + 1))?;
             let replay = self.command("replay", &path, &execution);
             lines.push(format!("  {} ({}): {title}", count(*schedules, "schedule"), excuse.name()));

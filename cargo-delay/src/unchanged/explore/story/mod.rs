@@ -120,6 +120,12 @@ impl<'a> Story<'a> {
         self.violation.first().map_or("it passes", String::as_str).to_owned()
     }
 
+    /// The title, and the place of its panic if it is one.
+    pub(super) fn title_with_place(&self) -> String {
+        let place = self.violation.iter().find_map(|line| line.strip_prefix("  at "));
+        place.map_or_else(|| self.title(), |place| format!("{}, at {place}", self.title()))
+    }
+
     fn count_lines(&self, least: Weight) -> usize {
         self.lines.iter().filter(|line| line.weight >= least).count()
     }
