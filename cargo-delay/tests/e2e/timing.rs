@@ -87,7 +87,10 @@ fn a_failure_that_is_set_aside_is_counted_named_and_replays() {
     let failure = &serde_json::from_str::<serde_json::Value>(line).unwrap()["set-aside"][0];
     assert_eq!(failure["reason"], "timeout");
     assert!(failure["title"].as_str().unwrap().starts_with("panic in main: no answer, at src/timing.rs:"), "{failure}");
-    TIMED.delay(&["replay", failure["trace"].as_str().unwrap()]).ends_with(0).says(&["as recorded", "no answer"]);
+    let name = "timed__timing__patient__a_guard_by_select.set-aside-1";
+    assert!(failure["trace"].as_str().unwrap().ends_with(&format!("{name}.trace")), "{failure}");
+    let trace = Project::trace("timed", name);
+    TIMED.delay(&["replay", trace.to_str().unwrap()]).ends_with(0).says(&["as recorded", "no answer"]);
 }
 
 #[test]
