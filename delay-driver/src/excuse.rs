@@ -3,7 +3,10 @@
 use crate::execution::Failure;
 use delay_formats::numbers::{count, grouped};
 use delay_sim::wire::Schedule;
-use std::collections::{BTreeMap, HashSet};
+use std::{
+    collections::{BTreeMap, HashSet},
+    hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher},
+};
 
 /// Why a failure says nothing about the program.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -40,7 +43,9 @@ impl Excuse {
             Self::Race => {
                 "the raced calls behave as in a serial order, and the rest of the test was not written for them"
             }
-            Self::Flavor => "the test is written for one thread, and no schedule on several threads passes",
+            Self::Flavor => {
+                "the test is written for one thread, and each schedule that was tried on several threads fails"
+            }
             Self::VirtualTime => "the test does not fail in this way when its waits take real time",
         }
     }
@@ -59,7 +64,8 @@ pub struct ExcusedFailure {
 /// All schedules of a test that have failed and were set aside.
 #[derive(Debug, Clone, Default)]
 pub struct SetAside {
-    seen: HashSet<Schedule>,
+    /// The hashes of their schedules, which take far less memory in a long search than the schedules would.
+    seen: HashSet<u64>,
     /// By the excuse, the kind of failure, and the code address of the first unusual panic.
     failures: BTreeMap<(Excuse, Failure, Option<u32>), ExcusedFailure>,
 }
@@ -67,7 +73,7 @@ pub struct SetAside {
 impl SetAside {
     /// Counts `schedule`, unless it has run before.
     pub(crate) fn add(&mut self, excuse: Excuse, failure: Failure, panic: Option<u32>, schedule: Schedule) {
-        if !self.seen.insert(schedule.clone()) {
+        if !self.seen.insert(BuildHasherDefault::<DefaultHasher>::default().hash_one(&schedule)) {
             return;
         }
         let new = || ExcusedFailure { excuse, schedules: 0, example: schedule.clone() };

@@ -5,7 +5,7 @@
 //!
 //! 1. **The test has stopped at the invented event.** The failing execution shows this. The test has not gone on from an injected
 //!    I/O error, or has not waited out a forced yield or a pause of over 100 ms.
-//! 2. **A control execution clears the program.** The test also fails if the timeout expires without a late task (`guards.rs`), or
+//! 2. **Another execution shows that the failure is no bug.** The test also fails if the timeout expires without a late task (`guards.rs`), or
 //!    in every schedule on several threads (`phases.rs`). Or a serial order gives the outcome of the race (`serial.rs`), or the
 //!    failure is gone in real time (`rechecks.rs`).
 //!
