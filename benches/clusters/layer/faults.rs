@@ -1,0 +1,166 @@
+//! What may go wrong in a program, and what does go wrong in one run. All programs have the same distributions.
+//!
+//! Each run draws its own length, latencies, fault rates and fault durations, and leaves out some kinds of fault.
+//! Lengths and rates count operations (sends, receives, writes, syncs and spawns), so they suit any timer period.
+
+use madsim::{
+    rand::{GlobalRng, Rng},
+    time::Duration,
+};
+use std::ops::Range;
+
+/// The virtual time after which a run ends, if it has operations left.
+pub(crate) const HORIZON: Duration = Duration::from_secs(120);
+
+// Each run draws one value from each of these ranges.
+const OPERATIONS: Range<f64> = 30.0..500.0;
+const MESSAGE_FAULT_RATE: Range<f64> = 0.01..0.3;
+const NODE_FAULT_RATE: Range<f64> = 0.003..0.1;
+const LONGEST_FAULT_SECONDS: Range<f64> = 0.1..10.0;
+const LONGEST_LATENCY_SECONDS: Range<f64> = 0.0001..0.1;
+const LONGEST_ORDERED_LATENCY_SECONDS: Range<f64> = 0.0001..0.01;
+
+/// The share of the runs that have a kind of fault that the program names.
+const WITH_FAULT: f64 = 0.9;
+/// The share that have pauses, and the share that have slow messages and disks.
+const WITH_STALLS: f64 = 0.75;
+/// The share in which each node may start late.
+const WITH_LATE_STARTS: f64 = 0.5;
+
+/// The faults that a program allows. There are no partitions, because no program with a safety bug allows one.
+///
+/// The fixed programs withstand any number of faults, and more faults find the bugs sooner. So only crashes without a
+/// restart keep to their number.
+#[derive(Clone, Copy, Debug)]
+pub struct Faults {
+    drop: u32,
+    delay: u32,
+    crash: u32,
+    restart: u32,
+}
+
+impl Faults {
+    pub const NONE: Self = Self { drop: 0, delay: 0, crash: 0, restart: 0 };
+
+    pub const fn drop(self, drop: u32) -> Self {
+        Self { drop, ..self }
+    }
+
+    pub const fn delay(self, delay: u32) -> Self {
+        Self { delay, ..self }
+    }
+
+    pub const fn crash(self, crash: u32) -> Self {
+        Self { crash, ..self }
+    }
+
+    pub const fn restart(self, restart: u32) -> Self {
+        Self { restart, ..self }
+    }
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Time {
+    /// `delay` may fire a timer at any moment. Here, nodes start late and pause, and messages and disks can be slow.
+    Any,
+    /// `delay` fires a timer only when all tasks wait. Here, nothing takes longer than madsim's default latency.
+    Ordered,
+}
+
+/// The environment of a program.
+#[derive(Clone, Copy, Debug)]
+pub struct Checker {
+    faults: Faults,
+    time: Time,
+}
+
+impl Checker {
+    #[expect(clippy::new_without_default, reason = "only constants use it")]
+    pub const fn new() -> Self {
+        Self { faults: Faults::NONE, time: Time::Any }
+    }
+
+    pub const fn faults(self, faults: Faults) -> Self {
+        Self { faults, ..self }
+    }
+
+    pub const fn time(self, time: Time) -> Self {
+        Self { time, ..self }
+    }
+}
+
+/// The probability of each fault at an operation that it can affect.
+pub(crate) struct Rates {
+    pub(crate) loss: f64,
+    pub(crate) hold: f64,
+    pub(crate) crash: f64,
+    pub(crate) pause: f64,
+    /// That a message or a sync takes as long as a fault lasts.
+    pub(crate) slow: f64,
+    /// That a node starts late.
+    pub(crate) late: f64,
+}
+
+/// The parameters of one run.
+pub(crate) struct Plan {
+    pub(crate) random: GlobalRng,
+    pub(crate) rates: Rates,
+    /// What is left of each.
+    pub(crate) operations: u32,
+    pub(crate) crashes: u32,
+    /// Whether a crashed node starts again.
+    pub(crate) restarts: bool,
+    /// Upper limits, in seconds.
+    latency: f64,
+    duration: f64,
+}
+
+impl Plan {
+    pub(crate) fn draw(Checker { faults, time }: Checker, mut random: GlobalRng) -> Self {
+        let stalls = time == Time::Any;
+        let mut rate = |is_allowed: bool, share, range| {
+            if is_allowed && random.gen_bool(share) { log_uniform(&mut random, range) } else { 0.0 }
+        };
+        let rates = Rates {
+            loss: rate(faults.drop > 0, WITH_FAULT, MESSAGE_FAULT_RATE),
+            hold: rate(faults.delay > 0, WITH_FAULT, MESSAGE_FAULT_RATE),
+            crash: rate(faults.crash > 0, WITH_FAULT, NODE_FAULT_RATE),
+            pause: rate(stalls, WITH_STALLS, NODE_FAULT_RATE),
+            slow: rate(stalls, WITH_STALLS, MESSAGE_FAULT_RATE),
+            late: if stalls && random.gen_bool(WITH_LATE_STARTS) { 0.5 } else { 0.0 },
+        };
+        let latency = if stalls { LONGEST_LATENCY_SECONDS } else { LONGEST_ORDERED_LATENCY_SECONDS };
+        Self {
+            rates,
+            operations: log_uniform(&mut random, OPERATIONS) as u32,
+            crashes: if faults.restart > 0 { u32::MAX } else { faults.crash },
+            restarts: faults.restart > 0,
+            latency: log_uniform(&mut random, latency),
+            duration: log_uniform(&mut random, LONGEST_FAULT_SECONDS),
+            random,
+        }
+    }
+
+    pub(crate) fn happens(&mut self, rate: impl FnOnce(&Rates) -> f64) -> bool {
+        let rate = rate(&self.rates);
+        rate > 0.0 && self.random.gen_bool(rate)
+    }
+
+    /// How long a fault lasts.
+    pub(crate) fn duration(&mut self) -> Duration {
+        Duration::from_secs_f64(self.random.gen_range(0.0..self.duration))
+    }
+
+    /// How long a message or a sync takes.
+    pub(crate) fn latency(&mut self) -> Duration {
+        if self.happens(|rates| rates.slow) {
+            return self.duration();
+        }
+        Duration::from_secs_f64(self.random.gen_range(0.0..self.latency))
+    }
+}
+
+/// Each order of magnitude is equally likely.
+fn log_uniform(random: &mut GlobalRng, range: Range<f64>) -> f64 {
+    range.start * (range.end / range.start).powf(random.gen_range(0.0..1.0))
+}
