@@ -32,6 +32,8 @@ type Predicate<M> = dyn Fn(Address, Address, &M) -> bool + Send + Sync;
 /// script changes nothing for other messages: unless the link also has [`faults`](Self::faults), their budget is that of the
 /// other links or of the test. If no message reaches a script in any execution, the test does not pass.
 ///
+/// To cut or hold all messages between nodes for a while, see [scripted partitions](crate::node::Node#scripted-partitions).
+///
 /// Outside a `#[delay_test]`, links and their scripts have no effect.
 pub struct Link<M> {
     from: Option<String>,

@@ -1,14 +1,15 @@
 //! Nodes under test: the World has them, and a search may crash them.
 
-use crate::backend;
+use super::{LinkChange, Node};
+use crate::backend::{self, Side};
 use delay_core::{
     ids::Process,
     live::{
-        context::{self, Init, TaskFuture},
+        context::{self, Context, Init, TaskFuture},
         leaf::Leaf,
         point,
     },
-    world::op::{NodeOp, Op, OwnOp},
+    world::op::{LinkOp, NodeOp, Op, OwnOp},
 };
 use delay_formats::{
     settings::{
@@ -100,29 +101,59 @@ impl Controlled {
     }
 
     pub(super) fn crash(&self, site: Site) -> Changing {
-        Changing { leaf: Leaf::new(self.execution, site), op: Op::Node(self.root, NodeOp::Crash), _node: self.clone() }
+        self.change(NodeOp::Crash, site)
     }
 
     pub(super) fn restart(&self, site: Site) -> Changing {
-        Changing {
-            leaf: Leaf::new(self.execution, site),
-            op: Op::Node(self.root, NodeOp::Restart),
-            _node: self.clone(),
-        }
+        self.change(NodeOp::Restart, site)
+    }
+
+    #[track_caller]
+    pub(super) fn change_links(&self, change: LinkChange<'_>, site: Site) -> Changing {
+        let op = match change {
+            LinkChange::Isolate => LinkOp::Isolate,
+            LinkChange::Rejoin => LinkOp::Rejoin,
+            LinkChange::Cut(peer) => LinkOp::Cut(self.root_of(peer)),
+            LinkChange::CutOneWay(peer) => LinkOp::CutOneWay(self.root_of(peer)),
+            LinkChange::Heal(peer) => LinkOp::Heal(self.root_of(peer)),
+            LinkChange::Hold(peer) => LinkOp::Hold(self.root_of(peer)),
+            LinkChange::Release(peer) => LinkOp::Release(self.root_of(peer)),
+        };
+        self.change(NodeOp::Link(op), site)
+    }
+
+    /// The root of the node at the other end of a link.
+    #[track_caller]
+    fn root_of(&self, peer: &Node) -> Process {
+        let Side::Controlled(peer) = &peer.inner else { backend::misplaced() };
+        let root = backend::within(peer.execution, |_| peer.root);
+        assert!(root != self.root, "a link joins two different nodes, but both ends are the same node");
+        root
+    }
+
+    fn change(&self, op: NodeOp, site: Site) -> Changing {
+        Changing { leaf: Leaf::new(self.execution, site), op, node: self.clone() }
     }
 }
 
 pub(super) struct Changing {
     leaf: Leaf,
-    op: Op,
-    /// It can crash as long as this may be awaited.
-    _node: Controlled,
+    op: NodeOp,
+    /// It can crash, and its links can change, as long as this may be awaited.
+    node: Controlled,
 }
 
 impl Changing {
     pub(super) fn poll(&mut self, cx: &task::Context<'_>) -> Poll<()> {
-        let op = self.op;
-        self.leaf.poll_with(cx, || op, |_, _| ())
+        let (root, op, site) = (self.node.root, self.op, self.leaf.site());
+        let record = |context: &mut Context, _| {
+            // It is recorded as a fault, like the script of a `Link`, so that no report folds it away.
+            if let (NodeOp::Link(op), Some(_)) = (op, &context.recorder) {
+                let text = context.labels.link_change(&context.world, root, op);
+                context.record_text(Process::FAULTS, site, format!("{text}, as scripted"));
+            }
+        };
+        self.leaf.poll_with(cx, || Op::Node(root, op), record)
     }
 }
 

@@ -56,6 +56,36 @@ type Pending = Pin<Box<dyn Future<Output = ()> + Send + Sync>>;
 ///     assert!(server.is_up());
 /// }
 /// ```
+///
+/// # Scripted partitions
+///
+/// A test can cut or hold the links between nodes, to reproduce a known incident:
+///
+/// | call | what happens to messages | until |
+/// |---|---|---|
+/// | [`isolate`](Self::isolate) | Those between this node and any other are lost. | [`rejoin`](Self::rejoin) |
+/// | [`partition`](Self::partition) | Those between two nodes are lost. | [`heal`](Self::heal) |
+/// | [`partition_one_way`](Self::partition_one_way) | Those from this node to the other are lost. | [`heal`](Self::heal) |
+/// | [`hold_messages_to`](Self::hold_messages_to) | Those from this node to the other wait, in order. | [`release_messages_to`](Self::release_messages_to) |
+///
+/// ```
+/// # use delay_api::{node::Node, time::{Duration, sleep}};
+/// async fn lose_the_leader_for_a_while(leader: &Node) {
+///     leader.isolate().await;
+///     sleep(Duration::from_secs(10)).await;
+///     leader.rejoin().await;
+/// }
+/// ```
+///
+/// Each call is a scheduling point, and applies to the messages that are sent after it on any [`Network`](crate::net::Network).
+/// It uses up none of the test's `faults`. Its effect lasts, also across crashes, until the test makes the call in the last column:
+/// the search never heals it. A call that changes nothing is allowed.
+///
+/// A message counts as sent from the node of the task that sends it, and to the node that has bound its endpoint. So these calls
+/// do not affect tasks outside any node, or messages to a name that was never bound. A cut breaks
+/// [connections](crate::net::Endpoint::disconnected), and a hold does not.
+///
+/// Outside a `#[delay_test]`, these calls have no effect, like the scripts of a [`Link`](crate::net::Link).
 #[derive(Clone)]
 pub struct Node {
     inner: Side<Controlled, Arc<OnTokio>>,
@@ -121,6 +151,82 @@ impl Node {
         };
         Change { inner }
     }
+
+    /// Cuts the node off from all other nodes, including those that start later. See [scripted partitions](Self#scripted-partitions).
+    #[track_caller]
+    pub fn isolate(&self) -> Change {
+        self.change_links(LinkChange::Isolate)
+    }
+
+    /// Undoes [`isolate`](Self::isolate). Links that were cut by [`partition`](Self::partition) stay cut.
+    #[track_caller]
+    pub fn rejoin(&self) -> Change {
+        self.change_links(LinkChange::Rejoin)
+    }
+
+    /// Cuts the link between two nodes, in both directions. See [scripted partitions](Self#scripted-partitions).
+    ///
+    /// # Panics
+    /// In a test, if `other` is this node.
+    #[track_caller]
+    pub fn partition(&self, other: &Self) -> Change {
+        self.change_links(LinkChange::Cut(other))
+    }
+
+    /// Like [`partition`](Self::partition), but only the messages from this node to `to` are lost.
+    #[track_caller]
+    pub fn partition_one_way(&self, to: &Self) -> Change {
+        self.change_links(LinkChange::CutOneWay(to))
+    }
+
+    /// Undoes [`partition`](Self::partition) and [`partition_one_way`](Self::partition_one_way) between two nodes, in both directions.
+    #[track_caller]
+    pub fn heal(&self, other: &Self) -> Change {
+        self.change_links(LinkChange::Heal(other))
+    }
+
+    /// Holds back all messages from this node to `to`, until they are [released](Self::release_messages_to). The other direction
+    /// is not affected. See [scripted partitions](Self#scripted-partitions).
+    ///
+    /// A held message outlives a crash of its sender, and a cut that comes after it was sent. A crash of `to` loses it, unless
+    /// that node has [`Mail::Kept`]. The test's `faults` can still hit it. But in a program that calls `try_recv`, the fate of a message
+    /// is decided when it is sent, and the only fault that can hit a held message is `drop`.
+    ///
+    /// # Panics
+    /// In a test, if `to` is this node.
+    #[track_caller]
+    pub fn hold_messages_to(&self, to: &Self) -> Change {
+        self.change_links(LinkChange::Hold(to))
+    }
+
+    /// Undoes [`hold_messages_to`](Self::hold_messages_to). The held messages arrive at once, in the order in which they were sent
+    /// and before any that are sent later. The network's [`Delivery`](crate::net::Delivery) then decides in which order they can be received.
+    #[track_caller]
+    pub fn release_messages_to(&self, to: &Self) -> Change {
+        self.change_links(LinkChange::Release(to))
+    }
+
+    #[track_caller]
+    fn change_links(&self, change: LinkChange<'_>) -> Change {
+        let inner = match &self.inner {
+            Side::Controlled(node) => Side::Controlled(node.change_links(change, Site::caller())),
+            Side::Tokio(_) => Side::Tokio(Box::pin(std::future::ready(())) as Pending),
+        };
+        Change { inner }
+    }
+}
+
+/// What a test does to the links of a node, with the node at the other end.
+#[derive(Clone, Copy)]
+#[cfg_attr(not(feature = "controlled"), expect(dead_code, reason = "links change only in a test"))]
+enum LinkChange<'n> {
+    Isolate,
+    Rejoin,
+    Cut(&'n Node),
+    CutOneWay(&'n Node),
+    Heal(&'n Node),
+    Hold(&'n Node),
+    Release(&'n Node),
 }
 
 /// Configures a node before it is started.
@@ -179,7 +285,7 @@ impl Builder {
     }
 }
 
-/// Future of [`Node::crash`] and [`Node::restart`].
+/// Future of [`Node::crash`], [`Node::restart`], and the calls that change the links of a node.
 #[must_use = "futures do nothing unless awaited"]
 pub struct Change {
     inner: Side<Changing, Pending>,

@@ -1,5 +1,6 @@
 //! No node is under test.
 
+use super::LinkChange;
 use crate::backend::{self, Absent, absent};
 use delay_formats::{
     settings::fault::{Faults, Mail},
@@ -17,6 +18,7 @@ absent! {
         down(site: Site) -> Downing;
         crash(site: Site) -> Changing;
         restart(site: Site) -> Changing;
+        change_links(change: LinkChange<'_>, site: Site) -> Changing;
     }
     struct Changing[] = () {
         poll(cx: &Context<'_>) -> Poll<()>;

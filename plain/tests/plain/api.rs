@@ -148,6 +148,7 @@ async fn a_crash_ends_all_of_a_node_and_leaves_its_stores() {
         for _ in 0..3 {
             seen.push(told.recv().await.expect("all tell"));
         }
+        node.isolate().await;
         node.crash().await;
         node.down().await;
         assert_eq!((ended.load(Ordering::Relaxed), node.is_up()), (4 * life, false));

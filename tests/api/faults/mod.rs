@@ -10,6 +10,7 @@ mod nodes;
 mod outcomes;
 mod partial_partitions;
 mod sans_io;
+mod scripted_partitions;
 mod scripts;
 mod storage;
 mod time;

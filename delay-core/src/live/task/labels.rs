@@ -6,7 +6,7 @@ use crate::{
     live::task::event::Subject,
     world::{
         World,
-        op::{MailboxOp, NodeOp, Op, SharedOp, Store, Turn},
+        op::{LinkOp, MailboxOp, NodeOp, Op, SharedOp, Store, Turn},
     },
 };
 use delay_formats::{site::Site, verdict::place};
@@ -179,6 +179,21 @@ impl Labels {
         self.stores.iter().find(|(other, _)| *other == store).map_or("a store", |(_, name)| name)
     }
 
+    /// What the test does to the links of a node, in words.
+    pub fn link_change(&self, world: &World, root: Process, op: LinkOp) -> String {
+        let name = |node| self.process(world, node);
+        let node = name(root);
+        match op {
+            LinkOp::Isolate => format!("cuts {node} off from the other nodes"),
+            LinkOp::Rejoin => format!("ends the isolation of {node}"),
+            LinkOp::Cut(peer) => format!("cuts the link between {node} and {}", name(peer)),
+            LinkOp::CutOneWay(peer) => format!("cuts the link from {node} to {}", name(peer)),
+            LinkOp::Heal(peer) => format!("heals the link between {node} and {}", name(peer)),
+            LinkOp::Hold(peer) => format!("holds the messages from {node} to {}", name(peer)),
+            LinkOp::Release(peer) => format!("releases the messages from {node} to {}", name(peer)),
+        }
+    }
+
     /// What is waited for on a shared object, in words.
     fn shared(&self, world: &World, object: Object, op: SharedOp) -> String {
         let (shared, mut words) = (&world.state.shared[object], String::new());
@@ -201,6 +216,7 @@ impl Labels {
             Op::Clock(_) => "a timer".to_owned(),
             Op::Node(node, NodeOp::Crash) => format!("the crash of {}", self.process(world, node)),
             Op::Node(node, NodeOp::Restart) => format!("the restart of {}", self.process(world, node)),
+            Op::Node(node, NodeOp::Link(_)) => format!("a change to the links of {}", self.process(world, node)),
             Op::Store(store, _) => format!("storage {}", self.store(store)),
             Op::Node(node, NodeOp::Down) => format!("{} to be down", self.process(world, node)),
             Op::Turn(Turn::Choose(outcomes)) => format!("a choice of {}", outcomes.count),

@@ -105,7 +105,9 @@ impl World {
             Op::Task(_, TaskOp::Join)
             | Op::Turn(_)
             | Op::Store(..)
-            | Op::Node(_, NodeOp::Crash | NodeOp::Restart | NodeOp::Down) => Answer::Pending(self.wait(op, site)),
+            | Op::Node(_, NodeOp::Crash | NodeOp::Restart | NodeOp::Link(_) | NodeOp::Down) => {
+                Answer::Pending(self.wait(op, site))
+            }
             Op::Task(task, op) => {
                 ledger.assumptions.splits.has_threads |= op == TaskOp::MakeThread;
                 state.tasks.apply(task, op, ledger)
@@ -500,7 +502,7 @@ impl World {
             (Stage::Granted(Answer::Sent(message)), Op::Mailbox(to, _)) => {
                 self.wake().on_mailbox(to, |mailbox, around, cx| {
                     mailbox.queue.amend(cx).messages.retain(|queued| queued.message != message);
-                    around.environment.transit.late.retain(|(_, queued)| queued.message != message);
+                    around.environment.transit.retain(|_, queued| queued.message != message);
                 });
             }
             (Stage::Granted(Answer::Sent(message)), Op::Store(store, StoreOp::Write(_))) => {

@@ -20,7 +20,7 @@ use crate::{
         assume::Point,
         cell::{Aborted, EnvironmentEvent, Life, Phase, Probe, Status},
         op::{Answer, Choice, Letter, MailboxOp, NodeOp, Op, Place, Turn},
-        record::{Mask, read_set::Queued, waiters::leave},
+        record::{Mask, waiters::leave},
         rules::{
             faults::Move,
             mailbox::{After, Granted, Mailbox, kind_of},
@@ -165,12 +165,9 @@ impl World {
         ledger.progress.steps += 1;
         if let Tick::Arrive(index, ahead_of) = tick {
             let (to, late) = state.environment.transit.late.remove(index);
-            let queued = Queued { arrival: ledger.next_message().0, ..late };
-            ledger.happened.push(EnvironmentEvent::Arrived(to, queued.message, ahead_of));
-            if !state.mailboxes[to].closed.peek() {
-                self.wake()
-                    .on_mailbox(to, |mailbox, around, cx| mailbox.arrive(queued, ahead_of, around.environment, cx));
-            }
+            ledger.happened.push(EnvironmentEvent::Arrived(to, late.message, ahead_of));
+            self.wake()
+                .on_mailbox(to, |mailbox, around, cx| mailbox.arrive_late(late, ahead_of, around.environment, cx));
         } else if let Tick::Pass(time) = tick {
             state.time(ledger).pass(time);
         }
@@ -364,7 +361,11 @@ impl World {
         if op == NodeOp::Down {
             leave(&mut nodes[root].watchers, task);
         }
-        let poll = self.conclude(slot, Answer::Done, None);
+        if let NodeOp::Link(op) = op {
+            self.links().script(root, op);
+        }
+        let peer = op.peer().map(|peer| self.ledger.names.process_print(peer));
+        let poll = self.conclude(slot, Answer::Done, peer);
         match op {
             NodeOp::Crash if is_up => Next::Crash(root, Some((task, slot))),
             NodeOp::Restart if !is_up => Next::Restart(root, Some((task, slot))),

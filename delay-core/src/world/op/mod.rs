@@ -221,11 +221,12 @@ pub enum ClockOp {
     Fix(u64),
 }
 
-/// The first three wait.
+/// The first four wait.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Hash)]
 pub enum NodeOp {
     Crash,
     Restart,
+    Link(LinkOp),
     /// Waits until it is down.
     Down,
     /// The task that was just spawned is the first of a new node.
@@ -234,6 +235,48 @@ pub enum NodeOp {
     AddHandle,
     DropHandle,
     IsUp,
+}
+
+/// What a test does to the links of a node: to all of them, or to the link to the node with this root.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Hash)]
+pub enum LinkOp {
+    Isolate,
+    Rejoin,
+    Cut(Process),
+    CutOneWay(Process),
+    Heal(Process),
+    Hold(Process),
+    Release(Process),
+}
+
+impl NodeOp {
+    /// The node at the other end, if the op is about one link.
+    pub const fn peer(self) -> Option<Process> {
+        let Self::Link(op) = self else { return None };
+        match op {
+            LinkOp::Isolate | LinkOp::Rejoin => None,
+            LinkOp::Cut(peer)
+            | LinkOp::CutOneWay(peer)
+            | LinkOp::Heal(peer)
+            | LinkOp::Hold(peer)
+            | LinkOp::Release(peer) => Some(peer),
+        }
+    }
+}
+
+impl LinkOp {
+    /// What tells the kinds apart in a history.
+    const fn tag(self) -> u64 {
+        match self {
+            Self::Isolate => 40,
+            Self::Rejoin => 41,
+            Self::Cut(_) => 42,
+            Self::CutOneWay(_) => 43,
+            Self::Heal(_) => 44,
+            Self::Hold(_) => 45,
+            Self::Release(_) => 46,
+        }
+    }
 }
 
 /// A store, by its node and its name, whatever the order in which stores are opened.
@@ -425,6 +468,7 @@ impl Op {
             Self::Clock(_) => (10, 8),
             Self::Node(_, NodeOp::Crash) => (11, 12),
             Self::Node(_, NodeOp::Restart) => (12, 13),
+            Self::Node(_, NodeOp::Link(op)) => (13, op.tag()),
             Self::Node(..) => (13, 14),
             Self::Store(_, StoreOp::Write(_)) => (14, 15),
             Self::Store(_, StoreOp::Sync) => (14, 16),

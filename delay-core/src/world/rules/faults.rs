@@ -116,7 +116,18 @@ pub(in crate::world) struct Budgets {
 pub(in crate::world) struct Transit {
     /// Messages that were held back: by mailbox, then by what they are.
     pub(in crate::world) late: Vec<(Object, Queued)>,
+    /// Messages on the links that the test holds: by the sender's node, then by mailbox, then in the order in which they were sent.
+    pub(in crate::world) held: Vec<Held>,
     pub(in crate::world) connections: Var<Vec<Connection>>,
+}
+
+/// A message that waits until the test releases its link.
+#[derive(Clone, Copy, Debug)]
+pub(in crate::world) struct Held {
+    /// The sender's node.
+    pub(in crate::world) from: Process,
+    pub(in crate::world) to: Object,
+    pub(in crate::world) queued: Queued,
 }
 
 /// A connection that a task watches and that has not broken. Its signal is a mailbox without messages, closed when it does.
@@ -128,7 +139,7 @@ pub(in crate::world) struct Connection {
 }
 
 clone_in_place!(Budgets: left, is_hostile, spent, is_over);
-clone_in_place!(Transit: late, connections);
+clone_in_place!(Transit: late, held, connections);
 
 /// A move of `FAULTS`.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
@@ -152,6 +163,24 @@ impl Budgets {
             let words = kinds.map(|kind| u64::from(faults.left(kind)));
             bag.plus(words.fold(Fingerprint::of(Domain::Budget).and(*name), Fingerprint::with))
         })
+    }
+}
+
+impl Transit {
+    /// Keeps only these of the messages that have not reached their mailboxes yet.
+    pub(in crate::world) fn retain(&mut self, is_kept: impl Fn(Object, &Queued) -> bool) {
+        self.late.retain(|(to, queued)| is_kept(*to, queued));
+        self.held.retain(|held| is_kept(held.to, &held.queued));
+    }
+
+    /// Puts a message from a node behind the others on its held link.
+    pub(in crate::world) fn hold(&mut self, from: Process, queued: Queued, cx: &mut Cx<'_>) {
+        cx.expect_change();
+        let (to, names) = (cx.object(), cx.names());
+        let at = self.held.partition_point(|other| {
+            names.cmp_processes(other.from, from).then_with(|| names.cmp_objects(other.to, to)).is_le()
+        });
+        self.held.insert(at, Held { from, to, queued });
     }
 }
 
@@ -231,7 +260,8 @@ impl Environment {
     }
 
     pub fn is_held_back(&self, to: Object, message: Message) -> bool {
-        self.late(to).any(|queued| queued.message == message)
+        let held = self.transit.held.iter().filter(|held| held.to == to).map(|held| &held.queued);
+        self.late(to).chain(held).any(|queued| queued.message == message)
     }
 
     /// Whether a node can crash now: by a handle, or within its budget.

@@ -1,4 +1,4 @@
-//! Nodes: the tasks that crash together, the two sides of a partition, and the links that partial partitions cut.
+//! Nodes: the tasks that crash together, the two sides of a partition, and the links that partial partitions or the test have cut.
 //!
 //! A node is named by its first task, its root, which keeps its name when it starts again. What counts the names that a task has given
 //! goes on counting: a channel of before the crash is never taken for one of after it.
@@ -11,7 +11,7 @@ use crate::{
     name::Names,
     world::{
         cell::{EnvironmentEvent, Ledger, Link, Var},
-        op::{Answer, NodeOp, Place, Store},
+        op::{Answer, LinkOp, NodeOp, Place, Store},
         record::undo::clone_in_place,
     },
 };
@@ -33,9 +33,19 @@ pub struct Nodes {
     pub(in crate::world) is_cut: bool,
     /// In the order of [`Nodes::links`]. No two of them share a direction.
     pub(in crate::world) cut_links: Vec<Link>,
+    /// What the test has done to links, each once and in no particular order. Only the test undoes it.
+    scripted: Vec<Scripted>,
     /// A node is being dropped: what its destructors send or announce is lost.
     pub(crate) is_crashing: bool,
     pub(in crate::world) decisions: VecDeque<Decision>,
+}
+
+/// A fault that the test has caused by a call. A link goes from the first node to the second.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+enum Scripted {
+    Isolated(Process),
+    Cut(Process, Process),
+    Held(Process, Process),
 }
 
 /// What the environment has to settle before anything else happens.
@@ -93,7 +103,7 @@ impl NodeClock {
     }
 }
 
-clone_in_place!(Nodes: all, is_cut, cut_links, is_crashing, decisions);
+clone_in_place!(Nodes: all, is_cut, cut_links, scripted, is_crashing, decisions);
 
 impl Index<Process> for Nodes {
     type Output = Node;
@@ -124,18 +134,44 @@ impl Nodes {
     /// Whether a message from one node reaches another, as far as partitions go.
     #[inline]
     pub(in crate::world) fn reaches(&self, from: impl FnOnce() -> Option<Process>, to: Process) -> bool {
-        self.is_whole() || from().is_none_or(|from| self[from].side == self[to].side && !self.is_link_cut(from, to))
+        self.is_whole() || from().is_none_or(|from| self[from].side == self[to].side && !self.blocks(from, to))
     }
 
     /// Whether a connection between two nodes can last. Its data goes one way and its acknowledgements go the other.
     pub(in crate::world) fn connects(&self, from: impl FnOnce() -> Option<Process>, to: Process) -> bool {
-        self.is_whole() || from().is_none_or(|from| self.reaches(|| Some(from), to) && !self.is_link_cut(to, from))
+        self.is_whole() || from().is_none_or(|from| self.reaches(|| Some(from), to) && !self.blocks(to, from))
     }
 
     /// Whether each node reaches all others.
     #[inline]
     pub(in crate::world) fn is_whole(&self) -> bool {
-        !self.is_cut && self.cut_links.is_empty()
+        !self.is_cut && self.cut_links.is_empty() && self.scripted.is_empty()
+    }
+
+    /// The sender's node, if the test holds the link from there to `to`.
+    #[inline]
+    pub(in crate::world) fn held_from(&self, from: impl FnOnce() -> Option<Process>, to: Process) -> Option<Process> {
+        (!self.scripted.is_empty()).then(from)?.filter(|from| self.scripted.contains(&Scripted::Held(*from, to)))
+    }
+
+    /// Whether a partial partition or the test has cut this direction of a link.
+    fn blocks(&self, from: Process, to: Process) -> bool {
+        let cuts = [Scripted::Isolated(from), Scripted::Isolated(to), Scripted::Cut(from, to)];
+        self.is_link_cut(from, to) || from != to && self.scripted.iter().any(|fault| cuts.contains(fault))
+    }
+
+    /// Changes the links of a node as the test says.
+    pub(in crate::world) fn script(&mut self, root: Process, op: LinkOp) {
+        let faults: &[Scripted] = match op {
+            LinkOp::Isolate | LinkOp::Rejoin => &[Scripted::Isolated(root)],
+            LinkOp::Cut(peer) | LinkOp::Heal(peer) => &[Scripted::Cut(root, peer), Scripted::Cut(peer, root)],
+            LinkOp::CutOneWay(peer) => &[Scripted::Cut(root, peer)],
+            LinkOp::Hold(peer) | LinkOp::Release(peer) => &[Scripted::Held(root, peer)],
+        };
+        self.scripted.retain(|fault| !faults.contains(fault));
+        if !matches!(op, LinkOp::Rejoin | LinkOp::Heal(_) | LinkOp::Release(_)) {
+            self.scripted.extend(faults);
+        }
     }
 
     fn is_link_cut(&self, from: Process, to: Process) -> bool {
@@ -184,7 +220,7 @@ impl Nodes {
                 ledger.observe_of(ledger.names.process_print(root), Fingerprint::default().with(u64::from(is_up)));
                 return is_up.into();
             }
-            NodeOp::Crash | NodeOp::Restart | NodeOp::Down => crate::bug!("{op:?} waits"),
+            NodeOp::Crash | NodeOp::Restart | NodeOp::Link(_) | NodeOp::Down => crate::bug!("{op:?} waits"),
         }
         Answer::Done
     }
@@ -240,7 +276,18 @@ impl Nodes {
             let ends = Fingerprint::of(Domain::Node).and(names.process_print(*from)).and(names.process_print(*to));
             bag.plus(ends.with(u64::from(*is_one_way)))
         });
-        self.all.iter().fold(cut_links, |bag, node| {
+        let links = self.scripted.iter().fold(cut_links, |bag, fault| {
+            // 0 and 1 are taken by the links above.
+            let (kind, from, to) = match *fault {
+                Scripted::Isolated(root) => (2, root, root),
+                Scripted::Cut(from, to) => (3, from, to),
+                Scripted::Held(from, to) => (4, from, to),
+            };
+            bag.plus(
+                Fingerprint::of(Domain::Node).and(names.process_print(from)).and(names.process_print(to)).with(kind),
+            )
+        });
+        self.all.iter().fold(links, |bag, node| {
             // Its mail and its budget are what its spawner said, which is in `initial`. Histories tell who watches or has a handle.
             // Its first message counts only with old mail.
             let Node {

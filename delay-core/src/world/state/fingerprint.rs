@@ -8,7 +8,7 @@ use crate::{
         op::Outcomes,
         record::{Mask, history::History, read_set::Queued},
         rules::{
-            faults::{Budgets, Environment, Transit},
+            faults::{Budgets, Environment, Held, Transit},
             mailbox::contents::{print_of_queue, print_of_sequence},
             node::Decision,
             store::Stores,
@@ -153,7 +153,7 @@ impl State {
 
     fn print_of_environment(&self, ledger: &Ledger) -> (Fingerprint, u64) {
         let (Environment { plan: _, budgets, nodes, transit }, names) = (&self.environment, &ledger.names);
-        let Transit { late, connections } = &**transit;
+        let Transit { late, held, connections } = &**transit;
         let times = self.clock.deadlines.iter().map(|time| Fingerprint::of(Domain::Clock).with(*time));
         // The name of a signal says which task made it.
         let open = connections.peek().iter().map(|open| {
@@ -163,6 +163,10 @@ impl State {
         let old_mail =
             with_mail.map(|node| names.process_print(node.root).and(self.old_mail_print(node.first_message, ledger)));
         let late = late.iter().map(|(to, queued)| self.late_print(*to, queued, ledger));
+        let held = held.iter().zip(0..).map(|(Held { from, to, queued }, place)| {
+            let link = Fingerprint::of(Domain::Late).and(names.process_print(*from)).and(names.object_print(*to));
+            link.and(names.sender_print(queued.sender)).and(queued.id).with(place)
+        });
         let budgets_print = if ledger.recorder.masks(Mask::Budgets) {
             Fingerprint::default()
         } else {
@@ -170,7 +174,7 @@ impl State {
         };
         let bag = budgets_print.plus(nodes.print(|nodes| nodes.fingerprint(names)));
         let flags = u64::from(nodes.is_cut) | u64::from(budgets.is_over) << 1 | (nodes.decisions.len() as u64) << 2;
-        (times.chain(open).chain(old_mail).chain(late).fold(bag, Fingerprint::plus), flags)
+        (times.chain(open).chain(old_mail).chain(late).chain(held).fold(bag, Fingerprint::plus), flags)
     }
 
     /// A message that was held back, and which others to its mailbox it may pass, where that decides where it lands.

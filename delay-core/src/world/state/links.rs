@@ -1,4 +1,4 @@
-//! What ties mailboxes to nodes: binding an endpoint, what a crash does to it, and the connections that break then. Each of these
+//! What ties mailboxes to nodes: binding an endpoint, what a crash or a scripted fault does to it, and the connections that break then. Each of these
 //! concerns several mailboxes, and calls their rules in turn.
 
 use super::{State, Wake};
@@ -7,8 +7,11 @@ use crate::{
     world::{
         assume::Assumption,
         cell::{Cx, Ledger},
-        op::Place,
-        rules::{faults::Connection, mailbox::Mailbox},
+        op::{LinkOp, Place},
+        rules::{
+            faults::{Connection, Held},
+            mailbox::Mailbox,
+        },
     },
 };
 use delay_formats::{hash::Fingerprint, settings::fault::Mail};
@@ -66,7 +69,22 @@ impl Links<'_> {
             }
         }
         let State { environment, mailboxes, .. } = self.state;
-        environment.transit.late.retain(|(to, _)| mail != Mail::Lost || mailboxes[*to].node() != Some(root));
+        environment.transit.retain(|to, _| mail != Mail::Lost || mailboxes[to].node() != Some(root));
+        self.break_connections();
+    }
+
+    /// The test changes the links of a node.
+    pub(in crate::world) fn script(&mut self, root: Process, op: LinkOp) {
+        self.state.environment.nodes.script(root, op);
+        if let LinkOp::Release(peer) = op {
+            let State { environment, mailboxes, .. } = self.state;
+            let is_released = |held: &mut Held| held.from == root && mailboxes[held.to].node() == Some(peer);
+            let released: Vec<Held> = environment.transit.held.extract_if(.., is_released).collect();
+            for Held { to, queued, .. } in released {
+                Wake { state: self.state, ledger: self.ledger }
+                    .on_mailbox(to, |mailbox, around, cx| mailbox.arrive_late(queued, 0, around.environment, cx));
+            }
+        }
         self.break_connections();
     }
 

@@ -85,7 +85,8 @@ impl Places<'_> {
                         .is_none_or(|ticket| rank().is_some() && !self.ledger.is_of_forgotten_origin(ticket))
             }
             Op::Node(root, op) => {
-                matches!(op, NodeOp::Start(..)) || self.state.environment.nodes.all.iter().any(|node| node.root == root)
+                let exists = |root| self.state.environment.nodes.all.iter().any(|node| node.root == root);
+                matches!(op, NodeOp::Start(..)) || exists(root) && op.peer().is_none_or(exists)
             }
             Op::Store(store, _) => self.state.stores.has(store),
             _ => true,

@@ -390,6 +390,13 @@ impl Mailbox {
         let id = ledger.value_print(from, ledger.names.object_short(to), content);
         ledger.follow(move |views, names, histories| views.message(names, from, &histories[from], to, content));
         let queued = Queued { message, arrival: message.0, sender, budget, id };
+        if let Some(node) = self.node().and_then(|root| environment.nodes.held_from(|| tasks.node_of(from), root))
+            && fate != Fate::Lost
+        {
+            self.note_possible_faults(&queued, environment, cx);
+            environment.transit.hold(node, queued, cx);
+            return Answer::Sent(message);
+        }
         if fate != Fate::AheadOf(0) || environment.is_hostile() {
             return self.meet(fate, queued, environment, cx);
         }

@@ -123,15 +123,14 @@ impl Mailbox {
         (0..=free).map(Fate::AheadOf).chain(lost).chain(copies).chain(late).chain(overtaking.map(Fate::AheadOf))
     }
 
-    /// A message that was sent meets its fate.
-    pub(super) fn meet(
-        &mut self,
-        fate: Fate,
-        queued: Queued,
-        environment: &mut Environment,
+    /// Notes which faults of the test's budget could happen to a message that is sent now.
+    #[inline]
+    pub(super) fn note_possible_faults(
+        &self,
+        &Queued { sender, budget, .. }: &Queued,
+        environment: &Environment,
         cx: &mut Cx<'_>,
-    ) -> Answer {
-        let Queued { message, sender, budget, .. } = queued;
+    ) {
         if budget == BudgetId::TEST && environment.is_hostile() && self.is_networked {
             let can_overtake = self.queue.peek().passable(sender) < self.queue.peek().len();
             let kinds = [
@@ -143,6 +142,18 @@ impl Mailbox {
             cx.ledger().recorder.met_faults |=
                 kinds.into_iter().map(|(kind, can)| u8::from(can) << kind as u8).sum::<u8>();
         }
+    }
+
+    /// A message that was sent meets its fate.
+    pub(super) fn meet(
+        &mut self,
+        fate: Fate,
+        queued: Queued,
+        environment: &mut Environment,
+        cx: &mut Cx<'_>,
+    ) -> Answer {
+        let Queued { message, sender, .. } = queued;
+        self.note_possible_faults(&queued, environment, cx);
         let (kind, costs) = self.price_of(fate, sender);
         if let Fate::AheadOf(place) | Fate::AgainLater(place) | Fate::Twice(place, _) = fate {
             self.arrive(queued, place, environment, cx);
@@ -162,15 +173,23 @@ impl Mailbox {
         if fate == Fate::Lost { Answer::Lost(message) } else { Answer::Sent(message) }
     }
 
-    pub(in crate::world) fn arrive(
+    fn arrive(&mut self, queued: Queued, ahead_of: u32, environment: &Environment, cx: &mut Cx<'_>) {
+        cx.sender = cx.names().holder(queued.sender);
+        self.queue.arrive(queued, ahead_of, self.decides_at_send(environment), cx);
+    }
+
+    /// A message that was under way for some time arrives, unless the endpoint is closed.
+    pub(in crate::world) fn arrive_late(
         &mut self,
         queued: Queued,
         ahead_of: u32,
         environment: &Environment,
         cx: &mut Cx<'_>,
     ) {
-        cx.sender = cx.names().holder(queued.sender);
-        self.queue.arrive(queued, ahead_of, self.decides_at_send(environment), cx);
+        let arrival = cx.ledger().next_message().0;
+        if !self.closed.peek() {
+            self.arrive(Queued { arrival, ..queued }, ahead_of, environment, cx);
+        }
     }
 
     /// In how many places a message that was held back may land: those that are queued may have come before or after it. Where
