@@ -52,7 +52,8 @@ impl Sentences {
     /// The decision to blame.
     pub(super) fn why(&self, story: &Story) -> String {
         let Some(Neighbour { step, difference, ending, .. }) = &story.nearest else {
-            if let Some(at) = story.scripted_faults().last() {
+            // If the failure needs a deviation, the script alone is not to blame.
+            if let Some(at) = story.scripted_faults().last().filter(|_| story.turns.is_empty()) {
                 let why = "\nwhy: the test scripts this fault, and no other order of tasks was found to pass\n";
                 return why.to_owned() + &self.item(&numbered(&story.events[at]));
             }

@@ -1,6 +1,6 @@
 //! What follows a dead end, and what tasks wait for when an execution fails.
 
-use super::interventions::without_numbers;
+use super::{causes, interventions::without_numbers};
 use delay_core::{
     ids::Process,
     live::{Live, event::Event},
@@ -8,13 +8,13 @@ use delay_core::{
 };
 use delay_formats::{
     trace::action::Action,
-    verdict::{Wait, place},
+    verdict::{Goal, Wait, place},
 };
 use std::{collections::BTreeSet, time::Duration};
 
 /// Most events that are shown of what goes on for ever.
 const ROUND_MAX: usize = 6;
-/// Most events that are shown between a dead end and that round.
+/// Most events of each kind that are shown between a dead end and that round.
 const CONSEQUENCES_MAX: usize = 3;
 
 /// A task that is blocked.
@@ -48,15 +48,37 @@ pub(super) fn blocked(live: &Live<'_>, events: Option<&[Event]>) -> Vec<Blocked>
     all.filter(|(task, _)| is_blocked(**task) && !has_failed(**task)).map(describe).collect()
 }
 
-/// What the faults still lead to after a step: their repairs, and the arrival of the messages that they concern.
-pub(super) fn consequences(events: &[Event], step: u64) -> Vec<Event> {
+/// What is worth telling of the `events` of `live` that follow a dead end at `step`.
+pub(super) fn consequences(live: &Live<'_>, events: &[Event], step: u64, goal: Goal) -> Vec<Event> {
+    let first = events.partition_point(|event| event.step <= step);
+    let mut shown: BTreeSet<usize> = results_of_faults(events, first).take(CONSEQUENCES_MAX).collect();
+    // The way back closes before the damage is done if nothing can prevent it any more. It then shows in what the monitor hears next.
+    if let Some(announced) = next_news(live, events, first, goal) {
+        let effects = causes::hops_to(events, announced).map(|hop| hop.effect).take_while(|at| *at >= first);
+        shown.extend(effects.take(CONSEQUENCES_MAX).chain([announced]));
+    }
+    shown.into_iter().map(|at| events[at].clone()).collect()
+}
+
+/// The first announcement to the hot monitor, from the event `first` on, that does not repeat an earlier one.
+fn next_news(live: &Live<'_>, events: &[Event], first: usize, goal: Goal) -> Option<usize> {
+    let states = live.monitor_states().into_iter().filter(|state| goal == Goal::Monitor(state.monitor as u32));
+    let steps: BTreeSet<u64> = states.map(|state| state.step).collect();
+    let mut seen = BTreeSet::new();
+    (0..events.len()).find(|at| {
+        let event = &events[*at];
+        event.action() == Action::Announces && steps.contains(&event.step) && seen.insert(&event.text) && *at >= first
+    })
+}
+
+/// What the faults still lead to from the event `first` on: their repairs, and the arrival of the messages that they concern.
+fn results_of_faults(events: &[Event], first: usize) -> impl Iterator<Item = usize> {
     let messages: Vec<_> = events.iter().filter(|it| it.is_fault()).filter_map(|it| it.subject.message).collect();
-    let is_consequence = |event: &&Event| {
+    (first..events.len()).filter(move |at| {
+        let event = &events[*at];
         let is_receipt = matches!(event.action(), Action::Receives(_));
         event.is_fault() || is_receipt && event.subject.message.is_some_and(|message| messages.contains(&message))
-    };
-    let later = &events[events.partition_point(|event| event.step <= step)..];
-    later.iter().filter(is_consequence).take(CONSEQUENCES_MAX).cloned().collect()
+    })
 }
 
 /// What repeats long after a step, each event once, from a moment at which time passes. If there is much, only the messages.

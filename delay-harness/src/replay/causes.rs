@@ -44,9 +44,11 @@ pub(super) fn hops(events: &[Event], violation: &Violation) -> Vec<Hop> {
         Violation::Deadlock { waits } | Violation::Waiting { waits } => {
             waits.iter().filter_map(|wait| last_of(&wait.process)).collect()
         }
-        // There is no way back after the last step of a task, or after the faults that follow it.
+        // There is no way back after the last step of a task, or after the faults that follow it. But the damage may have been done
+        // some steps earlier, and then it often shows in the last thing that was announced.
         Violation::DeadEnd { monitor: Some(_), .. } => {
-            events.iter().rposition(|it| !it.is_fault()).into_iter().collect()
+            let announced = events.iter().rposition(|it| it.action() == Action::Announces);
+            events.iter().rposition(|it| !it.is_fault()).into_iter().chain(announced).collect()
         }
         // What did not happen has no chain.
         _ => Vec::new(),

@@ -18,6 +18,7 @@ use delay_formats::{
     settings::splits::Splits,
     verdict::{Deviation, Goal, Violation, place},
 };
+use std::mem;
 
 /// Most neighbours that are run.
 const RUNS_MAX: u32 = 200;
@@ -106,8 +107,20 @@ impl<'t, 'b, 'm> Neighbours<'t, 'b, 'm> {
         self.ending()
     }
 
-    /// Tries the other choices at the `suspect` step, then at each step from the last.
+    /// A neighbour that ends well. The last resort is the default schedule, which differs in the first deviation.
     pub(super) fn nearest(&mut self, end: &Position, suspect: Option<u32>, events: &[Event]) -> Option<Neighbour> {
+        self.search(end, suspect, events).or_else(|| {
+            let steps = end.deviations.first()?.step + 1;
+            // It is run even if the search has used up its counts, and is none of the failing neighbours that the search has counted.
+            let counts = (mem::take(&mut self.runs), mem::take(&mut self.steps), self.failures);
+            let default = self.good_neighbour(&Position { deviations: Vec::new(), steps }, events);
+            (self.runs, self.steps, self.failures) = counts;
+            default
+        })
+    }
+
+    /// Tries the other choices at the `suspect` step, then at each step from the last.
+    fn search(&mut self, end: &Position, suspect: Option<u32>, events: &[Event]) -> Option<Neighbour> {
         let steps = suspect.into_iter().chain((0..end.steps).rev().filter(|step| Some(*step) != suspect));
         let mut by_environment: Option<(usize, Neighbour)> = None;
         for (tried, step) in steps.enumerate() {

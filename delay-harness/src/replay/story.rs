@@ -43,7 +43,7 @@ pub struct Story {
     pub slow: Option<u64>,
     /// The body fails as soon as one of its `timeout`s has run out.
     pub is_timed_out: bool,
-    /// After a dead end: what the faults still lead to.
+    /// After a dead end: what the faults still lead to, and the next new announcement to the hot monitor with its causes.
     pub consequences: Vec<Event>,
     /// After a dead end: one round of what goes on for ever.
     pub round: Vec<Event>,
@@ -130,9 +130,9 @@ impl Story {
         self.waits = afterwards::blocked(live, Some(&self.events));
         live.watch(None);
         let mut neighbours = Neighbours::new(live, explorer, meter, violation);
-        if let Violation::DeadEnd { .. } = violation {
+        if let Violation::DeadEnd { at, .. } = violation {
             let (live, events) = neighbours.continuation(&end);
-            self.consequences = afterwards::consequences(&events, end.steps.into());
+            self.consequences = afterwards::consequences(live, &events, end.steps.into(), at.goal);
             self.round = afterwards::round(&events, end.steps.into());
             self.waits = afterwards::blocked(live, None);
         }

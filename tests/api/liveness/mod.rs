@@ -7,6 +7,7 @@ mod endless;
 mod events;
 mod lasso;
 mod recovery;
+mod reports;
 mod stalls;
 mod temperature;
 

@@ -33,6 +33,7 @@ const GLANCE: Effort = &[(3, 256), (1, 1 << 10)];
 const SCREEN: Effort = &[(12, 256), (4, 1 << 10)];
 /// The last walks go on up to `max_steps`.
 const CONFIRM: Effort = &[(48, 256), (16, 1 << 10), (1, 1 << 13), (1, u32::MAX)];
+const BLAME: Effort = &[(128, 1 << 10)];
 
 /// A walk that `max_steps` cuts sooner says nothing.
 const STEPS_MIN: u32 = 1 << 12;
@@ -43,8 +44,8 @@ const ROUND: u32 = 32;
 /// Most explicit choices in a row that a walk makes while another task could run.
 const UNFAIR_MAX: u32 = 128;
 
-/// How often a step is blamed that more walks then clear.
-const BISECTIONS_MAX: u32 = 3;
+/// The first stride in the search for the first dead end. Where the way back closes gradually, it is also the precision of that search.
+const STRIDE: u32 = 16;
 
 /// Walks of one program.
 #[derive(Debug)]
@@ -119,33 +120,49 @@ impl Walks<'_, '_, '_> {
                 return if is_locked_out { self.confirm(end, goal) } else { self.hang(end) };
             }
         }
-        for _ in 0..BISECTIONS_MAX {
-            let dead = self.first_dead(end, from, goal)?;
-            let found = self.confirm(&end.until(dead), goal);
-            if found.is_some() || dead == end.steps {
-                return found;
-            }
-            from = dead + 1;
-        }
-        self.confirm(end, goal)
+        self.first_dead(from, end, goal)
     }
 
-    /// The first step on the way to `end`, from `from` on, after which some walks all fail to reach the goal.
-    fn first_dead(&mut self, end: &Position, mut from: u32, goal: Goal) -> Option<u32> {
-        // Each walk repeats the steps before it, so the search starts where they are few.
-        let (mut dead, mut stride) = (from.min(end.steps), 16);
-        while !self.all_stay(&end.until(dead), goal, SCREEN) {
-            if dead == end.steps {
-                return None;
-            }
-            (from, dead, stride) = (dead + 1, end.steps.min(dead + stride), 2 * stride);
+    /// The first dead end on the way to `end`, from the step `from` on.
+    ///
+    /// Often one step closes the way back, and a few walks from each candidate are enough to find it. But the way back can also become
+    /// unlikely long before it closes, for example if it needs a well-timed election. A few walks then blame a step that is too early,
+    /// so the search goes on from there with many walks.
+    fn first_dead(&mut self, from: u32, end: &Position, goal: Goal) -> Option<Finding> {
+        let suspect = first_step(from, end.steps, 1, |step| self.all_stay(&end.until(step), goal, SCREEN))?;
+        if suspect < end.steps && self.is_to_blame(&end.until(suspect), goal) {
+            return self.finding(&end.until(suspect), goal);
         }
-        while from < dead {
-            let middle = from.midpoint(dead);
-            if self.all_stay(&end.until(middle), goal, SCREEN) { dead = middle } else { from = middle + 1 }
+        if !self.is_dead(end, goal) {
+            return None;
         }
-        Some(dead)
+        let is_dead = |step| step == end.steps || self.is_to_blame(&end.until(step), goal);
+        let dead = first_step(suspect + STRIDE, end.steps, STRIDE, is_dead)?;
+        self.finding(&end.until(dead), goal)
     }
+
+    /// Whether a position before the end is a dead end already. That takes further walks if there is time for them, because a report
+    /// that stops too early leaves the damage out.
+    fn is_to_blame(&mut self, at: &Position, goal: Goal) -> bool {
+        self.is_dead(at, goal) && (self.all_stay(at, goal, BLAME) || self.meter.is_spent())
+    }
+}
+
+/// A step in `from..=last` that `is_dead`, less than `precision` steps after the first such step. `from` may lie past `last`.
+fn first_step(mut from: u32, last: u32, precision: u32, mut is_dead: impl FnMut(u32) -> bool) -> Option<u32> {
+    // Each walk repeats the steps before it, so the search starts where they are few.
+    let (mut dead, mut stride) = (from.min(last), STRIDE);
+    while !is_dead(dead) {
+        if dead == last {
+            return None;
+        }
+        (from, dead, stride) = (dead + 1, last.min(dead + stride), 2 * stride);
+    }
+    while from + precision <= dead {
+        let middle = from.midpoint(dead);
+        if is_dead(middle) { dead = middle } else { from = middle + 1 }
+    }
+    Some(dead)
 }
 
 /// The goals that are still to be reached.

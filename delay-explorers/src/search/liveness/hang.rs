@@ -54,7 +54,7 @@ impl Walks<'_, '_, '_> {
     pub fn until_the_body_waits(&mut self, finding: &Finding) -> Option<Finding> {
         let Violation::DeadEnd { monitor: None, .. } = finding.violation else { return None };
         let from = Position::of(finding);
-        let at = self.last_wait(&from).or_else(|| self.next_wait(&from))?;
+        let at = self.last_wait(&from).or_else(|| self.first_wait_in_loop(&from))?;
         self.finding(&at, Goal::Body)
     }
 
@@ -74,14 +74,28 @@ impl Walks<'_, '_, '_> {
         (driven.live.world().fairness().owes(Goal::Body) && waits(driven.live)).then(|| driven.at.until(last))
     }
 
-    /// Where a body that goes round and round waits next.
-    fn next_wait(&mut self, from: &Position) -> Option<Position> {
+    /// Where a body that polls in an endless loop first waits at a line of that loop. A wait in which it is blocked is preferred to a
+    /// yield or a send. An explicit choice is no wait at all.
+    fn first_wait_in_loop(&mut self, from: &Position) -> Option<Position> {
         let mut driven = Driven::begin(self.live, self.explorer);
         driven.go_to(from)?;
-        while driven.live.world().task(Process::BODY).is_interrupted() && driven.at.steps < from.steps + LONG_STEPS {
-            driven.step(driven.first()?)?;
+        let mut stops = Vec::new();
+        while driven.at.steps < from.steps + LONG_STEPS {
+            let world = driven.live.world();
+            let body = world.task(Process::BODY);
+            if !body.is_interrupted() && world.state.choosing().is_none_or(|(chooser, _)| chooser != Process::BODY) {
+                let site = body.waiting().next().map(|pending| pending.site);
+                stops.push((driven.at.steps, (site, waits(driven.live))));
+            }
+            if driven.first().and_then(|first| driven.step(first)).is_none() {
+                break;
+            }
         }
-        (driven.at.steps < from.steps + LONG_STEPS).then_some(driven.at)
+        let in_loop = &stops[stops.len() / 2..];
+        let is_blocked = in_loop.iter().any(|(_, (_, is_blocked))| *is_blocked);
+        let (step, _) =
+            stops.iter().find(|(_, wait)| wait.1 == is_blocked && in_loop.iter().any(|(_, it)| it == wait))?;
+        Some(driven.at.until(*step))
     }
 
     /// Some if nothing wakes the body: neither timers and faults at random, nor a long time.
