@@ -30,7 +30,7 @@ fn network() -> Network<u32> {
 
 /// Node `a` sends 1, 2 and 3 to `b` at 10, 20 and 30 ms. Returns what `b` receives, each with its time in milliseconds.
 fn received<F: Future<Output = ()>>(faults: Faults, mail: Mail, script: fn([Node; 3]) -> F) -> Vec<String> {
-    outcomes(Checker::new().faults(faults), move |all| async move {
+    outcomes(Checker::new().faults(faults).probes(false).mode(Mode::Ses), move |all| async move {
         let (net, began) = (network(), Instant::now());
         let a = start("a", &net, |net| async move {
             let me = net.endpoint("a");
@@ -235,15 +235,45 @@ fn learned_steps_visit_the_states_that_live_ones_do() {
     }
 }
 
-/// Two tasks race, and have seen the same afterwards. Only the state of the link tells which of them came last.
-#[test]
-fn the_state_of_a_link_is_part_of_the_state() {
-    let seen = received(Faults::NONE, Mail::Lost, |[a, b, _]| async move {
-        let (here, there) = (a.clone(), b.clone());
-        task::spawn(async move { here.partition(&there).await });
-        task::spawn(async move { a.heal(&b).await });
+/// The states of a program in which `a` sends one message to `b`, which never receives it.
+fn states<F: Future<Output = ()>>(script: impl Fn(Node, Node) -> F + Send + Sync) -> u64 {
+    let report = Checker::new().time(Time::Ordered).mode(Mode::Ses).probes(false).check(|| async {
+        let net = network();
+        let b = start("b", &net, |net| async move {
+            let _me = net.endpoint("b");
+            std::future::pending::<()>().await;
+        });
+        let a = start("a", &net, |net| async move {
+            pause(10).await;
+            net.endpoint("a").send(net.address("b"), 1).await.unwrap();
+        });
+        script(a, b).await;
     });
-    assert_eq!(seen, ["", ALL[0]]);
+    assert!(report.is_complete(), "{}", report.sentences());
+    report.coverage.states
+}
+
+/// No task can tell which of two racing calls came last, or whether a message is held or lost. The search still has to.
+#[test]
+fn links_and_held_messages_are_part_of_the_state() {
+    let heal_races_with = |cuts: bool| {
+        states(move |a, b| async move {
+            a.hold_messages_to(&b).await;
+            pause(20).await;
+            task::spawn(if cuts { a.partition(&b) } else { a.heal(&b) });
+            task::spawn(a.heal(&b));
+        })
+    };
+    assert!(heal_races_with(true) > heal_races_with(false));
+
+    let send_races_with_cut = |holds: bool| {
+        states(move |a, b| async move {
+            if holds { a.hold_messages_to(&b) } else { a.isolate() }.await;
+            pause(10).await;
+            a.partition(&b).await;
+        })
+    };
+    assert!(send_races_with_cut(true) > send_races_with_cut(false));
 }
 
 /// A reduced form of <https://github.com/cockroachdb/cockroach/pull/123442>. At 5 s the log gives the holder a lease until 11 s. The holder
