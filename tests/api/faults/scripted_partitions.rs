@@ -124,7 +124,7 @@ fn a_held_message_is_lost_only_with_the_mail_of_its_receiver() {
 fn a_cut_breaks_a_connection_and_a_hold_does_not() {
     let seen = outcomes(Checker::new(), |all| async move {
         let (net, began) = (network(), Instant::now());
-        let server = start("server", &net, |net| async move { drop(net.endpoint("server").recv().await) });
+        let server = start("server", &net, |net| async move { _ = net.endpoint("server").recv().await });
         let client = start("client", &net, move |net| {
             let all = all.clone();
             async move {
