@@ -44,9 +44,6 @@ const ROUND: u32 = 32;
 /// Most explicit choices in a row that a walk makes while another task could run.
 const UNFAIR_MAX: u32 = 128;
 
-/// The first stride in the search for the first dead end. Where the way back closes gradually, it is also the precision of that search.
-const STRIDE: u32 = 16;
-
 /// Walks of one program.
 #[derive(Debug)]
 pub struct Walks<'w, 'b, 'm> {
@@ -129,7 +126,7 @@ impl Walks<'_, '_, '_> {
     /// unlikely long before it closes, for example if it needs a well-timed election. A few walks then blame a step that is too early,
     /// so the search goes on from there with many walks.
     fn first_dead(&mut self, from: u32, end: &Position, goal: Goal) -> Option<Finding> {
-        let suspect = first_step(from, end.steps, 1, |step| self.all_stay(&end.until(step), goal, SCREEN))?;
+        let suspect = first_step(from, end.steps, |step| self.all_stay(&end.until(step), goal, SCREEN))?;
         if suspect < end.steps && self.is_to_blame(&end.until(suspect), goal) {
             return self.finding(&end.until(suspect), goal);
         }
@@ -137,7 +134,7 @@ impl Walks<'_, '_, '_> {
             return None;
         }
         let is_dead = |step| step == end.steps || self.is_to_blame(&end.until(step), goal);
-        let dead = first_step(suspect + STRIDE, end.steps, STRIDE, is_dead)?;
+        let dead = first_step(suspect + 1, end.steps, is_dead)?;
         self.finding(&end.until(dead), goal)
     }
 
@@ -148,17 +145,17 @@ impl Walks<'_, '_, '_> {
     }
 }
 
-/// A step in `from..=last` that `is_dead`, less than `precision` steps after the first such step. `from` may lie past `last`.
-fn first_step(mut from: u32, last: u32, precision: u32, mut is_dead: impl FnMut(u32) -> bool) -> Option<u32> {
+/// The first step in `from..=last` that `is_dead`, if all later ones are too. `from` may lie past `last`.
+fn first_step(mut from: u32, last: u32, mut is_dead: impl FnMut(u32) -> bool) -> Option<u32> {
     // Each walk repeats the steps before it, so the search starts where they are few.
-    let (mut dead, mut stride) = (from.min(last), STRIDE);
+    let (mut dead, mut stride) = (from.min(last), 16);
     while !is_dead(dead) {
         if dead == last {
             return None;
         }
         (from, dead, stride) = (dead + 1, last.min(dead + stride), 2 * stride);
     }
-    while from + precision <= dead {
+    while from < dead {
         let middle = from.midpoint(dead);
         if is_dead(middle) { dead = middle } else { from = middle + 1 }
     }
