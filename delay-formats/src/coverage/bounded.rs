@@ -9,6 +9,17 @@ use crate::{
 };
 use std::time::Duration;
 
+/// The steps of the default schedule at which a search has tried each fault.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct FaultReach {
+    /// The schedules that this has taken.
+    pub schedules: u64,
+    /// All steps before this virtual time, in nanoseconds; none for all steps.
+    pub before: Option<u64>,
+    /// The test's `max_delays`, if some fault was left out because it costs more.
+    pub delays: Option<u32>,
+}
+
 impl Coverage {
     /// The highest bound within which this search has run every schedule to its end.
     ///
@@ -100,6 +111,14 @@ impl Baseline {
             0 => "the default schedule did not run far enough".to_owned(),
             done => format!("the baseline ran {done} of its {all}"),
         }
+    }
+}
+
+impl FaultReach {
+    pub(super) fn words(&self) -> String {
+        let cost = self.delays.map(|delays| format!(" that costs up to {}", count(delays.into(), "delay")));
+        let scope = self.before.map(|nanos| format!("in the first {:?}", rounded_down(nanos)));
+        format!("any one fault{} {}", cost.unwrap_or_default(), scope.as_deref().unwrap_or("at any step"))
     }
 }
 

@@ -23,7 +23,7 @@ pub use crate::{
     numbers::{bytes, count, grouped, parse_bytes},
     protocol::covered::OutOfMemory,
 };
-pub use bounded::{Baseline, Bounded, LongWait};
+pub use bounded::{Baseline, Bounded, FaultReach, LongWait};
 pub use conditions::{Condition, ConditionStatus, Conditions, is_written_in};
 pub use corners::{Corner, FRESH_STATICS};
 pub use doubt::Doubt;
@@ -83,6 +83,8 @@ pub struct Coverage {
     pub longer_bounds: Vec<Bounded>,
     /// The baseline, if the mode has one.
     pub baseline: Option<Baseline>,
+    /// How far every single fault was tried.
+    pub one_fault: Option<FaultReach>,
     /// Always `None`: a pass needs the [`Coverage::baseline`], not a number of delays.
     pub passing_delays: Option<u32>,
     /// Where the memory has gone, if its limit was reached.
@@ -144,6 +146,7 @@ impl Coverage {
             bounded: None,
             longer_bounds: Vec::new(),
             baseline: None,
+            one_fault: None,
             passing_delays: None,
             out_of_memory: None,
             probed: 0,
@@ -401,7 +404,8 @@ impl Coverage {
     }
 
     fn caveats(&self, stop: &Stop, text: &mut String) {
-        let is_claimed = text.starts_with("every ") || self.proved.is_some() || self.bounded.is_some();
+        let is_claimed =
+            text.starts_with("every ") || self.proved.is_some() || self.bounded.is_some() || self.one_fault.is_some();
         let mut add = |line: String| {
             let _ = write!(text, "\n  {line}");
         };

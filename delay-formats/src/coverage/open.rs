@@ -12,6 +12,9 @@ impl Coverage {
         for bounded in self.bounds() {
             add(format!("no failure found in {}: {}", bounded.words(), count(bounded.states, "state")));
         }
+        if let Some(reach) = self.one_fault {
+            add(format!("no failure found with {}: {}", reach.words(), count(reach.schedules, "schedule")));
+        }
         if let Some(baseline) = self.baseline.as_ref().filter(|baseline| !baseline.is_complete()) {
             add(baseline.progress());
         } else if let Some(baseline) = self.baseline.as_ref().filter(|baseline| baseline.schedules > 0) {

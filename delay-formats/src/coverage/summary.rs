@@ -92,9 +92,13 @@ impl Coverage {
         let counted = [(baseline.schedules, "baseline schedule"), (self.probed, "sample")];
         let counted = counted.into_iter().filter(|(number, _)| *number > 0).map(|(number, what)| count(number, what));
         let others = visited.into_iter().chain(counted).collect::<Vec<_>>().join(", ");
-        let found = match self.main_bounds() {
-            Some(bounds) => format!("no failure found in {bounds}; also tried: {others}"),
-            None => format!("no failure found in {others}"),
+        let found = match (self.main_bounds(), self.one_fault.map(|reach| reach.words())) {
+            (Some(bounds), Some(fault)) => {
+                format!("no failure found in {bounds}, nor with {fault}; also tried: {others}")
+            }
+            (Some(bounds), None) => format!("no failure found in {bounds}; also tried: {others}"),
+            (None, Some(fault)) => format!("no failure found with {fault}; also tried: {others}"),
+            (None, None) => format!("no failure found in {others}"),
         };
         found + &baseline.long_wait.map(|wait| format!("; {}", wait.words())).unwrap_or_default()
     }

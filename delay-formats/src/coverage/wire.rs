@@ -140,6 +140,7 @@ impl Coverage {
             // Shards and saved searches do none of this.
             cut_after: None,
             proved: None,
+            one_fault: None,
             probed: 0,
             has_movers: false,
             #[cfg(feature = "test-hooks")]

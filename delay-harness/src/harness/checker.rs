@@ -358,12 +358,11 @@ impl Checker {
         self
     }
 
-    /// Turns off one strategy of the default search: for this repository's scoreboard.
+    /// Runs only these strategies and stages of the default search: for this repository's scoreboard and tests.
     #[doc(hidden)]
     #[must_use]
-    pub fn without_strategy(mut self, name: &str) -> Self {
-        let at = delay_explorers::search::strategies::NAMES.iter().position(|known| *known == name);
-        self.config.without = Some(at.unwrap_or_else(|| panic!("there is no strategy {name}")) as u8);
+    pub const fn parts(mut self, parts: delay_explorers::search::strategies::Parts) -> Self {
+        self.config.parts = parts;
         self
     }
 

@@ -5,6 +5,7 @@
 
 use super::{Inconclusive, checkpoint, checkpoint::Place};
 use delay_core::live::Options;
+use delay_explorers::search::strategies::Parts;
 use delay_formats::{
     limits,
     protocol::{ErrorKind, Overrides, REDUCTIONS},
@@ -45,8 +46,8 @@ pub(super) struct Config {
     pub(super) seed: u64,
     pub(super) mode: Algorithm,
     pub(super) plan: Plan,
-    /// The strategy that is turned off, by its index in `strategies::NAMES`.
-    pub(super) without: Option<u8>,
+    /// The strategies and stages of the default search that run.
+    pub(super) parts: Parts,
     pub(super) max_delays: Option<u32>,
     pub(super) delta: Delta,
     pub(super) max_steps: u32,
@@ -95,7 +96,7 @@ impl Config {
         seed: 0,
         mode: Algorithm::Ses,
         plan: Plan::DEFAULT,
-        without: None,
+        parts: Parts::ALL,
         max_delays: None,
         delta: Delta::Rising,
         max_steps: limits::STEPS_DEFAULT,

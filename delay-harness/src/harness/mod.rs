@@ -53,7 +53,6 @@ use delay_explorers::{
         Program,
         budget::{Budget, Progress},
         room::Room,
-        strategies,
     },
 };
 use delay_formats::{
@@ -262,7 +261,7 @@ fn with_session<T: Send>(
             may_end_early: resolved.config.may_end_early(),
             wants_proof: resolved.config.inconclusive == Some(Inconclusive::Deny),
             baseline_time: resolved.config.baseline_time(),
-            without: resolved.config.without.map(|at| strategies::NAMES[usize::from(at)]),
+            parts: resolved.config.parts,
             settings,
             test: setup.test.clone(),
             explorer: explorer.to_owned(),

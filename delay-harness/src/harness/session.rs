@@ -81,8 +81,8 @@ pub(super) struct Session<'s, 'b> {
     pub(super) wants_proof: bool,
     /// The time that the baseline may take before the budget begins; none if it counts against the budget.
     pub(super) baseline_time: Option<Duration>,
-    /// A strategy that is turned off.
-    pub(super) without: Option<&'static str>,
+    /// The strategies and stages of the default search that run.
+    pub(super) parts: delay_explorers::search::strategies::Parts,
     /// How often the searches that are over have started the body.
     pub(super) executions: &'s dyn Fn() -> u64,
     pub(super) test: TestName,

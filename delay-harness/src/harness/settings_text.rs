@@ -23,7 +23,7 @@ impl Resolved {
             seed, mode, max_delays, delta, max_steps, granularity, end, endless, cache, fingerprints, reduction,
             execution, budget, max_states, max_cache, samples, expect, waiting, panics, flavor, inputs, faults, time,
             skew, drift, horizon, temperature,
-            explorer: _, plan: _, without: _, has_own_budget: _, max_memory: _, jobs: _, deterministic: _, shard: _,
+            explorer: _, plan: _, parts: _, has_own_budget: _, max_memory: _, jobs: _, deterministic: _, shard: _,
             inconclusive: _,
             #[cfg(feature = "test-hooks")] masked: _,
             #[cfg(feature = "test-hooks")] first_splits: _,

@@ -12,7 +12,7 @@ mod once_stable;
 
 use crate::bugs::{Family, Row, Version};
 use delay::{Algorithm, Cache, Measured, Reduction};
-use delay_explorers::search::strategies;
+use delay_explorers::search::strategies::{Part, Parts};
 use newest_first::NewestFirst;
 use once_stable::OnceStable;
 use std::time::Duration;
@@ -42,8 +42,10 @@ pub(crate) enum Column {
     Portfolio,
     /// What `#[delay_test]` does.
     Default,
-    /// The same without one of its strategies.
-    Without(&'static str),
+    /// The same without one of its strategies or stages, which has this name.
+    Without(Part, &'static str),
+    /// The same with a single strategy.
+    Only(Part, &'static str),
     /// Visits all executions within `DEPTH_MAX` delays, fewest first.
     Depth(&'static str),
 }
@@ -97,7 +99,8 @@ impl Column {
 
     /// Those that the scoreboard can be asked for. One that is here and not in `all` is on no page.
     pub(crate) fn selectable() -> impl Iterator<Item = Self> {
-        Self::all().into_iter().chain(strategies::NAMES.map(Self::Without))
+        let without = Part::STRATEGIES.into_iter().chain(Part::STAGES).map(|(part, name)| Self::Without(part, name));
+        Self::all().into_iter().chain(without).chain(Part::STRATEGIES.map(|(part, name)| Self::Only(part, name)))
     }
 
     pub(crate) fn name(self) -> String {
@@ -108,7 +111,8 @@ impl Column {
             Self::Patient => "patient ses".to_owned(),
             Self::Portfolio => "portfolio".to_owned(),
             Self::Default => "default".to_owned(),
-            Self::Without(strategy) => format!("without {strategy}"),
+            Self::Without(_, name) => format!("without {name}"),
+            Self::Only(_, name) => format!("only {name}"),
             Self::Depth(explorer) => format!("depth {explorer}"),
         }
     }
@@ -149,7 +153,8 @@ impl Column {
             Self::Patient => base.algorithm(Algorithm::Ses).probes(false).measure(body),
             Self::Portfolio => base.algorithm(Algorithm::Portfolio).measure(body),
             Self::Default => base.measure(body),
-            Self::Without(strategy) => base.without_strategy(strategy).measure(body),
+            Self::Without(part, _) => base.parts(Parts::ALL.without(part)).measure(body),
+            Self::Only(part, _) => base.parts(Parts::only(part)).measure(body),
             Self::Depth(explorer) => {
                 alone(Algorithm::Ses).explorer(explorer).cache(Cache::StateExplorer).max_delays(DEPTH_MAX).measure(body)
             }

@@ -2,9 +2,7 @@
 //!
 //! Invariants: every search has the same budget and runs with every seed; a bug that is found after the budget is a miss.
 //!
-//! The default search keeps a sampler only if the scoreboard loses a bug without it. Guided samples find
-//! `cluster/etcd_prevote`, PCTCP finds `manager/TakesSilenceForAbort`, and POS finds `raft/CountsVotesTwice` within a
-//! short budget.
+//! The default search keeps a strategy only if a bug or a claim is lost without it. `docs/evaluation.md` has that table.
 
 use crate::{
     Options, Part,

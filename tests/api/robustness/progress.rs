@@ -11,7 +11,7 @@ use delay_explorers::{
         execution::scout::Splitter,
         saved::Keep,
         search,
-        strategies::{self, Facts, Resources, Samplers},
+        strategies::{self, Facts, Parts, Resources, Samplers},
     },
 };
 use delay_formats::settings::{Limits, Mode, Settings};
@@ -68,11 +68,10 @@ fn samplers_report_the_states_of_the_exhaustive_search() {
             may_end_early: false,
             default_steps: 50,
             is_endless: false,
-            has_checkpoints: false,
         };
         let (splitter, others) = (Splitter::default(), Vec::new());
         let mut resources =
-            Resources { budget, baseline_budget: None, baseline: None, splitter, others, without: None };
+            Resources { budget, baseline_budget: None, baseline: None, splitter, others, parts: Parts::ALL };
         strategies::search(program, explorer, &Settings { limits, ..Settings::default() }, facts, &mut resources)
             .outcome
     });

@@ -2,6 +2,7 @@
 
 use super::{exhaustive, finds};
 use delay::{Cache, Payload, Report, sync::mpsc, task};
+use delay_explorers::search::strategies::{Part, Parts};
 
 /// The notes' LATE-1: with round robin, P2 sees (m2, m1) within one delay.
 async fn late() {
@@ -48,5 +49,6 @@ fn without_it_the_bug_is_found_late_and_no_bound_is_claimed() {
 
 #[test]
 fn the_bounded_strategy_finds_what_that_cache_leaves_out() {
-    finds(&exhaustive().without_strategy("deviations").explorer("rr").max_delays(1).check(late), "m2");
+    let parts = [Part::Baseline, Part::Stalls, Part::Orders].into_iter().fold(Parts::ALL, Parts::without);
+    finds(&exhaustive().parts(parts).explorer("rr").max_delays(1).check(late), "m2");
 }

@@ -12,7 +12,10 @@ use delay::{
 use delay_core::live::{Live, Options, Status};
 use delay_explorers::{
     registry,
-    search::execution::driven::{Driven, Position},
+    search::{
+        execution::driven::{Driven, Position},
+        strategies::{Part, Parts},
+    },
 };
 use delay_formats::{
     settings::splits::Splits,
@@ -150,7 +153,9 @@ fn claims_hold(seeds: std::ops::Range<u64>) -> usize {
         far_claims += usize::from(cluster.check(&report) > cluster.timeout.max(cluster.lease).as_nanos() as u64);
         if report.is_failure() {
             // The single deviations find most of these bugs, and a failure has no claim that could be wrong.
-            let alone = cluster.checker().without_strategy("deviations").check(|| cluster.run());
+            let others = [Part::Baseline, Part::Stalls, Part::Orders, Part::Incidents];
+            let parts = others.into_iter().fold(Parts::ALL, Parts::without);
+            let alone = cluster.checker().parts(parts).check(|| cluster.run());
             claims_beside_bugs += usize::from(cluster.check(&alone) > 0);
         }
     }

@@ -2,4 +2,6 @@
 
 mod claims;
 mod conditions;
+mod one_fault;
+mod stages;
 mod turns;

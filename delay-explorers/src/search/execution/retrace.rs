@@ -1,5 +1,7 @@
 //! A finding once more, after splits were added. The steps are others then, so it goes by what the tasks have done: each runs until it has
 //! as many events as it had at that point. Where it then has other events, the alternatives of that turn are tried.
+//!
+//! A long execution has too many such turns. If it has few deviations, they are first tried at the same virtual times in the new default schedule.
 
 use super::{
     driven::{Driven, Position},
@@ -26,6 +28,9 @@ use std::collections::BTreeMap;
 const TRIES_MAX: u32 = 64;
 const TRIES_OF_A_TURN: u32 = 8;
 
+/// Most deviations that are repeated by their virtual times.
+const TIMED_MAX: usize = 4;
+
 /// Most steps that stand for one turn.
 const STEPS_MAX: u32 = 1 << 10;
 
@@ -47,6 +52,8 @@ pub struct Lead {
     pub path: Vec<Choice>,
     /// What it has ended in.
     pub violation: Violation,
+    /// Its steps that deviate from the explorer's order.
+    deviations: Vec<Cue>,
     turns: Vec<Turn>,
     deeds: Deeds,
     /// The alternative that a process took after so many events.
@@ -58,6 +65,7 @@ impl Lead {
     pub fn of(program: Program<'_>, explorer: &AnyExplorer, finding: &Finding) -> Option<Self> {
         let mut live = recorded(program);
         let cues = script::write(&mut Driven::begin(&mut live, explorer), &Position::of(finding))?;
+        let deviations = finding.deviations.iter().filter_map(|it| cues.get(it.step as usize)).copied().collect();
         let (mut turns, mut deeds, mut alternatives) = (Vec::<Turn>::new(), Deeds::new(), BTreeMap::new());
         let mut events = live.events().iter().filter(|event| is_deed(event)).peekable();
         for (step, cue) in (0..).zip(std::iter::once(None).chain(cues.into_iter().map(Some))) {
@@ -75,16 +83,63 @@ impl Lead {
                 }
             }
         }
-        Some(Self { path: live.path().to_vec(), violation: finding.violation.clone(), turns, deeds, alternatives })
+        Some(Self {
+            path: live.path().to_vec(),
+            violation: finding.violation.clone(),
+            deviations,
+            turns,
+            deeds,
+            alternatives,
+        })
     }
 
     /// The same failure of a program with more splits, if it can come about in the same way.
     pub fn follow(&self, program: Program<'_>, explorer: &AnyExplorer, budget: &Budget<'_>) -> Option<Finding> {
-        let meter = &mut budget.meter();
-        let mut end = self.closest(&mut recorded(program), explorer, meter)?;
+        let (live, meter) = (&mut program.live(), &mut budget.meter());
+        for passed in 0..TRIES_MAX {
+            let Some(end) = self.at_same_times(Driven::begin(live, explorer), passed) else { break };
+            if let Some(finding) = self.fails_after(end, live, explorer, meter) {
+                return Some(finding);
+            }
+        }
+        live.tear_down();
+        let end = self.closest(&mut recorded(program), explorer, meter)?;
+        self.fails_after(end, live, explorer, meter)
+    }
+
+    /// Makes each deviation as soon as its time has come, but passes over so many chances of the first one.
+    fn at_same_times(&self, mut driven: Driven<'_, '_>, mut passed: u32) -> Option<Position> {
+        if !(1..=TIMED_MAX).contains(&self.deviations.len()) {
+            return None;
+        }
+        for cue in &self.deviations {
+            loop {
+                let (first, world) = (driven.first()?, driven.live.world());
+                let now = world.state.clock.now();
+                if now > cue.time || driven.at.steps as usize > 2 * self.path.len() + 16 {
+                    return None;
+                }
+                match cue.choice_in(world).filter(|choice| now == cue.time && *choice != first) {
+                    Some(choice) if passed == 0 => break driven.step(choice)?,
+                    Some(_) => passed -= 1,
+                    None => {}
+                }
+                driven.step(first)?;
+            }
+        }
+        Some(Position { steps: driven.at.steps.max(self.path.len() as u32), ..driven.at })
+    }
+
+    /// The failure of the lead, if it comes soon after a position.
+    fn fails_after(
+        &self,
+        mut end: Position,
+        live: &mut Live<'_>,
+        explorer: &AnyExplorer,
+        meter: &mut Meter<'_>,
+    ) -> Option<Finding> {
         // What the last steps have set off may take more of them now.
         end.steps = 2 * end.steps + 16;
-        let live = &mut program.live();
         if let Violation::DeadEnd { at, .. } = self.violation {
             let mut walks = Walks { live, explorer, meter };
             return walks.seems_dead(&end, at.goal).then(|| walks.locate(&end, at.goal, &mut None))?;

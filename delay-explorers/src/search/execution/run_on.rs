@@ -9,7 +9,12 @@ use delay_core::{
     live::Status,
     world::{Choice, record::Wait},
 };
-use delay_formats::{hash::IdSet, limits::RUN_ON_STEPS, verdict::Goal};
+use delay_formats::{
+    coverage::{Baseline, LongWait},
+    hash::IdSet,
+    limits::RUN_ON_STEPS,
+    verdict::{Goal, place},
+};
 
 /// A task that counts ticks has no timer for the whole of its wait, so an execution also makes at least so many steps.
 const STEPS_MIN: u64 = 256;
@@ -23,6 +28,16 @@ pub(crate) enum RanOn {
     StepLimit(Wait),
     /// The test's `max_steps` came before both.
     MaxSteps,
+}
+
+impl RanOn {
+    /// Records the wait that the execution has not outlived, if it is the longest so far.
+    pub(crate) fn note_long_wait(self, baseline: &mut Baseline) {
+        if let Self::StepLimit(wait) = self {
+            baseline.long_wait.take_if(|known| known.nanos < wait.nanos);
+            baseline.long_wait.get_or_insert_with(|| LongWait { nanos: wait.nanos, place: wait.site.map(place) });
+        }
+    }
 }
 
 /// The rule for one execution.

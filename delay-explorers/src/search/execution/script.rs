@@ -12,6 +12,8 @@ pub(crate) struct Cue {
     pub(crate) choice: Choice,
     /// It is the outcome of an explicit choice.
     pub(crate) is_outcome: bool,
+    /// The virtual time before the step.
+    pub(crate) time: u64,
     /// Which timer fires or what recovers, whose number changes with all others.
     meets: Option<Demand>,
 }
@@ -21,7 +23,7 @@ impl Cue {
     pub(crate) fn of(world: &World, choice: Choice) -> Self {
         let is_outcome = world.state.choosing().is_some();
         let meets = (choice.process.is_environment() && !is_outcome).then(|| world.fairness().moved_by(choice));
-        Self { choice, is_outcome, meets: meets.flatten() }
+        Self { choice, is_outcome, time: world.state.clock.now(), meets: meets.flatten() }
     }
 
     /// The task whose timer fires.

@@ -5,6 +5,7 @@ use crate::{
     any::AnyExplorer,
     search::{budget::Meter, execution::driven::Driven},
 };
+use delay_core::live::{Live, Status};
 use delay_formats::verdict::{Finding, Goal};
 
 /// The steps in which a goal has to be reached at first, so that no further walks are made.
@@ -12,7 +13,7 @@ const PATIENCE_MIN: u32 = 256;
 
 const LONG_WALK: u32 = 1 << 10;
 
-/// After a false alarm, a goal gets so many times the steps, and is checked so many times less often.
+/// After a false alarm, a goal gets so many times the steps.
 const BACKOFF: u32 = 4;
 
 /// What the checks of one search have learnt.
@@ -25,6 +26,8 @@ pub(crate) struct Detector {
     /// The steps after which the body returns in the default schedule; 0 if it does not.
     pub(crate) usual_return: u32,
     checks: u64,
+    /// The steps that the checks of samples may still take. Each sample adds its own length.
+    credit: i64,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -32,15 +35,66 @@ struct Slow {
     goal: Goal,
     /// Its multiple of the first patience.
     factor: u32,
-    /// Executions that owed it.
-    occasions: u32,
 }
 
 impl Detector {
+    /// Checks a sample. Walks to a goal that is far away can take much longer than the samples, so the checks get a limited share of the steps.
+    pub(crate) fn check_sample(
+        &mut self,
+        driven: &mut Driven<'_, '_>,
+        explorer: &AnyExplorer,
+        meter: &mut Meter<'_>,
+    ) -> Option<Finding> {
+        if !self.can_check(driven.live) {
+            return driven.finding();
+        }
+        self.check_on_credit(driven, explorer, meter)
+    }
+
+    /// The same for a sample that has not kept the explorer informed. It is executed again if it has to be checked.
+    pub(crate) fn check_path(
+        &mut self,
+        live: &mut Live<'_>,
+        explorer: &AnyExplorer,
+        meter: &mut Meter<'_>,
+    ) -> Option<Finding> {
+        let path = self.can_check(live).then(|| live.path().to_vec())?;
+        self.credit -= path.len() as i64;
+        let mut driven = Driven::begin(live, explorer);
+        path.into_iter().try_for_each(|choice| driven.step(choice))?;
+        self.check_on_credit(&mut driven, explorer, meter)
+    }
+
+    fn check_on_credit(
+        &mut self,
+        driven: &mut Driven<'_, '_>,
+        explorer: &AnyExplorer,
+        meter: &mut Meter<'_>,
+    ) -> Option<Finding> {
+        let before = driven.live.totals().steps;
+        let found = self.check(driven, explorer, meter, |_| true);
+        self.credit -= (driven.live.totals().steps - before).cast_signed();
+        found
+    }
+
+    /// Adds a sample's steps to the credit. Returns whether the sample owes a goal, and there is credit to check it.
+    fn can_check(&mut self, live: &Live<'_>) -> bool {
+        self.credit += live.path().len() as i64;
+        self.credit >= 0 && live.status() != Status::Finished && !self.open_goals(live).is_empty()
+    }
+
+    /// The goals that an execution owes, without a body that is known to be endless.
+    fn open_goals(&self, live: &Live<'_>) -> Vec<Goal> {
+        let is_endless = self.can_return == Some(false) && !live.world().fairness().is_body_locked_out();
+        let mut goals = dead_end::owed(live.world());
+        goals.retain(|goal| *goal != Goal::Body || !is_endless);
+        goals
+    }
+
     /// The failure that an execution has ended in, or the dead end that it has come to for one of the `wanted` goals.
     pub(crate) fn check(
         &mut self,
-        mut driven: Driven<'_, '_>,
+        driven: &mut Driven<'_, '_>,
         explorer: &AnyExplorer,
         meter: &mut Meter<'_>,
         wanted: impl Fn(Goal) -> bool,
@@ -54,20 +108,17 @@ impl Detector {
         }
         // Walks need room, which an execution that `max_steps` has cut has only in its first half.
         let end = driven.at.until(if is_at_max_steps { driven.at.steps / 2 } else { driven.at.steps });
-        let is_endless = self.can_return == Some(false) && !driven.live.world().fairness().is_body_locked_out();
-        let mut goals = dead_end::owed(driven.live.world());
-        goals.retain(|goal| wanted(*goal) && !(*goal == Goal::Body && is_endless));
-        for goal in goals {
-            let Some(patience) = self.patience(goal) else { continue };
+        for goal in self.open_goals(driven.live).into_iter().filter(|goal| wanted(*goal)) {
+            let patience = self.patience(goal);
             if driven.at != end {
-                driven = Driven::begin(driven.live, explorer);
+                driven.restart(explorer);
                 driven.go_to(&end)?;
             }
             self.checks += 1;
             // Further walks would each repeat a long execution, so there this one is longer instead.
             let is_long = end.steps > LONG_WALK;
             let steps = if is_long { patience.max(LONG_WALK) } else { patience };
-            if !dead_end::stays(&mut driven, goal, steps, self.checks, meter) {
+            if !dead_end::stays(driven, goal, steps, self.checks, meter) {
                 match driven.finding() {
                     None => continue,
                     found => return found,
@@ -81,22 +132,22 @@ impl Detector {
                 }
                 self.back_off(goal);
             }
+            // The walks have moved the execution.
+            driven.restart(explorer);
         }
         None
     }
 
-    /// The steps that a goal is given this time; none if it is not checked.
-    fn patience(&mut self, goal: Goal) -> Option<u32> {
+    /// The steps that a goal is given.
+    fn patience(&self, goal: Goal) -> u32 {
         let least = PATIENCE_MIN.max(if goal == Goal::Body { 2 * self.usual_return } else { 0 });
-        let Some(slow) = self.slow.iter_mut().find(|slow| slow.goal == goal) else { return Some(least) };
-        slow.occasions += 1;
-        slow.occasions.is_multiple_of(slow.factor).then(|| least.saturating_mul(slow.factor))
+        least.saturating_mul(self.slow.iter().find(|slow| slow.goal == goal).map_or(1, |slow| slow.factor))
     }
 
     fn back_off(&mut self, goal: Goal) {
         match self.slow.iter_mut().find(|slow| slow.goal == goal) {
             Some(slow) => slow.factor = slow.factor.saturating_mul(BACKOFF),
-            None => self.slow.push(Slow { goal, factor: BACKOFF, occasions: 0 }),
+            None => self.slow.push(Slow { goal, factor: BACKOFF }),
         }
     }
 }

@@ -1,6 +1,7 @@
 //! Sampling over threads: sample numbers are handed out in order, and the first finding by number wins. A shard hands out its own.
 //!
-//! Invariant: which finding is reported depends on the numbers only, never on how many threads there are.
+//! Invariant: which finding is reported depends on the numbers only, never on how many threads there are. Only a dead end is an exception,
+//! because each thread decides by itself which samples it can afford to check.
 
 use crate::search::{
     Context, Program,
@@ -8,6 +9,7 @@ use crate::search::{
     execution::{cursor::Unsound, run, run::Positions},
     exhaustive::locked,
     finding, lack_of_splits,
+    liveness::detector::Detector,
 };
 use delay_core::{
     live::{Live, Status, traced},
@@ -130,14 +132,14 @@ pub(crate) fn sample(
     numbers: Numbers,
     sampler: &(impl Fn(&mut Worker<'_, '_>, u64) -> Sample + Sync),
 ) -> (Coverage, Option<Conclusion>) {
-    let Context { program, settings, ref budget, .. } = *context;
+    let Context { program, explorer, settings, ref budget } = *context;
     let next = AtomicU64::new(numbers.shard.first_from(numbers.from));
     // Samples from this number on are not needed.
     let end = AtomicU64::new(numbers.to);
     let (coverage, stops) = (Mutex::new(Coverage::new(settings)), Mutex::new(Vec::new()));
     let (taken, steps) = (AtomicU64::new(numbers.before.executions), AtomicU64::new(numbers.before.steps));
     let work = || {
-        let mut worker = Worker::new(program, settings, budget);
+        let (mut worker, mut detector) = (Worker::new(program, settings, budget), Detector::default());
         loop {
             let number = next.fetch_add(numbers.shard.of().into(), Ordering::Relaxed);
             if number >= end.load(Ordering::Relaxed) {
@@ -147,7 +149,9 @@ pub(crate) fn sample(
             worker.meter.report(Progress { executions, steps: all_steps, ..numbers.before });
             let sample = sampler(&mut worker, number);
             steps.fetch_add(worker.live.world().steps(), Ordering::Relaxed);
-            let Some(stop) = worker.stop(sample) else { continue };
+            let is_checked = settings.plan.probes && matches!(sample, Sample::Taken);
+            let dead_end = is_checked.then(|| detector.check_path(&mut worker.live, explorer, &mut worker.meter));
+            let Some(stop) = dead_end.flatten().map(Conclusion::from).or_else(|| worker.stop(sample)) else { continue };
             let is_spent = matches!(stop, Finished(Stop::Time | Stop::Memory | Stop::Interrupted));
             end.fetch_min(if is_spent { 0 } else { number }, Ordering::Relaxed);
             // Findings come before running out, whatever their number.

@@ -39,6 +39,10 @@ const DELAYS_MAX: u32 = 8;
 /// Each window gets one part in so many of the cache.
 const CACHE_PARTS: u64 = 16;
 
+/// After the lead has completed `max_delays`, this search goes on to so many times the lead's steps, and the minimum, to cover that bound exactly.
+const CLOSING_FACTOR: u64 = 8;
+const CLOSING_MIN: u64 = 1 << 18;
+
 /// See the module.
 pub(super) struct Bounded<'s, 'b> {
     windows: Vec<Window<'s, 'b>>,
@@ -177,7 +181,7 @@ impl<'s, 'b: 's> Window<'s, 'b> {
         loop {
             let mut driven = Driven::begin(&mut live, &shared.explorer);
             if driven.go_to(&cut).is_some()
-                && let Some(finding) = shared.detector.check(driven, &shared.explorer, &mut meter, |_| true)
+                && let Some(finding) = shared.detector.check(&mut driven, &shared.explorer, &mut meter, |_| true)
             {
                 return Err(shared.found(&self.program, finding, &mut live));
             }
@@ -216,5 +220,15 @@ impl<'s, 'b: 's> Strategy<'s, 'b> for Bounded<'s, 'b> {
             }
             _ => Ok(Turn { steps: taken, is_done: false }),
         }
+    }
+
+    /// A lead that has completed `max_delays` with a cache of states may have left out schedules within that bound.
+    fn is_required(&self, shared: &Shared<'s, 'b>, steps: u64) -> bool {
+        let lead = shared.lead.as_ref().map(|lead| &lead.outcome).filter(|lead| lead.stop == Stop::Delays);
+        lead.is_none_or(|Outcome { coverage, .. }| {
+            shared.facts.has_probes
+                && coverage.exact_bound().is_none()
+                && steps < CLOSING_MIN + CLOSING_FACTOR * coverage.totals.steps.max(coverage.transitions)
+        })
     }
 }

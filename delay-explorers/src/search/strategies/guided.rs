@@ -11,11 +11,6 @@ use crate::search::{
         parallel::{Sample, Worker},
     },
 };
-use delay_formats::verdict::Goal;
-
-/// One sample in so many asks whether the body can return: it is owed for most of an execution, and a walk takes as long as a sample.
-/// If it does not return in the default schedule either, walks take longer still, and the square of this applies.
-const BODY_ONE_IN: u64 = 8;
 
 /// Running on gets one step for so many of the samples themselves.
 const RUN_ON_ONE_IN: u64 = 8;
@@ -37,13 +32,7 @@ impl Sampler for Guided {
         Ok(State { samples: guided::Guided::new(shared.settings.seed, shared.coverage.probed), steps: (0, 0) })
     }
 
-    fn sample(
-        &self,
-        state: &mut State,
-        worker: &mut Worker<'_, '_>,
-        shared: &mut Shared<'_, '_>,
-        number: u64,
-    ) -> Drawn {
+    fn sample(&self, state: &mut State, worker: &mut Worker<'_, '_>, shared: &mut Shared<'_, '_>, _: u64) -> Drawn {
         let tip = shared.take_tip(&worker.live);
         let (mut driven, meter) = (Driven::begin(&mut worker.live, &shared.explorer), &mut worker.meter);
         let mut ran = state.samples.sample(&mut driven, meter, tip);
@@ -58,11 +47,9 @@ impl Sampler for Guided {
         if let Err(spent) = ran {
             return Drawn::Sample(Sample::Spent(spent));
         }
-        let one_in = if shared.detector.usual_return > 0 { BODY_ONE_IN } else { BODY_ONE_IN * BODY_ONE_IN };
-        let wanted = |goal| goal != Goal::Body || number.is_multiple_of(one_in);
         shared
             .detector
-            .check(driven, &shared.explorer, meter, wanted)
+            .check_sample(&mut driven, &shared.explorer, meter)
             .map_or(Drawn::Sample(Sample::Taken), Drawn::Found)
     }
 }

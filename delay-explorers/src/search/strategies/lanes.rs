@@ -97,9 +97,7 @@ pub(super) fn run<'s, 'b>(
         let mut own = Shared::new(program, &explorer, &Settings { seed, ..settings }, facts, &resources);
         (own.budget, own.lacked, own.is_further_lane) = (budget.silent(), lacked, true);
         own.tips.clone_from(&tips);
-        let mut entries = sampling(&own, &resources.others);
-        entries.retain(|entry| Some(entry.name) != resources.without);
-        let Ended { outcome, options } = *Scheduler { entries }.run(&mut own);
+        let Ended { outcome, options } = *Scheduler::new(sampling(&own, &resources.others), &resources).run(&mut own);
         let grain = programs.iter().position(|program| program.options == options);
         let failure = outcome.stop.finding().zip(grain).map(|(finding, grain)| Failure {
             grain: grain as u32,

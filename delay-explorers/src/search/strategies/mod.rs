@@ -2,14 +2,16 @@
 //!
 //! | strategy | what it runs |
 //! |---|---|
-//! | `deviations.rs` | the baseline, then further single deviations from the default schedule |
+//! | `baseline.rs` | the default schedule, and one deviation of each kind at each place in the code |
+//! | `sweep.rs` | four sweeps over the steps of the default schedule: faults that last, faults that end at once, stalls, other orders |
+//! | `incidents.rs` | samples with several faults and stalls in quick succession |
 //! | `exhaustive.rs` | SES, which can visit every state |
 //! | `bounded.rs` | every schedule with few delays, up to a virtual time |
-//! | `guided.rs` | samples that continue earlier ones |
-//! | `priorities.rs` | samples of PCTCP and POS, with swarm testing |
+//! | `guided.rs` | samples that continue earlier ones, and that `sometimes!` steers |
+//! | `priorities.rs` | samples of PCTCP, with swarm testing |
 //!
 //! `scheduler.rs` hands out the turns, and `shared.rs` is what the strategies have in common. `mode = "portfolio"` has a longer list,
-//! and `mode = "ses"` a shorter one.
+//! and `mode = "ses"` a shorter one. `parts.rs` names the strategies for the measurements of `docs/evaluation.md`.
 //!
 //! Terms:
 //! - The *lead* is the exhaustive search with the test's own explorer. The result describes its coverage first.
@@ -26,19 +28,19 @@
 //!
 //! The [`Facts`] of a test decide which strategies run, and which share of the steps each one gets:
 //!
-//! - If the test names `mode = "ses"`, `max_delays` or `execution = "live"`, the search takes no random samples.
+//! - If the test names `mode = "ses"`, `max_delays` or `execution = "live"`, the search takes no random samples, except
+//!   incidents if the default schedule does not end.
 //!   `mode = "portfolio"` adds samplers and explorers instead.
 //! - If the test turns off `Checker::probes`, only the exhaustive strategy runs, and the bounded one joins it once an
 //!   execution is long.
 //! - If the test sets `inconclusive = "deny"`, the exhaustive strategy gets most of the steps.
 //! - If a loop can go on for ever and the test sets no `budget`, `max_states` or `max_steps`, the search may end early.
-//!   It first runs the single deviations, and all schedules of up to 4,096 steps with up to 8 delays (or `max_delays`).
+//!   It first sweeps 256 steps, and runs all schedules of up to 4,096 steps with up to 8 delays (or `max_delays`).
 //!   It does not end early while a `sometimes!` condition has not held.
 //! - The length of the default schedule sets the lengths of samples and of the bounded strategy's executions. If that
-//!   schedule is long, guided samples get most of the steps.
+//!   schedule is long, the sweep of faults and the samplers get more steps.
 //! - If the default schedule does not end and has no `checkpoint`, the exhaustive strategy gets few steps, and further
 //!   cores take samples.
-//! - If the default schedule is long and has a `checkpoint`, a short search for a fair loop comes before the baseline.
 //! - Once the exhaustive strategy has finished, the search ends with the harness's closing checks.
 //!
 //! In the portfolio, each further explorer has a state cache of its own. A shared cache would hide states from the
@@ -51,37 +53,36 @@
 //! and all splits. A refuted premise, or a finding that tokio cannot show, starts all strategies again
 //! (`delay-harness/src/harness/plan/refine.rs`).
 
+mod baseline;
 mod bounded;
 mod candidates;
-mod deviations;
 mod exhaustive;
 mod guided;
+mod incidents;
 mod lanes;
+mod parts;
 mod priorities;
 mod samples;
 mod scheduler;
 mod shared;
+mod sweep;
+mod trial;
 
 use crate::{any::AnyExplorer, search::Outcome};
 use bounded::Bounded;
 use delay_core::live::Options;
-use delay_formats::{limits::WARM_UP_STEPS_MAX, settings::Algorithm};
-use deviations::Deviations;
+use delay_formats::{limits::LONG_STEPS, settings::Algorithm};
 use exhaustive::Exhaustive;
 pub use exhaustive::find_with_few_delays;
 use guided::Guided;
+use incidents::Incidents;
+pub use parts::{Part, Parts};
 use priorities::Priorities;
 use samples::Samples;
 pub use scheduler::search;
 pub use shared::Resources;
 use shared::Shared;
-
-/// The names of the default search's strategies that take turns.
-pub const NAMES: [&str; 6] = [DEVIATIONS, EXHAUSTIVE, BOUNDED, "guided", "pctcp", "pos"];
-
-const DEVIATIONS: &str = "deviations";
-const EXHAUSTIVE: &str = "exhaustive";
-const BOUNDED: &str = "bounded";
+use sweep::{Kind, Sweep};
 
 /// All that decides which strategies run, and how many steps each gets.
 #[derive(Clone, Copy, Debug)]
@@ -99,8 +100,6 @@ pub struct Facts {
     pub default_steps: u32,
     /// The default schedule does not end, and no `checkpoint` makes its states repeat.
     pub is_endless: bool,
-    /// The program calls `checkpoint`.
-    pub has_checkpoints: bool,
 }
 
 /// Which samplers take turns.
@@ -131,6 +130,11 @@ trait Strategy<'s, 'b> {
     /// The whole search ends: something was found, an assumption was refuted, or the budget is spent.
     fn take_turn(&mut self, shared: &mut Shared<'s, 'b>, steps: u64) -> Result<Turn, Box<Ended>>;
 
+    /// Whether a search that could end now has to wait for the strategy, which has had so many steps and is not done.
+    fn is_required(&self, _: &Shared<'s, 'b>, _steps: u64) -> bool {
+        false
+    }
+
     /// The search has ended without a finding: records what is not in the shared coverage yet.
     ///
     /// # Errors
@@ -151,7 +155,7 @@ struct Turn {
 
 /// A strategy and its share of the steps.
 struct Entry<'s, 'b> {
-    name: &'static str,
+    part: Part,
     strategy: Box<dyn Strategy<'s, 'b> + 's>,
     weight: u64,
     /// The steps that it has had.
@@ -159,48 +163,72 @@ struct Entry<'s, 'b> {
     is_done: bool,
 }
 
-impl<'s, 'b> Entry<'s, 'b> {
-    fn take_turn(&mut self, shared: &mut Shared<'s, 'b>, steps: u64) -> Result<Turn, Box<Ended>> {
-        shared.update_progress();
-        self.strategy.take_turn(shared, steps)
+fn entry<'s, 'b>(part: Part, weight: u64, strategy: impl Strategy<'s, 'b> + 's) -> Entry<'s, 'b> {
+    Entry { part, strategy: Box::new(strategy), weight, steps: 0, is_done: false }
+}
+
+/// The shares of the steps.
+struct Weights {
+    exhaustive: u64,
+    bounded: u64,
+    faults: u64,
+    incidents: u64,
+    guided: u64,
+}
+
+impl Weights {
+    /// In a long execution the bugs lie beyond the reach of the exhaustive search, and that cannot finish unless states repeat.
+    fn of(facts: Facts) -> Self {
+        let is_exhaustive = facts.wants_proof || facts.samplers == Samplers::None;
+        let factor = if is_exhaustive { 6 } else { 1 };
+        let [exhaustive, bounded, faults, incidents, guided] =
+            match (facts.is_endless, facts.default_steps >= LONG_STEPS) {
+                (true, _) if is_exhaustive => [4, 16, 48, 8, 8],
+                (true, _) => [1, 4, 48, 48, 16],
+                (false, true) => [16 * factor, 2, 16, 16, 16],
+                (false, false) => [8 * factor, 2, 2, 4, 4],
+            };
+        Self { exhaustive, bounded, faults, incidents, guided }
     }
 }
 
-fn entry<'s, 'b>(name: &'static str, weight: u64, strategy: impl Strategy<'s, 'b> + 's) -> Entry<'s, 'b> {
-    Entry { name, strategy: Box::new(strategy), weight, steps: 0, is_done: false }
+/// The exhaustive search with the test's own explorer.
+fn lead<'s, 'b: 's>(shared: &Shared<'s, 'b>) -> Entry<'s, 'b> {
+    entry(Part::Exhaustive, Weights::of(shared.facts).exhaustive, Exhaustive::lead(shared))
 }
 
-/// The strategies that run on the test's own thread only.
+/// The other strategies that run on the test's own thread only.
 fn systematic<'s, 'b: 's>(shared: &Shared<'s, 'b>, others: &[AnyExplorer]) -> Vec<Entry<'s, 'b>> {
-    let Facts { samplers, has_probes, wants_proof, is_endless, .. } = shared.facts;
-    let (exhaustive, bounded) = match (is_endless, wants_proof || samplers == Samplers::None) {
-        (true, _) => (1, 2),
-        (false, true) => (48, 2),
-        (false, false) => (8, 1),
-    };
-    let mut entries = vec![entry(EXHAUSTIVE, exhaustive, Exhaustive::lead(shared))];
-    entries.extend(has_probes.then(|| entry(DEVIATIONS, 2, Deviations::new(shared))));
-    entries.push(entry(BOUNDED, bounded, Bounded::new(shared)));
-    entries.extend(others.iter().map(|other| entry("ses", 2, Exhaustive::with_explorer(shared, other))));
+    let mut entries = Vec::new();
+    if shared.facts.has_probes && shared.settings.max_delays != Some(0) {
+        let faults = Weights::of(shared.facts).faults;
+        entries.push(entry(Part::Faults, faults, Sweep::new(Kind::Faults)));
+        let others =
+            [(Part::ShortFaults, Kind::ShortFaults), (Part::Stalls, Kind::Stalls), (Part::Orders, Kind::Orders)];
+        entries.extend(others.map(|(part, kind)| entry(part, faults.div_ceil(12), Sweep::new(kind))));
+    }
+    entries.push(entry(Part::Bounded, Weights::of(shared.facts).bounded, Bounded::new(shared)));
+    entries.extend(others.iter().map(|other| entry(Part::Portfolio, 2, Exhaustive::with_explorer(shared, other))));
     entries
 }
 
 /// The strategies that further cores run too.
 fn sampling<'s, 'b: 's>(shared: &Shared<'s, 'b>, others: &[AnyExplorer]) -> Vec<Entry<'s, 'b>> {
-    let sampler = |weight, sampler: Priorities| entry(sampler.name(), weight, Samples::new(sampler));
-    let mut entries = Vec::new();
-    if shared.facts.samplers != Samplers::None {
-        entries.push(entry(
-            "guided",
-            if shared.facts.default_steps >= WARM_UP_STEPS_MAX { 32 } else { 4 },
-            Samples::new(Guided),
-        ));
-        entries.extend([Algorithm::Pctcp, Algorithm::Pos].map(|it| sampler(4, Priorities::with_swarm(it))));
+    let (facts, weights, mut entries) = (shared.facts, Weights::of(shared.facts), Vec::new());
+    if facts.samplers != Samplers::None || facts.is_endless && facts.has_probes && shared.settings.max_delays != Some(0)
+    {
+        entries.push(entry(Part::Incidents, weights.incidents, Incidents::default()));
     }
-    if shared.facts.samplers == Samplers::Portfolio {
+    if facts.samplers != Samplers::None {
+        entries.push(entry(Part::Guided, weights.guided, Samples::new(Guided)));
+        entries.push(entry(Part::Pctcp, 4, Samples::new(Priorities::with_swarm(Algorithm::Pctcp))));
+    }
+    if facts.samplers == Samplers::Portfolio {
         let published = [Algorithm::Ss, Algorithm::Random, Algorithm::Pct, Algorithm::Urw, Algorithm::Sparse];
-        entries.extend(published.map(|it| sampler(2, Priorities::as_published(it, None))));
-        entries.extend(others.iter().map(|it| sampler(2, Priorities::as_published(Algorithm::Ss, Some(it.clone())))));
+        let samplers = (published.into_iter().map(|it| Priorities::as_published(it, None)))
+            .chain(others.iter().map(|it| Priorities::as_published(Algorithm::Ss, Some(it.clone()))))
+            .chain([Priorities::with_swarm(Algorithm::Pos)]);
+        entries.extend(samplers.map(|sampler| entry(Part::Portfolio, 2, Samples::new(sampler))));
     }
     entries
 }

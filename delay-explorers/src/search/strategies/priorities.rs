@@ -1,4 +1,4 @@
-//! The published samplers as strategies. The default search has PCTCP and POS, which schedule by random priorities, with swarm testing.
+//! The published samplers as strategies. The default search has PCTCP, which schedules by random priorities, with swarm testing.
 
 use super::{
     samples::{Drawn, Sampler},
@@ -40,10 +40,6 @@ impl Priorities {
         Self { algorithm, is_swarm: false, explorer }
     }
 
-    pub(super) fn name(&self) -> &'static str {
-        self.algorithm.name()
-    }
-
     fn stratified(&self, worker: &mut Worker<'_, '_>, shared: &Shared<'_, '_>, number: u64) -> Sample {
         let (explorer, delays) = (self.explorer.as_ref().unwrap_or(&shared.explorer), 1 + number % DELAYS_MAX);
         worker.live.cut_after(worker.length.min(shared.program.options.max_steps));
@@ -82,9 +78,12 @@ impl Sampler for Priorities {
         number: u64,
     ) -> Drawn {
         worker.length = length(shared, number);
-        Drawn::Sample(match self.algorithm {
+        let sample = match self.algorithm {
             Algorithm::Ss => self.stratified(worker, shared, number),
             _ => sampler.sample(worker, number),
-        })
+        };
+        let is_taken = matches!(sample, Sample::Taken);
+        let found = is_taken.then(|| shared.detector.check_path(&mut worker.live, &shared.explorer, &mut worker.meter));
+        found.flatten().map_or(Drawn::Sample(sample), Drawn::Found)
     }
 }

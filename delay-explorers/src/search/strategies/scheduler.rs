@@ -1,17 +1,16 @@
 //! The one loop over strategies. The baseline runs first. Then the strategy that is furthest behind its share of the steps gets the next turn.
 
 use super::{
-    BOUNDED, DEVIATIONS, EXHAUSTIVE, Ended, Entry, Facts, Resources, Samplers, lanes, sampling, shared::Shared,
+    Ended, Entry, Facts, Part, Resources, Samplers, baseline::Baseline, entry, lanes, lead, sampling, shared::Shared,
     systematic,
 };
 use crate::{
     any::AnyExplorer,
     search::{Outcome, Program},
 };
-use delay_core::live::{has_ever_returned, statics};
+use delay_core::live::statics;
 use delay_formats::{
     coverage::Coverage,
-    limits::LONG_STEPS,
     settings::{Settings, splits::Splits},
     verdict::{Conclusion, Stop},
 };
@@ -23,15 +22,11 @@ const TURN_MIN: u64 = 512;
 /// Later turns add one part in so many to a strategy's steps, so that pausing costs ever less.
 const TURN_PARTS: u64 = 8;
 
-/// The steps that the exhaustive search of a program that ends gets before all others. Most tests are done within them.
+/// The steps that the exhaustive search of a program that ends gets before the turns begin. Most tests are done within them.
 const HEAD_START: u64 = 1 << 14;
 
 /// The steps for each unit of weight that a strategy gets before the search ends early, or at `max_states`.
 const SHARE_MIN: u64 = 1 << 11;
-
-/// After the lead has completed `max_delays`, the bounded search gets so many times its steps, and the minimum, to cover that bound exactly.
-const CLOSING_FACTOR: u64 = 8;
-const CLOSING_MIN: u64 = 1 << 18;
 
 /// Runs the strategies until one of them ends the search.
 pub fn search(
@@ -44,21 +39,20 @@ pub fn search(
     // With it another lane can end the first.
     let end = AtomicU64::new(u64::MAX);
     let mut shared = Shared::new(program, explorer, settings, facts, resources);
-    let mut entries = systematic(&shared, &resources.others);
-    entries.extend(sampling(&shared, &resources.others));
-    entries.retain(|entry| Some(entry.name) != resources.without);
-    let mut scheduler = Scheduler { entries };
+    let (parts, mut lead) = (resources.parts, lead(&shared));
+    let mut baseline = entry(Part::Baseline, 2, Baseline::default());
+    baseline.is_done = !parts.has(Part::Baseline) || !facts.has_probes || resources.baseline.is_some();
+    let has_head_start = !facts.is_endless && parts.has(Part::Exhaustive) && parts.has(Part::HeadStart);
 
     shared.budget = resources.baseline_budget.unwrap_or(resources.budget);
-    // Where a `checkpoint` closes the default schedule's loop, a few states can prove what the baseline needs long walks to suspect.
-    let has_loop = facts.default_steps >= LONG_STEPS && facts.has_checkpoints;
-    let proved = if has_loop { scheduler.give_head_start(&mut shared) } else { Ok(()) };
-    let mut stop = proved.and_then(|()| scheduler.run_baseline(&mut shared)).err();
+    let mut stop = baseline.run_ahead(&mut shared, u64::MAX).err();
     if resources.baseline_budget.is_some() && stop.as_ref().is_none_or(|it| it.outcome.stop == Stop::Time) {
         (resources.baseline_budget, resources.budget, stop) = (None, resources.budget.renewed(), None);
     }
     shared.budget = resources.budget.ending_at(&end);
-    let stop = stop.or_else(|| scheduler.give_head_start(&mut shared).err());
+    let stop = stop.or_else(|| lead.run_ahead(&mut shared, if has_head_start { HEAD_START } else { 0 }).err());
+    let others = systematic(&shared, &resources.others).into_iter().chain(sampling(&shared, &resources.others));
+    let mut scheduler = Scheduler::new([lead, baseline].into_iter().chain(others), resources);
     let ended = stop.unwrap_or_else(|| match lanes::count(&mut shared) {
         None => scheduler.run(&mut shared),
         Some(lanes) => lanes::run(lanes, &mut shared, &end, resources, |shared| scheduler.run(shared)),
@@ -69,24 +63,57 @@ pub fn search(
     ended
 }
 
+impl<'s, 'b> Entry<'s, 'b> {
+    fn take_turn(&mut self, shared: &mut Shared<'s, 'b>, steps: u64) -> Result<u64, Box<Ended>> {
+        shared.update_progress();
+        let turn = self.strategy.take_turn(shared, steps)?;
+        self.is_done = turn.is_done;
+        Ok(turn.steps.max(1))
+    }
+
+    /// Runs for up to so many steps, which do not count towards its share.
+    fn run_ahead(&mut self, shared: &mut Shared<'s, 'b>, mut steps: u64) -> Result<(), Box<Ended>> {
+        while steps > 0 && !self.is_done {
+            steps = steps.saturating_sub(self.take_turn(shared, steps.min(HEAD_START))?);
+        }
+        Ok(())
+    }
+
+    fn is_required(&self, shared: &Shared<'s, 'b>) -> bool {
+        !self.is_done && self.strategy.is_required(shared, self.steps)
+    }
+
+    fn lacks_share(&self) -> bool {
+        !self.is_done && self.steps < SHARE_MIN * self.weight
+    }
+
+    /// Whether the strategy gets further turns. After the lead has ended, that depends on why it has.
+    fn goes_on(&self, shared: &Shared<'s, 'b>) -> bool {
+        let has_samplers = shared.facts.samplers != Samplers::None;
+        match shared.lead.as_ref().map(|lead| &lead.outcome.stop) {
+            None => !self.is_done,
+            Some(Conclusion::Finished(Stop::Delays)) => self.is_required(shared),
+            // One long execution can use up all the lead's states.
+            Some(Conclusion::Finished(Stop::States)) => {
+                shared.has_long_execution() && self.is_required(shared) || has_samplers && self.lacks_share()
+            }
+            // A test that sets `max_cache` asks for a search of that size.
+            Some(Conclusion::Finished(Stop::Memory)) => {
+                !self.is_done && has_samplers && shared.settings.limits.cache.is_none()
+            }
+            Some(_) => false,
+        }
+    }
+}
+
 /// The strategies of one lane.
 pub(super) struct Scheduler<'s, 'b> {
-    pub(super) entries: Vec<Entry<'s, 'b>>,
+    entries: Vec<Entry<'s, 'b>>,
 }
 
 impl<'s, 'b> Scheduler<'s, 'b> {
-    /// The steps of the baseline do not count towards any share.
-    fn run_baseline(&mut self, shared: &mut Shared<'s, 'b>) -> Result<(), Box<Ended>> {
-        let is_complete = |lead: &Ended| lead.outcome.stop == Stop::Exhausted && lead.outcome.coverage.truncated == 0;
-        // A search that has visited everything has covered the baseline, except for the look at a body that never returns.
-        if shared.lead.as_ref().is_some_and(is_complete) && has_ever_returned() {
-            return Ok(());
-        }
-        let Some(entry) = self.entries.iter_mut().find(|entry| entry.name == DEVIATIONS) else { return Ok(()) };
-        while shared.coverage.baseline.as_ref().is_none_or(|baseline| baseline.pending > 0) {
-            entry.is_done = entry.take_turn(shared, 1)?.is_done;
-        }
-        Ok(())
+    pub(super) fn new(entries: impl IntoIterator<Item = Entry<'s, 'b>>, resources: &Resources<'_>) -> Self {
+        Self { entries: entries.into_iter().filter(|entry| resources.parts.has(entry.part)).collect() }
     }
 
     /// Hands out turns until the search ends.
@@ -95,66 +122,32 @@ impl<'s, 'b> Scheduler<'s, 'b> {
         ended
     }
 
-    fn give_head_start(&mut self, shared: &mut Shared<'s, 'b>) -> Result<(), Box<Ended>> {
-        if let Some(lead) = self.find(EXHAUSTIVE).filter(|_| !shared.facts.is_endless) {
-            let mut left = HEAD_START;
-            while left > 0 && !lead.is_done {
-                let turn = lead.take_turn(shared, left)?;
-                (left, lead.is_done) = (left.saturating_sub(turn.steps.max(1)), turn.is_done);
-            }
-        }
-        Ok(())
-    }
-
     fn take_turns(&mut self, shared: &mut Shared<'s, 'b>) -> Result<Infallible, Box<Ended>> {
         loop {
             let reason = self.reason_to_stop(shared);
-            let waiting = self.entries.iter_mut().filter(|entry| !entry.is_done);
+            let waiting = self.entries.iter_mut().filter(|entry| entry.goes_on(shared));
             let (None, Some(entry)) = (&reason, waiting.min_by_key(|entry| entry.steps / entry.weight)) else {
-                let stop = reason.or_else(|| shared.lead.as_ref().map(|lead| lead.outcome.stop.clone()));
+                let stop = shared.lead.as_ref().map(|lead| lead.outcome.stop.clone()).or(reason);
                 return Err(shared.end(&shared.program, stop.unwrap_or(Stop::States.into()), &shared.coverage.totals));
             };
-            let turn = entry.take_turn(shared, (TURN_MIN * entry.weight).max(entry.steps / TURN_PARTS))?;
-            (entry.steps, entry.is_done) = (entry.steps + turn.steps.max(1), turn.is_done);
+            entry.steps += entry.take_turn(shared, (TURN_MIN * entry.weight).max(entry.steps / TURN_PARTS))?;
         }
     }
 
+    /// Why the search stops although strategies have work left.
     fn reason_to_stop(&self, shared: &Shared<'s, 'b>) -> Option<Conclusion> {
-        let is_done = |name| self.entries.iter().all(|entry| entry.name != name || entry.is_done);
-        let Facts { may_end_early, samplers, .. } = shared.facts;
-        let is_share_missing =
-            self.entries.iter().any(|entry| !entry.is_done && entry.steps < SHARE_MIN * entry.weight);
-        let Some(lead) = &shared.lead else {
-            let has_nothing_left = is_done(DEVIATIONS) && is_done(BOUNDED) && !shared.is_further_lane;
-            let ends_early = may_end_early
-                && has_nothing_left
-                && !is_share_missing
-                && shared.program.body.conditions().have_all_held();
-            return ends_early.then_some(Stop::Delays.into()).or(shared.budget.is_spent().then_some(Stop::Time.into()));
-        };
-        let goes_on = match lead.outcome.stop {
-            // One long execution can use up all the lead's states.
-            Conclusion::Finished(Stop::States) => {
-                shared.has_long_execution() && !is_done(BOUNDED) || samplers != Samplers::None && is_share_missing
-            }
-            // A test that sets `max_cache` asks for a search of that size.
-            Conclusion::Finished(Stop::Memory) => samplers != Samplers::None && shared.settings.limits.cache.is_none(),
-            _ => false,
-        };
-        (!goes_on || shared.budget.is_spent()).then(|| lead.outcome.stop.clone())
-    }
-
-    fn find(&mut self, name: &str) -> Option<&mut Entry<'s, 'b>> {
-        self.entries.iter_mut().find(|entry| entry.name == name)
+        let ends_early = shared.facts.may_end_early
+            && shared.lead.is_none()
+            && !shared.is_further_lane
+            && !self.entries.iter().any(|entry| entry.is_required(shared) || entry.lacks_share())
+            && shared.program.body.conditions().have_all_held();
+        ends_early.then_some(Stop::Delays.into()).or(shared.budget.is_spent().then_some(Stop::Time.into()))
     }
 
     /// Puts together what all strategies have covered, unless their last steps find something.
     fn conclude(&mut self, shared: &mut Shared<'s, 'b>, last: &Ended) -> Ended {
-        let closed =
-            self.close_bound(shared).or_else(|ended| if ended.outcome.stop.is_open() { Ok(()) } else { Err(ended) });
         let has_lead_ended = shared.lead.is_some();
-        if let Err(ended) = closed.and_then(|()| self.entries.iter_mut().try_for_each(|it| it.strategy.finish(shared)))
-        {
+        if let Err(ended) = self.entries.iter_mut().try_for_each(|entry| entry.strategy.finish(shared)) {
             return *ended;
         }
         let Some(Ended { outcome: Outcome { mut coverage, stop }, options }) = shared.lead.take() else {
@@ -167,6 +160,7 @@ impl<'s, 'b> Scheduler<'s, 'b> {
         if !(stop == Stop::Exhausted && coverage.truncated == 0) {
             coverage.exact_bound().into_iter().chain(others.bounds()).for_each(|bound| coverage.add_bound(bound));
             (coverage.baseline, coverage.proved) = (others.baseline.clone(), others.proved);
+            coverage.one_fault = others.one_fault;
             coverage.met_choice |= others.met_choice;
         }
         if !is_lead_final || !stop.is_end() {
@@ -176,21 +170,6 @@ impl<'s, 'b> Scheduler<'s, 'b> {
         }
         coverage.probed = others.probed;
         Ended { outcome: Outcome { coverage, stop }, options }
-    }
-
-    /// A lead that has completed `max_delays` with a cache of states may have left out schedules within that bound.
-    fn close_bound(&mut self, shared: &mut Shared<'s, 'b>) -> Result<(), Box<Ended>> {
-        let is_inexact =
-            |lead: &Ended| lead.outcome.stop == Stop::Delays && lead.outcome.coverage.exact_bound().is_none();
-        if !shared.facts.has_probes || !shared.lead.as_ref().is_some_and(is_inexact) {
-            return Ok(());
-        }
-        let mut left = CLOSING_MIN + CLOSING_FACTOR * self.find(EXHAUSTIVE).map_or(0, |lead| lead.steps);
-        while let Some(entry) = self.find(BOUNDED).filter(|entry| !entry.is_done && left > 0) {
-            let turn = entry.take_turn(shared, left.min(CLOSING_MIN / 8))?;
-            (left, entry.is_done) = (left.saturating_sub(turn.steps.max(1)), turn.is_done);
-        }
-        Ok(())
     }
 }
 

@@ -1,6 +1,6 @@
 //! What the strategies of one search have in common.
 
-use super::{Ended, Facts};
+use super::{Ended, Facts, Parts};
 use crate::{
     any::AnyExplorer,
     search::{
@@ -35,8 +35,8 @@ pub struct Resources<'s> {
     pub splitter: Splitter,
     /// The other explorers of the portfolio.
     pub others: Vec<AnyExplorer>,
-    /// A strategy that is turned off, to measure what it adds.
-    pub without: Option<&'static str>,
+    /// The strategies and stages that run.
+    pub parts: Parts,
 }
 
 /// See the module.

@@ -6,7 +6,7 @@
 
 use super::{Run, refine::Change};
 use delay_core::world::assume::Refuted;
-use delay_explorers::search::{self, Outcome, execution::scout, saved::Keep};
+use delay_explorers::search::{self, Outcome, execution::scout, saved::Keep, strategies::Part};
 use delay_formats::{
     coverage::Corner,
     settings::{
@@ -37,6 +37,17 @@ enum Check {
 
 const CHECKS: [Check; 4] = [Check::Eager, Check::Locals, Check::Probes, Check::FineProbes];
 
+impl Check {
+    fn part(self) -> Part {
+        match self {
+            Self::Eager => Part::Eager,
+            Self::Locals => Part::Locals,
+            Self::Probes => Part::Probes,
+            Self::FineProbes => Part::FineProbes,
+        }
+    }
+}
+
 impl Run<'_, '_, '_> {
     /// Runs the checks that are left. Returns their failure, or the search's outcome.
     pub(super) fn close(&mut self) -> Result<Outcome, Refuted> {
@@ -46,7 +57,9 @@ impl Run<'_, '_, '_> {
             let Some(check) = CHECKS.get(self.checks_done).filter(|_| self.is_checked(&searched)) else {
                 return Ok(searched);
             };
-            if let Some(stop) = self.check(*check, &searched)? {
+            if self.resources.parts.has(check.part())
+                && let Some(stop) = self.check(*check, &searched)?
+            {
                 let mut coverage = searched.coverage;
                 coverage.probed += 1;
                 return self.judge(Outcome { coverage, stop });

@@ -23,7 +23,7 @@ use delay_explorers::{
         exhaustive::concolic,
         liveness::hang,
         saved::{Keep, Saved},
-        strategies::{self, Ended, Resources},
+        strategies::{self, Ended, Part, Resources},
     },
 };
 use delay_formats::{
@@ -66,7 +66,7 @@ pub(super) fn run(session: &mut Session<'_, '_>, explorer: &AnyExplorer) -> Repo
             baseline: None,
             splitter: Splitter::default(),
             others: session.others.clone(),
-            without: session.without,
+            parts: session.parts,
         },
         cache: session.settings.cache,
         jobs: session.settings.jobs,
@@ -148,7 +148,7 @@ impl Run<'_, '_, '_> {
             let again = strategies::search(program, explorer, &Settings { jobs: 1, ..settings }, facts, resources);
             ended = Some(again).filter(|again| !again.outcome.stop.is_open()).unwrap_or(ended);
         }
-        if self.may_have_simpler_failure(&ended.outcome) {
+        if self.resources.parts.has(Part::FewDelays) && self.may_have_simpler_failure(&ended.outcome) {
             ended =
                 strategies::find_with_few_delays(program, explorer, &settings, facts, &self.resources).unwrap_or(ended);
         }

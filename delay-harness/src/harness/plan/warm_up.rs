@@ -12,7 +12,7 @@ use delay_explorers::{
         budget::{Budget, Progress},
         execution::{driven::Driven, restarts::Restarts},
         liveness::hang,
-        strategies::{Facts, Samplers},
+        strategies::{Facts, Part, Samplers},
     },
 };
 use delay_formats::{
@@ -69,8 +69,9 @@ impl Session<'_, '_> {
                 || world.fairness().owes(Goal::Body) && hang::is_meant(&live),
         };
         let is_wanted = self.may_end_early && self.takes_turns() && self.has_probes(self.settings.cache);
-        first.ends_early =
-            is_wanted && (first.is_endless || !is_long && can_poll_for_ever(&mut live, explorer, budget));
+        first.ends_early = is_wanted
+            && (first.is_endless
+                || !is_long && self.parts.has(Part::PollingCheck) && can_poll_for_ever(&mut live, explorer, budget));
         Ok(first)
     }
 
@@ -104,7 +105,6 @@ impl Session<'_, '_> {
             may_end_early: first.ends_early,
             default_steps: first.steps,
             is_endless: first.is_endless,
-            has_checkpoints: first.repeats,
         }
     }
 

@@ -1,0 +1,281 @@
+//! Every single deviation of one kind, at every step of the default schedule in turn. Each one is a trial (`trial.rs`).
+//!
+//! The sweep of faults gives the claim "any one fault in the first 14s". A crash runs with each state that it can leave on the disk.
+//!
+//! A crash or a partition changes nothing until a message is lost or a task of the node would have run. As long as each step changes the
+//! state exactly as it does in the default schedule, the same fault at those steps would lead to the same state, so it is skipped there.
+//! The explorer's state does not count, so the tasks that can run in that state may go on in another order than after the skipped fault.
+//! Futures cannot be copied, so each trial that is not skipped executes the steps before its deviation again.
+
+use super::{
+    Ended, Strategy, Turn,
+    shared::{Grain, Shared},
+    trial::{Action, Interruption, Runner, Stalled, Trial},
+};
+use crate::search::{
+    budget::{Meter, Spent},
+    execution::run_on::RanOn,
+};
+use delay_core::{ids::Process, live::Live, world::Choice};
+use delay_formats::{
+    coverage::FaultReach,
+    hash::{Fingerprint, IdMap},
+    limits::RUN_ON_STEPS,
+};
+
+/// A search does not end early before its sweeps have passed so many steps.
+const STEPS_MIN: u32 = 256;
+
+/// The deviations of one sweep.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Kind {
+    /// Each lasts until the longest wait is over.
+    Faults,
+    /// Each ends as soon as it has had an effect.
+    ShortFaults,
+    /// Of the task that would run, and of its node.
+    Stalls,
+    /// Another task, message or outcome of an explicit choice, or a timer that fires early.
+    Orders,
+}
+
+/// See the module.
+pub(super) struct Sweep<'b> {
+    runner: Option<Runner<'b>>,
+    progress: Progress,
+}
+
+/// How far a sweep has come.
+struct Progress {
+    kind: Kind,
+    /// The step of the next trial, and the deviations at that step that are done.
+    step: u32,
+    done: usize,
+    /// For each store of a crashed node: the way in which the next trial loses its writes, and the number of ways.
+    losses: Vec<(u32, u32)>,
+    /// What each of the first steps of the default schedule has changed.
+    changes: Vec<u64>,
+    /// For each fault of nodes, the last step at which it leads to a state that has run.
+    known_until: IdMap<u64, u32>,
+    /// The faults that have run, and the time before which all have.
+    reach: FaultReach,
+    /// `max_steps` has cut a trial too early, so the reach no longer grows.
+    is_cut: bool,
+    is_done: bool,
+}
+
+impl Sweep<'_> {
+    pub(super) fn new(kind: Kind) -> Self {
+        let progress = Progress {
+            kind,
+            step: 0,
+            done: 0,
+            losses: Vec::new(),
+            changes: Vec::new(),
+            known_until: IdMap::default(),
+            reach: FaultReach { schedules: 0, before: Some(0), delays: None },
+            is_cut: false,
+            is_done: false,
+        };
+        Self { runner: None, progress }
+    }
+}
+
+impl Progress {
+    /// Runs the next trial. Returns false if none is left.
+    fn run_next<'b>(
+        &mut self,
+        live: &mut Live<'b>,
+        shared: &mut Shared<'_, 'b>,
+        meter: &mut Meter<'_>,
+    ) -> Result<bool, Interruption> {
+        let mut trial = Trial::begin(live, shared, meter);
+        let Some(action) = self.find_next(&mut trial, shared.settings.max_delays)? else {
+            self.is_done = true;
+            return Ok(false);
+        };
+        let fault = if let Action::Choose(choice) = action { name_of_node_fault(&trial, choice) } else { None };
+        if fault.is_some() && self.changes.len() <= 2 * self.step as usize {
+            self.record_changes(&mut trial, shared)?;
+        }
+        let executions = trial.driven.live.executions();
+        trial.deviate(action)?;
+        let mut unnoticed = self.step;
+        if fault.is_some() {
+            self.lose_writes(&mut trial)?;
+            unnoticed = self.follow_default(&mut trial)?;
+        }
+        // A fault that cannot end, such as a lost message, has no short form.
+        let is_wanted = self.kind != Kind::ShortFaults || trial.recover()?;
+        // An execution that had to start again has learnt of further steps, which change the default schedule.
+        let is_same_schedule = trial.driven.live.executions() == executions;
+        if is_wanted {
+            self.count(trial.finish(shared)?, shared);
+        }
+        if !self.next_losses() {
+            self.done += 1;
+            self.known_until.extend(fault.map(|fault| (fault, unnoticed)));
+        }
+        if !is_same_schedule {
+            self.known_until.clear();
+            self.changes.clear();
+        }
+        Ok(true)
+    }
+
+    /// Follows the default schedule to the next deviation that has to run.
+    fn find_next(
+        &mut self,
+        trial: &mut Trial<'_, '_, '_>,
+        delays: Option<u32>,
+    ) -> Result<Option<Action>, Interruption> {
+        trial.go_to(self.step)?;
+        while let Some(first) = trial.driven.first().filter(|_| self.step < RUN_ON_STEPS) {
+            self.reach_to(Some(trial.world().state.clock.now()));
+            for action in deviations(self.kind, trial, first).into_iter().skip(self.done) {
+                match action {
+                    Action::Choose(choice) if !trial.can_afford(choice) => self.reach.delays = delays,
+                    Action::Choose(choice) if self.is_known(trial, choice) => {}
+                    _ => return Ok(Some(action)),
+                }
+                self.done += 1;
+            }
+            trial.step(first)?;
+            (self.step, self.done) = (self.step + 1, 0);
+        }
+        if let Some(finding) = trial.driven.finding() {
+            return Err(Interruption::Found(finding));
+        }
+        let steps_max = RUN_ON_STEPS.min(trial.driven.live.options().max_steps);
+        if self.step < RUN_ON_STEPS && trial.world().steps() < steps_max.into() {
+            self.reach_to(None);
+        }
+        Ok(None)
+    }
+
+    fn reach_to(&mut self, before: Option<u64>) {
+        if !self.is_cut {
+            self.reach.before = before;
+        }
+    }
+
+    fn is_known(&self, trial: &Trial<'_, '_, '_>, choice: Choice) -> bool {
+        let until = name_of_node_fault(trial, choice).and_then(|name| self.known_until.get(&name));
+        until.is_some_and(|until| self.step <= *until)
+    }
+
+    /// Records the changes of the default schedule well beyond the present step, and comes back to that step.
+    fn record_changes<'b>(&mut self, trial: &mut Trial<'_, 'b, '_>, shared: &Shared<'_, 'b>) -> Result<(), Spent> {
+        let length = (4 * self.step).max(STEPS_MIN) as usize;
+        trial.restart(shared);
+        self.changes.clear();
+        while let Some(change) = step_and_compare(trial)?.filter(|_| self.changes.len() < length) {
+            self.changes.push(change);
+        }
+        // No step of another execution matches the steps after the end.
+        self.changes.resize(length, 0);
+        trial.restart(shared);
+        trial.go_to(self.step)
+    }
+
+    /// Settles what each store of a crashed node loses.
+    fn lose_writes(&mut self, trial: &mut Trial<'_, '_, '_>) -> Result<(), Spent> {
+        let mut store = 0;
+        while let Some((process @ Process::FAULTS, _)) = trial.driven.first().and(trial.world().state.choosing()) {
+            if store == self.losses.len() {
+                let ways = trial.choices().count() as u32;
+                self.losses.push((0, ways));
+            }
+            trial.step(Choice { process, alternative: self.losses[store].0 })?;
+            store += 1;
+        }
+        Ok(())
+    }
+
+    /// Turns to the next combination of losses. Returns false after the last one.
+    fn next_losses(&mut self) -> bool {
+        while let Some((way, ways)) = self.losses.pop() {
+            if way + 1 < ways {
+                self.losses.push((way + 1, ways));
+                return true;
+            }
+        }
+        false
+    }
+
+    /// Goes on until a step differs from that of the default schedule. Returns the number of that step.
+    fn follow_default(&self, trial: &mut Trial<'_, '_, '_>) -> Result<u32, Spent> {
+        let mut step = self.step;
+        while let Some(expected) = self.changes.get(step as usize)
+            && step_and_compare(trial)? == Some(*expected)
+        {
+            step += 1;
+        }
+        Ok(step)
+    }
+
+    fn count(&mut self, ran_on: RanOn, shared: &mut Shared<'_, '_>) {
+        shared.coverage.probed += 1;
+        self.reach.schedules += 1;
+        if self.kind == Kind::Faults {
+            self.is_cut |= matches!(ran_on, RanOn::MaxSteps);
+            shared.coverage.baseline.iter_mut().for_each(|baseline| ran_on.note_long_wait(baseline));
+        }
+    }
+}
+
+/// The deviations of a kind from the present step, whose default choice is `first`.
+fn deviations(kind: Kind, trial: &Trial<'_, '_, '_>, first: Choice) -> Vec<Action> {
+    let world = trial.world();
+    if kind == Kind::Stalls {
+        let can_stall = trial.choices().nth(1).is_some();
+        return Stalled::instead_of(world, first).filter(|_| can_stall).map(Action::Stall).collect();
+    }
+    if kind != Kind::Orders && !world.state.environment.is_hostile() {
+        return Vec::new();
+    }
+    let is_of_kind = |choice: &Choice| world.fairness().fault_of(*choice).is_some() == (kind != Kind::Orders);
+    trial.driven.others().filter(is_of_kind).map(Action::Choose).collect()
+}
+
+/// Identifies a crash or a partition across the steps of an execution.
+fn name_of_node_fault(trial: &Trial<'_, '_, '_>, choice: Choice) -> Option<u64> {
+    let world = trial.world();
+    let is_of_nodes = choice.process == Process::FAULTS && world.state.choosing().is_none();
+    let preview = is_of_nodes.then(|| world.fairness().preview(choice))??;
+    // A partition names nodes by their positions, which change when another node starts.
+    Some(Fingerprint::default().with(preview.op).with(world.state.alternatives_of(Process::FAULTS).into()).short())
+}
+
+/// Makes the explorer's own choice. Returns a hash of who moved and what that has changed; none if the execution was over.
+fn step_and_compare(trial: &mut Trial<'_, '_, '_>) -> Result<Option<u64>, Spent> {
+    let sum_of_parts = |trial: &mut Trial<'_, '_, '_>| {
+        trial.driven.live.fingerprint();
+        trial.world().state.sum_of_parts()
+    };
+    let before = sum_of_parts(trial);
+    if !trial.step_by_default()? {
+        return Ok(None);
+    }
+    let (change, world) = (sum_of_parts(trial).minus(before), trial.world());
+    Ok(Some(change.with(world.actor().number().into()).with(world.state.clock.now()).short()))
+}
+
+impl<'s, 'b> Strategy<'s, 'b> for Sweep<'b> {
+    fn take_turn(&mut self, shared: &mut Shared<'s, 'b>, steps: u64) -> Result<Turn, Box<Ended>> {
+        let runner = self.runner.get_or_insert_with(|| Runner::new(shared.program_of(Grain::Coarse)));
+        let (progress, mut meter) = (&mut self.progress, shared.budget.meter());
+        let ran = runner.repeat(steps, |live| progress.run_next(live, shared, &mut meter));
+        if progress.kind == Kind::Faults {
+            shared.coverage.one_fault = Some(progress.reach).filter(|it| it.schedules > 0 && it.before != Some(0));
+        }
+        // Late steps cost more and repeat what earlier ones have shown, so the sweep's share shrinks as it advances.
+        let factor = 1 + u64::from(progress.step * progress.step / (STEPS_MIN * STEPS_MIN));
+        Ok(Turn { steps: factor * runner.end_turn(shared, ran)?, is_done: progress.is_done })
+    }
+
+    /// Once the lead has reached its limit, only the sweep that makes a claim goes on.
+    fn is_required(&self, shared: &Shared<'s, 'b>, _: u64) -> bool {
+        self.progress.step < STEPS_MIN && (self.progress.kind == Kind::Faults || shared.lead.is_none())
+    }
+}

@@ -1,0 +1,270 @@
+//! An execution that follows the default schedule, deviates from it, and then runs on to see what comes of that.
+//!
+//! After its last deviation it goes on as `execution/run_on.rs` says. Then nodes restart, partitions heal and held messages arrive,
+//! and it runs on once more. At last it is checked for a dead end.
+//!
+//! Under `max_delays`, a fault or a recovery costs what it would with timers in their order. The timers that could fire early come
+//! before it in the list of choices, and a cluster has so many of them that no small bound would allow any fault.
+
+use super::{
+    Ended,
+    shared::{Shared, steps_of},
+};
+use crate::search::{
+    Program,
+    budget::{Meter, Progress, Spent},
+    execution::{
+        driven::{Driven, recovery},
+        restarts::Restarts,
+        run_on::{RanOn, RunOn},
+    },
+};
+use delay_core::{
+    ids::Process,
+    live::Live,
+    world::{Choice, Demand, World},
+};
+use delay_formats::{
+    coverage::Totals,
+    limits::{LONG_STEPS, RUN_ON_STEPS, WARM_UP_STEPS_MAX},
+    settings::splits::Splits,
+    verdict::{Conclusion, Finding},
+};
+
+/// The steps of a trial that runs on only briefly.
+const BRIEF_STEPS: u32 = 48;
+
+/// Why an execution ends the search.
+pub(super) enum Interruption {
+    Spent(Spent),
+    Found(Finding),
+    /// It restarts too often without these splits, for example in the backlog after a stall.
+    Restarts(Box<Splits>),
+}
+
+impl From<Spent> for Interruption {
+    fn from(spent: Spent) -> Self {
+        Self::Spent(spent)
+    }
+}
+
+/// The program under one set of splits, which runs the trials of one strategy.
+pub(super) struct Runner<'b> {
+    pub(super) program: Program<'b>,
+    pub(super) live: Live<'b>,
+    /// The work of the earlier turns.
+    pub(super) counted: Totals,
+}
+
+impl<'b> Runner<'b> {
+    pub(super) fn new(program: Program<'b>) -> Self {
+        Self { program, live: program.live(), counted: Totals::default() }
+    }
+
+    /// Calls `run` until it returns false, or has made about so many steps.
+    pub(super) fn repeat(
+        &mut self,
+        steps: u64,
+        mut run: impl FnMut(&mut Live<'b>) -> Result<bool, Interruption>,
+    ) -> Result<(), Interruption> {
+        let end = steps_of(&mut self.live).saturating_add(steps);
+        while run(&mut self.live)? && steps_of(&mut self.live) < end {}
+        Ok(())
+    }
+
+    /// Ends a turn that has had this result. Returns its steps.
+    ///
+    /// # Errors
+    /// The search ends.
+    pub(super) fn end_turn(
+        &mut self,
+        shared: &mut Shared<'_, 'b>,
+        ran: Result<(), Interruption>,
+    ) -> Result<u64, Box<Ended>> {
+        let program = &self.program;
+        match ran {
+            Ok(()) => shared.end_turn(program, &mut self.live, &mut self.counted),
+            Err(Interruption::Found(finding)) => Err(shared.found(program, finding, &mut self.live)),
+            Err(Interruption::Restarts(needed)) => {
+                let totals = Totals { lacks: *needed, ..Totals::default() };
+                Err(shared.end(program, Conclusion::Refuted(program.options.premises), &totals))
+            }
+            Err(Interruption::Spent(spent)) => {
+                shared.end_turn(program, &mut self.live, &mut self.counted)?;
+                Err(shared.end(program, spent.into(), &Totals::default()))
+            }
+        }
+    }
+}
+
+/// One deviation from the default schedule.
+#[derive(Clone, Copy, Debug)]
+pub(super) enum Action {
+    /// Another choice is made.
+    Choose(Choice),
+    /// A task stands still while the others go on.
+    Stall(Stalled),
+}
+
+/// A task that stands still, and with it all tasks of a node, if there is one.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Stalled {
+    pub(super) task: Process,
+    pub(super) node: Option<Process>,
+}
+
+impl Stalled {
+    /// The stalls that prevent a choice: that of the task which it moves, and that of its node if the node has further tasks.
+    pub(super) fn instead_of(world: &World, choice: Choice) -> impl Iterator<Item = Self> + use<> {
+        let task = match world.state.choosing().is_none().then(|| world.fairness().moved_by(choice)).flatten() {
+            Some(Demand::Process(task) | Demand::Timer(task, _)) => Some(task),
+            _ => None,
+        };
+        let tasks = &world.state.tasks;
+        let root = task.and_then(|task| tasks.node_of(task)).filter(|root| tasks.members(*root).len() > 1);
+        let nodes = [None].into_iter().chain(root.map(Some));
+        nodes.filter_map(move |node| Some(Self { task: task?, node }))
+    }
+
+    pub(super) fn includes(self, world: &World, task: Process) -> bool {
+        task == self.task || self.node.is_some() && world.state.tasks.node_of(task) == self.node
+    }
+
+    /// Whether a choice injects no fault, and moves none of these tasks.
+    pub(super) fn is_left_alone(self, world: &World, choice: Choice) -> bool {
+        let task = match world.fairness().moved_by(choice) {
+            _ if world.state.choosing().is_some() => return true,
+            Some(Demand::Process(task) | Demand::Timer(task, _)) => task,
+            _ => return choice.process == Process::CLOCK,
+        };
+        !self.includes(world, task)
+    }
+}
+
+/// See the module.
+pub(super) struct Trial<'l, 'b, 'm> {
+    pub(super) driven: Driven<'l, 'b>,
+    meter: &'l mut Meter<'m>,
+    run_on: RunOn,
+    /// The test's `max_delays`.
+    delays_max: Option<u32>,
+    /// The early timers that faults and recoveries have passed over.
+    free_delays: u32,
+}
+
+impl<'l, 'b, 'm> Trial<'l, 'b, 'm> {
+    pub(super) fn begin(live: &'l mut Live<'b>, shared: &Shared<'_, 'b>, meter: &'l mut Meter<'m>) -> Self {
+        let (driven, delays_max) = (Driven::begin(live, &shared.explorer), shared.settings.max_delays);
+        Self { driven, meter, run_on: RunOn::default(), delays_max, free_delays: 0 }
+    }
+
+    /// Starts the execution again.
+    pub(super) fn restart(&mut self, shared: &Shared<'_, 'b>) {
+        self.driven.restart(&shared.explorer);
+        (self.run_on, self.free_delays) = (RunOn::default(), 0);
+    }
+
+    pub(super) fn world(&self) -> &World {
+        self.driven.live.world()
+    }
+
+    /// The choices of the present state that keep the execution within `max_delays`, the explorer's own first.
+    pub(super) fn choices(&self) -> impl Iterator<Item = Choice> {
+        affordable(&self.driven, self.delays_max.map(|most| most.saturating_add(self.free_delays)))
+    }
+
+    /// Whether a choice of the present state is one of these.
+    pub(super) fn can_afford(&self, choice: Choice) -> bool {
+        self.delays_max.is_none() || self.choices().any(|other| other == choice)
+    }
+
+    /// Makes a choice. Returns false if the state has no such choice.
+    pub(super) fn step(&mut self, choice: Choice) -> Result<bool, Spent> {
+        if choice.process == Process::FAULTS && self.delays_max.is_some() {
+            let passed = self.driven.others().take_while(|other| *other != choice);
+            let early_timers = passed.filter(|other| other.process == Process::CLOCK).count();
+            self.free_delays += if self.driven.first() == Some(choice) { 0 } else { early_timers as u32 };
+        }
+        let is_made = self.driven.step(choice).is_some();
+        self.run_on.note(&self.driven);
+        self.meter.tick(Progress::default).map_or(Ok(is_made), Err)
+    }
+
+    /// Makes the explorer's own choice. Returns false if the execution is over.
+    pub(super) fn step_by_default(&mut self) -> Result<bool, Spent> {
+        self.driven.first().map_or(Ok(false), |first| self.step(first))
+    }
+
+    /// Makes the explorer's own choices up to a step.
+    pub(super) fn go_to(&mut self, step: u32) -> Result<(), Spent> {
+        while self.driven.at.steps < step && self.step_by_default()? {}
+        Ok(())
+    }
+
+    /// Deviates. A stall lasts until the longest wait is over, and at most for the steps of a long execution.
+    pub(super) fn deviate(&mut self, action: Action) -> Result<(), Spent> {
+        match action {
+            Action::Choose(choice) => self.step(choice).map(drop),
+            Action::Stall(stalled) => {
+                let delays_max = self.delays_max;
+                self.run_on.steps_max = LONG_STEPS.into();
+                let choose = |driven: &Driven<'_, '_>| {
+                    affordable(driven, delays_max).find(|choice| stalled.is_left_alone(driven.live.world(), *choice))
+                };
+                self.run_on.run_with(&mut self.driven, self.meter, choose).map(drop)
+            }
+        }
+    }
+
+    /// The choice that ends a fault: it restarts a node, heals a partition or delivers a message that was held back.
+    pub(super) fn recovery(&self) -> Option<Choice> {
+        self.driven.first().and_then(|_| recovery(self.world())).filter(|choice| self.can_afford(*choice))
+    }
+
+    /// Ends a fault. Returns false if none can end.
+    pub(super) fn recover(&mut self) -> Result<bool, Spent> {
+        self.recovery().map_or(Ok(false), |choice| self.step(choice))
+    }
+
+    /// Ends all faults and makes a few more steps, instead of outliving the longest wait.
+    pub(super) fn finish_briefly(mut self, shared: &mut Shared<'_, 'b>) -> Result<(), Interruption> {
+        while self.recover()? {}
+        self.go_to(self.driven.at.steps + BRIEF_STEPS)?;
+        let found = shared.detector.check_sample(&mut self.driven, &shared.explorer, self.meter);
+        found.map_or(Ok(()), |finding| Err(Interruption::Found(finding)))
+    }
+
+    /// Runs on to the end. Returns how far the execution got before its faults ended.
+    pub(super) fn finish(mut self, shared: &mut Shared<'_, 'b>) -> Result<RanOn, Interruption> {
+        let length = shared.facts.default_steps;
+        let has_end = length < WARM_UP_STEPS_MAX.min(self.driven.live.options().max_steps);
+        // A program that ends runs to its end, unless the deviation has made it much longer.
+        self.run_on.until_step = if has_end { 2 * u64::from(length) } else { 0 };
+        (self.run_on.steps_max, self.run_on.awaits_body) = (RUN_ON_STEPS.into(), shared.detector.usual_return > 0);
+        let mut restarts = Restarts::new(self.driven.live);
+        let choose = |driven: &Driven<'_, '_>| driven.first().filter(|_| restarts.check(driven.live).is_none());
+        let ran_on = self.run_on.run_with(&mut self.driven, self.meter, choose)?;
+        if let Some(needed) = restarts.check(self.driven.live) {
+            return Err(Interruption::Restarts(Box::new(*needed)));
+        }
+        // Beside a ticker the explorer never gets to a recovery.
+        if self.recover()? {
+            while self.recover()? {}
+            self.run_on.run(&mut self.driven, self.meter)?;
+        }
+        let found = shared.detector.check(&mut self.driven, &shared.explorer, self.meter, |_| true);
+        found.map_or(Ok(ran_on), |finding| Err(Interruption::Found(finding)))
+    }
+}
+
+/// The choices of the present state that keep the execution within so many delays.
+fn affordable(driven: &Driven<'_, '_>, delays_max: Option<u32>) -> impl Iterator<Item = Choice> {
+    let spent = || driven.at.deviations.iter().map(|deviation| deviation.delays).sum();
+    let (left, mut early_timers) = (delays_max.map_or(u32::MAX, |most| most.saturating_sub(spent())), 0);
+    let costs = driven.choices().zip(0..).map_while(move |(choice, delays)| {
+        early_timers += u32::from(delays > 0 && choice.process == Process::CLOCK);
+        let in_order = delays - early_timers;
+        (in_order <= left).then_some((choice, if choice.process == Process::FAULTS { in_order } else { delays }))
+    });
+    costs.filter(move |(_, cost)| *cost <= left).map(|(choice, _)| choice)
+}

@@ -1,0 +1,196 @@
+//! Whenever a result claims "any one fault" up to virtual time T, brute force finds no failure after a fault before T.
+//!
+//! In each program three nodes send heartbeats, and one holds a lease on another. Some programs fail if the lease runs out after one
+//! particular heartbeat, so the fault has to come in one short window. The brute force skips nothing, and runs every fault at every step.
+
+use delay::{
+    Checker, Faults, Mode, Report,
+    net::{Delivery, Network},
+    node::Node,
+    select,
+    time::{Duration, Instant, interval, sleep_until},
+};
+use delay_core::live::{Live, Options};
+use delay_explorers::{
+    registry,
+    search::{
+        execution::driven::Driven,
+        strategies::{Part, Parts},
+    },
+};
+use delay_formats::{settings::Clocks, verdict::Violation};
+use delay_harness::harness::Erased;
+use std::{
+    collections::BTreeSet,
+    sync::{Arc, Mutex},
+};
+
+const NAMES: [&str; 3] = ["a", "b", "c"];
+
+/// The heartbeats that each execution has delivered: the receiver, the sender and the round.
+type Logs = Arc<Mutex<Vec<Vec<(usize, usize, u32)>>>>;
+
+#[derive(Clone, Copy, Debug)]
+struct Cluster {
+    periods: [Duration; 3],
+    /// To how many of the following nodes each node sends.
+    peers: usize,
+    lease: Duration,
+    /// Node `b` fails if this heartbeat of `a` is the last one for a whole lease.
+    fatal_round: Option<u32>,
+    faults: Faults,
+    explorer: &'static str,
+}
+
+impl Cluster {
+    fn generate(seed: u64) -> Self {
+        let mut random = fastrand::Rng::with_seed(seed);
+        let none = Faults::NONE;
+        let faults = [none.partition(1), none.crash(1), none.partial_partition(1).drop(1), none.crash(1).partition(1)];
+        let periods = [(); 3].map(|()| Duration::from_millis(random.u64(2..=5) * 100));
+        Self {
+            periods,
+            peers: random.usize(1..=2),
+            lease: periods[0] * random.u32(3..8),
+            fatal_round: (random.u32(0..4) > 0).then(|| random.u32(2..50)),
+            faults: faults[seed as usize % faults.len()],
+            explorer: ["rtc", "rr", "prr"][random.usize(0..3)],
+        }
+    }
+
+    async fn node(self, id: usize, net: Network<(usize, u32)>, logs: Logs) {
+        let (mut me, mut ticks, mut round, mut expiry) = (net.endpoint(NAMES[id]), interval(self.periods[id]), 0, None);
+        loop {
+            select! {
+                mail = me.recv() => {
+                    let (from, round) = mail.message;
+                    logs.lock().expect("nobody panics with it").last_mut().expect("it has begun").push((id, from, round));
+                    if (id, from) == (1, 0) {
+                        expiry = (Some(round) == self.fatal_round).then(|| Instant::now() + self.lease);
+                    }
+                }
+                _ = ticks.tick() => {
+                    round += 1;
+                    for peer in 1..=self.peers {
+                        _ = me.send(net.address(NAMES[(id + peer) % 3]), (id, round)).await;
+                    }
+                }
+                () = sleep_until(expiry.unwrap_or_else(Instant::now)), if expiry.is_some() => panic!("the lease has run out"),
+            }
+        }
+    }
+
+    async fn run(self, logs: Logs) {
+        logs.lock().expect("nobody panics with it").push(Vec::new());
+        let net = Network::new(Delivery::PerSender);
+        for (id, name) in NAMES.into_iter().enumerate() {
+            let (net, logs) = (net.clone(), logs.clone());
+            Node::start(name, move || self.node(id, net.clone(), logs.clone()));
+        }
+    }
+
+    fn checker(self) -> Checker {
+        Checker::new().budget(Duration::from_hours(1)).explorer(self.explorer).faults(self.faults).mode(Mode::Ses)
+    }
+
+    /// Runs each fault at each step before a time, and then the default order for a lease or up to a horizon. Returns whether one fails.
+    fn brute_force(self, before: u64, horizon: Option<u64>, logs: &Logs) -> bool {
+        let (make, explorer) =
+            (|| self.run(logs.clone()), registry::by_name(self.explorer, 0).expect("it is built in"));
+        let body = Erased(&make);
+        let mut options =
+            Options { faults: self.faults, clocks: Clocks { horizon, ..Clocks::default() }, ..Options::default() };
+        options.premises.reads_clock = true;
+        let mut live = Live::new(&body, options);
+        let now = |driven: &Driven<'_, '_>| driven.live.world().state.clock.now();
+        let (mut driven, mut faults) = (Driven::begin(&mut live, &explorer), Vec::new());
+        while let Some(first) = driven.first().filter(|_| now(&driven) < before) {
+            let possible = driven.choices().filter(|choice| driven.live.world().fairness().fault_of(*choice).is_some());
+            faults.extend(possible.map(|fault| (driven.at.clone(), fault)));
+            driven.step(first);
+        }
+        faults.into_iter().any(|(position, fault)| {
+            driven.restart(&explorer);
+            driven.go_to(&position).and_then(|()| driven.step(fault)).expect("the program is deterministic");
+            let end = horizon.map_or(now(&driven) + self.lease.as_nanos() as u64, |_| u64::MAX);
+            while let Some(first) = driven.first().filter(|_| now(&driven) <= end) {
+                driven.step(first);
+            }
+            assert!(!matches!(driven.live.violation(), Some(Violation::Premises(_))), "{:?}", driven.live.violation());
+            driven.live.violation().is_some()
+        })
+    }
+}
+
+fn reach(report: &Report) -> Option<u64> {
+    report.coverage.one_fault.unwrap_or_else(|| panic!("no claim in: {}", report.sentences())).before
+}
+
+/// Returns how many claims were checked of programs that have a bug, and how many bugs the sweep has found.
+fn claims_hold(seeds: std::ops::Range<u64>) -> (usize, usize) {
+    let (mut claims_beside_bugs, mut found) = (0, 0);
+    for cluster in seeds.map(Cluster::generate) {
+        let others = [Part::Baseline, Part::Incidents, Part::Bounded, Part::Stalls, Part::Orders, Part::ShortFaults];
+        let parts = others.into_iter().fold(Parts::ALL, Parts::without);
+        let report = cluster.checker().max_states(100).parts(parts).check(|| cluster.run(Logs::default()));
+        if report.is_failure() {
+            assert!(cluster.fatal_round.is_some(), "{cluster:?}: {}", report.sentences());
+            found += 1;
+            continue;
+        }
+        let before = reach(&report).expect("the program never ends");
+        assert!(before > cluster.lease.as_nanos() as u64 / 2, "{cluster:?}: {}", report.sentences());
+        assert!(!cluster.brute_force(before, None, &Logs::default()), "{cluster:?}: {}", report.sentences());
+        claims_beside_bugs += usize::from(cluster.fatal_round.is_some());
+    }
+    (claims_beside_bugs, found)
+}
+
+#[test]
+fn no_fault_within_a_claim_leads_to_a_failure() {
+    claims_hold(0..4);
+}
+
+#[test]
+#[ignore = "long tier"]
+fn no_fault_within_the_claims_of_many_programs_leads_to_a_failure() {
+    let (claims_beside_bugs, found) = claims_hold(4..44);
+    assert!(claims_beside_bugs > 0 && found > 0, "{claims_beside_bugs} claims beside a bug, {found} bugs found");
+}
+
+#[test]
+fn skipping_equal_states_loses_no_outcome() {
+    let (horizon, mut schedules) = (Duration::from_secs(2), (0, 0));
+    for seed in 0..16 {
+        let cluster = Cluster { fatal_round: None, ..Cluster::generate(seed) };
+        let (swept, all) = (Logs::default(), Logs::default());
+        let checker = cluster.checker().horizon(horizon).parts(Parts::only(Part::Faults));
+        let report = checker.check(|| cluster.run(swept.clone()));
+        assert_eq!(reach(&report), None, "{cluster:?}: {}", report.sentences());
+        assert!(!cluster.brute_force(u64::MAX, Some(horizon.as_nanos() as u64), &all));
+        schedules.0 += report.coverage.one_fault.map_or(0, |reach| reach.schedules);
+        schedules.1 += all.lock().unwrap().len() as u64;
+        // Which messages arrive depends on the fault alone, but their order also depends on the explorer's state.
+        let outcomes = |logs: Logs| logs.lock().unwrap().drain(..).map(BTreeSet::from_iter).collect::<BTreeSet<_>>();
+        let [swept, all] = [swept, all].map(outcomes);
+        assert_eq!(all.difference(&swept).next(), None, "{cluster:?}");
+    }
+    assert!(schedules.0 < schedules.1, "the sweep and the brute force ran {schedules:?} schedules");
+}
+
+#[test]
+fn a_bound_on_delays_does_not_count_the_timers_that_a_fault_passes_over() {
+    let cluster = Cluster { fatal_round: Some(9), faults: Faults::NONE.partition(1), ..Cluster::generate(0) };
+    let check = |cluster: Cluster| {
+        let checker = cluster.checker().max_delays(1);
+        checker.parts(Parts::only(Part::Faults)).max_steps(1_024).check(|| cluster.run(Logs::default()))
+    };
+    // The first partition cuts off `a`.
+    let report = check(cluster);
+    assert!(report.is_failure(), "{}", report.sentences());
+    let sentences = check(Cluster { fatal_round: None, ..cluster }).sentences();
+    assert!(
+        sentences.contains("no failure found with any one fault that costs up to 1 delay in the first"),
+        "{sentences}"
+    );
+}
