@@ -2,6 +2,7 @@
 
 mod claims;
 mod conditions;
+mod hangs;
 mod one_fault;
 mod stages;
 mod turns;

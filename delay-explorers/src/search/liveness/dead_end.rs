@@ -31,8 +31,8 @@ type Effort = &'static [(u32, u32)];
 
 const GLANCE: Effort = &[(3, 256), (1, 1 << 10)];
 const SCREEN: Effort = &[(12, 256), (4, 1 << 10)];
-/// The last walks go on up to `max_steps`.
-const CONFIRM: Effort = &[(48, 256), (16, 1 << 10), (1, 1 << 13), (1, u32::MAX)];
+/// The three long walks have one [`Temper`] each. The wild one goes on up to `max_steps`.
+const CONFIRM: Effort = &[(48, 256), (16, 1 << 10), (1, 1 << 13), (1, u32::MAX), (1, 1 << 13)];
 const BLAME: Effort = &[(128, 1 << 10)];
 
 /// A walk that `max_steps` cuts sooner says nothing.
@@ -43,6 +43,23 @@ const ROUND: u32 = 32;
 
 /// Most explicit choices in a row that a walk makes while another task could run.
 const UNFAIR_MAX: u32 = 128;
+
+/// How a walk treats time.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Temper {
+    /// Time passes only when no task can run. After a stall, tasks need that to work off their overdue ticks and messages.
+    Patient,
+    /// The next timer now and then fires although a task can run, which a task that never waits needs.
+    Calm,
+    /// Any timer can fire, and the body may get the fault that it waits for.
+    Wild,
+}
+
+impl Temper {
+    fn of_walk(number: u64) -> Self {
+        [Self::Patient, Self::Wild, Self::Calm, Self::Wild][number as usize % 4]
+    }
+}
 
 /// Walks of one program.
 #[derive(Debug)]
@@ -206,7 +223,7 @@ pub(crate) fn stays(driven: &mut Driven<'_, '_>, goal: Goal, steps: u32, number:
         if unfair > UNFAIR_MAX {
             return false;
         }
-        let choice = fair_choice(world, goal, number % 2 == 1, random).unwrap_or(first);
+        let choice = fair_choice(world, goal, Temper::of_walk(number), random).unwrap_or(first);
         if driven.step(choice).is_none() || meter.tick(Progress::default).is_some() {
             return false;
         }
@@ -222,14 +239,15 @@ fn timers(world: &World) -> Vec<(Process, u64)> {
     world.state.tasks.present().iter().flat_map(of).collect()
 }
 
-/// A calm walk lets time pass in order. A wild one also takes what is unlikely, and a body may wait for a fault.
-pub(crate) fn fair_choice(world: &World, goal: Goal, is_wild: bool, random: &mut SplitMix64) -> Option<Choice> {
+/// The next choice of a walk; none for the explorer's own.
+pub(crate) fn fair_choice(world: &World, goal: Goal, temper: Temper, random: &mut SplitMix64) -> Option<Choice> {
+    let is_wild = temper == Temper::Wild;
     if let Some((process, _)) = world.state.choosing() {
         return any_of(world, process, random);
     }
     let unusual = match random.below(32) {
         0..4 => recovery(world),
-        4 => (world.state.alternatives_of(Process::CLOCK) > 0)
+        4 if temper != Temper::Patient => (world.state.alternatives_of(Process::CLOCK) > 0)
             .then_some(Choice { process: Process::CLOCK, alternative: 0 }),
         5..8 if is_wild => any_of(world, Process::CLOCK, random),
         8 if is_wild && goal == Goal::Body => any_of(world, Process::FAULTS, random),

@@ -1,6 +1,6 @@
 //! A body that returns in no schedule, while other tasks go on. That is a hang, unless the body plainly means to run for ever.
 
-use super::dead_end::{Walks, fair_choice};
+use super::dead_end::{Temper, Walks, fair_choice};
 use crate::{
     any::AnyExplorer,
     search::{
@@ -108,7 +108,9 @@ impl Walks<'_, '_, '_> {
             if !is_early && !(1..WAIT_NANOS).contains(&(world.state.clock.now() - began)) {
                 break;
             }
-            driven.step(is_early.then(|| fair_choice(world, Goal::Body, true, random)).flatten().unwrap_or(first))?;
+            driven.step(
+                is_early.then(|| fair_choice(world, Goal::Body, Temper::Wild, random)).flatten().unwrap_or(first),
+            )?;
             if driven.live.world().actor() == Process::BODY || self.meter.tick(Progress::default).is_some() {
                 return None;
             }
