@@ -67,6 +67,7 @@ fn samplers_report_the_states_of_the_exhaustive_search() {
             wants_proof: false,
             may_end_early: false,
             default_steps: 50,
+            body_steps: 50,
             is_endless: false,
         };
         let (splitter, others) = (Splitter::default(), Vec::new());

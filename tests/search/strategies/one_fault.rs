@@ -87,6 +87,7 @@ impl Cluster {
             let (net, logs) = (net.clone(), logs.clone());
             Node::start(name, move || self.node(id, net.clone(), logs.clone()));
         }
+        delay::task::yield_now().await;
     }
 
     fn checker(self) -> Checker {
@@ -130,7 +131,7 @@ fn reach(report: &Report) -> Option<u64> {
 fn claims_hold(seeds: std::ops::Range<u64>) -> (usize, usize) {
     let (mut claims_beside_bugs, mut found) = (0, 0);
     for cluster in seeds.map(Cluster::generate) {
-        let others = [Part::Baseline, Part::Incidents, Part::Bounded, Part::Stalls, Part::Orders, Part::ShortFaults];
+        let others = [Part::Baseline, Part::Incidents, Part::Bounded, Part::Stalls, Part::ShortFaults];
         let parts = others.into_iter().fold(Parts::ALL, Parts::without);
         let report = cluster.checker().max_states(100).parts(parts).check(|| cluster.run(Logs::default()));
         if report.is_failure() {

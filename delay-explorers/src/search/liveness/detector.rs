@@ -1,4 +1,4 @@
-//! Decides which of the executions that were cut are checked for a dead end. A check takes longer than most executions.
+//! Checks executions that were cut for a dead end. A short walk clears most of them, and only the others get the many walks of `dead_end.rs`.
 
 use super::dead_end::{self, Walks};
 use crate::{
@@ -26,8 +26,9 @@ pub(crate) struct Detector {
     /// The steps after which the body returns in the default schedule; 0 if it does not.
     pub(crate) usual_return: u32,
     checks: u64,
-    /// The steps that the checks of samples may still take. Each sample adds its own length.
-    credit: i64,
+    /// The steps of all samples, and those of their checks. A sample is checked unless the checks have had more.
+    sample_steps: u64,
+    check_steps: u64,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -38,6 +39,11 @@ struct Slow {
 }
 
 impl Detector {
+    /// For a program whose body returns after so many steps of the default schedule; 0 if it does not.
+    pub(crate) fn new(usual_return: u32) -> Self {
+        Self { usual_return, ..Self::default() }
+    }
+
     /// Checks a sample. Walks to a goal that is far away can take much longer than the samples, so the checks get a limited share of the steps.
     pub(crate) fn check_sample(
         &mut self,
@@ -48,7 +54,7 @@ impl Detector {
         if !self.can_check(driven.live) {
             return driven.finding();
         }
-        self.check_on_credit(driven, explorer, meter)
+        self.check_and_count(driven, explorer, meter)
     }
 
     /// The same for a sample that has not kept the explorer informed. It is executed again if it has to be checked.
@@ -59,13 +65,13 @@ impl Detector {
         meter: &mut Meter<'_>,
     ) -> Option<Finding> {
         let path = self.can_check(live).then(|| live.path().to_vec())?;
-        self.credit -= path.len() as i64;
+        self.check_steps += path.len() as u64;
         let mut driven = Driven::begin(live, explorer);
         path.into_iter().try_for_each(|choice| driven.step(choice))?;
-        self.check_on_credit(&mut driven, explorer, meter)
+        self.check_and_count(&mut driven, explorer, meter)
     }
 
-    fn check_on_credit(
+    fn check_and_count(
         &mut self,
         driven: &mut Driven<'_, '_>,
         explorer: &AnyExplorer,
@@ -73,18 +79,21 @@ impl Detector {
     ) -> Option<Finding> {
         let before = driven.live.totals().steps;
         let found = self.check(driven, explorer, meter, |_| true);
-        self.credit -= (driven.live.totals().steps - before).cast_signed();
+        self.check_steps += driven.live.totals().steps - before;
         found
     }
 
-    /// Adds a sample's steps to the credit. Returns whether the sample owes a goal, and there is credit to check it.
+    /// Counts a sample's steps. Returns whether the sample owes a goal, and the checks are within their share.
     fn can_check(&mut self, live: &Live<'_>) -> bool {
-        self.credit += live.path().len() as i64;
-        self.credit >= 0 && live.status() != Status::Finished && !self.open_goals(live).is_empty()
+        self.sample_steps += live.path().len() as u64;
+        self.check_steps <= self.sample_steps && !self.open_goals(live).is_empty()
     }
 
-    /// The goals that an execution owes, without a body that is known to be endless.
+    /// The goals that an unfinished execution owes, without a body that is known to be endless. A `temperature` replaces these checks.
     fn open_goals(&self, live: &Live<'_>) -> Vec<Goal> {
+        if live.status() != Status::Running && !is_at_max_steps(live) || live.options().temperature.is_some() {
+            return Vec::new();
+        }
         let is_endless = self.can_return == Some(false) && !live.world().fairness().is_body_locked_out();
         let mut goals = dead_end::owed(live.world());
         goals.retain(|goal| *goal != Goal::Body || !is_endless);
@@ -102,12 +111,8 @@ impl Detector {
         if let Some(finding) = driven.finding() {
             return Some(finding);
         }
-        let is_at_max_steps = driven.live.world().steps() >= driven.live.options().max_steps.into();
-        if driven.first().is_none() && !is_at_max_steps || driven.live.options().temperature.is_some() {
-            return None;
-        }
         // Walks need room, which an execution that `max_steps` has cut has only in its first half.
-        let end = driven.at.until(if is_at_max_steps { driven.at.steps / 2 } else { driven.at.steps });
+        let end = driven.at.until(if is_at_max_steps(driven.live) { driven.at.steps / 2 } else { driven.at.steps });
         for goal in self.open_goals(driven.live).into_iter().filter(|goal| wanted(*goal)) {
             let patience = self.patience(goal);
             if driven.at != end {
@@ -150,4 +155,8 @@ impl Detector {
             None => self.slow.push(Slow { goal, factor: BACKOFF }),
         }
     }
+}
+
+fn is_at_max_steps(live: &Live<'_>) -> bool {
+    live.world().steps() >= live.options().max_steps.into()
 }

@@ -3,7 +3,7 @@
 //! | strategy | what it runs |
 //! |---|---|
 //! | `baseline.rs` | the default schedule, and one deviation of each kind at each place in the code |
-//! | `sweep.rs` | four sweeps over the steps of the default schedule: faults that last, faults that end at once, stalls, other orders |
+//! | `sweep.rs` | three sweeps over the steps of the default schedule: faults that last, faults that end at once, and stalls |
 //! | `incidents.rs` | samples with several faults and stalls in quick succession |
 //! | `exhaustive.rs` | SES, which can visit every state |
 //! | `bounded.rs` | every schedule with few delays, up to a virtual time |
@@ -98,6 +98,8 @@ pub struct Facts {
     pub may_end_early: bool,
     /// The steps of the default schedule, as far as it was run.
     pub default_steps: u32,
+    /// The steps after which the body returns in that schedule; 0 if it does not.
+    pub body_steps: u32,
     /// The default schedule does not end, and no `checkpoint` makes its states repeat.
     pub is_endless: bool,
 }
@@ -203,8 +205,7 @@ fn systematic<'s, 'b: 's>(shared: &Shared<'s, 'b>, others: &[AnyExplorer]) -> Ve
     if shared.facts.has_probes && shared.settings.max_delays != Some(0) {
         let faults = Weights::of(shared.facts).faults;
         entries.push(entry(Part::Faults, faults, Sweep::new(Kind::Faults)));
-        let others =
-            [(Part::ShortFaults, Kind::ShortFaults), (Part::Stalls, Kind::Stalls), (Part::Orders, Kind::Orders)];
+        let others = [(Part::ShortFaults, Kind::ShortFaults), (Part::Stalls, Kind::Stalls)];
         entries.extend(others.map(|(part, kind)| entry(part, faults.div_ceil(12), Sweep::new(kind))));
     }
     entries.push(entry(Part::Bounded, Weights::of(shared.facts).bounded, Bounded::new(shared)));

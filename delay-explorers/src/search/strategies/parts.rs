@@ -11,8 +11,6 @@ pub enum Part {
     ShortFaults,
     /// A stall at each step of the default schedule.
     Stalls,
-    /// Another order or an early timer at each step of the default schedule.
-    Orders,
     /// Samples with a few faults and stalls in quick succession.
     Incidents,
     /// SES, which can visit every state.
@@ -43,12 +41,11 @@ pub enum Part {
 
 impl Part {
     /// The strategies of the default search.
-    pub const STRATEGIES: [(Self, &str); 10] = [
+    pub const STRATEGIES: [(Self, &str); 9] = [
         (Self::Baseline, "baseline"),
         (Self::Faults, "faults"),
         (Self::ShortFaults, "short-faults"),
         (Self::Stalls, "stalls"),
-        (Self::Orders, "orders"),
         (Self::Incidents, "incidents"),
         (Self::Exhaustive, "exhaustive"),
         (Self::Bounded, "bounded"),

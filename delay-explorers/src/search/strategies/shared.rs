@@ -96,7 +96,7 @@ impl<'s, 'b> Shared<'s, 'b> {
             splitter: resources.splitter.clone(),
             lacked: Splits::NONE,
             is_further_lane: false,
-            detector: Detector::default(),
+            detector: Detector::new(facts.body_steps),
             tips: Vec::new(),
             coverage: Coverage { baseline: resources.baseline.clone(), ..Coverage::new(settings) },
             lead_so_far: Coverage::new(settings),

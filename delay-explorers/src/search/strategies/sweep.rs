@@ -1,4 +1,4 @@
-//! Every single deviation of one kind, at every step of the default schedule in turn. Each one is a trial (`trial.rs`).
+//! Every single fault, or every stall, at every step of the default schedule in turn. Each one is a trial (`trial.rs`).
 //!
 //! The sweep of faults gives the claim "any one fault in the first 14s". A crash runs with each state that it can leave on the disk.
 //!
@@ -35,8 +35,6 @@ pub(super) enum Kind {
     ShortFaults,
     /// Of the task that would run, and of its node.
     Stalls,
-    /// Another task, message or outcome of an explicit choice, or a timer that fires early.
-    Orders,
 }
 
 /// See the module.
@@ -231,11 +229,8 @@ fn deviations(kind: Kind, trial: &Trial<'_, '_, '_>, first: Choice) -> Vec<Actio
         let can_stall = trial.choices().nth(1).is_some();
         return Stalled::instead_of(world, first).filter(|_| can_stall).map(Action::Stall).collect();
     }
-    if kind != Kind::Orders && !world.state.environment.is_hostile() {
-        return Vec::new();
-    }
-    let is_of_kind = |choice: &Choice| world.fairness().fault_of(*choice).is_some() == (kind != Kind::Orders);
-    trial.driven.others().filter(is_of_kind).map(Action::Choose).collect()
+    let others = world.state.environment.has_faults_left().then(|| trial.driven.others()).into_iter().flatten();
+    others.filter(|choice| world.fairness().fault_of(*choice).is_some()).map(Action::Choose).collect()
 }
 
 /// Identifies a crash or a partition across the steps of an execution.

@@ -26,6 +26,8 @@ use delay_formats::{
 #[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub(super) struct WarmUp {
     steps: u32,
+    /// The steps after which the body has returned; 0 if it has not.
+    body_steps: u32,
     /// It does not end, and no `checkpoint` makes its states repeat.
     pub(super) is_endless: bool,
     /// It calls `checkpoint`.
@@ -48,8 +50,9 @@ impl Session<'_, '_> {
         program.options.premises_are_given = true;
         let (mut live, mut meter) = (program.live(), budget.meter());
         let mut driven = Driven::begin(&mut live, explorer);
-        let mut restarts = Restarts::new(driven.live);
+        let (mut restarts, mut body_steps) = (Restarts::new(driven.live), 0);
         while let Some(first) = driven.first().filter(|_| meter.tick(Progress::default).is_none()) {
+            body_steps += u32::from(driven.live.world().fairness().owes(Goal::Body));
             driven.step(first);
             if let Some(needed) = restarts.check(driven.live) {
                 return Err(Box::new(*needed));
@@ -59,6 +62,7 @@ impl Session<'_, '_> {
         let mut first = WarmUp {
             ends_early: false,
             steps: world.steps() as u32,
+            body_steps: if world.fairness().owes(Goal::Body) { 0 } else { body_steps },
             repeats: world.ledger.has_checkpoints(),
             is_endless: world.steps() >= u64::from(program.options.max_steps)
                 && is_long
@@ -104,6 +108,7 @@ impl Session<'_, '_> {
             wants_proof: self.wants_proof,
             may_end_early: first.ends_early,
             default_steps: first.steps,
+            body_steps: first.body_steps,
             is_endless: first.is_endless,
         }
     }
