@@ -1,7 +1,7 @@
 //! Every sampler recognises a hang, and a backlog is not taken for one.
 
 use delay::{
-    Algorithm, Checker, Violation,
+    Algorithm, Checker,
     sync::Notify,
     task,
     time::{Duration, Instant, interval, interval_at, sleep},
@@ -16,7 +16,10 @@ use delay_explorers::{
         strategies::{Part, Parts},
     },
 };
-use delay_formats::{settings::Limits, verdict::Goal};
+use delay_formats::{
+    settings::Limits,
+    verdict::{Goal, Violation},
+};
 use delay_harness::harness::Erased;
 use std::sync::{Arc, atomic::AtomicBool};
 
