@@ -87,7 +87,7 @@ impl Walks<'_, '_, '_> {
         let lengths = effort.iter().flat_map(|(walks, steps)| (0..*walks).map(move |_| *steps));
         lengths.zip(0..).all(|(steps, number)| {
             let mut driven = Driven::begin(self.live, self.explorer);
-            driven.go_to(at).is_some() && stays(&mut driven, goal, steps, number, self.meter)
+            driven.go_to(at).is_some() && stays(&mut driven, goal, steps, (Temper::of_walk(number), number), self.meter)
         })
     }
 
@@ -186,7 +186,13 @@ pub(crate) fn owed(world: &World) -> Vec<Goal> {
 }
 
 /// Walks on for so many steps. Returns whether that speaks for a dead end.
-pub(crate) fn stays(driven: &mut Driven<'_, '_>, goal: Goal, steps: u32, number: u64, meter: &mut Meter<'_>) -> bool {
+pub(crate) fn stays(
+    driven: &mut Driven<'_, '_>,
+    goal: Goal,
+    steps: u32,
+    (temper, number): (Temper, u64),
+    meter: &mut Meter<'_>,
+) -> bool {
     let (random, began) = (&mut generator(0, u32::MAX - 2, number), driven.live.world().choices());
 
     // The timers of some thousand steps ago, later ones, and those of the last steps.
@@ -223,7 +229,7 @@ pub(crate) fn stays(driven: &mut Driven<'_, '_>, goal: Goal, steps: u32, number:
         if unfair > UNFAIR_MAX {
             return false;
         }
-        let choice = fair_choice(world, goal, Temper::of_walk(number), random).unwrap_or(first);
+        let choice = fair_choice(world, goal, temper, random).unwrap_or(first);
         if driven.step(choice).is_none() || meter.tick(Progress::default).is_some() {
             return false;
         }

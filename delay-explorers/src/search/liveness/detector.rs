@@ -1,6 +1,6 @@
 //! Checks executions that were cut for a dead end. A short walk clears most of them, and only the others get the many walks of `dead_end.rs`.
 
-use super::dead_end::{self, Walks};
+use super::dead_end::{self, Temper, Walks};
 use crate::{
     any::AnyExplorer,
     search::{budget::Meter, execution::driven::Driven},
@@ -10,6 +10,9 @@ use delay_formats::verdict::{Finding, Goal};
 
 /// The steps in which a goal has to be reached at first, so that no further walks are made.
 const PATIENCE_MIN: u32 = 256;
+
+/// The checks of samples may take so many times the steps of the samples themselves.
+const CHECK_FACTOR: u64 = 4;
 
 const LONG_WALK: u32 = 1 << 10;
 
@@ -26,7 +29,7 @@ pub(crate) struct Detector {
     /// The steps after which the body returns in the default schedule; 0 if it does not.
     pub(crate) usual_return: u32,
     checks: u64,
-    /// The steps of all samples, and those of their checks. A sample is checked unless the checks have had more.
+    /// The steps of all samples, and those of their checks.
     sample_steps: u64,
     check_steps: u64,
 }
@@ -86,7 +89,7 @@ impl Detector {
     /// Counts a sample's steps. Returns whether the sample owes a goal, and the checks are within their share.
     fn can_check(&mut self, live: &Live<'_>) -> bool {
         self.sample_steps += live.path().len() as u64;
-        self.check_steps <= self.sample_steps && !self.open_goals(live).is_empty()
+        self.check_steps <= CHECK_FACTOR * self.sample_steps && !self.open_goals(live).is_empty()
     }
 
     /// The goals that an unfinished execution owes, without a body that is known to be endless. A `temperature` replaces these checks.
@@ -123,7 +126,9 @@ impl Detector {
             // Further walks would each repeat a long execution, so there this one is longer instead.
             let is_long = end.steps > LONG_WALK;
             let steps = if is_long { patience.max(LONG_WALK) } else { patience };
-            if !dead_end::stays(driven, goal, steps, self.checks, meter) {
+            // A patient walk would raise false alarms in a program that only gets on once its timers drift apart.
+            let temper = if self.checks.is_multiple_of(2) { Temper::Calm } else { Temper::Wild };
+            if !dead_end::stays(driven, goal, steps, (temper, self.checks), meter) {
                 match driven.finding() {
                     None => continue,
                     found => return found,

@@ -187,7 +187,7 @@ impl Weights {
             match (facts.is_endless, facts.default_steps >= LONG_STEPS) {
                 (true, _) if is_exhaustive => [4, 16, 48, 8, 8],
                 (true, _) => [1, 4, 48, 48, 16],
-                (false, true) => [16 * factor, 2, 16, 16, 16],
+                (false, true) => [16 * factor, 2, 16, 16, 48],
                 (false, false) => [8 * factor, 2, 2, 4, 4],
             };
         Self { exhaustive, bounded, faults, incidents, guided }

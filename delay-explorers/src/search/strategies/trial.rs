@@ -240,7 +240,10 @@ impl<'l, 'b, 'm> Trial<'l, 'b, 'm> {
         let has_end = length < WARM_UP_STEPS_MAX.min(self.driven.live.options().max_steps);
         // A program that ends runs to its end, unless the deviation has made it much longer.
         self.run_on.until_step = if has_end { 2 * u64::from(length) } else { 0 };
-        (self.run_on.steps_max, self.run_on.awaits_body) = (RUN_ON_STEPS.into(), shared.detector.usual_return > 0);
+        // The body may be waiting for the end of a fault, so it is awaited only once all faults have ended.
+        let usually_returns = shared.detector.usual_return > 0;
+        self.run_on.awaits_body = usually_returns && self.recovery().is_none();
+        self.run_on.steps_max = RUN_ON_STEPS.into();
         let mut restarts = Restarts::new(self.driven.live);
         let choose = |driven: &Driven<'_, '_>| driven.first().filter(|_| restarts.check(driven.live).is_none());
         let ran_on = self.run_on.run_with(&mut self.driven, self.meter, choose)?;
@@ -250,6 +253,7 @@ impl<'l, 'b, 'm> Trial<'l, 'b, 'm> {
         // Beside a ticker the explorer never gets to a recovery.
         if self.recover()? {
             while self.recover()? {}
+            self.run_on.awaits_body = usually_returns;
             self.run_on.run(&mut self.driven, self.meter)?;
         }
         let found = shared.detector.check(&mut self.driven, &shared.explorer, self.meter, |_| true);
