@@ -1,5 +1,6 @@
 //! What each stage around the strategies' turns adds. The scoreboard hardly notices them, so each has a program here that does.
 
+use super::turns::fan_in;
 use delay::{
     Checker, Measured, Stop,
     sync::mpsc,
@@ -26,26 +27,11 @@ fn with_and_without<F: Future<Output = ()>>(
     [checker.measure(body), checker.parts(Parts::ALL.without(part)).measure(body)]
 }
 
-async fn fan_in(messages: u32) {
-    let (sender, mut receiver) = mpsc::unbounded_channel();
-    for id in 0..2 {
-        let sender = sender.clone();
-        task::spawn(async move {
-            for _ in 0..messages {
-                sleep(Duration::from_millis(10)).await;
-                sender.send(id).ok();
-            }
-        });
-    }
-    drop(sender);
-    while receiver.recv().await.is_some() {}
-}
-
 #[test]
 fn the_head_start_saves_a_small_test_steps() {
     let mut steps = [0; 2];
     for messages in 3..7 {
-        let [with, without] = with_and_without(PATIENT, Part::HeadStart, move || fan_in(messages));
+        let [with, without] = with_and_without(PATIENT, Part::HeadStart, move || fan_in(2, messages, |_| ()));
         assert!(with.report.is_complete() && without.report.is_complete());
         steps = [steps[0] + with.steps, steps[1] + without.steps];
     }

@@ -15,7 +15,7 @@ use std::{
 };
 
 /// Senders with so many messages each, and a receiver that reports their order.
-async fn fan_in(senders: u8, messages: u32, on_message: impl Fn(u8)) {
+pub(super) async fn fan_in(senders: u8, messages: u32, on_message: impl Fn(u8)) {
     let (sender, mut receiver) = mpsc::unbounded_channel();
     for id in 0..senders {
         let sender = sender.clone();
