@@ -1,47 +1,21 @@
 //! `cargo delay`: builds test binaries, finds the delay tests and observers in them, runs each in a process of its own and reports.
 //!
-//! Invariants: no module imports one that imports it (`tests/tidy/cycles.rs`); nothing here but `unchanged` explores, replays or judges a property; the test does, and this side starts it and shows what it
-//! says (`docs/design/protocol.md`). Text for people goes to standard error, what was asked for (a list, help) to standard output.
-//! One run: `cli` -> `workspace` -> `build` -> `discover` -> `filter` -> `run` -> `report` -> `exit_code`; where a run is divided,
-//! `saved_report` -> `merge`.
+//! The folders are layers, which `ARCHITECTURE.md` lists, and no module imports one that imports it (`tests/tidy/cycles.rs`).
+//! A run passes through `cli`, `build` (with `model` or `unchanged`), `suite`, `run`, `report` and `exit`, in that order.
+//!
+//! Invariants: only `unchanged` explores, replays or judges a test. A delay test does all that itself, and the command starts the
+//! test and shows its events (`docs/design/protocol.md`). Text for people goes to standard error. Output that the user asked
+//! for, such as a list or help, goes to standard output.
 
-mod attach_args;
-mod backstop;
-mod binary;
 mod build;
-mod cargo_args;
-mod cargo_config;
-mod cargo_env;
 mod cli;
 mod command;
-mod diagram;
-mod discover;
-mod error;
-mod exit_code;
-mod export;
-mod family;
-mod filter;
-mod filterset;
-mod instrument;
-mod interrupt;
-mod job;
-mod model_build;
-mod named_server;
-mod optimise;
-mod outcome;
-mod output;
-mod partition;
-mod printable;
+mod exit;
+mod model;
 mod report;
-mod roles;
 mod run;
-mod saved_report;
-mod saving;
-mod trace_header;
+mod suite;
 mod unchanged;
-mod watch;
-mod watchdog;
-mod workspace;
 
 use crate::cli::{Cargo, Subcommand};
 use clap::Parser as _;
@@ -49,7 +23,7 @@ use std::{ffi::OsString, process::ExitCode};
 
 /// Does what the command line `arguments` asks and returns the exit code, documented in `cargo delay help exit-codes`.
 pub fn run(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
-    if let Some(code) = roles::play() {
+    if let Some(code) = command::roles::play() {
         return code;
     }
     let Cargo::Delay(arguments) = match Cargo::try_parse_from(arguments) {

@@ -4,12 +4,18 @@
 //! the help is whole; an option that cargo also has means the same here, or is renamed as cargo nextest renames it (`-j`,
 //! `--build-jobs`). `reference.rs` copies the help into the book.
 
+pub(crate) mod attach;
+pub(crate) mod cargo;
+pub(crate) mod filterset;
+pub(crate) mod named_server;
+pub(crate) mod partition;
 #[cfg(test)]
 mod reference;
+pub(crate) mod screen;
 mod search;
 mod unchanged;
 
-use crate::{attach_args::AttachArgs, cargo_args::CargoArgs, filterset::Filterset};
+use crate::cli::{attach::AttachArgs, cargo::CargoArgs, filterset::Filterset};
 use anstyle::{AnsiColor, Effects};
 use clap::{Arg, ArgAction, Args, Parser, ValueEnum, builder::Styles};
 pub(crate) use search::{SearchArgs, parse_size};
@@ -380,7 +386,7 @@ pub(crate) struct RunnerArgs {
     pub(crate) no_tests: NoTests,
     /// Run one part of the tests, as nextest does: slice:2/3, hash:2/3 or count:2/3.
     #[arg(long, value_name = "KIND:M/N", conflicts_with = "shard")]
-    pub(crate) partition: Option<crate::partition::Partition>,
+    pub(crate) partition: Option<partition::Partition>,
     /// Write the results to this file, for `cargo delay merge`.
     #[arg(long, value_name = "PATH")]
     pub(crate) report: Option<PathBuf>,

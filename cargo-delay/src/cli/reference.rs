@@ -4,7 +4,7 @@
 //! clap, and from comments in the files that define the keys. Those are read as text, since this crate does not link the model.
 
 use super::{Cargo, search::RESEARCH};
-use crate::exit_code;
+use crate::exit::code;
 use clap::{Arg, Command, CommandFactory as _};
 use delay_formats::protocol::MODES;
 use std::{
@@ -33,7 +33,7 @@ const CARGO_HEADINGS: [&str; 6] = [
 fn the_reference_is_up_to_date() {
     let delay = delay_command();
     let keys = ["What may happen", "What counts as a failure", "How to search", "The exhaustive search", "Modes"];
-    let exit_codes = exit_code::MEANINGS.map(|(code, meaning)| [(code as u8).to_string(), meaning.to_owned()]);
+    let exit_codes = code::MEANINGS.map(|(code, meaning)| [(code as u8).to_string(), meaning.to_owned()]);
     check_page(
         "docs/reference.md",
         &[
@@ -43,7 +43,7 @@ fn the_reference_is_up_to_date() {
             ("keys", keys.map(|title| format!("### {title}\n\n{}", attribute_section(title))).join("\n")),
             ("variables", variables(&delay)),
             ("overrides", file_keys("cargo-delay/src/unchanged/settings_file.rs", "struct Entry {")),
-            ("servers", file_keys("cargo-delay/src/named_server.rs", "struct NamedServer {")),
+            ("servers", file_keys("cargo-delay/src/cli/named_server.rs", "struct NamedServer {")),
         ],
     );
 }

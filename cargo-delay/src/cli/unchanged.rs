@@ -1,6 +1,6 @@
 //! The options of `cargo delay test` for unchanged tests.
 
-use crate::named_server::{AddressParser, ServerAddress};
+use crate::cli::named_server::{AddressParser, ServerAddress};
 use clap::{Args, ValueEnum};
 use delay_driver::risk::Risk;
 use delay_formats::numbers::parse_milliseconds;

@@ -1,6 +1,11 @@
 //! `cargo delay replay` with `--step`, `--stop-at` or `--debugger`: the test gets the terminal.
 
-use crate::{attach_args::AttachArgs, binary::in_place_of, discover::Test, error::Error, exit_code::Code};
+use crate::{
+    build::binary::in_place_of,
+    cli::attach::AttachArgs,
+    exit::{code::Code, error::Error},
+    suite::discover::Test,
+};
 use delay_formats::protocol::ATTACHED_ENV;
 use std::{path::Path, process::Command};
 

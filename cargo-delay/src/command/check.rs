@@ -4,15 +4,12 @@
 
 use super::{find, verbosity};
 use crate::{
+    build::workspace::Workspace,
     cli::{CheckArgs, OutputArgs},
-    discover::Test,
-    error::Error,
-    exit_code::Code,
-    interrupt::Interrupt,
-    outcome::TestRun,
+    exit::{code::Code, error::Error},
     report::{style::WARNING, terminal::Terminal},
-    run,
-    workspace::Workspace,
+    run::{self, interrupt::Interrupt, outcome::TestRun},
+    suite::discover::Test,
 };
 use delay_formats::protocol::{Command, ErrorKind, Extent, Kind, Verdict};
 use std::{fs::File, io::Write as _, path, path::PathBuf};
@@ -116,11 +113,11 @@ fn code(runs: &[TestRun]) -> Code {
 mod tests {
     use super::*;
     use crate::{
-        discover::tests::test,
-        outcome::{
+        run::outcome::{
             End, Status,
             tests::{exit_101, finished, run},
         },
+        suite::discover::tests::test,
     };
 
     #[test]

@@ -2,8 +2,7 @@
 
 use crate::{
     cli::{Cargo, Shell},
-    error::Error,
-    exit_code::Code,
+    exit::{code::Code, error::Error},
 };
 use clap::CommandFactory as _;
 use clap_complete::{generate, shells};

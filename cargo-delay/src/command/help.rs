@@ -2,8 +2,10 @@
 
 use crate::{
     cli::{Cargo, Topic},
-    error::Error,
-    exit_code::{self, Code},
+    exit::{
+        code::{self, Code},
+        error::Error,
+    },
 };
 use clap::CommandFactory as _;
 use std::io::Write as _;
@@ -20,7 +22,7 @@ pub(crate) fn help(topic: Option<Topic>) -> Result<Code, Error> {
         Some(Topic::Pin) => long_help(&["delay", "pin"]),
         Some(Topic::Check) => long_help(&["delay", "check"]),
         Some(Topic::Completions) => long_help(&["delay", "completions"]),
-        Some(Topic::ExitCodes) => exit_code::help(),
+        Some(Topic::ExitCodes) => code::help(),
     };
     write!(anstream::stdout(), "{text}").map_err(Error::Output)?;
     Ok(Code::Ok)

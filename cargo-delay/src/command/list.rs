@@ -2,14 +2,14 @@
 
 use super::find_tests;
 use crate::{
+    build::workspace::Workspace,
     cli::{ListArgs, MessageFormat, OutputArgs},
-    discover::Test,
-    error::Error,
-    exit_code::Code,
-    filter::Filter,
-    filterset,
+    exit::{code::Code, error::Error},
     report::style::{BINARY, NAME},
-    workspace::Workspace,
+    suite::{
+        discover::Test,
+        filter::{self, Filter},
+    },
 };
 use delay_formats::protocol::TestRecord;
 use serde_json::{Value, json};
@@ -25,7 +25,7 @@ pub(crate) fn list(arguments: &ListArgs, output: &OutputArgs) -> Result<Code, Er
     let workspace = Workspace::load(cargo)?;
     let found = find_tests(&workspace, cargo, output)?;
     let mut tests = filter.select(&found.tests);
-    filterset::retain_matching(&arguments.filter.filtersets, &workspace, &mut tests);
+    filter::retain_matching(&arguments.filter.filtersets, &workspace, &mut tests);
     if found.tests.is_empty() {
         let text = if found.has_ordinary {
             "the selected packages have no tests"
@@ -80,7 +80,7 @@ fn json(tests: &[Test]) -> Value {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::discover::tests::test;
+    use crate::suite::discover::tests::test;
 
     #[test]
     fn both_forms_name_place_and_settings() {

@@ -8,20 +8,22 @@ pub(crate) mod list;
 pub(crate) mod merge;
 pub(crate) mod pin;
 pub(crate) mod replay;
+pub(crate) mod roles;
 pub(crate) mod show;
 pub(crate) mod test;
 mod unused_pins;
 
 use crate::{
-    cargo_args::CargoArgs,
-    cli::OutputArgs,
-    discover::{self, Found},
-    error::Error,
-    exit_code::Code,
-    model_build,
+    build::{
+        instrument,
+        workspace::{Workspace, can_hold_tests},
+    },
+    cli::{OutputArgs, cargo::CargoArgs},
+    exit::{code::Code, error::Error},
+    model,
     report::{Verbosity, style::ERROR},
+    suite::discover::{self, Found},
     unchanged,
-    workspace::{Workspace, can_hold_tests},
 };
 use delay_formats::protocol::Kind;
 use std::{ffi::OsString, io::Write as _};
@@ -34,7 +36,7 @@ fn find_tests(workspace: &Workspace, arguments: &CargoArgs, output: &OutputArgs)
     let meant = workspace.meant(arguments);
     // With `--lib` and the like, the delay tests may be in a target that was not built.
     let may_have_more = arguments.narrows_targets() && meant.iter().any(|package| can_hold_tests(package));
-    if arguments.is_unchanged() || found.tests.is_empty() && !may_have_more && unchanged::is_supported(workspace) {
+    if arguments.is_unchanged() || found.tests.is_empty() && !may_have_more && instrument::is_supported(workspace) {
         return Ok(Found { tests: ordinary(&arguments.packages.words())?, has_ordinary: true, ..Found::default() });
     }
     found
@@ -50,7 +52,7 @@ fn find_tests(workspace: &Workspace, arguments: &CargoArgs, output: &OutputArgs)
 /// Builds what `arguments` select of `workspace` and returns what it has of this kind.
 fn find(kind: Kind, workspace: &Workspace, arguments: &CargoArgs, output: &OutputArgs) -> Result<Found, Error> {
     let Some(packages) = workspace.package_words(arguments) else { return Ok(Found::default()) };
-    let mut found = discover::discover(model_build::build(workspace, &packages, arguments, output)?)?;
+    let mut found = discover::discover(model::build(workspace, &packages, arguments, output)?)?;
     found.tests.retain(|test| test.record.kind == kind);
     Ok(found)
 }

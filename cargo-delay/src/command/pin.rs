@@ -8,17 +8,16 @@ use super::{
     unused_pins,
 };
 use crate::{
+    build::workspace::Workspace,
     cli::{OutputArgs, PinArgs},
-    discover::Test,
-    error::Error,
-    exit_code::Code,
-    filter::near_test,
-    interrupt::Interrupt,
-    outcome::{Leave, Status},
+    exit::{code::Code, error::Error},
     report::style::{GOOD, WARNING},
-    run,
-    trace_header::TraceHeader,
-    workspace::Workspace,
+    run::{
+        self,
+        interrupt::Interrupt,
+        outcome::{Leave, Status},
+    },
+    suite::{discover::Test, filter::near_test, trace_header::TraceHeader},
 };
 use anstyle::Style;
 use delay_formats::{

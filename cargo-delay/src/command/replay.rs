@@ -4,19 +4,20 @@
 
 use super::{attach, find_tests, verbosity};
 use crate::{
-    attach_args::AttachArgs,
-    cargo_args::CargoArgs,
-    cli::{OutputArgs, ReplayArgs},
-    discover::Test,
-    error::Error,
-    exit_code::Code,
-    filter::{near_test, nearest},
-    interrupt::Interrupt,
-    outcome::{Story, TestRun},
+    build::workspace::Workspace,
+    cli::{OutputArgs, ReplayArgs, attach::AttachArgs, cargo::CargoArgs},
+    exit::{code::Code, error::Error},
     report::terminal::Terminal,
-    run,
-    trace_header::TraceHeader,
-    workspace::Workspace,
+    run::{
+        self,
+        interrupt::Interrupt,
+        outcome::{Story, TestRun},
+    },
+    suite::{
+        discover::Test,
+        filter::{near_test, nearest},
+        trace_header::TraceHeader,
+    },
 };
 use delay_formats::{
     protocol::{Command, ErrorKind, Finished, ReplayOutcome, TestRecord, Verdict, quoted},
@@ -164,11 +165,11 @@ fn code(run: &TestRun) -> Code {
 mod tests {
     use super::*;
     use crate::{
-        discover::tests::test,
-        outcome::{
+        run::outcome::{
             End,
             tests::{exit_101, finished, run},
         },
+        suite::discover::tests::test,
     };
     use delay_formats::protocol::{Event, Replayed};
 

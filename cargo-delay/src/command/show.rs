@@ -2,14 +2,14 @@
 
 use super::replay::found;
 use crate::{
-    cargo_args::CargoArgs,
-    cli::{DiagramFormat, OutputArgs, ShowArgs},
-    diagram::{Diagram, html, mermaid, text},
-    error::Error,
-    exit_code::Code,
-    report::style::{COLUMNS, GOOD, columns},
-    saving::Saving,
-    workspace::Workspace,
+    build::workspace::Workspace,
+    cli::{DiagramFormat, OutputArgs, ShowArgs, cargo::CargoArgs, screen::columns},
+    exit::{code::Code, error::Error},
+    report::{
+        diagram::{Diagram, html, mermaid, text},
+        saving::Saving,
+        style::{COLUMNS, GOOD},
+    },
 };
 use anstream::adapter::strip_str;
 use delay_formats::trace::{notes::Notes, pin};

@@ -2,23 +2,20 @@
 
 use super::{find_tests, unused_pins, verbosity};
 use crate::{
-    cargo_config::CargoConfig,
+    build::{cargo_config::CargoConfig, workspace::Workspace},
     cli::{MessageFormat, NoTests, OutputArgs, SearchArgs, TestArgs, UnchangedArgs},
-    discover::{Found, Test},
-    error::Error,
-    exit_code::Code,
-    export::Export,
-    filter::Filter,
-    filterset,
-    interrupt::Interrupt,
-    outcome::Status,
-    partition,
-    report::{Report, Summary, progress::Meter, reach::ReachTable, style::WARNING, terminal::Terminal},
-    run::{OnFailure, Plan, RunEvent},
-    saved_report::SavedReport,
-    saving::Saving,
+    exit::{code::Code, error::Error},
+    report::{
+        Report, Summary, export::Export, progress::Meter, reach::ReachTable, saved_report::SavedReport, saving::Saving,
+        style::WARNING, terminal::Terminal,
+    },
+    run::{OnFailure, Plan, RunEvent, interrupt::Interrupt, outcome::Status},
+    suite::{
+        discover::{Found, Test},
+        filter::{self, Filter},
+        partition,
+    },
     unchanged::{SettingsFile, rounds},
-    workspace::Workspace,
 };
 use delay_formats::{
     protocol::{self, Command, Shard},
@@ -46,10 +43,10 @@ pub(crate) fn test(arguments: &TestArgs, output: &OutputArgs) -> Result<Code, Er
     let found = find_tests(&workspace, cargo, output)?;
     let remarks = remarks(&workspace, arguments, &file, &found, output);
     let mut tests = filter.select(&found.tests);
-    filterset::retain_matching(&arguments.filter.filtersets, &workspace, &mut tests);
+    filter::retain_matching(&arguments.filter.filtersets, &workspace, &mut tests);
     unchanged.apply(&file, &mut tests, shows_details(arguments, output));
     let (is_empty, whole) = (tests.is_empty(), partition::digest(&tests));
-    runner.partition.inspect(|partition| partition.narrow(&mut tests));
+    runner.partition.inspect(|partition| partition::narrow(*partition, &mut tests));
     let skipped = found.tests.len() - tests.len();
     export.begin(&tests)?;
     if is_empty {

@@ -3,7 +3,11 @@
 //! A test that was not built may also be behind a `cfg`. Telling the two apart is a guess, so nothing is deleted for it.
 
 use super::replay::shown;
-use crate::{cargo_args::CargoArgs, discover::Test, trace_header::TraceHeader, workspace::Workspace};
+use crate::{
+    build::workspace::Workspace,
+    cli::cargo::CargoArgs,
+    suite::{discover::Test, trace_header::TraceHeader},
+};
 use delay_formats::{protocol::quoted, trace::source};
 use std::{fs, path::Path};
 

@@ -2,21 +2,28 @@
 //!
 //! Invariant: numbers and promises about a search are the test's own sentences; this side counts tests and seconds.
 
+pub(crate) mod diagram;
+pub(crate) mod export;
 mod footnotes;
 mod libtest;
+mod printable;
 pub(crate) mod progress;
 pub(crate) mod reach;
+pub(crate) mod saved_report;
+pub(crate) mod saving;
 mod schedule;
 pub(crate) mod style;
 mod summary;
 pub(crate) mod terminal;
 
 use crate::{
-    discover::Test,
-    error::Error,
-    outcome::{Status, TestRun},
+    exit::error::Error,
     report::{progress::Meter, terminal::Terminal},
-    run::RunEvent,
+    run::{
+        RunEvent,
+        outcome::{Status, TestRun},
+    },
+    suite::discover::Test,
 };
 use delay_formats::protocol::Progress;
 use std::{

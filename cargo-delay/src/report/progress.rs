@@ -2,7 +2,7 @@
 //!
 //! Invariant: only a bar redraws; whatever else is written goes through [`Meter::hidden`], so that it never lands in one.
 
-use crate::{cli::ShowProgress, discover::Test, report::summary::Summary};
+use crate::{cli::ShowProgress, report::summary::Summary, suite::discover::Test};
 use delay_formats::{coverage::count, limits::BUDGET_DEFAULT_SECONDS, numbers::parse_milliseconds, protocol::Progress};
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 use std::{
@@ -135,7 +135,7 @@ fn is_ci() -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::discover::tests::test;
+    use crate::suite::discover::tests::test;
 
     #[test]
     fn the_line_begins_with_the_bound_and_the_time_left() {

@@ -1,7 +1,7 @@
 //! The table of `--reach`: the operations on each line of code, summed over the tests of a run.
 
 use super::style::{COUNT, GOOD, WARNING};
-use crate::printable::printable;
+use crate::report::printable::printable;
 use delay_formats::{
     coverage::grouped,
     protocol::{Reach, ReachedLine},

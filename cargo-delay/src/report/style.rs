@@ -19,9 +19,3 @@ pub(crate) const BINARY: Style = AnsiColor::Magenta.on_default().effects(Effects
 pub(crate) const NAME: Style = AnsiColor::Blue.on_default().effects(Effects::BOLD);
 /// A number in a summary.
 pub(crate) const COUNT: Style = Style::new().bold();
-
-/// The width of the screen, if `COLUMNS` gives one or `stream` is a terminal.
-pub(crate) fn columns(stream: &console::Term) -> Option<usize> {
-    let given = std::env::var("COLUMNS").ok().and_then(|columns| columns.parse().ok());
-    given.filter(|columns| *columns > 0).or_else(|| Some(stream.size_checked()?.1.into()))
-}

@@ -1,6 +1,6 @@
 //! What the parts of the report share: how much to say, and how the run went.
 
-use crate::outcome::Status;
+use crate::run::outcome::Status;
 use std::{collections::BTreeMap, time::Duration};
 
 /// How much to say.

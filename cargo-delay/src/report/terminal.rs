@@ -3,15 +3,17 @@
 //! Invariants: every line is whole when it is written; nothing here knows whether the writer shows colours.
 
 use crate::{
-    discover::Test,
-    outcome::{Leave, Status, TestRun, progress_words},
-    printable::{printable, without_control_characters, without_workflow_commands},
+    cli::screen::columns,
     report::{
         footnotes::Footnotes,
-        libtest, schedule,
-        style::{BINARY, COLUMNS, COUNT, ERROR, GOOD, NAME, WARNING, columns},
+        libtest,
+        printable::{printable, without_control_characters, without_workflow_commands},
+        schedule,
+        style::{BINARY, COLUMNS, COUNT, ERROR, GOOD, NAME, WARNING},
         summary::{Summary, Verbosity},
     },
+    run::outcome::{Leave, Status, TestRun, progress_words},
+    suite::discover::Test,
 };
 use anstyle::Style;
 use console::{Term, measure_text_width, truncate_str};
@@ -421,13 +423,15 @@ fn plural_of(count: usize, one: &str, many: &str) -> String {
 mod tests {
     use super::*;
     use crate::{
-        discover::tests::test,
-        outcome::{
-            End,
-            tests::{exit_101, finding, finished, run},
-        },
         report::{Report, progress::Meter},
-        run::RunEvent,
+        run::{
+            RunEvent,
+            outcome::{
+                End,
+                tests::{exit_101, finding, finished, run},
+            },
+        },
+        suite::discover::tests::test,
     };
     use delay_formats::protocol::{ErrorKind, Event, Progress, Verdict};
 

@@ -1,19 +1,19 @@
 //! Lists the tests of instrumented binaries. Whether a test has threads or tasks shows only when it runs, so each is taken unless it is a delay test.
 
 use super::{
-    build::{self, Built, files::write},
+    build::{self, Built},
     code_map,
     own_code::{OwnCode, OwnCrate},
     sometimes,
 };
 use crate::{
-    binary::TestBinary,
-    cargo_args::CargoArgs,
-    cli::{OutputArgs, UnchangedArgs},
-    discover::{self, Test},
-    error::Error,
-    job::Job,
-    workspace::Workspace,
+    build::{binary::TestBinary, workspace::Workspace, wrapper::write},
+    cli::{OutputArgs, UnchangedArgs, cargo::CargoArgs},
+    exit::error::Error,
+    suite::{
+        discover::{self, Test},
+        job::Job,
+    },
 };
 use cargo_metadata::Target;
 use delay_formats::protocol::{Kind, TestRecord};

@@ -10,10 +10,5 @@ pub(crate) mod rounds;
 mod settings_file;
 mod sometimes;
 
-pub(crate) use build::{
-    files::{lock_build, write},
-    is_supported,
-    rustc::{WRAPPER_ENV, compiler_words, run_compiler, value},
-};
 pub(crate) use discover::find_tests;
 pub(crate) use settings_file::SettingsFile;

@@ -2,12 +2,10 @@
 
 use super::settings_file::{Entry, Expect, SettingsFile};
 use crate::{
-    cli::{Flavor, RiskName, ServerArgs, TestArgs, Time, UnchangedArgs},
-    discover::Test,
-    error::Error,
-    job::Policy,
-    named_server::NamedServer,
-    workspace::Workspace,
+    build::workspace::Workspace,
+    cli::{Flavor, RiskName, ServerArgs, TestArgs, Time, UnchangedArgs, named_server::NamedServer},
+    exit::error::Error,
+    suite::{discover::Test, job::Policy},
 };
 use delay_driver::risk::Risk;
 use delay_sim::wire::{Explorer, Fault, Settings, Switch};

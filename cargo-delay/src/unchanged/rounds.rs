@@ -5,12 +5,16 @@
 
 use crate::{
     cli::UnchangedArgs,
-    discover::Test,
-    error::Error,
-    interrupt::Wish,
-    job::{Job, Optimised, Turn},
-    outcome::{Leave, Status, TestRun},
-    run::{self, OnFailure, Plan, RunEvent},
+    exit::error::Error,
+    run::{
+        self, OnFailure, Plan, RunEvent,
+        interrupt::Wish,
+        outcome::{Leave, Status, TestRun},
+    },
+    suite::{
+        discover::Test,
+        job::{Job, Optimised, Turn},
+    },
 };
 use delay_formats::protocol::{ErrorKind, Verdict};
 use delay_sim::wire::{Settings, Switch};

@@ -1,12 +1,15 @@
 //! The settings file: the servers of unchanged tests, and what holds for the tests that a filter chooses.
 
 use crate::{
-    cli::{Flavor, RiskName, Time, parse_size},
-    discover::Test,
-    error::Error,
-    filterset::Filterset,
-    named_server::{NamedServer, without_passwords},
-    workspace::Workspace,
+    build::workspace::Workspace,
+    cli::{
+        Flavor, RiskName, Time,
+        filterset::Filterset,
+        named_server::{NamedServer, without_passwords},
+        parse_size,
+    },
+    exit::error::Error,
+    suite::{discover::Test, filter::is_in},
 };
 use delay_driver::races::PAIR_SEPARATOR;
 use delay_formats::numbers::{count, parse_milliseconds};
@@ -159,7 +162,7 @@ impl<'a> SettingsFile<'a> {
     }
 
     fn matches(&self, entry: &Entry, test: &Test) -> bool {
-        test.unchanged.is_some() && entry.filter.contains(self.workspace, test)
+        test.unchanged.is_some() && is_in(&entry.filter, self.workspace, test)
     }
 
     pub(super) fn of(&self, test: &Test) -> Vec<&Entry> {

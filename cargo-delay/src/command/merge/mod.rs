@@ -8,16 +8,24 @@ mod parts;
 
 use super::verbosity;
 use crate::{
-    binary::TestBinary,
+    build::binary::TestBinary,
     cli::{MergeArgs, OutputArgs},
-    discover::Test,
-    error::{Error, ReportError},
-    exit_code::Code,
-    export::Export,
-    outcome::{End, Leave, Status, Story, TestRun},
-    report::{Report, progress::Meter, terminal::Terminal},
-    run::RunEvent,
-    saved_report::{SavedReport, SavedTest},
+    exit::{
+        code::Code,
+        error::{Error, ReportError},
+    },
+    report::{
+        Report,
+        export::Export,
+        progress::Meter,
+        saved_report::{SavedReport, SavedTest},
+        terminal::Terminal,
+    },
+    run::{
+        RunEvent,
+        outcome::{End, Leave, Status, Story, TestRun},
+    },
+    suite::discover::Test,
 };
 use delay_formats::{
     coverage::Doubt,
@@ -259,8 +267,8 @@ fn all(shards: &[(Shard, &SavedTest)]) -> Result<(Verdict, String), String> {
 mod tests {
     use super::*;
     use crate::{
-        discover::tests::test,
-        outcome::tests::{exit_101, finding, run},
+        run::outcome::tests::{exit_101, finding, run},
+        suite::discover::tests::test,
     };
     use delay_formats::protocol::{
         Event,
@@ -443,7 +451,7 @@ mod tests {
         let stopped =
             TestRun { leave: Leave::Stopped, ..run(vec![finished(Verdict::Unfinished, timed)], End::Success) };
         assert_eq!(with_second(stopped), Status::Stopped);
-        let cut = run(vec![crate::outcome::tests::finished(Verdict::Unfinished)], End::Success);
+        let cut = run(vec![crate::run::outcome::tests::finished(Verdict::Unfinished)], End::Success);
         assert_eq!(with_second(cut), Status::Unfinished);
         let [one, mut two] = two(|part| passed(part, &[]));
         two.tests[0].end = None;

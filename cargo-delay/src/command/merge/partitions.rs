@@ -2,8 +2,8 @@
 
 use super::parts::{Read, each_once};
 use crate::{
-    outcome::{End, Leave, Status, Story, TestRun},
-    saved_report::SavedTest,
+    report::saved_report::SavedTest,
+    run::outcome::{End, Leave, Status, Story, TestRun},
 };
 use delay_formats::protocol::{ErrorKind, Finished, Verdict};
 use std::time::Duration;

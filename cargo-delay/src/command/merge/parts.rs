@@ -1,6 +1,6 @@
 //! The reports that are merged, each of which holds one part of a run.
 
-use crate::saved_report::SavedReport;
+use crate::report::saved_report::SavedReport;
 use delay_formats::protocol::Shard;
 use std::{collections::BTreeMap, path::PathBuf};
 

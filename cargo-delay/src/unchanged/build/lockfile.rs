@@ -2,8 +2,13 @@
 //!
 //! A second process does that if this one is killed, and the next run if both are.
 
-use super::{files::write, patch::OLDEST_MINOR};
-use crate::{cargo_args::CargoArgs, error::Error, interrupt::Interrupt, workspace::cargo};
+use super::patch::OLDEST_MINOR;
+use crate::{
+    build::{workspace::cargo, wrapper::write},
+    cli::cargo::CargoArgs,
+    exit::error::Error,
+    run::interrupt::Interrupt,
+};
 use serde::{Deserialize, Serialize};
 use std::{
     env,

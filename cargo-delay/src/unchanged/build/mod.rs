@@ -2,7 +2,6 @@
 
 pub(super) mod check;
 mod dep_info;
-pub(super) mod files;
 pub(crate) mod lockfile;
 mod optimise;
 mod patch;
@@ -10,10 +9,17 @@ pub(crate) mod rustc;
 mod simulator;
 
 use crate::{
-    binary::TestBinary, build, cargo_args::CargoArgs, cli::OutputArgs, error::Error, job::Optimised,
-    workspace::Workspace,
+    build::{
+        self,
+        binary::TestBinary,
+        instrument,
+        workspace::Workspace,
+        wrapper::{WRAPPER_ENV, lock_build},
+    },
+    cli::{OutputArgs, cargo::CargoArgs},
+    exit::error::Error,
+    suite::job::Optimised,
 };
-use files::lock_build;
 use lockfile::Lockfile;
 use rustc::DIRECTORY_ENV;
 use std::{
@@ -23,13 +29,6 @@ use std::{
     io,
     path::{self, Path},
 };
-
-const TARGETS: [&str; 2] = ["x86_64-unknown-linux-gnu", "aarch64-unknown-linux-gnu"];
-
-/// Whether the simulator runs where the tests of `workspace` do.
-pub(crate) fn is_supported(workspace: &Workspace) -> bool {
-    TARGETS.contains(&workspace.config.target.as_str())
-}
 
 /// The result of a build.
 pub(super) struct Built {
@@ -46,8 +45,8 @@ pub(super) fn build(
     output: &OutputArgs,
 ) -> Result<Built, Error> {
     let target = workspace.config.target.as_str();
-    if !is_supported(workspace) {
-        let targets = TARGETS.join(" and ");
+    if !instrument::is_supported(workspace) {
+        let targets = instrument::TARGETS.join(" and ");
         return Err(Error::Usage(format!("unchanged tests can be explored on {targets}, not on {target}")));
     }
     let targets = arguments.target_directory().unwrap_or(workspace.target_directory());
@@ -59,7 +58,7 @@ pub(super) fn build(
     // With `--target` the wrapper can tell build scripts and macros from the code under test.
     let mut command = build::command(packages, &arguments.building_for(target, &directory.join("build")), output);
     command.env("RUSTC_WRAPPER", env::current_exe().map_err(unusable)?).env(DIRECTORY_ENV, &directory);
-    command.env(rustc::WRAPPER_ENV, workspace.config.rustc_wrapper.clone().unwrap_or_default());
+    command.env(WRAPPER_ENV, workspace.config.rustc_wrapper.clone().unwrap_or_default());
     command.env(rustc::HOST_FLAGS_ENV, workspace.config.host_rustflags.join(rustc::FLAG_SEPARATOR));
     // A `build.build-dir` would mix these artifacts with ordinary ones.
     command.env("CARGO_BUILD_BUILD_DIR", directory.join("build"));

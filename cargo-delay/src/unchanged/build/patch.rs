@@ -258,7 +258,7 @@ fn copy(from: &Path, to: &Path, below: &Path, hooks: &[Hook]) -> io::Result<()> 
                 if let At::Count(part) = at { format!("{};", text.matches(part).count()) } else { String::new() };
             text.insert_str(at.offset(&text)?, &format!("{addition}{count}"));
         }
-        super::files::write(&to.join(&file), text.as_bytes())?;
+        crate::build::wrapper::write(&to.join(&file), text.as_bytes())?;
     }
     Ok(())
 }

@@ -7,14 +7,17 @@ use super::{
     dep_info::{self, Correction},
     optimise, patch,
 };
-use crate::instrument::{HOOKED, READABLE};
+use crate::build::{
+    instrument::{HOOKED, READABLE},
+    wrapper::{compiler_words, run_compiler, value},
+};
 use std::{
     env,
     ffi::OsString,
     fs::{self, File},
     io,
     path::{Path, PathBuf},
-    process::{Command, ExitCode},
+    process::ExitCode,
 };
 
 /// Tells this program that cargo calls it as rustc, and where the simulator is.
@@ -36,9 +39,6 @@ pub(super) const REVISION: u32 = 3;
 /// From this minor version on, the multi-threaded runtime needs no further dependency, so it can be turned on here.
 const SELF_CONTAINED_MINOR: u32 = 39;
 
-/// Names the user's own wrapper of rustc, if there is one.
-pub(crate) const WRAPPER_ENV: &str = "CARGO_DELAY_RUSTC_WRAPPER";
-
 /// Makes calls between codegen units bypass the GOT. LLVM needs this module pass before the function passes of [`HOOKED`].
 const DIRECT_CALLS: [&str; 2] = ["-Cpasses=forceattrs", "-Cllvm-args=-force-remove-attribute=nonlazybind"];
 
@@ -54,10 +54,6 @@ pub(super) fn flags(directory: &Path) -> Vec<String> {
     ];
     let fixed = READABLE.into_iter().chain(DIRECT_CALLS).chain(HOOKED).chain(fixed);
     fixed.map(str::to_owned).chain([format!("-Clink-arg={}", directory.join(LIBRARY).display())]).collect()
-}
-
-pub(crate) fn value<'a>(words: &'a [OsString], flag: &str) -> Option<&'a str> {
-    words.windows(2).find(|pair| pair[0] == flag)?[1].to_str()
 }
 
 /// The value of the last `-C NAME=VALUE`, which is the one that counts. A flag without a value gives an empty text.
@@ -203,19 +199,6 @@ pub(crate) fn compile(directory: &Path) -> io::Result<ExitCode> {
         corrections.iter().try_for_each(|correction| dep_info::correct(&file, correction))?;
     }
     Ok(code)
-}
-
-/// The call that cargo has meant, behind the user's own wrapper.
-pub(crate) fn compiler_words() -> Vec<OsString> {
-    let wrapper = env::var_os(WRAPPER_ENV).filter(|wrapper| !wrapper.is_empty());
-    wrapper.into_iter().chain(env::args_os().skip(1)).collect()
-}
-
-pub(crate) fn run_compiler(words: &[OsString]) -> io::Result<ExitCode> {
-    let (program, arguments) = words.split_first().ok_or(io::ErrorKind::InvalidInput)?;
-    let status = Command::new(program).args(arguments).status();
-    let status = status.map_err(|error| io::Error::other(format!("cannot run {}: {error}", program.display())))?;
-    Ok(if status.success() { ExitCode::SUCCESS } else { ExitCode::FAILURE })
 }
 
 #[cfg(test)]

@@ -1,10 +1,11 @@
 //! Builds the simulator from the sources that this command carries.
 
-use super::{
-    files::write,
-    rustc::{LIBRARY, SIMULATOR_LOCK},
+use super::rustc::{LIBRARY, SIMULATOR_LOCK};
+use crate::{
+    build::{instrument::FRAME_POINTERS, workspace::cargo, wrapper::write},
+    cli::{OutputArgs, cargo::CargoArgs},
+    exit::error::Error,
 };
-use crate::{cargo_args::CargoArgs, cli::OutputArgs, error::Error, instrument::FRAME_POINTERS, workspace::cargo};
 use delay_sim::wire::mix_bytes;
 use std::{
     fs::{self, File},

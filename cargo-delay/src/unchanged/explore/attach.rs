@@ -6,7 +6,7 @@ use super::{
     server::{self, print_output},
     session::Session,
 };
-use crate::{attach_args::AttachArgs, exit_code::Code};
+use crate::{cli::attach::AttachArgs, exit::code::Code};
 use delay_driver::execution::Execution;
 use delay_formats::{protocol::ReplayOutcome, trace::notes::Note};
 use delay_sim::{

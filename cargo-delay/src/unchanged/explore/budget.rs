@@ -1,6 +1,6 @@
 //! Settles the limits of an unchanged test: by flag, then `DELAY_*` variable, then settings file, then default.
 
-use crate::job::Job;
+use crate::suite::job::Job;
 use delay_driver::budget::Budget;
 use delay_formats::{
     protocol::{ErrorKind, Overrides, Terms},

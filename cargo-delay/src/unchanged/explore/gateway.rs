@@ -2,8 +2,8 @@
 
 use super::sharing::{Locks, Mode, OwnData};
 use crate::{
-    job::Job,
-    named_server::{NamedServer, ServerAddress, without_passwords},
+    cli::named_server::{NamedServer, ServerAddress, without_passwords},
+    suite::job::Job,
 };
 use delay_driver::execution::Execution;
 use delay_sim::{

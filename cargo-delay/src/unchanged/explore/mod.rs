@@ -19,7 +19,7 @@ mod traces;
 mod triage;
 mod verdict;
 
-use crate::job::Job;
+use crate::suite::job::Job;
 use delay_formats::protocol::{
     self, Command, Emitter, ErrorKind, Event, Finished, Overrides, Progress, REQUEST_ENV, Request, Started, Verdict,
 };

@@ -1,6 +1,6 @@
 //! Turns addresses of the test binary into source lines and functions.
 
-use crate::{job::Job, unchanged::code_map};
+use crate::{suite::job::Job, unchanged::code_map};
 use delay_sim::wire::{CODE_BYTES, Code, Site};
 use std::{cell::RefCell, collections::HashMap, fs, io, rc::Rc};
 

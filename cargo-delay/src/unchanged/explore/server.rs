@@ -2,9 +2,8 @@
 
 use super::{gateway::Gateway, sharing};
 use crate::{
-    family::Family,
-    job::{JOB_ENV, Job},
-    outcome::is_sigkill,
+    run::{family::Family, outcome::is_sigkill},
+    suite::job::{JOB_ENV, Job},
 };
 use delay_driver::{
     driver::Runner,

@@ -1,7 +1,7 @@
 //! What all requests for one unchanged test need: its driver, the names in its binary, and the way back to the runner.
 
 use super::{budget, names::Names, server::Server, story::Story};
-use crate::job::Job;
+use crate::suite::job::Job;
 use delay_driver::{
     driver::{Driver, Runner as _},
     execution::Execution,

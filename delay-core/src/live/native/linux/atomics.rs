@@ -1,4 +1,4 @@
-//! Our end of the hooks that `cargo delay` links into a test binary (`cargo-delay/src/watch/hooks.rs`): each atomic operation and each
+//! Our end of the hooks that `cargo delay` links into a test binary (`cargo-delay/src/model/watch/hooks.rs`): each atomic operation and each
 //! allocation comes by here.
 
 use super::{executable, raw};

@@ -1,0 +1,68 @@
+//! What cargo's configuration says about starting a test: the table `[env]` and the target's runner.
+
+use crate::{build::cargo_env, exit::error::Error};
+use cargo_config2::{Config, PathAndArgs};
+use std::{
+    env,
+    ffi::OsString,
+    path::{Path, PathBuf},
+    process::Command,
+};
+
+/// The settings of `.cargo/config.toml` and of `CARGO_*` variables that apply to a test process.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct CargoConfig {
+    variables: Vec<(String, OsString)>,
+    runner: Option<PathAndArgs>,
+    /// `build.rustc-wrapper`, or its variable.
+    pub(crate) rustc_wrapper: Option<PathBuf>,
+    /// The flags with which `cargo test` compiles build scripts and macros: `rustflags`, unless the user names a target.
+    pub(crate) host_rustflags: Vec<String>,
+    /// The triple that tests are built for.
+    pub(crate) target: String,
+}
+
+impl CargoConfig {
+    /// Reads the configuration of the current directory. `target` and `overrides` are the values of `--target` and `--config`.
+    pub(crate) fn load(target: Option<&str>, overrides: &[String]) -> Result<Self, Error> {
+        let config = Config::load().map_err(Error::Config)?;
+        let is_cross = !config.build_target_for_cli(target).map_err(Error::Config)?.is_empty();
+        let (runner, target) = match config.build_target_for_config(target).map_err(Error::Config)?.as_slice() {
+            [target] => (config.runner(target).map_err(Error::Config)?, target.triple().to_owned()),
+            _ => return Err(Error::Usage("`build.target` names several targets: choose one with --target".to_owned())),
+        };
+        let rustflags = if is_cross { None } else { config.rustflags(target.as_str()).map_err(Error::Config)? };
+        Ok(Self {
+            variables: cargo_env::variables(config.current_dir(), overrides)?,
+            host_rustflags: rustflags.unwrap_or_default().flags,
+            runner,
+            rustc_wrapper: config.build.rustc_wrapper,
+            target,
+        })
+    }
+
+    /// The value that a test finds in the variable `name`.
+    pub(crate) fn variable(&self, name: &str) -> Option<OsString> {
+        let configured = self.variables.iter().find(|(key, _)| key == name);
+        configured.map(|(_, value)| value.clone()).or_else(|| env::var_os(name))
+    }
+
+    /// The runner and its arguments; empty without one.
+    pub(crate) fn runner(&self) -> Vec<String> {
+        let words = self
+            .runner
+            .iter()
+            .flat_map(|runner| [runner.path.as_os_str()].into_iter().chain(runner.args.iter().map(AsRef::as_ref)));
+        words.map(|word| word.to_string_lossy().into_owned()).collect()
+    }
+
+    /// A command that starts `executable`.
+    pub(crate) fn command(&self, executable: &Path) -> Command {
+        let mut command = Command::new(self.runner.as_ref().map_or(executable, |runner| &runner.path));
+        if let Some(runner) = &self.runner {
+            command.args(&runner.args).arg(executable);
+        }
+        command.envs(self.variables.iter().cloned());
+        command
+    }
+}

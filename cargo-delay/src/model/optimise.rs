@@ -1,0 +1,124 @@
+//! Has cargo optimise the engine and the code under test in a debug build, unless the user has chosen their level.
+
+use crate::{build::workspace::Workspace, cli::cargo::CargoArgs};
+use delay_formats::{
+    profile::{ENGINE, KEYS, SOLVER},
+    site::PACKAGES,
+};
+use std::{env, ffi::OsString, fs, path::Path};
+use toml::{Table, Value};
+
+/// The packages to optimise, and the words for cargo that do it. Cargo ignores those that the build does not have.
+pub(crate) fn plan(workspace: &Workspace, arguments: &CargoArgs) -> (Vec<&'static str>, Vec<OsString>) {
+    let settings = Settings::load(workspace.root().as_std_path(), arguments);
+    let is_open = |package: &&str| settings.leaves_open(arguments.profile(), package);
+    let packages: Vec<&str> = ENGINE.into_iter().chain(SOLVER).filter(is_open).collect();
+    let words = packages.iter().flat_map(|package| settings.words(package)).collect();
+    (packages, words)
+}
+
+/// The words for cargo that optimise the code under test: the members of the workspace, and the API that they call at every step.
+/// Other dependencies keep their level, because most of them never run in a search. A debugger needs the members unoptimised.
+pub(crate) fn code_under_test(workspace: &Workspace, arguments: &CargoArgs) -> Vec<OsString> {
+    let settings = Settings::load(workspace.root().as_std_path(), arguments);
+    let members = workspace.members().into_iter().filter(|member| !arguments.is_debugged && !PACKAGES.contains(member));
+    let open = members.chain(["delay-api"]).filter(|package| settings.leaves_open(arguments.profile(), package));
+    open.map(|package| format!("--config=profile.dev.package.{package}.opt-level=2").into()).collect()
+}
+
+/// Every place where a profile can be set, the strongest first.
+struct Settings {
+    tables: Vec<Table>,
+    variables: Vec<String>,
+}
+
+impl Settings {
+    /// What cannot be read is left out: cargo will say what is wrong with it.
+    fn load(root: &Path, arguments: &CargoArgs) -> Self {
+        let read = |path: &Path| fs::read_to_string(path).ok()?.parse::<Table>().ok();
+        let given = arguments.config().iter().rev().map(|text| read(Path::new(text)).or_else(|| text.parse().ok()));
+        let directory = env::current_dir().unwrap_or_default();
+        let files = cargo_config2::Walk::new(&directory).chain([root.join("Cargo.toml")]);
+        Self {
+            tables: given.chain(files.map(|path| read(&path))).flatten().collect(),
+            variables: env::vars_os().filter_map(|(name, _)| name.into_string().ok()).collect(),
+        }
+    }
+
+    fn get(&self, profile: &str, keys: &[&str]) -> Option<&Value> {
+        let mut profiles = self.tables.iter().filter_map(|table| table.get("profile")?.get(profile));
+        profiles.find_map(|profile| keys.iter().try_fold(profile, |value, key| value.get(key)))
+    }
+
+    /// Sets the keys that the user has not set for this package, in every profile that inherits from `dev`.
+    fn words(&self, package: &str) -> impl Iterator<Item = OsString> {
+        let open = KEYS.into_iter().filter(move |(key, _)| self.get("dev", &["package", package, key]).is_none());
+        open.map(move |(key, value)| format!("--config=profile.dev.package.{package}.{key}={value}").into())
+    }
+
+    /// Whether the profile is `dev` or inherits from it, and nothing on the way sets the package's level.
+    fn leaves_open(&self, profile: &str, package: &str) -> bool {
+        let mut line = vec![profile];
+        while let Some(&profile) = line.last() {
+            let variable = format!("CARGO_PROFILE_{}_OPT_LEVEL", profile.to_uppercase().replace('-', "_"));
+            let places: [&[&str]; 3] =
+                [&["opt-level"], &["package", "*", "opt-level"], &["package", package, "opt-level"]];
+            if self.variables.contains(&variable) || places.iter().any(|keys| self.get(profile, keys).is_some()) {
+                return false;
+            }
+            let parent = self.get(profile, &["inherits"]).and_then(Value::as_str);
+            match parent.or((profile == "test").then_some("dev")) {
+                Some(parent) if !line.contains(&parent) => line.push(parent),
+                _ => break,
+            }
+        }
+        line.last() == Some(&"dev")
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn is_open(profile: &str, toml: &str, variables: &[&str]) -> bool {
+        let variables = variables.iter().map(ToString::to_string).collect();
+        Settings { tables: vec![toml.parse().unwrap()], variables }.leaves_open(profile, "delay-core")
+    }
+
+    #[test]
+    fn debug_builds_without_a_level_are_optimised() {
+        for toml in
+            ["", "profile.dev.debug = 0", "profile.release.opt-level = 1", "profile.dev.package.other.opt-level = 3"]
+        {
+            assert!(is_open("test", toml, &["CARGO_PROFILE_RELEASE_OPT_LEVEL"]), "{toml}");
+        }
+        assert!(is_open("dev", "profile.test.opt-level = 1", &[]));
+        assert!(is_open("ci", "profile.ci.inherits = 'test'", &[]));
+    }
+
+    #[test]
+    fn a_level_that_the_user_chose_stays() {
+        for place in ["dev", "test", "dev.package.'*'", "dev.package.delay-core", "test.package.delay-core"] {
+            assert!(!is_open("test", &format!("profile.{place}.opt-level = 0"), &[]), "{place}");
+        }
+        assert!(!is_open("test", "", &["CARGO_PROFILE_DEV_OPT_LEVEL"]));
+        assert!(!is_open("my-ci", "profile.my-ci.inherits = 'dev'", &["CARGO_PROFILE_MY_CI_OPT_LEVEL"]));
+    }
+
+    #[test]
+    fn so_does_another_key() {
+        let tables = vec![
+            "profile.dev.package.batsat = { debug = true, incremental = true, codegen-units = 4 }".parse().unwrap(),
+        ];
+        let settings = Settings { tables, variables: Vec::new() };
+        assert_eq!(settings.words("batsat").collect::<Vec<_>>(), ["--config=profile.dev.package.batsat.opt-level=2"]);
+    }
+
+    #[test]
+    fn other_profiles_are_left_alone() {
+        let toml = "profile.fast.inherits = 'release'\nprofile.a.inherits = 'b'\nprofile.b.inherits = 'a'";
+        for profile in ["release", "bench", "fast", "a", "unknown"] {
+            assert!(!is_open(profile, toml, &[]), "{profile}");
+        }
+    }
+}

@@ -1,0 +1,190 @@
+//! Builds delay tests so that std's locks and atomics can be watched.
+//!
+//! Cargo calls this program in place of rustc, which adds the flags. The build has a directory of its own.
+//!
+//! LLVM's `tsan` pass turns each atomic operation into a call of a hook, and the linker does the same for each
+//! allocation. `delay-core/src/live/memory/` handles the calls, and checks that both kinds of hook are reached.
+//!
+//! Watched code is built with line tables, and without LTO or remapped paths. A crate that cargo wants optimised gets
+//! the passes of `passes.rs`. Coverage stays on, and the hooks skip its counters. The engine itself has no hooks and is
+//! always optimised, because below level 2 a crate shares its generic code with other crates.
+
+mod map;
+mod passes;
+
+use crate::{
+    build::{
+        self, Products,
+        instrument::{FRAME_POINTERS, READABLE, is_supported},
+        workspace::Workspace,
+        wrapper::{self, write},
+    },
+    cli::{OutputArgs, cargo::CargoArgs},
+    exit::error::Error,
+};
+use delay_formats::profile::{ENGINE, SOLVER};
+use object::{Object, ObjectSymbol};
+use std::{
+    env,
+    ffi::OsString,
+    fs, io,
+    path::{self, Path},
+    process::{Command, ExitCode},
+};
+
+/// Tells this program that cargo calls it as rustc, and where the hooks are.
+pub(crate) const DIRECTORY_ENV: &str = "CARGO_DELAY_WATCH";
+
+/// For all crates under test. The hooks are an object of their own, which link-time optimisation would not see.
+const FLAGS: [&str; 2] = ["--cfg=delay_watched", "-Cprefer-dynamic=no"];
+const OVERRULED: [&str; 3] = ["-Clto", "-Clinker-plugin-lto", "--remap-path-prefix"];
+
+/// The paths and texts of the hooks.
+fn sources() -> Vec<(&'static str, &'static str)> {
+    let native = delay_sim::SOURCES.iter().filter_map(|(path, text)| Some((path.strip_prefix("native/")?, *text)));
+    native.filter(|(path, _)| path.starts_with("shared/")).chain([("hooks.rs", include_str!("hooks.rs"))]).collect()
+}
+
+/// Whether these tests are built for it.
+pub(crate) fn applies(workspace: &Workspace, arguments: &CargoArgs) -> bool {
+    !arguments.unwatched && is_supported(workspace)
+}
+
+/// Builds them. `words` go to cargo too.
+pub(crate) fn build(
+    workspace: &Workspace,
+    packages: &[OsString],
+    arguments: &CargoArgs,
+    output: &OutputArgs,
+    words: Vec<OsString>,
+) -> Result<Products, Error> {
+    let targets = arguments.target_directory().unwrap_or(workspace.target_directory());
+    let unusable = |error| Error::File { path: targets.to_owned(), error };
+    // No package can have this name, and each has a directory beside it.
+    let directory = path::absolute(targets.join("delay/.watched")).map_err(unusable)?;
+    let passes: Vec<String> = passes::unoptimised().chain(passes::optimised()).collect();
+    let stamp = format!("{:?}", (FLAGS, OVERRULED, READABLE, passes, sources()));
+    let _lock = wrapper::lock_build(targets, &directory, &stamp).map_err(unusable)?;
+    for (path, text) in sources() {
+        write(&directory.join(path), text.as_bytes()).map_err(unusable)?;
+    }
+    // With `--target` the wrapper can tell build scripts and macros from the code under test.
+    let mut command =
+        build::command(packages, &arguments.building_for(&workspace.config.target, &directory.join("build")), output);
+    command.args(words).env("RUSTC_WRAPPER", env::current_exe().map_err(unusable)?).env(DIRECTORY_ENV, &directory);
+    command.env(wrapper::WRAPPER_ENV, workspace.config.rustc_wrapper.clone().unwrap_or_default());
+    command.env("CARGO_BUILD_BUILD_DIR", directory.join("build"));
+    build::run_cargo(command)
+}
+
+/// The arguments of this process are the compiler, perhaps behind a wrapper for the workspace, and its own.
+pub(crate) fn compile(directory: &Path) -> io::Result<ExitCode> {
+    let mut words = wrapper::compiler_words();
+    let has = |words: &[OsString], part: &str| words.iter().any(|word| word.to_string_lossy().contains(part));
+    let Some(target) = wrapper::value(&words, "--target").map(str::to_owned) else {
+        return wrapper::run_compiler(&words);
+    };
+    let package = env::var("CARGO_PKG_NAME").unwrap_or_default();
+    let is_linked = wrapper::value(&words, "--crate-type").is_none_or(|kind| !["lib", "rlib"].contains(&kind))
+        || has(&words, "cdylib");
+    // Cargo also asks which `cfg`s hold.
+    let hooks =
+        (is_linked && !has(&words, "--print")).then(|| compile_hooks(&words, directory, &target)).transpose()?;
+    overrule(&mut words);
+    words.extend(FLAGS.into_iter().chain(READABLE).map(Into::into));
+    if !is_linked && ENGINE.into_iter().chain(SOLVER).any(|engine| engine == package) {
+        // Below this level a crate lends its generic code to others, which would then have no hooks.
+        words.extend((!has(&words, "opt-level=3")).then(|| "-Copt-level=2".into()));
+    } else if is_optimised(&words) {
+        words.extend(passes::optimised().map(Into::into));
+        // rustc's own inliner runs before the hooks exist, except in an incremental build.
+        if !has(&words, "incremental=") {
+            words.push(format!("-Cincremental={}", directory.join("build/incremental").display()).into());
+        }
+    } else {
+        words.extend(passes::unoptimised().map(Into::into));
+        words.push(if has(&words, "debuginfo=2") { "-Cdebuginfo=2" } else { "-Cdebuginfo=1" }.into());
+    }
+    if let Some(hooks) = &hooks {
+        words.extend([wrapped(hooks)?.into(), format!("-Clink-arg={}", hooks.display()).into()]);
+    }
+    if !has(&words, "--print") {
+        map::note_package(directory, &words)?;
+    }
+    let code = wrapper::run_compiler(&words);
+    if let Some(hooks) = hooks {
+        _ = fs::remove_file(hooks);
+        map::save(directory, &words)?;
+    }
+    code
+}
+
+/// Whether the last level among these arguments of the compiler is above 0.
+fn is_optimised(words: &[OsString]) -> bool {
+    let mut levels = words.iter().filter_map(|word| word.to_str()?.trim_start_matches("-C").strip_prefix("opt-level="));
+    levels.next_back().is_some_and(|level| level != "0")
+}
+
+/// Takes out the flags that no later one can undo, whether their values are words of their own or not.
+fn overrule(words: &mut Vec<OsString>) {
+    let mut given = std::mem::take(words).into_iter();
+    while let Some(word) = given.next() {
+        let value = (word == "-C" || word == "--remap-path-prefix").then(|| given.next()).flatten();
+        let whole = word.to_string_lossy() + value.as_deref().unwrap_or_default().to_string_lossy();
+        if !OVERRULED.iter().any(|flag| whole.starts_with(flag)) {
+            words.extend([word].into_iter().chain(value));
+        }
+    }
+}
+
+/// Has the linker put each `__wrap_` function of the hooks in the place of the one that it is named after.
+fn wrapped(hooks: &Path) -> io::Result<String> {
+    let bytes = fs::read(hooks)?;
+    let object = object::File::parse(&*bytes).map_err(io::Error::other)?;
+    let names = object.symbols().filter_map(|symbol| symbol.name().ok()?.strip_prefix("__wrap_"));
+    Ok(names.fold("-Clink-arg=-Wl".to_owned(), |flag, name| flag + ",--wrap=" + name))
+}
+
+/// Makes an object of the hooks with the compiler of this call, which alone can be linked with what it compiles.
+fn compile_hooks(words: &[OsString], directory: &Path, target: &str) -> io::Result<path::PathBuf> {
+    let compiler = words.iter().take_while(|word| !word.to_string_lossy().starts_with('-')).last();
+    let object = directory.join(format!("hooks-{}.o", std::process::id()));
+    let mut command = Command::new(compiler.ok_or(io::ErrorKind::InvalidInput)?);
+    command.args([
+        "--crate-type=lib",
+        "--edition=2024",
+        "--emit=obj",
+        "--cap-lints=allow",
+        "-Copt-level=2",
+        "-Ccodegen-units=1",
+        FRAME_POINTERS,
+    ]);
+    let status = command.args(["--target", target, "-o"]).arg(&object).arg(directory.join("hooks.rs")).status()?;
+    if status.success() {
+        Ok(object)
+    } else {
+        Err(io::Error::other(
+            "the hooks for std's locks and atomics did not build; `--unwatched` runs the tests without them",
+        ))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_last_level_decides_whether_a_crate_is_optimised() {
+        let lines = ["rustc", "rustc -C opt-level=s", "rustc -C opt-level=3 -Copt-level=0", "rustc -Copt-level=1"];
+        let verdicts = lines.map(|line| is_optimised(&line.split(' ').map(OsString::from).collect::<Vec<_>>()));
+        assert_eq!(verdicts, [false, true, false, true]);
+    }
+
+    #[test]
+    fn flags_are_overruled_however_they_are_written() {
+        let given = "rustc -C lto=fat -C opt-level=3 -Clto --remap-path-prefix a=b --remap-path-prefix=a=b -C linker-plugin-lto lto.rs";
+        let mut words = given.split(' ').map(OsString::from).collect();
+        overrule(&mut words);
+        assert_eq!(words, ["rustc", "-C", "opt-level=3", "lto.rs"]);
+    }
+}

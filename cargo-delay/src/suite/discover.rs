@@ -1,0 +1,173 @@
+//! Finds the delay tests of built binaries by their records, and asks libtest which of them it knows.
+//!
+//! Invariants: no test runs; a binary with a harness of its own is never started; a record whose test libtest does not list (a
+//! stale or foreign one) never becomes a test; a record of another version is an error, not a missing test.
+
+use crate::{build::binary::TestBinary, exit::error::Error, suite::job::Job};
+use delay_formats::protocol::{
+    RecordError, TestRecord, parse_section,
+    record::{SECTION_ELF, SECTION_MACH_O, SECTION_PE},
+};
+use object::{Object as _, ObjectSection as _, ObjectSymbol as _};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    fs,
+    process::Stdio,
+    sync::Arc,
+};
+
+/// A test that can be run.
+#[derive(Debug, Clone)]
+pub(crate) struct Test {
+    /// Where it is.
+    pub(crate) binary: Arc<TestBinary>,
+    /// What its record says.
+    pub(crate) record: TestRecord,
+    /// Whether libtest ignores it unless asked.
+    pub(crate) ignored: bool,
+    /// Set for an ordinary test that the simulator explores.
+    pub(crate) unchanged: Option<Job>,
+}
+
+impl Test {
+    /// The name for people, unique in a workspace: binary and test.
+    pub(crate) fn label(&self) -> String {
+        format!("{} {}", self.binary.id, self.record.path)
+    }
+}
+
+/// What a build has brought.
+#[derive(Debug, Default)]
+pub(crate) struct Found {
+    /// In the order of the binaries and, in each, of the source.
+    pub(crate) tests: Vec<Test>,
+    /// The packages that have ordinary tests too, which are not among these.
+    pub(crate) left_out: BTreeSet<String>,
+    /// Whether the ordinary tests of all selected packages were looked for.
+    pub(crate) has_ordinary: bool,
+}
+
+/// The delay tests of `binaries`.
+pub(crate) fn discover(binaries: Vec<TestBinary>) -> Result<Found, Error> {
+    let mut found = Found::default();
+    for binary in binaries {
+        let bytes = fs::read(&binary.path).map_err(|error| Error::Binary { path: binary.path.clone(), error })?;
+        let records = records(&binary, &bytes)?;
+        if records.is_empty() && (found.left_out.contains(&binary.package) || !has_libtest(&bytes)) {
+            continue;
+        }
+        let all = list(&binary, &[])?;
+        if all.iter().any(|name| records.iter().all(|record| record.path != *name)) {
+            found.left_out.insert(binary.package.clone());
+        }
+        if !records.is_empty() {
+            found.tests.extend(known_to_libtest(binary, &all, records)?);
+        }
+    }
+    Ok(found)
+}
+
+/// With `harness = false`, `--list` would run the program.
+pub(crate) fn has_libtest(executable: &[u8]) -> bool {
+    let is_its = |name: &str| name.contains("4test") && name.contains("test_main");
+    object::File::parse(executable).is_ok_and(|file| file.symbols().any(|symbol| symbol.name().is_ok_and(is_its)))
+}
+
+/// The records in the `bytes` of the binary, each test once.
+pub(crate) fn records(binary: &TestBinary, bytes: &[u8]) -> Result<Vec<TestRecord>, Error> {
+    let records = read_records(bytes).map_err(|error| Error::Record { path: binary.path.clone(), error })?;
+    // A generic test function may be instantiated several times, its record with it.
+    let by_place: BTreeMap<_, _> =
+        records.into_iter().map(|record| ((record.file.clone(), record.line, record.path.clone()), record)).collect();
+    Ok(by_place.into_values().collect())
+}
+
+/// The link section in which delay tests leave their records.
+fn section(executable: &[u8]) -> Option<&[u8]> {
+    let file = object::File::parse(executable).ok()?;
+    let is_ours = |name: &str| [SECTION_ELF, SECTION_MACH_O, SECTION_PE].contains(&name);
+    file.sections().find(|section| section.name().is_ok_and(is_ours))?.data().ok()
+}
+
+/// The records of an executable: from its section or, if the linker renamed or merged that, from wherever the magic is.
+fn read_records(executable: &[u8]) -> Result<Vec<TestRecord>, RecordError> {
+    match section(executable) {
+        Some(section) => parse_section(section).into_iter().collect(),
+        // The magic may stand in code that reads records; only a section is known to hold nothing else.
+        None => Ok(parse_section(executable).into_iter().filter_map(Result::ok).collect()),
+    }
+}
+
+/// Those of `records` that the binary lists.
+fn known_to_libtest(binary: TestBinary, all: &BTreeSet<String>, records: Vec<TestRecord>) -> Result<Vec<Test>, Error> {
+    let ignored = list(&binary, &["--ignored"])?;
+    let binary = Arc::new(binary);
+    let known = records.into_iter().filter(|record| record.package == binary.package && all.contains(&record.path));
+    let tests = known.map(|record| Test {
+        ignored: ignored.contains(&record.path),
+        binary: Arc::clone(&binary),
+        record,
+        unchanged: None,
+    });
+    Ok(tests.collect())
+}
+
+/// The names libtest lists.
+pub(crate) fn list(binary: &TestBinary, options: &[&str]) -> Result<BTreeSet<String>, Error> {
+    let failed = |why: String| Error::List { path: binary.path.clone(), why };
+    let mut command = binary.command();
+    command.args(["--list", "--format", "terse"]).args(options).stdin(Stdio::null());
+    let output =
+        command.output().map_err(|error| failed(format!("cannot run {}: {error}", command.get_program().display())))?;
+    if !output.status.success() {
+        let text = String::from_utf8_lossy(&output.stderr);
+        return Err(failed(format!("{}\n{}", output.status, text.trim_end())));
+    }
+    let text = String::from_utf8_lossy(&output.stdout);
+    Ok(text.lines().filter_map(|line| line.strip_suffix(": test")).map(str::to_owned).collect())
+}
+
+#[cfg(test)]
+pub(crate) mod tests {
+    use super::*;
+    use crate::build::tests::binary;
+
+    /// A test that is never run.
+    pub(crate) fn test(id: &str, path: &str, ignored: bool) -> Test {
+        let binary = binary(id);
+        let record = TestRecord {
+            package: binary.package.clone(),
+            krate: id.rsplit([':', '/']).next().unwrap_or_default().to_owned(),
+            path: path.to_owned(),
+            file: format!("tests/{}.rs", id.rsplit("::").next().unwrap_or_default()),
+            line: 7,
+            config: "explorer=rtc;mode=ses".to_owned(),
+            kind: delay_formats::protocol::Kind::Test,
+        };
+        Test { binary: Arc::new(binary), record, ignored, unchanged: None }
+    }
+
+    /// A record of this very binary: what the attribute leaves, in the section it is left in.
+    #[test]
+    #[cfg(target_os = "linux")]
+    fn records_are_found_in_a_real_executable() {
+        const TEXT: &str = "cargo-delay\x1fcargo_delay::discover::tests::nothing\x1fsrc/discover.rs\x1f1\x1f\x1ftest";
+        #[used]
+        #[expect(unsafe_code, reason = "a link section of plain data, as the attribute writes it")]
+        #[unsafe(link_section = "delay_tests")]
+        static RECORD: delay_formats::protocol::Record<{ TEXT.len() }> = delay_formats::protocol::Record::new(TEXT);
+        std::hint::black_box(&RECORD);
+
+        let executable = fs::read(std::env::current_exe().unwrap()).unwrap();
+        let records = read_records(&executable).unwrap();
+        assert_eq!(records, [TestRecord::from_text(TEXT).unwrap()]);
+        let mut nameless = executable;
+        for at in 0..nameless.len() - SECTION_ELF.len() {
+            if nameless[at..].starts_with(SECTION_ELF.as_bytes()) && nameless[at + SECTION_ELF.len()] == 0 {
+                nameless[at] = b'x';
+            }
+        }
+        let without_section = read_records(&nameless).unwrap();
+        assert!(without_section.contains(&records[0]), "{without_section:?}");
+    }
+}

@@ -1,0 +1,134 @@
+//! What the runner tells the process that explores one unchanged test.
+
+use crate::{
+    build::binary::in_place_of,
+    cli::{
+        attach::AttachArgs,
+        named_server::{NamedServer, ServerAddress},
+    },
+};
+use delay_driver::risk::Risk;
+use delay_formats::{coverage::Conditions, trace::TestName};
+use serde::{Deserialize, Serialize};
+use std::{
+    collections::BTreeSet,
+    env, fs, io,
+    path::{Path, PathBuf},
+    time::{Duration, SystemTime},
+};
+
+/// Holds a [`Job`] as JSON.
+pub(crate) const JOB_ENV: &str = "CARGO_DELAY_UNCHANGED_TEST";
+
+/// An unchanged test, and how to explore it.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub(crate) struct Job {
+    pub(crate) binary: PathBuf,
+    pub(crate) binary_id: String,
+    /// What cargo starts the binary with, if anything.
+    pub(crate) runner: Vec<String>,
+    pub(crate) map: PathBuf,
+    /// Of the workspace.
+    pub(crate) root: String,
+    pub(crate) traces: PathBuf,
+    pub(crate) package: String,
+    pub(crate) krate: String,
+    pub(crate) path: String,
+    pub(crate) file: String,
+    pub(crate) line: u32,
+    /// The `sometimes!` conditions that are written in the test's function.
+    pub(crate) conditions: Conditions,
+    /// As `--tokio` and the package `delay-tokio` do.
+    pub(crate) denies_all: bool,
+    pub(crate) policy: Policy,
+    /// Those of the settings file, and then those that only `--server` names.
+    pub(crate) servers: Vec<NamedServer>,
+    /// The `--server` options, which a replay needs again.
+    pub(crate) server_flags: Vec<ServerAddress>,
+    /// The run prints or saves the details of each result.
+    pub(crate) shows_details: bool,
+    /// If the run has a budget.
+    pub(crate) turn: Option<Turn>,
+    /// Present if the test may ask for more crates to be optimised.
+    pub(crate) optimised: Option<Optimised>,
+    /// A trace to step through, in place of the runner's request.
+    pub(crate) attach: Option<(PathBuf, AttachArgs)>,
+    /// The locked version, if the binary has a newer one.
+    pub(crate) replaced_tokio: Option<String>,
+}
+
+impl Job {
+    /// A command that explores the test, in the directory and environment of `plain`.
+    pub(crate) fn command(&self, plain: &std::process::Command) -> io::Result<std::process::Command> {
+        let mut command = in_place_of(plain, env::current_exe()?.as_ref());
+        command.env(JOB_ENV, serde_json::to_string(self)?);
+        Ok(command)
+    }
+
+    /// `path` from the root of the workspace.
+    pub(crate) fn shown(&self, path: &Path) -> String {
+        path.strip_prefix(&self.root).unwrap_or(path).display().to_string()
+    }
+
+    pub(crate) fn test_name(&self) -> TestName {
+        let Self { package, krate, path, .. } = self.clone();
+        TestName { package, krate, path }
+    }
+}
+
+/// What to try on one test, and what to make of a finding.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub(crate) struct Policy {
+    /// The text of [`delay_sim::wire::Settings`].
+    pub(crate) settings: String,
+    pub(crate) denied: BTreeSet<Risk>,
+    /// From the settings file.
+    pub(crate) accepted: BTreeSet<Risk>,
+    /// Pairs of routes, also from the settings file.
+    pub(crate) accepted_races: Vec<String>,
+    pub(crate) budget_ms: Option<u64>,
+    pub(crate) samples: Option<u64>,
+    pub(crate) max_memory: Option<u64>,
+    pub(crate) expects_failure: bool,
+}
+
+/// The dependencies that the test binary was built to have optimised.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub(crate) struct Optimised {
+    pub(crate) crates: BTreeSet<String>,
+    /// The directory with a file for each crate that the next build is to optimise.
+    pub(crate) list: PathBuf,
+}
+
+impl Optimised {
+    pub(crate) fn read(list: PathBuf) -> Self {
+        let names = fs::read_dir(&list).into_iter().flatten().flatten().map(|entry| entry.file_name());
+        Self { crates: names.filter_map(|name| name.into_string().ok()).collect(), list }
+    }
+
+    /// The crates that tests have asked for since the build.
+    pub(crate) fn requested(&self) -> Vec<String> {
+        Self::read(self.list.clone()).crates.difference(&self.crates).cloned().collect()
+    }
+}
+
+/// The place of a test in its round.
+#[derive(Debug, Clone, Copy, Serialize, Deserialize)]
+pub(crate) struct Turn {
+    pub(crate) is_first_pass: bool,
+    /// What its first pass has taken of its budget.
+    pub(crate) spent: Duration,
+    /// Its first pass has ended as a `PASS`.
+    pub(crate) has_passed: bool,
+    /// When the time of the run is up.
+    pub(crate) ends: SystemTime,
+    /// Among how many tests its thread of the runner divides the rest of the time, itself included.
+    pub(crate) sharers: u32,
+}
+
+impl Turn {
+    /// The test's part of what is left. What it does not use goes to those after it.
+    pub(crate) fn share(&self) -> Duration {
+        self.ends.duration_since(SystemTime::now()).unwrap_or_default() / self.sharers
+    }
+}
