@@ -29,4 +29,4 @@ jobs:
       - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal
       # The packages of the end-to-end tests copy this lockfile, and build offline.
       - run: cargo update tokio tokio-macros && cargo fetch
-      - run: cargo test --package cargo-delay --test e2e --no-fail-fast -- bound:: gate:: schedules:: timing:: unchanged:: watched::
+      - run: cargo test --package cargo-delay --test e2e --no-fail-fast -- simulator:: model::watched_memory:: --skip ::postgres:: --skip ::servers::

@@ -4,7 +4,7 @@
 //! ready, or conflicts with what the others do meanwhile. The execution with the later delay shows which is so. So
 //! the last step of each turn is a branch, and each that wakes or races, also before the execution's own deviations.
 //!
-//! Short reads and faults count as delays. `cargo-delay/tests/e2e/bound.rs` compares the outcomes with those of an
+//! Short reads and faults count as delays. `cargo-delay/tests/e2e/simulator/delay_bound.rs` compares the outcomes with those of an
 //! interpreter that delays everywhere.
 
 use super::{Model, log::Entry};

@@ -1,0 +1,13 @@
+//! The command itself: its subcommands, its output, and how it starts and stops tests.
+
+mod cargo_config;
+mod exports;
+mod interrupts;
+mod list;
+#[cfg(delay_portable)]
+mod other_platforms;
+mod readme;
+mod screen_width;
+mod shards;
+mod show;
+mod test;

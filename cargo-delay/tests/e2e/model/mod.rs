@@ -1,0 +1,14 @@
+//! Delay tests and observers, which the model runs.
+
+mod attribute_errors;
+mod checkpoints;
+mod optimised_engine;
+mod pins;
+mod plain_cargo_test;
+#[cfg(all(unix, not(delay_portable)))]
+mod program_output;
+mod recordings;
+mod replay;
+mod verdicts;
+#[cfg(all(target_os = "linux", target_env = "gnu", not(delay_portable)))]
+mod watched_memory;

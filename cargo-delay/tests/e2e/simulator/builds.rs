@@ -1,0 +1,79 @@
+//! Unusual builds of unchanged tests: another linker, wrappers, runners, cargo's configuration, and a build that is killed.
+
+use crate::support::{
+    project::Project,
+    unchanged::{explore_in, gate, small},
+};
+use std::{fs, process::Stdio, thread, time::Duration};
+
+#[test]
+fn gnu_ld_finds_what_lld_finds() {
+    let project = gate("linked");
+    project.write("build.rs", r#"fn main() { println!("cargo::rustc-link-arg=-fuse-ld=bfd") }"#);
+    let told = explore_in(&project, "--samples 2000 tasks_race an_aborted_task").ends_with(100);
+    told.says(&["the permit is not back", "an update is lost", "2 failed"]);
+    let listed: serde_json::Value =
+        serde_json::from_str(&project.delay(&["list", "--message-format=json"]).stdout).unwrap();
+    let binary =
+        listed["tests"][0]["binary-path"].as_str().unwrap().replace("TARGET", &Project::target().to_string_lossy());
+    assert!(!String::from_utf8_lossy(&fs::read(binary).unwrap()).contains("Linker: LLD"));
+}
+
+#[test]
+fn wrappers_and_runners_are_used_and_checked() {
+    let project = small("wrapped");
+    let with = |variable: &str, script: &str| {
+        // Cargo does not notice a new wrapper.
+        project.write("src/lib.rs", &format!("{}\n// {script:?}", project.read("src/lib.rs")));
+        project.write("script", &format!("#!/bin/bash\n{script}\n"));
+        fs::set_permissions(project.path("script"), std::os::unix::fs::PermissionsExt::from_mode(0o755)).unwrap();
+        let mut command = project.command(&["test", "--samples", "500", "races"]);
+        command.env(variable, project.path("script"));
+        project.outcome(command)
+    };
+    let runner = format!("CARGO_TARGET_{}_UNKNOWN_LINUX_GNU_RUNNER", std::env::consts::ARCH.to_uppercase());
+    with(&runner, r#"echo running >&2; exec "$@""#).ends_with(100).says(&["FINDING", "running"]);
+    with(&runner, r#"exec env -i "$@""#).ends_with(100).says(&["ERROR", "wrapped/script` pass on the environment"]);
+    with("RUSTC_WRAPPER", r#"exec "$@""#).ends_with(100).says(&["FINDING"]);
+    let without =
+        |flag: &str| format!(r#"for word; do shift; [[ $word = {flag} ]] || set -- "$@" "$word"; done; exec "$@""#);
+    with("RUSTC_WRAPPER", &without("-Cpasses=tsan*"))
+        .ends_with(104)
+        .says(&["its atomic operations are not instrumented"]);
+}
+
+#[test]
+fn the_build_and_the_variables_are_those_of_cargo_test() {
+    let library = "#![allow(unexpected_cfgs)]\n#[test] fn sees() {\n\
+        let seen = [\"INCLUDED\", \"GIVEN\", \"OWN\"].map(|name| std::env::var(name).unwrap()).concat();\n\
+        std::fs::write(\"seen\", format!(\"{seen} {} {} {}\", env!(\"SCRIPT\"), cfg!(debug_assertions), shared::one())).unwrap() }";
+    let project = Project::without_delay("configured", library, "shared.path = 'shared'");
+    project.write("shared/Cargo.toml", "package = { name = 'shared', edition = '2024' }\nlib.crate-type = ['dylib']");
+    project.write("shared/src/lib.rs", "pub fn one() -> String { 1.to_string() }");
+    project.write("build.rs", r#"fn main() { println!("cargo::rustc-env=SCRIPT={}", cfg!(special)) }"#);
+    project.write(".cargo/more.toml", "env = { INCLUDED = 'a', GIVEN = '-', OWN = '-' }");
+    for (flags, seen) in [("'--cfg', 'special', '-Copt-level=0'", "abc true true 1"), ("", "abc false true 1")] {
+        let includes = "include = ['more.toml', { path = 'none.toml', optional = true }]";
+        project.write(".cargo/config.toml", &format!("{includes}\nenv.OWN = 'c'\nbuild.rustflags = [{flags}]"));
+        explore_in(&project, "--config env.GIVEN='b'").ends_with(0).says(&["1 passed"]);
+        assert_eq!(project.read("seen"), seen);
+    }
+}
+
+#[test]
+fn a_killed_build_leaves_no_lockfile() {
+    let project = small("killed");
+    let (lockfile, waiting) = (project.path("Cargo.lock"), project.path("waiting"));
+    project.write("waiting", "");
+    let script = r#"fn main() { std::fs::write("waiting", "yes").unwrap(); while std::fs::exists("waiting").unwrap() { std::thread::sleep(std::time::Duration::from_millis(20)) } }"#;
+    project.write("build.rs", &format!("{script} // {:?}", std::time::SystemTime::now()));
+    fs::remove_file(&lockfile).unwrap();
+    let mut child = project.command(&["list"]).stderr(Stdio::null()).spawn().unwrap();
+    let comes =
+        |is_so: &dyn Fn() -> bool| (0..60_000).any(|_| is_so() || (thread::sleep(Duration::from_millis(10)), false).1);
+    assert!(comes(&|| project.read("waiting") == "yes") && lockfile.exists());
+    child.kill().and_then(|()| child.wait()).unwrap();
+    let is_gone = comes(&|| !lockfile.exists());
+    fs::remove_file(waiting).unwrap();
+    assert!(is_gone);
+}

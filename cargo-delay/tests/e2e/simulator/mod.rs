@@ -1,0 +1,18 @@
+//! Unchanged tests, which the simulator runs.
+
+mod builds;
+mod delay_bound;
+mod disk;
+mod exports;
+mod optimiser;
+mod options;
+mod postgres;
+mod process_reuse;
+mod races;
+mod reports;
+mod schedules;
+mod servers;
+mod sometimes;
+mod timing;
+mod tokio_programs;
+mod verdicts;

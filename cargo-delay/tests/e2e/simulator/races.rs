@@ -1,0 +1,132 @@
+//! Generated races: `race`, `operations!` and `--race-requests`, on the tests in `tests/unchanged/{races,requests}.rs`.
+
+use crate::support::{
+    project::{Outcome, Project},
+    unchanged::package_depending,
+};
+use std::{
+    fs,
+    sync::{LazyLock, Mutex, MutexGuard, PoisonError},
+};
+
+/// The tests take turns, because they write its settings file and its pins.
+static RACES: LazyLock<Mutex<Project>> = LazyLock::new(|| {
+    let testkit =
+        format!("delay-testkit = {{ path = '{}/testkit', features = ['tower'] }}", env!("CARGO_MANIFEST_DIR"));
+    let more = format!("\n{testkit}\nhttp = '1'\nhttp-body = '1'\ntower-layer = '0.3'\ntower-service = '0.3'");
+    let project = package_depending("races", "version = '1'", "mod races; mod requests;", &more);
+    project.write("src/races.rs", include_str!("../../unchanged/races.rs"));
+    project.write("src/requests.rs", include_str!("../../unchanged/requests.rs"));
+    Mutex::new(project)
+});
+
+fn project() -> MutexGuard<'static, Project> {
+    let project = RACES.lock().unwrap_or_else(PoisonError::into_inner);
+    project.write(".config/delay.toml", "");
+    let _ = fs::remove_dir_all(project.path("delay-snapshots"));
+    project
+}
+
+fn explore(project: &Project, samples: &str, words: &str) -> Outcome {
+    let fixed = ["test", "--lib", "--test-threads", "1", "--samples", samples];
+    project.delay(&fixed.into_iter().chain(words.split(' ')).collect::<Vec<_>>())
+}
+
+fn trace(test: &str) -> String {
+    Project::trace("races", &format!("races__{}", test.replace("::", "__"))).display().to_string()
+}
+
+#[test]
+fn without_the_simulator_all_calls_are_serial() {
+    project().cargo_test(&[], &["--lib"]).ends_with(0);
+}
+
+#[test]
+fn a_race_fails_with_an_outcome_that_no_serial_order_has() {
+    let project = project();
+    for (test, texts) in [
+        (
+            "last_seat",
+            &["no serial order of call 1 and call 2", "> caller 2  call 2         true              false"][..],
+        ),
+        ("deposits", &["> then      observation 1  1                 2"]),
+        ("lock_order", &["(does not return)", "caller 1 was last in Mutex::lock", "caller 2 was last in Mutex::lock"]),
+        ("invariant", &["panic in main: the last writer is wrong"]),
+        ("panic", &["panics: it was full  None"]),
+        ("receipts", &["number: 0", "masked: issued.tv_nsec, issued.tv_sec, token, took of call 1"]),
+        ("cancelled_transfer", &["neither wholly nor not at all", "(0, 0)", "caller 1 has its call cancelled"]),
+        ("wake_up", &["> caller 1  pop()    (does not return)  1", "delay_testkit::blocking(|| queue.pop(false))"]),
+        ("cancelled_receive", &["([], [])", "#[tokio::test]", "delay_testkit::cancellable(async"]),
+    ] {
+        let test = format!("races::racy_{test}");
+        explore(&project, "200", &format!("--exact {test}")).ends_with(100).says(texts).does_not_say("main was last");
+        project.delay(&["replay", &trace(&test), "--lib"]).ends_with(0).says(&["as recorded"]);
+    }
+}
+
+#[test]
+fn correct_code_passes_and_the_result_says_what_was_masked() {
+    explore(&project(), "600", "races::sound_ -v --inconclusive deny").ends_with(0).says(&[
+        "each pair of 3 calls from",
+        "a race of 4 calls",
+        "each pair of 5 calls from",
+        "states, complete up to 1 delay",
+        "call 1 can panic, also in a serial order",
+        "masked, because they differ between runs of one serial order: issued.tv_nsec",
+        "the order of lists in observation 1",
+        "7 passed",
+    ]);
+}
+
+#[test]
+fn a_failing_scenario_is_shrunk_and_printed_as_a_test_that_fails_too() {
+    let project = project();
+    let report = explore(&project, "2000", "racy_stack").ends_with(100).does_not_say("  then  ").stderr;
+    assert_eq!(report.matches("  before    push(Some(7))").count(), 2, "{report}");
+    let test = report.split("this scenario as a test:\n").nth(1).unwrap().split("\n\n").next().unwrap();
+    project.write("tests/pasted.rs", &format!("#[path = \"../src/races.rs\"]\nmod races;\nuse races::Stack;\n{test}"));
+    project
+        .delay(&["test", "--test", "pasted", "--samples", "200", "race_"])
+        .ends_with(100)
+        .says(&["index out of bounds"]);
+    fs::remove_file(project.path("tests/pasted.rs")).unwrap();
+}
+
+#[test]
+fn requests_race_only_with_the_flag_and_each_pair_is_shown_once() {
+    let project = project();
+    explore(&project, "30", "requests::racy_").ends_with(0).says(&["6 passed"]).does_not_say("of requests raced");
+    explore(&project, "30", "requests::sound_ --race-requests --deny risks --inconclusive deny -v").ends_with(0).says(
+        &["4 pairs of requests raced", "not raced: POST /deposits & POST /login", "body of POST /login", "6 passed"],
+    );
+    for transport in ["socket", "layer"] {
+        explore(&project, "30", &format!("racy_{transport} --race-requests")).ends_with(0).says(&[
+            "> caller 2  DELETE /account  201               410",
+            "risk `requests`",
+            "> then      GET /        200 {\"likes\":1}   200 {\"likes\":2}",
+            "  before    POST /orders  201               201\n  before    POST /orders  201               201\n  caller 1",
+            "accept-races = [\"POST /orders & POST /orders\"]",
+        ]);
+    }
+    let both = explore(&project, "30", "socket::like layer::like --race-requests").ends_with(0).stderr;
+    assert_eq!((both.matches("found in the race of").count(), both.matches("> then").count()), (2, 1), "{both}");
+}
+
+#[test]
+fn a_race_of_requests_replays_and_can_be_pinned_or_accepted() {
+    let project = project();
+    project.write(".config/delay.toml", "[[overrides]]\nfilter = 'all()'\nrace-requests = true\n");
+    explore(&project, "30", "racy_socket::close --deny requests").ends_with(100);
+    let path = trace("requests::racy_socket::close");
+    assert!(!fs::read_to_string(&path).unwrap().contains("SEKRET"));
+    project.delay(&["replay", &path, "--lib"]).ends_with(0).says(&["as recorded: no serial order of POST /deposits"]);
+    explore(&project, "30", "racy_socket::close --accept-risks").ends_with(0).says(&["now accepts 1 pair of routes"]);
+    explore(&project, "30", "::close --deny risks -v")
+        .ends_with(0)
+        .says(&["because the settings file accepts it", "4 passed"]);
+    explore(&project, "30", "racy_layer::like --deny risks").ends_with(100);
+    project.delay(&["pin", &path, "--lib"]).ends_with(0);
+    explore(&project, "30", "racy_socket::close").ends_with(100).says(&["found by a pin"]);
+    project.write(".config/delay.toml", "[[overrides]]\nfilter = 'all()'\naccept-races = ['POST /likes']\n");
+    explore(&project, "30", "::like").says(&["expected two routes"]);
+}

@@ -1,0 +1,115 @@
+//! What the reports of unchanged tests show, on the tests in `tests/unchanged/reports.rs`.
+
+use crate::support::{
+    project::{Outcome, Project},
+    unchanged::package,
+};
+use std::{fs, sync::LazyLock};
+
+const SOURCE: &str = include_str!("../../unchanged/reports.rs");
+
+/// The target has the name of one of tokio's dependencies.
+const FILE: &str = "tests/signal_hook_registry.rs";
+
+static TOLD: LazyLock<Project> = LazyLock::new(|| {
+    let project = package("told", "version = '1'", "");
+    project.write("Cargo.toml", &project.read("Cargo.toml").replace("libc = ", "futures-channel = '0.3'\nlibc = "));
+    project.write(FILE, SOURCE);
+    assert!(project.in_place(env!("CARGO")).args(["fetch", "--quiet"]).status().unwrap().success());
+    project
+});
+
+fn explore(words: &str) -> Outcome {
+    let fixed = ["test", "-j1", "--budget", "1h", "--samples", "200"];
+    TOLD.delay(&fixed.into_iter().chain(words.split(' ')).collect::<Vec<_>>())
+}
+
+/// The place of the line that ends in this comment.
+fn place(comment: &str) -> String {
+    format!("{FILE}:{}", SOURCE.lines().position(|line| line.ends_with(&format!("// {comment}"))).unwrap() + 1)
+}
+
+/// The rows of the schedule, with single spaces and without their marks and steps.
+fn schedule(outcome: &Outcome) -> Vec<String> {
+    let rows = outcome.stderr.lines().skip_while(|row| !row.starts_with("schedule: ")).skip(1);
+    let words = |row: &str| {
+        row.trim_start_matches(|it: char| it.is_ascii_digit() || "> ".contains(it))
+            .split_whitespace()
+            .collect::<Vec<_>>()
+            .join(" ")
+    };
+    rows.take_while(|row| !row.is_empty()).map(words).collect()
+}
+
+#[test]
+fn a_dropped_future_is_shown_at_its_await() {
+    let trace = Project::trace("told", "signal_hook_registry__half_of_a_booking");
+    let told = explore("half_of_a_booking --without flavor,slow-tasks").ends_with(0).says(&[
+        "why: the test passes without the delay",
+        &format!("here:     task 1 times out, at {}", place("timeout")),
+        "instead:  task 1 ends its sleep",
+    ]);
+    assert!(
+        told.report().lines().skip_while(|row| !row.contains("RISK")).position(|row| row.starts_with("keep it"))
+            < Some(35)
+    );
+    let replayed =
+        TOLD.delay(&["replay", trace.to_str().unwrap()]).ends_with(0).does_not_say("Arc::").does_not_say("Waker");
+    let rows = schedule(&replayed);
+    let expected = [
+        format!("main futures_channel::Receiver::poll {}", place("receive")),
+        format!("task 1 RwLock::write (lock 1, released) {}", place("debit")),
+        format!("task 1 drops the future of signal_hook_registry::book at its await {}", place("pause")),
+        format!("from signal_hook_registry::handle at {}", place("handle")),
+        format!("task 1 futures_channel::Sender::send {}", place("send")),
+        format!("main RwLock::read (lock 1, released) {}", place("check")),
+    ];
+    assert!(rows.iter().filter(|row| expected.contains(row)).eq(&expected), "{rows:#?}");
+    for once in ["drops the future", "Receiver::poll"] {
+        assert_eq!(rows.iter().filter(|row| row.contains(once)).count(), 1, "{rows:#?}");
+    }
+}
+
+#[test]
+fn locks_that_one_line_takes_are_told_apart() {
+    let rows = schedule(&explore("opposite_orders").ends_with(100));
+    let locks = |thread: &str| -> Vec<&str> {
+        let calls = rows.iter().filter_map(|row| row.strip_prefix(thread)?.strip_prefix(" Mutex::lock (lock "));
+        calls.filter(|rest| !rest.contains("resumed")).map(|rest| &rest[..1]).collect()
+    };
+    let mut orders = [locks("thread 1"), locks("thread 2")];
+    orders.sort();
+    assert_eq!(orders, [["1", "2"], ["2", "1"]], "{rows:#?}");
+}
+
+#[test]
+fn only_the_needed_risks_are_named() {
+    explore("a_late_writer").ends_with(0).says(&["a_late_writer: slow-tasks\n"]).does_not_say("risk `flavor`");
+}
+
+#[test]
+fn a_dependency_with_the_name_of_the_target_is_not_the_users_code() {
+    explore("beside_a_signal_handler").ends_with(100).says(&["an update is lost"]);
+    let trace = Project::trace("told", "signal_hook_registry__beside_a_signal_handler");
+    TOLD.delay(&["replay", trace.to_str().unwrap()]).ends_with(0).does_not_say("signal-hook-registry-");
+}
+
+#[test]
+fn a_pin_in_the_words_of_an_earlier_release_has_not_changed() {
+    let project = Project::without_delay(
+        "worded",
+        "#[test] fn fails() { assert!(std::thread::spawn(|| false).join().unwrap()) }",
+        "",
+    );
+    project.delay(&["test"]).ends_with(100);
+    let trace = Project::trace("worded", "worded__fails");
+    project.delay(&["pin", trace.to_str().unwrap()]).ends_with(0);
+    let pin = fs::read_dir(project.path("delay-snapshots")).unwrap().next().unwrap().unwrap().path();
+    let text = fs::read_to_string(&pin).unwrap();
+    let revision = format!(" revision={}", delay_sim::wire::REVISION);
+    assert!(text.contains(&revision) && text.contains("spawns thread 1"), "{text}");
+    fs::write(&pin, text.replace("spawns thread 1", "starts a thread")).unwrap();
+    project.delay(&["pin", "--check"]).ends_with(100).says(&["Changed"]);
+    fs::write(&pin, text.replace("spawns thread 1", "starts a thread").replace(&revision, "")).unwrap();
+    project.delay(&["pin", "--check"]).ends_with(0);
+}

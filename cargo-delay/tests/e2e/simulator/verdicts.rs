@@ -1,0 +1,111 @@
+//! Which verdict an unchanged test gets: a pass, a finding, a risk, or an open result.
+
+use crate::support::{
+    project::Project,
+    unchanged::{GATE, explore_in},
+};
+
+#[test]
+fn what_breaks_as_it_is_written_fails() {
+    explore_in(&GATE, "--samples 2000 fails::").ends_with(100).says(&[
+        "task 1 overflows its stack",
+        "deadlock: all tasks wait",
+        "thread 1 was last in Condvar::wait",
+        "in a_wake_up_is_lost::wait_for at src/gate.rs:",
+        "thread 1 is delayed after this",
+        "panic in main: the last words",
+        "as is each that comes here",
+        "the permit is not back",
+        "an update is lost",
+        "expect = \"fail\"",
+        "---\npanic in task 3: the oven is cold\n  at src/gate.rs:",
+        "then: panic in main:",
+        "7 tests run: 0 passed, 7 failed",
+    ]);
+}
+
+#[test]
+fn sleeps_pipes_and_file_locks_race() {
+    explore_in(&GATE, "--samples 500 late::").ends_with(100).says(&[
+        "half of the line",
+        "a sleeper's update is lost",
+        "deadlock: all tasks wait",
+        "main was last in Thread::park",
+        "3 failed",
+    ]);
+}
+
+#[test]
+fn a_long_test_has_each_place_delayed_in_a_few_schedules() {
+    explore_in(&GATE, "--samples 5 long::is_right --inconclusive deny").ends_with(0).says(&["PASS", "5 schedules"]);
+    explore_in(&GATE, "--samples 2 long::is_right --max-delays 1 -v")
+        .ends_with(0)
+        .says(&["OPEN", "with up to 1 delay"]);
+    explore_in(&GATE, "--samples 40 long::races").ends_with(100).says(&[
+        "an end is lost",
+        "and 1 delay",
+        "the last update is lost",
+    ]);
+}
+
+#[test]
+fn a_risk_fails_the_run_only_if_it_is_denied() {
+    let kinds = ["gate::risks::flavor: flavor", "short_io: short-io", "task_panics: task-panics"];
+    let told = explore_in(&GATE, "--samples 200 risks::").ends_with(0).says(&kinds);
+    told.says(&[
+        "`--deny flavor` makes it fail",
+        "panic in a task: on purpose",
+        "4 tests run: 0 passed, 4 with a risk",
+    ]);
+    explore_in(&GATE, "--samples 200 risks:: --deny short-io").ends_with(100).says(&["3 with a risk, 1 failed"]);
+    explore_in(&GATE, "--samples 200 risks:: --tokio --without flavor").ends_with(100).says(&["1 passed", "3 failed"]);
+    explore_in(&GATE, "--samples 20 risks:: --deny risks --without risks").ends_with(0).says(&["4 passed"]);
+}
+
+#[test]
+fn what_is_right_passes_and_says_how_far() {
+    GATE.cargo_test(&[], &["--lib", "--", "passes::", "risks::", "open::"]).ends_with(0);
+    for tests in ["passes:: --skip outlasts", "outlasts --without slow-tasks"] {
+        explore_in(&GATE, &format!("-v --samples 150 {tests} --deny risks --inconclusive deny"))
+            .ends_with(0)
+            .does_not_say("warning");
+    }
+    // That one holds only while no thread is late.
+    explore_in(&GATE, "--samples 150 outlasts").ends_with(0).says(&["RISK", "is 1 ms late"]);
+    let once = GATE.delay(&["test", "passes::alone", "names_its_flavor"]).ends_with(0);
+    once.says(&["1 schedule; sequential; it offers no choice", "2 passed (1 sequential)"]);
+    let open = explore_in(&GATE, "open::").ends_with(0);
+    open.says(&[
+        "it calls `alarm`, which is not simulated",
+        "it waits in the system call `rt_sigtimedwait`",
+        "2 inconclusive",
+    ]);
+}
+
+#[test]
+fn the_kernel_is_that_of_linux() {
+    GATE.cargo_test(&[], &["--lib", "kernel::"]).ends_with(0);
+    explore_in(&GATE, "kernel:: --without short-io --inconclusive deny").ends_with(0);
+}
+
+#[test]
+fn two_tests_draw_different_numbers() {
+    let told = explore_in(&GATE, "draws::").ends_with(100).stderr;
+    let drawn: Vec<&str> = told.lines().filter(|line| line.starts_with("drawn: ")).collect();
+    assert!(drawn.len() == 2 && drawn[0] != drawn[1], "{told}");
+}
+
+#[test]
+fn a_test_that_takes_too_much_memory_is_open() {
+    let library = "#[test] fn sums() {}\n\
+        #[test] fn hoards() { let all = vec![1_u8; 96 << 20]; loop { std::hint::black_box(&all); } }";
+    let project = Project::without_delay("hoarding", library, "");
+    project.write(".config/delay.toml", "[[overrides]]\nfilter = 'all()'\nmax-memory = '48MiB'");
+    explore_in(&project, "--samples 5").ends_with(0).says(&[
+        "OPEN",
+        "more than 48 MiB",
+        "the same happens outside",
+        "2 tests run",
+    ]);
+    explore_in(&project, "hoards --max-memory 64MiB --inconclusive deny").ends_with(100).says(&["more than 64 MiB"]);
+}

@@ -1,0 +1,5 @@
+//! What the tests share: packages to run the command in, and checks of its output.
+
+pub(crate) mod project;
+#[cfg(all(target_os = "linux", target_env = "gnu", not(delay_portable)))]
+pub(crate) mod unchanged;
