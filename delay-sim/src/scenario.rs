@@ -3,7 +3,7 @@
 //! An execution without a [`Scenario`] runs the test as it is, and reports each [`Callable`]. With a scenario, some of those calls run
 //! at the same time or in a serial order, and the execution reports each [`Call`] with its result.
 
-use crate::wire::{named, record};
+use crate::text::{named, record};
 use std::{fmt, str::FromStr};
 
 /// The number of the race that consists of a test's HTTP requests. The races in its code count from 1.

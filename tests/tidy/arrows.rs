@@ -9,11 +9,21 @@ use std::{
     process::Command,
 };
 
-/// The table between the markers of ARCHITECTURE.md: what each room may use in its crate.
-fn arrows() -> BTreeMap<(String, String), BTreeSet<String>> {
+/// The markers of the tables in ARCHITECTURE.md: for the model, the simulator and the command.
+const TABLES: [&str; 3] = ["arrows", "layers", "folders"];
+
+/// The command holds these files as text, and compiles them into other crates.
+const COMPILED_ELSEWHERE: [&str; 2] =
+    ["cargo-delay/src/model/watch/hooks.rs", "cargo-delay/src/unchanged/build/hooks.rs"];
+
+/// A crate, and one of its top-level modules.
+type Room = (String, String);
+
+/// The rows of the table between these markers: what each room may use in its crate.
+fn arrows(marker: &str) -> Vec<(Room, BTreeSet<String>)> {
     let map = read("ARCHITECTURE.md");
-    let (_, table) = map.split_once("<!-- arrows -->").expect("ARCHITECTURE.md has the marker");
-    let (table, _) = table.split_once("<!-- /arrows -->").expect("ARCHITECTURE.md has the end marker");
+    let (_, table) = map.split_once(&format!("<!-- {marker} -->")).expect("ARCHITECTURE.md has the marker");
+    let (table, _) = table.split_once(&format!("<!-- /{marker} -->")).expect("ARCHITECTURE.md has the end marker");
     let rows = table.lines().filter(|line| line.starts_with("| `"));
     rows.map(|row| {
         let mut cells = row.trim_matches('|').split('|');
@@ -63,18 +73,21 @@ fn rooms_are_read_from_imports() {
 
 #[test]
 fn the_arrows_of_the_map_are_those_of_the_code() {
-    let allowed = arrows();
-    let mut used: BTreeMap<(String, String), BTreeMap<String, String>> = BTreeMap::new();
+    let allowed: BTreeMap<_, _> = TABLES.into_iter().flat_map(arrows).collect();
+    let mut used: BTreeMap<Room, BTreeMap<String, String>> = BTreeMap::new();
     for source in sources() {
         let Some((package, inside)) = source.path.split_once("/src/") else { continue };
-        if inside == "lib.rs" || inside.contains("/tests/") || allowed.keys().all(|(mapped, _)| mapped != package) {
+        let is_in_room =
+            !["lib.rs", "main.rs"].contains(&inside) && !COMPILED_ELSEWHERE.contains(&source.path.as_str());
+        if !is_in_room || inside.contains("/tests/") || allowed.keys().all(|(mapped, _)| mapped != package) {
             continue;
         }
         let room = inside.split(['/', '.']).next().unwrap_or_default();
         let arrows = used.entry((package.to_owned(), room.to_owned())).or_default();
-        for other in
-            named_rooms(source.without_tests(), "crate::").into_iter().filter(|other| other != room && other != "bug")
-        {
+        // A path can also leave its room by `super`.
+        let to_root = "super::".repeat(inside.matches('/').count() + usize::from(!inside.ends_with("mod.rs")));
+        let named = ["crate::", &to_root].into_iter().flat_map(|root| named_rooms(source.without_tests(), root));
+        for other in named.filter(|other| ![room, "bug"].contains(&other.as_str())) {
             arrows.entry(other).or_insert_with(|| source.path.clone());
         }
     }
@@ -94,6 +107,19 @@ fn the_arrows_of_the_map_are_those_of_the_code() {
     let gone = allowed.keys().filter(|key| !used.contains_key(*key));
     problems.extend(gone.map(|(package, room)| format!("{package} has no room `{room}`")));
     none(&problems, "a new arrow is rare, and stands in the table of ARCHITECTURE.md first");
+}
+
+#[test]
+fn a_room_uses_only_those_before_it() {
+    let rows: Vec<_> = TABLES.into_iter().flat_map(arrows).collect();
+    let mut problems = Vec::new();
+    for (index, ((package, room), may_use)) in rows.iter().enumerate() {
+        let is_before = |other: &&String| rows[..index].iter().any(|((its, name), _)| its == package && name == *other);
+        let later = may_use.iter().filter(|other| !is_before(other));
+        problems
+            .extend(later.map(|other| format!("`{room}` of {package} uses `{other}`, which does not come before it")));
+    }
+    none(&problems, "the tables of ARCHITECTURE.md list the lowest layer first, so they have no cycle");
 }
 
 /// Those of our packages that `cargo tree` lists with these options.

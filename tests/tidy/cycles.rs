@@ -1,6 +1,7 @@
-//! The command has no import cycle: neither among its files, nor among the modules of one directory.
+//! The command has no import cycle: neither among its files, nor among the modules of one directory. The simulator has none
+//! among its folders.
 
-use crate::{none, source::sources};
+use crate::{none, source::sources, world::below};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The path of a module from the root of its crate.
@@ -55,21 +56,26 @@ fn named_modules(module: &Module, mut code: &str, files: &BTreeMap<Module, Strin
     paths.iter().filter(|path| path.len() > 1).map(resolve).filter(|target| target != module).collect()
 }
 
-/// Each import that is part of a cycle, in words.
-fn cycles(files: &BTreeMap<Module, String>) -> Vec<String> {
-    let mut imports = Imports::new();
-    let mut among_siblings = Imports::new();
-    for (module, code) in files {
-        for target in named_modules(module, code, files) {
-            let shared = module.iter().zip(&target).take_while(|(a, b)| a == b).count();
-            if let Some((from, to)) = module.get(..=shared).zip(target.get(..=shared)) {
-                among_siblings.entry(from.to_vec()).or_default().insert(to.to_vec());
-            }
-            imports.entry(module.clone()).or_default().insert(target);
+fn imports(files: &BTreeMap<Module, String>) -> Imports {
+    files.iter().map(|(module, code)| (module.clone(), named_modules(module, code, files))).collect()
+}
+
+/// The same imports, each between the two modules of one directory that hold its ends.
+fn among_siblings(imports: &Imports) -> Imports {
+    let mut siblings = Imports::new();
+    for (module, target) in imports.iter().flat_map(|(module, targets)| targets.iter().map(move |it| (module, it))) {
+        let shared = module.iter().zip(target).take_while(|(a, b)| a == b).count();
+        if let Some((from, to)) = module.get(..=shared).zip(target.get(..=shared)) {
+            siblings.entry(from.to_vec()).or_default().insert(to.to_vec());
         }
     }
-    let mut problems = BTreeSet::new();
-    for graph in [&imports, &among_siblings] {
+    siblings
+}
+
+/// Each import that is part of a cycle, in words.
+fn cycles(files: &BTreeMap<Module, String>) -> Vec<String> {
+    let (imports, mut problems) = (imports(files), BTreeSet::new());
+    for graph in [&imports, &among_siblings(&imports)] {
         for (from, targets) in graph {
             let cyclic = targets.iter().filter(|to| reaches(graph, to, from));
             problems.extend(cyclic.map(|to| format!("{} uses {}", from.join("::"), to.join("::"))));
@@ -103,16 +109,38 @@ fn cycles_are_found_among_files_and_among_directories() {
     assert_eq!(of(&through_two_files), ["a uses b", "b uses a"]);
 }
 
+/// The code of the modules below a `directory`, without their tests.
+fn modules(directory: &str) -> BTreeMap<Module, String> {
+    let mut files = BTreeMap::new();
+    for source in sources() {
+        let Some(module) = source.path.strip_prefix(directory).map(module_of) else { continue };
+        let without_tests = source.code.split("\n#[cfg(test)]\n").next().unwrap_or_default();
+        files.extend((!module.iter().any(|part| part == "tests")).then(|| (module, without_tests.to_owned())));
+    }
+    assert!(files.len() > 10, "{directory} was not found");
+    files
+}
+
 #[test]
 fn the_command_and_its_driver_have_no_import_cycle() {
     for directory in ["cargo-delay/src/", "delay-driver/src/"] {
-        let mut files = BTreeMap::new();
-        for source in sources() {
-            let Some(module) = source.path.strip_prefix(directory).map(module_of) else { continue };
-            let without_tests = source.code.split("\n#[cfg(test)]\n").next().unwrap_or_default();
-            files.extend((!module.iter().any(|part| part == "tests")).then(|| (module, without_tests.to_owned())));
-        }
-        assert!(files.len() > 10, "{directory} was not found");
-        none(&cycles(&files), "move what both modules need into a third one");
+        none(&cycles(&modules(directory)), "move what both modules need into a third one");
     }
+}
+
+/// The files of one folder may use each other, since they often share the methods of one type.
+#[test]
+fn the_folders_of_the_simulator_have_no_import_cycle() {
+    let files: BTreeMap<Module, String> = below("delay-sim/src/")
+        .iter()
+        .map(|source| (module_of(&source.path["delay-sim/src/".len()..]), source.without_tests().to_owned()))
+        .collect();
+    let is_folder = |module: &Module| files.keys().any(|other| other.len() > module.len() && other.starts_with(module));
+    let (siblings, mut problems) = (among_siblings(&imports(&files)), Vec::new());
+    for (from, targets) in siblings.iter().filter(|(from, _)| is_folder(from)) {
+        let cyclic = targets.iter().filter(|to| reaches(&siblings, to, from));
+        problems.extend(cyclic.map(|to| format!("{} uses {}", from.join("::"), to.join("::"))));
+    }
+    assert!(siblings.len() > 10, "the imports were not found");
+    none(&problems, "move what both folders need into a lower one");
 }

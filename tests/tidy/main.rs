@@ -5,6 +5,7 @@
 
 mod arrows;
 mod cycles;
+mod simulator;
 mod source;
 mod world;
 

@@ -7,6 +7,9 @@ use crate::{
 };
 use std::collections::BTreeMap;
 
+/// Most methods of a type, in all its files.
+pub(crate) const METHODS_MAX: usize = 80;
+
 const WORLD: &str = "delay-core/src/world/";
 /// Each uses only those before it.
 const MODULES: [&str; 7] = ["op", "assume", "record", "cell", "rules", "state", "door"];
@@ -14,12 +17,12 @@ const MODULES: [&str; 7] = ["op", "assume", "record", "cell", "rules", "state", 
 const LIVE: &str = "delay-core/src/live/";
 const LAYERS: [&str; 4] = ["native", "task", "memory", "run"];
 
-fn below(dir: &str) -> Vec<Source> {
+pub(crate) fn below(dir: &str) -> Vec<Source> {
     sources().into_iter().filter(|source| source.path.starts_with(dir) && !source.path.contains("/tests/")).collect()
 }
 
 /// The name and the body of each `impl`, `struct` or `enum` of a file. An `impl` of a trait is left out.
-fn items<'s>(source: &'s Source, keyword: &str) -> Vec<(&'s str, &'s str)> {
+pub(crate) fn items<'s>(source: &'s Source, keyword: &str) -> Vec<(&'s str, &'s str)> {
     let code = source.without_tests();
     let item = |at: usize| {
         let (head, _) = code[at + keyword.len()..].split_once('{')?;
@@ -101,7 +104,7 @@ fn no_type_of_the_engine_grows_without_bounds() {
     }
     assert!((1..=3).contains(&methods["World"].0.len()), "`impl World` stands in {:?}", methods["World"].0);
     for (name, (_, count)) in methods {
-        let most = if name == "Live" { 147 } else { 80 };
+        let most = if name == "Live" { 147 } else { METHODS_MAX };
         problems.extend((count > most).then(|| format!("{name} has {count} methods, at most {most}")));
     }
     none(&problems, "a type that takes a second job is split");

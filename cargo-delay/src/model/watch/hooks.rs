@@ -1,11 +1,13 @@
 //! What LLVM's `tsan` pass calls in place of each atomic operation, and the linker in place of each allocation. Each does what it stands
 //! for, and tells the engine once that has asked (`delay-core/src/live/native/linux/atomics.rs`).
 //!
-//! The command compiles this file and the simulator's `native/shared/` without instrumentation, and links them into every executable.
+//! The command compiles this file without instrumentation, with the simulator's `hooks/tsan.rs` and `machine/stack.rs` beside it.
+//! It links the result into every executable.
 #![no_std]
 #![expect(unsafe_code, reason = "each use has its argument beside it")]
 
-mod shared;
+mod stack;
+mod tsan;
 
 use core::{
     ffi::{c_int, c_void},
@@ -14,7 +16,8 @@ use core::{
     ptr,
     sync::atomic::{self, AtomicPtr, Ordering::{Relaxed, SeqCst}},
 };
-use shared::{stack::return_addresses, tsan::Verb};
+use stack::return_addresses;
+use tsan::Verb;
 
 type OnAccess = unsafe fn(usize, usize, u8, &dyn Fn() -> u64, &mut dyn FnMut() -> bool);
 type OnAllocation = fn(usize, usize);

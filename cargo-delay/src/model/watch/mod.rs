@@ -39,10 +39,11 @@ pub(crate) const DIRECTORY_ENV: &str = "CARGO_DELAY_WATCH";
 const FLAGS: [&str; 2] = ["--cfg=delay_watched", "-Cprefer-dynamic=no"];
 const OVERRULED: [&str; 3] = ["-Clto", "-Clinker-plugin-lto", "--remap-path-prefix"];
 
-/// The paths and texts of the hooks.
+/// The paths and texts of the hooks. Two of the files are the simulator's.
 fn sources() -> Vec<(&'static str, &'static str)> {
-    let native = delay_sim::SOURCES.iter().filter_map(|(path, text)| Some((path.strip_prefix("native/")?, *text)));
-    native.filter(|(path, _)| path.starts_with("shared/")).chain([("hooks.rs", include_str!("hooks.rs"))]).collect()
+    let shared = delay_sim::SOURCES.iter().filter(|(path, _)| ["hooks/tsan.rs", "machine/stack.rs"].contains(path));
+    let by_name = shared.filter_map(|(path, text)| Some((path.split_once('/')?.1, *text)));
+    by_name.chain([("hooks.rs", include_str!("hooks.rs"))]).collect()
 }
 
 /// Whether these tests are built for it.

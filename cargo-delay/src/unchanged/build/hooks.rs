@@ -1,4 +1,5 @@
 //! Not part of this crate: `patch.rs` adds it to the copy of tokio as the module `__delay`, through which the hooks reach the simulator.
+//! Its submodule `hook` is a copy of `delay-sim/src/wire/hook.rs`.
 
 use std::{
     future::Future,
@@ -10,33 +11,45 @@ extern "C" {
     fn delay_sim_schedule(runtime: usize, task: u64, run: unsafe extern "C" fn(usize, bool), data: usize, has_slot: bool);
     fn delay_sim_worker_index() -> usize;
     fn delay_sim_lend_thread(runtime: usize);
-    fn delay_sim_call(request: *const u8, length: usize, text: *const u8, bytes: usize, number: u64) -> bool;
+    fn delay_sim_hook(hook: &hook::Hook) -> bool;
+    fn delay_sim_branch(future: Slice) -> bool;
+    fn delay_sim_control(request: Slice, text: Slice) -> bool;
 }
 
-/// Public for earlier releases of the package `delay-tokio`.
+/// The address and the length of a text.
+#[repr(C)]
+struct Slice(*const u8, usize);
+
+/// Makes a request of `delay-sim/src/wire/control.rs`. It is public for `sometimes!`, and for earlier releases of `delay-tokio`.
 pub fn call(request: &str, text: &str) -> bool {
-    // SAFETY: both are a `str`.
-    unsafe { delay_sim_call(request.as_ptr(), request.len(), text.as_ptr(), text.len(), 0) }
+    // SAFETY: both texts outlive the call.
+    unsafe { delay_sim_control(Slice(request.as_ptr(), request.len()), Slice(text.as_ptr(), text.len())) }
 }
 
-pub(crate) fn tell(request: &str, number: u64) -> bool {
-    // SAFETY: both are a `str`.
-    unsafe { delay_sim_call(request.as_ptr(), request.len(), "".as_ptr(), 0, number) }
+/// Sends a hook, as in `tell!(Task::Yields)` or `tell!(runtime, Pool::DropsTasks)`, and returns the simulator's answer.
+macro_rules! tell {
+    ($subject:ident :: $($hook:tt)*) => {
+        $crate::__delay::send($crate::__delay::hook::Hook::$subject($crate::__delay::hook::$subject::$($hook)*))
+    };
+    ($runtime:expr, Pool :: $($hook:tt)*) => {
+        $crate::__delay::send($crate::__delay::hook::Hook::Pool($runtime, $crate::__delay::hook::Pool::$($hook)*))
+    };
+}
+pub(crate) use tell;
+
+pub(crate) fn send(hook: hook::Hook) -> bool {
+    // SAFETY: the simulator is compiled with the same definition of this type, whose layout is fixed.
+    unsafe { delay_sim_hook(&hook) }
 }
 
-pub(crate) fn tell_waker(request: &str, cx: &Context<'_>) -> bool {
-    tell(request, cx.waker().data() as u64)
+pub(crate) fn waker(cx: &Context<'_>) -> usize {
+    cx.waker().data() as usize
 }
 
 #[cfg(feature = "rt")]
-fn number(task: crate::runtime::task::Id) -> u64 {
+pub(crate) fn number(task: crate::runtime::task::Id) -> u64 {
     // SAFETY: an id is a `u64` or a `NonZeroU64`, with no accessor that all versions have.
     unsafe { std::mem::transmute(task) }
-}
-
-#[cfg(feature = "rt")]
-pub(crate) fn tell_of(request: &str, task: crate::runtime::task::Id) {
-    tell(request, number(task));
 }
 
 /// Hands one poll of a task to the simulator instead of a worker's queue.
@@ -62,7 +75,7 @@ std::thread_local!(static IS_STAND_IN: std::cell::Cell<bool> = std::cell::Cell::
 
 /// Whether the simulator wants to poll tasks on this thread, on which a worker of `runtime` is about to run.
 pub(crate) fn must_lend_thread(runtime: usize) -> bool {
-    !IS_STAND_IN.with(|it| it.get()) && tell("borrows threads", runtime as u64)
+    !IS_STAND_IN.with(|it| it.get()) && tell!(runtime, Pool::MayLendThread)
 }
 
 /// Leaves this thread to the simulator until `runtime` shuts down, and runs the `worker` on a new thread.
@@ -78,14 +91,16 @@ pub(crate) fn lend_thread(runtime: usize, worker: impl FnOnce() + Send + 'static
 
 /// `select!` is about to poll this branch. Returns whether the branch is to count as pending instead.
 pub fn skips_branch<F>(_: &Pin<&mut F>) -> bool {
-    call("branch", std::any::type_name::<F>())
+    let future = std::any::type_name::<F>();
+    // SAFETY: the text outlives the call.
+    unsafe { delay_sim_branch(Slice(future.as_ptr(), future.len())) }
 }
 
 /// Whether the schedule has let the time pass until the `deadline` of the `Sleep` at this address.
 #[cfg(feature = "time")]
-pub(crate) fn expires(sleep: u64, deadline: crate::time::Instant) -> bool {
+pub(crate) fn expires(sleep: usize, deadline: crate::time::Instant) -> bool {
     let left = || deadline.into_std().saturating_duration_since(std::time::Instant::now());
-    tell("sleep", sleep) && tell("timer", left().as_nanos().min(u64::MAX as u128) as u64)
+    tell!(Timer::IsPolled(sleep)) && tell!(Timer::HasLeft(left().as_nanos().min(u64::MAX as u128) as u64))
 }
 
 /// Tells of a join once it has been polled.
@@ -93,7 +108,7 @@ pub(crate) struct Joining;
 
 impl Drop for Joining {
     fn drop(&mut self) {
-        tell("await", 0);
+        tell!(Task::Joins);
     }
 }
 
@@ -110,10 +125,9 @@ fn runtime_context() -> Option<Box<dyn Fn(&mut dyn FnMut()) + Send + Sync>> {
 /// The future of a `block_on`, and its result while the simulator has it linger.
 pub(crate) struct Watched<F: Future>(Pin<Box<F>>, Option<Box<F::Output>>);
 
+#[cfg(feature = "rt")]
 pub(crate) fn watch<F: Future>(future: F) -> Watched<F> {
-    tell("block on", 0);
-    #[cfg(feature = "rt")]
-    tell("runtime context", runtime_context as fn() -> _ as usize as u64);
+    tell!(Runtime::BlocksOn { capture: runtime_context as fn() -> _ as usize });
     Watched(Box::pin(future), None)
 }
 
@@ -121,13 +135,13 @@ impl<F: Future> Future for Watched<F> {
     type Output = F::Output;
 
     fn poll(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<F::Output> {
-        tell("poll", 0);
-        tell_waker("waker", cx);
+        tell!(Runtime::Polls);
+        tell!(Task::GetsWaker(waker(cx)));
         let output = match self.1.take() {
             Some(output) => *output,
             None => std::task::ready!(self.0.as_mut().poll(cx)),
         };
-        if !tell("lingers", 0) {
+        if !tell!(Runtime::MayLinger) {
             return Poll::Ready(output);
         }
         self.1 = Some(Box::new(output));
@@ -138,6 +152,6 @@ impl<F: Future> Future for Watched<F> {
 
 impl<F: Future> Drop for Watched<F> {
     fn drop(&mut self) {
-        tell("return", 0);
+        tell!(Runtime::Returns);
     }
 }

@@ -9,7 +9,10 @@
 //! Nearly every service hashes a password or compresses something, and would have to be built twice for that. So a dependency that
 //! only computes is hot from the first build on.
 
-use crate::{build::instrument, unchanged::code_map::demangle};
+use crate::{
+    build::{instrument, wrapper},
+    unchanged::code_map::demangle,
+};
 use serde::Deserialize;
 use std::{
     collections::{HashMap, HashSet},
@@ -100,8 +103,8 @@ fn run(words: impl IntoIterator<Item = OsString>) -> io::Result<Output> {
 
 /// Compiles a crate with optimisation. `words` are its call of rustc without any of the simulator's `flags`.
 ///
-/// Returns false, and prints nothing, if this compiler cannot do that. The caller then compiles the crate as usual.
-pub(super) fn compile(words: &[OsString], flags: &[String]) -> io::Result<bool> {
+/// If this compiler cannot do that, prints nothing and returns a warning for the user. The caller then compiles the crate as usual.
+pub(super) fn compile(words: &[OsString], flags: &[String]) -> io::Result<Result<(), String>> {
     let scratch = tempfile::tempdir()?;
     let (ir, attributes) = (scratch.path().join("crate.ll"), scratch.path().join("attributes.csv"));
     let with = |pass: &str, more: Vec<String>| {
@@ -113,8 +116,9 @@ pub(super) fn compile(words: &[OsString], flags: &[String]) -> io::Result<bool> 
     };
     let without_outputs = words.iter().filter(|word| !word.to_string_lossy().starts_with("--emit=")).cloned();
     let only_ir = with("first", vec![format!("--emit=llvm-ir={}", ir.display())]).chain(["-Cdebuginfo=0".into()]);
-    if !run(without_outputs.chain(only_ir))?.status.success() {
-        return Ok(false);
+    let first = run(without_outputs.chain(only_ir))?;
+    if !first.status.success() {
+        return Ok(Err(fallback_warning(words, &first)));
     }
     let stepping = stepping_functions(BufReader::new(File::open(&ir)?))?;
     fs::write(&attributes, stepping.iter().flat_map(|name| [name, ",noinline\n"]).collect::<String>())?;
@@ -123,13 +127,29 @@ pub(super) fn compile(words: &[OsString], flags: &[String]) -> io::Result<bool> 
         .iter()
         .cloned()
         .chain(with("second", vec![instrument::optimising_passes(&[LOOP_PASSES]), keep_frames])))?;
-    if optimised.status.success() {
-        // Cargo reads rustc's JSON. LLVM adds a line for each listed function that is gone by then.
-        let mut messages =
-            optimised.stderr.split_inclusive(|byte| *byte == b'\n').filter(|line| line.starts_with(b"{"));
-        messages.try_for_each(|line| io::stderr().write_all(line))?;
+    if !optimised.status.success() {
+        return Ok(Err(fallback_warning(words, &optimised)));
     }
-    Ok(optimised.status.success())
+    // Cargo reads rustc's JSON. LLVM adds a line for each listed function that is gone by then.
+    let mut messages = optimised.stderr.split_inclusive(|byte| *byte == b'\n').filter(|line| line.starts_with(b"{"));
+    messages.try_for_each(|line| io::stderr().write_all(line)).map(Ok)
+}
+
+/// Says that the crate of `words` stays unoptimised, with the first error of the compiler that has `failed`.
+fn fallback_warning(words: &[OsString], failed: &Output) -> String {
+    #[derive(Deserialize)]
+    struct Diagnostic {
+        level: String,
+        message: String,
+    }
+    let stderr = String::from_utf8_lossy(&failed.stderr);
+    let mut diagnostics = stderr.lines().filter_map(|line| serde_json::from_str::<Diagnostic>(line).ok());
+    let error = diagnostics.find(|it| it.level.starts_with("error")).map(|it| it.message);
+    // LLVM's own errors are plain text, and end the output.
+    let plain = || stderr.lines().rfind(|line| !line.is_empty() && !line.starts_with('{')).map(str::to_owned);
+    let reason = error.or_else(plain).unwrap_or_else(|| failed.status.to_string());
+    let name = wrapper::value(words, "--crate-name").unwrap_or("a dependency");
+    format!("this compiler could not optimise {name}, so schedules that use that crate are slower: {reason}")
 }
 
 #[cfg(test)]
@@ -145,6 +165,26 @@ mod tests {
             ("name = 'plain'", false),
         ] {
             assert_eq!(only_computes(&format!("[package]\n{keys}")), expected, "{keys}");
+        }
+    }
+
+    #[test]
+    #[cfg(unix)]
+    fn a_compiler_that_fails_either_pass_gives_a_warning() {
+        let write_ir = r#"for word; do case $word in --emit=llvm-ir=*) : > "${word#*-ir=}"; exit;; esac; done"#;
+        let error = r#"echo '{"level":"warning","message":"unused"}
+{"level":"error","message":"unknown pass"}' >&2; exit 1"#;
+        for (script, reason) in [
+            ("exit 3".to_owned(), Some("exit status: 3")),
+            (format!("{write_ir}; {error}"), Some("unknown pass")),
+            (format!("{write_ir}; echo 'LLVM ERROR: no' >&2; exit 1"), Some("LLVM ERROR: no")),
+            (write_ir.to_owned(), None),
+        ] {
+            let words = ["sh", "-c", &script, "rustc", "--crate-name", "sha2"].map(OsString::from);
+            let warning = |reason| {
+                format!("this compiler could not optimise sha2, so schedules that use that crate are slower: {reason}")
+            };
+            assert_eq!(compile(&words, &[]).unwrap().err(), reason.map(warning), "{script}");
         }
     }
 

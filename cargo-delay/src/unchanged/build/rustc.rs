@@ -97,8 +97,11 @@ fn add_hooks(words: &mut Vec<OsString>, directory: &Path, is_under_test: bool) -
     let package = format!("{name}-{}", env::var("CARGO_PKG_VERSION").unwrap_or_default());
     let (original, copy) =
         (Path::new(root).with_file_name(""), directory.join("build").join(copy).join(&package).join("src"));
-    patch::apply(&original, &copy, hooks)
+    let warnings = patch::apply(&original, &copy, hooks)
         .map_err(|error| io::Error::other(format!("cannot add delay's hooks to a copy of {package}: {error}")))?;
+    for warning in warnings {
+        eprintln!("warning: one of delay's hooks does not fit {package}, so {warning}");
+    }
     *root = copy.join("lib.rs").into();
     Ok(Some([original, copy]))
 }
@@ -175,7 +178,7 @@ pub(crate) fn compile(directory: &Path) -> io::Result<ExitCode> {
     let mut corrections: Vec<_> = copied.iter().map(|[original, copy]| Correction::Copied { original, copy }).collect();
     let host_flags = env::var(HOST_FLAGS_ENV).unwrap_or_default();
     let hot_variable = optimise::variable(value(&words, "--crate-name").unwrap_or_default());
-    let (mut hot_value, mut is_compiled) = (env::var(&hot_variable).ok(), false);
+    let (mut hot_value, mut is_compiled, mut fallback) = (env::var(&hot_variable).ok(), false, None);
     if is_under_test {
         let flags = instrument(&mut words, directory);
         if dep_info.is_some() && links(&words) {
@@ -187,7 +190,10 @@ pub(crate) fn compile(directory: &Path) -> io::Result<ExitCode> {
             }
             corrections.push(Correction::Variable { name: &hot_variable, value: hot_value.as_deref() });
             keep_assertions(&mut words);
-            is_compiled = hot_value.is_some() && optimise::compile(&words, &flags)?;
+            if hot_value.is_some() {
+                fallback = optimise::compile(&words, &flags)?.err();
+                is_compiled = fallback.is_none();
+            }
         }
         words.extend(flags.into_iter().map(Into::into));
     } else if dep_info.is_some() {
@@ -195,6 +201,10 @@ pub(crate) fn compile(directory: &Path) -> io::Result<ExitCode> {
         corrections.push(Correction::Variable { name: HOST_FLAGS_ENV, value: Some(&host_flags) });
     }
     let code = if is_compiled { ExitCode::SUCCESS } else { run_compiler(&words)? };
+    // If the plain build fails too, the fault is the crate's, and rustc has said so.
+    if let Some(warning) = fallback.filter(|_| code == ExitCode::SUCCESS) {
+        eprintln!("warning: {warning}");
+    }
     if let Some(file) = dep_info {
         corrections.iter().try_for_each(|correction| dep_info::correct(&file, correction))?;
     }

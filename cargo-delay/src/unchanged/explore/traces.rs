@@ -18,7 +18,7 @@ use delay_formats::{
         pin, text,
     },
 };
-use delay_sim::wire::{Deviation, Label, Schedule, Taken};
+use delay_sim::wire::{Deviation, Label, Rule, Schedule, Taken};
 use std::{
     env, io,
     path::{Path, PathBuf},
@@ -138,7 +138,7 @@ impl Session<'_> {
         // An earlier release has told the same execution in other words, which is no change of the program.
         let is_same =
             (now.steps, &now.schedule, now.violation.first()) == (then.steps, &then.schedule, then.violation.first());
-        if is_same && schedule.settings.is_legacy() {
+        if is_same && !schedule.settings.follows(Rule::PresentWording) {
             (now.violation, now.events) = (then.violation, then.events);
         }
         if execution.taken.len() < schedule.deviations.len() {

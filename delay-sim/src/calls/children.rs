@@ -1,0 +1,121 @@
+//! Child processes, which run for real. Starting one, signalling it and waiting for it are steps.
+//!
+//! After each step that may have given a child work, the simulator waits until that child has ended or
+//! sleeps (`real/outside/`). A schedule may instead stop a new child for a while (`devices/children.rs`).
+//! What is still running at the end of an execution is killed.
+
+use crate::{
+    machine::{
+        counter,
+        errno::{errno, set_errno},
+        frames, processors,
+        real_time::Mark,
+        snapshot,
+    },
+    real::outside::children::{adopt_orphans, is_wait_over, stop},
+    scheduler::Wait,
+    turns::Sim,
+    wire::Fact,
+};
+use libc::{c_char, posix_spawn_file_actions_t, posix_spawnattr_t};
+use std::ptr;
+
+/// In the steps of a test, about the time of a short process.
+const WORK_PER_CHILD: u64 = 10_000;
+
+impl Sim {
+    /// Makes a `call` that starts a child, which must not inherit the simulator's hold on this thread. `id` has the child's id
+    /// after a call that returns 0. It is null for `fork`, whose caller waits for the child's `exec`.
+    ///
+    /// # Safety
+    /// `id` is null, or can be read after a `call` that returns 0.
+    unsafe fn start_child(&mut self, id: *const i32, call: impl FnOnce() -> i32) -> i32 {
+        self.before_child_use();
+        if self.scheduler.kernel.has_released_a_free_port() && !self.outside.access.has_real_ports {
+            self.end(Fact::WantsRealPorts, "");
+        }
+        let is_delayed = !id.is_null() && self.devices.children.chooses_slow_child(self.scheduler, frames::site());
+        snapshot::spend();
+        adopt_orphans();
+        counter::release();
+        self.outside.child_start = Some(Mark::new(self.scheduler.clock.now()));
+        let (test, result) = (libc::getpid(), processors::on_all(call));
+        if libc::getpid() != test {
+            self.leave_for_good();
+            return result;
+        }
+        let errno = errno();
+        if is_delayed && result == 0 {
+            if !stop(*id) {
+                self.scheduler.facts.learn(Fact::MissesChild, "");
+            }
+            let step = self.scheduler.steps;
+            self.outside.stopped_children.push((*id, step));
+        }
+        counter::trap();
+        self.devices.servers.add_outside_work(self.scheduler, WORK_PER_CHILD);
+        self.outside.has_new_child();
+        set_errno(errno);
+        self.delivered(result)
+    }
+
+    /// Blocks until `waitid` with these arguments would return at once.
+    fn await_child(&mut self, kind: libc::idtype_t, id: libc::id_t, options: i32) {
+        if !self.outside.has_started_child {
+            return;
+        }
+        let only_looks = options & libc::WNOHANG != 0;
+        // After a sleep, such a look expects the child to have ended.
+        let has_slept = only_looks && self.scheduler.facts.has(Fact::UsesTime);
+        if !has_slept {
+            self.devices.children.awaits_child();
+        }
+        self.before_child_use();
+        if !(has_slept && self.devices.children.end_lateness_of_children()) {
+            self.outside.continue_children(self.scheduler, self.devices);
+        }
+        while !is_wait_over(kind, id, options) {
+            if only_looks {
+                self.polled(0);
+                return;
+            }
+            self.block(Wait::Child(kind, id, options), None);
+        }
+        self.outside.account_for_children(self.scheduler);
+    }
+}
+
+wrap! {
+    fn fork(sim) -> i32 {
+        sim.start_child(ptr::null(), || fork::real())
+    }
+
+    fn posix_spawn(
+        sim, id: *mut i32, path: *const c_char, actions: *const posix_spawn_file_actions_t,
+        attributes: *const posix_spawnattr_t, arguments: *const *mut c_char, variables: *const *mut c_char,
+    ) -> i32 {
+        sim.start_child(id, || posix_spawn::real(id, path, actions, attributes, arguments, variables))
+    }
+
+    fn posix_spawnp(
+        sim, id: *mut i32, path: *const c_char, actions: *const posix_spawn_file_actions_t,
+        attributes: *const posix_spawnattr_t, arguments: *const *mut c_char, variables: *const *mut c_char,
+    ) -> i32 {
+        sim.start_child(id, || posix_spawnp::real(id, path, actions, attributes, arguments, variables))
+    }
+
+    fn waitpid(sim, process: i32, status: *mut i32, options: i32) -> i32 {
+        let (kind, id) = match process {
+            -1 => (libc::P_ALL, 0),
+            1.. => (libc::P_PID, process),
+            group => (libc::P_PGID, -group),
+        };
+        sim.await_child(kind, id as libc::id_t, options | libc::WEXITED);
+        waitpid::real(process, status, options)
+    }
+
+    fn waitid(sim, kind: libc::idtype_t, id: libc::id_t, info: *mut libc::siginfo_t, options: i32) -> i32 {
+        sim.await_child(kind, id, options);
+        waitid::real(kind, id, info, options)
+    }
+}

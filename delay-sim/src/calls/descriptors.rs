@@ -1,0 +1,136 @@
+//! Descriptors of simulated objects: copies, the end of each, and timers.
+
+use super::buffers;
+use crate::{
+    kernel::{Kernel, Object},
+    machine::{
+        errno::{answer, fail},
+        real_time::{nanoseconds, to_timespec},
+    },
+    real::descriptor,
+    turns::Sim,
+    wire::Rule,
+};
+use libc::{c_ulong, itimerspec};
+
+/// `FICLONE` and `FICLONERANGE`.
+const CLONE_REQUESTS: [c_ulong; 2] = [0x4004_9409, 0x4020_940d];
+
+/// A descriptor of the program, for the time of one call. It may stand for a file, a socket, a pipe, a timer or an epoll.
+pub(super) struct Descriptor<'a> {
+    pub(super) sim: &'a mut Sim,
+    pub(super) fd: i32,
+}
+
+impl Descriptor<'_> {
+    /// # Safety
+    /// `argument` is valid for this `command` of `fcntl`.
+    unsafe fn fcntl(&mut self, command: i32, argument: usize) -> i32 {
+        let fd = self.fd;
+        if matches!(command, libc::F_OFD_SETLK | libc::F_OFD_SETLKW) && self.sim.scheduler.follows(Rule::RangeLocks) {
+            return self.lock_range(command, std::ptr::with_exposed_provenance(argument));
+        }
+        if matches!(command, libc::F_SETLK | libc::F_SETLKW) {
+            self.sim.files.uses_process_lock(self.sim.scheduler, fd);
+        }
+        let result = fcntl::real(fd, command, argument);
+        if matches!(command, libc::F_DUPFD | libc::F_DUPFD_CLOEXEC) {
+            self.sim.files.copied(self.sim.scheduler, fd, result)
+        } else {
+            result
+        }
+    }
+
+    /// # Safety
+    /// The parts of `into` can be written.
+    pub(super) unsafe fn read_timer(&mut self, timer: usize, into: &libc::msghdr) -> isize {
+        if buffers::length(into) < size_of::<u64>() {
+            return fail(libc::EINVAL);
+        }
+        let count = self.retry(libc::POLLIN, 0, |sim| sim.scheduler.kernel_now().read_timer(timer));
+        answer(count.map(|count| buffers::scatter(&count.to_ne_bytes(), into) as isize))
+    }
+}
+
+fn timer_setting(kernel: &Kernel, timer: usize) -> itimerspec {
+    let [it_value, it_interval] = kernel.timer_setting(timer).map(to_timespec);
+    itimerspec { it_interval, it_value }
+}
+
+wrap! {
+    fn close(sim, fd: i32) -> i32 {
+        match descriptor::status(fd).st_mode & libc::S_IFMT {
+            libc::S_IFSOCK | libc::S_IFIFO => _ = sim.before_socket_use(),
+            // Only with a lock can others tell.
+            _ if sim.files.locks.is_held_by(fd) => sim.before_file_use(),
+            _ => {}
+        }
+        sim.files.locks.close(fd);
+        sim.files.owners.remove(&fd);
+        sim.scheduler.kernel_now().close(fd);
+        sim.made_room(close::real(fd))
+    }
+
+    fn dup(sim, fd: i32) -> i32 {
+        sim.files.copied(sim.scheduler, fd, dup::real(fd))
+    }
+
+    fn dup2(sim, fd: i32, copy: i32) -> i32 {
+        sim.files.copied(sim.scheduler, fd, dup2::real(fd, copy))
+    }
+
+    fn dup3(sim, fd: i32, copy: i32, flags: i32) -> i32 {
+        sim.files.copied(sim.scheduler, fd, dup3::real(fd, copy, flags))
+    }
+
+    fn fcntl(sim, fd: i32, command: i32, argument: usize) -> i32 {
+        Descriptor { sim, fd }.fcntl(command, argument)
+    }
+
+    fn fcntl64(sim, fd: i32, command: i32, argument: usize) -> i32 {
+        Descriptor { sim, fd }.fcntl(command, argument)
+    }
+
+    fn ioctl(sim, fd: i32, request: c_ulong, argument: *mut i32) -> i32 {
+        if CLONE_REQUESTS.contains(&request) {
+            sim.files.is_not_modelled(sim.scheduler, "`ioctl` to clone a file");
+        }
+        match sim.scheduler.kernel.socket(fd).filter(|_| request == libc::FIONREAD) {
+            Some(socket) if sim.scheduler.kernel.sockets[socket].is_listening() => fail(libc::EINVAL),
+            Some(socket) => {
+                *argument = sim.scheduler.kernel_now().available(socket) as i32;
+                0
+            }
+            None => ioctl::real(fd, request, argument),
+        }
+    }
+
+    fn timerfd_create(sim, clock: i32, flags: i32) -> i32 {
+        let timer = sim.scheduler.kernel.add_timer(clock);
+        sim.scheduler.kernel.open(timerfd_create::real(clock, flags), timer)
+    }
+
+    fn timerfd_settime(sim, fd: i32, flags: i32, new: *const itimerspec, old: *mut itimerspec) -> i32 {
+        let (Some(Object::Timer(timer)), Some(new)) = (sim.scheduler.kernel.object(fd), new.as_ref()) else {
+            return timerfd_settime::real(fd, flags, new, old);
+        };
+        if [new.it_value, new.it_interval].iter().any(|time| time.tv_sec < 0 || !(0..1_000_000_000).contains(&time.tv_nsec)) {
+            return fail(libc::EINVAL);
+        }
+        let deadline = match nanoseconds(&new.it_value) {
+            0 => None,
+            time if flags & libc::TFD_TIMER_ABSTIME == 0 => Some(sim.scheduler.clock.after(time)),
+            _ => Some(sim.epochs.deadline(sim.scheduler.kernel.clock_of(timer), &new.it_value)),
+        };
+        let interval = nanoseconds(&new.it_interval);
+        if let Some(old) = old.as_mut() { *old = timer_setting(sim.scheduler.kernel_now(), timer); }
+        sim.scheduler.kernel_now().set_timer(timer, deadline, interval);
+        sim.delivered(0)
+    }
+
+    fn timerfd_gettime(sim, fd: i32, setting: *mut itimerspec) -> i32 {
+        let Some(Object::Timer(timer)) = sim.scheduler.kernel.object(fd) else { return timerfd_gettime::real(fd, setting) };
+        *setting = timer_setting(sim.scheduler.kernel_now(), timer);
+        0
+    }
+}

@@ -1,0 +1,61 @@
+//! The calls that lock files. A thread that has to wait for a lock blocks in the simulation, and not in the kernel.
+
+use super::descriptors::{Descriptor, fcntl};
+use crate::{machine::errno::errno, real::descriptor, scheduler::Wait};
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum LockRequest {
+    Wait,
+    Try,
+    Release,
+}
+
+impl Descriptor<'_> {
+    /// Repeats `attempt`, which takes or releases a lock on this file without blocking, for as long as the program's call would block.
+    fn lock(&mut self, request: LockRequest, attempt: impl Fn() -> i32) -> i32 {
+        let fd = self.fd;
+        self.sim.before_file_use();
+        let (inode, host) = (descriptor::status(fd).st_ino, self.sim.scheduler.me().host);
+        self.sim.files.locks.release(fd);
+        while attempt() != 0 {
+            if request != LockRequest::Wait || errno() != libc::EWOULDBLOCK {
+                return -1;
+            }
+            if self.sim.files.locks.is_locked(inode) {
+                self.sim.block(Wait::Release, None);
+            } else {
+                // Another process has it.
+                self.sim.give_way();
+            }
+        }
+        if request != LockRequest::Release {
+            self.sim.files.locks.hold(fd, inode, host);
+        }
+        self.sim.made_room(0)
+    }
+
+    /// `F_OFD_SETLK` and `F_OFD_SETLKW`. Unlike POSIX's older locks, these exclude the threads of one process.
+    ///
+    /// # Safety
+    /// `range` is null, or can be read.
+    pub(super) unsafe fn lock_range(&mut self, command: i32, range: *const libc::flock) -> i32 {
+        let fd = self.fd;
+        let request = match command {
+            _ if range.as_ref().is_some_and(|range| i32::from(range.l_type) == libc::F_UNLCK) => LockRequest::Release,
+            libc::F_OFD_SETLKW => LockRequest::Wait,
+            _ => LockRequest::Try,
+        };
+        self.lock(request, || fcntl::real(fd, libc::F_OFD_SETLK, range.expose_provenance()))
+    }
+}
+
+wrap! {
+    fn flock(sim, fd: i32, operation: i32) -> i32 {
+        let request = match operation {
+            _ if operation & libc::LOCK_UN != 0 => LockRequest::Release,
+            _ if operation & libc::LOCK_NB != 0 => LockRequest::Try,
+            _ => LockRequest::Wait,
+        };
+        Descriptor { sim, fd }.lock(request, || libc::flock(fd, operation | libc::LOCK_NB))
+    }
+}

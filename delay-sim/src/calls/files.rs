@@ -1,0 +1,450 @@
+//! The calls on files and directories, which reach the real ones. Each is a step, and `real/files/` records what it changes.
+
+use super::{buffers, descriptors::Descriptor};
+use crate::{
+    devices::fault_points::Before,
+    machine::errno::{answer, errno, fail},
+    real::{
+        descriptor::{self, is_open},
+        files::{At, Operation, descriptor_path, regular_file, resolve},
+    },
+    turns::Sim,
+    wire::Rule,
+};
+use libc::{AT_FDCWD, c_char, c_void, iovec, msghdr};
+use std::{ffi::CStr, path::Path};
+
+/// `RWF_DSYNC` and `RWF_SYNC`, and `RWF_APPEND`.
+const SYNCHRONOUS_WRITE: i32 = 0x2 | 0x4;
+const APPENDING_WRITE: i32 = 0x10;
+
+/// A name in a directory, for the time of one call on it.
+pub(super) struct Name<'a> {
+    pub(super) sim: &'a mut Sim,
+    pub(super) name: At,
+}
+
+impl Name<'_> {
+    /// # Safety
+    /// The path of each name is null or a C string.
+    pub(super) unsafe fn open(&mut self, flags: i32, mode: u32) -> i32 {
+        let name = self.name;
+        let (directory, path) = name;
+        // The number of processors must not depend on the machine's quotas, nor the number of steps on their layout.
+        if !path.is_null() && CStr::from_ptr(path) == c"/proc/self/cgroup" {
+            return fail(libc::ENOENT);
+        }
+        self.sim.before_looking_at_files();
+        self.sim.crash_point(Before::FileCall);
+        self.sim.files.open_file(self.sim.scheduler, &mut self.sim.devices.fault_points, name, flags, || {
+            openat64::real(directory, path, flags, mode)
+        })
+    }
+
+    /// Makes a `call` that changes this name, and the `old` names that give way to it. `action` is a noun, such as "rename".
+    ///
+    /// # Safety
+    /// The path of each name is null or a C string.
+    unsafe fn change_directory(
+        &mut self,
+        operation: Operation,
+        action: &str,
+        old: &[At],
+        call: impl FnOnce() -> i32,
+    ) -> i32 {
+        let name = self.name;
+        self.sim.before_file_change();
+        match operation.may_fail(self.sim.scheduler, &mut self.sim.devices.fault_points, &resolve(name)) {
+            Ok(()) => self.sim.files.change_names(self.sim.scheduler, &[old, &[name]].concat(), action, call),
+            Err(errno) => fail(errno),
+        }
+    }
+
+    /// # Safety
+    /// The path of each name is null or a C string.
+    pub(super) unsafe fn create(&mut self, call: impl FnOnce() -> i32) -> i32 {
+        self.change_directory(Operation::Create, "creation", &[], call)
+    }
+
+    /// # Safety
+    /// The path of each name is null or a C string.
+    unsafe fn remove(&mut self, call: impl FnOnce() -> i32) -> i32 {
+        self.change_directory(Operation::Remove, "removal", &[], call)
+    }
+
+    /// Moves the file at `from` to this name.
+    ///
+    /// # Safety
+    /// The path of each name is null or a C string.
+    unsafe fn rename(&mut self, from: At, call: impl FnOnce() -> i32) -> i32 {
+        self.change_directory(Operation::Rename, "rename", &[from], call)
+    }
+}
+
+impl Descriptor<'_> {
+    fn read_at(&mut self, call: impl FnOnce() -> isize) -> isize {
+        self.sim.before_file_read(self.fd).map_or_else(fail, |()| call())
+    }
+
+    /// Writes the parts of `message` to a file, at `offset` or else at its position. `flags` are those of `pwritev2`.
+    ///
+    /// # Safety
+    /// The parts of `message` can be read.
+    pub(super) unsafe fn write_parts(&mut self, message: &msghdr, offset: Option<i64>, flags: i32) -> isize {
+        let fd = self.fd;
+        if offset.is_some_and(|offset| offset < 0) {
+            return fail(libc::EINVAL);
+        }
+        let synchronous = if flags & SYNCHRONOUS_WRITE == 0 { 0 } else { libc::O_DSYNC };
+        let appending = if flags & APPENDING_WRITE == 0 { 0 } else { libc::O_APPEND };
+        let write =
+            |parts: &[iovec]| pwritev64v2::real(fd, parts.as_ptr(), parts.len() as i32, offset.unwrap_or(-1), flags);
+        self.write_file(offset, buffers::length(message), synchronous | appending, |length| {
+            if length == buffers::length(message) {
+                return write(buffers::parts(message));
+            }
+            let bytes = buffers::gather(message);
+            write(&[buffers::part(bytes.as_ptr().cast(), length)])
+        })
+    }
+
+    /// Makes a `call` that copies up to `length` bytes from another file to this one, each at an offset or else at its position.
+    ///
+    /// # Safety
+    /// `offset` and `start` are null, or can be read.
+    pub(super) unsafe fn copy_to_file(
+        &mut self,
+        offset: *mut i64,
+        (from, start): (i32, *mut i64),
+        length: usize,
+        call: impl FnOnce(usize) -> isize,
+    ) -> isize {
+        self.sim.looks_at_files();
+        // Callers ask for far more than there is, and a partial write is to be a part of the real length.
+        let start = start.as_ref().copied().unwrap_or_else(|| descriptor::position(from));
+        let left =
+            usize::try_from(descriptor::status(from).st_size - start).ok().filter(|left| *left > 0 && start >= 0);
+        let part = length.min(left.unwrap_or(length));
+        self.write_file(offset.as_ref().copied(), part, 0, |allowed| {
+            call(if allowed < part { allowed } else { length })
+        })
+    }
+
+    fn allocate(&mut self, mode: i32, offset: i64, length: i64, call: impl FnOnce() -> i32) -> i32 {
+        let start = offset.max(0) as u64;
+        let end = match mode & !libc::FALLOC_FL_KEEP_SIZE {
+            0 => start,
+            libc::FALLOC_FL_PUNCH_HOLE | libc::FALLOC_FL_ZERO_RANGE => start.saturating_add(length.max(0) as u64),
+            _ => {
+                self.sim.files.is_not_modelled(self.sim.scheduler, "`fallocate` to move data");
+                start
+            }
+        };
+        self.sim.resize(&descriptor_path(self.fd), start..end, "`fallocate`", call)
+    }
+
+    /// Unlike the other calls, `posix_fallocate` returns its error.
+    fn posix_allocate(&mut self, offset: i64, length: i64) -> i32 {
+        let fd = self.fd;
+        // SAFETY: the call takes no pointer.
+        let call = || match unsafe { posix_fallocate64::real(fd, offset, length) } {
+            0 => 0,
+            errno => fail(errno),
+        };
+        if self.allocate(0, offset, length, call) == 0 { 0 } else { errno() }
+    }
+
+    /// `fsync` and `fdatasync`, which are alike because the simulated disk keeps no times.
+    fn sync(&mut self) -> i32 {
+        let fd = self.fd;
+        self.sim.before_file_change();
+        let status = descriptor::status(fd);
+        match status.st_mode & libc::S_IFMT {
+            libc::S_IFREG | libc::S_IFDIR if is_open(fd) => {
+                answer(self.sim.sync_with((status.st_dev, status.st_ino), &descriptor_path(fd), None).map(|()| 0))
+            }
+            // SAFETY: the call takes no pointer.
+            _ => unsafe { fsync::real(fd) },
+        }
+    }
+
+    /// Writes up to `length` bytes to this regular file, at `offset` or else at its position. `call` takes the number of bytes.
+    fn write_file(
+        &mut self,
+        offset: Option<i64>,
+        length: usize,
+        flags: i32,
+        call: impl FnOnce(usize) -> isize,
+    ) -> isize {
+        let fd = self.fd;
+        self.sim.before_file_change();
+        let length =
+            match self.sim.files.may_fail_write(self.sim.scheduler, &mut self.sim.devices.fault_points, fd, length) {
+                Ok(length) => length,
+                Err(errno) => return fail(errno),
+            };
+        let Some(file) = self.sim.files.records(self.sim.scheduler).then(|| regular_file(fd)).flatten() else {
+            return call(length);
+        };
+        let flags = flags | descriptor::flags(fd);
+        let (is_synchronous, has_power_cuts) =
+            (flags & libc::O_DSYNC != 0, self.sim.scheduler.follows(Rule::PowerCuts));
+        if is_synchronous && !has_power_cuts {
+            return call(length);
+        }
+        // On Linux, even `pwrite` appends.
+        let end_of_file = (flags & libc::O_APPEND != 0).then(|| descriptor::status(fd).st_size);
+        let start = end_of_file.or(offset).unwrap_or_else(|| descriptor::position(fd)).max(0) as u64;
+        let action = |written: &isize| {
+            format!("the write of {written} byte{} at offset {start} to", if *written == 1 { "" } else { "s" })
+        };
+        let bytes = start..start.saturating_add(length as u64);
+        let written =
+            self.sim.files.change_contents(self.sim.scheduler, &descriptor_path(fd), bytes, action, || call(length));
+        if is_synchronous && written > 0 {
+            // The write is durable once it has returned, but a crash can still tear it.
+            self.sim.crash_point(Before::FileCall);
+            self.sim.files.disk.sync_range(file, start..start + written as u64);
+        }
+        written
+    }
+}
+
+impl Sim {
+    fn truncate(&mut self, path: &Path, length: i64, call: impl FnOnce() -> i32) -> i32 {
+        self.resize(path, length.max(0) as u64..u64::MAX, &format!("change to {length} bytes"), call)
+    }
+}
+
+/// As `wrap!`, for the calls that are steps only under [`Rule::AllFileCalls`]. Each call may have several names.
+macro_rules! wrap_under_rule {
+    ($(fn [$($name:ident),+] $parameters:tt -> $result:ty $body:block)*) => {
+        $($(wrap_under_rule!(@one $name $parameters -> $result $body);)+)*
+    };
+    (@one $name:ident($sim:ident $(, $argument:ident: $type:ty)*) -> $result:ty $body:block) => {
+        wrap! {
+            fn $name($sim $(, $argument: $type)*) -> $result {
+                if $sim.scheduler.follows(Rule::AllFileCalls) $body else { $name::real($($argument),*) }
+            }
+        }
+    };
+}
+
+wrap_under_rule! {
+    fn [openat](sim, directory: i32, path: *const c_char, flags: i32, mode: u32) -> i32 {
+        Name { sim, name: (directory, path) }.open(flags, mode)
+    }
+
+    // C code that is built with `_FORTIFY_SOURCE` calls these if it passes no mode.
+    fn [__open_2, __open64_2](sim, path: *const c_char, flags: i32) -> i32 {
+        Name { sim, name: (AT_FDCWD, path) }.open(flags, 0)
+    }
+
+    fn [creat, creat64](sim, path: *const c_char, mode: u32) -> i32 {
+        Name { sim, name: (AT_FDCWD, path) }.open(libc::O_CREAT | libc::O_WRONLY | libc::O_TRUNC, mode)
+    }
+
+    fn [pread](sim, fd: i32, buffer: *mut c_void, length: usize, offset: i64) -> isize {
+        Descriptor { sim, fd }.read_at(|| libc::pread(fd, buffer, length, offset))
+    }
+
+    fn [preadv, preadv64](sim, fd: i32, parts: *const iovec, count: i32, offset: i64) -> isize {
+        Descriptor { sim, fd }.read_at(|| libc::preadv(fd, parts, count, offset))
+    }
+
+    fn [pwrite](sim, fd: i32, buffer: *const c_void, length: usize, offset: i64) -> isize {
+        Descriptor { sim, fd }.write_parts(&buffers::message(&buffers::part(buffer, length), 1), Some(offset), 0)
+    }
+
+    fn [pwritev, pwritev64](sim, fd: i32, parts: *const iovec, count: i32, offset: i64) -> isize {
+        Descriptor { sim, fd }.write_parts(&buffers::message(parts, count), Some(offset), 0)
+    }
+
+    fn [pwritev2, pwritev64v2](sim, fd: i32, parts: *const iovec, count: i32, offset: i64, flags: i32) -> isize {
+        Descriptor { sim, fd }.write_parts(&buffers::message(parts, count), (offset != -1).then_some(offset), flags)
+    }
+
+    fn [ftruncate](sim, fd: i32, length: i64) -> i32 {
+        sim.truncate(&descriptor_path(fd), length, || libc::ftruncate(fd, length))
+    }
+
+    fn [truncate, truncate64](sim, path: *const c_char, length: i64) -> i32 {
+        sim.truncate(&resolve((AT_FDCWD, path)), length, || libc::truncate(path, length))
+    }
+
+    fn [fallocate, fallocate64](sim, fd: i32, mode: i32, offset: i64, length: i64) -> i32 {
+        Descriptor { sim, fd }.allocate(mode, offset, length, || libc::fallocate(fd, mode, offset, length))
+    }
+
+    fn [posix_fallocate, posix_fallocate64](sim, fd: i32, offset: i64, length: i64) -> i32 {
+        Descriptor { sim, fd }.posix_allocate(offset, length)
+    }
+
+    fn [renameat](sim, base: i32, from: *const c_char, directory: i32, to: *const c_char) -> i32 {
+        Name { sim, name: (directory, to) }.rename((base, from), || libc::renameat(base, from, directory, to))
+    }
+
+    fn [renameat2](sim, base: i32, from: *const c_char, directory: i32, to: *const c_char, flags: u32) -> i32 {
+        Name { sim, name: (directory, to) }.rename((base, from), || renameat2::real(base, from, directory, to, flags))
+    }
+
+    fn [mkdirat](sim, directory: i32, path: *const c_char, mode: u32) -> i32 {
+        Name { sim, name: (directory, path) }.create(|| libc::mkdirat(directory, path, mode))
+    }
+
+    fn [link](sim, target: *const c_char, path: *const c_char) -> i32 {
+        Name { sim, name: (AT_FDCWD, path) }.create(|| libc::link(target, path))
+    }
+
+    fn [symlinkat](sim, target: *const c_char, directory: i32, path: *const c_char) -> i32 {
+        Name { sim, name: (directory, path) }.create(|| libc::symlinkat(target, directory, path))
+    }
+
+    fn [remove](sim, path: *const c_char) -> i32 {
+        Name { sim, name: (AT_FDCWD, path) }.remove(|| libc::remove(path))
+    }
+
+    fn [sync](sim) -> () {
+        sim.sync_all();
+    }
+
+    fn [syncfs](sim, fd: i32) -> i32 {
+        if !is_open(fd) {
+            return fail(libc::EBADF);
+        }
+        sim.sync_all();
+        0
+    }
+}
+
+wrap! {
+    fn open64(sim, path: *const c_char, flags: i32, mode: u32) -> i32 {
+        Name { sim, name: (AT_FDCWD, path) }.open(flags, mode)
+    }
+
+    fn open(sim, path: *const c_char, flags: i32, mode: u32) -> i32 {
+        Name { sim, name: (AT_FDCWD, path) }.open(flags, mode)
+    }
+
+    fn openat64(sim, directory: i32, path: *const c_char, flags: i32, mode: u32) -> i32 {
+        Name { sim, name: (directory, path) }.open(flags, mode)
+    }
+
+    fn unlinkat(sim, directory: i32, path: *const c_char, flags: i32) -> i32 {
+        Name { sim, name: (directory, path) }.remove(|| libc::unlinkat(directory, path, flags))
+    }
+
+    fn statx(sim, directory: i32, path: *const c_char, flags: i32, mask: u32, status: *mut libc::statx) -> i32 {
+        sim.before_looking_at_files();
+        statx::real(directory, path, flags, mask, status)
+    }
+
+    fn rename(sim, from: *const c_char, to: *const c_char) -> i32 {
+        Name { sim, name: (AT_FDCWD, to) }.rename((AT_FDCWD, from), || libc::rename(from, to))
+    }
+
+    fn unlink(sim, path: *const c_char) -> i32 {
+        Name { sim, name: (AT_FDCWD, path) }.remove(|| libc::unlink(path))
+    }
+
+    fn mkdir(sim, path: *const c_char, mode: u32) -> i32 {
+        Name { sim, name: (AT_FDCWD, path) }.create(|| libc::mkdir(path, mode))
+    }
+
+    fn rmdir(sim, path: *const c_char) -> i32 {
+        Name { sim, name: (AT_FDCWD, path) }.remove(|| libc::rmdir(path))
+    }
+
+    fn lseek64(sim, fd: i32, offset: i64, from: i32) -> i64 {
+        sim.before_file_use();
+        lseek64::real(fd, offset, from)
+    }
+
+    fn chmod(sim, path: *const c_char, mode: u32) -> i32 {
+        sim.before_file_change();
+        libc::chmod(path, mode)
+    }
+
+    fn fchmod(sim, fd: i32, mode: u32) -> i32 {
+        sim.before_file_change();
+        libc::fchmod(fd, mode)
+    }
+
+    fn opendir(sim, path: *const c_char) -> *mut libc::DIR {
+        sim.before_looking_at_files();
+        libc::opendir(path)
+    }
+
+    fn copy_file_range(sim, from: i32, at: *mut i64, to: i32, offset: *mut i64, length: usize, flags: u32) -> isize {
+        Descriptor { sim, fd: to }.copy_to_file(offset, (from, at), length, |length| libc::copy_file_range(from, at, to, offset, length, flags))
+    }
+
+    fn pwrite64(sim, fd: i32, buffer: *const c_void, length: usize, offset: i64) -> isize {
+        Descriptor { sim, fd }.write_parts(&buffers::message(&buffers::part(buffer, length), 1), Some(offset), 0)
+    }
+
+    fn pread64(sim, fd: i32, buffer: *mut c_void, length: usize, offset: i64) -> isize {
+        Descriptor { sim, fd }.read_at(|| libc::pread64(fd, buffer, length, offset))
+    }
+
+    fn ftruncate64(sim, fd: i32, length: i64) -> i32 {
+        sim.truncate(&descriptor_path(fd), length, || libc::ftruncate64(fd, length))
+    }
+
+    fn linkat(sim, base: i32, target: *const c_char, directory: i32, path: *const c_char, flags: i32) -> i32 {
+        Name { sim, name: (directory, path) }.create(|| libc::linkat(base, target, directory, path, flags))
+    }
+
+    fn symlink(sim, target: *const c_char, path: *const c_char) -> i32 {
+        Name { sim, name: (AT_FDCWD, path) }.create(|| libc::symlink(target, path))
+    }
+
+    fn readlink(sim, path: *const c_char, buffer: *mut c_char, length: usize) -> isize {
+        sim.before_looking_at_files();
+        libc::readlink(path, buffer, length)
+    }
+
+    fn fsync(sim, fd: i32) -> i32 {
+        Descriptor { sim, fd }.sync()
+    }
+
+    fn fdatasync(sim, fd: i32) -> i32 {
+        Descriptor { sim, fd }.sync()
+    }
+
+    fn fopen(sim, path: *const c_char, mode: *const c_char) -> *mut libc::FILE {
+        sim.files.opens_stream(sim.scheduler, "fopen", mode);
+        fopen::real(path, mode)
+    }
+
+    fn fopen64(sim, path: *const c_char, mode: *const c_char) -> *mut libc::FILE {
+        sim.files.opens_stream(sim.scheduler, "fopen", mode);
+        fopen64::real(path, mode)
+    }
+
+    fn fdopen(sim, fd: i32, mode: *const c_char) -> *mut libc::FILE {
+        sim.files.opens_stream(sim.scheduler, "fdopen", mode);
+        fdopen::real(fd, mode)
+    }
+
+    fn freopen(sim, path: *const c_char, mode: *const c_char, stream: *mut libc::FILE) -> *mut libc::FILE {
+        sim.files.opens_stream(sim.scheduler, "freopen", mode);
+        freopen::real(path, mode, stream)
+    }
+
+    fn aio_write(sim, request: *mut c_void) -> i32 {
+        sim.files.is_not_modelled(sim.scheduler, "`aio_write`");
+        aio_write::real(request)
+    }
+
+    fn aio_write64(sim, request: *mut c_void) -> i32 {
+        sim.files.is_not_modelled(sim.scheduler, "`aio_write`");
+        aio_write64::real(request)
+    }
+
+    // std calls this for the message of an `io::Error`.
+    fn __xpg_strerror_r(sim, errno: i32, buffer: *mut c_char, length: usize) -> i32 {
+        sim.scheduler.history.io_errors.formats_error(sim.scheduler.who(), errno);
+        __xpg_strerror_r::real(errno, buffer, length)
+    }
+}

@@ -1,0 +1,189 @@
+//! The many calls that read and write, each led to a file, a socket or a pipe.
+
+use super::{buffers, confined, descriptors::Descriptor, transfer::Transfer};
+use crate::{
+    kernel::Object,
+    machine::errno::{answer, fail},
+    real::descriptor::{self, at_once, is_blocking},
+    wire::Rule,
+};
+use libc::{c_void, iovec, msghdr, sockaddr};
+
+/// The most that one `sendfile` moves. Callers have to expect less than they ask for.
+const SENDFILE_BYTES_MAX: usize = 16 << 20;
+
+impl Descriptor<'_> {
+    /// # Safety
+    /// The arguments are valid for `readv`.
+    unsafe fn read(&mut self, parts: *const iovec, count: i32) -> isize {
+        let fd = self.fd;
+        if let Some(Object::Timer(timer)) = self.sim.scheduler.kernel.object(fd) {
+            return self.read_timer(timer, &buffers::message(parts, count));
+        }
+        match descriptor::status(fd).st_mode & libc::S_IFMT {
+            libc::S_IFSOCK if buffers::length(&buffers::message(parts, count)) == 0 => return 0,
+            libc::S_IFSOCK => return Transfer::begin(self.sim, fd, 0).receive(&mut buffers::message(parts, count)),
+            libc::S_IFREG => {
+                if let Err(errno) = self.sim.before_file_read(fd) {
+                    return fail(errno);
+                }
+            }
+            libc::S_IFIFO => {
+                self.sim.before_socket_use();
+                let result = self.retry(libc::POLLIN, 0, |_| at_once(fd, || libc::readv(fd, parts, count)));
+                let result = self.sim.delivered(answer(result.map(|length| length as isize)));
+                return self.sim.polled(result);
+            }
+            _ if is_blocking(fd, 0) => _ = self.await_events(libc::POLLIN),
+            _ => {}
+        }
+        self.sim.delivered(libc::readv(fd, parts, count))
+    }
+
+    /// # Safety
+    /// The arguments are valid for `writev`.
+    unsafe fn write(&mut self, parts: *const iovec, count: i32) -> isize {
+        let fd = self.fd;
+        if matches!(fd, libc::STDOUT_FILENO | libc::STDERR_FILENO) {
+            return self.sim.output.print(
+                self.sim.scheduler,
+                self.sim.devices,
+                fd,
+                &buffers::gather(&buffers::message(parts, count)),
+            );
+        }
+        match descriptor::status(fd).st_mode & libc::S_IFMT {
+            libc::S_IFSOCK => return Transfer::begin(self.sim, fd, 0).send(&buffers::message(parts, count)),
+            libc::S_IFREG => {
+                let written = self.write_parts(&buffers::message(parts, count), None, 0);
+                return self.sim.delivered(written);
+            }
+            libc::S_IFIFO => {
+                self.sim.before_socket_use();
+                let bytes = buffers::gather(&buffers::message(parts, count));
+                let write = |rest: &[u8]| at_once(fd, || libc::write(fd, rest.as_ptr().cast(), rest.len()));
+                let result = self.write_all(0, bytes.len(), |_, written| write(&bytes[written..]));
+                return self.sim.delivered(answer(result));
+            }
+            _ => {}
+        }
+        self.sim.delivered(libc::writev(fd, parts, count))
+    }
+
+    /// `sendfile` to a socket or a pipe is a read and a write, since the real call could block.
+    ///
+    /// # Safety
+    /// `offset` is null, or can be read and written.
+    unsafe fn send_file(&mut self, from: i32, offset: *mut i64, length: usize) -> isize {
+        let fd = self.fd;
+        if descriptor::status(fd).st_mode & libc::S_IFMT == libc::S_IFREG {
+            let send = |length| sendfile64::real(fd, from, offset, length);
+            let has_step = self.sim.scheduler.follows(Rule::AllFileCalls);
+            return if has_step {
+                self.copy_to_file(std::ptr::null_mut(), (from, offset), length, send)
+            } else {
+                send(length)
+            };
+        }
+        let start = offset.as_ref().copied().unwrap_or_else(|| descriptor::position(from));
+        if start < 0 || !self.sim.scheduler.follows(Rule::SendfileToStreams) {
+            return fail(libc::EINVAL);
+        }
+        self.sim.before_file_use();
+        let mut bytes = vec![0_u8; length.min(SENDFILE_BYTES_MAX)];
+        let read = libc::pread64(from, bytes.as_mut_ptr().cast(), bytes.len(), start);
+        let sent = if read > 0 { self.write(&buffers::part(bytes.as_ptr().cast(), read as usize), 1) } else { read };
+        match offset.as_mut() {
+            _ if sent <= 0 => {}
+            Some(offset) => *offset += sent as i64,
+            None => _ = libc::lseek64(from, sent as i64, libc::SEEK_CUR),
+        }
+        sent
+    }
+}
+
+wrap! {
+    fn read(sim, fd: i32, buffer: *mut c_void, length: usize) -> isize {
+        Descriptor { sim, fd }.read(&buffers::part(buffer, length), 1)
+    }
+
+    fn readv(sim, fd: i32, parts: *const iovec, count: i32) -> isize {
+        Descriptor { sim, fd }.read(parts, count)
+    }
+
+    fn recv(sim, fd: i32, buffer: *mut c_void, length: usize, flags: i32) -> isize {
+        Transfer::begin(sim, fd, flags).receive(&mut buffers::message(&buffers::part(buffer, length), 1))
+    }
+
+    fn recvfrom(sim, fd: i32, buffer: *mut c_void, length: usize, flags: i32, from: *mut sockaddr, size: *mut u32) -> isize {
+        let part = buffers::part(buffer, length);
+        let mut message = buffers::message(&raw const part, 1);
+        (message.msg_name, message.msg_namelen) = (from.cast(), size.as_ref().copied().unwrap_or(0));
+        let result = Transfer::begin(sim, fd, flags).receive(&mut message);
+        if !size.is_null() {
+            *size = message.msg_namelen;
+        }
+        result
+    }
+
+    fn recvmsg(sim, fd: i32, message: *mut msghdr, flags: i32) -> isize {
+        Transfer::begin(sim, fd, flags).receive(&mut *message)
+    }
+
+    fn recvmmsg(sim, fd: i32, messages: *mut libc::mmsghdr, count: u32, flags: i32, time: *mut libc::timespec) -> i32 {
+        for got in 0..count as usize {
+            let at_once = if got > 0 && flags & libc::MSG_WAITFORONE != 0 { libc::MSG_DONTWAIT } else { 0 };
+            let message = &mut *messages.add(got);
+            let length = Transfer::begin(sim, fd, flags & !libc::MSG_WAITFORONE | at_once).receive(&mut message.msg_hdr);
+            let Ok(length) = u32::try_from(length) else { return if got == 0 { -1 } else { got as i32 } };
+            message.msg_len = length;
+        }
+        count as i32
+    }
+
+    fn write(sim, fd: i32, buffer: *const c_void, length: usize) -> isize {
+        Descriptor { sim, fd }.write(&buffers::part(buffer, length), 1)
+    }
+
+    fn writev(sim, fd: i32, parts: *const iovec, count: i32) -> isize {
+        Descriptor { sim, fd }.write(parts, count)
+    }
+
+    fn sendfile(sim, to: i32, from: i32, offset: *mut i64, length: usize) -> isize {
+        Descriptor { sim, fd: to }.send_file(from, offset, length)
+    }
+
+    fn sendfile64(sim, to: i32, from: i32, offset: *mut i64, length: usize) -> isize {
+        Descriptor { sim, fd: to }.send_file(from, offset, length)
+    }
+
+    fn send(sim, fd: i32, buffer: *const c_void, length: usize, flags: i32) -> isize {
+        Transfer::begin(sim, fd, flags).send(&buffers::message(&buffers::part(buffer, length), 1))
+    }
+
+    fn sendto(sim, fd: i32, buffer: *const c_void, length: usize, flags: i32, to: *const sockaddr, size: u32) -> isize {
+        let part = buffers::part(buffer, length);
+        let mut message = buffers::message(&raw const part, 1);
+        (message.msg_name, message.msg_namelen) = (to.cast_mut().cast(), size);
+        Transfer::begin(sim, fd, flags).send(&message)
+    } else {
+        confined::check_address(to, size);
+    }
+
+    fn sendmsg(sim, fd: i32, message: *const msghdr, flags: i32) -> isize {
+        Transfer::begin(sim, fd, flags).send(&*message)
+    } else {
+        confined::check_message(&*message);
+    }
+
+    fn sendmmsg(sim, fd: i32, messages: *mut libc::mmsghdr, count: u32, flags: i32) -> i32 {
+        for sent in 0..count as usize {
+            let message = &mut *messages.add(sent);
+            let Ok(length) = u32::try_from(Transfer::begin(sim, fd, flags).send(&message.msg_hdr)) else { return if sent == 0 { -1 } else { sent as i32 } };
+            message.msg_len = length;
+        }
+        count as i32
+    } else {
+        (0..count as usize).for_each(|index| confined::check_message(&(*messages.add(index)).msg_hdr));
+    }
+}

@@ -1,0 +1,158 @@
+//! The calls in which a thread waits for another. std and `parking_lot` build on `futex`, and C code on those of pthreads.
+
+use crate::{
+    history::races::Use,
+    machine::{
+        errno::{errno, fail},
+        real_time::nanoseconds,
+    },
+    scheduler::Wait,
+    turns::Sim,
+};
+use libc::{c_long, pthread_cond_t, pthread_mutex_t, pthread_rwlock_t, sem_t, timespec};
+use std::ptr;
+
+/// The address of a futex, a lock or a condition variable, at which threads wait for each other.
+pub(super) struct Word<'a> {
+    pub(super) sim: &'a mut Sim,
+    pub(super) address: usize,
+}
+
+impl Word<'_> {
+    /// # Safety
+    /// The address is that of a `u32`, and `time` is null or can be read.
+    pub(super) unsafe fn futex(&mut self, operation: i32, value: u32, time: *const timespec) -> c_long {
+        let sim = &mut *self.sim;
+        sim.scheduler.reveal(self.address);
+        let clock =
+            if operation & libc::FUTEX_CLOCK_REALTIME == 0 { libc::CLOCK_MONOTONIC } else { libc::CLOCK_REALTIME };
+        let deadline = match operation & libc::FUTEX_CMD_MASK {
+            libc::FUTEX_WAKE | libc::FUTEX_WAKE_BITSET => return sim.wake(self.address, value as usize) as c_long,
+            libc::FUTEX_WAIT => time.as_ref().map(|time| sim.scheduler.clock.after(nanoseconds(time))),
+            libc::FUTEX_WAIT_BITSET => time.as_ref().map(|time| sim.epochs.deadline(clock, time)),
+            _ => sim.refuse("`futex` for more than `FUTEX_WAIT` and `FUTEX_WAKE`"),
+        };
+        if *ptr::with_exposed_provenance::<u32>(self.address) != value {
+            fail(libc::EAGAIN)
+        } else if self.wait(deadline) {
+            0
+        } else {
+            fail(libc::ETIMEDOUT)
+        }
+    }
+
+    /// Returns whether another thread has ended the wait before the `deadline`.
+    fn wait(&mut self, deadline: Option<u64>) -> bool {
+        self.sim.mark_wait();
+        // std's compiled code uses the word on both sides of the wait, without steps.
+        self.sim.touch(self.address, Use::Write);
+        let is_woken = self.sim.block(Wait::Futex(self.address), deadline);
+        self.sim.touch(self.address, Use::Write);
+        is_woken
+    }
+
+    /// Repeats `attempt` until it gives something other than `EBUSY`.
+    fn acquire(&mut self, attempt: impl Fn() -> i32) -> i32 {
+        self.sim.access(self.address);
+        loop {
+            match attempt() {
+                libc::EBUSY => self.wait(None),
+                result => return result,
+            };
+        }
+    }
+
+    /// # Safety
+    /// The exposed address is that of a `pthread_mutex_t`.
+    unsafe fn lock_mutex(&mut self) -> i32 {
+        let mutex = ptr::with_exposed_provenance_mut(self.address);
+        let (result, host) = (self.acquire(|| libc::pthread_mutex_trylock(mutex)), self.sim.scheduler.me().host);
+        self.sim.files.locks.mutexes.extend((result == 0 && host != 0).then_some((self.address, host)));
+        result
+    }
+
+    /// Waits at this condition variable.
+    ///
+    /// # Safety
+    /// This thread has locked `mutex`, and `time` is null or can be read.
+    unsafe fn await_signal(&mut self, mutex: *mut pthread_mutex_t, time: *const timespec) -> i32 {
+        self.sim.access(self.address);
+        self.sim.released(mutex.addr(), libc::pthread_mutex_unlock(mutex));
+        let deadline = time.as_ref().map(|time| self.sim.epochs.deadline_on_either_clock(time));
+        let is_signalled = self.wait(deadline);
+        Word { sim: self.sim, address: mutex.expose_provenance() }.lock_mutex();
+        if is_signalled { 0 } else { libc::ETIMEDOUT }
+    }
+
+    /// Wakes up to `most` of the threads that wait at this condition variable.
+    fn signal(&mut self, most: usize) -> i32 {
+        self.sim.access(self.address);
+        self.sim.wake(self.address, most);
+        0
+    }
+}
+
+wrap! {
+    fn pthread_mutex_lock(sim, mutex: *mut pthread_mutex_t) -> i32 {
+        Word { sim, address: mutex.expose_provenance() }.lock_mutex()
+    }
+
+    fn pthread_mutex_unlock(sim, mutex: *mut pthread_mutex_t) -> i32 {
+        sim.released(mutex.addr(), pthread_mutex_unlock::real(mutex))
+    }
+
+    fn pthread_rwlock_rdlock(sim, lock: *mut pthread_rwlock_t) -> i32 {
+        Word { sim, address: lock.addr() }.acquire(|| libc::pthread_rwlock_tryrdlock(lock))
+    }
+
+    fn pthread_rwlock_wrlock(sim, lock: *mut pthread_rwlock_t) -> i32 {
+        Word { sim, address: lock.addr() }.acquire(|| libc::pthread_rwlock_trywrlock(lock))
+    }
+
+    fn pthread_rwlock_unlock(sim, lock: *mut pthread_rwlock_t) -> i32 {
+        sim.released(lock.addr(), pthread_rwlock_unlock::real(lock))
+    }
+
+    // libc would have the second caller wait in the real kernel. A call that need not wait is no step.
+    fn pthread_once(sim, once: *mut libc::pthread_once_t, initialise: extern "C" fn()) -> i32 {
+        while !sim.threads.running_onces.insert(once.addr()) {
+            Word { sim, address: once.addr() }.wait(None);
+        }
+        let result = sim.as_program(|| pthread_once::real(once, initialise));
+        sim.threads.running_onces.remove(&once.addr());
+        sim.scheduler.wake(usize::MAX, |wait| *wait == Wait::Futex(once.addr()));
+        result
+    }
+
+    fn sem_wait(sim, semaphore: *mut sem_t) -> i32 {
+        Word { sim, address: semaphore.addr() }.acquire(|| match libc::sem_trywait(semaphore) {
+            -1 if errno() == libc::EAGAIN => libc::EBUSY,
+            result => result,
+        })
+    }
+
+    fn sem_post(sim, semaphore: *mut sem_t) -> i32 {
+        sim.access(semaphore.addr());
+        sim.released(semaphore.addr(), sem_post::real(semaphore))
+    }
+
+    fn pthread_cond_wait(sim, condition: *mut pthread_cond_t, mutex: *mut pthread_mutex_t) -> i32 {
+        Word { sim, address: condition.addr() }.await_signal(mutex, ptr::null())
+    }
+
+    fn pthread_cond_timedwait(sim, condition: *mut pthread_cond_t, mutex: *mut pthread_mutex_t, time: *const timespec) -> i32 {
+        Word { sim, address: condition.addr() }.await_signal(mutex, time)
+    }
+
+    fn pthread_cond_clockwait(sim, condition: *mut pthread_cond_t, mutex: *mut pthread_mutex_t, clock: i32, time: *const timespec) -> i32 {
+        Word { sim, address: condition.addr() }.await_signal(mutex, time)
+    }
+
+    fn pthread_cond_signal(sim, condition: *mut pthread_cond_t) -> i32 {
+        Word { sim, address: condition.addr() }.signal(1)
+    }
+
+    fn pthread_cond_broadcast(sim, condition: *mut pthread_cond_t) -> i32 {
+        Word { sim, address: condition.addr() }.signal(usize::MAX)
+    }
+}

@@ -1,0 +1,74 @@
+//! The calls on memory maps of files. `real/files/mappings.rs` finds the stores to those maps.
+
+use crate::{
+    machine::errno::answer,
+    real::{descriptor, files::regular_file},
+    turns::Sim,
+    wire::Rule,
+};
+use libc::c_void;
+
+impl Sim {
+    fn map(&mut self, address: *mut c_void, length: usize, flags: i32, fd: i32, offset: i64) -> *mut c_void {
+        if flags & libc::MAP_ANONYMOUS != 0 || address == libc::MAP_FAILED {
+            return address;
+        }
+        self.looks_at_files();
+        let is_shared = flags & libc::MAP_SHARED != 0;
+        // `mprotect` can make the map writable later, so only the mode of the file counts.
+        let is_writable = || descriptor::flags(fd) & libc::O_ACCMODE == libc::O_RDWR;
+        if !is_shared || regular_file(fd).is_none() || !self.scheduler.follows(Rule::PowerCuts) || !is_writable() {
+            return address;
+        }
+        self.files.add_map(self.scheduler, address.addr()..address.addr() + length, fd, offset as u64);
+        address
+    }
+
+    /// # Safety
+    /// The arguments are valid for `msync`.
+    unsafe fn sync_map(&mut self, address: *mut c_void, length: usize, flags: i32) -> i32 {
+        // Without `MS_SYNC`, Linux only checks the arguments.
+        let result = msync::real(address, length, flags & !libc::MS_SYNC);
+        if result != 0 || flags & libc::MS_SYNC == 0 || !self.scheduler.follows(Rule::PowerCuts) {
+            return result;
+        }
+        self.before_file_change();
+        let Some((file, start)) = self.files.mappings.position(address.addr()) else {
+            self.files.is_not_modelled(self.scheduler, "`msync` on a map that it has not made for writing");
+            return 0;
+        };
+
+        let path = self.files.path_of(file);
+        answer(self.sync_with(file, &path, Some(start..start + length as u64)).map(|()| 0))
+    }
+}
+
+wrap! {
+    fn mmap(sim, address: *mut c_void, length: usize, protection: i32, flags: i32, fd: i32, offset: i64) -> *mut c_void {
+        sim.map(mmap::real(address, length, protection, flags, fd, offset), length, flags, fd, offset)
+    }
+
+    fn mmap64(sim, address: *mut c_void, length: usize, protection: i32, flags: i32, fd: i32, offset: i64) -> *mut c_void {
+        sim.map(mmap64::real(address, length, protection, flags, fd, offset), length, flags, fd, offset)
+    }
+
+    fn mremap(sim, old: *mut c_void, old_length: usize, length: usize, flags: i32, wanted: *mut c_void) -> *mut c_void {
+        let new = mremap::real(old, old_length, length, flags, wanted);
+        if new != libc::MAP_FAILED {
+            sim.files.mappings.relocate(old.addr(), new.addr()..new.addr() + length);
+        }
+        new
+    }
+
+    fn munmap(sim, address: *mut c_void, length: usize) -> i32 {
+        if sim.files.mappings.position(address.addr()).is_some() {
+            sim.files.record_stores(sim.scheduler);
+            sim.files.mappings.unmap(&(address.addr()..address.addr().saturating_add(length)));
+        }
+        munmap::real(address, length)
+    }
+
+    fn msync(sim, address: *mut c_void, length: usize, flags: i32) -> i32 {
+        sim.sync_map(address, length, flags)
+    }
+}

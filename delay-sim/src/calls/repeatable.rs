@@ -1,0 +1,101 @@
+//! Makes clocks, random numbers and the number of processors functions of the schedule.
+//!
+//! `HashMap`, `rand`, `uuid` and the first branch of `select!` are seeded by `getrandom`. Code that uses `rdrand`, or makes system
+//! calls without libc, is not reached.
+//!
+//! A test with a named server gets fresh random bytes (`real/epochs.rs`). Only the seeds of std's hash maps and of `select!` stay fixed.
+
+use crate::{
+    machine::{frames, real_time::to_timespec},
+    turns::Sim,
+    wire::{Fact, Kind, MILLISECOND, Pace},
+};
+use libc::{c_char, c_void, timespec};
+use std::ffi::CStr;
+
+/// With one, some crates would take paths without synchronisation.
+const PROCESSORS: usize = 2;
+
+/// The beginnings of the variables that the command sets for each run.
+const OUR_VARIABLES: [&str; 5] = ["CARGO", "INSTA_UPDATE", "INSTA_WORKSPACE_ROOT", "RUST_BACKTRACE", "TMPDIR"];
+
+impl Sim {
+    fn note_variable(&mut self, name: &str) {
+        let is_plain = name.bytes().all(|byte| byte.is_ascii_graphic());
+        if is_plain && frames::site().caller != 0 && !OUR_VARIABLES.iter().any(|ours| name.starts_with(ours)) {
+            let names = self.scheduler.facts.text_mut(Fact::ReadsVariables);
+            if names.split(' ').all(|known| known != name) {
+                names.extend([" ", name]);
+            }
+        }
+    }
+
+    fn read_clock(&mut self, clock: i32) -> timespec {
+        let call = frames::walk();
+        self.before(call, Kind::Read, 0);
+        // Tests assert that `elapsed().as_micros()` is not 0, and loops wait for the clock.
+        let site = call.site;
+        let is_slow = site.is_direct() || self.scheduler.is_rereading();
+        self.scheduler.clock.pass(if is_slow { 1000 } else { 0 });
+        if site.is_direct() && self.devices.race.has_slow_tempo() {
+            let time = MILLISECOND + self.scheduler.schedule.seed % MILLISECOND;
+            self.scheduler.clock.pass(time);
+        }
+        let now = self.scheduler.clock.now();
+        // Until the test has a connection, its sleeps take no real time.
+        let pace = if self.outside.links.is_empty() { Pace::Virtual } else { self.scheduler.limits.pace };
+        self.epochs.follow_real_date(clock, now, pace);
+        to_timespec(self.epochs.of(clock) + now)
+    }
+}
+
+/// # Safety
+/// `buffer` can be written for `length` bytes.
+unsafe fn fill(sim: &mut Sim, buffer: *mut c_void, length: usize) -> isize {
+    for index in 0..length {
+        buffer.cast::<u8>().add(index).write(sim.scheduler.draw() as u8);
+    }
+    length as isize
+}
+
+wrap! {
+    fn clock_gettime(sim, clock: i32, time: *mut timespec) -> i32 {
+        *time = sim.read_clock(clock);
+        0
+    }
+
+    fn getrandom(sim, buffer: *mut c_void, length: usize, flags: u32) -> isize {
+        if flags & libc::GRND_INSECURE == 0 && sim.epochs.draws_fresh_bytes(&mut sim.scheduler.facts) { return getrandom::real(buffer, length, flags); }
+        fill(sim, buffer, length)
+    }
+
+    fn getenv(sim, name: *const c_char) -> *mut c_char {
+        let value = getenv::real(name);
+        if !value.is_null() { sim.note_variable(&CStr::from_ptr(name).to_string_lossy()); }
+        value
+    }
+
+    fn getentropy(sim, buffer: *mut c_void, length: usize) -> i32 {
+        if sim.epochs.draws_fresh_bytes(&mut sim.scheduler.facts) { return getentropy::real(buffer, length); }
+        fill(sim, buffer, length);
+        0
+    }
+
+    fn time(sim, result: *mut i64) -> i64 {
+        let seconds = sim.read_clock(libc::CLOCK_REALTIME).tv_sec;
+        if let Some(result) = result.as_mut() { *result = seconds; }
+        seconds
+    }
+
+    fn gettimeofday(sim, time: *mut libc::timeval, zone: *mut c_void) -> i32 {
+        let timespec { tv_sec, tv_nsec } = sim.read_clock(libc::CLOCK_REALTIME);
+        if let Some(time) = time.as_mut() { *time = libc::timeval { tv_sec, tv_usec: tv_nsec / 1000 }; }
+        0
+    }
+
+    fn sched_getaffinity(_sim, process: i32, bytes: usize, set: *mut libc::cpu_set_t) -> i32 {
+        set.cast::<u8>().write_bytes(0, bytes);
+        set.cast::<u8>().write_bytes((1 << PROCESSORS) - 1, bytes.min(1));
+        0
+    }
+}

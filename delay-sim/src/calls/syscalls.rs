@@ -1,0 +1,151 @@
+//! Calls by number, signals, and the calls that are not simulated.
+
+use super::{descriptors, files, io, locks::Word, maps, readiness, repeatable, sockets, threads};
+use crate::{
+    machine::errno::fail,
+    real::descriptor,
+    wire::{Rule, Settings},
+};
+use libc::{c_long, c_void};
+
+/// What the function behind a system call returns.
+#[derive(Clone, Copy)]
+enum Width {
+    Int,
+    Long,
+}
+
+/// The wrapper that stands for a system call with the same arguments. Under the `settings` of an old trace, some have none.
+fn namesake(number: c_long, settings: &Settings) -> Option<(*const (), Width)> {
+    let (int, long) = (|function| (function, Width::Int), |function| (function, Width::Long));
+    let (always, for_files, for_paths) = (None, Some(Rule::AllFileCalls), Some(Rule::PathSystemCalls));
+    let (namesake, rule) = match number {
+        libc::SYS_read => (long(io::read as _), always),
+        libc::SYS_write => (long(io::write as _), always),
+        #[cfg(target_arch = "x86_64")]
+        libc::SYS_sendfile => (long(io::sendfile64 as _), always),
+        libc::SYS_getrandom => (long(repeatable::getrandom as _), always),
+        libc::SYS_close => (int(descriptors::close as _), always),
+        libc::SYS_accept4 => (int(sockets::accept4 as _), always),
+        libc::SYS_sendmmsg => (int(io::sendmmsg as _), always),
+        libc::SYS_recvmmsg => (int(io::recvmmsg as _), always),
+        libc::SYS_epoll_create1 => (int(readiness::epoll_create1 as _), always),
+        libc::SYS_epoll_ctl => (int(readiness::epoll_ctl as _), always),
+        libc::SYS_epoll_pwait => (int(readiness::epoll_pwait as _), always),
+        libc::SYS_timerfd_create => (int(descriptors::timerfd_create as _), always),
+        libc::SYS_timerfd_settime => (int(descriptors::timerfd_settime as _), always),
+        libc::SYS_clock_gettime => (int(repeatable::clock_gettime as _), always),
+        libc::SYS_nanosleep => (int(threads::nanosleep as _), always),
+        libc::SYS_sched_yield => (int(threads::sched_yield as _), always),
+        libc::SYS_gettid => (int(threads::gettid as _), always),
+        libc::SYS_openat => (int(files::openat as _), for_files),
+        libc::SYS_writev => (long(io::writev as _), for_files),
+        libc::SYS_pread64 => (long(files::pread64 as _), for_files),
+        libc::SYS_pwrite64 => (long(files::pwrite64 as _), for_files),
+        libc::SYS_copy_file_range => (long(files::copy_file_range as _), for_files),
+        libc::SYS_ftruncate => (int(files::ftruncate64 as _), for_files),
+        libc::SYS_fallocate => (int(files::fallocate64 as _), for_files),
+        libc::SYS_fsync | libc::SYS_fdatasync => (int(files::fsync as _), for_files),
+        libc::SYS_syncfs => (int(files::syncfs as _), for_files),
+        libc::SYS_msync => (int(maps::msync as _), for_files),
+        libc::SYS_renameat2 => (int(files::renameat2 as _), for_files),
+        libc::SYS_linkat => (int(files::linkat as _), for_files),
+        libc::SYS_unlinkat => (int(files::unlinkat as _), for_files),
+        libc::SYS_mkdirat => (int(files::mkdirat as _), for_files),
+        libc::SYS_symlinkat => (int(files::symlinkat as _), for_paths),
+        libc::SYS_truncate => (int(files::truncate as _), for_paths),
+        #[cfg(target_arch = "x86_64")]
+        libc::SYS_open => (int(files::open as _), for_paths),
+        #[cfg(target_arch = "x86_64")]
+        libc::SYS_creat => (int(files::creat as _), for_paths),
+        #[cfg(target_arch = "x86_64")]
+        libc::SYS_rename => (int(files::rename as _), for_paths),
+        #[cfg(target_arch = "x86_64")]
+        libc::SYS_renameat => (int(files::renameat as _), for_paths),
+        #[cfg(target_arch = "x86_64")]
+        libc::SYS_link => (int(files::link as _), for_paths),
+        #[cfg(target_arch = "x86_64")]
+        libc::SYS_symlink => (int(files::symlink as _), for_paths),
+        #[cfg(target_arch = "x86_64")]
+        libc::SYS_unlink => (int(files::unlink as _), for_paths),
+        #[cfg(target_arch = "x86_64")]
+        libc::SYS_mkdir => (int(files::mkdir as _), for_paths),
+        #[cfg(target_arch = "x86_64")]
+        libc::SYS_rmdir => (int(files::rmdir as _), for_paths),
+        _ => return None,
+    };
+    rule.is_none_or(|rule| settings.follows(rule)).then_some(namesake)
+}
+
+/// The system calls that can change files, and that the simulated disk does not know.
+const NOT_MODELLED: [(c_long, &str); 4] = [
+    (libc::SYS_io_submit, "`io_submit`"),
+    (libc::SYS_openat2, "`openat2`"),
+    (libc::SYS_pwritev, "`pwritev` by its number"),
+    (libc::SYS_pwritev2, "`pwritev2` by its number"),
+];
+
+wrap! {
+    fn syscall(sim, number: c_long, a1: usize, a2: usize, a3: usize, a4: usize, a5: usize, a6: usize) -> c_long {
+        if let Some((_, call)) = NOT_MODELLED.iter().find(|(known, _)| *known == number) {
+            sim.files.is_not_modelled(sim.scheduler, call);
+        }
+        if let Some((function, width)) = namesake(number, &sim.scheduler.schedule.settings) {
+            // Arguments beyond those that a function has are in registers that it ignores.
+            let function = std::mem::transmute::<*const (), unsafe extern "C" fn(usize, usize, usize, usize, usize, usize) -> c_long>(function);
+            let result = sim.as_program(|| function(a1, a2, a3, a4, a5, a6));
+            return match width {
+                Width::Int => (result as i32).into(),
+                Width::Long => result,
+            };
+        }
+        match number {
+            libc::SYS_futex => Word { sim, address: a1 }.futex(a2 as i32, a3 as u32, a4 as _),
+            libc::SYS_sync if sim.scheduler.follows(Rule::PathSystemCalls) => {
+                sim.sync_all();
+                0
+            }
+            // Callers of these have a way for older kernels.
+            libc::SYS_io_uring_setup | libc::SYS_epoll_pwait2 | libc::SYS_clone3 => fail(libc::ENOSYS),
+            _ => syscall::real(number, a1, a2, a3, a4, a5, a6),
+        }
+    }
+
+    // The kernel would pick a thread whose turn it is not. The handler is part of the program, and may wake other threads.
+    fn kill(sim, process: i32, signal: i32) -> i32 {
+        let result = match process == libc::getpid() {
+            true if !sim.scheduler.follows(Rule::SimulatedSignalHandlers) => libc::raise(signal),
+            true => sim.as_program(|| libc::raise(signal)),
+            false => {
+                if sim.outside.has_started_child { sim.before_child_use(); }
+                libc::kill(process, signal)
+            }
+        };
+        sim.delivered(result)
+    }
+
+    // This could block in the kernel. When it fails, std copies by reading and writing.
+    fn splice(sim, from: i32, at: *mut i64, to: i32, offset: *mut i64, length: usize, flags: u32) -> isize {
+        let may_block = flags & libc::SPLICE_F_NONBLOCK == 0 || [from, to].iter().any(|fd| sim.scheduler.kernel.object(*fd).is_some());
+        if !may_block && descriptor::status(to).st_mode & libc::S_IFMT == libc::S_IFREG {
+            sim.files.is_not_modelled(sim.scheduler, "`splice` to a file");
+        }
+        if may_block { fail(libc::EINVAL) } else { sim.delivered(splice::real(from, at, to, offset, length, flags)) }
+    }
+
+    fn select(sim, count: i32, reads: *mut c_void, writes: *mut c_void, errors: *mut c_void, time: *mut c_void) -> i32 {
+        sim.refuse("`select`")
+    }
+
+    fn alarm(sim, seconds: u32) -> u32 {
+        sim.refuse("`alarm`")
+    }
+
+    fn setitimer(sim, which: i32, new: *const c_void, old: *mut c_void) -> i32 {
+        sim.refuse("`setitimer`")
+    }
+
+    fn timer_create(sim, clock: i32, event: *mut c_void, timer: *mut c_void) -> i32 {
+        sim.refuse("`timer_create`")
+    }
+}

@@ -1,0 +1,265 @@
+//! Sending and receiving on sockets, with what the search may do to it: short reads and writes, losses, resets, partitions.
+
+use super::{
+    ancillary::{self, Arrival},
+    buffers,
+    descriptors::{Descriptor, ioctl},
+};
+use crate::{
+    devices::fault_points::Before,
+    kernel::{IN, OUT},
+    machine::{
+        errno::{answer, checked, fail},
+        frames,
+    },
+    real::{
+        address,
+        descriptor::{is_blocking, is_ready, is_stream},
+    },
+    turns::Sim,
+    wire::{Fact, Fault, Relevance, Site, Switch},
+};
+use libc::{iovec, msghdr};
+
+/// One call that sends or receives on a socket.
+pub(crate) struct Transfer<'a> {
+    sim: &'a mut Sim,
+    fd: i32,
+    /// The call's `MSG_*` flags.
+    flags: i32,
+    /// The site of the step before the call.
+    site: Site,
+}
+
+impl<'a> Transfer<'a> {
+    /// Takes the step before the call.
+    pub(super) fn begin(sim: &'a mut Sim, fd: i32, flags: i32) -> Self {
+        let site = sim.before_socket_use();
+        Self { sim, fd, flags, site }
+    }
+}
+
+impl Transfer<'_> {
+    /// The buffer to use instead of those of `message`, if the schedule moves fewer than the `available` bytes.
+    ///
+    /// # Safety
+    /// `message` points to as many parts as it says.
+    unsafe fn shortened(&mut self, message: &msghdr, available: usize, events: u32) -> Option<iovec> {
+        let Self { fd, site, .. } = *self;
+        let first = buffers::parts(message).iter().find(|part| part.iov_len > 0)?;
+        let whole = first.iov_len.min(available);
+        if whole < 2 || site.caller == 0 || self.sim.scheduler.has(Switch::NoShortIo) || !is_stream(fd) {
+            return None;
+        }
+        let outcomes = match events {
+            IN => ["reads only half of the bytes", "reads only one byte", "reads one byte less"],
+            _ => ["writes only half of the bytes", "writes only one byte", "writes one byte less"],
+        };
+        // What a client library does with a short read says nothing about the program, and every test would report it.
+        let socket = self.sim.scheduler.kernel.socket(fd);
+        let relevance = match socket.and_then(|socket| self.sim.devices.servers.connection_of(socket)) {
+            _ if site.is_direct() => Some(Relevance::Baseline),
+            Some(connection) if self.sim.outside.links[connection].is_named => None,
+            _ => Some(Relevance::Dependency),
+        };
+        let alternative = self.sim.scheduler.choose_with_relevance(site, &outcomes, relevance);
+        let iov_len = [whole / 2, 1, whole - 1][alternative.checked_sub(1)? as usize];
+        self.sim.scheduler.facts.learn(Fact::HasShortIo, "");
+        self.sim.scheduler.kernel_now().signal_again(fd, events);
+        Some(iovec { iov_len, ..*first })
+    }
+
+    /// # Safety
+    /// `message` is valid for `recvmsg`.
+    pub(super) unsafe fn receive(&mut self, message: &mut msghdr) -> isize {
+        let Self { fd, flags, site, .. } = *self;
+        let result = match self.sim.scheduler.kernel.socket(fd) {
+            Some(_) if flags & (libc::MSG_OOB | libc::MSG_ERRQUEUE) != 0 => {
+                self.sim.refuse("`recv` with `MSG_OOB` or `MSG_ERRQUEUE`")
+            }
+            Some(socket) if self.sim.scheduler.kernel.sockets[socket].is_stream() => {
+                self.receive_bytes(socket, message)
+            }
+            socket => Descriptor { sim: self.sim, fd }.retry(libc::POLLIN, flags, |sim| {
+                let result = match socket {
+                    Some(socket) => Transfer { sim, fd, flags, site }.receive_datagram(socket, message),
+                    None => Transfer { sim, fd, flags, site }.receive_from_real(message),
+                };
+                // After `shutdown`, a socket for datagrams has an end only for those who would wait.
+                if result == Err(libc::EAGAIN)
+                    && is_blocking(fd, flags)
+                    && is_ready(&sim.scheduler.kernel, fd, libc::POLLRDHUP)
+                {
+                    (message.msg_namelen, message.msg_controllen, message.msg_flags) = (0, 0, 0);
+                    return Ok(0);
+                }
+                result
+            }),
+        };
+        let result = self.sim.made_room(answer(result));
+        self.sim.polled(result)
+    }
+
+    /// # Safety
+    /// `message` is valid for `recvmsg`.
+    unsafe fn receive_from_real(&mut self, message: &mut msghdr) -> Result<isize, i32> {
+        let Self { fd, flags, .. } = *self;
+        let (mut available, mut asked) = (0, *message);
+        ioctl::real(fd, libc::FIONREAD, &raw mut available);
+        let wants_all = flags & libc::MSG_WAITALL != 0;
+        if wants_all && (1..buffers::length(message)).contains(&(available as usize)) && is_stream(fd) {
+            self.sim.refuse("`recv` with `MSG_WAITALL` on `AF_UNIX`");
+        }
+        let mut short = self.shortened(message, if wants_all { 0 } else { available as usize }, IN);
+        if let Some(short) = &mut short {
+            (asked.msg_iov, asked.msg_iovlen) = (short, 1);
+        }
+        let length = checked(libc::recvmsg(fd, &raw mut asked, flags | libc::MSG_DONTWAIT))?;
+        *message = msghdr { msg_iov: message.msg_iov, msg_iovlen: message.msg_iovlen, ..asked };
+        Ok(length as isize)
+    }
+
+    /// # Safety
+    /// `message` is valid for `recvmsg`.
+    unsafe fn receive_bytes(&mut self, socket: usize, message: &mut msghdr) -> Result<isize, i32> {
+        let Self { fd, flags, site, .. } = *self;
+        let (wanted, peeks) = (buffers::length(message), flags & libc::MSG_PEEK != 0);
+        let wants_all = flags & libc::MSG_WAITALL != 0 && is_blocking(fd, flags);
+        if wants_all && peeks {
+            self.sim.refuse("`recv` with `MSG_WAITALL` and `MSG_PEEK`");
+        }
+        let take = |sim: &mut Sim, most: usize| {
+            Descriptor { sim, fd }.retry(libc::POLLIN, flags, |sim| {
+                let available = if wants_all { 0 } else { sim.scheduler.kernel_now().available(socket) };
+                let most = Transfer { sim, fd, flags, site }
+                    .shortened(message, available, IN)
+                    .map_or(most, |short| short.iov_len);
+                sim.scheduler.kernel_now().receive_bytes(socket, most, peeks)
+            })
+        };
+        let mut bytes = take(self.sim, wanted)?;
+        while wants_all && !bytes.is_empty() && bytes.len() < wanted {
+            self.sim.deliver();
+            match take(self.sim, wanted - bytes.len()) {
+                Ok(more) if !more.is_empty() => bytes.extend(more),
+                Err(error) if error != libc::EAGAIN => {
+                    // For the next call.
+                    self.sim.scheduler.kernel.sockets[socket].error = error;
+                    break;
+                }
+                _ => break,
+            }
+        }
+        (message.msg_namelen, message.msg_controllen, message.msg_flags) = (0, 0, 0);
+        Ok(if flags & libc::MSG_TRUNC == 0 { buffers::scatter(&bytes, message) } else { bytes.len() } as isize)
+    }
+
+    /// # Safety
+    /// `message` is valid for `recvmsg`.
+    unsafe fn receive_datagram(&mut self, socket: usize, message: &mut msghdr) -> Result<isize, i32> {
+        let flags = self.flags;
+        let peeks = flags & libc::MSG_PEEK != 0;
+        let datagram = self.sim.scheduler.kernel_now().receive_datagram(socket, peeks)?;
+        let (socket, copied) = (&self.sim.scheduler.kernel.sockets[socket], buffers::scatter(&datagram.bytes, message));
+        address::write(socket.shown(datagram.from), message.msg_name.cast(), &raw mut message.msg_namelen);
+        message.msg_flags = if copied < datagram.bytes.len() { libc::MSG_TRUNC } else { 0 };
+        let epoch = self.sim.epochs.of(libc::CLOCK_REALTIME);
+        Arrival { socket, datagram: &datagram, epoch }.write_ancillary(message);
+        Ok(if flags & libc::MSG_TRUNC == 0 { copied } else { datagram.bytes.len() } as isize)
+    }
+
+    /// # Safety
+    /// `message` is valid for `sendmsg`.
+    pub(super) unsafe fn send(&mut self, message: &msghdr) -> isize {
+        let Self { fd, flags, .. } = *self;
+        self.sim.crash_point(Before::Output);
+        let (mut asked, blocks) = (*message, is_blocking(fd, flags));
+        let mut short = self.shortened(message, if blocks { 0 } else { usize::MAX }, OUT);
+        if let Some(short) = &mut short {
+            (asked.msg_iov, asked.msg_iovlen) = (short, 1);
+        }
+        let socket = Descriptor { sim: self.sim, fd }.addressed(message.msg_name.cast());
+        let result = match socket {
+            Some(_) if flags & libc::MSG_OOB != 0 => self.sim.refuse("`send` with `MSG_OOB`"),
+            Some(socket) if self.sim.scheduler.kernel.sockets[socket].is_stream() => {
+                answer(self.send_bytes(socket, &buffers::gather(&asked)))
+            }
+            Some(socket) => answer(self.send_datagram(socket, &asked)),
+            None if address::read_unix(message.msg_name.cast(), message.msg_namelen)
+                .is_some_and(|name| !self.sim.outside.is_own_socket(&name)) =>
+            {
+                fail(libc::ECONNREFUSED)
+            }
+            None => answer(Descriptor { sim: self.sim, fd }.write_all(flags, buffers::length(&asked), |_, sent| {
+                if sent == 0 {
+                    return checked(libc::sendmsg(fd, &raw const asked, flags | libc::MSG_DONTWAIT));
+                }
+                let rest = &buffers::gather(&asked)[sent..];
+                checked(libc::send(fd, rest.as_ptr().cast(), rest.len(), flags | libc::MSG_DONTWAIT))
+            })),
+        };
+        self.sim.delivered(result)
+    }
+
+    fn send_bytes(&mut self, socket: usize, bytes: &[u8]) -> Result<isize, i32> {
+        let Self { fd, flags, site, .. } = *self;
+        let (me, mut release) = (&self.sim.scheduler.kernel.sockets[socket], 0);
+        let (host, peer, connection) = (me.host, me.connected_peer(), self.sim.devices.servers.connection_of(socket));
+        let follows_requests = connection.is_none() && self.sim.scheduler.has(Switch::RaceRequests);
+        if follows_requests && self.sim.holds_for_race(socket, bytes) {
+            return Ok(bytes.len() as isize);
+        }
+        if let Some(peer) = peer.filter(|_| connection.is_none()) {
+            if self.sim.scheduler.choose_fault(Fault::Drop, site, &["finds its connection reset"]) > 0 {
+                self.sim.scheduler.kernel_now().reset(socket);
+            }
+            release = self.sim.devices.hosts.partition(self.sim.scheduler, host, peer.host, site).unwrap_or(0);
+            self.sim.devices.hosts.offer_partial_partition(self.sim.scheduler, host, peer.host, site);
+        }
+        Descriptor { sim: self.sim, fd }.write_all(flags, bytes.len(), |sim, sent| {
+            // A long write blocks, and goes on as a new request.
+            if let Some(connection) = connection.filter(|_| peer.is_some() && !bytes.is_empty()) {
+                // A blocking client may have a runtime of its own, between the user's call and this one.
+                let beyond =
+                    (site.own == 0 && sim.scheduler.who().1 == 0).then(frames::own_caller_of_runtime).flatten();
+                let (own, stack) = beyond.unwrap_or((site.own, frames::stack_hash().unwrap_or(0)));
+                release = sim.devices.servers.before_request(sim.scheduler, connection, Site { own, ..site }, stack);
+            }
+            let length = sim.scheduler.kernel_now().send_bytes(socket, &bytes[sent..], release)?;
+            if follows_requests {
+                sim.devices.race.after_sending(sim.scheduler, socket, &bytes[sent..sent + length]);
+            }
+            Ok(length)
+        })
+    }
+
+    /// # Safety
+    /// `message` is valid for `sendmsg`.
+    unsafe fn send_datagram(&mut self, socket: usize, message: &msghdr) -> Result<isize, i32> {
+        let site = self.site;
+        let to = match self.sim.scheduler.kernel.sockets[socket].peer {
+            peer if message.msg_name.is_null() => peer.ok_or(libc::EDESTADDRREQ)?,
+            _ => self.sim.devices.hosts.destination(
+                self.sim.scheduler,
+                socket,
+                address::read(message.msg_name.cast()),
+            )?,
+        };
+        let me = &self.sim.scheduler.kernel.sockets[socket];
+        let (host, class) = (me.host, ancillary::class(me, message, to.address.is_ipv4()));
+        self.sim.devices.hosts.offer_partial_partition(self.sim.scheduler, host, to.host, site);
+        let is_lost = self.sim.scheduler.kernel_now().cut_until(host, to.host).is_some()
+            || self.sim.devices.hosts.partition(self.sim.scheduler, host, to.host, site).is_some()
+            || self.sim.scheduler.choose_fault(Fault::Drop, site, &["loses a datagram"]) > 0;
+        let copies = if is_lost {
+            0
+        } else {
+            1 + self.sim.scheduler.choose_fault(Fault::Duplicate, site, &["has a datagram duplicated"])
+        };
+        self.sim
+            .scheduler
+            .kernel_now()
+            .send_datagram(socket, to, &buffers::gather(message), class, copies)
+            .map(|length| length as isize)
+    }
+}

@@ -1,0 +1,88 @@
+//! The macro that replaces a function of libc, and the addresses of libc's own functions.
+
+use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
+
+/// Defines `NAME`, which is libc's outside a simulation, and `NAME::real`, which always is. Outside a simulation, the block after
+/// `else` runs before libc's function.
+macro_rules! wrap {
+    ($(fn $name:ident($sim:ident $(, $argument:ident: $type:ty)* $(,)?) -> $result:ty $body:block $(else $check:block)?)*) => {$(
+        pub(in crate::calls) mod $name {
+            #[allow(unused_imports, clippy::allow_attributes, clippy::wildcard_imports, reason = "the types of the signature")]
+            use super::*;
+
+            #[used]
+            #[unsafe(link_section = "delay_sim_functions")]
+            static FUNCTION: crate::calls::wrap::Function = crate::calls::wrap::Function::named(concat!(stringify!($name), "\0"));
+
+            /// # Safety
+            /// As for libc's function.
+            pub(in crate::calls) unsafe fn real($($argument: $type),*) -> $result {
+                let address = FUNCTION.address();
+                // On both architectures variadic integers are passed as fixed ones are.
+                std::mem::transmute::<usize, unsafe extern "C" fn($($type),*) -> $result>(address)($($argument),*)
+            }
+        }
+
+        /// # Safety
+        /// As for libc's function: see `calls/mod.rs`.
+        #[unsafe(no_mangle)]
+        pub(in crate::calls) unsafe extern "C" fn $name($($argument: $type),*) -> $result {
+            let Some($sim) = &mut crate::turns::Sim::enter() else {
+                $($check;)?
+                return $name::real($($argument),*);
+            };
+            $body
+        }
+    )*};
+}
+
+/// A function of libc that has a wrapper. The linker puts all of these side by side.
+pub(super) struct Function {
+    /// It ends in a zero byte.
+    name: &'static str,
+    address: AtomicUsize,
+}
+
+impl Function {
+    pub(super) const fn named(name: &'static str) -> Self {
+        Self { name, address: AtomicUsize::new(0) }
+    }
+
+    pub(super) fn address(&self) -> usize {
+        // SAFETY: the name ends in a zero byte, and a lookup has no other preconditions.
+        unsafe {
+            if self.address.load(Relaxed) == 0 {
+                // Before 2.36, glibc answers with the oldest version of a function, and these have changed.
+                let is_versioned = cfg!(target_arch = "x86_64") && self.name.starts_with("pthread_cond");
+                let name = self.name.as_ptr().cast();
+                // Unless it was preloaded, this library comes after libc.
+                let found = [libc::RTLD_NEXT, libc::RTLD_DEFAULT].into_iter().map(|from| {
+                    if is_versioned {
+                        libc::dlvsym(from, name, c"GLIBC_2.3.2".as_ptr())
+                    } else {
+                        libc::dlsym(from, name)
+                    }
+                });
+                self.address
+                    .store(found.map(|address| address as usize).find(|address| *address != 0).unwrap_or(0), Relaxed);
+            }
+            self.address.load(Relaxed)
+        }
+    }
+}
+
+/// Looks up all wrapped functions, which each execution would otherwise do again.
+pub(crate) fn find_all() {
+    // SAFETY: the linker puts nothing but `Function`s between these two symbols.
+    unsafe {
+        unsafe extern "C" {
+            static __start_delay_sim_functions: u8;
+            static __stop_delay_sim_functions: u8;
+        }
+        let section = (&raw const __start_delay_sim_functions).expose_provenance()
+            ..(&raw const __stop_delay_sim_functions).addr();
+        for address in section.step_by(size_of::<Function>()) {
+            (*std::ptr::with_exposed_provenance::<Function>(address)).address();
+        }
+    }
+}

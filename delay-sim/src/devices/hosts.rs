@@ -1,0 +1,144 @@
+//! Hosts, their addresses, partitions and crashes. Host 0 is the test itself.
+
+use crate::{
+    kernel::{Endpoint, address_of},
+    scheduler::{Process, Scheduler, Wait},
+    wire::{Fact, Fault, Rule, Site},
+};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    net::{IpAddr, SocketAddr},
+};
+
+const PARTITION_NANOSECONDS: u64 = 30_000_000_000;
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum NodeEnd {
+    Crashed,
+    Finished,
+}
+
+#[derive(Default)]
+pub(crate) struct Hosts {
+    /// The names of the hosts from 1.
+    pub(crate) nodes: Vec<String>,
+    /// When two hosts, the lower first, can reach each other again.
+    heals: BTreeMap<(usize, usize), u64>,
+    /// The nodes whose work is done.
+    finished: BTreeSet<usize>,
+    /// The ends that the threads which start the nodes have not seen yet.
+    pub(crate) ends: BTreeMap<usize, NodeEnd>,
+}
+
+impl Hosts {
+    pub(crate) fn named(&self, name: &str) -> Option<usize> {
+        self.nodes.iter().position(|node| node == name).map(|index| index + 1)
+    }
+
+    fn name(&self, host: usize) -> &str {
+        host.checked_sub(1).map_or("the test's host", |index| &self.nodes[index])
+    }
+
+    /// The host that `ip` means on the host `from`.
+    pub(crate) fn route(&self, from: usize, ip: IpAddr) -> Option<usize> {
+        let ip = ip.to_canonical();
+        if ip.is_loopback() || ip.is_unspecified() {
+            return Some(from);
+        }
+        (0..=self.nodes.len()).find(|host| address_of(*host) == ip)
+    }
+
+    /// If the hosts are cut off from each other, or the schedule does that now: until when.
+    pub(crate) fn partition(&mut self, scheduler: &mut Scheduler, from: usize, to: usize, site: Site) -> Option<u64> {
+        let pair = (from.min(to), from.max(to));
+        if from != to && scheduler.choose_fault(Fault::Partition, site, &["is cut off from its peer for 30 s"]) > 0 {
+            self.heals.insert(pair, scheduler.clock.after(PARTITION_NANOSECONDS));
+        }
+        self.heals.get(&pair).copied().filter(|heals| *heals > scheduler.clock.now())
+    }
+
+    /// Lets the schedule cut the link over which `from` is about to send, in that direction or in both. The kernel applies the cut.
+    pub(crate) fn offer_partial_partition(&self, scheduler: &mut Scheduler, from: usize, to: usize, site: Site) {
+        if from == to
+            || !scheduler.budgets.has_left(Fault::PartialPartition)
+            || scheduler.kernel_now().cut_until(from, to).is_some()
+        {
+            return;
+        }
+        let (sender, receiver) = (self.name(from), self.name(to));
+        let one_way = format!("finds the link from {sender} to {receiver} cut for 30 s, in that direction only");
+        let two_way = format!("finds the link between {sender} and {receiver} cut for 30 s, in both directions");
+        let directions = scheduler.choose_fault(Fault::PartialPartition, site, &[&one_way, &two_way]);
+        let heals = scheduler.clock.after(PARTITION_NANOSECONDS);
+        for (from, to) in [(from, to), (to, from)].into_iter().take(directions as usize) {
+            scheduler.kernel.cut(from, to, heals);
+        }
+    }
+
+    /// Whether `host` can crash now.
+    ///
+    /// A process that the schedule has delayed may hold a static lock, which would outlive the crash and hang the test. So there is no
+    /// crash until that process has come to a call on a file. A delay at that call leads to the same states of the disk. Older traces
+    /// also have no crash beside a process that has yielded or was preempted.
+    pub(super) fn may_crash(&self, scheduler: &Scheduler, host: usize) -> bool {
+        let settings = &scheduler.schedule.settings;
+        let is_safe = |process: &Process| {
+            process.host != host
+                || settings.follows(Rule::PowerCuts) && process.is_at_file_call
+                || settings.follows(Rule::StrictDisk) && !process.is_delayed
+        };
+        let mut interrupted =
+            scheduler.queue.interrupted().chain(scheduler.delays.stalled.clone()).chain(scheduler.late_process());
+        let is_running = host != 0 && !self.finished.contains(&host);
+        is_running
+            && (scheduler.workloads.defers_crash_of(host) || interrupted.all(|it| is_safe(&scheduler.processes[it])))
+    }
+
+    /// The running thread, and all that it starts, belong to `host`.
+    pub(crate) fn enter_node(&mut self, scheduler: &mut Scheduler, host: usize) {
+        scheduler.me().host = host;
+        self.finished.remove(&host);
+    }
+
+    /// The running thread has done the work of its node, which cannot crash until a thread enters it again.
+    pub(crate) fn leave_node(&mut self, scheduler: &mut Scheduler) {
+        let host = std::mem::take(&mut scheduler.me().host);
+        self.finished.insert(host);
+        self.end_node(scheduler, host, NodeEnd::Finished);
+    }
+
+    fn end_node(&mut self, scheduler: &mut Scheduler, host: usize, end: NodeEnd) {
+        self.ends.insert(host, end);
+        scheduler.wake(1, |wait| *wait == Wait::Crash(host));
+    }
+
+    /// The processes of `host` never run again, not even their destructors.
+    pub(crate) fn crash(&mut self, scheduler: &mut Scheduler, host: usize) {
+        scheduler.stop_host(host);
+        self.end_node(scheduler, host, NodeEnd::Crashed);
+    }
+
+    /// Where a packet from `socket` to an address goes. There is no address if its family is not IP.
+    pub(crate) fn destination(
+        &self,
+        scheduler: &mut Scheduler,
+        socket: usize,
+        to: Option<SocketAddr>,
+    ) -> Result<Endpoint, i32> {
+        let me = &scheduler.kernel.sockets[socket];
+        let address = match to {
+            Some(address) if address.is_ipv6() == me.is_v6 => address,
+            Some(address) if me.is_v6 && !me.is_stream() => address,
+            Some(_) if me.is_v6 => return Err(libc::EINVAL),
+            _ => return Err(libc::EAFNOSUPPORT),
+        };
+        if me.is_v6_only() && address.ip().to_canonical().is_ipv4() {
+            return Err(libc::ENETUNREACH);
+        }
+        let host = self.route(me.host, address.ip());
+        if host.is_none() {
+            scheduler.facts.learn(Fact::Unreachable, &address.to_string());
+        }
+        Ok(Endpoint::destination(host.ok_or(libc::ENETUNREACH)?, address))
+    }
+}

@@ -1,0 +1,60 @@
+//! The parts of a simulated program's surroundings, and of tokio, that have state of their own. All of this is safe code.
+//!
+//! Each device owns its state. Its methods get the [`Scheduler`], and any other device that they need, as parameters.
+
+pub(crate) mod children;
+mod conditions;
+pub(crate) mod disk;
+pub(crate) mod fault_points;
+pub(crate) mod guards;
+pub(crate) mod hosts;
+pub(crate) mod race;
+pub(crate) mod servers;
+mod sleeps;
+pub(crate) mod tasks;
+pub(crate) mod workers;
+mod yields;
+
+use crate::{
+    scheduler::Scheduler,
+    wire::{Limits, Schedule},
+};
+use children::Children;
+use conditions::Conditions;
+use fault_points::FaultPoints;
+use guards::Guards;
+use hosts::Hosts;
+use race::Race;
+use servers::Servers;
+use sleeps::Sleeps;
+use tasks::Tasks;
+use yields::Yields;
+
+/// The devices of one execution. The [`disk::Disk`] is not among them: it belongs to the real files that it describes.
+pub(crate) struct Devices {
+    pub(crate) tasks: Tasks,
+    pub(crate) guards: Guards,
+    pub(crate) sleeps: Sleeps,
+    pub(crate) yields: Yields,
+    pub(crate) hosts: Hosts,
+    pub(crate) fault_points: FaultPoints,
+    pub(crate) servers: Servers,
+    pub(crate) children: Children,
+    pub(crate) race: Race,
+    pub(crate) conditions: Conditions,
+}
+
+impl Devices {
+    pub(crate) fn new(schedule: &Schedule, limits: Limits) -> Self {
+        let (tasks, sleeps, yields, hosts, servers, children, conditions) = Default::default();
+        let (guards, fault_points) = (Guards::new(schedule, limits), FaultPoints::new(schedule, limits));
+        let race = Race::new(schedule.settings.scenario.clone());
+        Self { tasks, guards, sleeps, yields, hosts, fault_points, servers, children, race, conditions }
+    }
+
+    /// The running process polls a task, or with 0 the future of its `block_on`.
+    pub(crate) fn begin_poll(&mut self, scheduler: &mut Scheduler, task: u64) {
+        self.guards.polls(scheduler, task);
+        self.yields.refills_budget(scheduler);
+    }
+}

@@ -1,0 +1,210 @@
+//! The calls of a generated race: which of them may begin, and what they have returned.
+//!
+//! Caller 0 makes the calls before the race, releases the racing calls, and makes the calls after the race. The search is offered
+//! deviations only while the racing calls run. `traffic.rs` finds the calls of a race of HTTP requests.
+
+pub(crate) mod traffic;
+
+use crate::{
+    scenario::{Call, Callable, Form, Role, Scenario, Status, Tempo, Text},
+    scheduler::{Scheduler, Wait},
+    wire::{Fact, Kind, Reply, Site},
+};
+use std::collections::VecDeque;
+
+/// A future that keeps waking itself is a spin loop. It can be cancelled only in its first rounds.
+const CANCELLATIONS_PER_SITE: u32 = 8;
+
+#[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Stage {
+    #[default]
+    NotReached,
+    Before,
+    Racing,
+    After,
+    Over,
+}
+
+#[derive(Default)]
+struct Caller {
+    /// The slots whose calls it may begin.
+    released: VecDeque<usize>,
+    /// The slot of its present call.
+    running: Option<usize>,
+    /// Where that call has last waited, and how often in a row it could have been cancelled there.
+    waits: (Site, u32),
+}
+
+#[derive(Default)]
+pub(crate) struct Race {
+    scenario: Option<Scenario>,
+    pub(crate) stage: Stage,
+    /// The function of tokio's hooks that captures the current runtime, or 0.
+    pub(crate) runtime_context: usize,
+    /// The races that the test's code has begun so far.
+    count: u32,
+    callables: Vec<Callable>,
+    /// The first of the callables that belong to the next race in the test's code.
+    next_callable: usize,
+    /// Those of the scenario by slot, and then the test's later reads.
+    calls: Vec<Call>,
+    callers: Vec<Caller>,
+    /// How many calls have begun or ended.
+    rank: u32,
+    /// The first step of the racing calls.
+    first_step: u32,
+    traffic: traffic::Traffic,
+}
+
+impl Race {
+    pub(super) fn new(scenario: Option<Scenario>) -> Self {
+        Self { scenario, ..Self::default() }
+    }
+
+    pub(crate) fn scenario(&self) -> Option<&Scenario> {
+        self.scenario.as_ref()
+    }
+
+    /// Whether the workspace's code is to measure other durations than in other executions.
+    pub(crate) fn has_slow_tempo(&self) -> bool {
+        let is_slow = |scenario: &Scenario| matches!(scenario.serial, Some((_, Tempo::Slow)));
+        self.stage > Stage::NotReached && self.scenario().is_some_and(is_slow)
+    }
+
+    /// The test's code names a call of its next race.
+    pub(crate) fn add_callable(&mut self, role: Role, caller: usize, name: String, source: String) {
+        let (name, source, response) = (Text(name), Text(source), Text::default());
+        let race = self.count + 1;
+        self.callables.push(Callable { race, form: Form::Functions, role, caller, name, source, response });
+    }
+
+    /// The test's code has come to a race. Returns the number of racing callers, which is 0 unless the scenario is of this race.
+    pub(crate) fn begin_race(&mut self, scheduler: &mut Scheduler, form: Form) -> usize {
+        let Self { count, callables, next_callable, .. } = self;
+        *count += 1;
+        let race = *count;
+        let first = std::mem::replace(next_callable, callables.len());
+        let mut names = Vec::new();
+        for callable in callables[first..].iter_mut().filter(|callable| callable.race == race) {
+            callable.form = form;
+            names.extend((!callable.role.is_set_up()).then(|| callable.name.clone()));
+        }
+        // A saved scenario may name calls that the test no longer has.
+        let fits = |scenario: &Scenario| scenario.race == race && scenario.slots().all(|(_, call)| call < names.len());
+        if self.scenario().is_some_and(fits) { self.begin_scenario(scheduler, |call| names[call].clone()) } else { 0 }
+    }
+
+    /// Releases the calls before the race, and returns the number of racing callers.
+    fn begin_scenario(&mut self, scheduler: &mut Scheduler, name: impl Fn(usize) -> Text) -> usize {
+        let scenario = self.scenario().cloned().unwrap_or_default();
+        let not_begun = |(_, call)| Call {
+            name: name(call),
+            status: Status::NotBegun,
+            began: 0,
+            ended: 0,
+            result: Text::default(),
+        };
+        self.calls = scenario.slots().map(not_begun).collect();
+        self.callers.resize_with(1 + scenario.callers.len(), Caller::default);
+        self.callers[0].released.extend(0..scenario.before.len());
+        self.stage = Stage::Before;
+        scheduler.history.log.explore_from_here();
+        scheduler.history.log.is_open = false;
+        scheduler.facts.learn(Fact::SkipsSetUp, "");
+        scheduler.facts.learn(Fact::Raced, &format!("{0} {0}", scheduler.steps));
+        // No serial order has a fault.
+        scheduler.budgets.clear();
+        scenario.callers.len()
+    }
+
+    /// The caller and the call of a `slot`.
+    fn slot(&self, slot: usize) -> (usize, usize) {
+        self.scenario().and_then(|scenario| scenario.slots().nth(slot)).unwrap_or_default()
+    }
+
+    pub(crate) fn start_racing(&mut self, scheduler: &mut Scheduler) {
+        scheduler.history.log.explore_from_here();
+        (self.stage, self.first_step, scheduler.history.log.is_open) = (Stage::Racing, scheduler.steps, true);
+        scheduler.facts.set(Fact::Raced, format!("{} {}", scheduler.steps, u32::MAX));
+    }
+
+    /// Lets the call in `slot` begin, and returns its caller.
+    pub(crate) fn release_call(&mut self, scheduler: &mut Scheduler, slot: usize) -> usize {
+        let (caller, _) = self.slot(slot);
+        self.callers[caller].released.push_back(slot);
+        scheduler.wake(1, |wait| *wait == Wait::Turn(caller));
+        caller
+    }
+
+    /// Whether one `caller`, or else any, has a call that was released and has not ended.
+    pub(crate) fn has_open_call(&self, caller: Option<usize>) -> bool {
+        let mut callers = self.callers.iter().enumerate().filter(|(at, _)| caller.is_none_or(|it| it == *at));
+        callers.any(|(_, it)| it.running.is_some() || !it.released.is_empty())
+    }
+
+    pub(crate) fn stop_racing(&mut self, scheduler: &mut Scheduler) {
+        (self.stage, scheduler.history.log.is_open) = (Stage::After, false);
+        scheduler.facts.set(Fact::Raced, format!("{} {}", self.first_step, scheduler.steps));
+    }
+
+    /// The last call of the scenario has returned, so the racing callers may end.
+    pub(crate) fn end_scenario(&mut self, scheduler: &mut Scheduler) {
+        self.stage = Stage::Over;
+        scheduler.wake(usize::MAX, |wait| matches!(wait, Wait::Turn(_)));
+    }
+
+    /// Begins the next call of a `caller`, if one is released. Returns the index of the callable.
+    pub(crate) fn begin_call(&mut self, scheduler: &mut Scheduler, caller: usize) -> Option<usize> {
+        let Self { callers, calls, rank, stage, .. } = self;
+        let slot = callers[caller].released.pop_front()?;
+        *rank += 1;
+        callers[caller].waits = Default::default();
+        (callers[caller].running, calls[slot].status, calls[slot].began) = (Some(slot), Status::Pending, *rank);
+        if *stage == Stage::Racing {
+            let text = format!("begins {}", calls[slot].name.0);
+            scheduler.note(Kind::Note, Site::default(), 0, text);
+        }
+        Some(self.slot(slot).1)
+    }
+
+    /// Whether the schedule drops the future of a `caller`, which is waiting.
+    pub(crate) fn cancels_call(&mut self, scheduler: &mut Scheduler, caller: usize) -> bool {
+        let site = scheduler.me().site;
+        let waits = &mut self.callers[caller].waits;
+        *waits = (site, if waits.0 == site { waits.1 + 1 } else { 1 });
+        let is_cancelled =
+            caller > 0 && waits.1 <= CANCELLATIONS_PER_SITE && scheduler.choose(site, &["has its call cancelled"]) > 0;
+        if let Some(slot) = self.callers[caller].running.filter(|_| is_cancelled) {
+            self.calls[slot].status = Status::Cancelled;
+        }
+        is_cancelled
+    }
+
+    /// `result` is a text, or in a race of requests the bytes of the response.
+    pub(crate) fn end_call(&mut self, scheduler: &mut Scheduler, caller: usize, result: &[u8]) {
+        let Some(slot) = self.callers[caller].running.take() else { return };
+        let text = if self.races_requests() {
+            self.traffic.keep_response(slot, result)
+        } else {
+            String::from_utf8_lossy(result).replace('\n', " ")
+        };
+        self.rank += 1;
+        let call = &mut self.calls[slot];
+        (call.ended, call.result) = (self.rank, Text(text));
+        if call.status == Status::Pending {
+            call.status = Status::Returned;
+        }
+        if self.stage == Stage::Racing && !self.has_open_call(Some(caller)) {
+            scheduler.wake(1, |wait| *wait == Wait::Calls);
+        }
+    }
+
+    pub(crate) fn race_replies(&mut self, scheduler: &Scheduler) -> Vec<Reply> {
+        self.end_abandoned_exchange(scheduler);
+        if self.scenario().is_some() {
+            return self.calls.iter().cloned().map(Reply::Call).collect();
+        }
+        let is_wanted = scheduler.limits.is_proving && scheduler.schedule.deviations.is_empty();
+        self.callables.iter().filter(|_| is_wanted).cloned().map(Reply::Callable).collect()
+    }
+}

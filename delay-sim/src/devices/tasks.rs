@@ -1,0 +1,147 @@
+//! tokio's tasks as processes, and their panics.
+
+use super::workers::Workers;
+use crate::{
+    history::BODY,
+    scheduler::{Poll, Scheduler},
+    wire::{Fact, Site, Switch},
+};
+use std::collections::BTreeMap;
+
+#[derive(Default)]
+pub(crate) struct Tasks {
+    /// By tokio's id.
+    processes: BTreeMap<u64, usize>,
+    /// The runtimes that shut down.
+    closed: Vec<usize>,
+    /// By task: the caller of its panic, and whether the body has gone on since. While the body drops its locals, servers lose their
+    /// clients and may panic; that is the end of the test and not a bug.
+    unjoined_panics: BTreeMap<u64, (u32, bool)>,
+    /// The test ends when the body's `block_on` returns.
+    pub(crate) is_tokio_test: bool,
+    /// The next runtime is the test's, in the other flavor.
+    pub(crate) is_converting: bool,
+
+    /// How often the body has let its tasks run after it had returned.
+    pub(crate) lingered: u32,
+    pub(crate) workers: Workers,
+}
+
+impl Tasks {
+    pub(crate) fn has_unjoined_panic(&self) -> bool {
+        self.unjoined_panics.values().any(|(_, counts)| *counts)
+    }
+
+    /// tokio wants to poll the task `id`. `has_slot` says that its workers keep a LIFO slot to themselves.
+    pub(crate) fn schedule(
+        &mut self,
+        scheduler: &mut Scheduler,
+        id: u64,
+        job: Poll,
+        has_slot: bool,
+        site: impl FnOnce() -> Site,
+    ) {
+        let task = self.processes.get(&id).copied().unwrap_or_else(|| {
+            let task = scheduler.add_task(site());
+            self.processes.insert(id, task);
+            task
+        });
+        scheduler.causes_work();
+        let process = &mut scheduler.processes[task];
+        process.job = Some(job);
+        if process.polled_by.is_none() {
+            process.yields = 0;
+            if !(has_slot && self.workers.fills_slot(scheduler, task, job.runtime)) {
+                scheduler.make_ready(task);
+            }
+        }
+    }
+
+    /// Returns the job of the running task, and whether its runtime still polls.
+    pub(crate) fn begin_poll(&mut self, scheduler: &mut Scheduler) -> Option<(Poll, bool)> {
+        let job = scheduler.me().job.take()?;
+        self.workers.take_worker(scheduler, job.runtime);
+        let (step, me) = (scheduler.steps, scheduler.me());
+        (me.polled_by, me.polled_at, me.empty_reads) = (Some(job.runtime), step, 0);
+        Some((job, !self.is_closed(job.runtime)))
+    }
+
+    pub(crate) fn end_poll(&mut self, scheduler: &mut Scheduler) {
+        let runtime = scheduler.me().polled_by.take().unwrap_or(0);
+        scheduler.me().polled_at = scheduler.steps;
+        self.workers.free_worker(scheduler, runtime);
+        if scheduler.me().job.is_some() {
+            scheduler.give_way();
+        }
+    }
+
+    /// The rest of this poll needs no worker, and does not hold up the shutdown of its runtime.
+    /// There is a `site` if tokio forgets to wake the tasks that have yielded.
+    pub(crate) fn leave_worker(&mut self, scheduler: &mut Scheduler, site: Option<Site>) {
+        if let Some(runtime @ 1..) = scheduler.me().polled_by.as_mut().map(std::mem::take) {
+            self.workers.free_worker(scheduler, runtime);
+            if let Some(site) = site {
+                self.workers.may_keep_yielded(scheduler, runtime, site);
+            }
+        }
+    }
+
+    /// A new runtime may have the address of one that is gone.
+    pub(crate) fn open(&mut self, scheduler: &Scheduler, runtime: usize) {
+        self.closed.retain(|closed| *closed != runtime);
+        self.workers.open_pool(scheduler, runtime);
+    }
+
+    /// Stops the polls of a runtime. Returns whether one is still under way.
+    pub(crate) fn close(&mut self, scheduler: &Scheduler, runtime: usize) -> bool {
+        self.closed.extend((!self.is_closed(runtime)).then_some(runtime));
+        scheduler.processes.iter().any(|it| it.polled_by.or(it.job.map(|job| job.runtime)) == Some(runtime))
+    }
+
+    pub(crate) fn is_closed(&self, runtime: usize) -> bool {
+        self.closed.contains(&runtime)
+    }
+
+    pub(crate) fn task_ends(&self, scheduler: &mut Scheduler, id: u64) {
+        scheduler.facts.learn(Fact::HasTasks, "");
+        if let Some(task) = self.processes.get(&id) {
+            scheduler.processes[*task].has_ended = true;
+        }
+    }
+
+    pub(crate) fn task_panics(&mut self, scheduler: &mut Scheduler, id: u64) {
+        // On `current_thread` a task runs within the thread of its runtime.
+        let who = if self.processes.contains_key(&id) { "" } else { "a task" };
+        let caller = scheduler.history.log.attribute_panic(scheduler.current, who);
+        self.unjoined_panics.insert(id, (caller, false));
+    }
+
+    pub(crate) fn task_is_joined(&mut self, id: u64) {
+        self.unjoined_panics.remove(&id);
+    }
+
+    /// The running process goes on after a wait of its own choosing.
+    pub(crate) fn has_waited(&mut self, scheduler: &Scheduler) {
+        if (scheduler.current == BODY || scheduler.is_body()) && scheduler.history.log.is_open {
+            self.unjoined_panics.values_mut().for_each(|(_, counts)| *counts = true);
+        }
+    }
+
+    /// `block_on` polls its future.
+    pub(crate) fn future_is_polled(&mut self, scheduler: &mut Scheduler) {
+        self.has_waited(scheduler);
+        if scheduler.is_body() {
+            scheduler.body.moved_at = scheduler.steps;
+        }
+        scheduler.clock.is_held = false;
+        scheduler.causes_work();
+    }
+
+    pub(crate) fn judge_panics(&self, scheduler: &mut Scheduler) {
+        let is_stuck = scheduler.facts.has(Fact::Deadlock);
+        let panic = self.unjoined_panics.values().find(|(_, counts)| *counts || is_stuck);
+        if let Some((caller, _)) = panic.filter(|_| !scheduler.has(Switch::NoTaskPanics)) {
+            scheduler.facts.set(Fact::UnjoinedPanic, caller.to_string());
+        }
+    }
+}

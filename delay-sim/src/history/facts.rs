@@ -1,0 +1,47 @@
+//! The facts that an execution has learned about itself, each with its text.
+
+use crate::wire::Fact;
+use std::collections::BTreeMap;
+
+#[derive(Default)]
+pub(crate) struct Facts(BTreeMap<Fact, String>);
+
+impl Facts {
+    pub(crate) fn has(&self, fact: Fact) -> bool {
+        self.0.contains_key(&fact)
+    }
+
+    /// Keeps the earlier text if the fact is known already.
+    pub(crate) fn learn(&mut self, fact: Fact, text: &str) {
+        self.0.entry(fact).or_insert_with(|| text.to_owned());
+    }
+
+    /// Replaces the earlier text if the fact is known already.
+    pub(crate) fn set(&mut self, fact: Fact, text: String) {
+        self.0.insert(fact, text);
+    }
+
+    /// Adds an `item` to a fact that is a list. Returns whether the item is new.
+    pub(crate) fn learn_item(&mut self, fact: Fact, item: &str) -> bool {
+        let (list, item) = (self.text_mut(fact), item.escape_debug().to_string());
+        let is_new = list.split_terminator('\t').all(|known| known != item);
+        if is_new {
+            list.extend([&item, "\t"]);
+        }
+        is_new
+    }
+
+    /// Empty if the fact is not known.
+    pub(crate) fn text(&self, fact: Fact) -> &str {
+        self.0.get(&fact).map_or("", String::as_str)
+    }
+
+    /// Learns the fact, and returns its text to append to.
+    pub(crate) fn text_mut(&mut self, fact: Fact) -> &mut String {
+        self.0.entry(fact).or_default()
+    }
+
+    pub(crate) fn iter(&self) -> impl Iterator<Item = (Fact, &str)> {
+        self.0.iter().map(|(fact, text)| (*fact, text.as_str()))
+    }
+}

@@ -1,0 +1,69 @@
+//! Answers the requests that a test makes itself. `wire/control.rs` says what each means.
+
+use super::slice::Slice;
+use crate::{
+    devices::{fault_points::Before, hosts::NodeEnd},
+    machine::frames,
+    scheduler::Wait,
+    turns::{Sim, crashes::Node},
+    wire::{Control, Fact, Fault, Kind, parse_fault},
+};
+
+#[unsafe(no_mangle)]
+extern "C" fn delay_sim_control(request: Slice, text: Slice) -> bool {
+    Sim::enter()
+        .is_some_and(|mut sim| request.as_str().parse().is_ok_and(|request| sim.hear_test(request, text.as_str())))
+}
+
+impl Sim {
+    fn hear_test(&mut self, request: Control, text: &str) -> bool {
+        match (request, self.devices.hosts.named(text)) {
+            (Control::IsExplored, _) => {}
+            (Control::Faults, _) => {
+                if let Ok((fault, most)) = parse_fault(text) {
+                    self.scheduler.budgets.set(fault, most);
+                }
+                // A test with one thread has had nothing to log so far.
+                self.scheduler.history.log.is_open |= self.scheduler.budgets.allows(Fault::IoError);
+            }
+            (Control::NeedsCrash, _) => self.scheduler.budgets.set_default(Fault::Crash, 1),
+            (Control::BeginWorkload, Some(host)) => Node { sim: self, host }.begin_workload(),
+            (Control::HasCrashed, _) => return self.files.has_deferred_crash(),
+            (Control::EndWorkload, Some(host)) => return Node { sim: self, host }.end_workload(),
+            (Control::Explore, _) => {
+                self.scheduler.facts.learn(Fact::SkipsSetUp, "");
+                self.scheduler.history.log.explore_from_here();
+            }
+            (Control::ConditionHolds, _) => self.devices.conditions.note_condition(self.scheduler, text, true),
+            (Control::ConditionIsFalse, _) => self.devices.conditions.note_condition(self.scheduler, text, false),
+            (Control::Settle, _) => return self.block(Wait::Idle, None),
+            (Control::AddNode, None) => {
+                self.scheduler.facts.learn(Fact::HasNodes, "");
+                self.devices.hosts.nodes.push(text.to_owned());
+            }
+            (Control::EnterNode, Some(host)) => self.devices.hosts.enter_node(self.scheduler, host),
+            (Control::LeaveNode, _) => self.devices.hosts.leave_node(self.scheduler),
+            (Control::AwaitCrash, Some(host)) => {
+                if !self.devices.hosts.ends.contains_key(&host) {
+                    self.block(Wait::Crash(host), None);
+                }
+                return self.devices.hosts.ends.remove(&host) == Some(NodeEnd::Crashed);
+            }
+            (Control::MayCrash, _) => self.crash_point(Before::Output),
+            (Control::Crash, Some(host)) => {
+                self.scheduler.note(Kind::Note, frames::site(), 0, format!("restarts {text}"));
+                Node { sim: self, host }.restart();
+            }
+            (Control::AddNode, Some(_))
+            | (
+                Control::EnterNode
+                | Control::AwaitCrash
+                | Control::Crash
+                | Control::BeginWorkload
+                | Control::EndWorkload,
+                None,
+            ) => return false,
+        }
+        true
+    }
+}

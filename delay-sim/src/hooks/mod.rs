@@ -1,0 +1,15 @@
+//! The functions that instrumented code calls: LLVM's hooks for atomic operations, the hooks in tokio, and `delay-testkit`.
+//!
+//! The callers are compiled by the same toolchain against the signatures here. Outside a simulation, each function does nothing
+//! but the atomic operation that it stands for.
+#![expect(unsafe_code, unsafe_op_in_unsafe_fn, reason = "see above")]
+
+mod atomics;
+mod controls;
+mod races;
+mod slice;
+mod timers;
+mod tokio;
+mod tsan;
+
+use atomics::on_atomic;

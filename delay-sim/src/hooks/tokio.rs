@@ -1,0 +1,224 @@
+//! Answers the hooks in tokio (`cargo-delay/src/unchanged/build/hooks.rs`) about tasks and runtimes.
+
+use crate::{
+    devices::{Devices, guards::FailurePlace},
+    machine::frames,
+    scheduler::{Poll, Wait},
+    turns::Sim,
+    wire::{Fact, Kind, MILLISECOND, Rule, Switch, hook},
+};
+use std::{env, mem};
+
+/// What std gives a thread unless it is told otherwise.
+const STACK_BYTES: usize = 2 << 20;
+
+/// How often a body that lingers lets its runtime go round.
+const LINGERINGS: u32 = 16;
+
+#[unsafe(no_mangle)]
+extern "C" fn delay_sim_schedule(
+    runtime: usize,
+    task: u64,
+    run: unsafe extern "C" fn(usize, bool),
+    data: usize,
+    has_slot: bool,
+) {
+    if let Some(sim) = Sim::enter() {
+        sim.devices.tasks.schedule(sim.scheduler, task, Poll { runtime, run, data }, has_slot, frames::site);
+    }
+}
+
+/// Returns `usize::MAX` unless the caller is a task that the simulator polls.
+#[unsafe(no_mangle)]
+extern "C" fn delay_sim_worker_index() -> usize {
+    let Some(mut sim) = Sim::enter() else { return usize::MAX };
+    let Some(runtime) = sim.scheduler.me().polled_by else { return usize::MAX };
+    loop {
+        if let Some(index) = sim.devices.tasks.workers.worker_index(sim.scheduler, runtime) {
+            return index;
+        }
+        sim.block(Wait::Worker(runtime), None);
+    }
+}
+
+#[unsafe(no_mangle)]
+extern "C" fn delay_sim_lend_thread(runtime: usize) {
+    if let Some(mut sim) = Sim::enter() {
+        sim.lend_thread(runtime);
+    }
+}
+
+#[unsafe(no_mangle)]
+extern "C" fn delay_sim_hook(hook: &hook::Hook) -> bool {
+    Sim::enter().is_some_and(|mut sim| match *hook {
+        hook::Hook::Task(hook) => sim.hear_task(hook),
+        hook::Hook::Runtime(hook) => sim.hear_runtime(hook),
+        hook::Hook::Pool(address, hook) => MultiThreadRuntime { sim: &mut sim, address }.hear(hook),
+        hook::Hook::Timer(hook) => sim.hear_timer(hook),
+    })
+}
+
+/// The runtime that a [`hook::Pool`] is about.
+struct MultiThreadRuntime<'a> {
+    sim: &'a mut Sim,
+    address: usize,
+}
+
+impl MultiThreadRuntime<'_> {
+    fn hear(&mut self, hook: hook::Pool) -> bool {
+        let (Sim { scheduler, devices: Devices { tasks, .. }, threads, .. }, runtime) = (&mut *self.sim, self.address);
+        match hook {
+            hook::Pool::Opens { workers } => {
+                tasks.workers.threads = workers;
+                tasks.open(scheduler, runtime);
+                threads.stacks.insert(runtime, threads.stacks.get(&0).copied().unwrap_or(STACK_BYTES));
+                threads.idle_workers.remove(&runtime);
+            }
+            // If the program has asked for one worker, no two tasks run at once.
+            hook::Pool::MayDivert { workers } => return workers > 1 || scheduler.facts.has(Fact::IsConverted),
+            hook::Pool::HasThreadHooks => tasks.workers.borrow_threads(scheduler, runtime),
+            hook::Pool::MayLendThread => return tasks.workers.borrows_threads(runtime),
+            hook::Pool::MayRunHooks => return scheduler.follows(Rule::WorkerHooks),
+            hook::Pool::IsCounted => tasks.workers.counts_workers(scheduler, runtime),
+            hook::Pool::DropsTasks => self.before_dropping_tasks(),
+            hook::Pool::StopsDrivers => {
+                while self.sim.devices.tasks.close(self.sim.scheduler, runtime) {
+                    self.sim.block(Wait::Worker(runtime), None);
+                }
+            }
+        }
+        true
+    }
+
+    /// The polls that are under way get a moment to end. But one that blocks may be waiting for the drop of another task, which
+    /// any free worker does.
+    fn before_dropping_tasks(&mut self) {
+        let (sim, runtime) = (&mut *self.sim, self.address);
+        let deadline = sim.scheduler.clock.after(MILLISECOND);
+        while sim.devices.tasks.close(sim.scheduler, runtime) {
+            let is_free = sim.devices.tasks.workers.has_free_worker(runtime);
+            if is_free && sim.scheduler.clock.now() >= deadline {
+                break;
+            }
+            sim.block(Wait::Worker(runtime), is_free.then_some(deadline));
+        }
+        sim.threads.return_threads(sim.scheduler, &sim.devices.tasks, runtime);
+    }
+}
+
+impl Sim {
+    fn hear_task(&mut self, hook: hook::Task) -> bool {
+        let Self { scheduler, devices, .. } = self;
+        match hook {
+            hook::Task::Runs(id) => {
+                devices.begin_poll(scheduler, id);
+                scheduler.narrate_poll(id, frames::stack);
+            }
+            hook::Task::GetsWaker(waker) => devices.yields.gets_waker(scheduler, waker),
+            hook::Task::UsesBudget(waker) if scheduler.has(Switch::Yields) => {
+                self.keep_stack();
+                return self.devices.yields.chooses_yield(self.scheduler, frames::site(), waker);
+            }
+            // Without that switch, the hook only has to find out once that the program uses its budget.
+            hook::Task::UsesBudget(waker) => {
+                return !scheduler.facts.has(Fact::UsesBudget)
+                    && devices.yields.chooses_yield(scheduler, frames::site(), waker);
+            }
+            hook::Task::Yields => {
+                devices.yields.calls_yield_now(scheduler);
+                if scheduler.is_body() {
+                    self.give_way();
+                } else {
+                    devices.tasks.workers.task_yields(scheduler);
+                }
+            }
+            hook::Task::Selects => scheduler.facts.learn(Fact::Selects, ""),
+            hook::Task::BlocksInPlace { wakes_yielded } => {
+                devices.tasks.leave_worker(scheduler, (!wakes_yielded).then(frames::site));
+            }
+            hook::Task::Joins => devices.guards.joins(scheduler),
+            hook::Task::IsJoined(id) => devices.tasks.task_is_joined(id),
+            hook::Task::Panics(id) => devices.tasks.task_panics(scheduler, id),
+            hook::Task::Ends(id) => {
+                let site = scheduler.me().site;
+                self.point(Kind::End, Some(site), 0);
+                self.devices.tasks.task_ends(self.scheduler, id);
+            }
+        }
+        true
+    }
+
+    fn hear_runtime(&mut self, hook: hook::Runtime) -> bool {
+        let Self { scheduler, devices, threads, .. } = self;
+        match hook {
+            hook::Runtime::IsForTest { cannot_convert } => {
+                if cannot_convert {
+                    scheduler.facts.learn(Fact::CannotConvert, "");
+                }
+                scheduler.clock.align();
+                (devices.tasks.is_tokio_test, scheduler.clock.is_held) = (true, true);
+            }
+            hook::Runtime::MayConvert if scheduler.has(Switch::AsWritten) => {
+                scheduler.facts.learn(Fact::MayConvert, "");
+                return false;
+            }
+            hook::Runtime::MayConvert => {
+                scheduler.facts.learn(Fact::IsConverted, "");
+                devices.tasks.is_converting = true;
+            }
+            hook::Runtime::IsConfigured { stack_bytes, workers } => {
+                let usual =
+                    || env::var("RUST_MIN_STACK").ok().and_then(|bytes| bytes.parse().ok()).unwrap_or(STACK_BYTES);
+                threads.stacks.insert(0, if stack_bytes == 0 { usual() } else { stack_bytes });
+                // It is the hook, and not the program, that has given a converted runtime one worker.
+                devices.tasks.workers.asked = if mem::take(&mut devices.tasks.is_converting) { 0 } else { workers };
+            }
+            hook::Runtime::IsBuilt => {
+                let host = scheduler.me().host;
+                scheduler.facts.learn(Fact::HasRuntime, "");
+                scheduler.workloads.builds_runtime(host);
+                scheduler.history.log.is_open = true;
+            }
+            hook::Runtime::BlocksOn { capture } => {
+                scheduler.blocks_on();
+                devices.race.runtime_context = capture;
+            }
+            hook::Runtime::Polls => {
+                devices.begin_poll(scheduler, 0);
+                devices.tasks.future_is_polled(scheduler);
+                scheduler.narrate_poll(0, frames::stack);
+            }
+            hook::Runtime::MayLinger => return self.lingers(),
+            hook::Runtime::Returns => {
+                devices.yields.gets_waker(scheduler, 0);
+                if scheduler.is_body() {
+                    self.body_returns();
+                }
+            }
+            hook::Runtime::WillPause if scheduler.facts.has(Fact::IsConverted) => self.end(Fact::PausesTime, ""),
+            hook::Runtime::WillPause | hook::Runtime::IsPaused => scheduler.facts.learn(Fact::PausesTime, ""),
+        }
+        true
+    }
+
+    /// Whether the body, which has its result, is to be polled once more.
+    fn lingers(&mut self) -> bool {
+        let is_outermost = self.scheduler.is_body() && self.scheduler.body.depth == 1;
+        is_outermost && self.scheduler.has(Switch::Lingers) && self.devices.tasks.lingered < LINGERINGS && {
+            self.devices.tasks.lingered += 1;
+            self.block(Wait::Idle, None)
+        }
+    }
+
+    fn body_returns(&mut self) {
+        self.scheduler.body.depth = self.scheduler.body.depth.saturating_sub(1);
+        self.scheduler.history.log.is_open &= !self.devices.tasks.is_tokio_test || self.scheduler.body.depth > 0;
+        if self.devices.tasks.is_tokio_test && self.scheduler.body.depth == 0 {
+            self.devices.guards.may_fail(self.scheduler, &self.devices.yields, FailurePlace::END_OF_TEST);
+        }
+        // A supervisor may not have had its turn yet.
+        if self.scheduler.body.depth == 0 && self.devices.tasks.has_unjoined_panic() {
+            self.block(Wait::Idle, None);
+        }
+    }
+}

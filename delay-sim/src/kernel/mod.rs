@@ -1,0 +1,240 @@
+//! The part of Linux that has timers of its own or reaches other machines: TCP, UDP, timerfd, and epoll over these.
+//!
+//! Each object has a real descriptor of its kind, which keeps its flags and options and is never bound or armed. Everything
+//! arrives within the call that sends it, as on loopback, unless a fault holds it back. Errors are values of `errno`.
+//! The test `kernel` of `cargo-delay/tests/unchanged` compares random sequences of calls with the real kernel.
+
+#![expect(clippy::cast_sign_loss, reason = "libc's flags are signed")]
+
+mod epoll;
+mod ports;
+mod tcp;
+mod timer;
+mod udp;
+
+use epoll::Epoll;
+pub(crate) use ports::{Endpoint, address_of};
+use std::{
+    collections::{BTreeMap, BTreeSet, VecDeque},
+    net::{IpAddr, SocketAddr},
+};
+pub(crate) use tcp::Answer;
+use tcp::Stream;
+use timer::Timer;
+pub(crate) use udp::Datagram;
+
+pub(crate) const IN: u32 = (libc::EPOLLIN | libc::EPOLLRDNORM) as u32;
+pub(crate) const OUT: u32 = (libc::EPOLLOUT | libc::EPOLLWRNORM) as u32;
+pub(crate) const ERR: u32 = libc::EPOLLERR as u32;
+pub(crate) const HUP: u32 = libc::EPOLLHUP as u32;
+const RDHUP: u32 = libc::EPOLLRDHUP as u32;
+const ANY: u32 = u32::MAX;
+
+/// What a descriptor stands for, by its index.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Object {
+    Socket(usize),
+    Timer(usize),
+    Epoll(usize),
+}
+
+/// Something that happens at its time.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Due {
+    Timer(usize),
+    /// A socket asks again for its connection, after so many tries.
+    Syn(usize, u32),
+    /// What a socket has sent into a partition arrives.
+    Release(usize),
+}
+
+pub(crate) struct Socket {
+    pub(crate) host: usize,
+    pub(crate) is_v6: bool,
+    /// An IPv4 address stands as such, also in an IPv6 socket. The port is 0 until it is bound.
+    pub(crate) local: SocketAddr,
+    pub(crate) peer: Option<Endpoint>,
+    /// For the next call, or 0.
+    pub(crate) error: i32,
+    /// Those that the program has set, by level and name.
+    pub(crate) options: BTreeMap<(i32, i32), Vec<u8>>,
+    is_read_shut: bool,
+    is_write_shut: bool,
+    /// `None` for UDP.
+    stream: Option<Stream>,
+    datagrams: VecDeque<Datagram>,
+}
+
+impl Socket {
+    pub(crate) fn new(host: usize, any: IpAddr, is_stream: bool) -> Self {
+        let (peer, error, options, is_read_shut, is_write_shut, datagrams) = Default::default();
+        let (is_v6, local, stream) = (any.is_ipv6(), (any, 0).into(), is_stream.then(Stream::default));
+        Self { host, is_v6, local, peer, error, options, is_read_shut, is_write_shut, stream, datagrams }
+    }
+
+    pub(crate) fn is_stream(&self) -> bool {
+        self.stream.is_some()
+    }
+
+    /// The `nth` number of an option, or 0.
+    pub(crate) fn option(&self, level: i32, name: i32, nth: usize) -> i32 {
+        let Some(bytes) = self.options.get(&(level, name)).and_then(|bytes| bytes.get(4 * nth..)) else { return 0 };
+        bytes
+            .first_chunk()
+            .map_or_else(|| bytes.first().map_or(0, |byte| (*byte).into()), |int| i32::from_ne_bytes(*int))
+    }
+
+    fn take_error(&mut self) -> Result<(), i32> {
+        match std::mem::take(&mut self.error) {
+            0 => Ok(()),
+            error => Err(error),
+        }
+    }
+
+    fn shut(&mut self, how: i32) {
+        self.is_read_shut |= how != libc::SHUT_WR;
+        self.is_write_shut |= how != libc::SHUT_RD;
+    }
+}
+
+#[derive(Default)]
+pub(crate) struct Kernel {
+    descriptors: BTreeMap<i32, Object>,
+    /// How many descriptors each object has.
+    references: BTreeMap<Object, u32>,
+    pub(crate) sockets: Vec<Socket>,
+    timers: Vec<Timer>,
+    epolls: Vec<Epoll>,
+    /// Objects, the epolls that watch them, and under which descriptors.
+    watchers: BTreeSet<(Object, usize, i32)>,
+    /// The bound sockets by host, whether it is TCP, and port.
+    ports: BTreeMap<(usize, bool, u16), Vec<usize>>,
+    ports_given: u16,
+    /// Every port that a socket has had.
+    ports_used: BTreeSet<u16>,
+    /// The sockets for which the program has asked for any free port.
+    pub(crate) seekers: Vec<usize>,
+    /// When a partial partition lets the first host send to the second one again.
+    cuts: BTreeMap<(usize, usize), u64>,
+    agenda: BTreeSet<(u64, Due)>,
+    now: u64,
+}
+
+impl Kernel {
+    pub(crate) fn object(&self, fd: i32) -> Option<Object> {
+        self.descriptors.get(&fd).copied()
+    }
+
+    pub(crate) fn socket(&self, fd: i32) -> Option<usize> {
+        if let Some(Object::Socket(socket)) = self.object(fd) { Some(socket) } else { None }
+    }
+
+    pub(crate) fn add_socket(&mut self, socket: Socket) -> usize {
+        self.sockets.push(socket);
+        self.sockets.len() - 1
+    }
+
+    /// Returns `fd`, which stands for `object` unless it is an error.
+    pub(crate) fn open(&mut self, fd: i32, object: Object) -> i32 {
+        if fd >= 0 {
+            *self.references.entry(object).or_default() += 1;
+            self.close(fd);
+            self.descriptors.insert(fd, object);
+        }
+        fd
+    }
+
+    pub(crate) fn close(&mut self, fd: i32) {
+        let Some(object) = self.descriptors.remove(&fd) else { return self.unwatch_real(fd) };
+        let references = self.references.entry(object).or_default();
+        *references -= 1;
+        if *references == 0 {
+            self.unwatch(object);
+            match object {
+                Object::Socket(socket) => self.release(socket),
+                Object::Timer(timer) => self.set_timer(timer, None, 0),
+                Object::Epoll(epoll) => self.close_epoll(epoll),
+            }
+        }
+    }
+
+    /// Closes a socket that has no descriptor any more, or never had one.
+    pub(crate) fn release(&mut self, socket: usize) {
+        self.unbind(socket);
+        self.sockets[socket].datagrams.clear();
+        if self.sockets[socket].is_stream() {
+            self.hang_up(socket);
+        }
+    }
+
+    /// The process of `host` is killed.
+    pub(crate) fn kill(&mut self, host: usize) {
+        let is_its = |object: &Object| matches!(object, Object::Socket(socket) if self.sockets[*socket].host == host);
+        for fd in self.descriptors.iter().filter(|(_, object)| is_its(object)).map(|(fd, _)| *fd).collect::<Vec<_>>() {
+            self.close(fd);
+        }
+    }
+
+    pub(crate) fn next_due(&self) -> Option<u64> {
+        self.agenda.first().map(|(time, _)| *time)
+    }
+
+    pub(crate) fn advance(&mut self, now: u64) {
+        self.now = now;
+        while self.next_due().is_some_and(|time| time <= now) {
+            match self.agenda.pop_first() {
+                Some((_, Due::Timer(timer))) => self.wake(Object::Timer(timer), IN),
+                Some((_, Due::Syn(socket, tries))) => self.ask(socket, tries),
+                Some((_, Due::Release(socket))) => self.flush(socket),
+                None => {}
+            }
+        }
+    }
+
+    /// Nothing passes from one host to the other until the time `heals`.
+    pub(crate) fn cut(&mut self, from: usize, to: usize, heals: u64) {
+        self.cuts.insert((from, to), heals);
+    }
+
+    /// If a partial partition has cut this direction: until when.
+    pub(crate) fn cut_until(&self, from: usize, to: usize) -> Option<u64> {
+        self.cuts.get(&(from, to)).copied().filter(|heals| *heals > self.now)
+    }
+
+    /// The events that `poll` would report. Of an epoll, only as far as simulated objects go.
+    pub(crate) fn events(&self, object: Object) -> u32 {
+        let when = |is_so: bool, events: u32| if is_so { events } else { 0 };
+        let socket = match object {
+            Object::Timer(timer) => return when(self.has_expired(timer), libc::EPOLLIN as u32),
+            Object::Epoll(epoll) => return when(self.has_events(epoll), IN),
+            Object::Socket(socket) => socket,
+        };
+        let Socket { error, is_read_shut, is_write_shut, stream, datagrams, .. } = &self.sockets[socket];
+        let common =
+            when(*error != 0, ERR) | when(*is_read_shut, IN | RDHUP) | when(*is_read_shut && *is_write_shut, HUP);
+        match stream {
+            Some(stream) => self.stream_events(socket, stream, common),
+            None => common | when(!datagrams.is_empty(), IN) | OUT | libc::EPOLLWRBAND as u32,
+        }
+    }
+
+    /// The bytes that the next read would find.
+    pub(crate) fn available(&self, socket: usize) -> usize {
+        let Socket { stream, datagrams, .. } = &self.sockets[socket];
+        stream.as_ref().map_or(datagrams.front().map_or(0, |next| next.bytes.len()), |stream| stream.inbox.len())
+    }
+
+    pub(crate) fn shutdown(&mut self, socket: usize, how: i32) -> Result<(), i32> {
+        if !(libc::SHUT_RD..=libc::SHUT_RDWR).contains(&how) {
+            return Err(libc::EINVAL);
+        }
+        let result = if self.sockets[socket].is_stream() {
+            self.shut_stream(socket, how)
+        } else {
+            self.sockets[socket].shut(how);
+            self.sockets[socket].peer.map(drop).ok_or(libc::ENOTCONN)
+        };
+        self.wake(Object::Socket(socket), ANY);
+        result
+    }
+}

@@ -1,0 +1,239 @@
+//! Finds who has called an operation, by the frame pointers on the stack.
+
+use super::stack::return_addresses;
+use crate::wire::{Addresses, CODE_BYTES, Code, HOUSEKEEPING, Site, mix};
+use libc::c_void;
+use std::{cell::Cell, hint::select_unpredictable, ptr, sync::OnceLock};
+
+/// The address of the executable, and whose code each part of it is.
+static MAP: OnceLock<(usize, Vec<Code>)> = OnceLock::new();
+
+/// For the same parts, whether they have the mark [`HOUSEKEEPING`].
+static IS_HOUSEKEEPING: OnceLock<Vec<bool>> = OnceLock::new();
+const FRAMES_MAX: usize = 256;
+
+/// The kinds of code that neither end a walk nor change more than its callee, one bit for each.
+const PASSED_OVER: u32 = 1 << Code::Glue as u32 | 1 << Code::Cleanup as u32 | 1 << Code::Primitive as u32;
+
+/// The same once the caller is known, when the walk only looks for the user's code.
+const PASSED_OVER_BEYOND_CALLER: u32 = PASSED_OVER | 1 << Code::Crate as u32 | 1 << Code::Drop as u32;
+
+/// The main thread, and the start and size of its stack.
+static MAIN_STACK: OnceLock<(libc::pthread_t, usize, usize)> = OnceLock::new();
+
+thread_local! {
+    /// The addresses of this thread's stack.
+    static STACK: Cell<(usize, usize)> = const { Cell::new((0, 0)) };
+}
+
+#[derive(Clone, Copy)]
+pub(crate) struct Call {
+    pub(crate) site: Site,
+    /// [`Code::Refcount`] or [`Code::Parking`], if it is on behalf of one of these.
+    pub(crate) purpose: Option<Code>,
+    pub(crate) is_logging: bool,
+}
+
+pub(crate) fn set_map(map: Vec<u8>) {
+    /// # Safety
+    /// `info` can be read, and `start` points to a `usize`.
+    unsafe extern "C" fn first(info: *mut libc::dl_phdr_info, _: usize, start: *mut c_void) -> i32 {
+        *start.cast() = (*info).dlpi_addr as usize;
+        1
+    }
+    let mut start = 0_usize;
+    // SAFETY: `first` writes a value of this type. The first object is the executable.
+    unsafe { libc::dl_iterate_phdr(Some(first), (&raw mut start).cast()) };
+    IS_HOUSEKEEPING.get_or_init(|| map.iter().map(|code| code & HOUSEKEEPING != 0).collect());
+    MAP.get_or_init(|| (start, map.into_iter().map(Code::of).collect()));
+}
+
+/// The start and the size of this thread's stack.
+fn stack_bounds() -> (usize, usize) {
+    let (mut start, mut bytes) = (ptr::null_mut(), 0);
+    // SAFETY: the attributes are used only if they were initialised.
+    unsafe {
+        let mut attributes = std::mem::zeroed();
+        if libc::pthread_getattr_np(libc::pthread_self(), &raw mut attributes) == 0 {
+            libc::pthread_attr_getstack(&raw const attributes, &raw mut start, &raw mut bytes);
+            libc::pthread_attr_destroy(&raw mut attributes);
+        }
+    }
+    (start.expose_provenance(), bytes)
+}
+
+/// Learns where the stack of this thread is, and returns its lowest address.
+pub(super) fn find_stack() -> usize {
+    let (start, bytes) = stack_bounds();
+    STACK.set((start, start + bytes));
+    start
+}
+
+pub(crate) fn remember_main_stack() {
+    let (start, bytes) = stack_bounds();
+    // SAFETY: it has no preconditions.
+    MAIN_STACK.get_or_init(|| (unsafe { libc::pthread_self() }, start, bytes));
+}
+
+/// The start and the size of the stack of `thread`, if that is the main thread.
+pub(crate) fn main_stack(thread: libc::pthread_t) -> Option<(usize, usize)> {
+    MAIN_STACK.get().filter(|(main, _, bytes)| *main == thread && *bytes > 0).map(|(_, start, bytes)| (*start, *bytes))
+}
+
+/// The site of the present call.
+pub(crate) fn site() -> Site {
+    walk().site
+}
+
+/// Whether a fault at `address` means that this thread's stack is used up.
+pub(crate) fn is_guard(address: usize) -> bool {
+    address.abs_diff(STACK.get().0) < 1 << 16
+}
+
+/// The return addresses in the executable, innermost first, each with whose code it is.
+#[inline(always)]
+#[expect(clippy::inline_always, reason = "the frame has to outlive the walk")]
+fn callers() -> impl Iterator<Item = (u32, Code)> + Clone {
+    let (top, base) = STACK.get();
+    // SAFETY: it is this thread's stack.
+    let addresses = unsafe { return_addresses(top..base) };
+    classified(addresses)
+}
+
+fn classified(addresses: impl Iterator<Item = usize> + Clone) -> impl Iterator<Item = (u32, Code)> + Clone {
+    let (start, map) = MAP.get().map_or((0, &[][..]), |(start, map)| (*start, map));
+    // A return address lies behind its call.
+    let origin = start + 1;
+    addresses.filter_map(move |address| {
+        let offset = address.wrapping_sub(origin);
+        Some((offset as u32, *map.get(offset / CODE_BYTES)?))
+    })
+}
+
+/// For a signal handler: the place in a dependency whose code was `interrupted`, or has called the interrupted glue; or else 0.
+pub(crate) fn running_dependency(interrupted: usize) -> u32 {
+    let mut frames = classified([interrupted + 1].into_iter()).chain(callers());
+    let innermost = frames.find(|(_, code)| *code >= Code::Primitive);
+    innermost.filter(|(_, code)| *code == Code::Crate).map_or(0, |(address, _)| address)
+}
+
+/// The call that panics. libtest's hook lies in between, so this looks past what counts as the runtime.
+pub(crate) fn panicking() -> u32 {
+    callers().find(|(_, code)| *code >= Code::Crate).map_or(0, |(address, _)| address)
+}
+
+/// The calls that have led to the present one, down to the first of the runtime's.
+pub(crate) fn stack() -> Addresses {
+    let mut stack = Vec::new();
+    for (address, code) in callers().filter(|(_, code)| *code != Code::Glue) {
+        stack.push(address);
+        if code == Code::Runtime || stack.len() == FRAMES_MAX {
+            break;
+        }
+    }
+    Addresses(stack)
+}
+
+/// The calls in the user's code that have led to the present one, outermost first.
+pub(crate) fn own_calls() -> Vec<u32> {
+    let calls = callers().take_while(|(_, code)| *code != Code::Runtime);
+    let mut own: Vec<u32> = calls.filter(|(_, code)| *code == Code::Own).map(|(address, _)| address).collect();
+    own.reverse();
+    own
+}
+
+/// The calls in the user's code that have led to the present panic, outermost first.
+pub(crate) fn panicking_calls() -> Vec<u32> {
+    let calls = callers().skip_while(|(_, code)| *code < Code::Crate).take_while(|(_, code)| *code != Code::Runtime);
+    let mut own: Vec<u32> = calls.filter(|(_, code)| *code == Code::Own).map(|(address, _)| address).collect();
+    own.reverse();
+    own
+}
+
+/// Whether the present call is part of the drop of a value.
+pub(crate) fn is_in_drop() -> bool {
+    callers().take_while(|(_, code)| *code != Code::Runtime).any(|(_, code)| matches!(code, Code::Drop | Code::Cleanup))
+}
+
+/// Whether the present operation is on the memory of tokio's runtime.
+pub(crate) fn is_housekeeping() -> bool {
+    let marks = IS_HOUSEKEEPING.get().map_or(&[][..], Vec::as_slice);
+    callers().take_while(|(_, code)| *code < Code::Crate).any(|(address, _)| marks[address as usize / CODE_BYTES])
+}
+
+/// Whether the user's code or another crate has led to the present call, and not the runtime alone.
+pub(crate) fn is_in_program() -> bool {
+    callers().take_while(|(_, code)| *code != Code::Runtime).any(|(_, code)| code >= Code::Crate)
+}
+
+/// A hash of the calls in the user's code, or else in other crates. There is none for the runtime itself, or a drop.
+pub(crate) fn stack_hash() -> Option<u64> {
+    stack_hash_without(0)
+}
+
+/// The same hash without the `innermost` few of those calls.
+pub(crate) fn stack_hash_without(mut innermost: usize) -> Option<u64> {
+    let (mut own, mut others) = (None, None);
+    for (address, code) in callers().take_while(|(_, code)| *code != Code::Runtime) {
+        let hash = match code {
+            Code::Drop | Code::Cleanup => return None,
+            Code::Own | Code::Crate if innermost > 0 => {
+                innermost -= 1;
+                continue;
+            }
+            Code::Own => &mut own,
+            Code::Crate => &mut others,
+            _ => continue,
+        };
+        *hash = Some(mix(hash.unwrap_or(0), address.into()));
+    }
+    own.or(others)
+}
+
+/// The innermost call in the user's code and a hash of all those calls, also beyond a `block_on` within a library.
+pub(crate) fn own_caller_of_runtime() -> Option<(u32, u64)> {
+    let mut own = callers().filter(|(_, code)| *code == Code::Own).map(|(address, _)| address).peekable();
+    Some((*own.peek()?, own.fold(0, |hash, address| mix(hash, address.into()))))
+}
+
+/// Takes `frames` up to the next one that is not `passed_over`, and returns that with its index. Sets `primitive` to each primitive on the way.
+///
+/// This loop is the larger part of a step. Glue and primitives come in an order that the processor cannot predict, so one branch
+/// serves both. As a function of its own, the loop keeps its state in registers.
+#[inline(never)]
+fn pass_over(
+    frames: &mut (impl Iterator<Item = (usize, (u32, Code))> + Clone),
+    passed_over: u32,
+    primitive: &mut u32,
+) -> Option<(usize, (u32, Code))> {
+    let (mut rest, mut last) = (frames.clone(), *primitive);
+    let found = rest.find(|(_, (offset, code))| {
+        last = select_unpredictable(*code == Code::Primitive, *offset, last);
+        1 << *code as u32 & passed_over == 0
+    });
+    (*frames, *primitive) = (rest, last);
+    found
+}
+
+/// What the present operation is part of.
+pub(crate) fn walk() -> Call {
+    let (mut site, mut purpose, mut dropping, mut is_logging) = (Site::default(), None, None, false);
+    let (mut frames, mut ignored) = (callers().enumerate(), 0);
+    while let Some((depth, (offset, code))) = match site.caller {
+        0 => pass_over(&mut frames, PASSED_OVER, &mut site.callee),
+        _ => pass_over(&mut frames, PASSED_OVER_BEYOND_CALLER, &mut ignored),
+    } {
+        let caller = if site.caller == 0 { offset } else { site.caller };
+        match code {
+            Code::Runtime => break,
+            Code::Refcount if depth < 3 => (purpose, site.callee) = (Some(Code::Refcount), offset),
+            Code::Parking if site.caller == 0 => return Call { site, purpose: Some(Code::Parking), is_logging },
+            Code::Logging => is_logging = true,
+            Code::Drop => dropping = dropping.or(Some(Site { caller, ..site })),
+            Code::Crate => site.caller = caller,
+            Code::Own => return Call { site: Site { caller, own: offset, ..site }, purpose, is_logging },
+            Code::Glue | Code::Cleanup | Code::Refcount | Code::Parking | Code::Primitive => {}
+        }
+    }
+    Call { site: dropping.filter(|_| site.caller == 0).unwrap_or(site), purpose, is_logging }
+}

@@ -1,0 +1,256 @@
+//! Starts simulated threads, and hands the turn from one to the next.
+//!
+//! During a search, all simulated threads are coroutines on one kernel thread, so a turn needs no system call. Each coroutine
+//! needs what glibc sets up for a thread: a stack, thread-local storage and an id. It takes those over from a *donor*, a real
+//! thread that suspends itself and sleeps for good. The server starts a pool of donors once, which every execution inherits.
+//!
+//! Under a debugger, and where contexts are not supported, simulated threads are real threads that wait on a futex.
+//!
+//! # Why a coroutine is a sound thread
+//! Rust and glibc tell threads apart by their thread pointers, and each coroutine has its own. Its donor gives that pointer up
+//! for good: it sleeps on a spare stack with all signals blocked, and touches no memory (`context::sleep_for_good`). So each
+//! stack and each set of thread-locals has one user. A coroutine never leaves glibc's code for the end of a thread, so glibc
+//! neither frees that memory nor ends the one kernel thread (`calls/threads.rs`).
+//!
+//! # Conditions
+//! - A donor is asleep before its context is used. [`Donor::start`] waits for that.
+//! - A donor serves one thread of an execution, and a turn goes only to a suspended thread. [`Gate::hand_over`] checks the latter.
+//! - A thread that waits in the real kernel stops all coroutines. `server/watch.rs` detects that, and ends the execution.
+//! - Assumed: the program does not rely on what the kernel keeps for each thread. All coroutines share one signal mask, one
+//!   alternate signal stack, one name and one list of robust futexes, and their `rseq` areas are not kept up to date.
+//! - Assumed: glibc keeps all its state for a thread behind the thread pointer. That is so in the versions that we test.
+
+use super::{
+    context::{self, Context},
+    frames,
+};
+use libc::{c_void, pthread_attr_t, pthread_t};
+use std::{
+    cell::Cell,
+    mem,
+    ops::Range,
+    ptr,
+    sync::{
+        OnceLock,
+        atomic::{AtomicU32, AtomicUsize, Ordering},
+    },
+};
+
+/// An execution with more threads, or with larger stacks, starts further donors itself.
+const POOL_THREADS: usize = 16;
+const POOL_STACK_BYTES: usize = 9 << 20;
+
+/// A sleeping donor needs a stack only for the signal by which glibc passes on a `setuid`.
+const SLEEPER_STACK_BYTES: usize = 16 << 10;
+
+/// Set if threads are coroutines.
+static POOL: OnceLock<Vec<Donor>> = OnceLock::new();
+
+static POOL_USED: AtomicUsize = AtomicUsize::new(0);
+
+/// What a new thread runs at its first turn.
+pub(crate) type Body = Box<dyn FnOnce(&'static Gate) -> *mut c_void>;
+const SIGNAL_STACK_BYTES: usize = 64 << 10;
+
+thread_local! {
+    /// The id of the donor, if this thread is a coroutine.
+    static DONOR_ID: Cell<Option<i32>> = const { Cell::new(None) };
+}
+
+/// Where a thread waits for its turn. Not `thread::park`, which needs thread-locals that an ending thread has lost.
+#[derive(Default)]
+#[repr(C)]
+pub(crate) struct Gate {
+    /// This comes first, so that a resumed coroutine finds its gate.
+    context: Context,
+    is_open: Futex,
+    body: Cell<Option<Body>>,
+    stack_bytes: usize,
+}
+
+// SAFETY: the body is set before the thread starts, and only that thread takes it.
+unsafe impl Sync for Gate {}
+
+#[derive(Default)]
+#[repr(transparent)]
+struct Futex(AtomicU32);
+
+impl Futex {
+    fn call(&self, operation: i32, value: usize) {
+        let operation = (operation | libc::FUTEX_PRIVATE_FLAG) as usize;
+        // SAFETY: a futex call on a live word, without a timeout.
+        unsafe { libc::syscall(libc::SYS_futex, self.0.as_ptr().addr(), operation, value, 0, 0, 0) };
+    }
+
+    fn set(&self) {
+        self.0.store(1, Ordering::Release);
+        self.call(libc::FUTEX_WAKE, 1);
+    }
+
+    fn wait_and_clear(&self) {
+        while self.0.swap(0, Ordering::Acquire) == 0 {
+            self.call(libc::FUTEX_WAIT, 0);
+        }
+    }
+}
+
+impl Gate {
+    /// The gate of the thread that is already running.
+    pub(crate) fn of_first_thread() -> &'static Self {
+        Box::leak(Box::default())
+    }
+
+    /// Gives the turn to the thread of `next`, and returns when this gate's thread has the turn again.
+    pub(crate) fn hand_over(&self, next: &Self) {
+        if are_coroutines() {
+            assert!(next.context.stack_pointer() != 0, "a turn goes to a thread that is not suspended");
+            // SAFETY: a context is cleared whenever its thread is resumed, so this one holds a suspended thread.
+            unsafe { context::switch(&self.context, &next.context) };
+            self.context.clear();
+        } else {
+            next.is_open.set();
+            self.is_open.wait_and_clear();
+        }
+    }
+}
+
+pub(crate) fn are_coroutines() -> bool {
+    POOL.get().is_some()
+}
+
+/// How many donors the pool has.
+pub(crate) fn pool_size() -> usize {
+    POOL.get().map_or(0, Vec::len)
+}
+
+#[derive(Default)]
+struct Donor {
+    thread: pthread_t,
+    context: Context,
+    is_asleep: Futex,
+    stack_start: AtomicUsize,
+}
+
+impl Donor {
+    /// # Safety
+    /// `context::is_supported` holds. `attributes` is null, or points to initialised attributes.
+    unsafe fn start(attributes: *const pthread_attr_t) -> Result<Self, i32> {
+        let (donor, mut thread) = (Self::default(), 0);
+        // The new thread inherits this mask, so that signals go to the kernel thread which runs the program.
+        let (mut all, mut before) = (mem::zeroed(), mem::zeroed());
+        libc::sigfillset(&raw mut all);
+        libc::pthread_sigmask(libc::SIG_SETMASK, &raw const all, &raw mut before);
+        let error = libc::pthread_create(&raw mut thread, attributes, donate, (&raw const donor).cast_mut().cast());
+        libc::pthread_sigmask(libc::SIG_SETMASK, &raw const before, ptr::null_mut());
+        if error != 0 {
+            return Err(error);
+        }
+        donor.is_asleep.wait_and_clear();
+        Ok(Self { thread, ..donor })
+    }
+}
+
+/// Begins on a donor, and goes on as a coroutine. When that returns, glibc runs the destructors of its thread-locals as usual.
+extern "C" fn donate(donor: *mut c_void) -> *mut c_void {
+    let (donor, stack_start) = (donor.cast::<Donor>(), frames::find_stack());
+    DONOR_ID.set(Some(thread_id()));
+    // SAFETY: the creator keeps the donor until `is_asleep` is set. The context that resumes this code is that of a leaked gate.
+    unsafe {
+        (*donor).stack_start.store(stack_start, Ordering::Relaxed);
+        let (stack, is_asleep) = (context::new_stack(SLEEPER_STACK_BYTES), (&raw const (*donor).is_asleep).cast());
+        let gate = context::suspend(&(*donor).context, stack, context::sleep_for_good, is_asleep).cast::<Gate>();
+        // The thread gets no more stack than it has asked for, so that it overflows where a real one would.
+        context::call_on_stack(gate.cast_mut().cast(), run_body, stack_start.saturating_add((*gate).stack_bytes))
+    }
+}
+
+extern "C" fn run_body(gate: *mut c_void) -> *mut c_void {
+    // SAFETY: both callers pass a leaked gate.
+    let gate = unsafe { &*gate.cast::<Gate>() };
+    gate.context.clear();
+    gate.body.take().map_or(ptr::null_mut(), |body| body(gate))
+}
+
+extern "C" fn run_real_thread(gate: *mut c_void) -> *mut c_void {
+    // SAFETY: `spawn` passes a leaked gate.
+    unsafe { &*gate.cast::<Gate>() }.is_open.wait_and_clear();
+    frames::find_stack();
+    spare_a_stack();
+    run_body(gate)
+}
+
+/// Calls `start` with the attributes of a thread whose stack has this many `bytes`.
+pub(crate) fn with_stack_size<T>(bytes: usize, start: impl FnOnce(*const pthread_attr_t) -> T) -> T {
+    // SAFETY: the attributes are a local, which is initialised before its use.
+    unsafe {
+        let mut attributes = mem::zeroed();
+        libc::pthread_attr_init(&raw mut attributes);
+        libc::pthread_attr_setstacksize(&raw mut attributes, bytes);
+        let result = start(&raw const attributes);
+        libc::pthread_attr_destroy(&raw mut attributes);
+        result
+    }
+}
+
+/// Makes all later threads coroutines. Returns the parts of the pool's stacks that hold nothing yet.
+///
+/// # Safety
+/// `context::is_supported` holds, and no simulated thread has been started.
+pub(crate) unsafe fn start_pool() -> Vec<Range<usize>> {
+    let start = |_| with_stack_size(POOL_STACK_BYTES, |attributes| Donor::start(attributes)).ok();
+    let pool = POOL.get_or_init(|| (0..POOL_THREADS).map_while(start).collect());
+    pool.iter().map(|donor| donor.stack_start.load(Ordering::Relaxed)..donor.context.stack_pointer()).collect()
+}
+
+/// The size of the stack that `attributes` ask for, unless they name the memory for it.
+///
+/// # Safety
+/// `attributes` is null, or points to initialised attributes.
+unsafe fn stack_size(attributes: *const pthread_attr_t) -> Option<usize> {
+    if attributes.is_null() {
+        // A size of zero is refused, which leaves the default.
+        return with_stack_size(0, |default| stack_size(default));
+    }
+    let (mut start, mut bytes) = (ptr::null_mut::<c_void>(), 0);
+    libc::pthread_attr_getstack(attributes, &raw mut start, &raw mut bytes);
+    let has_memory = start.addr().wrapping_add(bytes) != 0;
+    libc::pthread_attr_getstacksize(attributes, &raw mut bytes);
+    (!has_memory).then_some(bytes)
+}
+
+/// Starts a thread that waits for its first turn. The error is that of `pthread_create`.
+///
+/// # Safety
+/// `attributes` is null, or points to initialised attributes.
+pub(crate) unsafe fn spawn(attributes: *const pthread_attr_t, body: Body) -> Result<(pthread_t, &'static Gate), i32> {
+    let gate = Box::leak(Box::new(Gate { body: Cell::new(Some(body)), stack_bytes: usize::MAX, ..Gate::default() }));
+    let Some(pool) = POOL.get() else {
+        let mut thread = 0;
+        let error = libc::pthread_create(&raw mut thread, attributes, run_real_thread, ptr::from_mut(gate).cast());
+        return if error == 0 { Ok((thread, gate)) } else { Err(error) };
+    };
+    let bytes = stack_size(attributes).filter(|bytes| *bytes <= POOL_STACK_BYTES);
+    let donor = match bytes.and_then(|bytes| Some((pool.get(POOL_USED.fetch_add(1, Ordering::Relaxed))?, bytes))) {
+        Some((donor, bytes)) => {
+            gate.stack_bytes = bytes;
+            donor
+        }
+        None => &Donor::start(attributes)?,
+    };
+    gate.context = Context::at(donor.context.stack_pointer());
+    Ok((donor.thread, gate))
+}
+
+/// The id of the calling thread. Coroutines have those of their donors, so that programs can tell them apart.
+pub(crate) fn thread_id() -> i32 {
+    // SAFETY: the call has no arguments.
+    DONOR_ID.get().unwrap_or_else(|| unsafe { libc::syscall(libc::SYS_gettid, 0, 0, 0, 0, 0, 0) as i32 })
+}
+
+/// Gives this thread a stack on which to tell that its own has overflowed.
+pub(crate) fn spare_a_stack() {
+    let stack = Box::leak(Box::<[u8]>::new_uninit_slice(SIGNAL_STACK_BYTES));
+    let stack = libc::stack_t { ss_sp: stack.as_mut_ptr().cast(), ss_flags: 0, ss_size: stack.len() };
+    // SAFETY: nothing else has that memory, and it is never freed.
+    unsafe { libc::sigaltstack(&raw const stack, ptr::null_mut()) };
+}

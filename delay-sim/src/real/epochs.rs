@@ -1,0 +1,70 @@
+//! What the test's clocks show at the start of an execution.
+//!
+//! That depends on the seed, because `fastrand` and `tempfile` take their seeds from the clock. A server outlives an execution, so
+//! a test with a named server gets the real date instead.
+
+use crate::{
+    access::Access,
+    history::facts::Facts,
+    machine::real_time::{self, SECOND, nanoseconds},
+    wire::{Fact, Pace, Schedule},
+};
+use libc::timespec;
+
+/// In seconds: 2027-01-01, for traces that have no date, and an uptime long enough to subtract from.
+const DATE: u64 = 1_798_761_600;
+const UPTIME: u64 = 10_000_000;
+
+/// In nanoseconds.
+pub(crate) struct Epochs {
+    date: u64,
+    uptime: u64,
+    /// They come from the real date, and differ in each execution.
+    are_fresh: bool,
+}
+
+fn is_date(clock: i32) -> bool {
+    matches!(clock, libc::CLOCK_REALTIME | libc::CLOCK_REALTIME_COARSE)
+}
+
+impl Epochs {
+    pub(crate) fn new(Schedule { settings, seed, .. }: &Schedule, access: &Access) -> Self {
+        if !access.open.is_empty() {
+            let date = real_time::read(libc::CLOCK_REALTIME).unwrap_or(DATE * SECOND);
+            return Self { date, uptime: (UPTIME + date % (DATE / 4)) * SECOND, are_fresh: true };
+        }
+        let date = settings.date.map_or(DATE + seed % 86_400, |date| date + seed % 3_600);
+        Self { date: date.saturating_mul(SECOND), uptime: (UPTIME + seed % 86_400) * SECOND, are_fresh: false }
+    }
+
+    /// The program asks for random bytes. Returns whether the kernel is to provide those, instead of the seed. They are fresh
+    /// whenever the date is, so that the names which a test makes up on its server differ.
+    pub(crate) fn draws_fresh_bytes(&self, facts: &mut Facts) -> bool {
+        facts.learn(if self.are_fresh { Fact::DrawsFresh } else { Fact::Draws }, "");
+        self.are_fresh
+    }
+
+    /// What `clock` shows at the virtual time 0.
+    pub(crate) fn of(&self, clock: i32) -> u64 {
+        if is_date(clock) { self.date } else { self.uptime }
+    }
+
+    /// The virtual time at which `clock` shows `time`.
+    pub(crate) fn deadline(&self, clock: i32, time: &timespec) -> u64 {
+        nanoseconds(time).saturating_sub(self.of(clock))
+    }
+
+    /// Only libc knows the clock of a condition variable. The two clocks are decades apart, so the time tells which one is meant.
+    pub(crate) fn deadline_on_either_clock(&self, time: &timespec) -> u64 {
+        self.deadline(if time.tv_sec as u64 > DATE / 2 { libc::CLOCK_REALTIME } else { libc::CLOCK_MONOTONIC }, time)
+    }
+
+    /// The program reads `clock` at the virtual time `now`. A fresh date moves so that it is never behind the server's. With a
+    /// real `pace`, it is not ahead either.
+    pub(crate) fn follow_real_date(&mut self, clock: i32, now: u64, pace: Pace) {
+        if self.are_fresh && is_date(clock) {
+            let real = real_time::read(clock).unwrap_or(0).saturating_sub(now);
+            self.date = if pace == Pace::Virtual { self.date.max(real) } else { real };
+        }
+    }
+}

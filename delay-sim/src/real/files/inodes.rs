@@ -1,0 +1,126 @@
+//! Holds on to the files and directories that a crash may have to restore, also after they were renamed or removed.
+
+use crate::{
+    devices::disk::{BLOCK_BYTES, Image, Inode, crash::Status},
+    machine::errno::errno,
+};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    ffi::OsStr,
+    fs::File,
+    io,
+    ops::Range,
+    os::{
+        fd::AsRawFd as _,
+        unix::fs::{FileExt as _, MetadataExt as _, OpenOptionsExt as _},
+    },
+    path::{Path, PathBuf},
+};
+
+/// Unneeded handles are closed once there are this many, or twice as many as were needed the last time.
+const HANDLES_MIN: usize = 16;
+
+/// From this many handles on, the limit on descriptors is raised, so that the program keeps its share.
+const HANDLES_WITHIN_LIMIT: usize = 128;
+
+#[derive(Default)]
+pub(crate) struct Inodes {
+    /// Opened with `O_PATH`. An inode's number is not reused while it has a handle.
+    handles: BTreeMap<Inode, File>,
+    needed: usize,
+}
+
+/// A path that leads to the inode of `fd`, whatever has become of its name.
+pub(crate) fn descriptor_path(fd: i32) -> PathBuf {
+    format!("/proc/self/fd/{fd}").into()
+}
+
+fn open_handle(path: &Path, flags: i32) -> io::Result<File> {
+    File::options().read(true).custom_flags(libc::O_PATH | flags).open(path)
+}
+
+fn raise_descriptor_limit() {
+    let mut limit = libc::rlimit { rlim_cur: 0, rlim_max: 0 };
+    // SAFETY: both calls get a pointer to a local.
+    unsafe {
+        if libc::getrlimit(libc::RLIMIT_NOFILE, &raw mut limit) == 0 {
+            limit.rlim_cur = limit.rlim_max;
+            libc::setrlimit(libc::RLIMIT_NOFILE, &raw const limit);
+        }
+    }
+}
+
+impl Inodes {
+    fn keep(&mut self, handle: File) -> io::Result<Inode> {
+        let metadata = handle.metadata()?;
+        let inode = (metadata.dev(), metadata.ino());
+        self.handles.entry(inode).or_insert(handle);
+        if self.handles.len() == HANDLES_WITHIN_LIMIT {
+            raise_descriptor_limit();
+        }
+        Ok(inode)
+    }
+
+    pub(super) fn hold(&mut self, path: &Path) -> io::Result<Inode> {
+        self.keep(open_handle(path, 0)?)
+    }
+
+    /// Holds the inode that has this `name`, if there is one. A symbolic link is not followed.
+    pub(super) fn look_up(&mut self, directory: Inode, name: &OsStr) -> io::Result<Option<Inode>> {
+        match open_handle(&self.path(directory).join(name), libc::O_NOFOLLOW) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
+            handle => self.keep(handle?).map(Some),
+        }
+    }
+
+    pub(super) fn handle(&self, inode: Inode) -> &File {
+        &self.handles[&inode]
+    }
+
+    pub(super) fn path(&self, inode: Inode) -> PathBuf {
+        descriptor_path(self.handle(inode).as_raw_fd())
+    }
+
+    pub(super) fn retain(&mut self, needed: impl FnOnce() -> BTreeSet<Inode>) {
+        if self.handles.len() >= HANDLES_MIN.max(2 * self.needed) {
+            let needed = needed();
+            self.handles.retain(|inode, _| needed.contains(inode));
+            self.needed = needed.len();
+        }
+    }
+
+    pub(super) fn status(&self, inode: Inode) -> io::Result<Status> {
+        let metadata = self.handle(inode).metadata()?;
+        Ok(Status {
+            links: if metadata.is_dir() { metadata.nlink().min(1) } else { metadata.nlink() },
+            length: metadata.len(),
+        })
+    }
+
+    pub(super) fn image(&self, file: Inode, bytes: Range<u64>) -> io::Result<Image> {
+        read_image(&self.path(file), bytes)
+    }
+}
+
+/// Reads the blocks that overlap `bytes`. Holes are skipped, since logs are often large and sparse.
+pub(super) fn read_image(path: &Path, bytes: Range<u64>) -> io::Result<Image> {
+    let file = File::open(path)?;
+    let mut image = Image { length: file.metadata()?.len(), blocks: BTreeMap::new() };
+    let mut offset = bytes.start - bytes.start % BLOCK_BYTES;
+    while offset < bytes.end.min(image.length) {
+        // SAFETY: the descriptor is open.
+        let data = unsafe { libc::lseek64(file.as_raw_fd(), offset as i64, libc::SEEK_DATA) };
+        let start = match u64::try_from(data) {
+            Ok(data) => data - data % BLOCK_BYTES,
+            Err(_) if errno() == libc::ENXIO => break,
+            Err(_) => offset,
+        };
+        if start < bytes.end {
+            let mut block = vec![0; BLOCK_BYTES.min(image.length - start) as usize];
+            file.read_exact_at(&mut block, start)?;
+            image.blocks.insert(start / BLOCK_BYTES, block);
+        }
+        offset = start + BLOCK_BYTES;
+    }
+    Ok(image)
+}

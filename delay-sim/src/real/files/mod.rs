@@ -1,0 +1,285 @@
+//! Tells the simulated disk (`devices/disk/`) what each call changes, by looking at the real files before and after the call.
+//!
+//! The changes of a node are always recorded, since the test may restart it. The test's own changes survive every crash, so they
+//! are recorded only if a failed `fsync` could drop them, or if they could overwrite a change of a node.
+
+pub(crate) mod crash;
+mod errors;
+mod inodes;
+pub(crate) mod locks;
+pub(crate) mod mappings;
+mod restore;
+
+use super::descriptor;
+use crate::{
+    devices::{
+        disk::{Call, Cell, Disk, Edit, Inode, Value},
+        fault_points::FaultPoints,
+    },
+    machine::{
+        errno::{errno, fail, set_errno},
+        frames,
+    },
+    scheduler::Scheduler,
+    wire::{Fault, Rule, Settings},
+};
+pub(crate) use errors::Operation;
+use inodes::Inodes;
+pub(crate) use inodes::descriptor_path;
+use libc::c_char;
+use locks::Locks;
+use std::{
+    collections::BTreeMap,
+    ffi::{CStr, OsStr},
+    fs,
+    ops::Range,
+    os::unix::ffi::OsStrExt as _,
+    path::{Path, PathBuf},
+};
+
+/// All bytes of a file.
+const WHOLE: Range<u64> = 0..u64::MAX;
+
+/// A directory's descriptor, and a path from that directory.
+pub(crate) type At = (i32, *const c_char);
+
+/// The real files of an execution, and what a crash would do to them.
+pub(crate) struct Files {
+    pub(crate) disk: Disk,
+    pub(crate) locks: Locks,
+    /// By descriptor: the host of a file, or of a socket of the real kernel. A crash of that host closes the descriptor.
+    pub(crate) owners: BTreeMap<i32, usize>,
+    inodes: Inodes,
+    pub(crate) mappings: mappings::Mappings,
+    /// By host: why a crash cannot be simulated, such as a call that has changed files unseen.
+    obstacles: BTreeMap<usize, String>,
+    /// The files whose last write was cut short, and whose next write fails.
+    full: Vec<Inode>,
+    /// The state of the disk that a deferred crash has chosen, until its workload has ended.
+    deferred_crash: Option<crash::Reverted>,
+}
+
+/// # Safety
+/// The path is null or a C string.
+pub(crate) unsafe fn resolve((directory, path): At) -> PathBuf {
+    let path = Path::new(OsStr::from_bytes(if path.is_null() { &[] } else { CStr::from_ptr(path).to_bytes() }));
+    if directory == libc::AT_FDCWD { Path::new(".").join(path) } else { descriptor_path(directory).join(path) }
+}
+
+/// The inode of `fd`, if that is a regular file.
+pub(crate) fn regular_file(fd: i32) -> Option<Inode> {
+    let status = descriptor::status(fd);
+    (status.st_mode & libc::S_IFMT == libc::S_IFREG).then_some((status.st_dev, status.st_ino))
+}
+
+/// The path at which a file is now, if `path` is the [`descriptor_path`] of that file.
+fn opened_path(path: &Path) -> Option<PathBuf> {
+    fs::read_link(path).ok().filter(|_| path.parent() == Some(Path::new("/proc/self/fd")))
+}
+
+/// The last part of a path, as a report shows it. The rest is often a temporary directory with a random name.
+fn shown(path: &Path) -> String {
+    let target = opened_path(path);
+    let name = target.as_deref().unwrap_or(path).file_name().unwrap_or_default().to_string_lossy();
+    format!("`{}`", name.trim_end_matches(" (deleted)").escape_debug())
+}
+
+/// The present call. `describe` gives its text and its target, which only a report needs.
+fn present_call(scheduler: &Scheduler, describe: impl FnOnce() -> [String; 2]) -> Call {
+    let [text, target] = if scheduler.limits.is_narrated { describe() } else { Default::default() };
+    Call { host: scheduler.disk_host(), site: scheduler.user_site(frames::site()), text, target }
+}
+
+impl Files {
+    pub(crate) fn new(settings: &Settings) -> Self {
+        let (locks, owners, inodes, mappings, obstacles, full, deferred_crash) = Default::default();
+        let disk = Disk::new(settings.follows(Rule::StrictDisk));
+        Self { disk, locks, owners, inodes, mappings, obstacles, full, deferred_crash }
+    }
+
+    pub(crate) fn records(&self, scheduler: &Scheduler) -> bool {
+        scheduler.disk_host() != 0 || scheduler.budgets.allows(Fault::IoError) || !self.disk.is_clean()
+    }
+
+    /// The running node has changed files in a way that the simulated disk does not know.
+    pub(crate) fn is_not_modelled(&mut self, scheduler: &Scheduler, call: &str) {
+        self.obstruct(scheduler, format!("a node that crashes has called {call}, which is not simulated"));
+    }
+
+    fn obstruct(&mut self, scheduler: &Scheduler, why: String) {
+        let host = scheduler.disk_host();
+        self.obstacles.entry(host).or_insert(why);
+    }
+
+    /// A file that cannot be read cannot be restored either.
+    fn or_obstruct<T>(&mut self, scheduler: &Scheduler, result: std::io::Result<T>) -> Option<T> {
+        result.map_err(|error| self.obstruct(scheduler, format!("the files of a node cannot be read: {error}"))).ok()
+    }
+
+    /// Makes a `call` that may change these `bytes` of the file at `path`, and its length. `action` begins the call's description.
+    pub(crate) fn change_contents<T>(
+        &mut self,
+        scheduler: &Scheduler,
+        path: &Path,
+        bytes: Range<u64>,
+        action: impl FnOnce(&T) -> String,
+        call: impl FnOnce() -> T,
+    ) -> T {
+        if !self.records(scheduler) || !path.is_file() {
+            return call();
+        }
+        self.record_stores(scheduler);
+        let inodes = &mut self.inodes;
+        let before = inodes.hold(path).and_then(|file| Ok((file, inodes.image(file, bytes.clone())?)));
+        let (result, errno) = (call(), errno());
+        let images = before.and_then(|(file, before)| Ok((file, before, self.inodes.image(file, bytes)?)));
+        if let Some((file, before, after)) = self.or_obstruct(scheduler, images) {
+            let call = present_call(scheduler, || {
+                [format!("{} {}", action(&result), shown(path)), format!("the file {}", shown(path))]
+            });
+            self.mappings.update(file, &before, &after);
+            self.disk.change_contents(call, file, &before, &after);
+        }
+        set_errno(errno);
+        result
+    }
+
+    /// Makes a `call` that may change what the `names` refer to. `action` is a noun, such as "rename".
+    ///
+    /// # Safety
+    /// The path of each name is null or a C string.
+    pub(crate) unsafe fn change_names(
+        &mut self,
+        scheduler: &mut Scheduler,
+        names: &[At],
+        action: &str,
+        call: impl FnOnce() -> i32,
+    ) -> i32 {
+        let host = scheduler.disk_host();
+        if host == 0 && self.disk.is_clean() || !scheduler.follows(Rule::PowerCuts) {
+            return call();
+        }
+        self.release_inodes();
+        let paths: Vec<PathBuf> = names.iter().map(|name| resolve(*name)).collect();
+        let inodes = &mut self.inodes;
+        let look_before = |path: &PathBuf| {
+            let (directory, name) = (inodes.hold(path.parent().unwrap_or(path))?, path.file_name().unwrap_or_default());
+            Ok((directory, name.to_owned(), inodes.look_up(directory, name)?))
+        };
+        let before: std::io::Result<Vec<_>> = paths.iter().map(look_before).collect();
+        let result = call();
+        if result < 0 {
+            return result;
+        }
+        let edit = |(directory, name, before): (Inode, std::ffi::OsString, Option<Inode>)| {
+            let after = Value::Link(inodes.look_up(directory, &name)?);
+            Ok(Edit { cell: Cell::Name(directory, name), before: Value::Link(before), after })
+        };
+        let edits = before.and_then(|before| before.into_iter().map(edit).collect());
+        if let Some(edits) = self.or_obstruct(scheduler, edits) {
+            let call = present_call(scheduler, || {
+                let names: Vec<String> = paths.iter().map(|path| shown(path)).collect();
+                [
+                    format!("the {action} of {}", names.join(" to ")),
+                    format!("the directory of {}", names[names.len() - 1]),
+                ]
+            });
+            self.disk.change_names(call, edits);
+        }
+        if host == 0 {
+            self.disk.sync_names(host);
+        }
+        result
+    }
+
+    /// Closes the handles that no crash needs. A deferred crash may need any.
+    pub(crate) fn release_inodes(&mut self) {
+        if self.has_deferred_crash() {
+            return;
+        }
+        let Self { disk, inodes, mappings, .. } = self;
+        inodes.retain(|| disk.inodes().into_iter().chain(mappings.files()).collect());
+    }
+
+    /// The running host has opened `fd`, or made it as a copy. If that is a file, a crash of the host closes it.
+    fn owns_file(&mut self, scheduler: &mut Scheduler, fd: i32) {
+        let host = scheduler.me().host;
+        self.owners.remove(&fd);
+        if host != 0 && scheduler.follows(Rule::PowerCuts) && regular_file(fd).is_some() {
+            self.owners.insert(fd, host);
+        }
+    }
+
+    /// `open`, once its step is done.
+    ///
+    /// # Safety
+    /// The path is null or a C string.
+    pub(crate) unsafe fn open_file(
+        &mut self,
+        scheduler: &mut Scheduler,
+        fault_points: &mut FaultPoints,
+        name: At,
+        flags: i32,
+        call: impl FnOnce() -> i32,
+    ) -> i32 {
+        if !self.records(scheduler) {
+            return call();
+        }
+        let (path, creates) = (resolve(name), flags & libc::O_CREAT != 0);
+        let is_new = creates && !path.exists();
+        let operation = if is_new { Operation::Create } else { Operation::Open };
+        if let Err(errno) = operation.may_fail(scheduler, fault_points, &path) {
+            return fail(errno);
+        }
+        let fd = match flags & libc::O_TRUNC {
+            _ if is_new => self.change_names(scheduler, &[name], "creation", call),
+            0 => call(),
+            _ => self.change_contents(scheduler, &path, WHOLE, |_| "the truncation of".to_owned(), call),
+        };
+        if fd >= 0 {
+            self.owns_file(scheduler, fd);
+            let is_durable = flags & libc::O_TRUNC != 0 && !scheduler.follows(Rule::PowerCuts);
+            regular_file(fd).filter(|_| is_durable).inspect(|file| self.disk.sync(*file));
+        }
+        fd
+    }
+
+    /// libc writes to a stream without passing through these wrappers.
+    ///
+    /// # Safety
+    /// `mode` is a C string.
+    pub(crate) unsafe fn opens_stream(&mut self, scheduler: &mut Scheduler, function: &str, mode: *const c_char) {
+        if CStr::from_ptr(mode).to_bytes().iter().any(|letter| b"wa+".contains(letter)) {
+            self.is_not_modelled(scheduler, &format!("`{function}` for writing"));
+        }
+    }
+
+    /// Notes that a new real socket closes when the running node crashes.
+    pub(crate) fn owns_socket(&mut self, scheduler: &mut Scheduler, fd: i32) -> i32 {
+        let host = scheduler.me().host;
+        self.owners.insert(fd, host);
+        fd
+    }
+
+    /// Returns `copy`, which from now on stands for the same as `fd`.
+    pub(crate) fn copied(&mut self, scheduler: &mut Scheduler, fd: i32, copy: i32) -> i32 {
+        match scheduler.kernel.object(fd) {
+            _ if copy < 0 || copy == fd => {}
+            Some(object) => _ = scheduler.kernel_now().open(copy, object),
+            None => {
+                scheduler.kernel_now().close(copy);
+                self.owns_file(scheduler, copy);
+            }
+        }
+        copy
+    }
+
+    /// The sockets and files of `host` close, as those of a process that is killed.
+    pub(crate) fn close_all(&self, scheduler: &mut Scheduler, host: usize) {
+        scheduler.kernel_now().kill(host);
+        for (fd, _) in self.owners.iter().filter(|(_, owner)| **owner == host) {
+            // SAFETY: the descriptor stays open for its owner, as a copy of /dev/null.
+            unsafe { libc::dup2(libc::STDIN_FILENO, *fd) };
+        }
+    }
+}

@@ -1,0 +1,47 @@
+//! What the test prints, and the panics that show there.
+
+use super::descriptor;
+use crate::{
+    devices::{Devices, guards::FailurePlace},
+    machine::frames,
+    scheduler::Scheduler,
+    wire::{Kind, Site},
+};
+
+/// What a narrated execution may print, and beyond that after each panic. Any other prints to no file.
+const OUTPUT_BYTES_MAX: usize = 1 << 20;
+const PANIC_BYTES_MAX: usize = 16 << 10;
+
+#[derive(Default)]
+pub(crate) struct Output {
+    /// How far the output may grow for the message of the last panic.
+    printable: usize,
+}
+
+impl Output {
+    /// Printing is no step, so a trace survives an added `println!`.
+    pub(crate) fn print(&mut self, scheduler: &mut Scheduler, devices: &mut Devices, fd: i32, bytes: &[u8]) -> isize {
+        let offset = if scheduler.limits.is_narrated { descriptor::position(fd) } else { -1 };
+        let offset = usize::try_from(offset).ok();
+        if bytes.windows(13).any(|words| words == b" panicked at ") {
+            let site = Site { caller: frames::panicking(), ..Site::default() };
+            scheduler.note(Kind::Panic, site, offset.unwrap_or(0), String::new());
+            let calls = frames::panicking_calls();
+            devices.guards.may_fail(
+                scheduler,
+                &devices.yields,
+                FailurePlace { depth: calls.len().max(1), is_outermost: calls == [site.caller] },
+            );
+            scheduler.history.io_errors.judge_at_panic(scheduler.who(), &calls, &mut scheduler.facts);
+            self.printable = offset.unwrap_or(0).min(2 * OUTPUT_BYTES_MAX) + PANIC_BYTES_MAX;
+        }
+        let room = offset.map_or(bytes.len(), |offset| self.printable.max(OUTPUT_BYTES_MAX).saturating_sub(offset));
+        let kept = bytes.len().min(room);
+        // SAFETY: the call reads no more than `bytes` holds.
+        let written = unsafe { libc::write(fd, bytes.as_ptr().cast(), kept) };
+        if let Some(offset) = offset.filter(|_| kept > 0) {
+            scheduler.note(Kind::Print, Site::default(), offset + kept, String::new());
+        }
+        if written == kept as isize { bytes.len() as isize } else { written }
+    }
+}

@@ -1,0 +1,102 @@
+//! Turns a finished execution into its answer: the events for a report, or the deviations that the search may try next.
+
+mod branches;
+mod offers;
+
+use crate::{
+    devices::{Devices, workers::Workers},
+    history::{
+        History,
+        log::{ENTRIES_MAX, Entry},
+    },
+    scheduler::Scheduler,
+    wire::{Event, Fact, Kind, Reply, Totals, mix},
+};
+use offers::Offers;
+
+/// The answer to the request.
+pub(crate) fn replies(scheduler: &mut Scheduler, devices: &mut Devices) -> Vec<Reply> {
+    judge(scheduler, devices);
+    learn_from_log(scheduler);
+    let of_entry =
+        |entry: &Entry| mix(entry.step.into(), u64::from(entry.site.caller) << 32 | u64::from(entry.process));
+    let is_in_any_execution =
+        |entry: &&Entry| !matches!(entry.kind, Kind::Print | Kind::Poll | Kind::Fires | Kind::Disk);
+    let digest = scheduler.history.log.entries.iter().filter(is_in_any_execution).map(of_entry).fold(0, mix);
+    let mut replies = if scheduler.limits.is_narrated {
+        events(scheduler, &devices.tasks.workers)
+    } else {
+        Offers::new(scheduler).offers()
+    };
+    replies.extend(devices.race.race_replies(scheduler));
+    replies.extend(scheduler.delays.sweep.done.iter().copied().map(Reply::Swept));
+    replies.extend(scheduler.history.taken.iter().cloned().map(Reply::Taken));
+    replies.extend(scheduler.facts.iter().map(|(fact, text)| Reply::Fact(fact, text.to_owned())));
+    let (steps, nanoseconds) =
+        scheduler.cut_at.map_or((scheduler.steps, scheduler.clock.now()), |time| (scheduler.limits.steps, time));
+    replies.push(Reply::Totals(Totals { steps, nanoseconds, digest }));
+    replies
+}
+
+/// Collects the facts that the history and the devices can tell only at the end.
+fn judge(scheduler: &mut Scheduler, devices: &Devices) {
+    devices.tasks.judge_panics(scheduler);
+    let Scheduler { history: History { log, overlaps, io_errors, .. }, facts, schedule, .. } = scheduler;
+    io_errors.judge_at_end(facts);
+    log.hand_over();
+    if overlaps.mark_overlaps(log, &schedule.settings) {
+        facts.learn(Fact::Overlaps, "");
+    }
+    let lists = [
+        (Fact::OwnData, devices.servers.own_data()),
+        (Fact::Branches, Offers::new(scheduler).branches()),
+        (Fact::FaultPoints, devices.fault_points.fault_points(scheduler)),
+        (Fact::CrashPoints, devices.fault_points.crash_points(scheduler)),
+        (Fact::Conditions, devices.conditions.evaluations()),
+    ];
+    for (fact, text) in lists {
+        if let Some(text) = text {
+            scheduler.facts.set(fact, text);
+        }
+    }
+    if scheduler.deadlines().next().is_some() {
+        scheduler.facts.learn(Fact::HasTimer, "");
+    }
+}
+
+fn learn_from_log(Scheduler { history: History { log, .. }, facts, .. }: &mut Scheduler) {
+    if log.entries.len() >= ENTRIES_MAX {
+        facts.learn(Fact::IsTooLong, "");
+    }
+    if log.entries[log.set_up..].iter().any(|entry| entry.alternatives > 0) {
+        facts.learn(Fact::HasOrders, "");
+    }
+    if !log.panics.0.is_empty() {
+        facts.learn(Fact::Panic, &log.panics.to_string());
+    }
+}
+
+/// The stacks and the events of a narrated execution. Each process that has not ended gets a last event, which says where it waits.
+fn events(scheduler: &mut Scheduler, workers: &Workers) -> Vec<Reply> {
+    if scheduler.facts.has(Fact::Cut) {
+        scheduler.history.log.drop_repetitions();
+    }
+    let mut held = workers.held_tasks(scheduler);
+    for process in 0..scheduler.processes.len() {
+        scheduler.current = process;
+        let site = scheduler.me().site;
+        if !scheduler.me().has_ended && site.caller != 0 {
+            scheduler.note(Kind::Waits, site, 0, held.remove(&process).unwrap_or_default());
+        }
+    }
+    let Scheduler { history: History { log, origins, .. }, processes, .. } = scheduler;
+    let local_tasks = origins.local_task_names(&processes.iter().map(|it| it.name.as_str()).collect());
+    let event = |(index, entry): (usize, &Entry)| {
+        let &Entry { kind, step, nth, label, visit, site, address, origin, .. } = entry;
+        let process = processes[entry.process as usize].name.clone();
+        let task = origin.local_task.checked_sub(1).map_or(&process, |task| &local_tasks[task as usize]).clone();
+        let (text, stack) = (log.texts.get(&index).cloned().unwrap_or_default(), origin.stack);
+        Reply::Event(Event { kind, step, process, task, nth, label, visit, site, address, stack, text })
+    };
+    origins.stacks().chain(log.entries.iter().enumerate().map(event)).collect()
+}

@@ -1,0 +1,203 @@
+//! Takes over the test binary before its `main`, reads the requests of cargo-delay, and writes the answers.
+//!
+//! `runner.rs` says why forking and reusing processes is sound. The other `unsafe` here sets up the process before the program
+//! runs, and passes libc pointers to its own locals.
+#![expect(unsafe_code, unsafe_op_in_unsafe_fn, reason = "see above")]
+#![expect(clippy::cast_sign_loss, clippy::cast_possible_wrap, reason = "libc mixes signed and unsigned sizes")]
+
+mod profile;
+mod runner;
+mod signals;
+mod watch;
+
+use crate::{
+    access::{ACCESS_ENV, Access, CONFINED_ENV},
+    calls::{confined, wrap},
+    history::labels::Functions,
+    machine::{frames, gates, heap, processors, snapshot},
+    real::driver,
+    scheduler::Scheduler,
+    turns::Sim,
+    wire::{FUNCTIONS_EXTENSION, Fact, Limits, MAP_ENV, OUTPUT_ENV, REQUEST_ENV, Schedule},
+};
+use libc::c_char;
+use std::{
+    env,
+    ffi::{CStr, OsStr, OsString},
+    fs::{self, File},
+    io::{self, BufRead as _, BufReader},
+    mem,
+    os::{
+        fd::{AsFd as _, AsRawFd as _, IntoRawFd as _},
+        unix::ffi::OsStrExt as _,
+    },
+    path::Path,
+};
+use watch::Board;
+
+/// Holds what `LD_PRELOAD` was, once the process has started anew.
+const PRELOAD_ENV: &str = "CARGO_DELAY_SIM_PRELOAD";
+
+#[used]
+#[unsafe(link_section = ".init_array")]
+static START: unsafe extern "C" fn(i32, *const *const c_char) = start;
+
+/// glibc calls this when it loads the library.
+///
+/// # Safety
+/// `arguments` is the `argv` of the process. No other thread uses the environment, which is assumed before `main`.
+unsafe extern "C" fn start(_: i32, arguments: *const *const c_char) {
+    let Some(map) = env::var_os(MAP_ENV) else { return };
+    let result = match env::var_os(PRELOAD_ENV) {
+        None => start_anew(arguments),
+        Some(before) => {
+            if before.is_empty() {
+                env::remove_var("LD_PRELOAD");
+            } else {
+                env::set_var("LD_PRELOAD", before);
+            }
+            env::remove_var(MAP_ENV);
+            env::remove_var(PRELOAD_ENV);
+            serve(&map)
+        }
+    };
+    if let Err(error) = result {
+        eprintln!("the simulator cannot run: {error}");
+        libc::_exit(1);
+    }
+}
+
+/// Executes the program again with this library before libc. That works alike with every linker, and reaches shared libraries too.
+///
+/// # Safety
+/// `arguments` is the `argv` of the process. No other thread uses the environment, which is assumed before `main`.
+unsafe fn start_anew(arguments: *const *const c_char) -> io::Result<()> {
+    let mut library: libc::Dl_info = mem::zeroed();
+    libc::dladdr(start as *const _, &raw mut library);
+    let mut path = OsStr::from_bytes(CStr::from_ptr(library.dli_fname).to_bytes()).to_owned();
+    // These separate the paths in the variable.
+    if path.as_bytes().iter().any(|byte| b" :".contains(byte)) {
+        path = format!("/proc/{}/fd/{}", std::process::id(), libc::dup(File::open(path)?.into_raw_fd())).into();
+    }
+    let before = env::var_os("LD_PRELOAD").unwrap_or_default();
+    env::set_var("LD_PRELOAD", [path, before.clone()].join(&OsString::from(":")));
+    env::set_var(PRELOAD_ENV, before);
+    // Addresses seed some hashers. A container may forbid this; then they are equal within one search only.
+    libc::personality((libc::personality(0xffff_ffff) | libc::ADDR_NO_RANDOMIZE) as u64);
+    let program = std::ffi::CString::new(env::current_exe()?.as_os_str().as_bytes())?;
+    libc::execv(program.as_ptr(), arguments);
+    Err(io::Error::last_os_error())
+}
+
+fn parse(request: &str) -> io::Result<(Schedule, Limits)> {
+    Schedule::from_request(request).ok_or_else(|| io::ErrorKind::InvalidData.into())
+}
+
+fn read_functions(map: &Path) -> io::Result<&'static Functions> {
+    let lines = fs::read_to_string(map.with_extension(FUNCTIONS_EXTENSION))?.leak().lines();
+    let functions = lines.filter_map(|line| line.split_once(' ').and_then(|(at, name)| Some((at.parse().ok()?, name))));
+    Ok(Box::leak(Box::new(Functions::new(functions.collect()))))
+}
+
+fn access() -> Access {
+    let text = env::var_os(ACCESS_ENV).and_then(|path| fs::read_to_string(path).ok());
+    text.as_deref().and_then(Access::parse).unwrap_or_default()
+}
+
+/// Returns at the start of each execution.
+///
+/// # Safety
+/// The caller is the main thread, before `main`.
+unsafe fn serve(map: &OsStr) -> io::Result<()> {
+    if let Some(refusal_file) = env::var_os(CONFINED_ENV) {
+        confined::begin(access(), refusal_file.into());
+        return Ok(());
+    }
+    frames::set_map(fs::read(map)?);
+    let functions = read_functions(map.as_ref())?;
+    // Threads take turns, so more arenas would only cost page faults.
+    libc::mallopt(libc::M_ARENA_MAX, 1);
+    signals::catch();
+    if let Ok(request) = env::var(REQUEST_ENV) {
+        return parse(&request)
+            .map(|(schedule, limits)| Sim::start(Scheduler::new(schedule, limits, functions), access()));
+    }
+    let output = env::var_os(OUTPUT_ENV).unwrap_or_default();
+    let replies = driver::connect()?;
+    // This stays open for the next execution.
+    let requests = &*Box::leak(Box::new(File::from(io::stdin().as_fd().try_clone_to_owned()?)));
+    libc::dup2(File::options().read(true).write(true).open("/dev/null")?.as_raw_fd(), 0);
+    libc::setrlimit(libc::RLIMIT_CORE, &mem::zeroed());
+    // This is the simulator's own std. It panics when it runs out of threads or descriptors, which is not the test's fault.
+    std::panic::set_hook(Box::new(|panic| {
+        driver::tell(Fact::Unsupported, &format!("the simulator has failed: {}", panic.to_string().replace('\n', " ")));
+    }));
+    // std does this before `main`. A runner that has changed its signals is not used again.
+    libc::signal(libc::SIGPIPE, libc::SIG_IGN);
+    profile::prepare();
+    wrap::find_all();
+    frames::remember_main_stack();
+    let board = Board::new()?;
+    runner::serve(replies, board);
+    heap::begin_execution();
+    let (schedule, limits) = next_request(requests, board)?;
+    begin(Scheduler::new(schedule, limits, functions), &output)
+}
+
+/// Ends this process if there is no further request, or if cargo-delay asks for a new process with an empty line.
+fn next_request(requests: &File, board: &Board) -> io::Result<(Schedule, Limits)> {
+    let mut line = String::new();
+    // cargo-delay waits for each answer, so the buffer holds no more than this line.
+    let request = BufReader::new(requests).read_line(&mut line).and_then(|_| parse(&line));
+    board.begin(request.as_ref().ok().map(|(_, limits)| *limits));
+    if line.is_empty() {
+        board.close();
+    }
+    if line.trim_end().is_empty() {
+        // SAFETY: it has no preconditions.
+        unsafe { libc::_exit(0) };
+    }
+    request
+}
+
+/// # Safety
+/// The program has not begun to run, so nothing else owns the standard output and error, which this replaces.
+unsafe fn begin(scheduler: Scheduler, output: &OsStr) -> io::Result<()> {
+    let (output, access) =
+        (scheduler.limits.is_narrated.then(|| File::options().write(true).open(output)).transpose()?, access());
+    for fd in [libc::STDOUT_FILENO, libc::STDERR_FILENO] {
+        libc::dup2(output.as_ref().map_or(0, File::as_raw_fd), fd);
+    }
+    // A server has to see the connections close before its `reset` command runs.
+    if output.is_some() || !access.open.is_empty() {
+        snapshot::spend();
+    }
+    if scheduler.limits.is_profiled {
+        snapshot::spend();
+        profile::start();
+    }
+    drop(output);
+    if !gates::are_coroutines() {
+        processors::bind_to_one();
+    }
+    on_exit(at_exit, 0);
+    Sim::start(scheduler, access);
+    Ok(())
+}
+
+unsafe extern "C" {
+    /// glibc's `atexit` for handlers that need the status.
+    fn on_exit(handler: unsafe extern "C" fn(i32, usize), argument: usize) -> i32;
+}
+
+/// # Safety
+/// Only `exit` calls this, on the thread that has the turn.
+unsafe extern "C" fn at_exit(status: i32, _: usize) {
+    // The simulator stays entered, so that the runner's own calls go to libc.
+    if let Some(mut sim) = Sim::enter() {
+        sim.answer();
+        if status == 0 {
+            runner::go_on();
+        }
+    }
+}

@@ -1,0 +1,145 @@
+//! The processes that run schedules. The *server* stays before the test binary's `main`, and forks one *runner* at a time.
+//!
+//! A runner reads a request, runs the program from `main` on, and answers. After a passing execution, it goes back to its
+//! snapshot and reads the next request. In all other cases it ends, and the server reports its status and forks another.
+//! So each execution begins with fresh statics and thread-locals, and one that deadlocks or aborts costs only a fork.
+//!
+//! # Why a raw `clone` beside other threads is sound
+//! The child of a process with several threads is usually limited to a few calls, because another thread may have held a lock or
+//! been halfway through a change. Here the other threads are donors, which have finished their start and sleep for good outside
+//! all code of libc (`machine/gates.rs`). So the child's memory is consistent, and it holds the stacks and thread-locals of the
+//! donors, which is all that coroutines need. glibc's `fork` would hand those stacks to new threads, so it cannot be used.
+//!
+//! # Conditions
+//! - The process has no thread but this one and the donors. A library's constructor may have started one. [`serve`] checks that,
+//!   and then uses real threads and glibc's `fork`. The server checks the number again before its first `clone`.
+//! - Handlers of `pthread_atfork` do not run. Assumed: before `main`, no library holds state that needs them.
+//! - glibc's records of the threads keep the ids that those threads have in the server. Assumed: the ids serve only to tell the
+//!   owners of mutexes apart. `pthread_kill` would pass one to the kernel, so it is replaced. `setuid` would too, and is not.
+
+use super::watch::{self, Board};
+use crate::{
+    machine::{
+        context::{self, Context},
+        gates,
+        snapshot::{self, KernelState, Snapshot},
+    },
+    procfs,
+    real::outside::children,
+    wire::Reply,
+};
+use libc::c_void;
+use std::{
+    fs::File,
+    io::{self, Write as _},
+    ops::Range,
+    ptr,
+};
+
+const CONTROL_STACK_BYTES: usize = 256 << 10;
+
+/// The main thread, before it reads a request.
+static MAIN: Context = Context::at(0);
+
+/// The loop of a runner that has a snapshot, while an execution is under way.
+static CONTROL: Context = Context::at(0);
+
+struct Server {
+    replies: &'static File,
+    board: &'static Board,
+    unused_memory: Vec<Range<usize>>,
+}
+
+/// Returns at the start of each execution.
+///
+/// # Safety
+/// The caller is the main thread, before `main`. It returns many times, so the caller must own nothing outside its process's memory
+/// that an execution releases.
+pub(crate) unsafe fn serve(replies: &'static File, board: &'static Board) {
+    children::adopt_orphans();
+    if !context::is_supported() || has_foreign_thread() {
+        return Server { replies, board, unused_memory: Vec::new() }.fork_runners();
+    }
+    snapshot::grow_stack();
+    gates::spare_a_stack();
+    let server = Box::leak(Box::new(Server { replies, board, unused_memory: gates::start_pool() }));
+    context::suspend(&MAIN, context::new_stack(CONTROL_STACK_BYTES), control, ptr::from_ref(server).cast());
+}
+
+/// Whether `/proc` shows a thread that is neither the calling one nor a donor.
+fn has_foreign_thread() -> bool {
+    let me = std::process::id();
+    procfs::status(me, me).is_some_and(|status| status.threads as usize > 1 + gates::pool_size())
+}
+
+/// Runs on a stack that is not part of the snapshot.
+///
+/// # Safety
+/// `server` points to a leaked [`Server`], and the main thread is suspended in [`MAIN`].
+unsafe extern "C" fn control(server: *const c_void) -> ! {
+    let server = &*server.cast::<Server>();
+    assert!(!has_foreign_thread(), "a thread that is no donor runs beside the server");
+    let snapshot = Snapshot::take(MAIN.stack_pointer(), &server.unused_memory);
+    server.fork_runners();
+    let Some((snapshot, kernel)) = snapshot.zip(KernelState::read()) else {
+        snapshot::spend();
+        context::switch(&CONTROL, &MAIN);
+        unreachable!("a spent runner ends with its execution");
+    };
+    let passed = format!("\n{}\n", Reply::Exit(0));
+    loop {
+        snapshot.restore();
+        context::switch(&CONTROL, &MAIN);
+        if !kernel.restore() || !server.board.finish() || { server.replies }.write_all(passed.as_bytes()).is_err() {
+            libc::_exit(0);
+        }
+    }
+}
+
+impl Server {
+    /// Returns in each runner.
+    ///
+    /// # Safety
+    /// If threads are coroutines, all other threads of the process are sleeping donors.
+    unsafe fn fork_runners(&self) {
+        watch::hold_child_signal(true);
+        while !self.board.is_closed() {
+            // glibc's `fork` would free the stacks of the donors.
+            let runner = if gates::are_coroutines() {
+                libc::syscall(libc::SYS_clone, libc::SIGCHLD, 0, 0, 0, 0) as i32
+            } else {
+                libc::fork()
+            };
+            match runner {
+                -1 => {
+                    eprintln!("the simulator cannot run: {}", io::Error::last_os_error());
+                    libc::_exit(1);
+                }
+                0 => {
+                    libc::prctl(libc::PR_SET_PDEATHSIG, libc::SIGKILL);
+                    return watch::hold_child_signal(false);
+                }
+                _ => {}
+            }
+            let status = watch::runner(runner, self.board);
+            children::kill_all();
+            // A runner that was killed may have left half a line.
+            let exit = format!("\n{}\n", Reply::Exit(status));
+            if self.board.clear() && { self.replies }.write_all(exit.as_bytes()).is_err() {
+                break;
+            }
+        }
+        libc::_exit(0)
+    }
+}
+
+/// Ends an execution that has passed, and goes on with the next. Returns if this process has to end instead.
+///
+/// # Safety
+/// The caller is the thread that has the turn, and the execution has answered. None of its threads ever runs again.
+pub(crate) unsafe fn go_on() {
+    if gates::are_coroutines() && !snapshot::is_spent() {
+        libc::fflush(ptr::null_mut());
+        context::switch(&Context::default(), &CONTROL);
+    }
+}

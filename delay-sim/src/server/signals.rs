@@ -1,0 +1,77 @@
+//! The handler of the signals that end an execution, and of the trap that simulates the processor's counter.
+
+use crate::{
+    machine::frames,
+    real::driver,
+    turns::Sim,
+    wire::{Fact, Rule},
+};
+use std::{mem, ptr};
+
+/// A reading of the processor's counter takes up to this many nanoseconds. aws-lc gathers entropy from such jitter, and aborts
+/// if there is none.
+#[cfg(target_arch = "x86_64")]
+const COUNTER_JITTER: u64 = 64;
+
+/// If the fault is of `rdtsc` or `rdtscp`, does what they would on a processor of 1 GHz, and returns true.
+///
+/// # Safety
+/// `context` is that of a fault, so the instruction at which it has stopped can be read.
+#[cfg(target_arch = "x86_64")]
+unsafe fn answer_counter(context: &mut libc::ucontext_t) -> bool {
+    let registers = &mut context.uc_mcontext.gregs;
+    let code = registers[libc::REG_RIP as usize] as *const u8;
+    let is_there = |bytes: &&[u8]| bytes.iter().enumerate().all(|(at, byte)| *code.add(at) == *byte);
+    let Some(instruction) = [&[0x0f, 0x31][..], &[0x0f, 0x01, 0xf9]].into_iter().find(is_there) else { return false };
+    // No step, since this is a signal's stack. Two readings still differ.
+    let time = Sim::enter().map_or(0, |sim| {
+        let jitter = if sim.scheduler.follows(Rule::CounterJitter) { sim.scheduler.draw() % COUNTER_JITTER } else { 0 };
+        sim.scheduler.clock.pass(1 + jitter);
+        sim.epochs.of(libc::CLOCK_MONOTONIC) + sim.scheduler.clock.now()
+    });
+    (registers[libc::REG_RAX as usize], registers[libc::REG_RDX as usize]) =
+        ((time as u32).into(), (time >> 32) as i64);
+    if instruction.len() == 3 {
+        registers[libc::REG_RCX as usize] = 0;
+    }
+    registers[libc::REG_RIP as usize] += instruction.len() as i64;
+    true
+}
+
+/// # Safety
+/// Any call is safe here. The signature is that of x86-64.
+#[cfg(not(target_arch = "x86_64"))]
+unsafe fn answer_counter(_: &mut libc::ucontext_t) -> bool {
+    false
+}
+
+/// Has an execution answer before it dies. std installs no handler of its own beside these.
+pub(super) fn catch() {
+    // SAFETY: zeros are a valid action, and the handler has the signature for `SA_SIGINFO`.
+    unsafe {
+        let mut action: libc::sigaction = mem::zeroed();
+        action.sa_sigaction = handle as *const () as usize;
+        action.sa_flags = libc::SA_SIGINFO | libc::SA_ONSTACK;
+        for signal in [libc::SIGABRT, libc::SIGSEGV, libc::SIGBUS] {
+            libc::sigaction(signal, &raw const action, ptr::null_mut());
+        }
+    }
+}
+
+/// # Safety
+/// The pointers are those that the kernel passes to a handler. Answering is not async-signal-safe in general. But it happens only if
+/// the signal has interrupted the program and not the simulator, whose state and heap are then consistent.
+unsafe extern "C" fn handle(signal: i32, info: *mut libc::siginfo_t, context: *mut libc::ucontext_t) {
+    if signal == libc::SIGSEGV && (*info).si_code == libc::SI_KERNEL && answer_counter(&mut *context) {
+        return;
+    }
+    if signal != libc::SIGABRT && frames::is_guard((*info).si_addr().addr()) {
+        let name = Sim::enter().map(|sim| sim.scheduler.me().name.clone());
+        driver::tell(Fact::Overflow, name.as_deref().unwrap_or("a thread"));
+    }
+    if let Some(mut sim) = Sim::enter() {
+        sim.answer();
+    }
+    libc::signal(signal, libc::SIG_DFL);
+    libc::raise(signal);
+}

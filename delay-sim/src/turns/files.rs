@@ -1,0 +1,87 @@
+//! The steps before calls on files.
+
+use super::Sim;
+use crate::{
+    devices::{disk::Inode, fault_points::Before},
+    history::races::Use,
+    machine::{errno::fail, frames},
+    real::files::{Operation, descriptor_path},
+    wire::{FILES, Fault, Kind, Site},
+};
+use std::{ops::Range, path::Path};
+
+impl Sim {
+    pub(crate) fn before_file_use(&mut self) {
+        self.scheduler.me().is_at_file_call = true;
+        self.point(Kind::Write, Some(frames::site()), FILES);
+        self.scheduler.me().is_at_file_call = false;
+        self.touch(FILES, Use::Write);
+    }
+
+    pub(crate) fn before_file_change(&mut self) {
+        self.before_file_use();
+        self.crash_point(Before::FileCall);
+    }
+
+    /// The step before a read of the file `fd`. Returns the error, if the schedule lets the read fail.
+    pub(crate) fn before_file_read(&mut self, fd: i32) -> Result<(), i32> {
+        self.before_looking_at_files();
+        if self.scheduler.budgets.allows(Fault::IoError) {
+            Operation::Read.may_fail(self.scheduler, &mut self.devices.fault_points, &descriptor_path(fd))
+        } else {
+            Ok(())
+        }
+    }
+
+    /// The step before a call whose result depends on what is on the disk.
+    pub(crate) fn before_looking_at_files(&mut self) {
+        self.before_file_use();
+        self.looks_at_files();
+    }
+
+    pub(crate) fn looks_at_files(&mut self) {
+        if self.scheduler.follows_io_errors() && !frames::is_in_drop() {
+            self.scheduler.history.io_errors.moves_to(self.scheduler.who(), frames::own_calls());
+            self.scheduler.history.io_errors.reads_disk(self.scheduler.current);
+        }
+    }
+
+    /// Keeps track of where the running task is in the user's code, at a step with this `site`.
+    pub(super) fn follow_for_io_errors(&mut self, site: Site) {
+        if self.scheduler.follows_io_errors() && site.own != self.scheduler.me().site.own && !frames::is_in_drop() {
+            self.scheduler.history.io_errors.moves_to(self.scheduler.who(), frames::own_calls());
+        }
+    }
+
+    /// Makes a `call` that changes the length of the file at `path`, or these `bytes` of it.
+    pub(crate) fn resize(&mut self, path: &Path, bytes: Range<u64>, action: &str, call: impl FnOnce() -> i32) -> i32 {
+        self.before_file_change();
+        match Operation::Resize.may_fail(self.scheduler, &mut self.devices.fault_points, path) {
+            Ok(()) => self.files.change_contents(self.scheduler, path, bytes, |_| format!("the {action} of"), call),
+            Err(errno) => fail(errno),
+        }
+    }
+
+    /// Syncs some `bytes` of an inode, or all of it. Nothing has to reach the real disk.
+    pub(crate) fn sync_with(&mut self, inode: Inode, path: &Path, bytes: Option<Range<u64>>) -> Result<(), i32> {
+        self.files.record_stores(self.scheduler);
+        Operation::Sync.may_fail(self.scheduler, &mut self.devices.fault_points, path).inspect_err(|_| {
+            let result = self.files.drop_dirty_blocks(self.scheduler, inode);
+            self.after_restoring(result);
+        })?;
+        match bytes {
+            Some(bytes) => self.files.disk.sync_range(inode, bytes),
+            None => self.files.disk.sync(inode),
+        }
+        self.files.release_inodes();
+        Ok(())
+    }
+
+    /// `sync` and `syncfs`.
+    pub(crate) fn sync_all(&mut self) {
+        self.before_file_change();
+        self.files.record_stores(self.scheduler);
+        let host = self.scheduler.disk_host();
+        self.files.disk.sync_host(host);
+    }
+}

@@ -1,0 +1,193 @@
+//! Gives the state of the execution to the thread whose turn it is, and passes the turn on where that thread steps or blocks.
+//!
+//! # Why the state needs no lock
+//! Simulated threads run one at a time, and a gate orders each turn after the one before (`machine/gates.rs`). The thread that has
+//! the turn reaches the state through its [`Sim`]. It uses one at a time, because [`Sim::enter`] takes the gate out of a thread-local
+//! until the thread returns to the program. So a call of libc from the simulator, or from a signal handler that has interrupted the
+//! simulator, finds no gate and is passed on.
+//!
+//! Other code uses the state only during [`Sim::switch`] and [`Sim::as_program`]. Both take `&mut self`, so the compiler rules out
+//! any borrow of the state across them, and both derive the references of the `Sim` anew before they return.
+#![expect(unsafe_code, reason = "see above")]
+
+pub(crate) mod callers;
+pub(crate) mod crashes;
+mod files;
+mod steps;
+mod waits;
+mod workers;
+
+use crate::{
+    access::Access,
+    devices::Devices,
+    machine::{
+        counter,
+        errno::{errno, set_errno},
+        gates::Gate,
+    },
+    real::{driver, epochs::Epochs, files::Files, output::Output, outside::Outside},
+    scheduler::Scheduler,
+    wire::Fact,
+};
+use std::{
+    cell::Cell,
+    ptr,
+    sync::atomic::{AtomicPtr, Ordering},
+};
+use workers::Threads;
+
+/// Set before any thread has a gate, and never freed.
+static STATE: AtomicPtr<State> = AtomicPtr::new(ptr::null_mut());
+
+thread_local! {
+    /// Set while a simulated thread runs the program.
+    static GATE: Cell<Option<&'static Gate>> = const { Cell::new(None) };
+}
+
+struct State {
+    scheduler: Scheduler,
+    devices: Devices,
+    files: Files,
+    outside: Outside,
+    epochs: Epochs,
+    output: Output,
+    threads: Threads,
+}
+
+/// The simulator, as the running thread holds it during one call. Each part can be borrowed on its own.
+pub(crate) struct Sim {
+    pub(crate) scheduler: &'static mut Scheduler,
+    pub(crate) devices: &'static mut Devices,
+    pub(crate) files: &'static mut Files,
+    pub(crate) outside: &'static mut Outside,
+    pub(crate) epochs: &'static mut Epochs,
+    pub(crate) output: &'static mut Output,
+    pub(crate) threads: &'static mut Threads,
+    gate: &'static Gate,
+    is_forked: bool,
+}
+
+impl Sim {
+    /// Makes this thread the first of a simulation.
+    pub(crate) fn start(scheduler: Scheduler, access: Access) {
+        let (gate, Scheduler { schedule, limits, .. }) = (Gate::of_first_thread(), &scheduler);
+        let state = Box::new(State {
+            devices: Devices::new(schedule, *limits),
+            files: Files::new(&schedule.settings),
+            epochs: Epochs::new(schedule, &access),
+            outside: Outside::new(access, *limits),
+            output: Output::default(),
+            threads: Threads::new(gate),
+            scheduler,
+        });
+        STATE.store(Box::into_raw(state), Ordering::Relaxed);
+        GATE.set(Some(gate));
+        counter::trap();
+    }
+
+    /// The simulator, unless this thread is outside the simulation or already inside the simulator.
+    #[inline]
+    pub(crate) fn enter() -> Option<Self> {
+        // SAFETY: a thread finds its gate only while it has the turn and no `Sim` in use.
+        GATE.take().map(|gate| unsafe { Self::join(gate) })
+    }
+
+    /// The simulator, for the thread of `gate`.
+    ///
+    /// # Safety
+    /// That thread is the caller, has the turn, and uses no other `Sim` while it uses this one.
+    #[inline]
+    pub(crate) unsafe fn join(gate: &'static Gate) -> Self {
+        // SAFETY: the state exists once there is a gate, and the caller is its only user.
+        let State { scheduler, devices, files, outside, epochs, output, threads } =
+            unsafe { &mut *STATE.load(Ordering::Relaxed) };
+        Self { scheduler, devices, files, outside, epochs, output, threads, gate, is_forked: false }
+    }
+
+    /// Replaces the references to the state, which other code has used in the meantime.
+    fn rejoin(&mut self) {
+        // SAFETY: this thread has the turn again. The old value is overwritten without being used or dropped.
+        unsafe { ptr::write(self, Self::join(self.gate)) };
+    }
+
+    /// Whether this thread is running the program, and not the simulator. A signal handler may ask.
+    pub(crate) fn is_in_program() -> bool {
+        GATE.get().is_some()
+    }
+
+    /// This is the child of a `fork`, in which all calls go to libc.
+    pub(crate) fn leave_for_good(&mut self) {
+        self.is_forked = true;
+    }
+
+    /// Makes a `call` that is part of the program, so that its operations and its calls of libc are simulated.
+    pub(crate) fn as_program<T>(&mut self, call: impl FnOnce() -> T) -> T {
+        GATE.set(Some(self.gate));
+        let result = call();
+        GATE.set(None);
+        self.rejoin();
+        result
+    }
+
+    /// Lets the next process run, and returns when it is this thread's turn again.
+    pub(crate) fn switch(&mut self) {
+        // An atomic operation between a failed call and the reading of errno must not change it.
+        let errno = errno();
+        let process = self.next_process();
+        let next = self.threads.gate_of(self.scheduler, &self.devices.tasks.workers, process);
+        if !ptr::eq(next, self.gate) {
+            self.gate.hand_over(next);
+            self.rejoin();
+        }
+        set_errno(errno);
+    }
+
+    /// Serves requests and moves the clock until a process is ready. Ends the execution at a deadlock.
+    fn next_process(&mut self) -> usize {
+        loop {
+            if self.scheduler.has_kernel_news() {
+                self.deliver();
+            }
+            if self.devices.servers.is_time_to_serve(self.scheduler) && self.outside.serve(self.scheduler, self.devices)
+            {
+                continue;
+            }
+            if let Some(process) =
+                self.scheduler.next(|scheduler| self.devices.tasks.workers.next_with_worker(scheduler))
+            {
+                return process;
+            }
+            if !self.deliver() && !self.outside.await_outside(self.scheduler, self.devices) && !self.scheduler.idle() {
+                self.end(Fact::Deadlock, "");
+            }
+        }
+    }
+
+    /// Wakes the processes whose descriptors are ready, or whose children have ended. Returns whether there were any.
+    pub(crate) fn deliver(&mut self) -> bool {
+        self.outside.deliver(self.scheduler)
+    }
+
+    /// Answers the request, because the program exits or dies.
+    pub(crate) fn answer(&mut self) {
+        self.outside.send_last_requests(self.scheduler, self.devices);
+        self.outside.end_abandoned_requests(self.scheduler, self.devices);
+        driver::reply(self.scheduler, self.devices);
+    }
+
+    /// Ends the execution at something that is not simulated.
+    pub(crate) fn refuse(&mut self, call: &str) -> ! {
+        self.end(Fact::Unsupported, &format!("it calls {call}, which is not simulated"))
+    }
+
+    /// Ends the execution with a last `fact`.
+    pub(crate) fn end(&mut self, fact: Fact, text: &str) -> ! {
+        self.outside.end(self.scheduler, self.devices, fact, text)
+    }
+}
+
+impl Drop for Sim {
+    fn drop(&mut self) {
+        GATE.set((!self.is_forked).then_some(self.gate));
+    }
+}

@@ -1,0 +1,125 @@
+//! The step before an operation, at which other processes may run first.
+
+use super::Sim;
+use crate::{
+    history::races::{Touch, Use},
+    machine::frames::{self, Call},
+    real::driver,
+    wire::{Code, FILES, Fact, Kind, SOCKETS, Site},
+};
+
+impl Sim {
+    /// The step before a call that concerns a child. A child can use any file or pipe.
+    pub(crate) fn before_child_use(&mut self) {
+        self.point(Kind::Write, Some(frames::site()).filter(|site| site.caller != 0), FILES);
+        self.touch(FILES, Use::Write);
+        self.touch(SOCKETS, Use::Write);
+    }
+
+    /// The step before an operation, unless its call has none.
+    pub(crate) fn before(&mut self, call: Call, kind: Kind, address: usize) {
+        if call.purpose != Some(Code::Parking) {
+            let is_seen = call.site.caller != 0 && !(call.is_logging && self.scheduler.passes_over(kind));
+            self.point(kind, is_seen.then_some(call.site), address);
+        }
+    }
+
+    /// The running process uses the word at `address` in a call of libc.
+    pub(crate) fn touch(&mut self, address: usize, usage: Use) {
+        let site = if self.scheduler.finds_overlaps() { frames::site() } else { Site::default() };
+        // One word stands for all sockets, so it says nothing about those that libraries keep to themselves.
+        let line = if address == SOCKETS && !site.is_direct() { 0 } else { self.overlapping_line(site) };
+        if address == FILES {
+            self.devices.children.may_race_with_child(self.scheduler);
+        }
+        self.scheduler.touch_word(Touch { address, usage, read: None }, line);
+    }
+
+    /// The workspace's line at `site`, if the present operation can make that line overlap with another; or else 0.
+    pub(crate) fn overlapping_line(&self, site: Site) -> u32 {
+        if site.own != 0 && self.scheduler.finds_overlaps() && !frames::is_housekeeping() { site.own } else { 0 }
+    }
+
+    /// The step of a call that changes the lock or condition at `address`.
+    pub(crate) fn access(&mut self, address: usize) {
+        self.before(frames::walk(), Kind::Write, address);
+        self.touch(address, Use::Write);
+    }
+
+    /// The step before a call on a socket or a pipe.
+    pub(crate) fn before_socket_use(&mut self) -> Site {
+        let site = frames::site();
+        self.point(Kind::Write, Some(site).filter(|site| site.caller != 0), SOCKETS);
+        self.touch(SOCKETS, Use::Write);
+        site
+    }
+
+    /// Other processes may run before the operation that the caller is about to do.
+    pub(crate) fn point(&mut self, kind: Kind, site: Option<Site>, address: usize) {
+        if self.scheduler.is_out_of_steps() {
+            self.end(Fact::Cut, "");
+        }
+        if site.is_some_and(|site| site.caller != 0) && self.devices.yields.spins_without_budget(self.scheduler) {
+            self.end_within_other_executor();
+        }
+        if self.devices.servers.is_service_overdue(self.scheduler) {
+            self.outside.serve_beside_busy_tasks(self.scheduler, self.devices);
+        }
+        if self.outside.has_overdue_child(self.scheduler) {
+            self.outside.continue_children(self.scheduler, self.devices);
+        }
+        if self.scheduler.idles() {
+            driver::tell(Fact::Idles, "");
+        }
+        if self.scheduler.steps + 1 == self.scheduler.limits.stop {
+            // SAFETY: it has no preconditions.
+            unsafe { libc::raise(libc::SIGTRAP) };
+        }
+        if kind.is_operation() && site.is_some_and(|site| site.caller != 0) {
+            self.keep_stack();
+        }
+        if let Some(site) =
+            site.filter(|site| site.own != 0 && kind != Kind::Count && self.devices.guards.follows_calls())
+        {
+            if site.own != self.scheduler.me().site.own
+                && let Some(stack) = frames::stack_hash()
+            {
+                self.devices.guards.calls(self.scheduler, site.own, stack, frames::own_calls());
+            }
+            self.devices.guards.uses_word(self.scheduler, kind, site, address);
+        }
+        if let Some(site) = site.filter(|site| site.own != 0 && kind != Kind::Count) {
+            self.follow_for_io_errors(site);
+        }
+        if self.scheduler.point(kind, site, address) {
+            self.switch();
+            self.scheduler.go_on();
+        }
+    }
+
+    pub(crate) fn keep_stack(&mut self) {
+        if self.scheduler.limits.is_narrated {
+            self.scheduler.set_stack(frames::stack());
+        }
+    }
+
+    /// The process is about to wait in a call that has had no step, such as a join. Reports are to name that call.
+    pub(crate) fn mark_wait(&mut self) {
+        let site = frames::site();
+        if site.callee != 0 && site.caller != 0 {
+            self.scheduler.me().site = site;
+            self.keep_stack();
+        }
+    }
+
+    pub(crate) fn resume(&mut self) {
+        let site = self.scheduler.me().site;
+        self.point(Kind::Resume, Some(site), 0);
+    }
+
+    /// Another executor within a task waits for a wake-up that tokio defers until that task yields, which it never does.
+    pub(super) fn end_within_other_executor(&mut self) -> ! {
+        self.scheduler.facts.learn(Fact::DoesNotWait, "");
+        self.end(Fact::Deadlock, "")
+    }
+}

@@ -1,0 +1,113 @@
+//! How the running thread blocks, and how it wakes others.
+
+use super::Sim;
+use crate::{
+    history::races::Use,
+    machine::frames,
+    scheduler::{Wait, lateness::Timer},
+    wire::{Fact, Kind, SOCKETS},
+};
+
+/// After this many reads in a row that find nothing, a thread is taken to spin.
+const EMPTY_READS_MAX: u32 = 8;
+
+impl Sim {
+    pub(crate) fn wake(&mut self, address: usize, most: usize) -> usize {
+        self.touch(address, Use::Write);
+        self.scheduler.causes_work();
+        self.scheduler.wake(most, |wait| *wait == Wait::Futex(address))
+    }
+
+    /// Passes on the result of a call that has given a lock back.
+    pub(crate) fn released(&mut self, address: usize, result: i32) -> i32 {
+        self.files.locks.mutexes.remove(&address);
+        self.wake(address, usize::MAX);
+        result
+    }
+
+    /// Passes on the result of a call that may have made a descriptor ready.
+    pub(crate) fn delivered<T>(&mut self, result: T) -> T {
+        self.deliver();
+        result
+    }
+
+    /// Passes on the result of a call that has made room, or let go of something.
+    pub(crate) fn made_room<T>(&mut self, result: T) -> T {
+        self.touch(SOCKETS, Use::Write);
+        self.scheduler.wake(usize::MAX, |wait| *wait == Wait::Release);
+        self.delivered(result)
+    }
+
+    /// Passes on the result of a call that looks for input. Who finds none again and again waits for another.
+    pub(crate) fn polled<T: PartialOrd + Default>(&mut self, result: T) -> T {
+        let me = self.scheduler.me();
+        me.empty_reads = if result > T::default() { 0 } else { me.empty_reads + 1 };
+        if me.empty_reads > EMPTY_READS_MAX {
+            self.give_way();
+        }
+        result
+    }
+
+    /// A thread is about to wait until `deadline`. Returns the timer, if that is a timeout of the program.
+    fn begin_timed_wait(&mut self, wait: &Wait, deadline: u64) -> Option<Timer> {
+        let stack = frames::stack_hash()?;
+        self.scheduler.facts.learn(Fact::UsesTime, "");
+        if self.scheduler.finds_overlaps() && frames::site().is_direct() {
+            self.scheduler.sets_own_timer(deadline);
+        }
+        (*wait != Wait::Time).then(|| {
+            self.devices.children.end_lateness_of_children();
+            let timer = Timer { stack, scope: stack, is_timeout: true, is_own_sleep: false };
+            self.devices.guards.sets_timer(self.scheduler, timer, deadline);
+            timer
+        })
+    }
+
+    fn end_timed_wait(&mut self, timer: Timer) {
+        self.scheduler.me().timeout = None;
+        if self.scheduler.me().has_timed_out {
+            self.scheduler.me().is_backing_out = true;
+            self.devices.guards.times_out(self.scheduler, timer);
+        }
+    }
+
+    /// Waits without a step, because this wait is not the program's. Returns whether the wait ended before the `deadline`.
+    pub(crate) fn pause(&mut self, wait: Wait, deadline: Option<u64>) -> bool {
+        self.scheduler.block(wait, deadline);
+        self.switch();
+        !std::mem::take(&mut self.scheduler.me().has_timed_out)
+    }
+
+    /// Returns whether the wait ended before the deadline.
+    pub(crate) fn block(&mut self, wait: Wait, deadline: Option<u64>) -> bool {
+        if wait != Wait::Time && self.devices.yields.yields_to_other_executor(self.scheduler) && frames::is_in_program()
+        {
+            self.end_within_other_executor();
+        }
+        let is_chosen = matches!(wait, Wait::Time | Wait::Idle);
+        let timeout = deadline.and_then(|deadline| self.begin_timed_wait(&wait, deadline));
+        if timeout
+            .zip(deadline)
+            .is_some_and(|(timer, deadline)| self.devices.guards.probes(self.scheduler, timer, deadline))
+        {
+            self.scheduler.me().timeout = None;
+            return false;
+        }
+        self.scheduler.block(wait, deadline);
+        self.switch();
+        if let Some(timer) = timeout {
+            self.end_timed_wait(timer);
+        }
+        self.resume();
+        if is_chosen {
+            self.devices.tasks.has_waited(self.scheduler);
+        }
+        !self.scheduler.me().has_timed_out
+    }
+
+    pub(crate) fn give_way(&mut self) {
+        self.point(Kind::Read, None, 0);
+        self.scheduler.give_way();
+        self.switch();
+    }
+}

@@ -1,0 +1,41 @@
+//! The requests that a test makes itself, through `delay-testkit`, `delay-tokio` or `sometimes!`.
+//!
+//! Users link those packages, perhaps of another release than their command's. So these requests cross as text, and their names
+//! never change. A name that the simulator does not know is answered with false. `tests/tidy` checks the names that we send.
+
+use crate::text::named;
+
+named! {
+    /// A request comes with a text, which is the name of a node unless a comment says otherwise. The answer is false outside a
+    /// simulation and for an unknown node. Otherwise it is true, unless a comment gives it a meaning.
+    Control {
+        /// Does nothing.
+        IsExplored = "is explored",
+        /// With a budget such as `drop=1`.
+        Faults = "faults",
+        /// Allows one crash, unless crashes have a budget.
+        NeedsCrash = "needs a crash",
+        /// The test's set-up ends here.
+        Explore = "explore",
+        /// With the place and the name of a `sometimes!` line.
+        ConditionHolds = "condition holds",
+        /// The same.
+        ConditionIsFalse = "condition is false",
+        /// Waits until all other processes wait.
+        Settle = "settle",
+        /// The answer is false if the name is taken.
+        AddNode = "add node",
+        EnterNode = "enter node",
+        LeaveNode = "leave node",
+        /// Waits until the node has crashed or finished. The answer says whether it has crashed.
+        AwaitCrash = "await crash",
+        /// The running node may crash here.
+        MayCrash = "may crash",
+        Crash = "crash",
+        BeginWorkload = "begin workload",
+        /// The answer says whether the running workload has had a deferred crash.
+        HasCrashed = "has crashed",
+        /// The answer says the same.
+        EndWorkload = "end workload",
+    }
+}

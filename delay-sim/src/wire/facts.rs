@@ -1,0 +1,211 @@
+//! What an execution reports about itself, and the records that some of those facts hold.
+
+use super::{schedule::Deviation, settings::Fault};
+use crate::text::{named, record};
+use std::fmt;
+
+named! {
+    /// What an execution has shown about itself.
+    Fact {
+        /// libtest has started the test's thread through the simulator. Without this, nothing was simulated.
+        HasBody = "has-body",
+        HasRuntime = "has-runtime",
+        /// Beside the body, tasks have run.
+        HasTasks = "has-tasks",
+        /// A `select!` has begun at a random branch.
+        Selects = "selects",
+        /// It has asked for random numbers, other than the keys of std's hash maps.
+        Draws = "draws",
+        /// The test has a named server and has asked for random bytes, which then differ in every execution.
+        DrawsFresh = "draws-fresh",
+        /// Two tasks or threads were ready at once.
+        HasOrders = "has-orders",
+        /// The test leaves its flavor to the default.
+        MayConvert = "may-convert",
+        /// It pauses tokio's clock, which only `current_thread` can do.
+        PausesTime = "pauses-time",
+        HasNodes = "has-nodes",
+        /// It has come to a step at which a node may crash.
+        MayCrash = "may-crash",
+        /// With each [`FaultPoint`] and a tab after it. Only an execution without deviations says this, along with its branches.
+        FaultPoints = "fault-points",
+        /// With the number of all crash points, of which a long execution lists only some.
+        CrashPoints = "crash-points",
+        /// The workload of a `crash_test` shares a thread or a runtime with the rest of the test.
+        SharesThreads = "shares-threads",
+        /// With a [`Branch`] and a tab for each deviation that has crashed a node. Its alternative is an upper bound on the number of
+        /// disk states, which is exact if the deviation has chosen the last state.
+        Crashes = "crashes",
+        /// If it fails, it has only stopped at an injected I/O error.
+        StopsAtIoError = "stops-at-io-error",
+        /// tokio is built without the multi-threaded runtime.
+        CannotConvert = "cannot-convert",
+        /// A read or write was cut short.
+        HasShortIo = "has-short-io",
+        /// The program has slept, or waited with a timeout.
+        UsesTime = "uses-time",
+        /// The workspace's code has done so itself. Only the first execution of a search says this.
+        HasOwnTimer = "has-own-timer",
+        /// Two lines of the workspace's code overlap. See [`Relevance`](super::Relevance).
+        Overlaps = "overlaps",
+        /// A task was late. With the milliseconds.
+        IsLate = "is-late",
+        /// A delayed child process has stayed stopped while the test slept.
+        HasLateChild = "has-late-child",
+        /// A child process that was to be delayed has ended before the simulator could stop it.
+        MissesChild = "misses-child",
+        /// It was late for its own `timeout` or `select!`.
+        Cancels = "cancels",
+        /// If it fails, it has made no new call since a timeout expired. With the time of the expiry, less the lateness.
+        GivesUp = "gives-up",
+        /// With a [`Suspect`] and a space for each expired timer that may only guard against a hang.
+        Suspects = "suspects",
+        /// The timer of its probe has expired only after the work beside that timer had begun.
+        ProbeCutsWork = "probe-cuts-work",
+        /// With the scope of each timer that has fired, and a space after it.
+        Fired = "fired",
+        /// The user's code has polled one of tokio's resources with a limited cooperative budget.
+        UsesBudget = "uses-budget",
+        /// A task was made to use up that budget.
+        Yields = "yields",
+        /// If it fails, it has not waited for work that the schedule holds back for longer than a test has to expect.
+        DoesNotWait = "does-not-wait",
+        /// A timer was set when it ended.
+        HasTimer = "has-timer",
+        /// A `current_thread` test ran on the multi-threaded runtime.
+        IsConverted = "is-converted",
+        /// The test has asked that its set-up is not explored.
+        SkipsSetUp = "skips-set-up",
+        /// It has more events than are kept.
+        IsTooLong = "is-too-long",
+        Deadlock = "deadlock",
+        /// It has reached its most steps.
+        Cut = "cut",
+        /// See [`IDLE_STEPS`](super::IDLE_STEPS).
+        Idles = "idles",
+        /// It went on beyond them, with a clock that leaps.
+        HasLeapt = "has-leapt",
+        /// Nothing has woken the body for long, and no timer did then.
+        IsStuck = "is-stuck",
+        /// With the callers of the first few, as [`Addresses`](super::Addresses).
+        Panic = "panic",
+        /// With the name of the task or thread.
+        Overflow = "overflow",
+        /// It has had its real time.
+        TimedOut = "timed-out",
+        /// It has passed its limit on memory.
+        OutOfMemory = "out-of-memory",
+        /// With an [`Evaluation`] and a tab for each `sometimes!` line that it has evaluated.
+        Conditions = "conditions",
+        /// With the caller of the panic.
+        UnjoinedPanic = "unjoined-panic",
+        /// It ended at something that cannot be simulated, in words.
+        Unsupported = "unsupported",
+        /// With the names of the environment variables that it has found set, each after a space.
+        ReadsVariables = "reads-variables",
+        /// With each [`Branch`] and a tab after it. An execution that has too many does not say this.
+        Branches = "branches",
+        /// It has bound or sent a datagram to an address outside the test, in words.
+        Unreachable = "unreachable",
+        /// With the addresses and host names to which it got no connection, each before a tab.
+        Refused = "refused",
+        /// With the ports and Unix sockets at which the test or its children have listened, each before a tab.
+        Binds = "binds",
+        /// It has ended at its connection to this allowed address, which is not open yet.
+        WantsServer = "wants-server",
+        /// It has ended at the start of a child process, which may be meant to listen on a simulated free port.
+        WantsRealPorts = "wants-real-ports",
+        /// It has ended because a named server takes no connection. With the address and the error.
+        ServerIsDown = "server-is-down",
+        /// It has had a real connection.
+        UsesServer = "uses-server",
+        /// A server has closed a connection that the test still used.
+        ServerHangsUp = "server-hangs-up",
+        /// With each [`Database`] that a server has created or dropped, in order, and a tab after it.
+        Databases = "databases",
+        /// On its servers it has used only databases that it has created, and the Redis keys whose hashes follow, each before a tab.
+        OwnData = "own-data",
+        /// With the number of steps that take about as long as its servers and child processes have.
+        OutsideWork = "outside-work",
+        /// The test's clock has run ahead of that of a server or child process, or has stood still while one of them was slow.
+        SkipsRealTime = "skips-real-time",
+        /// The race of its [`Scenario`](crate::scenario::Scenario) has begun. With the first and the last step of the racing calls, and a space between them.
+        Raced = "raced",
+        /// With [`Addresses`](super::Addresses): for every few milliseconds of processor time, the running code of a dependency or 0.
+        Samples = "samples",
+    }
+}
+
+record! {
+    /// A deviation that a complete search has to try.
+    Branch ';' {
+        /// As of a [`Candidate`](super::Candidate).
+        after: usize,
+        deviation: Deviation,
+    }
+}
+
+record! {
+    /// A step at which a node may crash, or a call on a file may fail.
+    FaultPoint ';' {
+        fault: Fault,
+        /// As of a [`Candidate`](super::Candidate).
+        place: u64,
+        /// From 1, among the points that have the same call and unsynced changes from the same calls.
+        nth: u32,
+        /// With the highest alternative. For a crash, that is an upper bound on the number of disk states.
+        deviation: Deviation,
+    }
+}
+
+record! {
+    /// A timer that has expired before a test failed.
+    #[derive(Copy)]
+    Suspect ':' {
+        /// A hash of the calls in which the timer is polled. It is the same in every execution of one binary.
+        scope: u64,
+        /// When it expired, less the lateness.
+        nanoseconds: u64,
+    }
+}
+
+record! {
+    /// A database that a server has created or dropped.
+    #[derive(Copy)]
+    Database ':' {
+        /// A hash.
+        name: u64,
+        exists: bool,
+    }
+}
+
+/// What an execution has made of one `sometimes!` line.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Evaluation {
+    /// `file:line`.
+    pub place: String,
+    pub name: String,
+    /// The last step before the condition first held, if it did.
+    pub held_after: Option<u32>,
+}
+
+impl Evaluation {
+    /// Reads the `text` that the macro has for its line: the place, a colon, a space and the name.
+    pub fn new(text: &str, held_after: Option<u32>) -> Self {
+        let text = text.replace(char::is_control, " ");
+        let (place, name) = text.split_once(": ").unwrap_or_default();
+        Self { place: place.to_owned(), name: name.to_owned(), held_after }
+    }
+
+    /// Reads what `Display` has written.
+    pub fn parse(item: &str) -> Option<Self> {
+        item.split_once(' ').map(|(step, text)| Self::new(text, step.parse().ok()))
+    }
+}
+
+impl fmt::Display for Evaluation {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let step = self.held_after.map_or("never".to_owned(), |step| step.to_string());
+        write!(f, "{step} {}: {}", self.place, self.name)
+    }
+}

@@ -1,0 +1,52 @@
+//! What cargo-delay and the simulator say to each other: a [`Schedule`] one way, and [`Reply`] lines the other.
+//!
+//! Both sides are built from the same sources, so only the text of [`Settings`], which traces hold, has to stay readable.
+
+mod code;
+mod control;
+mod facts;
+mod hash;
+pub mod hook;
+mod reply;
+pub mod revision;
+mod schedule;
+mod settings;
+
+pub use code::{Addresses, CODE_BYTES, Code, HOUSEKEEPING, Site};
+pub use control::Control;
+pub use facts::{Branch, Database, Evaluation, Fact, FaultPoint, Suspect};
+pub use hash::{mix, mix_bytes};
+pub use reply::{
+    Candidate, Event, FILES, Kind, MAIN, MISSING_SYNC, REQUEST, Relevance, Reply, SOCKETS, SPAWNS, Taken, Totals,
+    WITHIN_CALL,
+};
+pub use revision::{REVISION, Rule};
+pub use schedule::{Deviation, Label, Limits, Pace, Schedule, Visit, delay};
+pub use settings::{Explorer, Fault, Settings, Switch, parse_fault};
+
+/// Names the file with a [`Code`] for each [`CODE_BYTES`] of the executable. Without it the simulator passes every call on.
+pub const MAP_ENV: &str = "CARGO_DELAY_SIM_MAP";
+
+/// The extension of the file beside it that names functions: a line `START NAME` for each, in the order of addresses.
+pub const FUNCTIONS_EXTENSION: &str = "functions";
+
+/// Names the file for what an execution prints.
+pub const OUTPUT_ENV: &str = "CARGO_DELAY_SIM_OUTPUT";
+
+/// Holds one request, to run in this very process and on its terminal, as under a debugger.
+pub const REQUEST_ENV: &str = "CARGO_DELAY_SIM_REQUEST";
+
+/// At this step an execution that only waits beside a ticker says so, in case it is ended for its time.
+pub const IDLE_STEPS: u32 = 2_000_000;
+
+/// In nanoseconds, the unit of virtual time.
+pub const MILLISECOND: u64 = 1_000_000;
+
+/// A loaded machine holds a task up for so many milliseconds. Only to make a timeout expire is one later than that.
+pub const LATENESS: u32 = 100;
+
+/// A century: no test waits for a later deadline.
+pub const NEVER: u64 = 100 * 365 * 86_400 * 1_000_000_000;
+
+/// The text of the module [`hook`], which cargo-delay adds to its copy of tokio.
+pub const HOOK_SOURCE: &str = include_str!("hook.rs");

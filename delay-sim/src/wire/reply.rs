@@ -1,0 +1,205 @@
+//! The lines with which an execution answers: its events, the deviations that it offers, and its size.
+
+use super::{
+    code::{Addresses, Site},
+    facts::Fact,
+    schedule::{Deviation, Label},
+};
+use crate::{
+    scenario::{Call, Callable},
+    text::{named, record},
+};
+use std::fmt;
+
+/// The name of the thread that runs the test's body.
+pub const MAIN: &str = "main";
+
+/// Begins the text of the note on a new task or thread. Its name follows.
+pub const SPAWNS: &str = "spawns ";
+
+/// Begins the text of a [`Kind::Disk`] event that names a file or directory which was not synced.
+pub const MISSING_SYNC: &str = "missing: a sync of ";
+
+/// The addresses that stand for all files, and for all sockets.
+pub const FILES: usize = 1;
+pub const SOCKETS: usize = 2;
+
+/// The weight of a place inside one call of a lock or channel. Only samples try these places.
+pub const WITHIN_CALL: u32 = 1;
+
+/// The weight of a place at a request to a server. No other place has this weight.
+pub const REQUEST: u32 = 48;
+
+named! {
+    /// What a place has to do with the workspace's code. Only the first execution of a search and its sweeps say this.
+    Relevance {
+        /// The race lies within dependencies.
+        Dependency = "dependency",
+        /// A line of the workspace overlaps with another, or a fault or one of the workspace's timers applies there.
+        Workspace = "workspace",
+        /// The same, and this place stands for its line in the baseline.
+        Baseline = "baseline",
+    }
+}
+
+named! {
+    /// What an event is.
+    Kind {
+        /// An atomic load.
+        Read = "read",
+        /// An `Arc` is cloned, or dropped while at least two others are left.
+        Count = "count",
+        /// Any other operation.
+        Write = "write",
+        /// A poll begins, or a thread goes on after it was blocked.
+        Resume = "resume",
+        /// A task is about to count as finished.
+        End = "end",
+        /// The search may pick another outcome.
+        Choice = "choice",
+        /// It has done so.
+        Deviation = "deviation",
+        /// A server gets a statement. The text holds no values, and the address is a hash of its first table or key, or 0.
+        Request = "request",
+        /// The same, and the other tasks go on before the server has answered.
+        Unanswered = "unanswered",
+        /// Only for the reader.
+        Note = "note",
+        /// A change of a file or directory that a crash or a failed sync has lost or kept. The site is that of the change.
+        Disk = "disk",
+        /// The address is that of its message in the output. The text names the task, if that is no process.
+        Panic = "panic",
+        /// The address is where the output has got to.
+        Print = "print",
+        /// `block_on` polls its future, or a task that is no process.
+        Poll = "poll",
+        /// One of tokio's timers is ready.
+        Fires = "fires",
+        /// The last operation of a task that has not ended. If it is woken, the text says why it does not run.
+        Waits = "waits",
+    }
+}
+
+impl Kind {
+    /// Whether it is a step that touches an address.
+    pub fn is_operation(self) -> bool {
+        matches!(self, Self::Read | Self::Count | Self::Write)
+    }
+}
+
+record! {
+    /// A deviation that took place.
+    Taken '\t' {
+        step: u32,
+        deviation: Deviation,
+        /// Of its label.
+        text: String,
+    }
+}
+
+record! {
+    /// A deviation that may be worth adding to a schedule.
+    Candidate '\t' {
+        /// The same for all steps at one place in the code.
+        place: u64,
+        /// How often to try the place, relative to others.
+        weight: u32,
+        /// How many steps of the execution are at the place.
+        steps: u32,
+        /// How many deviations of the execution come before it. The later ones do not go with it.
+        after: usize,
+        /// It is a short read or a fault, and no delay.
+        is_choice: bool,
+        relevance: Relevance,
+        /// The step of this execution at which it would take place.
+        step: u32,
+        deviation: Deviation,
+    }
+}
+
+record! {
+    /// Something that a task or thread did.
+    Event '\t' {
+        kind: Kind,
+        step: u32,
+        process: String,
+        /// The same name, unless the process polls its tasks itself, as on `current_thread`.
+        task: String,
+        /// Among all steps of its process.
+        nth: u32,
+        label: Label,
+        /// Among those with this label; 0 if it is no step.
+        visit: u32,
+        site: Site,
+        /// What it touched, or 0.
+        address: usize,
+        /// The number of a [`Reply::Stack`], from 1; or 0. An event that is no operation has the stack of the one before.
+        stack: u32,
+        text: String,
+    }
+}
+
+record! {
+    /// The size of an execution.
+    #[derive(Copy, Default)]
+    Totals '\t' {
+        steps: u32,
+        /// The virtual time that has passed.
+        nanoseconds: u64,
+        /// Of all events.
+        digest: u64,
+    }
+}
+
+/// A line of the answer.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum Reply {
+    Candidate(Candidate),
+    /// A place at which the sweep has deviated.
+    Swept(u64),
+    Taken(Taken),
+    Event(Event),
+    /// The calls that have led to some events, innermost first.
+    Stack(Addresses),
+    Callable(Callable),
+    Call(Call),
+    Fact(Fact, String),
+    Totals(Totals),
+    /// The last line: the status from `waitpid`.
+    Exit(i32),
+}
+
+impl fmt::Display for Reply {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Candidate(candidate) => write!(f, "candidate {candidate}"),
+            Self::Swept(swept) => write!(f, "swept {swept}"),
+            Self::Taken(taken) => write!(f, "taken {taken}"),
+            Self::Event(event) => write!(f, "event {event}"),
+            Self::Stack(stack) => write!(f, "stack {stack}"),
+            Self::Callable(callable) => write!(f, "callable {callable}"),
+            Self::Call(call) => write!(f, "call {call}"),
+            Self::Fact(fact, text) => write!(f, "{fact} {text}"),
+            Self::Totals(totals) => write!(f, "totals {totals}"),
+            Self::Exit(status) => write!(f, "exit {status}"),
+        }
+    }
+}
+
+impl Reply {
+    /// Reads a line without its end.
+    pub fn parse(line: &str) -> Option<Self> {
+        Some(match line.split_once([' '])? {
+            ("candidate", rest) => Self::Candidate(rest.parse().ok()?),
+            ("swept", rest) => Self::Swept(rest.parse().ok()?),
+            ("taken", rest) => Self::Taken(rest.parse().ok()?),
+            ("event", rest) => Self::Event(rest.parse().ok()?),
+            ("stack", rest) => Self::Stack(rest.parse().ok()?),
+            ("callable", rest) => Self::Callable(rest.parse().ok()?),
+            ("call", rest) => Self::Call(rest.parse().ok()?),
+            ("totals", rest) => Self::Totals(rest.parse().ok()?),
+            ("exit", rest) => Self::Exit(rest.parse().ok()?),
+            (fact, rest) => Self::Fact(fact.parse().ok()?, rest.to_owned()),
+        })
+    }
+}

@@ -1,0 +1,114 @@
+//! All that the simulator keeps so that the traces and pins of earlier releases still show their failures.
+//!
+//! A new search follows every [`Rule`]. A saved trace follows only the rules of its revision. Revisions 1 and 3 were released.
+//!
+//! Replaying an old trace under the present rules would not do, for two reasons.
+//!
+//! - **A deviation is a count**, such as "the third step of this task at this call" or "the second state of the disk". A rule that
+//!   adds steps, choices or states makes the same count mean something else. So does a rule that moves the clock or draws a random
+//!   number, because the steps that follow differ.
+//! - **Some old outcomes no longer exist.** A crash of revision 1 could keep half of a write of four bytes. The present disk tears
+//!   a write only between sectors, so no schedule leads to that file. `cargo-delay/tests/traces/half-a-write.trace` is such a
+//!   trace, and the test that replays it also shows that a new search does not find its failure.
+//!
+//! A change that has one of these effects gets a new `Rule`, in a revision that has not been released yet.
+
+use std::{
+    fs::{self, File},
+    io::{self, Seek as _, SeekFrom, Write as _},
+    path::Path,
+};
+
+/// The revision of the rules of a new search. A trace that names no revision has the first.
+pub const REVISION: u32 = 4;
+
+/// Without [`Rule::RequestTime`], a request is held back for fewer requests and steps, by this factor.
+pub const SHORT_HOLD_DIVISOR: u32 = 10;
+
+/// What a crash without [`Rule::PowerCuts`] can do to a file, beside losing all its unsynced writes.
+pub const WHOLE_FILE_OUTCOMES: [&str; 2] =
+    ["keeps the unsynced writes to a file", "keeps half of the unsynced end of a file"];
+
+/// A behaviour of the simulator that some saved traces lack. Each comment says what those traces have instead.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Rule {
+    /// Starting a child process is a choice whether to delay the child. Before, there was no such step.
+    ChildDelays,
+    /// A program that looks at its runtime's workers gets as many as tokio says. Before, it kept any number.
+    ExactWorkers,
+    /// Each poll runs the runtime's park and poll hooks. Before, their operations were no part of the poll.
+    WorkerHooks,
+    /// `F_OFD_SETLK` is a step. Before, it was passed on.
+    RangeLocks,
+    /// `sendfile` to a socket or a pipe is a read and a write. Before, it failed, and the program fell back on its own copy.
+    SendfileToStreams,
+    /// A reading of the processor's counter draws a random number. Before, it left the later draws as they were.
+    CounterJitter,
+    /// The handler of a signal that the test sends to itself takes steps. Before, it ran outside the simulation.
+    SimulatedSignalHandlers,
+    /// Each poll of a `Sleep` is a choice whether it expires. Before, only `timeout` and `select!` had that step.
+    SleepsAsTimeouts,
+    /// Any expired timer may be a guard against a hang, which sets the failure aside. Before, more failures counted.
+    SuspectedGuards,
+    /// The events of a pin are worded as in a report of this release. Those of an older pin are left as they are.
+    PresentWording,
+    /// A crash can lose any unsynced block, length or name. Before, it was [`crash_whole_file`] for each file.
+    PowerCuts,
+    /// Calls such as `pwrite`, `openat` and `renameat` are steps, also by their numbers. Before, they were passed on.
+    AllFileCalls,
+    /// A crash can come at every call on a file, tear a block, and undo a rename whose new directory is not synced. Before, it had
+    /// fewer states, in another order.
+    StrictDisk,
+    /// System calls on paths, such as `SYS_rename`, are steps, and so is `SYS_sync`. Before, they were passed on.
+    PathSystemCalls,
+    /// `mkstemp` and its relatives are steps, and draw their names from the seed. Before, they were passed on.
+    TemporaryFiles,
+    /// A request to a server takes virtual time. Before, it took none, and see [`SHORT_HOLD_DIVISOR`].
+    RequestTime,
+    /// A delayed child process stays stopped while the test sleeps. Before, it went on.
+    LateChildren,
+}
+
+impl Rule {
+    /// The first revision that has this rule.
+    pub(super) fn since(self) -> u32 {
+        match self {
+            Self::ChildDelays
+            | Self::ExactWorkers
+            | Self::WorkerHooks
+            | Self::RangeLocks
+            | Self::SendfileToStreams
+            | Self::CounterJitter
+            | Self::SimulatedSignalHandlers
+            | Self::SleepsAsTimeouts
+            | Self::SuspectedGuards
+            | Self::PresentWording => 2,
+            Self::PowerCuts | Self::AllFileCalls => 3,
+            Self::StrictDisk
+            | Self::PathSystemCalls
+            | Self::TemporaryFiles
+            | Self::RequestTime
+            | Self::LateChildren => 4,
+        }
+    }
+}
+
+/// Crashes the file at `path` as before [`Rule::PowerCuts`].
+///
+/// `outcome` is 0, or the number of one of the [`WHOLE_FILE_OUTCOMES`] from 1. `revert` undoes all unsynced writes to the file.
+/// `synced_length` is the length that the file then has, if those writes have changed its length.
+pub fn crash_whole_file(
+    path: &Path,
+    outcome: u32,
+    synced_length: Option<u64>,
+    revert: impl FnOnce() -> io::Result<()>,
+) -> io::Result<()> {
+    let newest = fs::read(path)?;
+    if outcome != 1 {
+        revert()?;
+    }
+    let (2, Some(synced)) = (outcome, synced_length) else { return Ok(()) };
+    let (end, mut file) = (newest.get(synced as usize..).unwrap_or_default(), File::options().write(true).open(path)?);
+    file.seek(SeekFrom::Start(synced))?;
+    file.write_all(&end[..end.len() / 2])
+}

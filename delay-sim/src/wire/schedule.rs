@@ -1,0 +1,154 @@
+//! The request for one execution: a schedule, and the limits of that execution.
+
+use super::{
+    hash::mix_bytes,
+    settings::{Settings, Switch},
+};
+use crate::{
+    scenario::Text,
+    text::{named, record},
+};
+
+/// The alternatives of a [`Deviation`] at an operation. Traces hold these numbers.
+pub mod delay {
+    /// Until the others wait.
+    pub const LONG: u32 = 1;
+    pub const ONE_TURN: u32 = 2;
+    pub const PAST_TIMER: u32 = 3;
+    /// As [`LONG`], but after the operation: what comes next is in code that has no steps.
+    pub const AFTER: u32 = 4;
+    /// As [`LONG`], and for each other task that comes to the same call.
+    pub const ALL: u32 = 5;
+    /// Until another has used the same word, and no longer. If none does, as [`LONG`].
+    pub const UNTIL_PASSED: u32 = 6;
+    /// The same, and again whenever the task comes back to this call.
+    pub const EACH_TIME: u32 = 7;
+    /// A number above this: for so many milliseconds.
+    pub const LATE: u32 = 1000;
+}
+
+named! {
+    /// Which waits take real time once the test has a server or a child process. Waits for an answer always do.
+    Pace {
+        Virtual = "virtual",
+        /// Sleeps take real time, and the time of a slow request passes on the test's clock.
+        Sleeps = "sleeps",
+        /// So does the wait of a late task.
+        All = "all",
+    }
+}
+
+record! {
+    /// What a step does and in which function, as the hashes of their names. Edits elsewhere leave it as it is.
+    #[derive(Copy, Default)]
+    Label ':' {
+        operation: u32,
+        function: u32,
+    }
+}
+
+impl Label {
+    /// Stands for any step but a [`Kind::Count`](super::Kind::Count). Traces that name no operation count these.
+    pub const ANY: Self = Self { operation: 0, function: 0 };
+
+    /// Of a text such as `at Mutex::lock in Cart::add`.
+    pub fn of(text: &str) -> Self {
+        let (operation, function) = text.split_once(" in ").unwrap_or((text, ""));
+        Self { operation: mix_bytes(1, operation) as u32, function: mix_bytes(1, function) as u32 }
+    }
+}
+
+record! {
+    /// A departure from the explorer's order. It counts only its own task's steps with one label, so it stays valid
+    /// when other deviations are removed, or the program is edited.
+    Deviation ',' {
+        process: String,
+        label: Label,
+        /// From 1.
+        nth: u32,
+        /// From 1.
+        alternative: u32,
+    }
+}
+
+record! {
+    /// The `nth` step at a place, from 1.
+    #[derive(Copy)]
+    Visit ':' {
+        place: u64,
+        nth: u32,
+    }
+}
+
+record! {
+    /// How far an execution may go, and what it tells.
+    #[derive(Copy)]
+    Limits ',' {
+        steps: u32,
+        /// Of real time.
+        milliseconds: u32,
+        /// Resident bytes.
+        memory: u64,
+        /// The step before which a debugger is to stop, or 0.
+        stop: u32,
+        /// Events instead of candidates.
+        is_narrated: bool,
+        /// Also [`Fact::Branches`](super::Fact::Branches) and, without deviations, the [`Relevance`](super::Relevance) of each candidate.
+        is_proving: bool,
+        /// Also [`Fact::Samples`](super::Fact::Samples).
+        is_profiled: bool,
+        pace: Pace,
+        /// In milliseconds, the longest silence that a paced execution waits through before its clock jumps.
+        patience: u32,
+        /// The scope of a [`Suspect`](super::Suspect), or 0. The first timer there expires before the work beside it has begun.
+        probe: u64,
+    }
+}
+
+/// One execution.
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+pub struct Schedule {
+    pub settings: Settings,
+    pub seed: u64,
+    pub deviations: Vec<Deviation>,
+    /// Further deviations, by place, since each changes the numbers of the steps after it. The reply tells what they came to.
+    pub sweep: Vec<Visit>,
+    /// The responses that the test's requests have had in its default schedule, from the first request that the scenario races to
+    /// the last. The test gets them in place of the responses that a race delays or changes.
+    pub usual_responses: Vec<Text>,
+}
+
+impl Schedule {
+    /// One without a sweep.
+    pub fn new(settings: Settings, seed: u64, deviations: Vec<Deviation>) -> Self {
+        Self { settings, seed, deviations, sweep: Vec::new(), usual_responses: Vec::new() }
+    }
+
+    /// The same schedule with `switch` on.
+    #[must_use]
+    pub fn with(&self, switch: Switch) -> Self {
+        Self { settings: self.settings.with(switch), ..self.clone() }
+    }
+
+    /// The line that asks for this execution.
+    pub fn request(&self, limits: Limits) -> String {
+        let mut fields = vec![limits.to_string(), self.settings.to_string(), self.seed.to_string()];
+        fields.push(self.sweep.iter().map(|visit| visit.to_string() + " ").collect());
+        fields.push(self.usual_responses.len().to_string());
+        fields.extend(self.usual_responses.iter().map(ToString::to_string));
+        fields.extend(self.deviations.iter().map(ToString::to_string));
+        fields.join("\t") + "\n"
+    }
+
+    /// Reads such a line.
+    pub fn from_request(line: &str) -> Option<(Self, Limits)> {
+        let mut fields = line.trim_end_matches('\n').split('\t');
+        let (limits, settings, seed) =
+            (fields.next()?.parse().ok()?, fields.next()?.parse().ok()?, fields.next()?.parse().ok()?);
+        let sweep = fields.next()?.split_whitespace().map(str::parse).collect::<Result<_, _>>().ok()?;
+        let responses = fields.next()?.parse().ok()?;
+        let usual_responses = fields.by_ref().take(responses).map(str::parse).collect::<Result<_, _>>().ok()?;
+        let deviations = fields.map(str::parse).collect::<Result<_, _>>().ok()?;
+        Some((Self { settings, seed, deviations, sweep, usual_responses }, limits))
+    }
+}

@@ -1,0 +1,181 @@
+//! The settings of a schedule, whose text saved traces hold.
+
+use super::revision::{REVISION, Rule};
+use crate::{scenario::Scenario, text::named};
+use std::{fmt, str::FromStr};
+
+named! {
+    /// The order of ready tasks that costs no delay.
+    Explorer {
+        /// In the order in which they were woken.
+        Rr = "rr",
+        /// The last one woken first.
+        Rtc = "rtc",
+        /// By a random rank for each wake.
+        Prr = "prr",
+        /// By a random rank for each task.
+        Ordered = "ordered",
+    }
+}
+
+named! {
+    /// A kind of fault with a budget.
+    Fault {
+        Drop = "drop",
+        Duplicate = "duplicate",
+        Partition = "partition",
+        Crash = "crash",
+        IoError = "io-error",
+        PartialPartition = "partial-partition",
+    }
+}
+
+named! {
+    /// A setting that is on or off.
+    Switch {
+        /// `#[tokio::test]` keeps its flavor.
+        AsWritten = "as-written",
+        /// A delay may last until the next timer.
+        RealTime = "real-time",
+        /// Reads and writes are never cut short.
+        NoShortIo = "no-short-io",
+        /// A panic of a task that nobody joins is no failure.
+        NoTaskPanics = "no-task-panics",
+        /// When the body has returned, its tasks run until they wait.
+        Lingers = "lingers",
+        /// One task may be late by a span of time.
+        SlowTasks = "slow-tasks",
+        /// One timer may expire while the work beside it waits.
+        Cancellation = "cancellation",
+        /// A task waits for one of its runtime's workers, or in the LIFO slot of one.
+        Workers = "workers",
+        /// A task may use up its cooperative budget at any of tokio's resources. No task is delayed.
+        Yields = "yields",
+        /// The failure was found with real sleeps, so its replay needs them too. The simulator itself goes by [`Pace`](super::Pace).
+        RealSleeps = "real-sleeps",
+        /// The simulator follows the test's HTTP requests, so that a [`Scenario`] can race them.
+        RaceRequests = "race-requests",
+        /// A delayed child process goes on as soon as the test sleeps.
+        NoLateChildren = "no-late-children",
+        /// The crash of a `crash_test` stops no thread. The workload runs to its end, and then its later changes are undone.
+        DeferredCrash = "deferred-crash",
+        /// The driver sets no failure aside. The trace of a failure that was set aside has this switch.
+        NoExcuses = "no-excuses",
+    }
+}
+
+/// Everything that decides an execution but its seed and deviations.
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+pub struct Settings {
+    pub explorer: Explorer,
+    pub switches: Vec<Switch>,
+    pub faults: Vec<(Fault, u32)>,
+    /// See [`REVISION`].
+    pub revision: u32,
+    /// The Unix time at which the clock starts, in seconds. Without one, it starts on 2027-01-01.
+    pub date: Option<u64>,
+    pub scenario: Option<Scenario>,
+}
+
+impl Settings {
+    /// What the text begins with. Saved traces hold it, also those of tests without tokio.
+    pub const PREFIX: &str = "tokio ";
+
+    /// Settings for a new search, still without a date.
+    pub fn new(switches: Vec<Switch>, faults: Vec<(Fault, u32)>) -> Self {
+        Self { explorer: Explorer::Rr, switches, faults, revision: REVISION, date: None, scenario: None }
+    }
+
+    /// Whether `rule` applies. It does not to a trace that was saved before the rule was introduced.
+    pub fn follows(&self, rule: Rule) -> bool {
+        self.revision >= rule.since()
+    }
+
+    pub fn has(&self, switch: Switch) -> bool {
+        self.switches.contains(&switch)
+    }
+
+    /// The same settings with `switch` on.
+    #[must_use]
+    pub fn with(&self, switch: Switch) -> Self {
+        let mut settings = self.clone();
+        settings.switches.extend((!self.has(switch)).then_some(switch));
+        settings
+    }
+
+    /// The same settings with `switch` off.
+    #[must_use]
+    pub fn without(&self, switch: Switch) -> Self {
+        Self { switches: self.switches.iter().copied().filter(|it| *it != switch).collect(), ..self.clone() }
+    }
+
+    /// Whether a task may be late, in either way.
+    pub fn has_lateness(&self) -> bool {
+        self.has(Switch::SlowTasks) || self.has(Switch::Cancellation)
+    }
+}
+
+/// Reads `drop=1` and the like.
+pub fn parse_fault(text: &str) -> Result<(Fault, u32), String> {
+    let (kind, most) = text.split_once('=').ok_or("expected a fault and a number, such as drop=1")?;
+    Ok((kind.trim().parse()?, most.trim().parse().map_err(|_| format!("`{most}` is not a number"))?))
+}
+
+impl fmt::Display for Settings {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}{}", Self::PREFIX, self.explorer)?;
+        self.switches.iter().try_for_each(|switch| write!(f, " {switch}"))?;
+        self.faults.iter().try_for_each(|(fault, most)| write!(f, " {fault}={most}"))?;
+        // A text without a revision stands for the first.
+        if self.revision > 1 {
+            write!(f, " revision={}", self.revision)?;
+        }
+        self.date.map_or(Ok(()), |date| write!(f, " date={date}"))?;
+        self.scenario.as_ref().map_or(Ok(()), |scenario| write!(f, " race={scenario}"))
+    }
+}
+
+impl FromStr for Settings {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Self, String> {
+        let mut words = text.strip_prefix(Self::PREFIX).ok_or("it does not belong to an unchanged test")?.split(' ');
+        let explorer = words.next().unwrap_or_default().parse()?;
+        let mut settings = Self { explorer, revision: 1, ..Self::new(Vec::new(), Vec::new()) };
+        for word in words {
+            let invalid = |_| format!("`{word}` does not end in a number");
+            match word.split_once('=') {
+                None => settings.switches.push(word.parse()?),
+                Some(("revision", number)) => settings.revision = number.parse().map_err(invalid)?,
+                Some(("date", seconds)) => settings.date = Some(seconds.parse().map_err(invalid)?),
+                Some(("race", scenario)) => settings.scenario = Some(scenario.parse()?),
+                Some(_) => settings.faults.push(parse_fault(word)?),
+            }
+        }
+        if settings.revision > REVISION {
+            return Err("it was saved by a newer cargo-delay".to_owned());
+        }
+        Ok(settings)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn settings_of_each_revision_keep_their_text() {
+        for (text, revision, date) in [
+            ("tokio rr workers drop=1", 1, None),
+            ("tokio prr yields drop=1 revision=2 date=1800000000", 2, Some(1_800_000_000)),
+            ("tokio rr crash=2 io-error=1 revision=3", 3, None),
+            ("tokio rr real-sleeps revision=4", 4, None),
+            ("tokio rr race-requests revision=4 race=0/1/1|2/", 4, None),
+        ] {
+            let settings: Settings = text.parse().unwrap();
+            assert_eq!((settings.revision, settings.date, settings.to_string().as_str()), (revision, date, text));
+        }
+        assert!("tokio rr revision=5".parse::<Settings>().is_err());
+        assert!("tokio rr date=today".parse::<Settings>().is_err());
+    }
+}
