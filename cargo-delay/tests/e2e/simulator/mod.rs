@@ -9,6 +9,9 @@ mod options;
 mod postgres;
 mod process_reuse;
 mod races;
+// On other processors, each schedule has a fresh process.
+#[cfg(target_arch = "x86_64")]
+mod random_programs;
 mod reports;
 mod schedules;
 mod servers;
