@@ -76,6 +76,10 @@ pub enum Action<'t> {
     Aborts(&'t str),
     /// Joins this task.
     Joins(&'t str),
+    /// Acquires this lock or permit.
+    Acquires(&'t str),
+    /// Releases this lock or permit.
+    Releases(&'t str),
     /// The task returns.
     Ends,
     /// The task is dropped.
@@ -115,9 +119,11 @@ impl<'t> Action<'t> {
             ("restarts", node) => Self::Restarts(node),
             ("aborts", task) => Self::Aborts(task),
             ("joins", task) => Self::Joins(task),
+            ("acquires", lock) => Self::Acquires(lock),
+            ("releases", lock) => Self::Releases(lock),
             ("ends", "") => Self::Ends,
             ("is", "aborted") => Self::IsAborted,
-            ("panics:", _) => Self::Panics,
+            ("panics:", _) | ("panics", "") => Self::Panics,
             ("announces" | "observes", _) => Self::Announces,
             ("sees", rest) if rest.starts_with("its timer fire") => Self::SeesTimer,
             ("waits", _) => Self::Waits,
@@ -184,6 +190,31 @@ pub fn input(text: &str) -> Option<(&str, &str)> {
     text.strip_prefix(HAS_INPUT)?.split_once(" = ")
 }
 
+/// Whether an event of an unchanged test says that its task is delayed, or is late by some time.
+pub fn is_delay(text: &str) -> bool {
+    ["is delayed", "s late"].iter().any(|words| text.contains(words)) && Action::of(text) != Action::Panics
+}
+
+/// The first line, which says what happens. Further lines continue a value, or hold what a monitor has printed.
+pub fn first_line(text: &str) -> &str {
+    text.lines().next().unwrap_or_default()
+}
+
+/// The words and numbers of a text, without punctuation.
+pub fn words(text: &str) -> impl Iterator<Item = &str> {
+    text.split(|c: char| !c.is_alphanumeric()).filter(|word| !word.is_empty())
+}
+
+/// A text without its numbers. Digits at the end of a name stay, since they tell `node1` from `node2`.
+pub fn without_numbers(text: &str) -> String {
+    let mut is_in_name = false;
+    let is_kept = |next: &char| {
+        is_in_name = next.is_alphabetic() || *next == '_' || is_in_name && next.is_ascii_digit();
+        is_in_name || !next.is_ascii_digit()
+    };
+    text.chars().filter(is_kept).collect()
+}
+
 /// The first word.
 pub fn verb(text: &str) -> &str {
     text.split(' ').next().unwrap_or_default()
@@ -207,5 +238,29 @@ pub fn outcome(text: &str) -> Result<&str, &str> {
         "chooses" | "flips" | "sees" => Ok(text),
         "finds" => Ok(text.split_once(" in ").map_or(text, |(found, _)| found)),
         verb => Ok(verb),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn numbers_are_removed_and_names_are_kept() {
+        assert_eq!(without_numbers("sends (17, Vote { term: 2 }) to n12"), "sends (, Vote { term:  }) to n12");
+    }
+
+    #[test]
+    fn a_delay_is_told_from_a_panic_that_mentions_one() {
+        assert!(is_delay("is delayed for one turn") && is_delay("is 5 ms late with its next request"));
+        assert!(!is_delay("panics: the train is delayed") && !is_delay("spawns task 1"));
+    }
+
+    #[test]
+    fn locks_and_panics_are_read() {
+        assert_eq!(Action::of("acquires the ledger"), Action::Acquires("the ledger"));
+        assert_eq!(Action::of("releases the ledger"), Action::Releases("the ledger"));
+        // A trace leaves out a message that may hold secrets.
+        assert_eq!(["panics: no leader", "panics"].map(Action::of), [Action::Panics; 2]);
     }
 }

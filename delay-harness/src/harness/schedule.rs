@@ -6,7 +6,11 @@ use crate::replay::{
     story::{Story, Turn},
 };
 use delay_core::live::event::Event;
-use delay_formats::{coverage::count, site::Site, trace::wrap::wrap};
+use delay_formats::{
+    coverage::count,
+    site::Site,
+    trace::{action, wrap::wrap},
+};
 use std::{
     collections::{BTreeMap, BTreeSet},
     ffi::OsStr,
@@ -51,7 +55,7 @@ impl<'s> Table<'s> {
         let widest = |width: &dyn Fn(&Event) -> usize| events().map(width).max().unwrap_or(0);
         let who = widest(&|event| width(&places.shorten(&event.process))).min(24);
         let when = widest(&|event| if event.now == 0 { 0 } else { width(&time(event)) + 2 });
-        let first_line = |event: &Event| event.text.lines().next().map_or(0, |line| width(&places.shorten(line)));
+        let first_line = |event: &Event| width(&places.shorten(action::first_line(&event.text)));
         let what = widest(&|event| event.user_site().map_or(0, |_| first_line(event)));
         let files = story.events.iter().filter_map(Event::user_site).map(|site| (site.file(), site.file())).collect();
         let mut table = Self { story, places: places.clone(), who, what: what.min(60), when, columns, files };

@@ -14,6 +14,7 @@ use delay_core::live::event::Event;
 use delay_formats::{
     coverage::count,
     site::is_our_file,
+    trace::action::first_line,
     verdict::{Wait, place},
 };
 
@@ -113,7 +114,7 @@ fn awaited(wait: &Wait) -> String {
 /// An event in one line.
 pub(super) fn sentence(event: &Event) -> String {
     let site = event.user_site().map(|site| format!(", at {}", short(&place(site))));
-    format!("{} {}{}", event.process, event.text.lines().next().unwrap_or_default(), site.unwrap_or_default())
+    format!("{} {}{}", event.process, first_line(&event.text), site.unwrap_or_default())
 }
 
 fn numbered(event: &Event) -> String {

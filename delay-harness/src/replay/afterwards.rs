@@ -1,13 +1,13 @@
 //! What follows a dead end, and what tasks wait for when an execution fails.
 
-use super::{causes, interventions::without_numbers};
+use super::causes;
 use delay_core::{
     ids::Process,
     live::{Live, event::Event},
     world::rules::NEVER,
 };
 use delay_formats::{
-    trace::action::Action,
+    trace::action::{Action, without_numbers},
     verdict::{Goal, Wait, place},
 };
 use std::{collections::BTreeSet, time::Duration};

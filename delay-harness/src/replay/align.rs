@@ -78,11 +78,7 @@ impl<'t> Wanted<'t> {
         if then.text == now.text {
             return Some(who);
         }
-        let left: BTreeSet<&str> = words(&now.text).collect();
-        Some(who + 1 + words(&then.text).filter(|word| !left.contains(word)).take(ADDED).count())
+        let left: BTreeSet<&str> = action::words(&now.text).collect();
+        Some(who + 1 + action::words(&then.text).filter(|word| !left.contains(word)).take(ADDED).count())
     }
-}
-
-fn words(text: &str) -> impl Iterator<Item = &str> {
-    text.split(|c: char| !c.is_alphanumeric()).filter(|word| !word.is_empty())
 }

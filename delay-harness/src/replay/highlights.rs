@@ -1,9 +1,9 @@
 //! Which events of a long execution a report shows, if it has no room for all.
 
-use super::{causes, deviations::Kind, interventions::without_numbers, story::Story};
+use super::{causes, deviations::Kind, story::Story};
 use delay_core::live::event::Event;
 use delay_formats::{
-    trace::action::{self, Action},
+    trace::action::{self, Action, without_numbers},
     verdict::place,
 };
 use std::collections::{BTreeMap, BTreeSet};
@@ -102,10 +102,10 @@ impl Story {
     }
 }
 
-/// Whether an event is one of two that take a lock and give it back, with nothing between them.
+/// Whether the event at `at` acquires a lock that the next event releases, or is that release.
 fn is_brief_lock(events: &[Event], at: usize) -> bool {
     events[at.saturating_sub(1)..events.len().min(at + 2)].windows(2).any(|pair| {
-        let lock = pair[0].text.strip_prefix("acquires ");
-        pair[0].step == pair[1].step && lock.is_some() && lock == pair[1].text.strip_prefix("releases ")
+        matches!(pair[0].action(), Action::Acquires(lock) if pair[1].action() == Action::Releases(lock))
+            && pair[0].step == pair[1].step
     })
 }

@@ -16,6 +16,7 @@ use delay_explorers::{
 };
 use delay_formats::{
     settings::splits::Splits,
+    trace::action::first_line,
     verdict::{Deviation, Goal, Violation, place},
 };
 use std::mem;
@@ -230,7 +231,7 @@ impl<'t, 'b, 'm> Neighbours<'t, 'b, 'm> {
 /// The first events from `step` on that a reader can tell apart, and their index. Messages that read alike are told by when they were sent.
 fn first_difference(runs: [&[Event]; 2], step: u64) -> Option<(usize, [Event; 2])> {
     (runs[0].partition_point(|event| event.step < step)..runs[0].len().min(runs[1].len())).find_map(|at| {
-        let line = |run: &[Event]| run[at].text.lines().next().unwrap_or_default().to_owned();
+        let line = |run: &[Event]| first_line(&run[at].text).to_owned();
         let [here, there] = runs.map(|run| (&run[at].process, line(run), run[at].user_site().map(place)));
         if here != there {
             return Some((at, runs.map(|run| run[at].clone())));

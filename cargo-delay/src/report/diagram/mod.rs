@@ -14,7 +14,7 @@ use delay_formats::{
     coverage::count,
     trace::{
         Trace, Verdict,
-        action::{Action, FAULTS, LOOP},
+        action::{self, Action, FAULTS, LOOP},
         notes::{MonitorState, Note, Notes},
     },
 };
@@ -144,10 +144,7 @@ fn rows(trace: &Trace, notes: &Notes) -> Vec<Row> {
     let is_unchanged = trace.explorer.starts_with(delay_sim::wire::Settings::PREFIX);
     let mut deviations = trace.schedule.iter().zip(&notes.chosen).filter(|_| is_followed && !is_unchanged).peekable();
     for line in &notes.events {
-        if is_unchanged
-            && ["is delayed", "s late"].iter().any(|words| line.text.contains(words))
-            && !line.text.starts_with("panics")
-        {
+        if is_unchanged && action::is_delay(&line.text) {
             let place = line.place.as_ref().map_or_else(String::new, |place| format!(", at {place}"));
             rows.push(Row::new(line.step, Kind::Delay, "", &format!("{} {}{place}", line.process, line.text)));
             continue;

@@ -8,7 +8,10 @@ use super::{
 };
 use crate::{cli::attach::AttachArgs, exit::code::Code};
 use delay_driver::execution::Execution;
-use delay_formats::{protocol::ReplayOutcome, trace::notes::Note};
+use delay_formats::{
+    protocol::ReplayOutcome,
+    trace::{action::Action, notes::Note},
+};
 use delay_sim::{
     access::ACCESS_ENV,
     wire::{Kind, Limits, REQUEST_ENV, Schedule},
@@ -90,7 +93,7 @@ impl Session<'_> {
             (at, shown) = if stop < at { (0, 0) } else { (at, shown) };
             for (next, note) in (at + 1..).zip(&notes[at..stop]) {
                 writeln!(io::stdout(), "{}", line(note))?;
-                let until = if note.text.starts_with("panics") { shown } else { printed(next).max(shown) };
+                let until = if Action::of(&note.text) == Action::Panics { shown } else { printed(next).max(shown) };
                 print_output(execution, self.job, std::mem::replace(&mut shown, until)..until)?;
             }
             at = stop;

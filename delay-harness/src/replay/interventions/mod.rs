@@ -21,7 +21,7 @@ use delay_explorers::{
     search::execution::driven::{Driven, Position},
 };
 use delay_formats::{hash::IdMap, settings::fault::Kind};
-pub(super) use moments::{Matching, without_numbers};
+pub(super) use moments::Matching;
 use moments::{Moment, Moments, Sent};
 pub(super) use play::play;
 

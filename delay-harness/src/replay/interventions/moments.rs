@@ -6,7 +6,10 @@ use delay_core::{
     ids::{Message, Process},
     live::Live,
 };
-use delay_formats::hash::{Domain, Fingerprint, IdMap};
+use delay_formats::{
+    hash::{Domain, Fingerprint, IdMap},
+    trace::action::{first_line, without_numbers},
+};
 
 /// The point right after one step. The default is the start of the execution.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
@@ -53,7 +56,7 @@ impl Moments {
     pub(super) fn push(&mut self, live: &Live<'_>, mover: Process) {
         let (world, events, index) = (live.world(), live.events(), self.all.len());
         let event = events.get(events.partition_point(|event| event.step < world.choices()));
-        let line = event.and_then(|event| event.text.lines().next()).unwrap_or_default();
+        let line = event.map_or("", |event| first_line(&event.text));
         let hash = |text: &str| Fingerprint::of_text(Domain::Part, text).with(mover.number().into()).short();
         let (text, shape, now) = (hash(line), hash(&without_numbers(line)), world.state.clock.now());
         let (same, similar) = (self.by_text.entry(text).or_default(), self.by_time.entry((shape, now)).or_default());
@@ -99,25 +102,5 @@ impl Moments {
 
     fn messages_before(&self, index: usize) -> u32 {
         index.checked_sub(1).map_or(0, |before| self.all[before].1)
-    }
-}
-
-/// A text without its numbers. Digits at the end of a name stay, since they tell `node1` from `node2`.
-pub(crate) fn without_numbers(text: &str) -> String {
-    let mut is_in_name = false;
-    let is_kept = |next: &char| {
-        is_in_name = next.is_alphabetic() || *next == '_' || is_in_name && next.is_ascii_digit();
-        is_in_name || !next.is_ascii_digit()
-    };
-    text.chars().filter(is_kept).collect()
-}
-
-#[cfg(test)]
-mod tests {
-    use super::without_numbers;
-
-    #[test]
-    fn numbers_are_removed_and_names_are_kept() {
-        assert_eq!(without_numbers("sends (17, Vote { term: 2 }) to n12"), "sends (, Vote { term:  }) to n12");
     }
 }

@@ -12,7 +12,8 @@ use crate::unchanged::{
     explore::names::{Frame, Names},
 };
 use delay_driver::execution::Execution;
-use delay_sim::wire::{Event, Fact, Kind, SOCKETS, SPAWNS};
+use delay_formats::trace::action::Action;
+use delay_sim::wire::{Event, Fact, Kind, SOCKETS};
 use std::{
     collections::{BTreeSet, HashMap},
     rc::Rc,
@@ -191,7 +192,7 @@ impl<'a> Reader<'a, '_> {
     }
 
     fn read_note(&mut self, event: &'a Event, call: Rc<Call>) {
-        let Some(child) = event.text.strip_prefix(SPAWNS) else {
+        let Action::Spawns(child) = Action::of(&event.text) else {
             return self.push(event, call, Weight::Direct, &event.text);
         };
         self.tasks.entry(child).or_default().near =
