@@ -60,7 +60,7 @@ pub use delay_formats::{
     coverage::Coverage,
     settings::{Algorithm, Cache, End, Execution, Fingerprints, Granularity, Inputs, Mode, Panics, Reduction, Waiting},
     trace::Trace,
-    verdict::Stop,
+    verdict::{Stop, Unsupported},
 };
 #[cfg(feature = "controlled")]
 pub use delay_harness::harness::Checker;

@@ -1,6 +1,7 @@
 //! What a search has met and could not look into.
 
 use super::Coverage;
+use crate::verdict::{Stop, Unsupported};
 
 /// What helps where a static outlives an execution.
 pub const FRESH_STATICS: &str =
@@ -151,9 +152,37 @@ impl Coverage {
         self.has_met(Corner::Spinning) || self.is_cut_off()
     }
 
-    /// Whether the search has ended in the user's code.
+    /// Whether the search has stopped because the program is [unsupported](Self::unsupported).
     pub fn is_cut_off(&self) -> bool {
-        self.has_met(Corner::Stuck) || self.has_met(Corner::Unmodelled) || self.has_met(Corner::Undecided)
+        self.unsupported().is_some()
+    }
+
+    /// What the program has done that no search can follow, if the search has stopped for that reason.
+    pub fn unsupported(&self) -> Option<Unsupported> {
+        let reason = if self.has_met(Corner::Stuck) {
+            Unsupported::Stuck
+        } else if self.has_met(Corner::Unmodelled) {
+            Unsupported::Unmodelled
+        } else if self.has_met(Corner::Undecided) {
+            Unsupported::Undecided
+        } else {
+            return None;
+        };
+        Some(reason(self.totals.still_running.clone().unwrap_or_default()))
+    }
+
+    /// Records `reason`, and returns the [`Stop`] that stands for it. That enum is released and exhaustive, so it cannot get a
+    /// variant for unsupported programs.
+    #[doc(hidden)]
+    pub fn stop_as_unsupported(&mut self, reason: Unsupported) -> Stop {
+        let (corner, detail) = match reason {
+            Unsupported::Stuck(task) => (Corner::Stuck, task),
+            Unsupported::Unmodelled(what) => (Corner::Unmodelled, what),
+            Unsupported::Undecided(why) => (Corner::Undecided, why),
+        };
+        self.totals.corners |= corner.bit();
+        self.totals.still_running = Some(detail);
+        Stop::Time
     }
 
     /// `is_claimed`: the statement says that all of something was visited, which needs its condition.

@@ -340,7 +340,7 @@ fn totals(noticed: wire::Noticed) -> Totals {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::settings::Settings;
+    use crate::{settings::Settings, verdict::Unsupported};
 
     fn settings(mode: &str) -> BTreeMap<String, String> {
         let kept = [(CACHE, "state"), (FINGERPRINTS, "128"), (MAX_CACHE, "4096")];
@@ -403,6 +403,19 @@ mod tests {
         }
         let judged = coverage.to_wire(&Stop::Unsound("main".to_owned()), settings("ses"));
         assert_eq!(Coverage::from_wire(judged).map(|(_, stop)| stop), Ok(None));
+    }
+
+    #[test]
+    fn an_unsupported_program_is_told_from_a_timeout_also_in_a_saved_report() {
+        let timed_out = Coverage::new(&Settings::default());
+        assert_eq!(timed_out.unsupported(), None);
+        for reason in [Unsupported::Stuck, Unsupported::Unmodelled, Unsupported::Undecided] {
+            let (reason, mut coverage) = (reason("the detail".to_owned()), timed_out.clone());
+            let stop = coverage.stop_as_unsupported(reason.clone());
+            let covered = coverage.to_wire(&stop, settings("ses"));
+            assert_eq!(covered.stop, wire::Stop::CutOff);
+            assert_eq!(Coverage::from_wire(covered).unwrap().0.unsupported(), Some(reason));
+        }
     }
 
     #[test]

@@ -14,8 +14,9 @@ pub enum Conclusion {
     Unsupported(Unsupported),
 }
 
-/// What a search cannot follow.
+/// Why a search has stopped at something that it cannot follow. The test is then open, whatever its budget.
 #[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
 pub enum Unsupported {
     /// A poll of this task does not return.
     Stuck(String),

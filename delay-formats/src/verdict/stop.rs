@@ -56,7 +56,7 @@ pub enum Stop {
     Delays,
     /// The samples asked for were taken.
     Samples,
-    /// The time was up. Also where a task was cut off, which `Coverage::is_cut_off` tells: a further variant would break matches.
+    /// The time was up, unless `Report::unsupported` gives another reason. A variant for that reason would break exhaustive matches.
     Time,
     /// The state budget was used up.
     States,

@@ -59,7 +59,7 @@ use delay_formats::{
     coverage::{Conditions, Coverage},
     settings::{Algorithm, ConfigError},
     trace::{TestName, Trace},
-    verdict::Stop,
+    verdict::{Stop, Unsupported},
 };
 pub use inconclusive::Inconclusive;
 use measure::Counted;
@@ -83,7 +83,7 @@ const PORTFOLIO: [&str; 3] = ["rtc", "rr", "prr"];
 pub struct Report {
     /// What was covered.
     pub coverage: Coverage,
-    /// Why the search stopped.
+    /// Why the search stopped. If the program is [unsupported](Self::unsupported), this is [`Stop::Time`].
     pub stop: Stop,
     /// The failing execution, minimised.
     pub failure: Option<Failure>,
@@ -98,6 +98,11 @@ impl Report {
     /// The same in one plain line, and at most two of advice.
     pub fn summary(&self) -> String {
         self.coverage.summary(&self.stop)
+    }
+
+    /// What the program has done that no search can follow, if the search has stopped for that reason. More time would not help.
+    pub fn unsupported(&self) -> Option<Unsupported> {
+        self.coverage.unsupported()
     }
 
     /// Whether a violation was found.

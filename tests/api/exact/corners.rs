@@ -439,6 +439,7 @@ mod below_std {
         });
         let sentences = report.sentences();
         assert!(!report.is_failure() && sentences.contains("was cut off: spinner"), "{sentences}");
+        assert!(matches!(report.unsupported(), Some(delay::Unsupported::Stuck(_))), "{sentences}");
     }
 }
 

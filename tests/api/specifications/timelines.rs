@@ -217,6 +217,7 @@ fn assert_open(report: &Report, cause: &str) {
     let summary = report.summary();
     assert!(!report.is_failure() && !report.is_complete(), "{summary}");
     assert_eq!(report.coverage.doubt(&report.stop), Some(Doubt::Undecided), "{summary}");
+    assert!(matches!(report.unsupported(), Some(delay::Unsupported::Undecided(_))), "{summary}");
     assert!(summary.starts_with("inconclusive: a monitor reached its limit") && summary.contains(cause), "{summary}");
 }
 

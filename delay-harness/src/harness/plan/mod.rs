@@ -29,7 +29,7 @@ use delay_explorers::{
 use delay_formats::{
     coverage::{Corner, Coverage, LiveOnlyReason},
     settings::{Algorithm, Cache, Reduction, Settings},
-    verdict::{Conclusion, Stop, Unsupported, Violation},
+    verdict::{Conclusion, Stop, Violation},
 };
 use refine::{Change, Doubted};
 use warm_up::WarmUp;
@@ -168,16 +168,7 @@ impl Run<'_, '_, '_> {
     fn report(self, Outcome { mut coverage, stop }: Outcome) -> Report {
         let stop = match stop {
             Conclusion::Finished(stop) => stop,
-            Conclusion::Unsupported(why) => {
-                let (corner, what) = match why {
-                    Unsupported::Stuck(task) => (Corner::Stuck, task),
-                    Unsupported::Unmodelled(what) => (Corner::Unmodelled, what),
-                    Unsupported::Undecided(why) => (Corner::Undecided, why),
-                };
-                (coverage.totals.corners, coverage.totals.still_running) =
-                    (coverage.totals.corners | corner.bit(), Some(what));
-                Stop::Time
-            }
+            Conclusion::Unsupported(reason) => coverage.stop_as_unsupported(reason),
             Conclusion::Refuted(_) => crate::bug!("a refuted search is reported"),
         };
         if self.first.is_unreturned && stop.is_open() && coverage.executions == 0 && !has_ever_returned() {
