@@ -57,9 +57,8 @@ fn panics_the_program_catches_leave_nothing_behind() {
     flat(100_000, |samples| random(samples).check(recovers).assert_passed());
 }
 
-/// Ten million samples take a while in a debug build: `cargo test --release --test memory -- --ignored`.
 #[test]
-#[ignore = "takes a minute"]
+#[ignore = "weekly tier"]
 fn ten_million_samples_leave_nothing_behind() {
     flat(10_000_000, |samples| random(samples).check(two_tasks).assert_passed());
 }
@@ -93,7 +92,7 @@ fn crashes_leave_nothing_behind() {
 }
 
 #[test]
-#[ignore = "takes a minute"]
+#[ignore = "weekly tier"]
 fn a_million_crashes_leave_nothing_behind() {
     flat(1_000_000, |samples| random(samples).check(crashes).assert_passed());
 }

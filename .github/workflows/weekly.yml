@@ -1,5 +1,5 @@
-# The simulator patches tokio's sources and depends on details of rustc, so a release of either can break it without a commit here.
-name: Newest tokio and beta Rust
+# The checks that are too slow for every change, or that can break without one.
+name: Weekly
 
 on:
   schedule:
@@ -14,7 +14,9 @@ defaults:
     shell: bash
 
 jobs:
+  # The simulator patches tokio's sources and depends on details of rustc, so a release of either can break it without a commit here.
   simulator:
+    name: Newest tokio on ${{ matrix.toolchain }} Rust
     strategy:
       fail-fast: false
       # If both fail, tokio is the cause. If only beta fails, the compiler is.
@@ -29,4 +31,17 @@ jobs:
       - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal
       # The packages of the end-to-end tests copy this lockfile, and build offline.
       - run: cargo update tokio tokio-macros && cargo fetch
+      # The tests of real servers are left out, because this job installs neither Redis nor PostgreSQL.
       - run: cargo test --package cargo-delay --test e2e --no-fail-fast -- simulator:: model::watched_memory:: --skip ::postgres:: --skip ::servers::
+
+  slow:
+    name: Slow tests
+    runs-on: ubuntu-latest
+    timeout-minutes: 180
+    env:
+      RUSTUP_TOOLCHAIN: "1.95"
+    steps:
+      - uses: actions/checkout@v4
+      - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal
+      # The failures that our tests provoke must not become annotations.
+      - run: env -u GITHUB_ACTIONS .ci/test weekly

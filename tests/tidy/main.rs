@@ -7,6 +7,7 @@ mod arrows;
 mod cycles;
 mod simulator;
 mod source;
+mod tiers;
 mod world;
 
 use source::{Source, block, positions, read, root, sources};

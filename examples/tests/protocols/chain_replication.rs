@@ -71,7 +71,7 @@ async fn the_count_of_updates_overflows_in_a_repair() {
     outlasts_crashes(3, 260, Bug::CountsInAByte).await;
 }
 
-#[ignore = "its executions have thousands of steps; the evaluation has it"]
+#[ignore = "weekly tier"]
 #[delay_test(config = PATIENT, faults(crash = 1), expect = "fail")]
 async fn a_retry_comes_after_the_history_was_compacted() {
     outlasts_crashes(3, 260, Bug::CompactsRequests).await;

@@ -70,7 +70,7 @@ async fn commands_outlast_four_terms() {
 }
 
 #[delay_test(config = PATIENT, mode = "ses", max_delays = 5)]
-#[ignore = "visits over a million states to get as deep as R4 lies"]
+#[ignore = "weekly tier"]
 async fn commands_outlast_four_terms_and_five_delays() {
     replication(3, 4, 2, Bug::None).await;
 }
@@ -130,7 +130,7 @@ async fn r4_an_entry_of_an_old_term_is_committed_and_lost() {
 }
 
 #[delay_test(config = PATIENT, expect = "fail")]
-#[ignore = "takes seconds; a sampler finds the same sooner"]
+#[ignore = "weekly tier"]
 async fn r4_is_found_by_the_default_search() {
     replication(3, 4, 2, Bug::CommitsOldTerms).await;
 }

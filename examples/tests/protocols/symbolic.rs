@@ -70,7 +70,7 @@ async fn four_nodes_find_their_shortest_paths() {
 }
 
 #[test]
-#[ignore = "it takes a minute"]
+#[ignore = "weekly tier"]
 fn five_nodes_find_their_shortest_paths() {
     println!("{} executions", executions(&DPOR.check(|| graph(5))));
 }

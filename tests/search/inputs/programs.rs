@@ -126,7 +126,7 @@ fn random_programs_come_to_what_brute_force_does() {
 }
 
 #[test]
-#[ignore = "takes minutes: cargo test --release --test search inputs:: -- --ignored"]
+#[ignore = "weekly tier"]
 fn thousands_do() {
     for seed in 1..=3 {
         compare(1_000, seed);

@@ -83,7 +83,7 @@ fn every_task_sees_all_that_it_can() {
 }
 
 #[test]
-#[ignore = "takes minutes"]
+#[ignore = "weekly tier"]
 fn so_it_does_in_many_more_programs() {
     compare_random(5_000);
 }

@@ -121,7 +121,7 @@ async fn logs_agree() {
 }
 
 #[delay_test(faults(crash = 1, restart = 1), time = "ordered", horizon = "2s", budget = "10m", expect = "fail")]
-#[ignore = "takes minutes"]
+#[ignore = "weekly tier"]
 async fn members_must_save_their_log() {
     append_during_a_takeover::<false>();
 }
