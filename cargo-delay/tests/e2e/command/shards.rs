@@ -1,6 +1,6 @@
 //! `cargo delay test --shard`, `--report`, and `cargo delay merge`.
 
-use crate::support::project::{LONG, Outcome, Project};
+use crate::support::project::{LONG, Outcome};
 use std::fs;
 
 /// A report of the shard `part` of the tests with these words.
