@@ -1,11 +1,6 @@
 //! The handler of the signals that end an execution, and of the trap that simulates the processor's counter.
 
-use crate::{
-    machine::frames,
-    real::driver,
-    turns::Sim,
-    wire::{Fact, Rule},
-};
+use crate::{machine::frames, real::driver, turns::Sim, wire::Fact};
 use std::{mem, ptr};
 
 /// A reading of the processor's counter takes up to this many nanoseconds. aws-lc gathers entropy from such jitter, and aborts
@@ -19,6 +14,8 @@ const COUNTER_JITTER: u64 = 64;
 /// `context` is that of a fault, so the instruction at which it has stopped can be read.
 #[cfg(target_arch = "x86_64")]
 unsafe fn answer_counter(context: &mut libc::ucontext_t) -> bool {
+    use crate::wire::Rule;
+
     let registers = &mut context.uc_mcontext.gregs;
     let code = registers[libc::REG_RIP as usize] as *const u8;
     let is_there = |bytes: &&[u8]| bytes.iter().enumerate().all(|(at, byte)| *code.add(at) == *byte);
