@@ -23,6 +23,7 @@ impl Scheduler {
         }
     }
 
+    /// Whether the running process is the thread whose `block_on` is taken for the test.
     pub(crate) fn is_body(&self) -> bool {
         self.body.process == Some(self.current)
     }

@@ -97,7 +97,8 @@ impl Scheduler {
         }
     }
 
-    /// The running process has come to a futex. What it did to that `word` before was no step, unless it was its last one.
+    /// The running process has come to a futex. Unless its last step was on that `word`, it has used the word in code that has no
+    /// steps. The search is then also offered a delay after that last step.
     pub(crate) fn reveal(&mut self, word: usize) {
         let is_logged = !self.me().is_thinned;
         let last = self
@@ -112,6 +113,7 @@ impl Scheduler {
         }
     }
 
+    /// The deviation that picks `alternative` at the step of `entry`.
     pub(crate) fn deviation(&self, entry: &Entry, alternative: u32) -> Deviation {
         let process = self.processes[entry.process as usize].name.clone();
         Deviation { process, label: entry.label, nth: entry.visit, alternative }

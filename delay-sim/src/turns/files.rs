@@ -11,6 +11,7 @@ use crate::{
 use std::{ops::Range, path::Path};
 
 impl Sim {
+    /// The step before a call on a file. One address stands for all files, so any two such calls conflict.
     pub(crate) fn before_file_use(&mut self) {
         self.scheduler.me().is_at_file_call = true;
         self.point(Kind::Write, Some(frames::site()), FILES);
@@ -18,6 +19,7 @@ impl Sim {
         self.touch(FILES, Use::Write);
     }
 
+    /// The same for a call that changes the disk. The running node may also crash here.
     pub(crate) fn before_file_change(&mut self) {
         self.before_file_use();
         self.crash_point(Before::FileCall);
@@ -39,6 +41,7 @@ impl Sim {
         self.looks_at_files();
     }
 
+    /// Notes that the running task reads from the disk, which after an injected error shows that the test has gone on.
     pub(crate) fn looks_at_files(&mut self) {
         if self.scheduler.follows_io_errors() && !frames::is_in_drop() {
             self.scheduler.history.io_errors.moves_to(self.scheduler.who(), frames::own_calls());

@@ -16,7 +16,7 @@ impl Sim {
         self.touch(SOCKETS, Use::Write);
     }
 
-    /// The step before an operation, unless its call has none.
+    /// The step before an operation in this `call`. The operations of a table of waiting threads have none.
     pub(crate) fn before(&mut self, call: Call, kind: Kind, address: usize) {
         if call.purpose != Some(Code::Parking) {
             let is_seen = call.site.caller != 0 && !(call.is_logging && self.scheduler.passes_over(kind));
@@ -54,7 +54,8 @@ impl Sim {
         site
     }
 
-    /// Other processes may run before the operation that the caller is about to do.
+    /// Takes the step before an operation on `address`. Other processes may run before this returns. A step without a `site` is
+    /// the runtime's own, and the search is not told of it.
     pub(crate) fn point(&mut self, kind: Kind, site: Option<Site>, address: usize) {
         if self.scheduler.is_out_of_steps() {
             self.end(Fact::Cut, "");
@@ -97,6 +98,7 @@ impl Sim {
         }
     }
 
+    /// In a narrated execution, notes the present stack for the next events.
     pub(crate) fn keep_stack(&mut self) {
         if self.scheduler.limits.is_narrated {
             self.scheduler.set_stack(frames::stack());
@@ -112,6 +114,7 @@ impl Sim {
         }
     }
 
+    /// The step at which a thread goes on after a wait, or at which a poll begins.
     pub(crate) fn resume(&mut self) {
         let site = self.scheduler.me().site;
         self.point(Kind::Resume, Some(site), 0);

@@ -12,6 +12,7 @@ use crate::{
 const EMPTY_READS_MAX: u32 = 8;
 
 impl Sim {
+    /// Wakes up to `most` of the threads that wait at the word at `address`, and returns how many.
     pub(crate) fn wake(&mut self, address: usize, most: usize) -> usize {
         self.touch(address, Use::Write);
         self.scheduler.causes_work();
@@ -38,7 +39,7 @@ impl Sim {
         self.delivered(result)
     }
 
-    /// Passes on the result of a call that looks for input. Who finds none again and again waits for another.
+    /// Passes on the result of a call that looks for input. A thread that finds none again and again is spinning, and gives way.
     pub(crate) fn polled<T: PartialOrd + Default>(&mut self, result: T) -> T {
         let me = self.scheduler.me();
         me.empty_reads = if result > T::default() { 0 } else { me.empty_reads + 1 };
@@ -63,6 +64,7 @@ impl Sim {
         })
     }
 
+    /// The wait that [`Self::begin_timed_wait`] has begun is over, perhaps by its `timer`.
     fn end_timed_wait(&mut self, timer: Timer) {
         self.scheduler.me().timeout = None;
         if self.scheduler.me().has_timed_out {
@@ -78,7 +80,7 @@ impl Sim {
         !std::mem::take(&mut self.scheduler.me().has_timed_out)
     }
 
-    /// Returns whether the wait ended before the deadline.
+    /// Lets other processes run until one ends this `wait`, or until the virtual `deadline`. Returns false after the deadline.
     pub(crate) fn block(&mut self, wait: Wait, deadline: Option<u64>) -> bool {
         if wait != Wait::Time && self.devices.yields.yields_to_other_executor(self.scheduler) && frames::is_in_program()
         {
@@ -105,6 +107,7 @@ impl Sim {
         !self.scheduler.me().has_timed_out
     }
 
+    /// Lets the other ready processes run, as `sched_yield` does.
     pub(crate) fn give_way(&mut self) {
         self.point(Kind::Read, None, 0);
         self.scheduler.give_way();

@@ -67,6 +67,7 @@ impl Outside {
         !stopped.is_empty()
     }
 
+    /// Whether a stopped child has waited for so many steps that it has to go on.
     pub(crate) fn has_overdue_child(&self, scheduler: &Scheduler) -> bool {
         self.stopped_children.first().is_some_and(|(_, since)| scheduler.steps - since > STOPPED_STEPS_MAX)
     }
