@@ -20,7 +20,7 @@ const RUST_VERSION: &str = env!("CARGO_PKG_RUST_VERSION");
 
 const MANIFEST: &str = r#"
 package = { name = "delay-sim", version = "0.0.0", edition = "2024" }
-lib.crate-type = ["cdylib"]
+lib = { path = "sources/lib.rs", crate-type = ["cdylib"] }
 features = { default = ["simulator"], simulator = [] }
 dependencies.libc = "0.2.150"
 profile.release = { panic = "abort", codegen-units = 1 }
@@ -62,11 +62,16 @@ pub(super) fn build_beside<T>(
     })
 }
 
-/// Returns the lock for which the wrapper waits.
+/// Replaces the sources, since a file of another release could make a module ambiguous. Releases up to 0.3 write theirs to `src`
+/// and remove nothing, so these have another directory. Returns the lock for which the wrapper waits.
 fn write_sources(directory: &Path) -> io::Result<File> {
+    let sources = directory.join("sim/sources");
+    if sources.exists() {
+        fs::remove_dir_all(&sources)?;
+    }
     write(&directory.join("sim/Cargo.toml"), MANIFEST.as_bytes())?;
     for (path, text) in delay_sim::SOURCES {
-        write(&directory.join("sim/src").join(path), text.as_bytes())?;
+        write(&sources.join(path), text.as_bytes())?;
     }
     let lock = File::create(directory.join(SIMULATOR_LOCK))?;
     lock.lock().map(|()| lock)
@@ -118,4 +123,21 @@ fn too_old_compiler() -> Option<String> {
     let version = cargo_config2::Config::load().ok()?.rustc_version().ok()?;
     let needed_minor: u32 = RUST_VERSION.split('.').nth(1)?.parse().ok()?;
     (version.minor < needed_minor).then(|| format!("{}.{}", version.major, version.minor))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_sources_of_two_releases_never_mix() {
+        let directory = tempfile::tempdir().unwrap();
+        let path = |file: &str| directory.path().join("sim").join(file);
+        for stale in ["src/wire.rs", "sources/wire.rs"] {
+            write(&path(stale), b"").unwrap();
+        }
+        write_sources(directory.path()).unwrap();
+        let files = ["src/wire.rs", "src/wire/mod.rs", "sources/wire.rs", "sources/wire/mod.rs"];
+        assert_eq!(files.map(|file| path(file).exists()), [true, false, false, true]);
+    }
 }
