@@ -1,7 +1,7 @@
 //! The command has no import cycle: neither among its files, nor among the modules of one directory. The simulator has none
 //! among its folders.
 
-use crate::{none, source::sources, world::below};
+use crate::{none, source::sources};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The path of a module from the root of its crate.
@@ -114,7 +114,11 @@ fn modules(directory: &str) -> BTreeMap<Module, String> {
     let mut files = BTreeMap::new();
     for source in sources() {
         let Some(module) = source.path.strip_prefix(directory).map(module_of) else { continue };
-        let without_tests = source.code.split("\n#[cfg(test)]\n").next().unwrap_or_default();
+        // The tests come last. But a file may declare a module for its tests before its imports.
+        let is_declaration = |rest: &str| rest.lines().nth(2).is_some_and(|line| line.ends_with(';'));
+        let mut marks = source.code.match_indices("\n#[cfg(test)]\n").map(|(at, _)| at);
+        let end = marks.find(|at| !is_declaration(&source.code[*at..])).unwrap_or(source.code.len());
+        let without_tests = &source.code[..end];
         files.extend((!module.iter().any(|part| part == "tests")).then(|| (module, without_tests.to_owned())));
     }
     assert!(files.len() > 10, "{directory} was not found");
@@ -131,10 +135,7 @@ fn the_command_and_its_driver_have_no_import_cycle() {
 /// The files of one folder may use each other, since they often share the methods of one type.
 #[test]
 fn the_folders_of_the_simulator_have_no_import_cycle() {
-    let files: BTreeMap<Module, String> = below("delay-sim/src/")
-        .iter()
-        .map(|source| (module_of(&source.path["delay-sim/src/".len()..]), source.without_tests().to_owned()))
-        .collect();
+    let files = modules("delay-sim/src/");
     let is_folder = |module: &Module| files.keys().any(|other| other.len() > module.len() && other.starts_with(module));
     let (siblings, mut problems) = (among_siblings(&imports(&files)), Vec::new());
     for (from, targets) in siblings.iter().filter(|(from, _)| is_folder(from)) {
