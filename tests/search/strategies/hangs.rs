@@ -1,10 +1,10 @@
-//! Every sampler recognises a hang, and a backlog is not taken for one.
+//! Every sampler recognises a hang, also one that a needless timeout would repair. A backlog or a lockstep is not taken for one.
 
 use delay::{
-    Algorithm, Checker,
-    sync::Notify,
+    Algorithm, Checker, Report, select,
+    sync::{Notify, mpsc},
     task,
-    time::{Duration, Instant, interval, interval_at, sleep},
+    time::{Duration, Instant, interval, interval_at, sleep, timeout},
 };
 use delay_core::live::{Live, Options};
 use delay_explorers::{
@@ -80,4 +80,93 @@ fn a_task_that_has_to_work_off_a_backlog_is_in_no_dead_end() {
     let behind = Position { steps: 32, ..Position::default() };
     assert!(walks.seems_dead(&behind, Goal::Body), "short walks do not get through the backlog");
     assert!(!walks.is_dead(&behind, Goal::Body));
+}
+
+/// Walks keep timers in order only in a program that reads the clock.
+fn read_clock() {
+    std::hint::black_box(Instant::now().elapsed().as_secs());
+}
+
+/// The ways in which programs notice that heartbeats have stopped.
+#[derive(Clone, Copy, Debug)]
+enum Keepalive {
+    Timeout,
+    Elapsed,
+    CountedTicks,
+}
+
+impl Keepalive {
+    /// Returns after three seconds without a heartbeat.
+    async fn expire(self, mut heartbeats: mpsc::UnboundedReceiver<()>) {
+        if let Self::Timeout = self {
+            while timeout(Duration::from_secs(3), heartbeats.recv()).await.is_ok() {}
+            return;
+        }
+        let (mut ticks, mut heard, mut silent) = (interval(Duration::from_secs(1)), Instant::now(), 0);
+        while if let Self::Elapsed = self { heard.elapsed() <= Duration::from_secs(3) } else { silent <= 3 } {
+            select! {
+                _ = heartbeats.recv() => (heard, silent) = (Instant::now(), 0),
+                _ = ticks.tick() => silent += 1,
+            }
+        }
+    }
+
+    /// The body returns at once, or else when the keepalive expires.
+    fn check(self, heartbeats: u64) -> Report {
+        Checker::new().budget(Duration::from_hours(1)).max_steps(16_384).max_delays(1).check(move || async move {
+            read_clock();
+            let (sender, receiver) = mpsc::unbounded_channel();
+            task::spawn(async move {
+                for number in 0.. {
+                    if number < heartbeats {
+                        let _ = sender.send(());
+                    }
+                    sleep(Duration::from_secs(1)).await;
+                }
+            });
+            if delay::choose(2).await == 1 {
+                self.expire(receiver).await;
+            }
+        })
+    }
+}
+
+#[test]
+fn a_hang_is_found_although_a_needless_timeout_would_repair_it() {
+    for keepalive in [Keepalive::Timeout, Keepalive::Elapsed, Keepalive::CountedTicks] {
+        let report = keepalive.check(u64::MAX);
+        let violation = report.failure.as_ref().map(|failure| &failure.violation);
+        assert!(matches!(violation, Some(Violation::DeadEnd { .. })), "{keepalive:?}: {}", report.sentences());
+        let report = keepalive.check(100);
+        assert!(report.failure.is_none(), "{keepalive:?}: {}", report.sentences());
+    }
+}
+
+/// The body waits until it wakes before its rival, whose rounds are as long as its own and begin a little earlier.
+async fn lockstep() {
+    read_clock();
+    let (sender, mut rounds) = mpsc::unbounded_channel();
+    task::spawn(async move {
+        loop {
+            sleep(Duration::from_millis(100)).await;
+            let _ = sender.send(());
+        }
+    });
+    if delay::choose(2).await == 1 {
+        sleep(Duration::from_millis(110)).await;
+        while rounds.try_recv().is_ok() {
+            sleep(Duration::from_millis(100)).await;
+        }
+    }
+}
+
+#[test]
+fn tasks_that_only_have_to_drift_apart_are_in_no_dead_end() {
+    let checker = Checker::new().budget(Duration::from_hours(1)).max_steps(16_384).max_delays(1);
+    let report = checker.check(lockstep);
+    assert!(report.failure.is_none(), "{}", report.sentences());
+    assert!(
+        checker.time(delay::Time::Ordered).check(lockstep).failure.is_some(),
+        "the tasks never drift apart in ordered time"
+    );
 }

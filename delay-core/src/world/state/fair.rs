@@ -235,6 +235,15 @@ impl Fairness<'_> {
         }
     }
 
+    /// The time up to which a choice advances the clock, if it fires a timer or lets time pass.
+    pub fn deadline_of(self, choice: Choice) -> Option<u64> {
+        match (choice.process == Process::CLOCK).then(|| self.state.tick(choice.alternative))?? {
+            Tick::Fire(timer) => Some(timer.deadline),
+            Tick::Pass(time) => Some(time),
+            Tick::Arrive(..) => None,
+        }
+    }
+
     /// The fault that a choice injects, if it injects one. A recovery is no fault.
     pub fn fault_of(self, choice: Choice) -> Option<Fault> {
         let State { tasks, mailboxes, environment, .. } = self.state;

@@ -10,6 +10,7 @@
 //!
 //! Source: Killian, Anderson, Jhala, Vahdat, "Life, death, and the critical transition" (MaceMC), NSDI'07.
 
+use super::timing::Timing;
 use crate::{
     any::AnyExplorer,
     search::{
@@ -44,7 +45,7 @@ const ROUND: u32 = 32;
 /// Most explicit choices in a row that a walk makes while another task could run.
 const UNFAIR_MAX: u32 = 128;
 
-/// How a walk treats time.
+/// How a walk treats time, as far as its [`Timing`] allows.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Temper {
     /// Time passes only when no task can run. After a stall, tasks need that to work off their overdue ticks and messages.
@@ -85,9 +86,14 @@ impl Walks<'_, '_, '_> {
 
     fn all_stay(&mut self, at: &Position, goal: Goal, effort: Effort) -> bool {
         let lengths = effort.iter().flat_map(|(walks, steps)| (0..*walks).map(move |_| *steps));
+        let mut timing = Timing::default();
         lengths.zip(0..).all(|(steps, number)| {
-            let mut driven = Driven::begin(self.live, self.explorer);
-            driven.go_to(at).is_some() && stays(&mut driven, goal, steps, (Temper::of_walk(number), number), self.meter)
+            // The first walk is patient, so it needs no timing, and it often ends the check.
+            if number == 1 {
+                timing = Timing::measure(&mut Driven::begin(self.live, self.explorer), goal, self.meter);
+            }
+            let (mut driven, temper) = (Driven::begin(self.live, self.explorer), Temper::of_walk(number));
+            driven.go_to(at).is_some() && Walk { goal, steps, temper, timing, number }.stays(&mut driven, self.meter)
         })
     }
 
@@ -185,56 +191,69 @@ pub(crate) fn owed(world: &World) -> Vec<Goal> {
     monitors.chain(world.fairness().owes(Goal::Body).then_some(Goal::Body)).collect()
 }
 
-/// Walks on for so many steps. Returns whether that speaks for a dead end.
-pub(crate) fn stays(
-    driven: &mut Driven<'_, '_>,
-    goal: Goal,
-    steps: u32,
-    (temper, number): (Temper, u64),
-    meter: &mut Meter<'_>,
-) -> bool {
-    let (random, began) = (&mut generator(0, u32::MAX - 2, number), driven.live.world().choices());
+/// One random walk towards a goal.
+pub(crate) struct Walk {
+    pub(crate) goal: Goal,
+    pub(crate) steps: u32,
+    pub(crate) temper: Temper,
+    pub(crate) timing: Timing,
+    /// The seed of its choices.
+    pub(crate) number: u64,
+}
 
-    // The timers of some thousand steps ago, later ones, and those of the last steps.
-    let (mut far, mut later, mut last) = (Vec::new(), Vec::new(), Vec::new());
-    let mut unfair = 0;
-    for walked in 0..=steps {
-        let world = driven.live.world();
-        let has_cooled = |(monitor, since)| goal == Goal::Monitor(monitor as u32) && since > began;
-        if !world.fairness().owes(goal) || world.state.specifications.hot().any(has_cooled) {
-            return false;
-        }
-        // Where time is ordered no walk can fire a far timer early.
-        if !world.state.environment.plan.lets_time_pass() {
-            if walked % (STEPS_MIN / 2) == 0 {
-                far = std::mem::take(&mut later);
+impl Walk {
+    /// Walks on from where `driven` stands. Returns whether that speaks for a dead end.
+    pub(crate) fn stays(self, driven: &mut Driven<'_, '_>, meter: &mut Meter<'_>) -> bool {
+        let Self { goal, steps, temper, mut timing, number } = self;
+        let (random, world) = (&mut generator(0, u32::MAX - 2, number), driven.live.world());
+        let (began, began_at) = (world.choices(), world.state.clock.now());
+        timing.note_pause(world, began_at);
+
+        // The timers of some thousand steps ago, later ones, and those of the last steps.
+        let (mut far, mut later, mut last) = (Vec::new(), Vec::new(), Vec::new());
+        let (max_steps, mut unfair) = (u64::from(driven.live.options().max_steps), 0);
+        for walked in 0..=steps {
+            let world = driven.live.world();
+            let has_cooled = |(monitor, since)| goal == Goal::Monitor(monitor as u32) && since > began;
+            if !world.fairness().owes(goal) || world.state.specifications.hot().any(has_cooled) {
+                return false;
             }
-            later.extend((walked % (STEPS_MIN / 2) < ROUND).then(|| timers(world)).into_iter().flatten());
-            let is_near_cut = world.steps() + u64::from(ROUND) >= driven.live.options().max_steps.into();
-            last.extend(is_near_cut.then(|| timers(world)).into_iter().flatten());
+            // Where time is ordered no walk can fire a far timer early.
+            if !world.state.environment.plan.lets_time_pass() {
+                if walked % (STEPS_MIN / 2) == 0 {
+                    far = std::mem::take(&mut later);
+                }
+                later.extend((walked % (STEPS_MIN / 2) < ROUND).then(|| timers(world)).into_iter().flatten());
+                let is_near_cut = world.steps() + u64::from(ROUND) >= max_steps;
+                last.extend(is_near_cut.then(|| timers(world)).into_iter().flatten());
+            }
+            let Some(first) = driven.first() else {
+                let is_cut = driven.live.status() == Status::Truncated && world.steps() >= max_steps;
+                let has_far_timer =
+                    last.iter().any(|timer| far.contains(timer)) || timing.has_held_back_timer(world, began_at);
+                return is_cut && walked >= STEPS_MIN && !has_far_timer;
+            };
+            if walked == steps {
+                break;
+            }
+            // A loop of explicit choices gives the other tasks no turn, so the walk is not fair.
+            let starves = |(chooser, _)| {
+                world.state.tasks.present().iter().any(|it| *it != chooser && world.state.alternatives_of(*it) > 0)
+            };
+            unfair = if world.state.choosing().is_some_and(starves) { unfair + 1 } else { 0 };
+            if unfair > UNFAIR_MAX {
+                return false;
+            }
+            let (choice, now) = (fair_choice(world, goal, temper, &timing, random), world.state.clock.now());
+            if driven.step(choice.unwrap_or(first)).is_none() || meter.tick(Progress::default).is_some() {
+                return false;
+            }
+            if choice.is_none() {
+                timing.note_pause(driven.live.world(), now);
+            }
         }
-        let Some(first) = driven.first() else {
-            let is_cut =
-                driven.live.status() == Status::Truncated && world.steps() >= driven.live.options().max_steps.into();
-            return is_cut && walked >= STEPS_MIN && !last.iter().any(|timer| far.contains(timer));
-        };
-        if walked == steps {
-            break;
-        }
-        // A loop of explicit choices gives the other tasks no turn, so the walk is not fair.
-        let starves = |(chooser, _)| {
-            world.state.tasks.present().iter().any(|it| *it != chooser && world.state.alternatives_of(*it) > 0)
-        };
-        unfair = if world.state.choosing().is_some_and(starves) { unfair + 1 } else { 0 };
-        if unfair > UNFAIR_MAX {
-            return false;
-        }
-        let choice = fair_choice(world, goal, temper, random).unwrap_or(first);
-        if driven.step(choice).is_none() || meter.tick(Progress::default).is_some() {
-            return false;
-        }
+        true
     }
-    true
 }
 
 fn timers(world: &World) -> Vec<(Process, u64)> {
@@ -245,8 +264,14 @@ fn timers(world: &World) -> Vec<(Process, u64)> {
     world.state.tasks.present().iter().flat_map(of).collect()
 }
 
-/// The next choice of a walk; none for the explorer's own.
-pub(crate) fn fair_choice(world: &World, goal: Goal, temper: Temper, random: &mut SplitMix64) -> Option<Choice> {
+/// The next choice of a walk. None if no task can run, so that the explorer's own choice lets time pass.
+pub(crate) fn fair_choice(
+    world: &World,
+    goal: Goal,
+    temper: Temper,
+    timing: &Timing,
+    random: &mut SplitMix64,
+) -> Option<Choice> {
     let is_wild = temper == Temper::Wild;
     if let Some((process, _)) = world.state.choosing() {
         return any_of(world, process, random);
@@ -259,7 +284,7 @@ pub(crate) fn fair_choice(world: &World, goal: Goal, temper: Temper, random: &mu
         8 if is_wild && goal == Goal::Body => any_of(world, Process::FAULTS, random),
         _ => None,
     };
-    unusual.or_else(|| {
+    unusual.filter(|choice| timing.allows(world, *choice)).or_else(|| {
         let process = any_task(world, |_| true, random)?;
         // Some of the later alternatives lose messages.
         let takes_any = is_wild || !world.state.environment.is_hostile();

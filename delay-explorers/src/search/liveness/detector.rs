@@ -1,6 +1,9 @@
 //! Checks executions that were cut for a dead end. A short walk clears most of them, and only the others get the many walks of `dead_end.rs`.
 
-use super::dead_end::{self, Temper, Walks};
+use super::{
+    dead_end::{self, Temper, Walk, Walks},
+    timing::Timing,
+};
 use crate::{
     any::AnyExplorer,
     search::{budget::Meter, execution::driven::Driven},
@@ -22,8 +25,8 @@ const BACKOFF: u32 = 4;
 /// What the checks of one search have learnt.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Detector {
-    /// The goals that had a false alarm.
-    slow: Vec<Slow>,
+    /// The goals that have been checked.
+    goals: Vec<Checked>,
     /// Whether the body returns in any schedule, once that is known.
     can_return: Option<bool>,
     /// The steps after which the body returns in the default schedule; 0 if it does not.
@@ -35,10 +38,11 @@ pub(crate) struct Detector {
 }
 
 #[derive(Clone, Copy, Debug)]
-struct Slow {
+struct Checked {
     goal: Goal,
-    /// Its multiple of the first patience.
-    factor: u32,
+    /// The steps that the first walk gets.
+    patience: u32,
+    timing: Timing,
 }
 
 impl Detector {
@@ -117,7 +121,8 @@ impl Detector {
         // Walks need room, which an execution that `max_steps` has cut has only in its first half.
         let end = driven.at.until(if is_at_max_steps(driven.live) { driven.at.steps / 2 } else { driven.at.steps });
         for goal in self.open_goals(driven.live).into_iter().filter(|goal| wanted(*goal)) {
-            let patience = self.patience(goal);
+            let index = self.index_of(goal, driven, explorer, meter);
+            let Checked { patience, timing, .. } = self.goals[index];
             if driven.at != end {
                 driven.restart(explorer);
                 driven.go_to(&end)?;
@@ -127,8 +132,10 @@ impl Detector {
             let is_long = end.steps > LONG_WALK;
             let steps = if is_long { patience.max(LONG_WALK) } else { patience };
             // A patient walk would raise false alarms in a program that only gets on once its timers drift apart.
-            let temper = if self.checks.is_multiple_of(2) { Temper::Calm } else { Temper::Wild };
-            if !dead_end::stays(driven, goal, steps, (temper, self.checks), meter) {
+            // A body that does not return by default may be waiting for a fault, which only a wild walk injects.
+            let may_await_fault = goal == Goal::Body && self.usual_return == 0;
+            let temper = if self.checks.is_multiple_of(2) && !may_await_fault { Temper::Calm } else { Temper::Wild };
+            if !(Walk { goal, steps, temper, timing, number: self.checks }).stays(driven, meter) {
                 match driven.finding() {
                     None => continue,
                     found => return found,
@@ -140,7 +147,7 @@ impl Detector {
                 if found.is_some() {
                     return found;
                 }
-                self.back_off(goal);
+                self.goals[index].patience = patience.saturating_mul(BACKOFF);
             }
             // The walks have moved the execution.
             driven.restart(explorer);
@@ -148,17 +155,20 @@ impl Detector {
         None
     }
 
-    /// The steps that a goal is given.
-    fn patience(&self, goal: Goal) -> u32 {
-        let least = PATIENCE_MIN.max(if goal == Goal::Body { 2 * self.usual_return } else { 0 });
-        least.saturating_mul(self.slow.iter().find(|slow| slow.goal == goal).map_or(1, |slow| slow.factor))
-    }
-
-    fn back_off(&mut self, goal: Goal) {
-        match self.slow.iter_mut().find(|slow| slow.goal == goal) {
-            Some(slow) => slow.factor = slow.factor.saturating_mul(BACKOFF),
-            None => self.slow.push(Slow { goal, factor: BACKOFF }),
-        }
+    /// Finds a goal in `goals`. Adding it there moves the execution.
+    fn index_of(
+        &mut self,
+        goal: Goal,
+        driven: &mut Driven<'_, '_>,
+        explorer: &AnyExplorer,
+        meter: &mut Meter<'_>,
+    ) -> usize {
+        self.goals.iter().position(|checked| checked.goal == goal).unwrap_or_else(|| {
+            driven.restart(explorer);
+            let patience = PATIENCE_MIN.max(if goal == Goal::Body { 2 * self.usual_return } else { 0 });
+            self.goals.push(Checked { goal, patience, timing: Timing::measure(driven, goal, meter) });
+            self.goals.len() - 1
+        })
     }
 }
 

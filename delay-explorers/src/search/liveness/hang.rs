@@ -1,6 +1,9 @@
 //! A body that returns in no schedule, while other tasks go on. That is a hang, unless the body plainly means to run for ever.
 
-use super::dead_end::{Temper, Walks, fair_choice};
+use super::{
+    dead_end::{Temper, Walks, fair_choice},
+    timing::Timing,
+};
 use crate::{
     any::AnyExplorer,
     search::{
@@ -108,9 +111,8 @@ impl Walks<'_, '_, '_> {
             if !is_early && !(1..WAIT_NANOS).contains(&(world.state.clock.now() - began)) {
                 break;
             }
-            driven.step(
-                is_early.then(|| fair_choice(world, Goal::Body, Temper::Wild, random)).flatten().unwrap_or(first),
-            )?;
+            let choice = is_early.then(|| fair_choice(world, Goal::Body, Temper::Wild, &Timing::default(), random));
+            driven.step(choice.flatten().unwrap_or(first))?;
             if driven.live.world().actor() == Process::BODY || self.meter.tick(Progress::default).is_some() {
                 return None;
             }

@@ -5,3 +5,4 @@ pub(crate) mod detector;
 pub mod ending;
 pub mod hang;
 pub(crate) mod lasso;
+mod timing;
