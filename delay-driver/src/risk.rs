@@ -4,7 +4,11 @@ use delay_sim::wire::{Settings, Switch};
 use serde::{Deserialize, Serialize};
 use std::fmt;
 
-/// A kind of `RISK`. Those that show the most real bugs come first.
+/// A kind of `RISK`. Those that show the most real bugs come first. Of the risks that a finding needs, the last is the one that is
+/// turned off, and that the report offers for `--without`.
+///
+/// The compiler does not ask for a new risk in [`Risk::ALL`], in `harsher` of `races/searches.rs`, in `on_several_threads` of `phases.rs`,
+/// or in the command's `RiskName` and `UnchangedArgs::policy`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum Risk {
     Flavor,
@@ -28,7 +32,7 @@ impl Risk {
     ];
     /// The risks in which a task is late.
     pub const LATE: [Self; 2] = [Self::SlowTasks, Self::Cancellation];
-    /// The risks that have short searches of their own, and are left out of the others.
+    /// The risks that have short searches of their own, and are left out of the others. `--tokio` turns them off instead of denying them.
     pub const SIDE_SEARCHES: [Self; 3] = [Self::SlowTasks, Self::Cancellation, Self::Yields];
 
     /// `settings`, changed so that no schedule has one of the `risks`.

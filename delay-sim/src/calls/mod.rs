@@ -1,7 +1,8 @@
 //! The functions of libc that the simulator replaces, by subject. Each is defined with `wrap!`.
 //!
 //! The loader finds these functions before libc's (`server/`), for every library of the process and for this one too. While a
-//! thread is inside the simulator, they pass the call on.
+//! thread is inside the simulator, they pass the call on. A function without a wrapper goes to the real libc, even if glibc builds
+//! it on a wrapped one. Clocks are in `repeatable.rs`, sleeps in `threads.rs`, and refused calls and calls by number in `syscalls.rs`.
 //!
 //! A call that blocks lets other threads use the devices, so it cannot borrow one. It borrows the [`Sim`] instead, together with
 //! its subject: a [`descriptors::Descriptor`], a [`files::Name`], a [`transfer::Transfer`] or the word of a lock.

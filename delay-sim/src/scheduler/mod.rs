@@ -93,12 +93,12 @@ pub(crate) struct Process {
     pub(crate) next_caller: Option<usize>,
     /// The next poll of a task.
     pub(crate) job: Option<Poll>,
-    /// The runtime of a task that is in the middle of a poll; 0 after `block_in_place`.
+    /// The runtime of a task that is in the middle of a poll; 0 after `block_in_place`. Only the multi-threaded runtime sets it.
     pub(crate) polled_by: Option<usize>,
     /// The step at which its last poll began or ended.
     pub(crate) polled_at: u32,
 
-    /// tokio's id of the task that it polls, or 0.
+    /// tokio's id of the task or the `spawn_blocking` closure that the process runs, or 0.
     pub(crate) task: u64,
     /// If the next timer that it polls is that of a `timeout` or a branch of a `select!`: the scope of that timer.
     pub(crate) next_timeout: Option<u64>,
