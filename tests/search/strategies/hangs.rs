@@ -154,7 +154,7 @@ async fn lockstep() {
     });
     if delay::choose(2).await == 1 {
         sleep(Duration::from_millis(110)).await;
-        while rounds.try_recv().is_ok() {
+        while std::iter::from_fn(|| rounds.try_recv().ok()).count() > 0 {
             sleep(Duration::from_millis(100)).await;
         }
     }
@@ -164,7 +164,7 @@ async fn lockstep() {
 fn tasks_that_only_have_to_drift_apart_are_in_no_dead_end() {
     let checker = Checker::new().budget(Duration::from_hours(1)).max_steps(16_384).max_delays(1);
     let report = checker.check(lockstep);
-    assert!(report.failure.is_none(), "{}", report.sentences());
+    assert!(report.failure.is_none(), "{:?}", report.failure.map(|failure| failure.trace));
     assert!(
         checker.time(delay::Time::Ordered).check(lockstep).failure.is_some(),
         "the tasks never drift apart in ordered time"
