@@ -244,11 +244,12 @@ impl Walk {
             if unfair > UNFAIR_MAX {
                 return false;
             }
-            let (choice, now) = (fair_choice(world, goal, temper, &timing, random), world.state.clock.now());
+            let choice = fair_choice(world, goal, temper, &timing, random);
+            let (is_idle, now) = (world.state.enabled() == 0, world.state.clock.now());
             if driven.step(choice.unwrap_or(first)).is_none() || meter.tick(Progress::default).is_some() {
                 return false;
             }
-            if choice.is_none() {
+            if is_idle {
                 timing.note_pause(driven.live.world(), now);
             }
         }

@@ -11,7 +11,10 @@ use crate::search::{
         run_on::{RanOn, RunOn},
     },
 };
-use delay_core::world::{Choice, World};
+use delay_core::{
+    ids::Process,
+    world::{Choice, World},
+};
 use delay_formats::{limits::LONG_STEPS, verdict::Goal};
 
 /// A walk can afford a wait that passes so many times within `max_steps`.
@@ -63,10 +66,15 @@ impl Timing {
             && world.steps() - self.idle_step <= LONG_STEPS.into()
     }
 
-    /// Whether the walk may make this choice instead of letting a task run.
+    /// Whether the walk may make this choice instead of letting a task run, or instead of firing the next timer.
     pub(super) fn allows(&self, world: &World, choice: Choice) -> bool {
-        let latest = self.idle_time.saturating_add(self.lag);
-        !self.keeps_order(world) || world.fairness().deadline_of(choice).is_none_or(|time| time <= latest)
+        let Some(time) = world.fairness().deadline_of(choice).filter(|_| self.keeps_order(world)) else { return true };
+        let next = Choice { process: Process::CLOCK, alternative: 0 };
+        match world.fairness().deadline_of(next).filter(|_| world.state.enabled() == 0) {
+            // The task of the next timer may wake late by half of the pause.
+            Some(next) => time.saturating_sub(next) <= next.saturating_sub(world.state.clock.now()) / 2,
+            None => time <= self.idle_time.saturating_add(self.lag),
+        }
     }
 
     /// Whether a walk that began at this time has kept a timer from firing that is still to come. A fault can slow time down that much.
