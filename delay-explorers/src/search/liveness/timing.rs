@@ -1,4 +1,4 @@
-//! Which timers a walk may fire while a task can still run.
+//! Which timers a random walk may fire early: while a task can still run, or before a timer that is due sooner.
 //!
 //! A timer that fires early brings a distant goal within reach of a short walk. But it also repairs real hangs: a keepalive expires although
 //! heartbeats arrive, and the node reconnects. So a walk keeps timers in their order if it can afford to wait for them. Tasks may then still
@@ -17,7 +17,7 @@ use delay_core::{
 };
 use delay_formats::{limits::LONG_STEPS, verdict::Goal};
 
-/// A walk can afford a wait that passes so many times within `max_steps`.
+/// A walk keeps timers in order only if the longest wait runs out at least this many times within `max_steps`.
 const WAITS_MIN: u64 = 12;
 
 /// The timing of one walk.
@@ -58,8 +58,11 @@ impl Timing {
         }
     }
 
-    /// Tasks that have been busy for long may never wait, so any timer can fire beside them. And the order of the timers is only exact
-    /// if the execution runs with the clock.
+    /// Whether timers have to fire in order now. Any timer can fire early in three cases:
+    /// - The program does not read the clock. The engine then restarts the period of an interval that a `select!` polls again, so the
+    ///   order of the deadlines is not tokio's.
+    /// - The longest wait takes too many steps. That wait is the longest of all executions so far, not only of this one.
+    /// - The tasks have been busy for so long that they may never wait.
     fn keeps_order(&self, world: &World) -> bool {
         world.state.environment.plan.premises.reads_clock
             && (1..=self.affordable).contains(&world.ledger.recorder.longest_wait.nanos)
@@ -77,7 +80,8 @@ impl Timing {
         }
     }
 
-    /// Whether a walk that began at this time has kept a timer from firing that is still to come. A fault can slow time down that much.
+    /// Whether a walk that began at the time `began` has not yet outlived the longest wait, so that a pending timer may still lead to the
+    /// goal. That happens if a fault makes time pass much more slowly than in the default schedule.
     pub(super) fn has_held_back_timer(&self, world: &World, began: u64) -> bool {
         self.keeps_order(world) && world.state.clock.now() - began <= world.ledger.recorder.longest_wait.nanos
     }
