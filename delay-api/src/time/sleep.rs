@@ -198,6 +198,8 @@ impl Timer {
             context.world.state.environment.plan.premises.reads_clock || is_ordered && poll == context.polling.began;
         if counts && (self.was_polled || deadline != self.time(context)) {
             self.settled = Some(deadline);
+        } else if deadline != self.time(context) {
+            context.restarts_timer();
         }
     }
 

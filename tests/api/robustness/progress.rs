@@ -69,6 +69,7 @@ fn samplers_report_the_states_of_the_exhaustive_search() {
             default_steps: 50,
             body_steps: 50,
             is_endless: false,
+            has_horizon: false,
         };
         let (splitter, others) = (Splitter::default(), Vec::new());
         let mut resources =

@@ -195,3 +195,42 @@ fn a_bound_on_delays_does_not_count_the_timers_that_a_fault_passes_over() {
         "{sentences}"
     );
 }
+
+/// A node counts heartbeats, and checks at each tick of a much slower interval that some have arrived. Nobody reads the clock.
+async fn audited_heartbeats() {
+    let net = Network::new(Delivery::PerSender);
+    let (sender, auditor) = (net.clone(), net);
+    Node::start("a", move || {
+        let net = sender.clone();
+        async move {
+            let (me, mut ticks) = (net.endpoint("a"), interval(Duration::from_millis(100)));
+            loop {
+                ticks.tick().await;
+                _ = me.send(net.address("b"), ()).await;
+            }
+        }
+    });
+    Node::start("b", move || {
+        let mut me = auditor.endpoint("b");
+        async move {
+            let (mut audits, mut counts) = (interval(Duration::from_millis(1_050)), vec![0]);
+            loop {
+                select! {
+                    _ = me.recv() => *counts.last_mut().expect("there is a period") += 1,
+                    _ = audits.tick() => {
+                        assert!(!matches!(counts[..], [.., 10.., 10.., 0]), "a healthy peer has gone silent");
+                        counts.push(0);
+                    }
+                }
+            }
+        }
+    });
+    delay::task::yield_now().await;
+}
+
+#[test]
+fn a_slow_interval_ticks_beside_a_busy_branch_although_nobody_reads_the_clock() {
+    let checker = Checker::new().budget(Duration::from_hours(1)).mode(Mode::Ses).horizon(Duration::from_secs(6));
+    let report = checker.faults(Faults::NONE.partition(1)).parts(Parts::only(Part::Faults)).check(audited_heartbeats);
+    assert!(report.is_failure(), "{}", report.sentences());
+}

@@ -112,6 +112,12 @@ pub fn has_ever_returned() -> bool {
     Known::of_thread().has_returned.get()
 }
 
+/// Whether a timer has lost its deadline in any execution on this thread. Without the premise `reads_clock`, that happens to an
+/// interval which a `select!` polls again. Every order of timers stays possible, but the default order is then not tokio's.
+pub fn has_restarted_timer() -> bool {
+    Known::of_thread().has_restarted_timer.get()
+}
+
 /// Which `sometimes!` lines have held in the present execution.
 #[inline]
 pub fn milestone(live: &Live<'_>) -> Milestone {

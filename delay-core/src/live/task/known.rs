@@ -26,6 +26,8 @@ pub(crate) struct Known {
     pub(crate) shown: Cell<Duration>,
     /// The program has asked how much time has passed since a reading of the clock.
     pub(crate) measures_time: Cell<bool>,
+    /// A timer has started its wait again, because the time of day was not part of the state.
+    pub(crate) has_restarted_timer: Cell<bool>,
     /// The test body has returned.
     pub(crate) has_returned: Cell<bool>,
     /// What could not be looked into, a bit each of `Corner`.

@@ -38,7 +38,7 @@
 //!   It first sweeps 256 steps, and runs all schedules of up to 4,096 steps with up to 8 delays (or `max_delays`).
 //!   It does not end early while a `sometimes!` condition has not held.
 //! - The length of the default schedule sets the lengths of samples and of the bounded strategy's executions. If that
-//!   schedule is long, the sweep of faults and the samplers get more steps.
+//!   schedule is long, the sweep of faults and the samplers get more steps. With a `horizon`, that sweep always does.
 //! - If the default schedule does not end and has no `checkpoint`, the exhaustive strategy gets few steps, and further
 //!   cores take samples.
 //! - Once the exhaustive strategy has finished, the search ends with the harness's closing checks.
@@ -102,6 +102,8 @@ pub struct Facts {
     pub body_steps: u32,
     /// The default schedule does not end, and no `checkpoint` makes its states repeat.
     pub is_endless: bool,
+    /// The test sets a `horizon`.
+    pub has_horizon: bool,
 }
 
 /// Which samplers take turns.
@@ -174,6 +176,8 @@ struct Weights {
     exhaustive: u64,
     bounded: u64,
     faults: u64,
+    /// Each of the two sweeps that make no claim.
+    other_sweeps: u64,
     incidents: u64,
     guided: u64,
 }
@@ -190,7 +194,10 @@ impl Weights {
                 (false, true) => [16 * factor, 2, 16, 16, 48],
                 (false, false) => [8 * factor, 2, 2, 4, 4],
             };
-        Self { exhaustive, bounded, faults, incidents, guided }
+        let other_sweeps = u64::div_ceil(faults, 12);
+        // A cluster that only its horizon ends needs the sweep as much as an endless one does.
+        let faults = if facts.has_horizon && !facts.is_endless { exhaustive + incidents + guided } else { faults };
+        Self { exhaustive, bounded, faults, other_sweeps, incidents, guided }
     }
 }
 
@@ -203,10 +210,10 @@ fn lead<'s, 'b: 's>(shared: &Shared<'s, 'b>) -> Entry<'s, 'b> {
 fn systematic<'s, 'b: 's>(shared: &Shared<'s, 'b>, others: &[AnyExplorer]) -> Vec<Entry<'s, 'b>> {
     let mut entries = Vec::new();
     if shared.facts.has_probes && shared.settings.max_delays != Some(0) {
-        let faults = Weights::of(shared.facts).faults;
+        let Weights { faults, other_sweeps, .. } = Weights::of(shared.facts);
         entries.push(entry(Part::Faults, faults, Sweep::new(Kind::Faults)));
         let others = [(Part::ShortFaults, Kind::ShortFaults), (Part::Stalls, Kind::Stalls)];
-        entries.extend(others.map(|(part, kind)| entry(part, faults.div_ceil(12), Sweep::new(kind))));
+        entries.extend(others.map(|(part, kind)| entry(part, other_sweeps, Sweep::new(kind))));
     }
     entries.push(entry(Part::Bounded, Weights::of(shared.facts).bounded, Bounded::new(shared)));
     entries.extend(others.iter().map(|other| entry(Part::Portfolio, 2, Exhaustive::with_explorer(shared, other))));

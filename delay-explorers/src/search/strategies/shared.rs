@@ -18,7 +18,7 @@ use delay_core::live::{Live, take_paths_to_conditions};
 use delay_formats::{
     coverage::{Baseline, Corner, Coverage, Totals},
     limits::LONG_STEPS,
-    settings::{Settings, splits::Splits},
+    settings::{Premises, Settings, splits::Splits},
     verdict::{Conclusion, Finding},
 };
 
@@ -53,9 +53,9 @@ pub(super) struct Shared<'s, 'b> {
     /// `lacked` no longer grows, since the first lane has to know the programs of the others.
     pub(super) is_further_lane: bool,
     pub(super) detector: Detector,
-    /// The positions at which a `sometimes!` has first held for some strategy, each with the splits that its steps need.
+    /// The positions at which a `sometimes!` has first held for some strategy, each with the splits and premises of its steps.
     /// Guided samples take them from here.
-    pub(super) tips: Vec<(Splits, Position)>,
+    pub(super) tips: Vec<((Splits, Premises), Position)>,
     /// What the strategies other than the lead have covered.
     pub(super) coverage: Coverage,
     /// What the exhaustive search with the test's explorer, the *lead*, has covered so far.
@@ -189,14 +189,14 @@ impl<'s, 'b> Shared<'s, 'b> {
         for path in take_paths_to_conditions(live).into_iter().filter(|path| path.len() < KEPT_STEPS_MAX as usize) {
             let mut driven = Driven::begin(live, &self.explorer);
             if path.into_iter().all(|choice| driven.step(choice).is_some()) {
-                self.tips.push((driven.live.options().splits, driven.at));
+                self.tips.push((assumptions(driven.live), driven.at));
             }
         }
     }
 
     /// The oldest tip that the executions of `live` can follow.
     pub(super) fn take_tip(&mut self, live: &Live<'_>) -> Option<Position> {
-        let index = self.tips.iter().position(|(splits, _)| *splits == live.options().splits)?;
+        let index = self.tips.iter().position(|(assumed, _)| *assumed == assumptions(live))?;
         Some(self.tips.remove(index).1)
     }
 
@@ -211,6 +211,10 @@ impl<'s, 'b> Shared<'s, 'b> {
         self.coverage.probed += u64::from(!finding.deviations.is_empty() || self.lead_so_far.states > 0);
         self.end(program, finding.into(), &live.totals())
     }
+}
+
+fn assumptions(live: &Live<'_>) -> (Splits, Premises) {
+    (live.options().splits, live.options().premises)
 }
 
 /// The work that a live execution has done. An execution without steps counts as one.

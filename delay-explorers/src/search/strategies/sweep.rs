@@ -6,6 +6,9 @@
 //! state exactly as it does in the default schedule, the same fault at those steps would lead to the same state, so it is skipped there.
 //! The explorer's state does not count, so the tasks that can run in that state may go on in another order than after the skipped fault.
 //! Futures cannot be copied, so each trial that is not skipped executes the steps before its deviation again.
+//!
+//! Timers fire in the order of their real deadlines. Once a timer has lost its deadline, a sweep starts again with the time of day in
+//! the state. The other strategies go on without it, because they try other orders of timers anyway, and their states then repeat.
 
 use super::{
     Ended, Strategy, Turn,
@@ -16,7 +19,11 @@ use crate::search::{
     budget::{Meter, Spent},
     execution::run_on::RanOn,
 };
-use delay_core::{ids::Process, live::Live, world::Choice};
+use delay_core::{
+    ids::Process,
+    live::{Live, has_restarted_timer},
+    world::Choice,
+};
 use delay_formats::{
     coverage::FaultReach,
     hash::{Fingerprint, IdMap},
@@ -258,15 +265,24 @@ fn step_and_compare(trial: &mut Trial<'_, '_, '_>) -> Result<Option<u64>, Spent>
 
 impl<'s, 'b> Strategy<'s, 'b> for Sweep<'b> {
     fn take_turn(&mut self, shared: &mut Shared<'s, 'b>, steps: u64) -> Result<Turn, Box<Ended>> {
-        let runner = self.runner.get_or_insert_with(|| Runner::new(shared.program_of(Grain::Coarse)));
-        let (progress, mut meter) = (&mut self.progress, shared.budget.meter());
-        let ran = runner.repeat(steps, |live| progress.run_next(live, shared, &mut meter));
+        let runner = self.runner.get_or_insert_with(|| {
+            let mut program = shared.program_of(Grain::Coarse);
+            program.options.premises.reads_clock |= has_restarted_timer();
+            Runner::new(program)
+        });
+        let mut meter = shared.budget.meter();
+        let ran = runner.repeat(steps, |live| self.progress.run_next(live, shared, &mut meter));
+        let steps = runner.end_turn(shared, ran);
+        if has_restarted_timer() && !runner.program.options.premises.reads_clock {
+            *self = Self::new(self.progress.kind);
+        }
+        let progress = &self.progress;
         if progress.kind == Kind::Faults {
             shared.coverage.one_fault = Some(progress.reach).filter(|it| it.schedules > 0 && it.before != Some(0));
         }
         // Late steps cost more and repeat what earlier ones have shown, so the sweep's share shrinks as it advances.
         let factor = 1 + u64::from(progress.step * progress.step / (STEPS_MIN * STEPS_MIN));
-        Ok(Turn { steps: factor * runner.end_turn(shared, ran)?, is_done: progress.is_done })
+        Ok(Turn { steps: factor * steps?, is_done: progress.is_done })
     }
 
     /// Once the lead has reached its limit, only the sweep that makes a claim goes on.

@@ -110,6 +110,7 @@ impl Session<'_, '_> {
             default_steps: first.steps,
             body_steps: first.body_steps,
             is_endless: first.is_endless,
+            has_horizon: self.program.options.clocks.horizon.is_some(),
         }
     }
 

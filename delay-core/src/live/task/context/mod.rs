@@ -272,6 +272,11 @@ impl Context {
         self.known.measures_time.set(true);
     }
 
+    /// A timer starts its wait again, where tokio's would keep its deadline.
+    pub fn restarts_timer(&self) {
+        self.known.has_restarted_timer.set(true);
+    }
+
     /// The first violation stands; later ones are consequences.
     pub fn violate(&mut self, violation: Violation) {
         self.violation.get_or_insert(violation);
