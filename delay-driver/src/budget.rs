@@ -1,6 +1,6 @@
 //! How long and how deep a test is searched.
 
-use delay_sim::wire::{Explorer, Limits, Pace};
+use delay_sim::wire::{Explorer, ForcedSelect, Limits, Pace};
 use std::time::Duration;
 
 const DEFAULT_TIME: Duration = Duration::from_secs(10);
@@ -168,6 +168,7 @@ impl Budget {
             is_narrated: false,
             is_proving: false,
             is_profiled: false,
+            forced_select: ForcedSelect::default(),
             pace: self.pace,
             patience: self.patience.as_millis().try_into().unwrap_or(u32::MAX),
             probe: 0,

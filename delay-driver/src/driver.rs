@@ -1,6 +1,8 @@
 //! Runs single schedules within a budget, and remembers what a passing execution looks like.
 
-use crate::{budget::Budget, excuse::SetAside, execution::Execution, oracle::Oracle, outside::Outside};
+use crate::{
+    budget::Budget, distinct::KnownFailures, excuse::SetAside, execution::Execution, oracle::Oracle, outside::Outside,
+};
 use delay_formats::coverage::{ConditionStatus, Conditions};
 use delay_sim::{
     scenario::Callable,
@@ -56,6 +58,7 @@ pub struct Driver<R> {
     pub(crate) probes: HashMap<(Schedule, u64), Rc<Execution>>,
     pub(crate) oracle: Oracle,
     pub set_aside: SetAside,
+    pub(crate) known: KnownFailures,
     /// The first schedule on several threads, once it is known that all others there fail too.
     pub(crate) fails_for_its_flavor: Option<Schedule>,
 }
@@ -74,6 +77,7 @@ impl<R: Runner> Driver<R> {
             probes: HashMap::new(),
             oracle: Oracle::default(),
             set_aside: SetAside::default(),
+            known: KnownFailures::default(),
             fails_for_its_flavor: None,
         }
     }

@@ -23,6 +23,8 @@ const ENDLESS_FACTOR_WITHOUT_TIMER: u32 = 100;
 /// A timeout that expires within twice the time of a passing execution, plus this much, is too short and shows no hang.
 const GUARD_SLACK: u64 = 10 * MILLISECOND;
 
+const MESSAGE_LINES_MAX: usize = 20;
+
 /// The bits of a status from `waitpid` that hold the fatal signal.
 const SIGNAL_MASK: i32 = 0x7f;
 const SIGKILL: i32 = 9;
@@ -132,6 +134,26 @@ impl Execution {
     /// The code addresses of the first few panics.
     pub fn panics(&self) -> Vec<u32> {
         self.facts.get(&Fact::Panic).and_then(|text| text.parse::<Addresses>().ok()).unwrap_or_default().0
+    }
+
+    /// The `file:line` and the message of a `panic`, from what std has printed.
+    pub fn panic_text(&self, panic: &Event) -> (String, String) {
+        let text = String::from_utf8_lossy(self.output.get(panic.address..).unwrap_or_default());
+        let mut lines = text.split_once("panicked at ").unwrap_or_default().1.lines();
+        let place = lines.next().unwrap_or_default().rsplitn(3, ':').last().unwrap_or_default();
+        let goes_on = |line: &&str| {
+            !line.is_empty()
+                && !line.starts_with("note: run with")
+                && !line.ends_with("FAILED")
+                && !line.starts_with("thread '")
+        };
+        (place.to_owned(), lines.take_while(goes_on).take(MESSAGE_LINES_MAX).collect::<Vec<_>>().join("\n"))
+    }
+
+    /// What libtest says of a test that has failed without a panic.
+    pub fn returned_error(&self) -> Option<String> {
+        let is_reason = |line: &&str| line.starts_with("Error: ") || line.starts_with("note: test did not");
+        String::from_utf8_lossy(&self.output).lines().rfind(is_reason).map(str::to_owned)
     }
 
     /// The code address of the panic that nobody has awaited, if that panic is the failure.

@@ -9,10 +9,12 @@
 //! - [`search`] runs the schedules of one phase, which the [`strategies`] choose. `allowance.rs` says how many those are.
 //! - `set_aside.rs` decides whether a failure counts, and [`excuse`] keeps the tally of those that do not.
 //! - [`minimise`] shrinks a failing schedule and confirms that it repeats. [`neighbour`] finds a passing one beside it.
+//! - `distinct.rs` lets a search go on past the failures that have been reported.
 //! - [`statement`] says what was covered if nothing has failed.
 
 mod allowance;
 pub mod budget;
+mod distinct;
 pub mod driver;
 pub mod excuse;
 pub mod execution;

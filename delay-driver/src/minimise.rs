@@ -126,7 +126,9 @@ impl<R: Runner> Minimiser<'_, R> {
         let Some(time_left) = self.time_left() else { return Ok(false) };
         let mut limits = self.driver.budget.limits(Duration::MAX);
         limits.milliseconds = limits.milliseconds.min(time_left.as_millis().try_into().unwrap_or(u32::MAX));
-        Ok(self.driver.run(schedule, limits)?.ends_like(self.failure, &self.driver.expected_panics()))
+        let execution = self.driver.run(schedule, limits)?;
+        Ok(execution.ends_like(self.failure, &self.driver.expected_panics())
+            && self.driver.is_new_failure(schedule, &execution)?)
     }
 
     /// Removes the deviations that the failure does not need, and prefers `rr`, whose order is tokio's usual one.
@@ -159,8 +161,10 @@ impl<R: Runner> Minimiser<'_, R> {
                 && (failure.has(Fact::HasShortIo) || !other.has(Fact::HasShortIo))
         };
         match find_execution(self.driver, sampler, SEARCH_SCHEDULES_MAX, time, is_wanted)?.found {
-            Some((simpler, _)) => self.reduce_delays(&simpler),
-            None => Ok(schedule),
+            Some((simpler, execution)) if self.driver.is_new_failure(&simpler, &execution)? => {
+                self.reduce_delays(&simpler)
+            }
+            _ => Ok(schedule),
         }
     }
 

@@ -52,7 +52,8 @@ fn should_postpone<R: Runner>(driver: &Driver<R>, survey: &Survey) -> bool {
         || survey.late.is_empty() && survey.lateness_settings().is_some();
     let is_cheap = driver.runner.elapsed() < REPEATED_TIME_MAX && survey.searches().all(|it| it.sampler.is_quick());
     let needs_more_time = !survey.has_baseline() && driver.budget.is_limited_by_run();
-    driver.budget.is_first_pass && survey.risks.is_empty() && has_more && (is_cheap || needs_more_time)
+    let has_findings = !survey.risks.is_empty() || driver.has_known_failures();
+    driver.budget.is_first_pass && !has_findings && has_more && (is_cheap || needs_more_time)
 }
 
 fn run_phases<R: Runner>(driver: &mut Driver<R>, survey: &mut Survey, pass: Pass) -> Result<(), Stop> {
@@ -131,7 +132,7 @@ fn on_several_threads<R: Runner>(driver: &mut Driver<R>, survey: &mut Survey, tu
         // The seed alone may be the cause, and then the failure is no risk.
         let one_thread = Schedule::new(schedule.settings.with(Switch::AsWritten), schedule.seed, Vec::new());
         let on_one_thread = driver.run_to_end(&one_thread)?;
-        if on_one_thread.failure().is_some() {
+        if driver.is_new_failure(&one_thread, &on_one_thread)? {
             survey.classify(driver, &one_thread, &on_one_thread, &searched.found_after())?;
             continue;
         }

@@ -112,7 +112,7 @@ pub(crate) fn find_failure<R: Runner>(
     };
     let has_time = searched.schedules() == 0 || searched.has_time_for(time, 1) || searched.may_overrun(driver);
     if searched.is_unfinished && has_time {
-        search(driver, &mut searched, time, Overtime::ForBaseline, |execution| execution.failure().is_some(), stops)?;
+        search(driver, &mut searched, time, Overtime::ForBaseline, Driver::is_new_failure, stops)?;
         searched.is_unfinished = searched.found.is_none() && !is_done(driver, &searched.sampler);
     }
     Ok(searched)
@@ -132,7 +132,7 @@ pub(crate) fn find_bounded_failure<R: Runner>(
         is_complete || it.schedules() >= schedules && coverage.has_baseline() || driver.baseline_time_left().is_zero()
     };
     let mut searched = Searched::for_failure(settings, budget);
-    search(driver, &mut searched, Duration::MAX, Overtime::ForBaseline, |it| it.failure().is_some(), stops)?;
+    search(driver, &mut searched, Duration::MAX, Overtime::ForBaseline, Driver::is_new_failure, stops)?;
     Ok(searched)
 }
 
@@ -146,7 +146,8 @@ pub fn find_execution<R: Runner>(
 ) -> io::Result<Searched> {
     let stops = |_: &Driver<R>, it: &Searched| it.schedules() >= schedules || it.sampler.has_done_enough();
     let mut searched = Searched::new(sampler);
-    search(driver, &mut searched, time, Overtime::Refused, is_wanted, stops).map(|()| searched)
+    search(driver, &mut searched, time, Overtime::Refused, |_, _, execution| Ok(is_wanted(execution)), stops)
+        .map(|()| searched)
 }
 
 /// Runs at least one schedule.
@@ -155,7 +156,7 @@ fn search<R: Runner>(
     searched: &mut Searched,
     time: Duration,
     overtime: Overtime,
-    is_wanted: impl Fn(&Execution) -> bool,
+    is_wanted: impl Fn(&mut Driver<R>, &Schedule, &Execution) -> io::Result<bool>,
     stops: impl Fn(&Driver<R>, &Searched) -> bool,
 ) -> io::Result<()> {
     let end = driver.runner.elapsed().saturating_add(time);
@@ -171,7 +172,7 @@ fn search<R: Runner>(
             Some((default, execution)) if *default == requested => Rc::clone(execution),
             _ => driver.run(&requested, limits)?,
         };
-        if is_wanted(&execution) {
+        if is_wanted(driver, &requested, &execution)? {
             searched.found = Some((execution.resolved(&requested), execution));
             return Ok(());
         }

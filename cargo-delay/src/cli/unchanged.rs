@@ -21,6 +21,9 @@ pub(crate) struct UnchangedArgs {
     /// Accept the risks that this run finds, in .config/delay.toml. `--deny risks` then fails only on new ones.
     #[arg(long)]
     pub(crate) accept_risks: bool,
+    /// Go on searching a test after a failure, and report each distinct failure once.
+    #[arg(long)]
+    pub(crate) all_findings: bool,
     /// Race each writing HTTP request of a test against a copy of itself, and against the test's next one.
     #[arg(long)]
     pub(crate) race_requests: bool,

@@ -47,6 +47,8 @@ pub(crate) struct Job {
     pub(crate) server_flags: Vec<ServerAddress>,
     /// The run prints or saves the details of each result.
     pub(crate) shows_details: bool,
+    /// Reports also show the lines in the dependencies of dependencies.
+    pub(crate) is_verbose: bool,
     /// If the run has a budget.
     pub(crate) turn: Option<Turn>,
     /// Present if the test may ask for more crates to be optimised.
@@ -90,6 +92,8 @@ pub(crate) struct Policy {
     pub(crate) samples: Option<u64>,
     pub(crate) max_memory: Option<u64>,
     pub(crate) expects_failure: bool,
+    /// The search goes on after a failure.
+    pub(crate) wants_all_findings: bool,
 }
 
 /// The dependencies that the test binary was built to have optimised.

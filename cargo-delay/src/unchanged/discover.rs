@@ -31,7 +31,7 @@ pub(crate) fn find_tests(
     let mut tests = Vec::new();
     for binary in &built.binaries {
         let denies_all = arguments.tokio || workspace.has_delay_tokio(&binary.package);
-        let Some(found) = tests_of(&Arc::new(binary.clone()), workspace, denies_all, &built)? else {
+        let Some(found) = tests_of(&Arc::new(binary.clone()), workspace, denies_all, &built, output)? else {
             if !output.quiet {
                 eprintln!("note: {} has a harness of its own, and is left out", binary.id);
             }
@@ -73,6 +73,7 @@ fn tests_of(
     workspace: &Workspace,
     denies_all: bool,
     built: &Built,
+    output: &OutputArgs,
 ) -> Result<Option<Vec<Test>>, Error> {
     let unreadable = |error| Error::Binary { path: binary.path.clone(), error };
     let bytes = fs::read(&binary.path).map_err(unreadable)?;
@@ -126,6 +127,7 @@ fn tests_of(
             servers: Vec::new(),
             server_flags: Vec::new(),
             shows_details: false,
+            is_verbose: output.verbose,
             turn: None,
             optimised: Some(built.optimised.clone()),
             attach: None,

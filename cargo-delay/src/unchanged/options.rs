@@ -69,6 +69,7 @@ impl UnchangedArgs {
             samples: entries.iter().find_map(|entry| entry.samples).map(Into::into),
             max_memory: entries.iter().find_map(|entry| entry.max_memory).map(|bytes| bytes.0),
             expects_failure: entries.iter().find_map(|entry| entry.expect).is_some_and(|it| it == Expect::Fail),
+            wants_all_findings: self.all_findings || entries.iter().find_map(|entry| entry.all_findings) == Some(true),
         }
     }
 
@@ -89,7 +90,7 @@ impl UnchangedArgs {
             return Ok(());
         }
         Err(Error::Usage(
-            "--deny, --without, --accept-risks, --race-requests, --flavor, --time, --faults, --server and --run-budget need --unchanged"
+            "--deny, --without, --accept-risks, --all-findings, --race-requests, --flavor, --time, --faults, --server and --run-budget need --unchanged"
                 .to_owned(),
         ))
     }

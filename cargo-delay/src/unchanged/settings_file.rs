@@ -54,6 +54,8 @@ pub(super) struct Entry {
     pub(super) time: Option<Time>,
     /// Like `--faults`, for example `"io-error=1"`.
     pub(super) faults: Option<Faults>,
+    /// With `true`, like `--all-findings`.
+    pub(super) all_findings: Option<bool>,
     /// With `true`, like `--race-requests`.
     pub(super) race_requests: Option<bool>,
     /// A list of pairs of routes that are not raced, for example `["POST /likes & POST /likes"]`. A segment in braces matches any

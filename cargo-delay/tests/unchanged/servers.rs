@@ -25,11 +25,14 @@ impl Redis {
         Self::at(&env::var("REDIS").unwrap()).await.unwrap()
     }
 
-    /// Returns the last line of the answer.
-    async fn try_call(&mut self, command: &str) -> io::Result<String> {
-        let words: Vec<_> = command.split(' ').map(|word| format!("${}\r\n{word}\r\n", word.len())).collect();
-        self.0.write_all(format!("*{}\r\n{}", words.len(), words.concat()).as_bytes()).await?;
-        let (mut line, mut left) = (String::new(), 1);
+    /// Sends the commands between semicolons as one pipeline. Returns the last line of the answers.
+    async fn try_call(&mut self, commands: &str) -> io::Result<String> {
+        let encode = |command: &str| {
+            let words: Vec<_> = command.split(' ').map(|word| format!("${}\r\n{word}\r\n", word.len())).collect();
+            format!("*{}\r\n{}", words.len(), words.concat())
+        };
+        self.0.write_all(commands.split("; ").map(encode).collect::<String>().as_bytes()).await?;
+        let (mut line, mut left) = (String::new(), commands.split("; ").count() as i32);
         while left > 0 {
             line.clear();
             self.0.read_line(&mut line).await?;
@@ -66,6 +69,27 @@ async fn two_increments(mut first: Redis, mut second: Redis) {
 #[tokio::test]
 async fn loses_an_update() {
     two_increments(Redis::named().await, Redis::named().await).await;
+}
+
+/// The sale comes long after its check, and long before the assertion.
+#[tokio::test]
+async fn oversells_amid_other_commands() {
+    let sell = async |mut redis: Redis| {
+        if redis.call("GET stock").await == "1" {
+            redis.call("MULTI; DECR stock; INCR sales; INCR sales; EXEC").await;
+        }
+    };
+    let (mut admin, first, second) = (Redis::named().await, Redis::named().await, Redis::named().await);
+    admin.call("SET stock 1").await;
+    let sale = tokio::spawn(sell(first));
+    for _ in 0..30 {
+        admin.call("INCR visits").await;
+    }
+    tokio::spawn(sell(second)).await.and(sale.await).unwrap();
+    for _ in 0..30 {
+        admin.call("INCR visits").await;
+    }
+    assert_eq!(admin.call("GET stock").await, "0", "oversold");
 }
 
 #[tokio::test]

@@ -10,8 +10,8 @@ use crate::{
     survey::{Stop, Survey},
 };
 use delay_sim::wire::{
-    Branch, Candidate, Deviation, Evaluation, Fact, Label, Limits, Relevance, Schedule, Settings, Switch, Taken,
-    Totals, delay,
+    Branch, Candidate, Deviation, Effect, Evaluation, Fact, Label, Limits, Relevance, Schedule, Settings, Switch,
+    Taken, Totals, delay,
 };
 use std::{collections::BTreeSet, io, ops::Range, time::Duration};
 
@@ -113,7 +113,12 @@ impl Runner for Fake {
             }
         };
         let branch = |place| Branch { after, deviation: deviation(place, alternative) }.to_string() + "\t";
-        let taken = |it: &Deviation| Taken { step: it.label.operation + 1, deviation: it.clone(), text: String::new() };
+        let taken = |it: &Deviation| Taken {
+            step: it.label.operation + 1,
+            deviation: it.clone(),
+            effect: Effect::Delay,
+            text: String::new(),
+        };
         let mut facts = [&self.facts[..], &[Fact::HasBody]].concat();
         facts.extend((self.dependency_places.len() < self.places as usize).then_some(Fact::Overlaps));
         let is_converted = facts.contains(&Fact::MayConvert) && !schedule.settings.has(Switch::AsWritten);

@@ -10,7 +10,7 @@ use crate::{
     survey::Survey,
     tests::fake::{FAILED, deviation},
 };
-use delay_sim::wire::{Branch, Fact, Fault, FaultPoint, Limits, Schedule, Settings, Taken};
+use delay_sim::wire::{Branch, Effect, Fact, Fault, FaultPoint, Limits, Schedule, Settings, Taken};
 use std::{collections::BTreeSet, io, time::Duration};
 
 const ROUNDS: u32 = 3;
@@ -35,7 +35,12 @@ impl Runner for Loop {
             execution
                 .facts
                 .insert(Fact::Crashes, format!("{}\t", Branch { after: 0, deviation: deviation(round, STATES) }));
-            execution.taken.push(Taken { step: round, deviation: crash.clone(), text: String::new() });
+            execution.taken.push(Taken {
+                step: round,
+                deviation: crash.clone(),
+                effect: Effect::Fault,
+                text: String::new(),
+            });
             execution.status = if self.failing_states.contains(&crash.alternative) { FAILED } else { 0 };
         } else {
             let point =

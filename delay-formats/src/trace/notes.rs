@@ -20,10 +20,43 @@ pub struct Notes {
     pub events: Vec<Note>,
     /// In the order of their steps.
     pub monitors: Vec<MonitorState>,
+    /// The deviations of an unchanged test, such as "1 fault and 2 delays".
+    pub deviations: Option<String>,
+    /// A similar execution of an unchanged test that passes.
+    pub passing: Option<Passing>,
+}
+
+/// The execution that a failing one is compared with.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Passing {
+    /// The lines that say how the two differ.
+    pub why: Vec<String>,
+    /// Its events.
+    pub events: Vec<Note>,
+}
+
+/// What is special about an event of an unchanged test.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub enum Mark {
+    /// An injected fault.
+    Fault,
+    /// Any other deviation.
+    Delay,
+    /// The failing and the passing execution differ here.
+    Difference,
+}
+
+/// A connection to a real server.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Connection {
+    /// From 1.
+    pub number: u32,
+    /// The name of the server.
+    pub server: String,
 }
 
 /// An event.
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct Note {
     /// Its step.
     pub step: u64,
@@ -35,6 +68,12 @@ pub struct Note {
     pub place: Option<String>,
     /// The step in which its message was sent.
     pub sent: Option<u64>,
+    /// The source code at its places, each line after its `file:line`.
+    pub source: Option<String>,
+    /// The connection that carries its statement, or that the server closes.
+    pub connection: Option<Connection>,
+    /// Present if it stands out.
+    pub mark: Option<Mark>,
 }
 
 /// A monitor after it was registered or has heard an event.
@@ -51,12 +90,14 @@ pub struct MonitorState {
 impl Notes {
     /// Only what the trace itself holds.
     pub fn bare(trace: &Trace) -> Self {
-        let note = |super::Line { step, process, text }| Note { step, process, text, place: None, sent: None };
+        let note = |super::Line { step, process, text }| Note { step, process, text, ..Note::default() };
         Self {
             violation: trace.violation.clone(),
             chosen: trace.schedule.iter().map(|deviation| deviation.process.clone()).collect(),
             events: trace.events.iter().cloned().map(note).collect(),
             monitors: Vec::new(),
+            deviations: None,
+            passing: None,
         }
     }
 

@@ -106,12 +106,15 @@ impl Story {
             text: event.text.clone(),
             place: event.user_site().map(place),
             sent: causes::sent_at(&self.events, at),
+            ..Note::default()
         };
         Notes {
             violation: self.violation.as_ref().map(Violation::lines).unwrap_or_default(),
             chosen: self.turns.iter().map(|turn| turn.process.clone()).collect(),
             events: self.events.iter().enumerate().map(note).collect(),
             monitors: self.monitors.clone(),
+            deviations: None,
+            passing: None,
         }
     }
 

@@ -157,8 +157,8 @@ impl Descriptor<'_> {
     /// `fsync` and `fdatasync`, which are alike because the simulated disk keeps no times.
     fn sync(&mut self) -> i32 {
         let fd = self.fd;
-        self.sim.before_file_change();
         let status = descriptor::status(fd);
+        self.sim.before_sync(Some((status.st_dev, status.st_ino)));
         match status.st_mode & libc::S_IFMT {
             libc::S_IFREG | libc::S_IFDIR if is_open(fd) => {
                 answer(self.sim.sync_with((status.st_dev, status.st_ino), &descriptor_path(fd), None).map(|()| 0))
@@ -203,7 +203,7 @@ impl Descriptor<'_> {
             self.sim.files.change_contents(self.sim.scheduler, &descriptor_path(fd), bytes, action, || call(length));
         if is_synchronous && written > 0 {
             // The write is durable once it has returned, but a crash can still tear it.
-            self.sim.crash_point(Before::FileCall);
+            self.sim.crash_point(Before::Sync(Some(file)));
             self.sim.files.disk.sync_range(file, start..start + written as u64);
         }
         written

@@ -32,12 +32,12 @@ impl Sim {
         if result != 0 || flags & libc::MS_SYNC == 0 || !self.scheduler.follows(Rule::PowerCuts) {
             return result;
         }
-        self.before_file_change();
         let Some((file, start)) = self.files.mappings.position(address.addr()) else {
+            self.before_file_change();
             self.files.is_not_modelled(self.scheduler, "`msync` on a map that it has not made for writing");
             return 0;
         };
-
+        self.before_sync(Some(file));
         let path = self.files.path_of(file);
         answer(self.sync_with(file, &path, Some(start..start + length as u64)).map(|()| 0))
     }

@@ -30,6 +30,14 @@ impl Sim {
         }
     }
 
+    /// The program asks for random bytes. Returns whether they come from the kernel, and not from the seed.
+    fn draws_real_bytes(&mut self) -> bool {
+        if self.scheduler.limits.is_narrated {
+            self.scheduler.facts.learn(Fact::DrawsRandom, "");
+        }
+        self.epochs.draws_fresh_bytes(&mut self.scheduler.facts)
+    }
+
     fn read_clock(&mut self, clock: i32) -> timespec {
         let call = frames::walk();
         self.before(call, Kind::Read, 0);
@@ -65,7 +73,7 @@ wrap! {
     }
 
     fn getrandom(sim, buffer: *mut c_void, length: usize, flags: u32) -> isize {
-        if flags & libc::GRND_INSECURE == 0 && sim.epochs.draws_fresh_bytes(&mut sim.scheduler.facts) { return getrandom::real(buffer, length, flags); }
+        if flags & libc::GRND_INSECURE == 0 && sim.draws_real_bytes() { return getrandom::real(buffer, length, flags); }
         fill(sim, buffer, length)
     }
 
@@ -76,7 +84,7 @@ wrap! {
     }
 
     fn getentropy(sim, buffer: *mut c_void, length: usize) -> i32 {
-        if sim.epochs.draws_fresh_bytes(&mut sim.scheduler.facts) { return getentropy::real(buffer, length); }
+        if sim.draws_real_bytes() { return getentropy::real(buffer, length); }
         fill(sim, buffer, length);
         0
     }

@@ -10,6 +10,7 @@ use crate::{
     },
     scheduler::Wait,
     turns::Sim,
+    wire::{Kind, Site},
 };
 use libc::{c_void, pthread_t, timespec};
 use std::{ptr, sync::LazyLock};
@@ -31,6 +32,7 @@ extern "C" fn end_after(rounds: *mut c_void) {
     } else if let Some(mut sim) = Sim::enter() {
         let me = sim.scheduler.current;
         sim.scheduler.me().has_ended = true;
+        sim.scheduler.narrate(Kind::Exits, Site::default(), 0);
         sim.scheduler.wake(usize::MAX, |wait| *wait == Wait::End(me));
         // It stays here for good. Really ending would free memory while the next thread runs.
         sim.switch();

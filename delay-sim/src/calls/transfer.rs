@@ -17,7 +17,7 @@ use crate::{
         descriptor::{is_blocking, is_ready, is_stream},
     },
     turns::Sim,
-    wire::{Fact, Fault, Relevance, Site, Switch},
+    wire::{Effect, Fact, Fault, Relevance, Site, Switch},
 };
 use libc::{iovec, msghdr};
 
@@ -65,6 +65,7 @@ impl Transfer<'_> {
         let alternative = self.sim.scheduler.choose_with_relevance(site, &outcomes, relevance);
         let iov_len = [whole / 2, 1, whole - 1][alternative.checked_sub(1)? as usize];
         self.sim.scheduler.facts.learn(Fact::HasShortIo, "");
+        self.sim.scheduler.history.set_effect(Effect::ShortIo);
         self.sim.scheduler.kernel_now().signal_again(fd, events);
         Some(iovec { iov_len, ..*first })
     }

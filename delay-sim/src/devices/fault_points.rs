@@ -5,11 +5,14 @@
 //! If a node reaches its next crash point without a sync, a send or a confirmation, that later point has all disk states of the
 //! earlier one. The earlier point then offers only the state that loses nothing.
 
-use super::{disk::Disk, hosts::Hosts};
+use super::{
+    disk::{Disk, Inode},
+    hosts::Hosts,
+};
 use crate::{
     history::log::Offer,
     scheduler::Scheduler,
-    wire::{Branch, Fact, Fault, FaultPoint, Kind, Limits, Rule, Schedule, Site, Switch, mix, mix_bytes},
+    wire::{Branch, Effect, Fact, Fault, FaultPoint, Kind, Limits, Rule, Schedule, Site, Switch, mix, mix_bytes},
 };
 use std::collections::BTreeMap;
 
@@ -20,6 +23,8 @@ pub(crate) const STATES_MAX: u8 = u8::MAX;
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Before {
     FileCall,
+    /// The sync of this file or directory, or of all. A crash here stands for one during that sync.
+    Sync(Option<Inode>),
     /// A send, a confirmation, or the end of a workload.
     Output,
 }
@@ -96,10 +101,10 @@ impl FaultPoints {
         let alternative =
             self.fault_step(scheduler, Fault::Crash, site, &text, subsets.min(STATES_MAX.into()) as u8, [lines, shape]);
         if alternative == 0 {
-            self.last.extend((before == Before::FileCall).then_some((host, (scheduler.steps, generation))));
+            self.last.extend((before != Before::Output).then_some((host, (scheduler.steps, generation))));
             return None;
         }
-        scheduler.budgets.spend(Fault::Crash);
+        scheduler.spend_fault(Fault::Crash);
         scheduler.note(Kind::Deviation, scheduler.user_site(site), 0, text);
         Some(alternative as usize - 1)
     }
@@ -111,6 +116,7 @@ impl FaultPoints {
         }
         let state = self.fault_step(scheduler, Fault::Crash, site, "restart", (states - 1) as u8, [0; 2]);
         if state > 0 {
+            scheduler.history.set_effect(Effect::Fault);
             scheduler.note(Kind::Deviation, site, 0, "loses unsynced changes of the node".to_owned());
         }
         state as usize
@@ -131,7 +137,7 @@ impl FaultPoints {
         let line = scheduler.user_site(site).own.into();
         let outcome =
             self.fault_step(scheduler, Fault::IoError, site, call, outcomes as u8, [line, 0]).checked_sub(1)?;
-        scheduler.budgets.spend(Fault::IoError);
+        scheduler.spend_fault(Fault::IoError);
         Some((outcome as usize).min(outcomes - 1))
     }
 

@@ -24,6 +24,8 @@ pub(crate) struct Tasks {
 
     /// How often the body has let its tasks run after it had returned.
     pub(crate) lingered: u32,
+    /// How many polls of a `select!` have been narrated.
+    pub(crate) selects: u32,
     pub(crate) workers: Workers,
 }
 

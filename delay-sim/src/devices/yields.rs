@@ -10,7 +10,7 @@ use super::guards::FailurePlace;
 use crate::{
     history::{Who, table::Table},
     scheduler::Scheduler,
-    wire::{Fact, Site, Switch},
+    wire::{Effect, Fact, Site, Switch},
 };
 
 /// A task that has not returned to tokio this many steps after its budget ended is taken to spin in another executor.
@@ -71,6 +71,7 @@ impl Yields {
         let yields = is_first && scheduler.choose(site, &["has used up its cooperative budget, and yields"]) > 0;
         if yields {
             scheduler.facts.learn(Fact::Yields, "");
+            scheduler.history.set_effect(Effect::Yield);
             let poll = self.polls.entry(scheduler.who()).or_default();
             (poll.exhausted_at, poll.is_by_hand) = (Some(scheduler.steps), poll.waker != 0 && poll.waker != waker);
         }

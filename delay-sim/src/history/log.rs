@@ -1,7 +1,7 @@
 //! What happened in an execution.
 
 use super::origins::Origin;
-use crate::wire::{Addresses, Kind, Label, Relevance, Site, mix};
+use crate::wire::{Addresses, Exchange, Kind, Label, Relevance, Site, mix};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Later operations are not kept, but for a few after each deviation.
@@ -94,6 +94,7 @@ pub(crate) struct Log {
     calls: BTreeMap<(u32, u32, Kind, bool), u64>,
     /// By the index of their entry.
     pub(crate) texts: BTreeMap<usize, String>,
+    pub(crate) exchanges: BTreeMap<usize, Exchange>,
     /// The entry of the running process's last step in this turn, if it could have been delayed there.
     pub(crate) last_step: Option<u32>,
     /// How many entries are of the set-up, which gets no deviations.
@@ -181,5 +182,6 @@ impl Log {
         let last = self.entries.iter().map(is_new).enumerate().filter(|(_, is_new)| *is_new).fold(0, |_, (at, _)| at);
         self.entries.truncate(last + REPEATED_MAX);
         self.texts.split_off(&self.entries.len());
+        self.exchanges.split_off(&self.entries.len());
     }
 }

@@ -11,7 +11,7 @@ pub(crate) mod races;
 pub(crate) mod sweep;
 pub(crate) mod table;
 
-use crate::wire::Taken;
+use crate::wire::{Effect, Taken};
 use io_errors::IoErrors;
 use labels::{Functions, Labels};
 use log::Log;
@@ -40,6 +40,13 @@ impl History {
     pub(crate) fn new(functions: &'static Functions) -> Self {
         let (log, taken, origins, overlaps, io_errors) = Default::default();
         Self { log, taken, labels: Labels::new(functions), origins, races: Races::new(), overlaps, io_errors }
+    }
+
+    /// The deviation that has just taken place is not a delay, but has this `effect`.
+    pub(crate) fn set_effect(&mut self, effect: Effect) {
+        if let Some(taken) = self.taken.last_mut() {
+            taken.effect = effect;
+        }
     }
 
     /// No delay at a step lasts beyond this moment, so earlier steps race with nothing to come.

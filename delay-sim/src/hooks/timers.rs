@@ -55,10 +55,7 @@ impl Sim {
             hook::Timer::HasLeft(left) => return self.poll_timer(left),
             hook::Timer::Fires => {
                 self.devices.guards.timer_fires(self.scheduler, &mut self.devices.sleeps);
-                if self.scheduler.limits.is_narrated {
-                    self.scheduler.set_stack(frames::stack());
-                    self.scheduler.narrate(Kind::Fires, frames::site());
-                }
+                self.narrate_call(Kind::Fires, 0);
             }
             hook::Timer::IsElapsed(sleep) => return self.devices.sleeps.expired.contains(&sleep),
             hook::Timer::Ends(sleep) => {

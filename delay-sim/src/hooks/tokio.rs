@@ -5,7 +5,7 @@ use crate::{
     machine::frames,
     scheduler::{Poll, Wait},
     turns::Sim,
-    wire::{Fact, Kind, MILLISECOND, Rule, Switch, hook},
+    wire::{Fact, Kind, Limits, MILLISECOND, Rule, Switch, hook},
 };
 use std::{env, mem};
 
@@ -124,6 +124,9 @@ impl Sim {
                 return !scheduler.facts.has(Fact::UsesBudget)
                     && devices.yields.chooses_yield(scheduler, frames::site(), waker);
             }
+            hook::Task::LacksBudget if scheduler.facts.has(Fact::Yields) => self.narrate_call(Kind::Starves, 0),
+            hook::Task::LacksBudget => {}
+            hook::Task::TakesBranch(index) => self.narrate_call(Kind::Branch, index as usize),
             hook::Task::Yields => {
                 devices.yields.calls_yield_now(scheduler);
                 if scheduler.is_body() {
@@ -132,7 +135,7 @@ impl Sim {
                     devices.tasks.workers.task_yields(scheduler);
                 }
             }
-            hook::Task::Selects => scheduler.facts.learn(Fact::Selects, ""),
+            hook::Task::Selects { first, branches } => return self.skips_first_branch(first, branches),
             hook::Task::BlocksInPlace { wakes_yielded } => {
                 devices.tasks.leave_worker(scheduler, (!wakes_yielded).then(frames::site));
             }
@@ -199,6 +202,23 @@ impl Sim {
             hook::Runtime::WillPause | hook::Runtime::IsPaused => scheduler.facts.learn(Fact::PausesTime, ""),
         }
         true
+    }
+
+    /// Whether a `select!` has to begin with another of its `branches` than the `first` that tokio has drawn.
+    fn skips_first_branch(&mut self, first: u32, branches: u32) -> bool {
+        self.scheduler.facts.learn(Fact::Selects, "");
+        let Limits { is_narrated, forced_select, .. } = self.scheduler.limits;
+        let log = &self.scheduler.history.log;
+        if !is_narrated || !log.is_open || !log.has_room() {
+            return false;
+        }
+        if forced_select.nth == self.devices.tasks.selects + 1 && first != forced_select.branch % branches {
+            return true;
+        }
+        self.devices.tasks.selects += 1;
+        self.keep_stack();
+        self.scheduler.note(Kind::Selects, frames::site(), first as usize, branches.to_string());
+        false
     }
 
     /// Whether the body, which has its result, is to be polled once more.

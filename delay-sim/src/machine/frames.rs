@@ -124,8 +124,21 @@ pub(crate) fn panicking() -> u32 {
 
 /// The calls that have led to the present one, down to the first of the runtime's.
 pub(crate) fn stack() -> Addresses {
-    let mut stack = Vec::new();
-    for (address, code) in callers().filter(|(_, code)| *code != Code::Glue) {
+    stack_of(callers())
+}
+
+/// The same from the call that panics.
+pub(crate) fn panicking_stack() -> Addresses {
+    stack_of(callers().skip_while(|(_, code)| *code < Code::Crate))
+}
+
+/// Keeps glue only where the user's code calls it, as with `thread::scope`.
+fn stack_of(callers: impl Iterator<Item = (u32, Code)>) -> Addresses {
+    let (mut stack, mut callers) = (Vec::new(), callers.peekable());
+    while let Some((address, code)) = callers.next() {
+        if code == Code::Glue && callers.peek().is_none_or(|(_, caller)| *caller != Code::Own) {
+            continue;
+        }
         stack.push(address);
         if code == Code::Runtime || stack.len() == FRAMES_MAX {
             break;

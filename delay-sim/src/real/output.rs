@@ -25,6 +25,9 @@ impl Output {
         let offset = usize::try_from(offset).ok();
         if bytes.windows(13).any(|words| words == b" panicked at ") {
             let site = Site { caller: frames::panicking(), ..Site::default() };
+            if scheduler.limits.is_narrated {
+                scheduler.set_stack(frames::panicking_stack());
+            }
             scheduler.note(Kind::Panic, site, offset.unwrap_or(0), String::new());
             let calls = frames::panicking_calls();
             devices.guards.may_fail(

@@ -20,8 +20,7 @@ pub(crate) fn replies(scheduler: &mut Scheduler, devices: &mut Devices) -> Vec<R
     learn_from_log(scheduler);
     let of_entry =
         |entry: &Entry| mix(entry.step.into(), u64::from(entry.site.caller) << 32 | u64::from(entry.process));
-    let is_in_any_execution =
-        |entry: &&Entry| !matches!(entry.kind, Kind::Print | Kind::Poll | Kind::Fires | Kind::Disk);
+    let is_in_any_execution = |entry: &&Entry| !entry.kind.is_narration();
     let digest = scheduler.history.log.entries.iter().filter(is_in_any_execution).map(of_entry).fold(0, mix);
     let mut replies = if scheduler.limits.is_narrated {
         events(scheduler, &devices.tasks.workers)
@@ -96,7 +95,8 @@ fn events(scheduler: &mut Scheduler, workers: &Workers) -> Vec<Reply> {
         let process = processes[entry.process as usize].name.clone();
         let task = origin.local_task.checked_sub(1).map_or(&process, |task| &local_tasks[task as usize]).clone();
         let (text, stack) = (log.texts.get(&index).cloned().unwrap_or_default(), origin.stack);
-        Reply::Event(Event { kind, step, process, task, nth, label, visit, site, address, stack, text })
+        let exchange = log.exchanges.get(&index).cloned().unwrap_or_default();
+        Reply::Event(Event { kind, step, process, task, nth, label, visit, site, address, stack, exchange, text })
     };
     origins.stacks().chain(log.entries.iter().enumerate().map(event)).collect()
 }

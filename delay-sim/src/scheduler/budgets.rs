@@ -19,7 +19,7 @@ impl Budgets {
         self.0.get(&fault).is_some_and(|left| *left > 0)
     }
 
-    pub(crate) fn spend(&mut self, fault: Fault) {
+    pub(super) fn spend(&mut self, fault: Fault) {
         self.0.entry(fault).and_modify(|left| *left -= 1);
     }
 

@@ -6,7 +6,7 @@ use crate::{
         Who,
         log::{ENTRIES_WHOLE, Entry, Log, PANICS_MAX, THINNING},
     },
-    wire::{Addresses, Deviation, Fault, Kind, Site},
+    wire::{Addresses, Deviation, Exchange, Fault, Kind, Site},
 };
 
 impl Scheduler {
@@ -21,14 +21,14 @@ impl Scheduler {
             && let Some(origin) = self.history.origins.begin_poll(self.current, task, stack)
         {
             self.me().origin = origin;
-            self.narrate(Kind::Poll, Site::default());
+            self.narrate(Kind::Poll, Site::default(), 0);
         }
     }
 
     /// Logs an event that only a report needs.
-    pub(crate) fn narrate(&mut self, kind: Kind, site: Site) {
+    pub(crate) fn narrate(&mut self, kind: Kind, site: Site, address: usize) {
         if self.limits.is_narrated && self.history.log.is_open && self.history.log.has_room() {
-            self.note(kind, site, 0, String::new());
+            self.note(kind, site, address, String::new());
         }
     }
 
@@ -47,12 +47,13 @@ impl Scheduler {
         }
     }
 
-    /// Logs an event in the name of the task `who`, at a `line` of the user's code.
-    pub(crate) fn note_for(&mut self, who: Who, line: u32, kind: Kind, address: usize, text: String) {
+    /// Logs an `exchange` with a server in the name of the task `who`, at a `line` of the user's code.
+    pub(crate) fn note_for(&mut self, who: Who, line: u32, kind: Kind, exchange: Exchange, text: String) {
+        self.history.log.exchanges.insert(self.history.log.entries.len(), exchange);
         let running = std::mem::replace(&mut self.current, who.0);
         let origin = self.history.origins.origin_of(who.1);
         let origin = std::mem::replace(&mut self.me().origin, origin);
-        self.note(kind, Site { callee: 0, caller: line, own: line }, address, text);
+        self.note(kind, Site { callee: 0, caller: line, own: line }, 0, text);
         self.me().origin = origin;
         self.current = running;
     }
@@ -101,13 +102,7 @@ impl Scheduler {
     /// steps. The search is then also offered a delay after that last step.
     pub(crate) fn reveal(&mut self, word: usize) {
         let is_logged = !self.me().is_thinned;
-        let last = self
-            .history
-            .log
-            .entries
-            .iter_mut()
-            .rfind(|entry| !matches!(entry.kind, Kind::Print | Kind::Disk))
-            .filter(|_| is_logged);
+        let last = self.history.log.entries.iter_mut().rfind(|entry| !entry.kind.is_narration()).filter(|_| is_logged);
         if let Some(last) = last.filter(|last| last.process as usize == self.current && last.address != word) {
             last.hides_more = last.kind.is_operation() && last.address > crate::wire::SOCKETS;
         }

@@ -19,7 +19,7 @@
 use super::{Scheduler, queue::Turn};
 use crate::{
     history::{log::Entry, races::Use},
-    wire::{Fault, Kind, Label, Relevance, Site, Switch, Taken, delay, mix_bytes},
+    wire::{Effect, Fault, Kind, Label, Relevance, Site, Switch, Taken, delay, mix_bytes},
 };
 
 /// After this many reads of the same few words, and nothing else, a process is taken to wait for another.
@@ -86,7 +86,12 @@ impl Scheduler {
             if deviation == 0 && self.history.log.is_open { self.delays.sweep.alternative(&entry) } else { deviation };
         if deviation > 0 {
             let text = self.history.labels.functions.text(kind, site);
-            self.history.taken.push(Taken { step, deviation: self.deviation(&entry, deviation), text });
+            self.history.taken.push(Taken {
+                step,
+                deviation: self.deviation(&entry, deviation),
+                effect: Effect::Delay,
+                text,
+            });
         }
         self.record(entry);
         deviation
@@ -243,9 +248,15 @@ impl Scheduler {
         }
         let alternative = self.choose(site, outcomes);
         if alternative > 0 {
-            self.budgets.spend(fault);
+            self.spend_fault(fault);
         }
         alternative
+    }
+
+    /// The deviation that has just taken place is a `fault`.
+    pub(crate) fn spend_fault(&mut self, fault: Fault) {
+        self.budgets.spend(fault);
+        self.history.set_effect(Effect::Fault);
     }
 
     /// A choice that the search is not offered until [`Log::set_offer`] says so. Returns the schedule's alternative for it.

@@ -98,7 +98,7 @@ impl Node<'_> {
 impl Sim {
     /// The running node may crash here. If so, this returns only if the crash is deferred.
     pub(crate) fn crash_point(&mut self, before: Before) {
-        if before == Before::FileCall {
+        if before != Before::Output {
             let host = self.scheduler.me().host;
             self.scheduler.workloads.uses_disk(host, &mut self.scheduler.facts);
         }
@@ -121,12 +121,16 @@ impl Sim {
         if self.scheduler.workloads.defers_crash_of(host) {
             let crash = self.files.disk.crash(host);
             Node { sim: self, host }.check_obstacles();
-            let state =
-                self.files.choose_state(self.scheduler, &mut self.devices.fault_points, &crash, Cause::Fault(state));
+            let state = self.files.choose_state(
+                self.scheduler,
+                &mut self.devices.fault_points,
+                &crash,
+                Cause::Fault(state, before),
+            );
             let state = self.or_end(state);
             self.files.defer_crash(host, state);
         } else {
-            Node { sim: self, host }.crash(Cause::Fault(state));
+            Node { sim: self, host }.crash(Cause::Fault(state, before));
             self.switch();
         }
     }

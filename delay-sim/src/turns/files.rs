@@ -25,6 +25,12 @@ impl Sim {
         self.crash_point(Before::FileCall);
     }
 
+    /// The same for the sync of an `inode`, or of all.
+    pub(crate) fn before_sync(&mut self, inode: Option<Inode>) {
+        self.before_file_use();
+        self.crash_point(Before::Sync(inode));
+    }
+
     /// The step before a read of the file `fd`. Returns the error, if the schedule lets the read fail.
     pub(crate) fn before_file_read(&mut self, fd: i32) -> Result<(), i32> {
         self.before_looking_at_files();
@@ -82,7 +88,7 @@ impl Sim {
 
     /// `sync` and `syncfs`.
     pub(crate) fn sync_all(&mut self) {
-        self.before_file_change();
+        self.before_sync(None);
         self.files.record_stores(self.scheduler);
         let host = self.scheduler.disk_host();
         self.files.disk.sync_host(host);

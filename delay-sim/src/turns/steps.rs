@@ -105,6 +105,14 @@ impl Sim {
         }
     }
 
+    /// In a narrated execution, logs an event of the present call that is no step.
+    pub(crate) fn narrate_call(&mut self, kind: Kind, address: usize) {
+        if self.scheduler.limits.is_narrated {
+            self.keep_stack();
+            self.scheduler.narrate(kind, frames::site(), address);
+        }
+    }
+
     /// The process is about to wait in a call that has had no step, such as a join. Reports are to name that call.
     pub(crate) fn mark_wait(&mut self) {
         let site = frames::site();

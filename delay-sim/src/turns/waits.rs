@@ -69,6 +69,7 @@ impl Sim {
         self.scheduler.me().timeout = None;
         if self.scheduler.me().has_timed_out {
             self.scheduler.me().is_backing_out = true;
+            self.narrate_call(Kind::Fires, 0);
             self.devices.guards.times_out(self.scheduler, timer);
         }
     }
@@ -94,6 +95,13 @@ impl Sim {
         {
             self.scheduler.me().timeout = None;
             return false;
+        }
+        if self.scheduler.limits.is_narrated && !matches!(wait, Wait::Idle | Wait::Worker(_)) && frames::is_in_program()
+        {
+            let site = Some(frames::site()).filter(|site| site.caller != 0).inspect(|_| self.keep_stack());
+            // A table of waiting threads hides its caller, which is that of the last operation.
+            let site = site.unwrap_or(self.scheduler.me().site);
+            self.scheduler.narrate(Kind::Blocks, site, 0);
         }
         self.scheduler.block(wait, deadline);
         self.switch();

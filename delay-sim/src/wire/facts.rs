@@ -18,6 +18,8 @@ named! {
         Draws = "draws",
         /// The test has a named server and has asked for random bytes, which then differ in every execution.
         DrawsFresh = "draws-fresh",
+        /// The program has asked for random bytes, other than the keys of std's hash maps.
+        DrawsRandom = "draws-random",
         /// Two tasks or threads were ready at once.
         HasOrders = "has-orders",
         /// The test leaves its flavor to the default.

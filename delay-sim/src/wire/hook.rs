@@ -28,10 +28,17 @@ pub enum Task {
     GetsWaker(usize),
     /// It polls a resource with this waker. The answer says whether it has used up its cooperative budget.
     UsesBudget(usize),
+    /// It polls a resource, and has no budget left.
+    LacksBudget,
     /// It calls `yield_now`.
     Yields,
-    /// A `select!` draws its first branch.
-    Selects,
+    /// A `select!` is about to poll the branch at the index `first`. The answer says whether to begin with the next one instead.
+    Selects {
+        first: u32,
+        branches: u32,
+    },
+    /// A `select!` ends with the branch at this index.
+    TakesBranch(u32),
     /// It calls `block_in_place`. Before tokio 1.50, that does not wake the tasks which have yielded on its worker.
     BlocksInPlace {
         wakes_yielded: bool,

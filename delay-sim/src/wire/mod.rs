@@ -17,11 +17,11 @@ pub use control::Control;
 pub use facts::{Branch, Database, Evaluation, Fact, FaultPoint, Suspect};
 pub use hash::{mix, mix_bytes};
 pub use reply::{
-    Candidate, Event, FILES, Kind, MAIN, MISSING_SYNC, REQUEST, Relevance, Reply, SOCKETS, SPAWNS, Taken, Totals,
+    Candidate, Effect, Event, Exchange, FILES, Kind, MAIN, REQUEST, Relevance, Reply, SOCKETS, SPAWNS, Taken, Totals,
     WITHIN_CALL,
 };
 pub use revision::{REVISION, Rule};
-pub use schedule::{Deviation, Label, Limits, Pace, Schedule, Visit, delay};
+pub use schedule::{Deviation, ForcedSelect, Label, Limits, Pace, Schedule, Visit, delay};
 pub use settings::{Explorer, Fault, Settings, Switch, parse_fault};
 
 /// Names the file with a [`Code`] for each [`CODE_BYTES`] of the executable. Without it the simulator passes every call on.

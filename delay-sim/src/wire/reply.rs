@@ -17,9 +17,6 @@ pub const MAIN: &str = "main";
 /// Begins the text of the note on a new task or thread. Its name follows.
 pub const SPAWNS: &str = "spawns ";
 
-/// Begins the text of a [`Kind::Disk`] event that names a file or directory which was not synced.
-pub const MISSING_SYNC: &str = "missing: a sync of ";
-
 /// The addresses that stand for all files, and for all sockets.
 pub const FILES: usize = 1;
 pub const SOCKETS: usize = 2;
@@ -59,13 +56,19 @@ named! {
         Choice = "choice",
         /// It has done so.
         Deviation = "deviation",
-        /// A server gets a statement. The text holds no values, and the address is a hash of its first table or key, or 0.
+        /// A server gets a statement. The text holds no values.
         Request = "request",
         /// The same, and the other tasks go on before the server has answered.
         Unanswered = "unanswered",
+        /// A server has closed a connection.
+        HangsUp = "hangs-up",
         /// Only for the reader.
         Note = "note",
-        /// A change of a file or directory that a crash or a failed sync has lost or kept. The site is that of the change.
+        /// A change of a file or directory that a crash or a failed sync has lost. The site is that of the change.
+        Lost = "lost",
+        /// The same for an unsynced change that is kept.
+        Kept = "kept",
+        /// What follows from those changes, such as a missing sync.
         Disk = "disk",
         /// The address is that of its message in the output. The text names the task, if that is no process.
         Panic = "panic",
@@ -73,8 +76,18 @@ named! {
         Print = "print",
         /// `block_on` polls its future, or a task that is no process.
         Poll = "poll",
-        /// One of tokio's timers is ready.
+        /// One of tokio's timers is ready, or the wait of a thread times out.
         Fires = "fires",
+        /// A `select!` polls the branch whose index is the address first. The text is the number of its branches.
+        Selects = "selects",
+        /// A `select!` takes the branch whose index is the address.
+        Branch = "branch",
+        /// After a forced yield, a further resource returns `Pending` in the same poll.
+        Starves = "starves",
+        /// A thread blocks in a call of the program.
+        Blocks = "blocks",
+        /// A thread has returned.
+        Exits = "exits",
         /// The last operation of a task that has not ended. If it is woken, the text says why it does not run.
         Waits = "waits",
     }
@@ -85,6 +98,23 @@ impl Kind {
     pub fn is_operation(self) -> bool {
         matches!(self, Self::Read | Self::Count | Self::Write)
     }
+
+    /// Whether only a narrated execution has such events.
+    pub fn is_narration(self) -> bool {
+        let is_step = self.is_operation() || matches!(self, Self::Resume | Self::End | Self::Choice);
+        !is_step && !matches!(self, Self::Deviation | Self::Note | Self::Panic)
+    }
+}
+
+named! {
+    /// What a deviation does. Reports use these names.
+    Effect {
+        Fault = "fault",
+        ShortIo = "short transfer",
+        Yield = "forced yield",
+        Cancellation = "cancellation",
+        Delay = "delay",
+    }
 }
 
 record! {
@@ -92,6 +122,7 @@ record! {
     Taken '\t' {
         step: u32,
         deviation: Deviation,
+        effect: Effect,
         /// Of its label.
         text: String,
     }
@@ -118,6 +149,26 @@ record! {
 }
 
 record! {
+    /// What an event has to do with a real server.
+    #[derive(Default)]
+    Exchange ':' {
+        /// The number of the connection, from 1. It is 0 if the event concerns no server.
+        connection: u32,
+        /// The name of the server's protocol, with a number from the second such server on.
+        server: String,
+        /// Hashes of the tables, or of the key, that a statement uses.
+        topics: Addresses,
+        /// The statement is known to change nothing.
+        only_reads: bool,
+    }
+}
+
+impl Exchange {
+    /// Begins the name of a server that speaks the protocol of Redis.
+    pub const REDIS: &str = "Redis";
+}
+
+record! {
     /// Something that a task or thread did.
     Event '\t' {
         kind: Kind,
@@ -135,6 +186,7 @@ record! {
         address: usize,
         /// The number of a [`Reply::Stack`], from 1; or 0. An event that is no operation has the stack of the one before.
         stack: u32,
+        exchange: Exchange,
         text: String,
     }
 }

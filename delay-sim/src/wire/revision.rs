@@ -81,10 +81,10 @@ impl Rule {
             | Self::CounterJitter
             | Self::SimulatedSignalHandlers
             | Self::SleepsAsTimeouts
-            | Self::SuspectedGuards
-            | Self::PresentWording => 2,
+            | Self::SuspectedGuards => 2,
             Self::PowerCuts | Self::AllFileCalls => 3,
             Self::StrictDisk
+            | Self::PresentWording
             | Self::PathSystemCalls
             | Self::TemporaryFiles
             | Self::RequestTime

@@ -81,6 +81,16 @@ record! {
 }
 
 record! {
+    /// Makes one poll of a `select!` begin with another branch, to learn whether a failure depends on that choice.
+    #[derive(Copy, Default)]
+    ForcedSelect ':' {
+        /// Among the [`Kind::Selects`](super::Kind::Selects) events of a narrated execution, from 1; or 0 for none.
+        nth: u32,
+        branch: u32,
+    }
+}
+
+record! {
     /// How far an execution may go, and what it tells.
     #[derive(Copy)]
     Limits ',' {
@@ -97,6 +107,7 @@ record! {
         is_proving: bool,
         /// Also [`Fact::Samples`](super::Fact::Samples).
         is_profiled: bool,
+        forced_select: ForcedSelect,
         pace: Pace,
         /// In milliseconds, the longest silence that a paced execution waits through before its clock jumps.
         patience: u32,

@@ -12,6 +12,9 @@ const ROW_HEIGHT: usize = 24;
 const STEP_WIDTH: usize = 56;
 const LANES_WIDTH: usize = 420;
 
+/// Two executions side by side leave less room for their lanes.
+const COMPARED_LANES_WIDTH: usize = 160;
+
 const POLICY: &str = "default-src 'none'; style-src 'unsafe-inline'; script-src 'unsafe-inline'";
 
 /// The page.
@@ -26,14 +29,26 @@ pub(crate) fn draw(diagram: &Diagram) -> String {
                 title { (diagram.test) }
                 style { (PreEscaped(include_str!("page.css"))) }
             }
-            body {
+            body class=[diagram.is_unchanged.then_some("unchanged")] {
+                svg width="0" height="0" aria-hidden="true" {
+                    marker #head viewBox="0 0 8 8" refX="12" refY="4" markerWidth="9" markerHeight="9"
+                        markerUnits="userSpaceOnUse" orient="auto" { path d="M0 0L8 4L0 8z" {} }
+                }
                 header {
                     h1 { (diagram.test) }
                     p { (diagram.summary) }
                     pre { (diagram.violation.join("\n")) }
+                    @if !diagram.why.is_empty() { pre #why { (diagram.why.join("\n")) } }
                 }
-                (picture(diagram))
-                (panel(diagram))
+                main style={ "--row:" (ROW_HEIGHT) "px;--lanes:" (width(diagram)) "px" } {
+                    @if let Some(passing) = &diagram.passing {
+                        (picture(diagram, Some("This schedule fails"), &diagram.rows, &diagram.messages))
+                        (picture(diagram, Some("This schedule passes"), passing, &[]))
+                    } @else {
+                        (picture(diagram, None, &diagram.rows, &diagram.messages))
+                    }
+                }
+                @if diagram.is_unchanged { (source_panel(diagram)) } @else { (panel(diagram)) }
                 script { (PreEscaped(include_str!("page.js"))) }
             }
         }
@@ -41,36 +56,55 @@ pub(crate) fn draw(diagram: &Diagram) -> String {
     page.into_string() + "\n"
 }
 
-fn picture(diagram: &Diagram) -> Markup {
-    let Diagram { lanes, rows, messages, .. } = diagram;
-    let (width, height) = (STEP_WIDTH + lanes.len() * lane_width(diagram), rows.len() * ROW_HEIGHT);
+/// The lanes and the `rows` of one execution.
+fn picture(diagram: &Diagram, heading: Option<&str>, rows: &[Row], messages: &[Message]) -> Markup {
+    let (lanes, width, height) = (&diagram.lanes, width(diagram), rows.len() * ROW_HEIGHT);
     html! {
-        main style={ "--row:" (ROW_HEIGHT) "px;--lanes:" (width) "px" } {
-            div #names {
+        section {
+            div.names {
+                @if let Some(heading) = heading { h2 { (heading) } }
                 @for (lane, name) in lanes.iter().enumerate() {
                     span title=(name) style={ "left:" (x(diagram, lane)) "px" } { (name) }
                 }
             }
             svg width=(width) height=(height) aria-hidden="true" {
-                marker #head viewBox="0 0 8 8" refX="12" refY="4" markerWidth="9" markerHeight="9"
-                    markerUnits="userSpaceOnUse" orient="auto" { path d="M0 0L8 4L0 8z" {} }
                 @for lane in 0..lanes.len() {
                     path.lane d={ "M" (x(diagram, lane)) " 0V" (height) } {}
-                    path.alive d=(lifeline(diagram, lane)) {}
+                    path.alive d=(lifeline(diagram, rows, lane)) {}
                 }
                 @for message in messages { (arrow(diagram, message)) }
                 @for (at, row) in rows.iter().enumerate() {
+                    @if let Some([from, via, to]) = row.path().map(|path| path.map(|lane| x(diagram, lane))) {
+                        path.request d={ "M" (from) " " (y(at)) "H" (to) } {}
+                        circle.request cx=(via) cy=(y(at)) r="3" {}
+                    }
                     @if let Some(lane) = row.lane { (mark(row, x(diagram, lane), y(at))) }
                 }
             }
-            ol #rows {
+            ol.rows {
                 @for row in rows {
-                    li class=(class(row.kind)) data-step=(row.step) data-told[row.action() == Action::Announces] {
+                    li class=(class(row.kind)) title=[&row.source] data-step=(row.step) data-told[row.action() == Action::Announces] {
                         b { (row.subject()) } " " span { (row.text) }
                         @if let Some(place) = &row.place { " " small { (place) } }
                     }
                 }
             }
+        }
+    }
+}
+
+/// The panel of an unchanged test. The script fills it for the row that is selected or under the pointer.
+fn source_panel(diagram: &Diagram) -> Markup {
+    html! {
+        aside {
+            p.keys {
+                kbd { "↓" } kbd { "↑" } " next, previous row" br;
+                kbd { "n" } kbd { "p" } " next, previous marked row" br;
+                @if diagram.passing.is_some() { kbd { "←" } kbd { "→" } " failing, passing schedule" }
+            }
+            h2 #step {}
+            p #event aria-live="polite" {}
+            pre #source {}
         }
     }
 }
@@ -106,21 +140,23 @@ fn panel(diagram: &Diagram) -> Markup {
 }
 
 /// The parts of a lane in which its task or node is up.
-fn lifeline(diagram: &Diagram, lane: usize) -> String {
+fn lifeline(diagram: &Diagram, rows: &[Row], lane: usize) -> String {
     let name = diagram.lanes[lane].as_str();
     let x = x(diagram, lane);
     let mut parts = Vec::new();
     let mut since = None;
-    for (at, row) in diagram.rows.iter().enumerate() {
+    for (at, row) in rows.iter().enumerate() {
         let action = row.action();
         if action == Action::Crashes(name) || (row.actor == name && matches!(action, Action::Ends | Action::IsAborted))
         {
             parts.extend(since.take().map(|since| format!("M{x} {since}V{}", y(at))));
-        } else if action.starts(name) || (row.actor == name && parts.is_empty()) {
+        } else if action.starts(name)
+            || parts.is_empty() && (row.actor == name || row.route.is_some_and(|it| it.contains(&lane)))
+        {
             since.get_or_insert(y(at));
         }
     }
-    parts.extend(since.map(|since| format!("M{x} {since}V{}", diagram.rows.len() * ROW_HEIGHT)));
+    parts.extend(since.map(|since| format!("M{x} {since}V{}", rows.len() * ROW_HEIGHT)));
     parts.concat()
 }
 
@@ -158,12 +194,17 @@ fn class(kind: Kind) -> &'static str {
         Kind::Delay => "delay",
         Kind::Fault => "fault",
         Kind::Loop => "loop",
+        Kind::Difference => "difference",
         Kind::Failure => "failure",
     }
 }
 
 fn lane_width(diagram: &Diagram) -> usize {
-    (LANES_WIDTH / diagram.lanes.len()).clamp(26, 90)
+    (if diagram.passing.is_some() { COMPARED_LANES_WIDTH } else { LANES_WIDTH } / diagram.lanes.len()).clamp(26, 90)
+}
+
+fn width(diagram: &Diagram) -> usize {
+    STEP_WIDTH + diagram.lanes.len() * lane_width(diagram)
 }
 
 fn x(diagram: &Diagram, lane: usize) -> usize {

@@ -6,7 +6,7 @@ use super::{Diagram, Kind, Row};
 
 /// The source of the diagram.
 pub(crate) fn draw(diagram: &Diagram) -> String {
-    let Diagram { test, summary, violation, lanes, rows, messages: _, monitors: _ } = diagram;
+    let Diagram { test, summary, violation, lanes, rows, .. } = diagram;
     let all = format!("p0,p{}", lanes.len() - 1);
     let mut lines = vec!["sequenceDiagram".to_owned()];
     lines.extend(lanes.iter().enumerate().map(|(lane, name)| format!("participant p{lane} as {}", escape(name))));
@@ -34,6 +34,14 @@ pub(crate) fn draw(diagram: &Diagram) -> String {
 }
 
 fn arrow(diagram: &Diagram, row: &Row) -> Option<String> {
+    if let Some([from, connection, to]) = row.path() {
+        let (step, text) = (row.step, escape(&row.text));
+        return Some(if to == connection {
+            format!("p{from}-xp{to}: {step}. {text}")
+        } else {
+            format!("p{from}->>p{connection}: {step}.\n    p{connection}->>p{to}: {text}")
+        });
+    }
     let (message, sent) = diagram.arrival(row)?;
     let shaft = if message.is_guess { "--" } else { "-" };
     let (head, text) = if row.kind == Kind::Fault { ("x", &row.text) } else { (">>", &message.value) };
@@ -43,6 +51,7 @@ fn arrow(diagram: &Diagram, row: &Row) -> Option<String> {
 fn background(kind: Kind) -> Option<&'static str> {
     match kind {
         Kind::Event | Kind::Announcement => None,
+        Kind::Difference => Some("20, 100, 200"),
         Kind::Delay | Kind::Loop => Some("230, 160, 0"),
         Kind::Fault => Some("160, 60, 200"),
         Kind::Failure => Some("220, 40, 40"),

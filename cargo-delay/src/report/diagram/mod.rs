@@ -15,11 +15,12 @@ use delay_formats::{
     trace::{
         Trace, Verdict,
         action::{self, Action, FAULTS, LOOP},
-        notes::{MonitorState, Note, Notes},
+        notes::{Connection, Mark, MonitorState, Note, Notes},
     },
 };
 use messages::Message;
 use row::{Kind, Row};
+use std::collections::{BTreeMap, BTreeSet};
 
 /// Further tasks share one lane: a wider picture shows nothing, and each row names its task anyway.
 const LANES_MAX: usize = 40;
@@ -31,18 +32,25 @@ pub(crate) struct Diagram {
     /// The verdict and the size of the execution.
     summary: String,
     violation: Vec<String>,
-    /// In order of their first event; never empty.
+    /// The tasks and nodes in order of their first event, then the connections and the servers; never empty.
     lanes: Vec<String>,
     rows: Vec<Row>,
     messages: Vec<Message>,
     monitors: Vec<MonitorState>,
+    /// The test runs in the simulator, which knows neither messages nor monitors.
+    is_unchanged: bool,
+    /// How a passing execution differs, and its rows. It has the same lanes.
+    why: Vec<String>,
+    passing: Option<Vec<Row>>,
 }
 
 impl Diagram {
     /// The diagram of `trace`.
     pub(crate) fn of(trace: &Trace, notes: &Notes) -> Self {
-        let mut rows = rows(trace, notes);
-        let lanes = assign_lanes(&mut rows);
+        let is_unchanged = trace.explorer.starts_with(delay_sim::wire::Settings::PREFIX);
+        let mut rows = if is_unchanged { unchanged_rows(&notes.events) } else { rows(trace, notes) };
+        let mut passing = notes.passing.as_ref().map(|passing| unchanged_rows(&passing.events));
+        let lanes = assign_lanes(rows.iter_mut().chain(passing.iter_mut().flatten()).collect(), is_unchanged);
         let messages = messages::connect(&mut rows);
         // A loop fails as a whole, and a fault keeps its own mark.
         if let Some(last) = rows.last_mut().filter(|row| matches!(row.kind, Kind::Event | Kind::Announcement))
@@ -50,8 +58,14 @@ impl Diagram {
         {
             last.kind = Kind::Failure;
         }
-        let (steps, delays) = (count(trace.steps, "step"), count(trace.delays_told(), "delay"));
-        let summary = format!("{}: {steps} and {delays} of explorer {}", trace.verdict, trace.explorer);
+        // Without notes, only the wording of its events tells the delays of an unchanged test from its faults.
+        let has_only_delays = rows.iter().filter(|row| row.kind == Kind::Delay).count() >= trace.schedule.len();
+        let noun = if is_unchanged && !has_only_delays { "deviation" } else { "delay" };
+        let deviations = notes
+            .deviations
+            .clone()
+            .unwrap_or_else(|| format!("{} of explorer {}", count(trace.delays_told(), noun), trace.explorer));
+        let summary = format!("{}: {} and {deviations}", trace.verdict, count(trace.steps, "step"));
         Self {
             test: printable(&trace.test.to_string()),
             summary: printable(&summary),
@@ -64,6 +78,9 @@ impl Diagram {
                 .iter()
                 .map(|state| MonitorState { text: one_line(&state.text), ..*state })
                 .collect(),
+            is_unchanged,
+            why: notes.passing.iter().flat_map(|passing| &passing.why).map(|line| printable(line)).collect(),
+            passing,
         }
     }
 
@@ -106,6 +123,9 @@ impl Row {
             text: one_line(text),
             kind,
             place: None,
+            source: None,
+            connection: None,
+            route: None,
             sent: None,
             lane: None,
             message: None,
@@ -114,6 +134,12 @@ impl Row {
 
     fn action(&self) -> Action<'_> {
         Action::of(&self.text)
+    }
+
+    /// If it uses a connection: its own lane, that of the connection, and the lane at which its arrow ends.
+    fn path(&self) -> Option<[usize; 3]> {
+        let (from, [connection, server]) = self.lane.zip(self.route)?;
+        Some([from, connection, if from == server { connection } else { server }])
     }
 
     /// What follows its text, in formats without a column for it.
@@ -140,15 +166,8 @@ fn rows(trace: &Trace, notes: &Notes) -> Vec<Row> {
     let mut rows = Vec::new();
     // An execution that left its trace was not made by the trace's deviations.
     let is_followed = matches!(trace.verdict, Verdict::Fail | Verdict::Pass);
-    // There a deviation names the task that is held back, and has an event of its own.
-    let is_unchanged = trace.explorer.starts_with(delay_sim::wire::Settings::PREFIX);
-    let mut deviations = trace.schedule.iter().zip(&notes.chosen).filter(|_| is_followed && !is_unchanged).peekable();
+    let mut deviations = trace.schedule.iter().zip(&notes.chosen).filter(|_| is_followed).peekable();
     for line in &notes.events {
-        if is_unchanged && action::is_delay(&line.text) {
-            let place = line.place.as_ref().map_or_else(String::new, |place| format!(", at {place}"));
-            rows.push(Row::new(line.step, Kind::Delay, "", &format!("{} {}{place}", line.process, line.text)));
-            continue;
-        }
         while let Some((deviation, mover)) = deviations.next_if(|(deviation, _)| u64::from(deviation.step) < line.step)
         {
             let text = format!("{}: now {mover}", count(deviation.delays.into(), "delay"));
@@ -159,19 +178,45 @@ fn rows(trace: &Trace, notes: &Notes) -> Vec<Row> {
     rows
 }
 
+/// The events of an unchanged test, whose deviations have events of their own.
+fn unchanged_rows(events: &[Note]) -> Vec<Row> {
+    let row = |note: &Note| {
+        let row = Row::of(note);
+        let kind = match note.mark {
+            Some(Mark::Fault) => Kind::Fault,
+            Some(Mark::Delay) => Kind::Delay,
+            Some(Mark::Difference) => Kind::Difference,
+            None if action::is_delay(&note.text) => Kind::Delay,
+            None => row.kind,
+        };
+        let source = note.source.as_ref().map(|it| it.lines().map(printable).collect::<Vec<_>>().join("\n"));
+        let connection = note.connection.as_ref().map(|it| Connection { server: printable(&it.server), ..*it });
+        Row { kind, source, connection, ..row }
+    };
+    events.iter().map(row).collect()
+}
+
 /// Puts each row in its lane and returns the names of the lanes.
-fn assign_lanes(rows: &mut [Row]) -> Vec<String> {
+fn assign_lanes(mut rows: Vec<&mut Row>, is_unchanged: bool) -> Vec<String> {
     let mut lanes: Vec<String> = Vec::new();
-    for row in rows {
-        let name = row.action().node().unwrap_or(&row.actor);
-        if name.is_empty() {
-            continue;
-        }
+    let mut lane_of = |name: &str| {
         let lane = lanes.iter().position(|lane| lane == name).unwrap_or(lanes.len()).min(LANES_MAX);
         if lane == lanes.len() {
             lanes.push(if lane == LANES_MAX { "(others)" } else { name }.to_owned());
         }
-        row.lane = Some(lane);
+        lane
+    };
+    for row in &mut rows {
+        let name = row.action().node().filter(|_| !is_unchanged).unwrap_or(&row.actor);
+        let is_server = row.connection.as_ref().is_some_and(|connection| connection.server == name);
+        row.lane = (!name.is_empty() && !is_server).then(|| lane_of(name));
+    }
+    let numbers: BTreeSet<u32> = rows.iter().filter_map(|row| Some(row.connection.as_ref()?.number)).collect();
+    let connections: BTreeMap<_, _> =
+        numbers.into_iter().map(|it| (it, lane_of(&format!("connection {it}")))).collect();
+    for row in rows {
+        row.route = row.connection.as_ref().map(|it| [connections[&it.number], lane_of(&it.server)]);
+        row.lane = row.lane.or(row.route.map(|[_, server]| server));
     }
     if lanes.is_empty() {
         lanes.push("main".to_owned());

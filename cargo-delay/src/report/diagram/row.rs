@@ -1,5 +1,7 @@
 //! One row of a diagram.
 
+use delay_formats::trace::notes::Connection;
+
 /// An event, or a deviation from the explorer's order.
 #[derive(Debug)]
 pub(super) struct Row {
@@ -10,6 +12,12 @@ pub(super) struct Row {
     pub(super) kind: Kind,
     /// `file:line`.
     pub(super) place: Option<String>,
+    /// The source code there.
+    pub(super) source: Option<String>,
+    /// The connection that it uses.
+    pub(super) connection: Option<Connection>,
+    /// The lanes of that connection and of its server.
+    pub(super) route: Option<[usize; 2]>,
     /// The step that sent its message, if the notes say so.
     pub(super) sent: Option<u64>,
     /// None if it concerns all lanes.
@@ -27,6 +35,8 @@ pub(super) enum Kind {
     Delay,
     Fault,
     Loop,
+    /// The failing and the passing execution differ in this event.
+    Difference,
     /// The last event of a failing execution.
     Failure,
 }

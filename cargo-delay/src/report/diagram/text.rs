@@ -13,7 +13,7 @@ const TEXT_COLUMNS_MIN: usize = 30;
 
 /// The diagram in colour, `columns` wide.
 pub(crate) fn draw(diagram: &Diagram, columns: usize) -> String {
-    let Diagram { test, summary, violation, lanes, rows, messages: _, monitors: _ } = diagram;
+    let Diagram { test, summary, violation, lanes, rows, .. } = diagram;
     let mut lines: Vec<String> =
         [test, summary].into_iter().chain(violation).flat_map(|line| wrap(line, columns, measure_text_width)).collect();
     lines.push(String::new());
@@ -23,6 +23,7 @@ pub(crate) fn draw(diagram: &Diagram, columns: usize) -> String {
     for row in rows {
         let style = match row.kind {
             Kind::Event | Kind::Announcement => Style::new(),
+            Kind::Difference => Style::new().bold(),
             Kind::Delay | Kind::Loop => WARNING,
             Kind::Fault => FAULT,
             Kind::Failure => ERROR,
@@ -39,17 +40,18 @@ pub(crate) fn draw(diagram: &Diagram, columns: usize) -> String {
 
 /// The lanes in one row: its mark, and the arrow that ends there.
 fn graph(diagram: &Diagram, row: &Row) -> String {
-    let Some(to) = row.lane.map(|lane| lane * LANE.len()) else { return ":  ".repeat(diagram.lanes.len()) };
+    let Some(own) = row.lane else { return ":  ".repeat(diagram.lanes.len()) };
     let mut cells: Vec<char> = LANE.repeat(diagram.lanes.len()).chars().collect();
-    let from = diagram.arrival(row).and_then(|(_, sent)| sent.lane).map_or(to, |lane| lane * LANE.len());
+    let sender = diagram.arrival(row).and_then(|(_, sent)| sent.lane).unwrap_or(own);
+    let [from, via, to] = row.path().unwrap_or([sender, sender, own]).map(|lane| lane * LANE.len());
     if from != to {
         cells[from.min(to)..from.max(to)].fill('-');
-        cells[from] = '+';
+        (cells[from], cells[via]) = ('+', '+');
         let (place, head) = if from < to { (to - 1, '>') } else { (to + 1, '<') };
         cells[place] = head;
     }
     cells[to] = match row.kind {
-        Kind::Event | Kind::Announcement | Kind::Delay | Kind::Loop => '*',
+        Kind::Event | Kind::Announcement | Kind::Delay | Kind::Loop | Kind::Difference => '*',
         Kind::Fault => 'x',
         Kind::Failure => '!',
     };

@@ -96,6 +96,19 @@ pub fn skips_branch<F>(_: &Pin<&mut F>) -> bool {
     unsafe { delay_sim_branch(Slice(future.as_ptr(), future.len())) }
 }
 
+/// The branch that `select!` polls first. It is the one that tokio has drawn, unless the simulator tries another for a report.
+pub(crate) fn first_branch(mut first: u32, branches: u32) -> u32 {
+    while tell!(Task::Selects { first, branches }) {
+        first = (first + 1) % branches;
+    }
+    first
+}
+
+/// `select!` ends with the branch at this index.
+pub fn takes_branch(index: u32) {
+    tell!(Task::TakesBranch(index));
+}
+
 /// Whether the schedule has let the time pass until the `deadline` of the `Sleep` at this address.
 #[cfg(feature = "time")]
 pub(crate) fn expires(sleep: usize, deadline: crate::time::Instant) -> bool {

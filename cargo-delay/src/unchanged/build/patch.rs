@@ -49,7 +49,8 @@ const WATCH: &str = "let future = crate::__delay::watch(future);";
 
 const POLL_PROCEED: At = At::If(BUDGET, "fn poll_proceed(", &At::Body("fn poll_proceed("));
 const USE_UP_BUDGET: &str = "let _ = context::budget(|cell| \
-    if matches!(cell.get().0, Some(1..)) && crate::__delay::tell!(Task::UsesBudget(crate::__delay::waker(cx))) { cell.set(Budget(Some(0))) });";
+    if cell.get().0 == Some(0) { crate::__delay::tell!(Task::LacksBudget); } \
+    else if cell.get().0.is_some() && crate::__delay::tell!(Task::UsesBudget(crate::__delay::waker(cx))) { cell.set(Budget(Some(0))) });";
 
 /// Polls a task between the hooks that `tokio_unstable` offers, which take `$argument`. This method hides the default one below.
 macro_rules! with_poll_hooks {
@@ -220,12 +221,17 @@ pub(super) const TOKIO: &[Hook] = &[
         } }",
     ),
     ("task/yield_now.rs", At::Body("pub async fn yield_now("), "crate::__delay::tell!(Task::Yields);"),
-    ("macros/support.rs", At::Body("pub fn thread_rng_n("), "crate::__delay::tell!(Task::Selects);"),
+    (
+        "macros/support.rs",
+        At::Body("pub fn thread_rng_n("),
+        "if n > 0 { return crate::__delay::first_branch(crate::runtime::context::thread_rng_n(n), n); }",
+    ),
     (
         "macros/select.rs",
         At::Before("let out = match "),
         "if $crate::__delay::skips_branch(&fut) { is_pending = true; continue; } ",
     ),
+    ("macros/select.rs", At::After("_ => continue,"), "} { $crate::__delay::takes_branch(branch);"),
     (
         "time/timeout.rs",
         At::Before("me.value.poll(cx)"),

@@ -42,7 +42,7 @@ impl Session<'_> {
     pub(super) fn attach(&mut self, trace: &Path, arguments: &AttachArgs) -> io::Result<ExitCode> {
         let (then, schedule, execution) = self.load_and_run(trace)?;
         let story = self.titled_story(&execution, then.violation.first())?;
-        let notes = story.notes(usize::MAX);
+        let notes = story.notes();
         let stop = arguments.stop().map(|wanted| find(&notes, 0, wanted).ok_or(wanted));
         let stop = stop.transpose().unwrap_or_else(|wanted| {
             eprintln!("warning: the execution has no step `{wanted}` to stop at");

@@ -23,7 +23,7 @@ impl Session<'_> {
             } else {
                 "it did not fail again".to_owned()
             };
-            let path = self.save(example, &story, &format!(".set-aside-{}", index + 1))?;
+            let path = self.save(example, &story, None, &format!(".set-aside-{}", index + 1))?;
             let replay = self.command("replay", &path, &execution);
             lines.push(format!("  {} ({}): {title}", count(*schedules, "schedule"), excuse.name()));
             lines.push(format!("    replay it with: {replay}"));

@@ -8,21 +8,23 @@ use super::{
 };
 use crate::unchanged::settings_file;
 use delay_driver::{
-    driver::Divergence,
+    driver::{Divergence, Runner as _},
     execution::Execution,
     minimise::{Finding, confirm},
     races::pair_name,
 };
-use delay_formats::protocol::{self, Event, Verdict, quoted, suggested};
+use delay_formats::{
+    numbers::count,
+    protocol::{self, Event, Verdict, quoted, suggested},
+};
 use delay_sim::wire::{Fact, Schedule};
 use std::{collections::BTreeSet, io, path::Path};
 
-/// A report fits on so many rows if it can. With its heading, that is 30.
-const REPORT_ROWS: usize = 28;
-/// The lines about the user's own locks, channels and atomics make a report longer, up to this many of them.
-const ESSENTIAL_LINES_MAX: usize = 30;
-/// However long the rest of a report is, its schedule gets so many lines.
-const LINES_MIN: usize = 8;
+/// With the test's result and the heading, a report of this many rows fits a screen of 50.
+const REPORT_ROWS: usize = 46;
+
+/// `--all-findings` ends the search of a test after this many distinct failures, or this many that were known after all.
+const FAILURES_MAX: usize = 10;
 
 /// The origin of a finding that the user has kept already.
 pub(super) const FOUND_BY_A_PIN: &str = "found by a pin";
@@ -35,16 +37,49 @@ impl Session<'_> {
         failure: &Execution,
         origin: &str,
     ) -> io::Result<Ended> {
-        match confirm(&mut self.driver, schedule, failure, origin)? {
-            Ok(finding) => self.fail(&finding),
-            Err(divergence) => self.not_repeatable(&divergence),
+        let mut next = match confirm(&mut self.driver, schedule, failure, origin)? {
+            Ok(finding) => Some(finding),
+            Err(divergence) => return self.not_repeatable(&divergence),
+        };
+        while let Some(finding) = next
+            && self.add_failure(&finding)?
+        {
+            next = self.driver.find_new_failure(&schedule.settings)?;
         }
+        Ok(self.failed())
     }
 
-    pub(super) fn fail(&mut self, found: &Finding) -> io::Result<Ended> {
-        self.report(found, "")?;
-        print_output(&found.execution, self.job, ..)?;
-        Ok(Ended::new(self.failure_verdict(), &found.origin))
+    /// Reports a finding that fails the test, unless that failure is known. Returns whether to search for further ones.
+    pub(super) fn add_failure(&mut self, found: &Finding) -> io::Result<bool> {
+        let (wants_all, earlier) = (self.job.policy.wants_all_findings, self.reported.origins.len());
+        if !wants_all || self.driver.remember_failure(found) {
+            self.report(found, &if earlier == 0 { String::new() } else { format!(".{}", earlier + 1) })?;
+            print_output(&found.execution, self.job, ..)?;
+            self.reported.origins.push(found.origin.clone());
+        } else {
+            self.reported.repetitions += 1;
+        }
+        if wants_all {
+            self.driver.runner.renew_deadline();
+        }
+        Ok(wants_all && !self.has_enough_failures() && !self.driver.runner.is_interrupted())
+    }
+
+    fn has_enough_failures(&self) -> bool {
+        self.reported.origins.len().max(self.reported.repetitions) >= FAILURES_MAX
+    }
+
+    /// The result of a test that has reported a failure.
+    pub(super) fn failed(&self) -> Ended {
+        let (origins, verdict) = (&self.reported.origins, self.failure_verdict());
+        if !self.job.policy.wants_all_findings {
+            return Ended::new(verdict, &origins[0]);
+        }
+        let limit = if self.has_enough_failures() { ", at which the search has stopped" } else { "" };
+        Ended::new(
+            verdict,
+            &format!("{}; {} in all{limit}", origins[0], count(origins.len() as u64, "distinct failure")),
+        )
     }
 
     pub(super) fn not_repeatable(&self, divergence: &Divergence) -> io::Result<Ended> {
@@ -77,7 +112,7 @@ impl Session<'_> {
         let mut titles = BTreeSet::new();
         for (index, found) in risks.iter().enumerate() {
             let suffix = match pair_name(found) {
-                _ if index == 0 => String::new(),
+                _ if index == 0 && self.reported.origins.is_empty() => String::new(),
                 Some(_) => format!(".{}-{}", found.risk_names(), index + 1),
                 None => format!(".{}", found.risk_names()),
             };
@@ -85,7 +120,8 @@ impl Session<'_> {
             if titles.insert(story.title()) {
                 self.report(found, &suffix)?;
             } else {
-                let replay = self.command("replay", &self.save(&found.schedule, &story, &suffix)?, &found.execution);
+                let replay =
+                    self.command("replay", &self.save(&found.schedule, &story, None, &suffix)?, &found.execution);
                 let text = format!("the risk `{}` leads to the same failure: {replay}", found.risk_names());
                 self.emitter.send(Event::Note { text });
             }
@@ -105,14 +141,22 @@ impl Session<'_> {
 
     /// Saves a finding in a trace whose name ends in `suffix`, and sends its report to the runner.
     fn report(&mut self, found: &Finding, suffix: &str) -> io::Result<()> {
-        let neighbour = self.driver.passing_neighbour(&found.schedule)?;
+        let neighbour = self.driver.passing_neighbour(found)?;
         let story = self.story(&found.execution)?;
-        let path = self.save(&found.schedule, &story, suffix)?;
+        let passing = neighbour.as_ref().map(|it| self.story(&it.execution)).transpose()?.zip(neighbour.as_ref());
+        let passing = passing.map(|(passing, neighbour)| {
+            let why = story.why(&found.schedule, &passing, &neighbour.schedule);
+            (passing, why)
+        });
+        let path = self.save(&found.schedule, &story, passing.as_ref(), suffix)?;
         let [replay, pin] = ["replay", "pin"].map(|verb| self.command(verb, &path, &found.execution));
-        let mut parts = Vec::from_iter(neighbour.map(|neighbour| story.why(&found.schedule, &neighbour)));
-        parts.extend(self.driver.callables().and_then(|callables| test_to_paste(callables, &found.schedule)));
+        let mut parts =
+            Vec::from_iter(self.driver.callables().and_then(|callables| test_to_paste(callables, &found.schedule)));
         let risks = found.risks.iter().map(|risk| format!("risk `{risk}`: {}", risk.assumption()));
-        let advice = risks.chain((!self.job.policy.expects_failure).then(|| self.advice(found))).collect::<Vec<_>>();
+        let is_repeated = found.risks.is_empty() && !self.reported.origins.is_empty();
+        let advice = risks
+            .chain((!self.job.policy.expects_failure && !is_repeated).then(|| self.advice(found)))
+            .collect::<Vec<_>>();
         parts.extend(
             self.job
                 .replaced_tokio
@@ -125,14 +169,14 @@ impl Session<'_> {
             );
         }
         parts.extend((!advice.is_empty()).then(|| advice.join("\n")));
-        let keep = if found.origin == FOUND_BY_A_PIN { String::new() } else { format!("keep it with:   {pin}\n") };
-        parts.push(format!("replay it with: {replay}\n{keep}"));
-        let rest = parts.join("\n\n");
-        let with_lines = |most| format!("{}\n\n{rest}", story.report(&found.schedule, most));
-        let least = story.essential_lines().clamp(LINES_MIN, ESSENTIAL_LINES_MAX);
-        let fitting = (least..REPORT_ROWS).rev().map(with_lines).find(|report| report.lines().count() <= REPORT_ROWS);
-        let report = fitting.unwrap_or_else(|| with_lines(least));
-        let (title, trace_path) = (story.title(), Some(path.display().to_string()));
+        let keep = if found.origin == FOUND_BY_A_PIN { String::new() } else { format!("\nkeep it with:   {pin}") };
+        parts.push(format!("replay it with: {replay}{keep}"));
+        let mut page = story.report(&found.schedule, passing.as_ref().map(|(_, why)| why));
+        for part in &parts {
+            page.push_paragraph(part);
+        }
+        let (title, trace_path) = (self.unique_title(story.title()), Some(path.display().to_string()));
+        let report = page.fit(REPORT_ROWS).join("\n").replacen(&story.title(), &title, 1) + "\n";
         if let Some(key) = pair_name(found) {
             self.emitter.send(Event::Cause { title: title.clone(), key });
         // One crash point can leave many states of the disk.
@@ -143,6 +187,15 @@ impl Session<'_> {
         }
         self.emitter.send(Event::Finding(protocol::Finding { title, report, trace_path, replay }));
         Ok(())
+    }
+
+    /// The runner keeps one finding for each title, so a title that is used already gets a number.
+    fn unique_title(&mut self, title: String) -> String {
+        self.reported.titles.push(title.clone());
+        match self.reported.titles.iter().filter(|known| **known == title).count() {
+            1 => title,
+            nth => format!("{title} ({nth})"),
+        }
     }
 
     /// How to have the run judge the finding otherwise.

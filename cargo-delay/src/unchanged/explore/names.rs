@@ -4,8 +4,6 @@ use crate::{suite::job::Job, unchanged::code_map};
 use delay_sim::wire::{CODE_BYTES, Code, Site};
 use std::{cell::RefCell, collections::HashMap, fs, io, rc::Rc};
 
-const CALLS_MAX: usize = 10;
-
 /// A return address, and what the binary says about it.
 pub(super) struct Frame {
     pub(super) address: u32,
@@ -14,6 +12,8 @@ pub(super) struct Frame {
     pub(super) symbol: String,
     /// `file:line`, unless that is in std or tokio.
     pub(super) line: Option<String>,
+    /// The line of another package's function that is inlined there.
+    pub(super) inlined_line: Option<String>,
     /// The line and the column, in any file.
     pub(super) position: (u32, u32),
 }
@@ -23,21 +23,35 @@ impl Frame {
     pub(super) fn is_in(&self, start: &str) -> bool {
         self.symbol.trim_start_matches(['<', '&']).starts_with(start)
     }
+
+    /// The directory of the package that has its line.
+    pub(super) fn package(&self) -> Option<&str> {
+        self.line.as_deref().map(package_of)
+    }
+}
+
+fn package_of(line: &str) -> &str {
+    line.rsplit_once("/src/").map_or("", |(package, _)| package)
 }
 
 /// Source lines and functions by address.
 pub(super) struct Names {
     loader: addr2line::Loader,
     pub(super) root: String,
+    /// Reports also show the lines in the dependencies of dependencies.
+    pub(super) is_verbose: bool,
     /// The [`Code`] of each part of the binary.
     map: Vec<u8>,
     frames: RefCell<HashMap<u32, Rc<Frame>>>,
+    /// The whole path of each file that a line has named.
+    paths: RefCell<HashMap<String, String>>,
 }
 
 impl Names {
     pub(super) fn of(job: &Job) -> io::Result<Self> {
         let loader = addr2line::Loader::new(&job.binary).map_err(|error| io::Error::other(error.to_string()))?;
-        Ok(Self { loader, root: job.root.clone(), map: fs::read(&job.map)?, frames: RefCell::default() })
+        let (frames, paths) = Default::default();
+        Ok(Self { loader, root: job.root.clone(), is_verbose: job.is_verbose, map: fs::read(&job.map)?, frames, paths })
     }
 
     pub(super) fn frame(&self, address: u32) -> Rc<Frame> {
@@ -45,9 +59,11 @@ impl Names {
             let code = self.map.get(address as usize / CODE_BYTES).map_or(Code::Glue, |code| Code::of(*code));
             let symbol = self.symbol(address);
             // The lines of other frames are never shown, and finding a line takes time.
-            let line = (code >= Code::Crate).then(|| self.line(address)).flatten().map(|(line, _)| line);
+            let innermost = (code >= Code::Crate).then(|| self.line(address)).flatten().map(|(line, _)| line);
+            let line = innermost.as_ref().and_then(|_| self.line_in_own_package(address)).or(innermost.clone());
+            let inlined_line = innermost.filter(|innermost| Some(innermost) != line.as_ref());
             let position = if matches!(code, Code::Own | Code::Drop) { self.position(address.into()) } else { (0, 0) };
-            Rc::new(Frame { address, code, symbol, line, position })
+            Rc::new(Frame { address, code, symbol, line, inlined_line, position })
         };
         Rc::clone(self.frames.borrow_mut().entry(address).or_insert_with(read))
     }
@@ -83,11 +99,30 @@ impl Names {
         rows.filter_map(|(_, _, place)| self.shown(&place)).last().map(|line| (line, None))
     }
 
+    /// The innermost line that is in the package of the function itself.
+    fn line_in_own_package(&self, address: u32) -> Option<String> {
+        let (mut frames, mut lines) = (self.loader.find_frames(address.into()).ok()?, Vec::new());
+        while let Some(frame) = frames.next().ok()? {
+            lines.extend(frame.location.and_then(|place| self.shown(&place)));
+        }
+        let package = package_of(lines.last()?);
+        lines.iter().find(|line| package_of(line) == package).cloned()
+    }
+
+    /// The source code at a `file:line` of a frame, if that file can be read.
+    pub(super) fn source(&self, line: &str) -> Option<String> {
+        let (file, number) = line.rsplit_once(':')?;
+        let text = fs::read_to_string(self.paths.borrow().get(file)?).ok()?;
+        Some(text.lines().nth(number.parse::<usize>().ok()?.checked_sub(1)?)?.trim().to_owned())
+    }
+
     fn shown(&self, place: &addr2line::Location<'_>) -> Option<String> {
         let (file, line) = place.file.zip(place.line)?;
         let is_plumbing = file.starts_with("/rustc/")
             || ["/lib/rustlib/", "/build/patched/tokio-"].iter().any(|part| file.contains(part));
-        (!is_plumbing).then(|| format!("{}:{line}", code_map::short_path(file, &self.root)))
+        let short = (!is_plumbing).then(|| code_map::short_path(file, &self.root))?;
+        self.paths.borrow_mut().entry(short.clone()).or_insert_with(|| file.to_owned());
+        Some(format!("{short}:{line}"))
     }
 
     pub(super) fn place(&self, site: Site) -> String {
@@ -102,18 +137,5 @@ impl Names {
         let name =
             symbol.or_else(|| self.line(site.caller)?.1).map(|name| code_map::short_name(&code_map::demangle(&name)));
         name.map_or("an atomic operation".to_owned(), |name| name.trim_start_matches(':').to_owned())
-    }
-
-    /// The function and the line of each frame.
-    pub(super) fn calls(frames: &[Rc<Frame>]) -> Vec<String> {
-        let call =
-            |frame: &Rc<Frame>| Some(format!("{} at {}", code_map::short_name(&frame.symbol), frame.line.as_ref()?));
-        let mut calls: Vec<String> = frames.iter().filter_map(call).collect();
-        calls.dedup();
-        // The innermost say what it does, and the outermost for whom.
-        if let Some(excess) = calls.len().checked_sub(CALLS_MAX).filter(|excess| *excess > 1) {
-            calls.splice(CALLS_MAX / 2..CALLS_MAX / 2 + excess, [format!("{excess} more calls")]);
-        }
-        calls
     }
 }

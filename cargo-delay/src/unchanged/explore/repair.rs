@@ -62,7 +62,7 @@ impl Session<'_> {
             let schedule = Schedule { deviations, ..best.0.clone() };
             let execution = self.driver.narrate(&schedule)?;
             if execution.failure().is_some()
-                && words(&self.titled_story(&execution, Some(title))?.saved_violation[0]) == words(title)
+                && self.titled_story(&execution, Some(title))?.has_title(Some(title), words)
             {
                 return Ok((schedule, execution));
             }

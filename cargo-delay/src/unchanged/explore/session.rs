@@ -24,12 +24,24 @@ impl Ended {
     }
 }
 
+/// The findings of the test so far.
+#[derive(Default)]
+pub(super) struct Reported {
+    /// How the search has come upon each distinct failure.
+    pub(super) origins: Vec<String>,
+    /// How many failures have turned out to be known once they were minimised.
+    pub(super) repetitions: usize,
+    /// The titles of the failures and the risks.
+    pub(super) titles: Vec<String>,
+}
+
 pub(super) struct Session<'a> {
     pub(super) job: &'a Job,
     pub(super) emitter: &'a Emitter,
     pub(super) driver: Driver<Server<'a>>,
     /// When the runner is to end this process and the test's, and what an `OPEN` result means.
     pub(super) terms: Terms,
+    pub(super) reported: Reported,
     names: OnceCell<Rc<Names>>,
 }
 
@@ -38,7 +50,7 @@ impl<'a> Session<'a> {
         let (budget, terms) = budget::resolve(flags, job).map_err(io::Error::other)?;
         let mut driver = Driver::new(Server::start(job, emitter, scratch)?, budget);
         driver.conditions.add(&job.conditions);
-        Ok(Self { job, emitter, driver, terms, names: OnceCell::new() })
+        Ok(Self { job, emitter, driver, terms, reported: Reported::default(), names: OnceCell::new() })
     }
 
     /// Reads the debug information at the first call.

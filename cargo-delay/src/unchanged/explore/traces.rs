@@ -4,7 +4,7 @@ use super::{
     finding::FOUND_BY_A_PIN,
     server::print_output,
     session::{Ended, Session},
-    story::{NEEDS_VARIABLES, Story},
+    story::{NEEDS_VARIABLES, Story, Why},
 };
 use delay_driver::{
     execution::{Execution, Outcome},
@@ -20,18 +20,19 @@ use delay_formats::{
 };
 use delay_sim::wire::{Deviation, Label, Rule, Schedule, Taken};
 use std::{
+    collections::HashMap,
     env, io,
     path::{Path, PathBuf},
     rc::Rc,
 };
 
-const TRACE_LINES: usize = 500;
+const REPLAY_ROWS: usize = 500;
 const DIVERGED: &str = "the program no longer has the steps that were delayed";
 
 /// Stands between a task and the text of a label, as in `task 1, at Mutex::lock in Cart::add`.
 const BEFORE_LABEL: &str = ", ";
 
-fn saved(Taken { step, deviation, text }: &Taken) -> trace::Deviation {
+fn saved(Taken { step, deviation, text, .. }: &Taken) -> trace::Deviation {
     let process = format!("{}{BEFORE_LABEL}{text}", deviation.process);
     trace::Deviation { step: step - 1, delays: deviation.alternative, process, nth: deviation.nth }
 }
@@ -72,21 +73,37 @@ impl Session<'_> {
             lasso: None,
             dead_end: None,
             schedule: deviations,
-            events: story.saved_notes(TRACE_LINES).into_iter().map(line).collect(),
+            events: story.saved_notes(&[]).into_iter().map(line).collect(),
         }
     }
 
-    pub(super) fn save(&self, schedule: &Schedule, story: &Story<'_>, suffix: &str) -> io::Result<PathBuf> {
+    /// Saves a trace whose name ends in `suffix`. Its diagram also shows the `passing` story, if there is one.
+    pub(super) fn save<'e>(
+        &self,
+        schedule: &Schedule,
+        story: &Story<'e>,
+        passing: Option<&(Story<'e>, Why)>,
+        suffix: &str,
+    ) -> io::Result<PathBuf> {
         let trace = self.trace(schedule, story);
         let path = self.job.traces.join(format!("{}{suffix}.trace", pin::file_stem(&trace.test)));
         pin::save(&path, &text::print(&trace)).map_err(io::Error::other)?;
-        self.save_notes(&trace, story);
+        // `cargo delay show` works without notes, so an error does not matter.
+        let _ = story.diagram_notes(&trace, passing).save(&self.job.traces, &trace);
         Ok(path)
     }
 
-    /// `cargo delay show` works without them, so an error does not matter.
-    fn save_notes(&self, trace: &Trace, story: &Story<'_>) {
-        let _ = Notes { events: story.saved_notes(TRACE_LINES), ..Notes::bare(trace) }.save(&self.job.traces, trace);
+    /// Saves the notes of a replay. A replay runs no passing schedule, so the notes of the search stay unless lines have moved.
+    fn renew_notes(&self, trace: &Trace, story: &Story<'_>) {
+        let notes = story.diagram_notes(trace, None);
+        let is_current = |old: Notes| {
+            let sources: HashMap<_, _> = old.events.iter().map(|it| ((it.step, &it.text), &it.source)).collect();
+            old.passing.is_some()
+                && notes.events.iter().all(|it| sources.get(&(it.step, &it.text)).is_none_or(|old| **old == it.source))
+        };
+        if !Notes::load(&self.job.traces, trace).is_some_and(is_current) {
+            let _ = notes.save(&self.job.traces, trace);
+        }
     }
 
     pub(super) fn load_and_run(&mut self, path: &Path) -> io::Result<(Trace, Schedule, Rc<Execution>)> {
@@ -116,8 +133,11 @@ impl Session<'_> {
 
     pub(super) fn compare(&self, then: &Trace, schedule: &Schedule, story: &Story<'_>) -> Replayed {
         let now = self.trace(schedule, story);
-        let (outcome, mut seen) = if now.violation.first() == then.violation.first() {
-            self.save_notes(&now, story);
+        let (outcome, mut seen) = if story.has_title(then.violation.first(), str::to_owned) {
+            self.renew_notes(
+                if (now.steps, &now.schedule) == (then.steps, &then.schedule) { then } else { &now },
+                story,
+            );
             (ReplayOutcome::AsRecorded, story.title())
         } else if now.schedule.len() < schedule.deviations.len() {
             (ReplayOutcome::Diverged, format!("{DIVERGED}; without them: {}", story.title()))
@@ -129,15 +149,16 @@ impl Session<'_> {
             seen = format!("{seen}\n{note}");
         }
         let recorded = then.violation.first().map_or("it passes", String::as_str).to_owned();
-        Replayed { outcome, recorded, seen, report: story.report(schedule, TRACE_LINES) }
+        Replayed { outcome, recorded, seen, report: story.report(schedule, None).fit(REPLAY_ROWS).join("\n") }
     }
 
     pub(super) fn follow(&mut self, path: &Path, to: &Path) -> io::Result<Ended> {
         let (then, schedule, execution) = self.load_and_run(path)?;
-        let mut now = self.trace(&schedule, &self.titled_story(&execution, then.violation.first())?);
+        let story = self.titled_story(&execution, then.violation.first())?;
+        let mut now = self.trace(&schedule, &story);
         // An earlier release has told the same execution in other words, which is no change of the program.
-        let is_same =
-            (now.steps, &now.schedule, now.violation.first()) == (then.steps, &then.schedule, then.violation.first());
+        let is_same = (now.steps, &now.schedule) == (then.steps, &then.schedule)
+            && story.has_title(then.violation.first(), str::to_owned);
         if is_same && !schedule.settings.follows(Rule::PresentWording) {
             (now.violation, now.events) = (then.violation, then.events);
         }
@@ -148,8 +169,8 @@ impl Session<'_> {
         Ok(Ended::new(Verdict::Passed, ""))
     }
 
-    /// Reports the first pin that fails.
-    pub(super) fn replay_pins(&mut self) -> io::Result<Option<Ended>> {
+    /// Reports the pins that fail. Returns whether the test goes on.
+    pub(super) fn replay_pins(&mut self) -> io::Result<bool> {
         let pins = pin::pins(&env::current_dir()?, &self.job.test_name());
         if let Some(error) = pins.errors.into_iter().next() {
             return Err(io::Error::other(error));
@@ -172,10 +193,10 @@ impl Session<'_> {
                 }
             };
             self.emitter.send(Event::Pin(protocol::Pin { name, verdict, path: path.display().to_string() }));
-            if verdict == PinVerdict::Fails {
-                return self.fail(&Finding::new(schedule, execution, FOUND_BY_A_PIN)).map(Some);
+            if verdict == PinVerdict::Fails && !self.add_failure(&Finding::new(schedule, execution, FOUND_BY_A_PIN))? {
+                return Ok(false);
             }
         }
-        Ok(None)
+        Ok(true)
     }
 }

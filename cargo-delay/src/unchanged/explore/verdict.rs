@@ -44,21 +44,39 @@ impl Session<'_> {
         if let Some(turn) = self.job.turn.filter(|_| self.driver.runner.gateway.used().next().is_some()) {
             self.driver.budget.run_share = turn.share();
         }
-        if let Some(ended) = self.replay_pins()? {
-            return Ok(ended);
+        if !self.replay_pins()? {
+            return Ok(self.failed());
         }
         let mut explored = phases::explore(&mut self.driver, &mut survey);
-        if let Err(Stop::FailsInRealTime(schedule, failure)) = &explored {
+        if let Err(Stop::FailsInRealTime(schedule, failure)) = &explored
+            && self.reported.origins.is_empty()
+        {
             match self.triage_real_time(schedule, failure)? {
                 Some(ended) => return Ok(ended),
                 None => explored = phases::explore(&mut self.driver, &mut survey),
             }
+        }
+        while let Err(Stop::Failed(finding)) = &explored
+            && self.add_failure(finding)?
+        {
+            explored = phases::explore(&mut self.driver, &mut survey);
         }
         // Executions that get fresh random bytes, such as the nonce of a login, are meant to differ.
         if let Some(divergence) = self.driver.divergence.as_ref().filter(|_| !survey.first.has(Fact::DrawsFresh)) {
             self.emitter.send(Event::Warning { text: self.describe(divergence)? });
         }
         match explored {
+            Err(Stop::Error(error)) if error.kind() != io::ErrorKind::Interrupted => Err(error),
+            _ if !self.reported.origins.is_empty() => {
+                if self.job.policy.wants_all_findings {
+                    self.report_risks(&survey.risks)?;
+                }
+                if !matches!(explored, Ok(()) | Err(Stop::Failed(_))) {
+                    let text = "the search for further failures has ended early: it was interrupted, or a schedule did not repeat";
+                    self.emitter.send(Event::Warning { text: text.to_owned() });
+                }
+                Ok(self.failed())
+            }
             Ok(()) => self.conclude(survey),
             Err(stop) => self.stopped(stop),
         }
@@ -66,7 +84,7 @@ impl Session<'_> {
 
     fn stopped(&mut self, stop: Stop) -> io::Result<Ended> {
         match stop {
-            Stop::Failed(finding) => self.fail(&finding),
+            Stop::Failed(finding) => self.add_failure(&finding).map(|_| self.failed()),
             Stop::NotRepeatable(divergence) => self.not_repeatable(&divergence),
             Stop::DefaultFailsLater(execution) => {
                 let cause = self.cause_of_later_failure(&execution);

@@ -1,6 +1,7 @@
 //! Unchanged tests, which the simulator runs.
 
 mod builds;
+mod causes;
 mod delay_bound;
 mod disk;
 mod exports;

@@ -50,7 +50,7 @@ fn a_race_fails_with_an_outcome_that_no_serial_order_has() {
             &["no serial order of call 1 and call 2", "> caller 2  call 2         true              false"][..],
         ),
         ("deposits", &["> then      observation 1  1                 2"]),
-        ("lock_order", &["(does not return)", "caller 1 was last in Mutex::lock", "caller 2 was last in Mutex::lock"]),
+        ("lock_order", &["(does not return)", "caller 1 waits in Mutex::lock", "caller 2 waits in Mutex::lock"]),
         ("invariant", &["panic in main: the last writer is wrong"]),
         ("panic", &["panics: it was full  None"]),
         ("receipts", &["number: 0", "masked: issued.tv_nsec, issued.tv_sec, token, took of call 1"]),

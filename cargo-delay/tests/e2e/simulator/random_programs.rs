@@ -6,7 +6,7 @@
 //! `RANDOM_PROGRAMS=1000` runs more programs than the default.
 
 use crate::support::{project::Project, simulator::Simulator};
-use delay_sim::wire::{Explorer, Limits, Pace, Reply, Schedule, Settings, mix};
+use delay_sim::wire::{Explorer, ForcedSelect, Limits, Pace, Reply, Schedule, Settings, mix};
 use std::{
     collections::{BTreeMap, BTreeSet},
     env, fs,
@@ -29,6 +29,7 @@ const SEARCHING: Limits = Limits {
     is_narrated: false,
     is_proving: false,
     is_profiled: false,
+    forced_select: ForcedSelect { nth: 0, branch: 0 },
     pace: Pace::Virtual,
     patience: 0,
     probe: 0,

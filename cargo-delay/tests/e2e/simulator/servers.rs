@@ -1,6 +1,7 @@
 //! Unchanged tests with a real Redis and with child processes. These need `redis-server` and `redis-cli`.
 
 use crate::support::{
+    browser,
     project::{Outcome, Project},
     unchanged::package,
 };
@@ -112,6 +113,38 @@ fn a_race_under_join_is_found_replayed_and_pinned_without_values() {
     assert!(pin.contains("SET") && !pin.contains("secret") && !pin.contains("\"470"), "{pin}");
     let diagram = setup.project.delay_alone(&["show", trace.to_str().unwrap(), "--format", "mermaid"]).stdout;
     assert!(diagram.contains("GET") && diagram.contains("SET"), "{diagram}");
+}
+
+#[test]
+fn the_statements_that_matter_are_reported_and_drawn_with_their_connections() {
+    let setup = Setup::new();
+    let sale = |connection| format!("MULTI; DECR; INCR x2; EXEC (connection {connection}, key 1, key 3)");
+    setup.explore("oversells --samples 100").ends_with(100).says(&[
+        "GET (connection 2, key 1)",
+        "GET (connection 3, key 1)",
+        &sale(3),
+        &sale(2),
+        "GET (connection 1, key 1)",
+        "lines left out",
+        "here:     task 2 sends GET on connection 3",
+        "and then: task 1 sends MULTI",
+    ]);
+    let trace = Project::trace("clients", "clients__servers__oversells_amid_other_commands");
+    let trace = trace.to_str().unwrap();
+    // A replay keeps the passing schedule.
+    setup.delay(&setup.address(), &format!("replay {trace} --server {}", setup.address())).ends_with(0);
+    let page = setup.project.delay_alone(&["show", trace, "-o", "-"]).ends_with(0).stdout;
+    let seen = browser::evaluate(&page, include_str!("diagram.js"));
+    let lanes = ["main", "task 1", "task 2", "connection 1", "connection 2", "connection 3", "Redis"];
+    let expected = serde_json::json!({
+        "lanes": [lanes, lanes],
+        "isSideBySide": true,
+        "sales": [2, 1],
+        "arrow": ["task 2", "connection 3", "Redis"],
+        "source": "self.0.write_all(commands.split(\"; \").map(encode).collect::<String>().as_bytes()).await?;",
+        "afterRightKey": ["This schedule passes", "task 2", true],
+    });
+    assert_eq!(seen, expected);
 }
 
 #[test]

@@ -22,9 +22,9 @@ fn each_kind_of_bug_is_found() {
     explore("2000", "bugs::").ends_with(100).says(&[
         "panic in main: overbooked",
         "deadlock: all tasks wait",
-        "task 1 was last in Mutex::lock at src/bugs.rs:44",
+        "task 1 waits in Mutex::lock at src/bugs.rs:44",
         "the test does not end",
-        "main was last in Notified::poll",
+        "main waits in Notified::poll",
         "half a message",
         "an update is lost",
         "and 1 delay",

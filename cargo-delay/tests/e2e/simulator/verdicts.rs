@@ -10,9 +10,11 @@ fn what_breaks_as_it_is_written_fails() {
     explore_in(&GATE, "--samples 2000 fails::").ends_with(100).says(&[
         "task 1 overflows its stack",
         "deadlock: all tasks wait",
-        "thread 1 was last in Condvar::wait",
-        "in a_wake_up_is_lost::wait_for at src/gate.rs:",
+        "thread 1 waits in Condvar::wait at src/gate.rs:45",
+        "from fails::a_wake_up_is_lost at src/gate.rs:",
         "thread 1 is delayed after this",
+        "blocks in Condvar::wait",
+        "why: the test passes without the delay\n\n",
         "panic in main: the last words",
         "as is each that comes here",
         "the permit is not back",
@@ -30,7 +32,8 @@ fn sleeps_pipes_and_file_locks_race() {
         "half of the line",
         "a sleeper's update is lost",
         "deadlock: all tasks wait",
-        "main was last in Thread::park",
+        "main waits in thread::scope",
+        "thread 1 and thread 2 wait in File::lock",
         "3 failed",
     ]);
 }
@@ -54,7 +57,7 @@ fn a_risk_fails_the_run_only_if_it_is_denied() {
     let told = explore_in(&GATE, "--samples 200 risks::").ends_with(0).says(&kinds);
     told.says(&[
         "`--deny flavor` makes it fail",
-        "panic in a task: on purpose",
+        "panic in task 1: on purpose",
         "4 tests run: 0 passed, 4 with a risk",
     ]);
     explore_in(&GATE, "--samples 200 risks:: --deny short-io").ends_with(100).says(&["3 with a risk, 1 failed"]);

@@ -4,11 +4,8 @@
 //! those that lose or keep a single call, and those that tear a write. The rest are all other subsets if there are few changes,
 //! and random subsets otherwise. A state is skipped if a program could not tell it from an earlier one.
 
-use super::{Call, Cell, Change, Inode, Value, inodes, trimmed};
-use crate::{
-    scheduler::Scheduler,
-    wire::{Kind, MISSING_SYNC, Rule, mix},
-};
+use super::{Cell, Change, Inode, Value, inodes, trimmed};
+use crate::wire::mix;
 use std::{
     collections::{BTreeMap, BTreeSet},
     hash::{DefaultHasher, Hash, Hasher as _},
@@ -35,21 +32,9 @@ pub(crate) struct Status {
     pub(crate) length: u64,
 }
 
-/// What has become of the changes of one call.
-pub(crate) struct Fate<'a> {
-    pub(crate) call: &'a Call,
-    /// The file or directory whose sync would have saved the changes.
-    pub(crate) inode: Inode,
-    pub(crate) sectors: usize,
-    lost_sectors: usize,
-    /// The changes of a name or of the length.
-    metadata: usize,
-    lost_metadata: usize,
-}
-
 /// The changes that were unsynced at a crash, oldest first.
 pub(crate) struct Crash {
-    changes: Vec<Change>,
+    pub(super) changes: Vec<Change>,
     sector_bytes: u64,
 }
 
@@ -91,27 +76,6 @@ impl Crash {
     pub(crate) fn reverted(&self, lost: &[bool]) -> Vec<(&Cell, &Value)> {
         let newest = self.values(&vec![false; lost.len()]);
         self.values(lost).into_iter().filter(|(cell, value)| newest[cell] != *value).collect()
-    }
-
-    /// The fates of the calls, oldest first. A change counts as kept if later changes of all its cells are kept.
-    fn fates(&self, lost: &[bool]) -> Vec<Fate<'_>> {
-        let (mut fates, mut kept) = (Vec::<Fate<'_>>::new(), BTreeSet::new());
-        for (change, is_lost) in self.changes.iter().zip(lost).rev() {
-            kept.extend(change.cells().filter(|_| !is_lost));
-            let is_lost = usize::from(change.cells().any(|cell| !kept.contains(cell)));
-            let call = &*change.call;
-            let inode = change.edits[change.edits.len() - 1].cell.inode();
-            let new = Fate { call, inode, sectors: 0, lost_sectors: 0, metadata: 0, lost_metadata: 0 };
-            let mut fate = fates.pop_if(|last| std::ptr::eq(last.call, call)).unwrap_or(new);
-            if change.is_sector() {
-                (fate.sectors, fate.lost_sectors) = (fate.sectors + 1, fate.lost_sectors + is_lost);
-            } else {
-                (fate.metadata, fate.lost_metadata) = (fate.metadata + 1, fate.lost_metadata + is_lost);
-            }
-            fates.push(fate);
-        }
-        fates.reverse();
-        fates
     }
 
     fn simple_subsets(&self, seed: u64) -> Vec<Lost> {
@@ -218,29 +182,6 @@ impl Crash {
             }
         }
         hasher.finish()
-    }
-
-    /// Notes for the report which changes are `lost`, and which later ones are kept. Returns the syncs that would have saved them.
-    pub(crate) fn narrate_losses(&self, scheduler: &mut Scheduler, lost: &[bool]) -> Vec<String> {
-        let (mut missing, mut unsynced) = (Vec::new(), BTreeSet::new());
-        let unit = if scheduler.follows(Rule::StrictDisk) { "sectors" } else { "blocks" };
-        let is_kept = |fate: &Fate<'_>| fate.lost_sectors + fate.lost_metadata == 0;
-        let fates = if scheduler.limits.is_narrated { self.fates(lost) } else { Vec::new() };
-        for fate in fates.iter().skip_while(|fate| is_kept(fate)) {
-            let Fate { call, inode, sectors, lost_sectors, metadata, lost_metadata } = *fate;
-            let what = match (lost_sectors, lost_metadata) {
-                (0, 0) => "kept:".to_owned(),
-                lost if lost == (sectors, metadata) => "lost:".to_owned(),
-                (0, _) => "lost: the new length from".to_owned(),
-                (_, 0) if lost_sectors == sectors => "lost: the data of".to_owned(),
-                (_, 0) => format!("lost: {lost_sectors} of {sectors} {unit} of"),
-                _ => format!("lost: the new length and {lost_sectors} of {sectors} {unit} of"),
-            };
-            scheduler.note(Kind::Disk, call.site, 0, format!("{what} {}", call.text));
-            missing
-                .extend((!is_kept(fate) && unsynced.insert(inode)).then(|| format!("{MISSING_SYNC}{}", call.target)));
-        }
-        missing
     }
 }
 

@@ -10,6 +10,7 @@
 //! Source: Pillai et al., "All file systems are not created equal" (OSDI 2014).
 
 pub(crate) mod crash;
+mod narration;
 #[cfg(test)]
 mod tests;
 
@@ -68,6 +69,8 @@ pub(crate) struct Edit {
 pub(crate) struct Call {
     pub(crate) host: usize,
     pub(crate) site: Site,
+    /// For reports: the number of its stack.
+    pub(crate) stack: u32,
     /// For reports, such as "the rename of `a` to `b`".
     pub(crate) text: String,
     /// For reports: what has to be synced, such as "the directory of `b`".

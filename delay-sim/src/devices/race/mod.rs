@@ -8,7 +8,7 @@ pub(crate) mod traffic;
 use crate::{
     scenario::{Call, Callable, Form, Role, Scenario, Status, Tempo, Text},
     scheduler::{Scheduler, Wait},
-    wire::{Fact, Kind, Reply, Site},
+    wire::{Effect, Fact, Kind, Reply, Site},
 };
 use std::collections::VecDeque;
 
@@ -176,6 +176,7 @@ impl Race {
             caller > 0 && waits.1 <= CANCELLATIONS_PER_SITE && scheduler.choose(site, &["has its call cancelled"]) > 0;
         if let Some(slot) = self.callers[caller].running.filter(|_| is_cancelled) {
             self.calls[slot].status = Status::Cancelled;
+            scheduler.history.set_effect(Effect::Cancellation);
         }
         is_cancelled
     }

@@ -19,7 +19,7 @@ pub(crate) struct ServerData {
     /// The databases that the test has created, and those to which it was connected for that.
     databases: BTreeSet<u64>,
     /// The first key of each Redis command.
-    keys: BTreeSet<usize>,
+    keys: BTreeSet<u32>,
     /// A request may have used any data of its server.
     is_unknown: bool,
 }
@@ -29,7 +29,7 @@ impl ServerData {
         match &statement.data {
             _ if reader.postgres().is_some() => {}
             Data::Named(names) if names.is_empty() => {}
-            Data::Named(_) if self.keys.len() < KEYS_MAX => drop(self.keys.insert(statement.subject)),
+            Data::Named(_) if self.keys.len() < KEYS_MAX => self.keys.extend(&statement.topics),
             _ => self.is_unknown = true,
         }
     }

@@ -21,7 +21,10 @@ use crate::{
     kernel::Endpoint,
     protocols::statements::{Data, Reader, Statement},
     scheduler::Scheduler,
-    wire::{Fact, Fault, Kind, LATENESS, MILLISECOND, Relevance, Rule, Site, Switch, delay, mix, mix_bytes, revision},
+    wire::{
+        Addresses, Exchange, Fact, Fault, Kind, LATENESS, MILLISECOND, Relevance, Rule, Site, Switch, delay, mix,
+        mix_bytes, revision,
+    },
 };
 use data::ServerData;
 use senders::{Sender, Senders};
@@ -86,6 +89,7 @@ pub(crate) struct Connection {
     /// The program's end, and the simulator's.
     pub(crate) socket: usize,
     relay: usize,
+    server: Endpoint,
     /// What the server has sent, and the program cannot read yet.
     answer: Vec<u8>,
     /// The server has sent nothing since the last request, and the program can still read an answer.
@@ -145,6 +149,19 @@ impl Servers {
         self.connections.iter().rposition(|connection| connection.socket == socket)
     }
 
+    /// Names a `connection` and its server for a report.
+    fn exchange(&self, connection: usize) -> Exchange {
+        let Connection { server, reader, .. } = &self.connections[connection];
+        let (name, mut earlier) = (reader.server_name(), Vec::new());
+        for other in self.connections.iter().take_while(|other| other.server != *server) {
+            if other.reader.server_name() == name && !earlier.contains(&other.server) {
+                earlier.push(other.server);
+            }
+        }
+        let server = if earlier.is_empty() { name.to_owned() } else { format!("{name} {}", earlier.len() + 1) };
+        Exchange { connection: connection as u32 + 1, server, ..Exchange::default() }
+    }
+
     fn is_held(&self, connection: usize, mishap: Mishap) -> bool {
         self.holds.iter().any(|hold| (hold.connection, hold.mishap) == (connection, mishap))
     }
@@ -168,6 +185,7 @@ impl Servers {
         self.connections.push(Connection {
             socket,
             relay,
+            server: to,
             answer,
             is_awaited,
             has_unanswered_request: false,
@@ -216,7 +234,7 @@ impl Servers {
                         sender.who,
                         sender.site.own,
                         Kind::Deviation,
-                        0,
+                        self.exchange(connection),
                         format!("is {milliseconds} ms late with its next request"),
                     );
                 }
@@ -246,7 +264,13 @@ impl Servers {
     }
 
     fn suffer(&mut self, scheduler: &mut Scheduler, connection: usize, sender: Sender, mishap: Mishap) {
-        scheduler.note_for(sender.who, sender.site.own, Kind::Deviation, 0, mishap.text().to_owned());
+        scheduler.note_for(
+            sender.who,
+            sender.site.own,
+            Kind::Deviation,
+            self.exchange(connection),
+            mishap.text().to_owned(),
+        );
         let Self { connections, holds, served, .. } = self;
         match mishap {
             Mishap::SlowRequest | Mishap::SlowAnswer => {
@@ -255,7 +279,7 @@ impl Servers {
             Mishap::LostRequest => scheduler.kernel.reset(connections[connection].socket),
             Mishap::LostAnswer => connections[connection].loses_answer = true,
         }
-        scheduler.budgets.spend(Fault::Drop);
+        scheduler.spend_fault(Fault::Drop);
     }
 
     /// Whether a server should get a request before the next process runs. A delayed process waits for requests too.
@@ -388,9 +412,10 @@ impl Servers {
             // Several tasks may have put one statement each into a shared connection. Otherwise all are of the last sender.
             let first = senders.len().checked_sub(statements.len());
             let kind = if is_unanswered { Kind::Unanswered } else { Kind::Request };
-            for (index, Statement { text, subject, .. }) in statements.into_iter().enumerate() {
+            for (index, Statement { text, topics, only_reads, .. }) in statements.into_iter().enumerate() {
                 let sender = first.map_or(sender, |first| senders[first + index]);
-                scheduler.note_for(sender.who, sender.site.own, kind, subject, text);
+                let exchange = Exchange { topics: Addresses(topics), only_reads, ..self.exchange(connection) };
+                scheduler.note_for(sender.who, sender.site.own, kind, exchange, text);
             }
         }
     }
@@ -453,10 +478,13 @@ impl Servers {
                 Ok(length) => drop(it.answer.drain(..length)),
                 Err(_) => it.answer.clear(),
             }
+            (has_news, cause) = (true, cause.max(it.node));
             if it.answer.is_empty() && std::mem::take(&mut it.has_hung_up) {
                 scheduler.kernel.hang_up(it.relay);
+                if scheduler.limits.is_narrated && !it.is_shut {
+                    scheduler.note_for((0, 0), 0, Kind::HangsUp, self.exchange(index), String::new());
+                }
             }
-            (has_news, cause) = (true, cause.max(it.node));
         }
         if has_news {
             scheduler.history.overlaps.cause = cause;

@@ -23,6 +23,11 @@ impl Data {
         Self::Named(names.into_iter().map(|name| mix_bytes(0, name)).collect())
     }
 
+    /// The names as [`Statement::topics`].
+    pub(super) fn topics(&self) -> Vec<u32> {
+        if let Self::Named(names) = self { names.iter().map(|name| *name as u32).collect() } else { Vec::new() }
+    }
+
     pub(crate) fn add(&mut self, other: &Self) {
         match (&mut *self, other) {
             (Self::Named(names), Self::Named(more)) => names.extend(more),
@@ -43,17 +48,18 @@ impl Data {
 pub(crate) struct Statement {
     /// For reports and traces. It holds no values.
     pub(crate) text: String,
-    /// A hash of its first table or key, or 0.
-    pub(crate) subject: usize,
+    /// Hashes of its tables or of its first key. Unlike `data`, this may leave something out.
+    pub(crate) topics: Vec<u32>,
+    /// For reports: it is known to change nothing.
+    pub(crate) only_reads: bool,
     pub(crate) data: Data,
     /// The server may take long to answer, but does answer in the end, as for `BLPOP jobs 30`.
     pub(crate) has_time_limit: bool,
 }
 
 impl Statement {
-    pub(super) fn new(text: String, subject: Option<&[u8]>, data: Data) -> Self {
-        let subject = subject.map_or(0, |subject| mix_bytes(0, subject) as usize);
-        Self { text, subject, data, has_time_limit: false }
+    pub(super) fn new(text: String, data: Data) -> Self {
+        Self { text, data, ..Self::default() }
     }
 }
 

@@ -9,7 +9,7 @@ mod redis;
 mod sql;
 mod tokens;
 
-use crate::wire::Database;
+use crate::wire::{Database, Exchange};
 use message::Malformed;
 pub(crate) use message::{Data, Statement};
 
@@ -58,7 +58,7 @@ impl Reader {
                 Ok(None) => break,
                 Err(Malformed) => {
                     (*protocol, rest) = (Protocol::Unknown, &[]);
-                    statements.push(Statement::new(UNKNOWN.to_owned(), None, Data::Any));
+                    statements.push(Statement::new(UNKNOWN.to_owned(), Data::Any));
                     break;
                 }
             }
@@ -91,6 +91,14 @@ impl Reader {
     pub(crate) fn take_rows(&mut self) -> Option<String> {
         let Some(Protocol::Postgres(session)) = &mut self.protocol else { return None };
         session.rows.take().filter(|_| session.is_ready()).map(|rows| format!("[{}]", rows.join(", ")))
+    }
+
+    pub(crate) fn server_name(&self) -> &'static str {
+        match self.protocol {
+            Some(Protocol::Postgres(_)) => "PostgreSQL",
+            Some(Protocol::Redis) => Exchange::REDIS,
+            Some(Protocol::Unknown) | None => "server",
+        }
     }
 
     pub(crate) fn is_redis(&self) -> bool {

@@ -110,7 +110,10 @@ impl Session {
         self.transaction.add(&statement.data);
         for effect in effects {
             match effect {
-                Effect::EndsTransaction => statement.data.add(&self.transaction),
+                Effect::EndsTransaction => {
+                    statement.data.add(&self.transaction);
+                    statement.topics.extend(self.transaction.topics());
+                }
                 Effect::Listens => self.listens = true,
                 Effect::SetsTimeout => self.has_timeout = true,
                 Effect::CreatesDatabase(name) => self.pending_database = Some(Database { name, exists: true }),

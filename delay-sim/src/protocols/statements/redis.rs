@@ -23,6 +23,10 @@ const UNREADABLE_COMMANDS: [&str; 14] = [
     "SWAPDB",
 ];
 
+/// The common commands that change nothing.
+const READING_COMMANDS: &str =
+    "EXISTS GET HEXISTS HGET HGETALL HLEN HMGET LLEN LRANGE MGET PTTL SCARD SISMEMBER SMEMBERS TTL ZCARD ZRANGE ZSCORE";
+
 /// Any argument may be a key.
 fn data(name: &str, arguments: &[&[u8]]) -> Data {
     let names_itself =
@@ -67,6 +71,8 @@ pub(crate) fn read(bytes: &[u8]) -> Result<Option<Message>, Malformed> {
     let (arguments, data) = (&words[1..], data(&name, &words[1..]));
     let has_time_limit =
         time_limit(&name, arguments).is_some_and(|it| it.iter().any(|digit| matches!(digit, b'1'..=b'9')));
-    let statement = Statement { has_time_limit, ..Statement::new(name, arguments.first().copied(), data) };
+    let key = arguments.first().filter(|_| !data.topics().is_empty());
+    let only_reads = READING_COMMANDS.split(' ').any(|command| command == name);
+    let statement = Statement { text: name, topics: Data::named(key).topics(), only_reads, data, has_time_limit };
     Ok(Some((bytes.len() - rest.len(), Some(statement))))
 }

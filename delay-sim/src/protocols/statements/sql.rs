@@ -7,6 +7,7 @@ use super::{
 use crate::wire::mix_bytes;
 
 const COLUMNS_MAX: usize = 72;
+const COMMANDS_MAX: usize = 3;
 
 /// A name with this many hexadecimal digits in a row is taken to be random. It would make each run's trace differ.
 const RANDOM_DIGITS_MIN: usize = 12;
@@ -38,22 +39,50 @@ pub(crate) struct Sql {
 pub(crate) fn read(sql: &[u8]) -> Sql {
     let sql = String::from_utf8_lossy(sql);
     let (mut tokens, mut data, mut effects) = (tokens(&sql), Data::default(), Vec::new());
+    let (mut topics, mut only_reads) = (Vec::new(), true);
     for command in tokens.split_mut(|token| *token == Token::Punctuation(';')) {
         let words: Vec<Token<'_>> = command.iter().copied().filter(|token| *token != Token::Space).collect();
-        data.add(&data_of(&words));
+        let used = data_of(&words);
+        data.add(&used);
+        topics.extend(used.topics().into_iter().chain(facility_of(&words).topics()));
+        only_reads &= used != Data::Any && words.first().is_none_or(|first| first.is("SELECT"));
+        only_reads &= !words.iter().any(|word| word.is("FOR"));
         effects.extend(effect_of(&words));
         hide_setting(command);
     }
-    let text: String = tokens.iter().map(|token| shown(*token)).collect();
-    let words: Vec<_> = text.split_whitespace().collect();
-    let mut line = words.join(" ");
-    if tokens.last() == Some(&Token::Unfinished) || line.chars().count() > COLUMNS_MAX {
-        line = line.chars().take(COLUMNS_MAX - 3).chain("...".chars()).collect();
-    }
-    let table = words.iter().skip_while(|word| !Token::Word(word).is("FROM INTO UPDATE")).nth(1);
-    let table = table.and_then(|it| it.split(['(', ')', ',', ';']).next());
     let has_time_limit = tokens.iter().any(|token| token.is("pg_sleep pg_sleep_for pg_sleep_until"));
-    Sql { statement: Statement { has_time_limit, ..Statement::new(line, table.map(str::as_bytes), data) }, effects }
+    Sql { statement: Statement { text: one_line(&tokens), topics, only_reads, data, has_time_limit }, effects }
+}
+
+/// The text of a message. If it is too long, its commands share the columns, so that a last one such as `NOTIFY` still shows.
+fn one_line(tokens: &[Token<'_>]) -> String {
+    let cut = |tokens: &[Token<'_>], columns: usize| {
+        let text: String = tokens.iter().map(|token| shown(*token)).collect();
+        let line = text.split_whitespace().collect::<Vec<_>>().join(" ");
+        let is_whole = tokens.last() != Some(&Token::Unfinished) && line.chars().count() <= columns;
+        if is_whole { line } else { line.chars().take(columns - 3).chain("...".chars()).collect() }
+    };
+    let whole = cut(tokens, usize::MAX);
+    if whole.chars().count() <= COLUMNS_MAX {
+        return whole;
+    }
+    let mut commands: Vec<_> = tokens.split(|token| *token == Token::Punctuation(';')).collect();
+    commands.retain(|command| command.iter().any(|token| *token != Token::Space));
+    let columns = COLUMNS_MAX / commands.len().clamp(1, COMMANDS_MAX);
+    let mut lines: Vec<String> = commands.iter().map(|command| cut(command, columns)).collect();
+    if lines.len() > COMMANDS_MAX {
+        lines.splice(COMMANDS_MAX - 1..lines.len() - 1, ["...".to_owned()]);
+    }
+    lines.join("; ")
+}
+
+/// What sessions share beside tables. Channels and the keys of locks are often parameters, so each facility counts as one.
+fn facility_of(words: &[Token<'_>]) -> Data {
+    Data::named(words.iter().find_map(|token| match token {
+        _ if token.is("LISTEN UNLISTEN NOTIFY pg_notify") => Some("pg_notify"),
+        Token::Word(word) if name(word).starts_with("pg_") && name(word).contains("_advisory_") => Some("pg_advisory"),
+        _ => None,
+    }))
 }
 
 /// The value of a setting need not be a literal: `SET app.key TO secret`. This turns such words into values.
@@ -173,7 +202,7 @@ mod tests {
     }
 
     #[test]
-    fn statements_on_one_table_have_one_subject() {
+    fn statements_on_one_table_have_one_topic() {
         let [select, update, insert, other, none] = [
             "select n from t for update",
             "UPDATE t SET n = 1",
@@ -181,8 +210,20 @@ mod tests {
             "DELETE FROM u",
             "COMMIT",
         ]
-        .map(|sql| read(sql.as_bytes()).statement.subject);
-        assert!(select == update && update == insert && insert != other && other != 0 && none == 0);
+        .map(|sql| read(sql.as_bytes()).statement.topics);
+        assert!(select == update && update == insert && insert != other && other.len() == 1 && none.is_empty());
+    }
+
+    #[test]
+    fn a_notification_shows_after_a_long_command_and_shares_a_topic_with_its_listener() {
+        let [submit, listen] = [
+            "INSERT INTO jobs (id, queue, payload, priority, attempts) VALUES (1, 2, 3, 4, 5); NOTIFY jobs",
+            "LISTEN jobs",
+        ]
+        .map(|sql| read(sql.as_bytes()).statement);
+        assert_eq!(submit.text, "INSERT INTO jobs (id, queue, payl...; NOTIFY jobs");
+        assert_eq!(submit.topics, [Data::named(["jobs"]).topics(), listen.topics].concat());
+        assert_eq!(submit.topics.len(), 2);
     }
 
     #[test]

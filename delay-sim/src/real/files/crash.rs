@@ -9,11 +9,11 @@ use super::{
 use crate::{
     devices::{
         disk::{BLOCK_BYTES, Cell, Inode, Value, crash::Crash},
-        fault_points::{FaultPoints, STATES_MAX, learn_crash_states},
+        fault_points::{Before, FaultPoints, STATES_MAX, learn_crash_states},
     },
     machine::frames,
     scheduler::Scheduler,
-    wire::{Kind, Site, revision},
+    wire::revision,
 };
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -26,8 +26,8 @@ use std::{
 /// Who picks the state of the disk.
 #[derive(Clone, Copy)]
 pub(crate) enum Cause {
-    /// The deviation that crashes the node has named the index of a state.
-    Fault(usize),
+    /// The deviation that crashes the node has named the index of a state, at a crash point before this call.
+    Fault(usize, Before),
     /// The test restarts the node, and the state is a choice of its own.
     Restart,
 }
@@ -72,18 +72,20 @@ impl Files {
         let statuses = crash.inodes().into_iter().map(status).collect::<io::Result<BTreeMap<_, _>>>()?;
         // Listing a state takes time, and the search only has to know whether there is a next one.
         let (most, seed) = (usize::from(STATES_MAX), scheduler.schedule.seed);
-        let wanted = if let Cause::Fault(state) = cause { most.min(state + 2) } else { most };
+        let wanted = if let Cause::Fault(state, _) = cause { most.min(state + 2) } else { most };
         let states: Vec<_> = crash.states(&statuses, seed).take(wanted).collect();
         let state = match cause {
-            Cause::Fault(state) => {
+            Cause::Fault(state, _) => {
                 learn_crash_states(scheduler, if states.len() < wanted { states.len() } else { most });
                 state
             }
             Cause::Restart => fault_points.chooses_state_at_restart(scheduler, frames::site(), states.len()),
         };
         let lost = &states[state % states.len()];
-        for sync in crash.narrate_losses(scheduler, lost) {
-            scheduler.note(Kind::Disk, Site::default(), 0, sync);
+        let is_syncing = |inode| matches!(cause, Cause::Fault(_, Before::Sync(it)) if it.is_none_or(|it| it == inode));
+        // A test that restarts its nodes need not have any files.
+        if !lost.is_empty() || matches!(cause, Cause::Fault(..)) {
+            crash.narrate_state(scheduler, lost, is_syncing);
         }
         Ok(reverted(crash, lost))
     }
@@ -120,7 +122,7 @@ impl Files {
     pub(crate) fn drop_dirty_blocks(&mut self, scheduler: &mut Scheduler, file: Inode) -> io::Result<()> {
         let host = scheduler.disk_host();
         let dirty = self.disk.take_dirty_sectors(host, file);
-        dirty.narrate_losses(scheduler, &dirty.losing_all());
+        dirty.narrate_changes(scheduler, &dirty.losing_all());
         self.restore(&reverted(&dirty, &dirty.losing_all()))
     }
 

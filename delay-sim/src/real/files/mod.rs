@@ -87,7 +87,8 @@ fn shown(path: &Path) -> String {
 /// The present call. `describe` gives its text and its target, which only a report needs.
 fn present_call(scheduler: &Scheduler, describe: impl FnOnce() -> [String; 2]) -> Call {
     let [text, target] = if scheduler.limits.is_narrated { describe() } else { Default::default() };
-    Call { host: scheduler.disk_host(), site: scheduler.user_site(frames::site()), text, target }
+    let stack = scheduler.processes[scheduler.current].origin.stack;
+    Call { host: scheduler.disk_host(), site: scheduler.user_site(frames::site()), stack, text, target }
 }
 
 impl Files {

@@ -4,10 +4,16 @@ use crate::unchanged::{
     code_map::{crate_of, dropped_by, is_primitive, short_name},
     explore::names::{Frame, Names},
 };
-use delay_sim::wire::{Code, mix};
-use std::rc::Rc;
+use delay_driver::execution::Execution;
+use delay_sim::wire::{Code, Event, Kind, Site, mix};
+use std::{
+    cell::RefCell,
+    collections::{HashMap, HashSet},
+    rc::Rc,
+};
 
 const ARC: &str = "alloc::sync::";
+const ATOMICS: &str = "core::sync::atomic::";
 /// Beginnings of the paths of functions that only count references or pass a wake-up on.
 const BOOKKEEPING: [&str; 4] = [ARC, "core::task::", "futures_core::task::", "atomic_waker::"];
 /// Beginnings of the paths of functions that start, join or time tasks.
@@ -16,6 +22,10 @@ const RUNTIME: [&str; 5] = ["tokio::time::", "tokio::task::", "tokio::runtime::"
 const TIMEOUT: &str = "tokio::time::timeout::";
 const TIMERS: [&str; 2] = ["tokio::time::", "tokio::runtime::time::"];
 const LOCKS: [&str; 3] = ["Mutex", "RwLock", "Semaphore"];
+/// Beginnings of the paths of our own packages.
+const TESTKIT: [&str; 2] = ["delay_testkit::", "delay_tokio::"];
+/// The crates whose combinators only pass a poll on to the crate that the user means.
+const ADAPTERS: [&str; 3] = ["futures_util", "futures_lite", "tokio_stream"];
 
 /// What the user's code calls. A later variant says more about a failure.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -40,12 +50,22 @@ pub(super) struct Call {
     pub(super) is_drop: bool,
     /// The frames that drop a value of the program, innermost first.
     pub(super) drops: Vec<Rc<Frame>>,
-    /// The innermost frame in a dependency, below the user's code.
-    pub(super) within: Option<Rc<Frame>>,
+    /// The frames in the crate that the user's code calls, innermost first.
+    pub(super) library: Vec<Rc<Frame>>,
+    /// The frames of the crates that the library calls in turn, innermost first.
+    pub(super) deeper: Vec<Rc<Frame>>,
+    /// What the library's innermost frame calls.
+    pub(super) library_callee: Option<String>,
+    /// That frame's function does nothing else in the whole execution, as the getter of a counter does.
+    pub(super) is_in_wrapper: bool,
+    /// The operation belongs to `crash_test`, `confirm` or another function of ours.
+    pub(super) is_testkit: bool,
+    /// The operation stores the task's waker, so the task is about to wait.
+    pub(super) registers_waker: bool,
     pub(super) is_async: bool,
     /// A hash of the calls below the user's code, which tells the operations of one call apart.
     pub(super) operation: u64,
-    /// The operation only counts references, as any `clone` is taken to do, passes a wake-up on, or logs.
+    /// The operation only counts references, as any `clone` is taken to do, passes a wake-up on, logs, or manages threads.
     pub(super) is_bookkeeping: bool,
     /// The operation is on a timer.
     pub(super) is_timer: bool,
@@ -53,30 +73,112 @@ pub(super) struct Call {
     pub(super) is_timeout: bool,
 }
 
+/// The calls of one execution.
+pub(super) struct Calls<'a> {
+    names: Rc<Names>,
+    execution: &'a Execution,
+    /// For each function of a dependency, its lines that are in any stack.
+    lines: HashMap<String, HashSet<Option<String>>>,
+    known: RefCell<HashMap<(u32, Site), Rc<Call>>>,
+}
+
+impl<'a> Calls<'a> {
+    pub(super) fn new(names: Rc<Names>, execution: &'a Execution) -> Self {
+        let addresses: HashSet<&u32> = execution.stacks.iter().flat_map(|stack| &stack.0).collect();
+        let mut lines = HashMap::<_, HashSet<_>>::new();
+        for frame in addresses.into_iter().map(|it| names.frame(*it)).filter(|frame| frame.code == Code::Crate) {
+            lines.entry(frame.symbol.clone()).or_default().insert(frame.line.clone());
+        }
+        Self { names, execution, lines, known: RefCell::default() }
+    }
+
+    /// An event that is no operation may have the stack of another call. Its call is then read from its site alone.
+    pub(super) fn of(&self, event: &Event) -> Rc<Call> {
+        let read = || {
+            let (stack, site) = (self.execution.stack(event), event.site);
+            let mut of_site: Vec<u32> =
+                [site.callee, site.caller, site.own].into_iter().filter(|it| *it != 0).collect();
+            of_site.dedup();
+            let is_own_stack =
+                event.kind == Kind::Fires || site.caller != 0 && of_site.iter().all(|it| stack.contains(it));
+            let mut call = Call::of(&self.names, if is_own_stack { stack } else { &of_site });
+            let has_one_line = |frame: &Frame| self.lines.get(&frame.symbol).is_some_and(|lines| lines.len() == 1);
+            call.is_in_wrapper = matches!(&call.library[..], [inner, _, ..] if has_one_line(inner));
+            Rc::new(call)
+        };
+        Rc::clone(self.known.borrow_mut().entry((event.stack, event.site)).or_insert_with(read))
+    }
+}
+
+/// Splits the frames `below` the user's code at the innermost frame of the crate that the user's code calls. Returns that crate's
+/// frames, and the frames inside them.
+fn split_at_library(below: &[Rc<Frame>]) -> (Vec<Rc<Frame>>, &[Rc<Frame>]) {
+    let crates = || below.iter().filter(|frame| frame.code == Code::Crate && frame.line.is_some());
+    let is_adapter = |frame: &Frame| crate_of(&frame.symbol).is_some_and(|name| ADAPTERS.contains(&name));
+    let called = crates().rfind(|frame| !is_adapter(frame)).or_else(|| crates().next_back());
+    let is_called = |frame: &Rc<Frame>| called.is_some_and(|called| called.package() == frame.package());
+    (
+        crates().filter(|frame| is_called(frame)).cloned().collect(),
+        &below[..below.iter().position(is_called).unwrap_or(0)],
+    )
+}
+
 impl Call {
     /// `stack` has the innermost call first.
-    pub(super) fn of(names: &Names, stack: &[u32]) -> Self {
-        let frames: Vec<_> = stack.iter().map(|address| names.frame(*address)).collect();
+    fn of(names: &Names, stack: &[u32]) -> Self {
+        let mut frames: Vec<_> = stack.iter().map(|address| names.frame(*address)).collect();
+        // The function of std or of ours that the user's code calls, unless a dependency or a drop lies below it.
+        let glue = frames
+            .iter()
+            .take_while(|it| it.code < Code::Crate && it.code != Code::Drop)
+            .find(|it| it.code == Code::Glue);
+        let is_testkit = glue.is_some_and(|glue| TESTKIT.iter().any(|path| glue.is_in(path)));
+        let manager =
+            glue.filter(|glue| is_testkit || glue.is_in("std::thread::") && !glue.is_in("std::thread::local"));
+        let manager = manager.map(|glue| (Callee::Runtime, short_name(&glue.symbol.replace("scoped::", ""))));
+        let has_glue = glue.is_some();
+        frames.retain(|frame| frame.code != Code::Glue);
         let with = |code| frames.iter().filter(move |frame| frame.code == code).cloned();
         let below: Vec<&Frame> = frames.iter().take_while(|frame| frame.code != Code::Own).map(AsRef::as_ref).collect();
         let (own, is_timeout): (Vec<_>, _) = (with(Code::Own).collect(), |frame: &&Frame| frame.is_in(TIMEOUT));
         // A task without the user's code begins in a dependency.
         let is_runtime = |frame: &&Frame| own.is_empty() && !matches!(frame.code, Code::Crate | Code::Drop);
         let called = || below.iter().rev().copied().skip_while(is_runtime).filter(|frame| !is_timeout(frame));
-        let (callee, name) = called().find_map(describe).unwrap_or((Callee::Resource, String::new()));
+        let is_manager = manager.is_some();
+        let (callee, name) =
+            manager.or_else(|| called().find_map(describe)).unwrap_or((Callee::Resource, String::new()));
+        let (library, inner) = split_at_library(&frames[..below.len()]);
         let primitives = || below.iter().copied().take_while(|frame| frame.code != Code::Crate);
         let is_timer = primitives().any(|frame| TIMERS.iter().any(|path| frame.is_in(path)) && !is_timeout(&frame));
         // The value that the last `Arc` drops may do more than count.
         let mut innermost = primitives().take_while(|frame| dropped_by(&frame.symbol).is_none());
         let is_counting = innermost.any(|frame| BOOKKEEPING.iter().any(|path| frame.is_in(path)));
         let reads_count = callee == Callee::Resource && called().next().is_some_and(|frame| frame.is_in(ARC));
+        let is_drop = called().next().is_some_and(|frame| dropped_by(&frame.symbol).is_some());
+        // A bare atomic below glue or a drop is not the user's. An example is the count of a `Bytes`.
+        let is_foreign_atomic =
+            (has_glue || is_drop) && called().find(|it| describe(it).is_some()).is_some_and(|it| it.is_in(ATOMICS));
+        let drops_thread_local = own.is_empty() && frames.last().is_some_and(|it| dropped_by(&it.symbol).is_some());
         Self {
-            is_drop: called().next().is_some_and(|frame| dropped_by(&frame.symbol).is_some()),
+            is_drop,
             is_async: called().next().is_some_and(|frame| frame.symbol.ends_with('}') || name.contains("::poll")),
             drops: with(Code::Drop).collect(),
-            within: frames.iter().take(below.len()).find(|frame| frame.code == Code::Crate).cloned(),
+            library,
+            deeper: inner.iter().filter(|frame| frame.code == Code::Crate).cloned().collect(),
+            library_callee: inner.iter().rev().find_map(|frame| describe(frame)).map(|(_, name)| name),
+            is_in_wrapper: false,
+            is_testkit,
+            registers_waker: primitives().any(|frame| {
+                let name = short_name(&frame.symbol);
+                name.starts_with("Waker::clone")
+                    || name.starts_with("AtomicWaker::register")
+                    || name.ends_with("::clone_waker")
+            }),
             operation: below.iter().fold(0, |hash, frame| mix(hash, frame.address.into())),
             is_bookkeeping: callee == Callee::Bookkeeping
+                || is_manager
+                || is_foreign_atomic
+                || drops_thread_local
                 || is_counting && !reads_count
                 || below.iter().any(|frame| frame.code == Code::Logging || frame.symbol.ends_with("::clone")),
             is_timer,
@@ -92,6 +194,12 @@ impl Call {
         let mut pairs = self.own.iter().rev().zip(earlier.own.iter().rev());
         let parting = pairs.find(|(mine, theirs)| mine.address != theirs.address);
         parting.is_some_and(|(mine, theirs)| mine.position != theirs.position || !self.is_async && !earlier.is_async)
+    }
+
+    /// Whether the library has got from the place of the `outer` call to this one by further calls.
+    pub(super) fn is_inside(&self, outer: &Self) -> bool {
+        let mut pairs = self.library.iter().rev().zip(outer.library.iter().rev());
+        self.library.len() > outer.library.len() && pairs.all(|(mine, theirs)| mine.address == theirs.address)
     }
 
     /// Whether the same lines of the user's code have led to both.
@@ -161,7 +269,14 @@ mod tests {
             ("bb8::api::Pool<M>::get::{{closure}}".into(), Code::Crate, Some((Callee::Dependency, "bb8::Pool::get"))),
             ("<F as tower::Layer>::wrap".into(), Code::Crate, Some((Callee::Dependency, "tower::F::wrap"))),
         ] {
-            let described = describe(&Frame { address: 0, code, symbol: symbol.clone(), line: None, position: (0, 0) });
+            let described = describe(&Frame {
+                address: 0,
+                code,
+                symbol: symbol.clone(),
+                line: None,
+                inlined_line: None,
+                position: (0, 0),
+            });
             assert!(described.as_ref().map(|(callee, name)| (*callee, name.as_str())) == expected, "{symbol}");
         }
     }

@@ -1,28 +1,43 @@
-//! Says what a crash or a failed sync has left on the disk: the changes that are lost, the later ones that are kept, and the missing syncs.
+//! Says what each crash or failed sync has left on the disk: the changes that are lost, those that are kept, and what follows.
 
-use super::Story;
-use delay_formats::coverage::count;
-use delay_sim::wire::{Event, Kind, MISSING_SYNC};
+use super::{
+    Story,
+    page::Page,
+    places::{Within, first_line, place},
+};
+use delay_sim::wire::{Event, Kind};
+use std::collections::{HashMap, HashSet};
 
-/// The most rows for lost changes, for kept changes, and for missing syncs.
-const ROWS_MAX: [(&str, usize); 3] = [("lost:", 5), ("kept:", 3), (MISSING_SYNC, 3)];
+/// Each further row of one kind ranks this far behind the one before.
+const ROW_RANKS: usize = 3;
 
 impl Story<'_> {
-    /// The rows of a report, which are none if nothing was lost.
-    pub(super) fn disk_rows(&self) -> Vec<String> {
-        let events = self.execution.events.iter().filter(|event| event.kind == Kind::Disk);
-        let (mut rows, mut room, mut left_out) = (Vec::new(), ROWS_MAX, 0);
-        for Event { text, site, .. } in events {
-            let Some((_, room @ 1..)) = room.iter_mut().find(|(start, _)| text.starts_with(start)) else {
-                left_out += 1;
-                continue;
-            };
-            *room -= 1;
-            let place = self.names.place(*site);
-            rows.push(if place.is_empty() { format!("  {text}") } else { format!("  {text}, at {place}") });
+    pub(super) fn push_disk(&self, page: &mut Page) {
+        let events = self.execution.events.iter();
+        let events: Vec<&Event> = events.filter(|it| matches!(it.kind, Kind::Lost | Kind::Kept | Kind::Disk)).collect();
+        let states: Vec<_> = events.chunk_by(|a, b| a.step == b.step).collect();
+        for (later_states, state) in (0..states.len()).rev().zip(&states) {
+            let when = if states.len() > 1 { format!(" at step {}", state[0].step) } else { String::new() };
+            let first_rank = later_states * ROW_RANKS;
+            page.push(&format!("\non the disk{when}:"), first_rank);
+            let (mut counts, mut stacks) = (HashMap::new(), HashSet::new());
+            let kept = state.iter().filter(|event| event.kind == Kind::Kept).count();
+            for event in *state {
+                let count = counts.entry(event.kind).and_modify(|count| *count += 1).or_insert(0);
+                // The first loss and the last change that is kept say the most.
+                let (fate, nth) = match event.kind {
+                    Kind::Lost => ("lost: ", *count),
+                    Kind::Kept => ("kept: ", kept - 1 - *count),
+                    _ => ("", *count),
+                };
+                let (call, rank) = (self.calls.of(event), first_rank + nth * ROW_RANKS);
+                let within = Within::of(event, &call);
+                let at = place(&self.names, first_line(&call.own), within.as_slice()).map(|it| format!(", at {it}"));
+                page.push(&format!("  {fate}{}{}", event.text, at.unwrap_or_default()), rank);
+                if let Some(within) = within.filter(|_| stacks.insert(event.stack)) {
+                    page.push_callers(6, within.frames(), &[], rank);
+                }
+            }
         }
-        rows.extend((left_out > 0).then(|| format!("  ({} left out)", count(left_out, "line"))));
-        rows.splice(..0, (!rows.is_empty()).then(|| "\non the disk:".to_owned()));
-        rows
     }
 }

@@ -3,9 +3,11 @@
 //! The operations of one call that follow each other make one line. Each line has a weight, by which a report chooses among them.
 
 use super::{
-    calls::{Call, Callee},
+    calls::{Call, Callee, Calls},
+    contention::{Contention, is_access},
     futures::{Dropped, Futures},
     open_calls::{OpenCalls, Position},
+    places::Within,
 };
 use crate::unchanged::{
     code_map::short_name,
@@ -13,14 +15,11 @@ use crate::unchanged::{
 };
 use delay_driver::execution::Execution;
 use delay_formats::trace::action::Action;
-use delay_sim::wire::{Event, Fact, Kind, SOCKETS};
-use std::{
-    collections::{BTreeSet, HashMap},
-    rc::Rc,
-};
+use delay_sim::wire::{Event, FILES, Fact, Kind};
+use std::{collections::HashMap, rc::Rc};
 
-/// How many operations of a delayed task, before and after the delay, show what it races for.
-const NEAR: u32 = 6;
+/// A line names at most this many places in a dependency.
+const WITHIN_MAX: usize = 3;
 
 /// How much a line says about the failure.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -50,8 +49,14 @@ pub(super) struct Line<'a> {
     pub(super) text: String,
     /// The lines of the user's code, innermost first.
     pub(super) frames: Vec<Rc<Frame>>,
-    /// The place in a dependency at which it races or is delayed.
-    pub(super) within: Option<Rc<Frame>>,
+    /// The places in a dependency at which it races or is delayed.
+    pub(super) within: Vec<Within>,
+    /// Its operations on memory, files and sockets, or its statements.
+    pub(super) accesses: Vec<&'a Event>,
+    /// A report also shows the calls that have led to it.
+    pub(super) shows_callers: bool,
+    /// The index of the line with which it is shown or left out, as the commands of a `MULTI` are.
+    pub(super) group: Option<usize>,
     /// The user's nearest line, for a delay in a task that runs only dependencies.
     pub(super) near: Option<Rc<Frame>>,
     /// The address of the lock that it takes or releases.
@@ -76,9 +81,7 @@ struct Task {
 
 struct Reader<'a, 'b> {
     names: &'b Names,
-    /// The addresses that two tasks use and one changes, and those among them that a task uses close to its delay.
-    shared: BTreeSet<usize>,
-    contested: BTreeSet<usize>,
+    contention: Contention,
     open_calls: OpenCalls<'a>,
     tasks: HashMap<&'a str, Task>,
     last_own: Option<Rc<Frame>>,
@@ -88,15 +91,11 @@ struct Reader<'a, 'b> {
 }
 
 /// The lines of `events`, which are those of `execution` or the first of them. Hidden lines are among them.
-pub(super) fn lines<'a>(names: &Names, execution: &Execution, events: &'a [Event]) -> Vec<Line<'a>> {
-    let mut known = HashMap::new();
-    let mut call_of = |event: &Event| {
-        Rc::clone(known.entry((event.stack, event.site)).or_insert_with(|| Rc::new(call_of(names, execution, event))))
-    };
-    let events: Vec<(&Event, Rc<Call>)> = events.iter().map(|event| (event, call_of(event))).collect();
-    let (shared, contested) = races(&events);
+pub(super) fn lines<'a>(names: &Names, calls: &Calls<'_>, execution: &Execution, events: &'a [Event]) -> Vec<Line<'a>> {
+    let events: Vec<(&Event, Rc<Call>)> = events.iter().map(|event| (event, calls.of(event))).collect();
     let (open_calls, tasks, last_own, is_line_open, lines) = Default::default();
-    let mut reader = Reader { names, shared, contested, open_calls, tasks, last_own, is_line_open, lines };
+    let mut reader =
+        Reader { names, contention: Contention::of(&events), open_calls, tasks, last_own, is_line_open, lines };
     for (event, call) in events {
         reader.read(event, call);
     }
@@ -107,44 +106,10 @@ pub(super) fn lines<'a>(names: &Names, execution: &Execution, events: &'a [Event
     for line in lines[..set_up].iter_mut().filter(|line| line.weight == Weight::Direct && line.lock.is_none()) {
         line.weight = Weight::Context;
     }
-    lines
-}
-
-/// An event that is no operation may have the stack of another call. Then its site has to do.
-pub(super) fn call_of(names: &Names, execution: &Execution, event: &Event) -> Call {
-    let (stack, site) = (execution.stack(event), event.site);
-    let mut of_site: Vec<u32> = [site.callee, site.caller, site.own].into_iter().filter(|it| *it != 0).collect();
-    of_site.dedup();
-    let is_own_stack = event.kind == Kind::Fires || site.caller != 0 && of_site.iter().all(|it| stack.contains(it));
-    Call::of(names, if is_own_stack { stack } else { &of_site })
-}
-
-fn is_access(event: &Event, call: &Call) -> bool {
-    matches!(event.kind, Kind::Read | Kind::Write) && event.address != 0 && !call.is_bookkeeping && !call.is_timer
-}
-
-/// The shared addresses, and the contested ones.
-fn races(events: &[(&Event, Rc<Call>)]) -> (BTreeSet<usize>, BTreeSet<usize>) {
-    let accesses = || events.iter().filter(|(event, call)| is_access(event, call)).map(|(event, _)| *event);
-    let mut uses = HashMap::new();
-    for event in accesses() {
-        let (first, has_others, is_written) = uses.entry(event.address).or_insert((&event.task, false, false));
-        *has_others |= **first != event.task;
-        *is_written |= event.kind == Kind::Write;
+    if execution.has(Fact::Crashes) {
+        show_last_file_call(&mut lines, calls);
     }
-    let is_shared = |(address, (_, has_others, is_written))| (has_others && is_written).then_some(address);
-    let shared: BTreeSet<usize> = uses.into_iter().filter_map(is_shared).collect();
-    let delays: Vec<&Event> = events.iter().map(|it| it.0).filter(|event| event.kind == Kind::Deviation).collect();
-    let is_near = |event: &&Event| {
-        delays.iter().any(|delay| {
-            delay.task == event.task
-                && delay.nth.abs_diff(event.nth) <= NEAR
-                && (delay.site.own == 0 || event.site.own != 0)
-        })
-    };
-    let near = accesses().filter(is_near).map(|event| event.address);
-    let contested = near.filter(|address| *address > SOCKETS && shared.contains(address)).collect();
-    (shared, contested)
+    lines
 }
 
 impl<'a> Reader<'a, '_> {
@@ -155,15 +120,47 @@ impl<'a> Reader<'a, '_> {
         }
         match event.kind {
             Kind::Resume | Kind::Poll => self.open_calls.begin_poll(&event.task),
-            Kind::Fires if call.is_timeout && !call.own.is_empty() => {
+            Kind::Fires if (call.is_timeout || !call.is_timer) && !call.own.is_empty() => {
                 self.push(event, call, Weight::Cause, "times out");
+            }
+            // A call such as `Condvar::wait` blocks without any operation before.
+            Kind::Blocks
+                if call.callee == Callee::Resource
+                    && !call.name.is_empty()
+                    && event.site.is_direct()
+                    && !task.last_call.as_ref().is_some_and(|last| last.is_same(&call)) =>
+            {
+                self.push(event, Rc::clone(&call), Weight::Direct, &format!("blocks in {}", call.name));
             }
             // A look at the clock is a read without an address.
             Kind::Read if event.address == 0 => {}
             Kind::Fires if call.callee == Callee::Runtime && !call.own.is_empty() => {
                 self.push(event, call, Weight::Context, "ends its sleep");
             }
-            Kind::Fires | Kind::End | Kind::Choice | Kind::Waits | Kind::Print | Kind::Disk => {}
+            Kind::Fires
+            | Kind::End
+            | Kind::Choice
+            | Kind::Waits
+            | Kind::Print
+            | Kind::Blocks
+            | Kind::Exits
+            | Kind::Lost
+            | Kind::Kept
+            | Kind::Disk => {}
+            Kind::Selects => {
+                self.push(event, call, Weight::Hidden, &format!("polls branch {} of select! first", event.address + 1))
+            }
+            Kind::Branch => {
+                let weight = if event.site.is_direct() { Weight::Direct } else { Weight::Hidden };
+                self.push(event, call, weight, &format!("takes branch {} of select!", event.address + 1));
+            }
+            Kind::Starves => {
+                let resource = call.library_callee.as_ref().unwrap_or(&call.name).clone();
+                self.push(event, call, Weight::Cause, &format!("has no budget left, so {resource} is Pending"));
+            }
+            Kind::HangsUp => {
+                self.push(event, call, Weight::Cause, &format!("closes connection {}", event.exchange.connection))
+            }
             Kind::Deviation | Kind::Panic => self.push(event, call, Weight::Decision, &event.text),
             Kind::Request | Kind::Unanswered => self.push(event, call, Weight::Direct, &event.text),
             Kind::Note => self.read_note(event, call),
@@ -172,13 +169,19 @@ impl<'a> Reader<'a, '_> {
     }
 
     fn push(&mut self, event: &'a Event, call: Rc<Call>, weight: Weight, text: &str) {
-        let (frames, is_placed_exactly) = (call.own.clone(), weight == Weight::Decision || call.own.is_empty());
+        let frames = call.own.clone();
+        let shows_callers = matches!(event.kind, Kind::Deviation | Kind::Starves | Kind::Panic);
+        let is_placed_exactly =
+            shows_callers || matches!(event.kind, Kind::Selects | Kind::Branch) || frames.is_empty();
         let near = self.tasks.get(event.task.as_str()).and_then(|task| task.near.clone()).or(self.last_own.clone());
         self.lines.push(Line {
             event,
             weight,
             text: text.to_owned(),
-            within: call.within.clone().filter(|_| is_placed_exactly),
+            within: Within::of(event, &call).filter(|_| is_placed_exactly).into_iter().collect(),
+            accesses: Vec::from_iter((event.exchange.connection > 0).then_some(event)),
+            shows_callers,
+            group: None,
             near: near.filter(|_| frames.is_empty() && event.kind == Kind::Deviation),
             frames,
             call,
@@ -197,7 +200,7 @@ impl<'a> Reader<'a, '_> {
         };
         self.tasks.entry(child).or_default().near =
             call.own.first().or(self.tasks[&*event.task].near.as_ref()).cloned();
-        let weight = if call.own.is_empty() { Weight::Hidden } else { Weight::Context };
+        let weight = if call.own.is_empty() || call.is_testkit { Weight::Hidden } else { Weight::Context };
         // The note says more than the name of the function that spawns.
         self.lines.pop_if(|last| self.is_line_open && last.call.is_same(&call) && last.call.callee == Callee::Runtime);
         self.push(event, call, weight, &event.text);
@@ -227,9 +230,10 @@ impl<'a> Reader<'a, '_> {
             self.push(event, Rc::clone(call), Weight::Hidden, &call.name);
         }
         let is_new = !std::mem::replace(&mut self.is_line_open, true);
-        let is_among = |addresses: &BTreeSet<usize>| is_access(event, call) && addresses.contains(&event.address);
-        let (is_shared, races) = (is_among(&self.shared), is_among(&self.contested));
+        let Contention { shared, contested } = &self.contention;
+        let [is_shared, races] = [shared, contested].map(|it| is_access(event, call) && it.contains(&event.address));
         let Some(line) = self.lines.last_mut() else { return };
+        line.accesses.extend((is_access(event, call) && call.callee > Callee::Runtime).then_some(event));
         line.is_resumed |= is_new && goes_on && !call.own.is_empty();
         line.lock = lock.or(line.lock);
         if call.callee > line.call.callee {
@@ -239,8 +243,9 @@ impl<'a> Reader<'a, '_> {
             line.text = self.names.operation(event.site);
         }
         if races && !std::mem::replace(&mut line.races, true) {
-            line.within.clone_from(&call.within);
+            line.within.clear();
         }
+        line.add_within(Within::of(event, call).filter(|_| races));
         line.weight =
             line.weight.max(if races { racing_weight(call) } else { weight(call, line.is_resumed, is_shared) });
     }
@@ -250,7 +255,8 @@ impl<'a> Reader<'a, '_> {
         let place = if *is_at_await { "at its await" } else { "somewhere after" };
         self.push(event, Rc::clone(call), Weight::Cause, &format!("drops the future of {function} {place}"));
         if let Some(line) = self.lines.last_mut() {
-            (line.frames, line.within, line.near, line.drops_future) = (frames.clone(), None, None, true);
+            (line.frames, line.within, line.near) = (frames.clone(), Vec::new(), None);
+            (line.drops_future, line.shows_callers) = (true, true);
         }
     }
 }
@@ -287,7 +293,8 @@ fn merge_neighbours(mut lines: Vec<Line<'_>>) -> Vec<Line<'_>> {
                 last.unlocks |=
                     !last.call.is_drop && line.call.is_drop && line.lock.is_some() && last.lock == line.lock;
                 last.lock = last.lock.or(line.lock.filter(|_| !line.call.is_drop));
-                last.within = last.within.take().or(line.within.take());
+                last.add_within(line.within.drain(..));
+                last.accesses.append(&mut line.accesses);
                 line.weight = Weight::Hidden;
             }
             None => before = Some(at),
@@ -296,7 +303,33 @@ fn merge_neighbours(mut lines: Vec<Line<'_>>) -> Vec<Line<'_>> {
     lines
 }
 
+/// After a crash, the recovery often fails in a dependency and returns an error. Its last call on a file shows how far it has got.
+fn show_last_file_call(lines: &mut [Line<'_>], calls: &Calls<'_>) -> Option<()> {
+    let (panic, earlier) =
+        lines.split_last_mut().filter(|(last, _)| last.event.kind == Kind::Panic && last.within.is_empty())?;
+    let since_crash = earlier.iter_mut().rev().take_while(|line| line.event.kind != Kind::Deviation);
+    let (event, line) = since_crash.filter(|line| line.event.task == panic.event.task).find_map(|line| {
+        Some((*line.accesses.iter().rfind(|it| it.address == FILES && calls.of(it).drops.is_empty())?, line))
+    })?;
+    line.within = vec![Within::of(event, &calls.of(event))?];
+    line.text.push_str(", its last call on a file");
+    (line.weight, line.shows_callers) = (Weight::Cause, true);
+    Some(())
+}
+
 impl Line<'_> {
+    /// Adds the places that are new. If there are too many, the first and the latest stay.
+    fn add_within(&mut self, places: impl IntoIterator<Item = Within>) {
+        for place in places {
+            if self.within.iter().all(|known| known.line() != place.line()) {
+                self.within.push(place);
+            }
+            if self.within.len() > WITHIN_MAX {
+                self.within.remove(1);
+            }
+        }
+    }
+
     fn is_finished_by(&self, next: &Self) -> bool {
         let source_line = |line: &Self| line.frames.first().map(|frame| frame.line.clone());
         let is_spawn =

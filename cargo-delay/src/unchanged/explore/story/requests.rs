@@ -4,69 +4,140 @@ use super::{
     calls::Callee,
     lines::{Line, Weight},
 };
-use delay_sim::wire::{Event, Kind};
-use std::collections::HashSet;
+use delay_sim::wire::{Event, Exchange, Kind, SOCKETS};
+use std::collections::{HashMap, HashSet};
 
 /// So many statements of a delayed task, before and after the delay, show which tables or keys it races for.
 const NEAR: usize = 2;
+
+/// A line of Redis commands names at most this many keys.
+const KEYS_MAX: usize = 4;
 
 pub(super) fn is_request(line: &Line<'_>) -> bool {
     matches!(line.event.kind, Kind::Request | Kind::Unanswered)
 }
 
+fn is_redis(line: &Line<'_>) -> bool {
+    is_request(line) && line.event.exchange.server.starts_with(Exchange::REDIS)
+}
+
+fn topics<'a>(line: &'a Line<'_>) -> impl Iterator<Item = u32> + 'a {
+    line.accesses.iter().flat_map(|event| &event.exchange.topics.0).copied()
+}
+
 /// The tables and keys that a task uses close to one of its deviations.
-fn contested(lines: &[Line<'_>]) -> HashSet<usize> {
+fn contested(lines: &[Line<'_>]) -> HashSet<u32> {
     let mut contested = HashSet::new();
     for (at, delay) in lines.iter().enumerate().filter(|(_, line)| line.event.kind == Kind::Deviation) {
-        let subject = |line: &Line<'_>| {
-            Some(line.event.address).filter(|it| *it != 0 && is_request(line) && line.event.task == delay.event.task)
-        };
-        contested.extend(lines[..at].iter().rev().filter_map(subject).take(NEAR));
-        contested.extend(lines[at..].iter().filter_map(subject).take(NEAR));
+        let is_own = |line: &&Line<'_>| line.event.task == delay.event.task && topics(line).next().is_some();
+        let near =
+            lines[..at].iter().rev().filter(is_own).take(NEAR).chain(lines[at..].iter().filter(is_own).take(NEAR));
+        contested.extend(near.flat_map(topics));
     }
     contested
 }
 
-/// The tables and keys that one task changes and another one uses.
-fn shared(lines: &[Line<'_>]) -> HashSet<usize> {
-    let requests = || lines.iter().filter(|line| is_request(line) && line.event.address != 0).map(|line| line.event);
-    let changes = requests().filter(|event| !event.text.to_uppercase().starts_with("SELECT"));
-    let is_shared = |change: &&Event| requests().any(|it| it.address == change.address && it.task != change.task);
-    changes.filter(is_shared).map(|event| event.address).collect()
+/// The tables and keys that one task or connection changes and another one uses.
+fn shared(lines: &[Line<'_>]) -> HashSet<u32> {
+    let mut uses = HashMap::<u32, (HashSet<_>, bool)>::new();
+    for Event { task, exchange, .. } in lines.iter().flat_map(|line| &line.accesses) {
+        for topic in &exchange.topics.0 {
+            let (users, is_changed) = uses.entry(*topic).or_default();
+            users.insert((task, exchange.connection));
+            *is_changed |= !exchange.only_reads;
+        }
+    }
+    uses.into_iter().filter(|(_, (users, is_changed))| users.len() > 1 && *is_changed).map(|it| it.0).collect()
 }
 
-/// Gives the requests among `lines` their weights, and lowers those of the calls that only carry requests. The calls of a
-/// generated race may overlap without any delay.
-pub(super) fn weigh(lines: &mut [Line<'_>], is_generated_race: bool) {
-    let frames: Vec<_> = lines.iter().filter(|it| is_request(it)).filter_map(|it| it.frames.first().cloned()).collect();
-    let places: HashSet<_> = frames.iter().map(|frame| &frame.line).collect();
-    let functions: HashSet<_> = frames.iter().map(|frame| &frame.symbol).collect();
-    let (contested, mut previous) = (contested(lines), [None; 2]);
-    let shared = if is_generated_race { shared(lines) } else { HashSet::new() };
+/// Makes one line of each Redis pipeline, and one group of the lines of each `MULTI`.
+fn join_commands(lines: &mut Vec<Line<'_>>) {
+    lines.dedup_by(|next, first| {
+        let [a, b] = [next.event, first.event].map(|it| (it.step, &it.task, it.site, it.exchange.connection));
+        let is_joined = is_redis(next) && is_redis(first) && a == b;
+        first.accesses.extend(is_joined.then_some(next.event));
+        is_joined
+    });
+    let mut transactions = HashMap::new();
+    for (at, line) in lines.iter_mut().enumerate().filter(|(_, line)| is_redis(line)) {
+        let runs = line.accesses.chunk_by(|a, b| a.text == b.text);
+        let name = |run: &[&Event]| {
+            if run.len() > 1 { format!("{} x{}", run[0].text, run.len()) } else { run[0].text.clone() }
+        };
+        line.text = runs.map(name).collect::<Vec<_>>().join("; ");
+        let open = transactions.entry(line.event.exchange.connection).or_insert(None);
+        line.group = *open;
+        for command in &line.accesses {
+            match command.text.as_str() {
+                "MULTI" => *open = Some(at),
+                "EXEC" | "DISCARD" => *open = None,
+                _ => {}
+            }
+        }
+    }
+}
+
+/// The numbers of the keys of Redis by their hashes, from 1.
+pub(super) fn number_keys(lines: &[Line<'_>]) -> HashMap<u32, usize> {
+    let mut keys = HashMap::new();
+    for key in lines.iter().filter(|line| is_redis(line)).flat_map(topics) {
+        let next = keys.len() + 1;
+        keys.entry(key).or_insert(next);
+    }
+    keys
+}
+
+/// What follows the text of a request: its connection, its keys, and whether the server has let it wait.
+pub(super) fn remarks(line: &Line<'_>, keys: &HashMap<u32, usize>) -> Vec<String> {
+    let mut seen = HashSet::new();
+    let numbers =
+        topics(line).filter_map(|key| keys.get(&key)).filter(|it| is_redis(line) && keys.len() > 1 && seen.insert(*it));
+    let mut remarks = vec![format!("connection {}", line.event.exchange.connection)];
+    remarks.extend(numbers.map(|number| format!("key {number}")));
+    if remarks.len() > 1 + KEYS_MAX {
+        remarks.splice(KEYS_MAX.., [format!("{} more keys", remarks.len() - KEYS_MAX)]);
+    }
+    remarks.extend((line.event.kind == Kind::Unanswered).then(|| "waits".to_owned()));
+    remarks
+}
+
+/// Gives the requests among `lines` their weights, and lowers those of the calls that only carry requests.
+pub(super) fn weigh(lines: &mut Vec<Line<'_>>) {
+    join_commands(lines);
+    let frames = |is_wanted: fn(&Line<'_>) -> bool| {
+        lines.iter().filter(move |it| is_wanted(it)).filter_map(|it| it.frames.first())
+    };
+    let functions: HashSet<_> = frames(is_request).map(|frame| frame.symbol.clone()).collect();
+    // A client of the user's own reads its answers at other lines of the function that sends.
+    let transfers = frames(|line| line.accesses.iter().any(|it| it.address == SOCKETS && it.site.is_direct()));
+    let transfers = transfers.filter(|frame| functions.contains(&frame.symbol));
+    let places: HashSet<_> = frames(is_request).chain(transfers).map(|frame| frame.line.clone()).collect();
+    let is_call =
+        |line: &Line<'_>| line.event.kind.is_operation() && !line.drops_future && line.call.callee != Callee::Lock;
+    let is_carrier = |line: &Line<'_>| is_call(line) && line.frames.first().is_some_and(|it| places.contains(&it.line));
+    let package = |line: &Line<'_>| Some(line.call.library.first()?.package()?.to_owned());
+    let clients: HashSet<String> = lines.iter().filter(|line| is_carrier(line)).filter_map(package).collect();
+    let (contested, shared) = (contested(lines), shared(lines));
     for line in lines {
         if is_request(line) {
-            let statement = Some((&line.event.task, &line.event.text, line.event.site, line.event.address));
-            // Two equal statements in a row may well be a race of two connections under `join!`.
-            let is_repetition = previous == [statement; 2];
-            previous = [previous[1], statement];
-            line.races = contested.contains(&line.event.address);
-            line.weight = match line.event.address {
-                table if line.races || shared.contains(&table) => Weight::Cause,
-                _ if is_repetition || line.frames.is_empty() => Weight::Context,
-                // Such as `BEGIN` and `COMMIT`.
-                0 => Weight::RacingDependency,
-                _ => Weight::Dependency,
+            let [is_contested, is_shared] = [&contested, &shared].map(|set| topics(line).any(|it| set.contains(&it)));
+            line.races = is_contested;
+            line.weight = match (is_contested || is_shared, line.frames.is_empty()) {
+                (true, _) => Weight::Cause,
+                (false, false) => Weight::Direct,
+                (false, true) => Weight::Context,
             };
-            if line.event.kind == Kind::Unanswered {
-                line.text.push_str(" (waits)");
-            }
-        } else if line.event.kind.is_operation() && !line.drops_future && line.call.callee != Callee::Lock {
-            let frame = line.frames.first();
-            if frame.is_some_and(|frame| places.contains(&frame.line)) {
-                line.weight = Weight::Hidden;
-            } else if frame.is_some_and(|frame| functions.contains(&frame.symbol)) && line.weight < Weight::Cause {
-                (line.weight, line.races) = (line.weight.min(Weight::Context), false);
-            }
+        } else if is_carrier(line) || is_call(line) && package(line).is_some_and(|it| clients.contains(&it)) {
+            // The memory of a pool would link every statement with every other.
+            line.accesses.clear();
+            let is_shown = line.races && !is_carrier(line) && !line.frames.is_empty();
+            (line.weight, line.races) =
+                (if is_shown { line.weight.min(Weight::Context) } else { Weight::Hidden }, false);
+        } else if is_call(line)
+            && line.weight < Weight::Cause
+            && line.frames.first().is_some_and(|it| functions.contains(&it.symbol))
+        {
+            (line.weight, line.races) = (line.weight.min(Weight::Context), false);
         }
     }
 }

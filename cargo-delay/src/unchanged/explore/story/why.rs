@@ -1,89 +1,265 @@
-//! Ends a report with the first difference from a passing schedule.
+//! Says how a failing schedule differs from one that passes.
+//!
+//! Any two schedules differ in which task runs next, and that explains nothing. A difference counts only if a `select!` begins with
+//! another branch, if two conflicting accesses come in the other order, or if one task does something else.
 
 use super::{
     Story,
+    calls::Callee,
+    causes::{Object, objects},
     lines::{Line, Weight},
+    places::{Within, first_line, place},
     requests::is_request,
 };
-use delay_driver::neighbour::Neighbour;
-use delay_formats::numbers::count;
-use delay_sim::wire::{Fact, Kind, Schedule};
-use std::{collections::HashSet, rc::Rc};
+use delay_sim::wire::{Effect, Event, Explorer, Fact, Kind, SOCKETS, Schedule};
+use std::collections::{HashMap, HashSet};
 
-/// What makes two lines of different executions the same.
-fn key<'a>(line: &'a Line<'_>) -> (&'a str, &'a str, Option<u32>) {
-    (&line.event.task, &line.text, line.frames.first().map(|frame| frame.address))
+/// An access is compared with at most this many earlier ones to the same object.
+const RIVALS_MAX: usize = 64;
+
+/// The end of a report.
+#[derive(Default)]
+pub(crate) struct Why {
+    pub(crate) rows: Vec<String>,
+    /// The indices of the lines that the rows are about, in the failing story and in the passing one.
+    pub(super) failing: Vec<usize>,
+    pub(super) passing: Vec<usize>,
 }
 
-impl Story<'_> {
-    /// `schedule` is the failing one, whose story this is.
-    pub(crate) fn why(&self, schedule: &Schedule, neighbour: &Neighbour) -> String {
-        if self.execution.has(Fact::IsConverted) && !neighbour.execution.has(Fact::IsConverted) {
-            return "why: the test passes on one thread".to_owned();
-        }
-        // The first difference would be the crash itself.
-        if self.execution.has(Fact::Crashes) && !neighbour.execution.has(Fact::Crashes) {
-            return "why: the test passes without the crash".to_owned();
-        }
-        let passing = Story::of(
-            Rc::clone(&self.names),
-            &neighbour.execution,
-            &neighbour.execution.panics(),
-            self.may_hold_secrets,
-        );
-        let other = &neighbour.schedule;
-        let is_prefix = (&other.settings, other.seed) == (&schedule.settings, schedule.seed);
-        let removed = self.execution.taken.get(neighbour.execution.taken.len()).filter(|_| is_prefix);
-        let condition =
-            match (removed, schedule.deviations.len() - other.deviations.len().min(schedule.deviations.len())) {
-                (Some(_), 1) if other.deviations.is_empty() => "without the delay".to_owned(),
-                (Some(_), 1) => "without the last delay".to_owned(),
-                (Some(_), _) => "without the delays".to_owned(),
-                (None, _) => {
-                    let delays = count(neighbour.execution.taken.len() as u64, "delay");
-                    format!("with {delays} of explorer \"{}\" (seed {})", other.settings.explorer, other.seed)
-                }
-            };
-        // Whether a line is shown depends on the rest of its execution, so a line counts if either story shows it.
-        let is_shown = |line: &&Line<'_>| line.weight > Weight::Hidden && !line.frames.is_empty();
-        let shown: HashSet<_> = self.lines.iter().chain(&passing.lines).filter(is_shown).map(key).collect();
-        let from = removed.map_or(0, |taken| taken.step);
-        let counts = |line: &&Line<'_>| match line.event.kind {
-            Kind::Deviation => false,
-            Kind::Panic => true,
-            _ => {
-                line.event.step >= from
-                    && shown.contains(&key(line))
-                    && (!line.is_resumed || line.weight > Weight::Hidden)
+/// What makes an event the same in two executions: its task, its calls, its text, and how many such events came before.
+type Identity<'a> = ((&'a str, &'a [u32], u32, &'a str), usize);
+
+/// An event, and the index of its line.
+type Located<'a> = (&'a Event, usize);
+
+/// How close to the user's code an access is.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Level {
+    OtherTask,
+    Dependency,
+    Direct,
+    Statement,
+}
+
+struct Comparison<'s, 'a> {
+    failing: &'s Story<'a>,
+    passing: &'s Story<'a>,
+    /// The executions are equal before this step.
+    from: u32,
+}
+
+impl<'a> Story<'a> {
+    /// `schedule` is the failing one, and `other` that of the `passing` story.
+    pub(crate) fn why(&self, schedule: &Schedule, passing: &Self, other: &Schedule) -> Why {
+        let is_gone = |fact| self.execution.has(fact) && !passing.execution.has(fact);
+        let (has_order, has_seed) =
+            (other.settings.explorer == schedule.settings.explorer, other.seed == schedule.seed);
+        let removed = self.execution.taken.get(passing.execution.taken.len()..).unwrap_or_default();
+        let comparison = Comparison { failing: self, passing, from: 0 };
+        let (condition, difference) = match removed {
+            _ if other == schedule => {
+                ("if one `select!` polls its branches in another order".to_owned(), comparison.other_branch())
             }
+            _ if is_gone(Fact::IsConverted) => ("on one thread".to_owned(), None),
+            _ if is_gone(Fact::Crashes) => ("without the crash".to_owned(), None),
+            [first, later @ ..] if other.settings == schedule.settings && has_seed => {
+                let comparison = Comparison { from: first.step, ..comparison };
+                let (swap, divergence) = (|| comparison.swap(Level::OtherTask), || comparison.divergence());
+                let condition = match later {
+                    [] if passing.execution.taken.iter().all(|it| it.effect != first.effect) => {
+                        format!("without the {}", first.effect)
+                    }
+                    [] => format!("without the last {}", first.effect),
+                    _ => format!("without the {}", super::deviations(removed)),
+                };
+                match first.effect {
+                    // The fault is the difference.
+                    Effect::Fault => (condition, None),
+                    Effect::Delay if !self.execution.has(Fact::Cancels) => (condition, swap().or_else(divergence)),
+                    _ => (condition, divergence().or_else(swap)),
+                }
+            }
+            _ if has_order
+                && other.deviations.is_empty()
+                && matches!(other.settings.explorer, Explorer::Rr | Explorer::Rtc) =>
+            {
+                (format!("with {} (seed {})", self.seeded_choices(), other.seed), comparison.divergence())
+            }
+            _ => match comparison.swap(Level::Direct) {
+                Some(swap) => ("with another order of its tasks".to_owned(), Some(swap)),
+                None => return Why::default(),
+            },
         };
-        let (mut here, mut instead) = (self.lines.iter().filter(counts), passing.lines.iter().filter(counts));
-        let pairs =
-            std::iter::from_fn(|| Some((here.next(), instead.next())).filter(|pair| !matches!(pair, (None, None))));
-        let mut differences = pairs.filter(|(here, instead)| here.map(key) != instead.map(key));
-        let Some((here, instead)) = differences.next() else { return format!("why: the test passes {condition}") };
-        let here = here.map_or("nothing more happens".to_owned(), |line| self.sentence(line));
-        let instead = instead.map_or("the test ends".to_owned(), |line| passing.sentence(line));
-        // Two calls on one line may read the same.
-        if here == instead {
-            return format!("why: the test passes {condition}");
-        }
-        format!(
-            "why: the test passes {condition}; the first difference in your code is\n  here:     {here}\n  instead:  {instead}"
-        )
+        let mut why = difference.unwrap_or_default();
+        why.rows.insert(0, format!("why: the test passes {condition}"));
+        why
     }
 
-    /// Without the number of a lock, which may be another in each story.
-    fn sentence(&self, line: &Line<'_>) -> String {
-        let note = self.note(line);
-        let (verb, text) = match line.event.kind {
-            Kind::Panic => ("", note.text.as_str()),
-            kind if kind.is_operation() && !line.drops_future => {
-                (if line.is_resumed { "resumes " } else { "calls " }, &*line.text)
-            }
-            _ if is_request(line) => ("sends ", &*line.text),
-            _ => ("", &*line.text),
+    /// What another seed changes in this test.
+    fn seeded_choices(&self) -> String {
+        let sources = [
+            (Fact::DrawsRandom, ", or other random numbers"),
+            (Fact::Selects, ", or other orders in several `select!`s"),
+        ];
+        let others: String = sources.iter().filter(|(fact, _)| self.execution.has(*fact)).map(|it| it.1).collect();
+        format!("another order of its `HashMap`s and `HashSet`s{others}")
+    }
+
+    /// The accesses in their order, each with its identity.
+    fn accesses(&self) -> Vec<(Identity<'a>, Located<'a>)> {
+        let (lines, mut counts) = (self.lines.iter().enumerate(), HashMap::new());
+        let mut accesses: Vec<_> =
+            lines.flat_map(|(at, line)| line.accesses.iter().map(move |event| (*event, at))).collect();
+        accesses.sort_by_key(|(event, _)| event.step);
+        let identify = |(event, line): Located<'a>| {
+            let key = (event.task.as_str(), self.execution.stack(event), event.site.own, event.text.as_str());
+            ((key, *counts.entry(key).and_modify(|count| *count += 1).or_insert(0)), (event, line))
         };
-        format!("{} {verb}{text}{}", note.process, note.place.map_or_else(String::new, |place| format!(", at {place}")))
+        accesses.into_iter().map(identify).collect()
+    }
+
+    fn level(&self, access: &Event) -> Level {
+        let call = self.calls.of(access);
+        match call.callee {
+            _ if access.exchange.connection > 0 => Level::Statement,
+            _ if call.own.is_empty() => Level::OtherTask,
+            Callee::Resource | Callee::Lock => Level::Direct,
+            _ => Level::Dependency,
+        }
+    }
+
+    /// A line as a sentence, with the place of one of its events.
+    fn sentence(&self, (event, line): Located<'_>) -> String {
+        let (line, call) = (&self.lines[line], self.calls.of(event));
+        let (text, place) = match line.event.kind {
+            _ if is_request(line) => {
+                (format!("sends {} on connection {}", line.text, event.exchange.connection), self.place(line))
+            }
+            kind if kind.is_operation() && !line.drops_future => {
+                let name = if call.name.is_empty() { &line.text } else { &call.name };
+                (
+                    format!("calls {name}"),
+                    place(&self.names, first_line(&call.own), Within::of(event, &call).as_slice()),
+                )
+            }
+            _ => (line.text.clone(), self.place(line)),
+        };
+        format!("{} {text}{}", event.task, place.map_or_else(String::new, |place| format!(", at {place}")))
+    }
+}
+
+impl<'a> Comparison<'_, 'a> {
+    fn contrast(&self, here: Option<usize>, instead: usize) -> Why {
+        let other = self.passing.lines[instead].event;
+        let text = here.map_or_else(
+            || format!("{} gets no further", other.task),
+            |at| self.failing.sentence((self.failing.lines[at].event, at)),
+        );
+        let rows =
+            vec![format!("  here:     {text}"), format!("  instead:  {}", self.passing.sentence((other, instead)))];
+        Why { rows, failing: Vec::from_iter(here), passing: vec![instead] }
+    }
+
+    /// The poll of a `select!` that begins with another branch. If it also takes another one, that says more.
+    fn other_branch(&self) -> Option<Why> {
+        let stories = [self.failing, self.passing];
+        let [failing, passing] =
+            stories.map(|it| it.lines.iter().enumerate().filter(|(_, line)| line.event.kind == Kind::Selects));
+        let ((here, _), (instead, _)) = failing.zip(passing).find(|(here, instead)| here.1.text != instead.1.text)?;
+        let taken = |story: &Story<'_>, poll: usize| {
+            let is_same_select = |line: &Line<'_>| {
+                matches!(line.event.kind, Kind::Selects | Kind::Branch)
+                    && line.event.task == story.lines[poll].event.task
+                    && story.place(line) == story.place(&story.lines[poll])
+            };
+            let next = poll + 1 + story.lines[poll + 1..].iter().position(is_same_select)?;
+            (story.lines[next].event.kind == Kind::Branch).then_some(next)
+        };
+        let differ =
+            |(here, instead): &(usize, usize)| self.failing.lines[*here].text != self.passing.lines[*instead].text;
+        let (here, instead) =
+            taken(self.failing, here).zip(taken(self.passing, instead)).filter(differ).unwrap_or((here, instead));
+        Some(self.contrast(Some(here), instead))
+    }
+
+    /// Two conflicting accesses that come in the other order: the first such pair of the highest level, which is at `least` this one.
+    fn swap(&self, least: Level) -> Option<Why> {
+        let passing = self.passing.accesses().into_iter().enumerate();
+        let passing: HashMap<_, _> =
+            passing.map(|(position, (identity, (_, line)))| (identity, (position, line))).collect();
+        let (mut uses, mut best) = (HashMap::<Object, Vec<(Located<'_>, bool, (usize, usize))>>::new(), None);
+        for (identity, second @ (event, _)) in self.failing.accesses() {
+            let Some(there) = passing.get(&identity).copied().filter(|_| event.step >= self.from) else { continue };
+            for (object, changes) in objects(event) {
+                if matches!(object, Object::Connection(_) | Object::Memory(..=SOCKETS)) {
+                    continue;
+                }
+                let earlier = uses.entry(object).or_default();
+                let mut rivals = earlier.iter().rev().take(RIVALS_MAX).filter(|(it, ..)| it.1 != second.1);
+                if let Some((first, _, other)) =
+                    rivals.find(|(_, has_changed, other)| (changes || *has_changed) && *other > there)
+                    && let level = self.failing.level(first.0).min(self.failing.level(event))
+                    && best.map_or(level >= least, |(best, _, _)| level > best)
+                {
+                    best = Some((level, [*first, second], [there.1, other.1]));
+                }
+                earlier.push((second, changes, there));
+            }
+        }
+        let (_, pair, passing) = best?;
+        let [first, second] = pair.map(|access| self.failing.sentence(access));
+        let rows = [
+            format!("  here:     {first}"),
+            format!("  and then: {second}"),
+            "  instead:  these two come in the other order".to_owned(),
+        ];
+        Some(Why { rows: rows.into(), failing: pair.map(|(_, line)| line).into(), passing: passing.into() })
+    }
+
+    /// The first line at which a task does something else in the user's code, or else the line that a delayed task never gets to.
+    fn divergence(&self) -> Option<Why> {
+        let key = |line: &Line<'a>| (line.event.task.as_str(), line.text.clone(), first_line(&line.frames));
+        // Whether a line is shown depends on the rest of its execution, so a line counts if either story shows it.
+        let is_shown = |line: &&Line<'_>| {
+            line.weight > Weight::Hidden && !line.frames.is_empty() && (line.drops_future || !line.call.is_drop)
+        };
+        let shown: HashSet<_> =
+            self.failing.lines.iter().chain(&self.passing.lines).filter(is_shown).map(key).collect();
+        let counts = |line: &Line<'a>| {
+            let is_news =
+                !matches!(line.event.kind, Kind::Deviation | Kind::Starves | Kind::Blocks) && !line.is_resumed;
+            is_news && line.event.step >= self.from && shown.contains(&key(line))
+        };
+        let [failing, passing] = [self.failing, self.passing].map(|story| {
+            let mut tasks = HashMap::<&str, Vec<_>>::new();
+            for (at, line) in story.lines.iter().enumerate().filter(|(_, line)| counts(line)) {
+                tasks.entry(&line.event.task).or_default().push((key(line), at));
+            }
+            tasks.values_mut().for_each(|lines| lines.dedup_by(|a, b| a.0 == b.0));
+            tasks
+        });
+        let first_difference = |(task, lines): (&&str, &Vec<(_, usize)>)| {
+            lines
+                .iter()
+                .zip(passing.get(task)?)
+                .find(|(here, instead)| here.0 != instead.0)
+                .map(|(here, instead)| (here.1, instead.1))
+        };
+        // That the test fails is no explanation.
+        let guard = self.failing.guard();
+        let is_cause = |(here, instead): &(usize, usize)| {
+            let events = [self.failing.lines[*here].event, self.passing.lines[*instead].event];
+            events.iter().all(|event| event.kind != Kind::Panic)
+                && guard.is_none_or(|guard| events[0].step < guard.step)
+        };
+        if let Some((here, instead)) = failing.iter().filter_map(first_difference).filter(is_cause).min() {
+            return Some(self.contrast(Some(here), instead));
+        }
+        let delay = self.failing.events.iter().rfind(|event| event.kind == Kind::Deviation)?;
+        let mut later = self.failing.events.iter().rev().take_while(|event| event.kind != Kind::Deviation);
+        let goes_on = later.any(|event| event.task == delay.task && event.kind != Kind::Waits);
+        let is_shown = |at: &usize| (Weight::Context..Weight::Decision).contains(&self.passing.lines[*at].weight);
+        let next = passing.get(delay.task.as_str()).filter(|_| !goes_on)?.iter().map(|(_, at)| *at).filter(is_shown);
+        next.min_by_key(|at| self.passing.lines[*at].weight == Weight::Context).map(|next| self.contrast(None, next))
     }
 }

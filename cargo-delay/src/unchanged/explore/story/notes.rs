@@ -1,0 +1,104 @@
+//! The lines of a story as events with their text and place, for reports, traces and diagrams.
+
+use super::{
+    Story, causes, deviations,
+    lines::{Line, Weight},
+    page::Page,
+    places::{first_line, place},
+    requests::{self, is_request},
+    why::Why,
+};
+use delay_formats::trace::{
+    Trace,
+    notes::{Connection, Mark, Note, Notes, Passing},
+};
+use delay_sim::wire::{Effect, Kind};
+
+/// The most events in a trace or a diagram.
+const SAVED_MAX: usize = 500;
+
+/// The most rows about waits and the disk above a diagram.
+const HEADER_ROWS_MAX: usize = 40;
+
+impl Story<'_> {
+    /// The user's line, followed by the lines in a dependency if those matter.
+    pub(super) fn place(&self, line: &Line<'_>) -> Option<String> {
+        let own = first_line(&line.frames);
+        if line.event.kind == Kind::Panic && line.within.is_empty() {
+            return Some(self.panic(line.event).0).filter(|place| !place.is_empty());
+        }
+        place(&self.names, own.or_else(|| Some(format!("near {}", line.near.as_ref()?.line.as_ref()?))), &line.within)
+    }
+
+    pub(super) fn note(&self, line: &Line<'_>) -> Note {
+        let Line { event, lock, is_resumed, .. } = line;
+        let remarks = if is_request(line) || event.kind == Kind::Deviation && event.exchange.connection > 0 {
+            requests::remarks(line, &self.keys)
+        } else {
+            let lock =
+                lock.and_then(|it| self.locks.get(&it)).filter(|_| self.locks.len() > 1).map(|it| format!("lock {it}"));
+            let flags = [is_resumed.then_some("resumed"), line.unlocks.then_some("released")];
+            lock.into_iter().chain(flags.into_iter().flatten().map(str::to_owned)).collect()
+        };
+        let text = match event.kind {
+            Kind::Panic => format!("panics: {}", self.panic(event).1.lines().next().unwrap_or_default()),
+            _ if remarks.is_empty() => line.text.clone(),
+            _ => format!("{} ({})", line.text, remarks.join(", ")),
+        };
+        let process = if event.kind == Kind::HangsUp { &event.exchange.server } else { &event.task }.clone();
+        Note { step: event.step.into(), process, text, place: self.place(line), ..Note::default() }
+    }
+
+    /// All visible lines.
+    pub(crate) fn notes(&self) -> Vec<Note> {
+        self.lines.iter().filter(|line| line.weight > Weight::Hidden).map(|line| self.note(line)).collect()
+    }
+
+    /// The index and the rank of each line that can be shown. The `differences` come first, even if they are hidden otherwise.
+    pub(super) fn ranked(&self, differences: &[usize]) -> Vec<(usize, usize)> {
+        let ranks = causes::ranks(&self.lines, differences).into_iter().enumerate();
+        ranks.filter_map(|(at, rank)| Some((at, rank?))).collect()
+    }
+
+    /// The lines that say the most, without any message that may hold secrets.
+    pub(crate) fn saved_notes(&self, differences: &[usize]) -> Vec<Note> {
+        let note = |(at, _): (usize, usize)| {
+            let (line, mut note) = (&self.lines[at], self.note(&self.lines[at]));
+            let (event, exchange) = (line.event, &line.event.exchange);
+            let is_fault = self.execution.taken.iter().any(|it| (it.step, it.effect) == (event.step, Effect::Fault));
+            match event.kind {
+                Kind::Panic if self.may_hold_secrets => "panics".clone_into(&mut note.text),
+                Kind::Deviation => note.mark = Some(if is_fault { Mark::Fault } else { Mark::Delay }),
+                _ if exchange.connection > 0 => {
+                    note.connection = Some(Connection { number: exchange.connection, server: exchange.server.clone() });
+                }
+                _ => {}
+            }
+            note.mark = note.mark.or(differences.contains(&at).then_some(Mark::Difference));
+            let places = first_line(&line.frames).into_iter().chain(line.within.iter().map(|it| it.line().to_owned()));
+            let source: Vec<_> =
+                places.filter_map(|place| Some(format!("{place}: {}", self.names.source(&place)?))).collect();
+            Note { source: (!source.is_empty()).then(|| source.join("\n")), ..note }
+        };
+        self.ranked(differences).into_iter().filter(|(_, rank)| *rank < SAVED_MAX).map(note).collect()
+    }
+
+    /// What a diagram of this story's `trace` shows, perhaps beside a `passing` story.
+    pub(crate) fn diagram_notes(&self, trace: &Trace, passing: Option<&(Self, Why)>) -> Notes {
+        let mut header = Page::default();
+        for row in &self.saved_violation {
+            header.push(row, 0);
+        }
+        self.push_waits(&mut header);
+        self.push_disk(&mut header);
+        header.push_summary();
+        Notes {
+            violation: header.fit(HEADER_ROWS_MAX),
+            events: self.saved_notes(passing.map_or(&[], |(_, why)| &why.failing)),
+            deviations: Some(deviations(&self.execution.taken)),
+            passing: passing
+                .map(|(story, why)| Passing { why: why.rows.clone(), events: story.saved_notes(&why.passing) }),
+            ..Notes::bare(trace)
+        }
+    }
+}
