@@ -105,7 +105,9 @@ impl FaultPoints {
             return None;
         }
         scheduler.spend_fault(Fault::Crash);
-        scheduler.note(Kind::Deviation, scheduler.user_site(site), 0, text);
+        // The end of a workload is at no line.
+        let site = if before == Before::Output && site.caller == 0 { site } else { scheduler.user_site(site) };
+        scheduler.note(Kind::Deviation, site, 0, text);
         Some(alternative as usize - 1)
     }
 

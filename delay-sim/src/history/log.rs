@@ -1,7 +1,7 @@
 //! What happened in an execution.
 
 use super::origins::Origin;
-use crate::wire::{Addresses, Exchange, Kind, Label, Relevance, Site, mix};
+use crate::wire::{Addresses, Kind, Label, Relevance, ServerExchange, Site, mix};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Later operations are not kept, but for a few after each deviation.
@@ -94,7 +94,7 @@ pub(crate) struct Log {
     calls: BTreeMap<(u32, u32, Kind, bool), u64>,
     /// By the index of their entry.
     pub(crate) texts: BTreeMap<usize, String>,
-    pub(crate) exchanges: BTreeMap<usize, Exchange>,
+    pub(crate) exchanges: BTreeMap<usize, ServerExchange>,
     /// The entry of the running process's last step in this turn, if it could have been delayed there.
     pub(crate) last_step: Option<u32>,
     /// How many entries are of the set-up, which gets no deviations.

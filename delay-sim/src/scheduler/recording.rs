@@ -6,7 +6,7 @@ use crate::{
         Who,
         log::{ENTRIES_WHOLE, Entry, Log, PANICS_MAX, THINNING},
     },
-    wire::{Addresses, Deviation, Exchange, Fault, Kind, Site},
+    wire::{Addresses, Deviation, Fault, Kind, ServerExchange, Site},
 };
 
 impl Scheduler {
@@ -48,7 +48,7 @@ impl Scheduler {
     }
 
     /// Logs an `exchange` with a server in the name of the task `who`, at a `line` of the user's code.
-    pub(crate) fn note_for(&mut self, who: Who, line: u32, kind: Kind, exchange: Exchange, text: String) {
+    pub(crate) fn note_for(&mut self, who: Who, line: u32, kind: Kind, exchange: ServerExchange, text: String) {
         self.history.log.exchanges.insert(self.history.log.entries.len(), exchange);
         let running = std::mem::replace(&mut self.current, who.0);
         let origin = self.history.origins.origin_of(who.1);

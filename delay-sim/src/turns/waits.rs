@@ -16,7 +16,11 @@ impl Sim {
     pub(crate) fn wake(&mut self, address: usize, most: usize) -> usize {
         self.touch(address, Use::Write);
         self.scheduler.causes_work();
-        self.scheduler.wake(most, |wait| *wait == Wait::Futex(address))
+        let woken = self.scheduler.wake(most, |wait| *wait == Wait::Futex(address));
+        if self.scheduler.limits.is_narrated && frames::site().is_direct() {
+            self.narrate_call(Kind::Wakes, woken);
+        }
+        woken
     }
 
     /// Passes on the result of a call that has given a lock back.

@@ -17,8 +17,8 @@ pub use control::Control;
 pub use facts::{Branch, Database, Evaluation, Fact, FaultPoint, Suspect};
 pub use hash::{mix, mix_bytes};
 pub use reply::{
-    Candidate, Effect, Event, Exchange, FILES, Kind, MAIN, REQUEST, Relevance, Reply, SOCKETS, SPAWNS, Taken, Totals,
-    WITHIN_CALL,
+    Candidate, Effect, Event, FILES, Kind, MAIN, REQUEST, Relevance, Reply, SOCKETS, SPAWNS, ServerExchange, Taken,
+    Totals, WITHIN_CALL,
 };
 pub use revision::{REVISION, Rule};
 pub use schedule::{Deviation, ForcedSelect, Label, Limits, Pace, Schedule, Visit, delay};

@@ -86,6 +86,8 @@ named! {
         Starves = "starves",
         /// A thread blocks in a call of the program.
         Blocks = "blocks",
+        /// A call wakes threads that wait at a futex. The address is their number, which may be 0.
+        Wakes = "wakes",
         /// A thread has returned.
         Exits = "exits",
         /// The last operation of a task that has not ended. If it is woken, the text says why it does not run.
@@ -151,7 +153,7 @@ record! {
 record! {
     /// What an event has to do with a real server.
     #[derive(Default)]
-    Exchange ':' {
+    ServerExchange ':' {
         /// The number of the connection, from 1. It is 0 if the event concerns no server.
         connection: u32,
         /// The name of the server's protocol, with a number from the second such server on.
@@ -163,7 +165,7 @@ record! {
     }
 }
 
-impl Exchange {
+impl ServerExchange {
     /// Begins the name of a server that speaks the protocol of Redis.
     pub const REDIS: &str = "Redis";
 }
@@ -186,7 +188,7 @@ record! {
         address: usize,
         /// The number of a [`Reply::Stack`], from 1; or 0. An event that is no operation has the stack of the one before.
         stack: u32,
-        exchange: Exchange,
+        exchange: ServerExchange,
         text: String,
     }
 }

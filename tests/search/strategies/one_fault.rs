@@ -218,7 +218,7 @@ async fn audited_heartbeats() {
                 select! {
                     _ = me.recv() => *counts.last_mut().expect("there is a period") += 1,
                     _ = audits.tick() => {
-                        assert!(!matches!(counts[..], [.., 10.., 10.., 0]), "a healthy peer has gone silent");
+                        assert!(!matches!(counts[..], [.., 10 | 11, 10 | 11, 0]), "a healthy peer has gone silent");
                         counts.push(0);
                     }
                 }

@@ -4,7 +4,7 @@ use super::{
     finding::FOUND_BY_A_PIN,
     server::print_output,
     session::{Ended, Session},
-    story::{NEEDS_VARIABLES, Story, Why},
+    story::{NEEDS_VARIABLES, Story, why::Why},
 };
 use delay_driver::{
     execution::{Execution, Outcome},

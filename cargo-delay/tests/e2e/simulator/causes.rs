@@ -59,13 +59,36 @@ fn a_wait_for_a_lock_names_its_holder() {
     let visitor =
         format!("thread 2 waits in Mutex::lock at {}\nmain took that lock at {}\n", place("visitor"), place("door"));
     report("keeps_a_thread_out").says(&["main waits in Receiver::recv_timeout", &visitor]).does_not_say("thread 1 wa");
+    report("at_a_condition").says(&["thread 2 waits in", &format!("thread 1 took that lock at {}", place("outer"))]);
+    report("blocks_its_runtime").says(&["deadlock", "task 1 waits in", "main took", "it blocks the only thread"]);
+}
+
+#[test]
+fn a_loop_that_polls_does_not_crowd_out_the_task_that_is_stuck() {
+    let holder = format!("task 1 took that lock at {} or {}", place("first reader"), place("second reader"));
+    let write = format!("task 1 RwLock::write {}", place("writer"));
+    report("stuck_writer").says(&[&holder, "schedule:", &write, "lines left out"]).does_not_say("released");
+}
+
+#[test]
+fn a_rename_between_directories_names_both() {
+    report("moves_a_file").says(&["the workload, near ", "lost: the rename of `job` in `inbox` to `job` in `done`"]);
 }
 
 #[test]
 fn a_race_is_placed_in_the_crate_that_the_test_calls_and_explained_by_its_order() {
     let write = format!("(in {})\n", place("write"));
     report("loses_stock")
-        .says(&[&place("read"), "is delayed", &write, "here: thread", "and then: thread", &write, "in the other order"])
+        .says(&[
+            &place("read"),
+            "is delayed",
+            &write,
+            "here: thread",
+            &place("read"),
+            "and then: thread",
+            &write,
+            "in the other order",
+        ])
         .does_not_say("cells/")
         .does_not_say("atomic")
         .does_not_say(&format!("{}\n", place("scope")));

@@ -13,6 +13,7 @@ fn what_breaks_as_it_is_written_fails() {
         "thread 1 waits in Condvar::wait at src/gate.rs:45",
         "from fails::a_wake_up_is_lost at src/gate.rs:",
         "thread 1 is delayed after this",
+        "wakes 0 waiting threads",
         "blocks in Condvar::wait",
         "why: the test passes without the delay\n\n",
         "panic in main: the last words",

@@ -142,3 +142,47 @@ fn fails_by_default_and_otherwise() {
         assert!(seen == 3, "only {seen} rounds");
     });
 }
+
+#[tokio::test]
+async fn polls_for_a_stuck_writer() {
+    let writer = spawn(async {
+        let lock = tokio::sync::RwLock::new(());
+        let first = lock.read().await; // first reader
+        let _second = lock.read().await; // second reader
+        drop(first);
+        drop(lock.write().await); // writer
+    });
+    for _ in 0..50 {
+        tokio::time::sleep(Duration::from_millis(1)).await;
+    }
+    assert!(writer.is_finished());
+}
+
+#[test]
+fn keeps_a_lock_at_a_condition() {
+    static LOCKS: [sync::Mutex<()>; 2] = [const { sync::Mutex::new(()) }; 2];
+    let (sender, receiver) = sync::mpsc::channel::<()>();
+    thread::spawn(move || {
+        let _outer = LOCKS[0].lock(); // outer
+        thread::spawn(move || drop((LOCKS[0].lock(), sender)));
+        drop(sync::Condvar::new().wait(LOCKS[1].lock().unwrap()));
+    });
+    receiver.recv_timeout(PATIENCE).unwrap();
+}
+
+#[tokio::test]
+async fn blocks_its_runtime() {
+    static LOCK: sync::Mutex<()> = sync::Mutex::new(());
+    let _held = LOCK.lock();
+    spawn(async { drop(LOCK.lock()) }).await.unwrap();
+}
+
+#[test]
+fn moves_a_file() {
+    let [from, to] = ["inbox", "done"].map(|name| env::temp_dir().join(name));
+    fs::create_dir(&from).and(fs::create_dir(&to)).and(fs::write(from.join("job"), "")).unwrap();
+    crash_test(
+        |progress| progress.confirm(fs::rename(from.join("job"), to.join("job")).unwrap()),
+        |confirmed| assert!(confirmed.is_empty() || to.join("job").exists()),
+    );
+}

@@ -76,7 +76,7 @@ impl Crash {
         for Fate { call, inode, .. } in self.fates(lost).iter().filter(|it| !it.is_kept() && unsynced.insert(it.inode))
         {
             note(if is_syncing(*inode) {
-                format!("the crash came during the sync of {}, which can save its changes in any order", call.target)
+                format!("the crash came during the sync of {}, so no part of its changes was safe yet", call.target)
             } else {
                 format!("missing: a sync of {}", call.target)
             });

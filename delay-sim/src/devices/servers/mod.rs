@@ -22,7 +22,7 @@ use crate::{
     protocols::statements::{Data, Reader, Statement},
     scheduler::Scheduler,
     wire::{
-        Addresses, Exchange, Fact, Fault, Kind, LATENESS, MILLISECOND, Relevance, Rule, Site, Switch, delay, mix,
+        Addresses, Fact, Fault, Kind, LATENESS, MILLISECOND, Relevance, Rule, ServerExchange, Site, Switch, delay, mix,
         mix_bytes, revision,
     },
 };
@@ -150,7 +150,7 @@ impl Servers {
     }
 
     /// Names a `connection` and its server for a report.
-    fn exchange(&self, connection: usize) -> Exchange {
+    fn exchange(&self, connection: usize) -> ServerExchange {
         let Connection { server, reader, .. } = &self.connections[connection];
         let (name, mut earlier) = (reader.server_name(), Vec::new());
         for other in self.connections.iter().take_while(|other| other.server != *server) {
@@ -159,7 +159,7 @@ impl Servers {
             }
         }
         let server = if earlier.is_empty() { name.to_owned() } else { format!("{name} {}", earlier.len() + 1) };
-        Exchange { connection: connection as u32 + 1, server, ..Exchange::default() }
+        ServerExchange { connection: connection as u32 + 1, server, ..ServerExchange::default() }
     }
 
     fn is_held(&self, connection: usize, mishap: Mishap) -> bool {
@@ -414,7 +414,7 @@ impl Servers {
             let kind = if is_unanswered { Kind::Unanswered } else { Kind::Request };
             for (index, Statement { text, topics, only_reads, .. }) in statements.into_iter().enumerate() {
                 let sender = first.map_or(sender, |first| senders[first + index]);
-                let exchange = Exchange { topics: Addresses(topics), only_reads, ..self.exchange(connection) };
+                let exchange = ServerExchange { topics: Addresses(topics), only_reads, ..self.exchange(connection) };
                 scheduler.note_for(sender.who, sender.site.own, kind, exchange, text);
             }
         }

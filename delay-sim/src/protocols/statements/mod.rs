@@ -9,7 +9,7 @@ mod redis;
 mod sql;
 mod tokens;
 
-use crate::wire::{Database, Exchange};
+use crate::wire::{Database, ServerExchange};
 use message::Malformed;
 pub(crate) use message::{Data, Statement};
 
@@ -96,7 +96,7 @@ impl Reader {
     pub(crate) fn server_name(&self) -> &'static str {
         match self.protocol {
             Some(Protocol::Postgres(_)) => "PostgreSQL",
-            Some(Protocol::Redis) => Exchange::REDIS,
+            Some(Protocol::Redis) => ServerExchange::REDIS,
             Some(Protocol::Unknown) | None => "server",
         }
     }

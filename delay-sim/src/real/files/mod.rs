@@ -179,7 +179,12 @@ impl Files {
         let edits = before.and_then(|before| before.into_iter().map(edit).collect());
         if let Some(edits) = self.or_obstruct(scheduler, edits) {
             let call = present_call(scheduler, || {
-                let names: Vec<String> = paths.iter().map(|path| shown(path)).collect();
+                let moves = paths.iter().any(|path| path.parent() != paths[0].parent());
+                let name = |path: &Path| match path.parent().filter(|_| moves) {
+                    Some(directory) => format!("{} in {}", shown(path), shown(directory)),
+                    None => shown(path),
+                };
+                let names: Vec<String> = paths.iter().map(|path| name(path)).collect();
                 [
                     format!("the {action} of {}", names.join(" to ")),
                     format!("the directory of {}", names[names.len() - 1]),

@@ -11,8 +11,8 @@ use std::{
     collections::{HashMap, VecDeque},
 };
 
-/// The distance of a line that nothing links to the failure.
-const UNLINKED: usize = usize::MAX / 2;
+/// The distance of a line that nothing links to the failure. No other line counts as further away.
+const UNLINKED: usize = 40;
 
 /// A line ranks as if it were this much further away for each nearer line that reads the same.
 const REPETITION_COST: usize = 4;
@@ -66,7 +66,7 @@ fn distances(lines: &[Line<'_>], starts: impl Iterator<Item = usize>) -> Vec<usi
     let (links, mut distances) = (links(lines), vec![UNLINKED; lines.len()]);
     let mut open: VecDeque<_> = starts.map(|at| (at, 0)).collect();
     while let Some((at, distance)) = open.pop_front() {
-        if distances[at] == UNLINKED {
+        if distance < distances[at] {
             distances[at] = distance;
             for next in &links[at] {
                 if lines[*next].weight == Weight::Hidden {
@@ -93,11 +93,11 @@ fn cost(weight: Weight) -> usize {
 
 /// For each line, how many lines say more about the failure. Hidden lines have no rank, and the lines of a group share one.
 /// The `differences` from a passing execution count as much as a deviation.
-pub(super) fn ranks(lines: &[Line<'_>], differences: &[usize]) -> Vec<Option<usize>> {
+pub(super) fn ranks(lines: &[Line<'_>], differences: &[usize], is_hang: bool) -> Vec<Option<usize>> {
     let weight = |at: usize| if differences.contains(&at) { Weight::Decision } else { lines[at].weight };
     let mut order: Vec<usize> = (0..lines.len()).filter(|at| weight(*at) > Weight::Hidden).collect();
-    // Without a panic at the end, the failure lies in the last line of each task.
-    let ends_in_panic = lines.last().is_some_and(|line| line.event.kind == Kind::Panic);
+    // In a hang, or without a panic at the end, the failure lies in the last line of each task.
+    let ends_in_panic = !is_hang && lines.last().is_some_and(|line| line.event.kind == Kind::Panic);
     let ends: HashMap<_, _> = order.iter().filter(|_| !ends_in_panic).map(|at| (&lines[*at].event.task, *at)).collect();
     let decisions = order.iter().copied().filter(|at| weight(*at) == Weight::Decision);
     let mut costs = distances(lines, decisions.chain(ends.into_values()));

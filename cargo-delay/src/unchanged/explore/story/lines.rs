@@ -14,7 +14,7 @@ use crate::unchanged::{
     explore::names::{Frame, Names},
 };
 use delay_driver::execution::Execution;
-use delay_formats::trace::action::Action;
+use delay_formats::{numbers::count, trace::action::Action};
 use delay_sim::wire::{Event, FILES, Fact, Kind};
 use std::{collections::HashMap, rc::Rc};
 
@@ -118,19 +118,25 @@ impl<'a> Reader<'a, '_> {
         if let Some(frame) = call.own.first().filter(|_| event.kind.is_operation()) {
             (task.near, self.last_own) = (Some(Rc::clone(frame)), Some(Rc::clone(frame)));
         }
+        let is_unseen = call.callee == Callee::Resource
+            && event.site.is_direct()
+            && !task.last_call.as_ref().is_some_and(|last| last.is_same(&call));
         match event.kind {
             Kind::Resume | Kind::Poll => self.open_calls.begin_poll(&event.task),
             Kind::Fires if (call.is_timeout || !call.is_timer) && !call.own.is_empty() => {
                 self.push(event, call, Weight::Cause, "times out");
             }
-            // A call such as `Condvar::wait` blocks without any operation before.
-            Kind::Blocks
-                if call.callee == Callee::Resource
-                    && !call.name.is_empty()
-                    && event.site.is_direct()
-                    && !task.last_call.as_ref().is_some_and(|last| last.is_same(&call)) =>
-            {
+            // The calls of a `Condvar` have no operations.
+            Kind::Blocks if is_unseen && !call.name.is_empty() => {
                 self.push(event, Rc::clone(&call), Weight::Direct, &format!("blocks in {}", call.name));
+            }
+            Kind::Wakes if is_unseen => {
+                self.push(
+                    event,
+                    call,
+                    Weight::Cause,
+                    &format!("wakes {}", count(event.address as u64, "waiting thread")),
+                );
             }
             // A look at the clock is a read without an address.
             Kind::Read if event.address == 0 => {}
@@ -143,12 +149,13 @@ impl<'a> Reader<'a, '_> {
             | Kind::Waits
             | Kind::Print
             | Kind::Blocks
+            | Kind::Wakes
             | Kind::Exits
             | Kind::Lost
             | Kind::Kept
             | Kind::Disk => {}
             Kind::Selects => {
-                self.push(event, call, Weight::Hidden, &format!("polls branch {} of select! first", event.address + 1))
+                self.push(event, call, Weight::Hidden, &format!("polls branch {} of select! first", event.address + 1));
             }
             Kind::Branch => {
                 let weight = if event.site.is_direct() { Weight::Direct } else { Weight::Hidden };
@@ -159,7 +166,7 @@ impl<'a> Reader<'a, '_> {
                 self.push(event, call, Weight::Cause, &format!("has no budget left, so {resource} is Pending"));
             }
             Kind::HangsUp => {
-                self.push(event, call, Weight::Cause, &format!("closes connection {}", event.exchange.connection))
+                self.push(event, call, Weight::Cause, &format!("closes connection {}", event.exchange.connection));
             }
             Kind::Deviation | Kind::Panic => self.push(event, call, Weight::Decision, &event.text),
             Kind::Request | Kind::Unanswered => self.push(event, call, Weight::Direct, &event.text),
@@ -281,13 +288,19 @@ fn weight(call: &Call, is_resumed: bool, is_shared: bool) -> Weight {
 
 /// Hides a line that only finishes the visible line before it, such as the drop of a temporary or the release of its lock.
 fn merge_neighbours(mut lines: Vec<Line<'_>>) -> Vec<Line<'_>> {
-    let mut before: Option<usize> = None;
+    let (mut before, mut guards): (Option<usize>, HashMap<_, u32>) = Default::default();
     for at in 0..lines.len() {
         let (earlier, [line, ..]) = lines.split_at_mut(at) else { break };
         if line.weight == Weight::Hidden {
             continue;
         }
-        match before.map(|before| &mut earlier[before]).filter(|last| last.is_finished_by(line)) {
+        // Of several guards that a task has of one `RwLock`, it is not known which one it drops.
+        let held = guards.entry((&line.event.task, line.lock)).or_default();
+        let is_ambiguous = line.call.is_drop && line.call.name.contains("ReadGuard") && *held > 1;
+        if line.lock.is_some() && !line.is_resumed {
+            *held = if line.call.is_drop { held.saturating_sub(1) } else { *held + 1 };
+        }
+        match before.map(|before| &mut earlier[before]).filter(|last| !is_ambiguous && last.is_finished_by(line)) {
             Some(last) => {
                 (last.weight, last.races) = (last.weight.max(line.weight), last.races || line.races);
                 last.unlocks |=

@@ -5,6 +5,7 @@ mod causes;
 mod contention;
 mod disk;
 mod futures;
+mod holders;
 mod lines;
 mod notes;
 mod open_calls;
@@ -15,7 +16,7 @@ mod report;
 mod requests;
 mod violation;
 mod waits;
-mod why;
+pub(super) mod why;
 
 use super::names::Names;
 use calls::Calls;
@@ -24,7 +25,6 @@ use delay_formats::numbers::count;
 use delay_sim::wire::{Effect, Event, Fact, Kind, MAIN, Taken};
 use lines::{Line, Weight};
 use std::{collections::HashMap, rc::Rc};
-pub(super) use why::Why;
 
 /// Begins a line of the violation, so that a trace holds it. The values may be secrets, and are not told.
 pub(super) const NEEDS_VARIABLES: &str = "  note: a replay may need the same values of these environment variables:";

@@ -56,7 +56,7 @@ impl Story<'_> {
 
     /// The index and the rank of each line that can be shown. The `differences` come first, even if they are hidden otherwise.
     pub(super) fn ranked(&self, differences: &[usize]) -> Vec<(usize, usize)> {
-        let ranks = causes::ranks(&self.lines, differences).into_iter().enumerate();
+        let ranks = causes::ranks(&self.lines, differences, self.guard().is_some()).into_iter().enumerate();
         ranks.filter_map(|(at, rank)| Some((at, rank?))).collect()
     }
 

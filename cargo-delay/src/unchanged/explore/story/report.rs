@@ -14,7 +14,7 @@ use std::collections::HashMap;
 /// A longer text does not widen its column.
 const TEXT_COLUMNS_MAX: usize = 48;
 
-/// Only the lines below this rank decide how wide the columns are.
+/// Only the lines below this rank decide how wide that column is.
 const MEASURED_RANKS: usize = 30;
 
 /// The schedule shows this much of a panic's message. The violation or the test's output has all of it.
@@ -54,7 +54,7 @@ impl Story<'_> {
         let measured = || {
             rows.iter().filter(|(at, _, rank)| *rank < MEASURED_RANKS && self.lines[*at].event.kind != Kind::Deviation)
         };
-        let names = measured().map(|(_, note, _)| note.process.len()).max().unwrap_or(0);
+        let names = rows.iter().map(|(_, note, _)| note.process.len()).max().unwrap_or(0);
         let texts =
             measured().map(|(_, note, _)| note.text.len()).filter(|it| *it <= TEXT_COLUMNS_MAX).max().unwrap_or(0);
         let mut ranks = HashMap::new();

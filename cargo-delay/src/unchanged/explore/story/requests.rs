@@ -4,7 +4,7 @@ use super::{
     calls::Callee,
     lines::{Line, Weight},
 };
-use delay_sim::wire::{Event, Exchange, Kind, SOCKETS};
+use delay_sim::wire::{Event, Kind, SOCKETS, ServerExchange};
 use std::collections::{HashMap, HashSet};
 
 /// So many statements of a delayed task, before and after the delay, show which tables or keys it races for.
@@ -18,7 +18,7 @@ pub(super) fn is_request(line: &Line<'_>) -> bool {
 }
 
 fn is_redis(line: &Line<'_>) -> bool {
-    is_request(line) && line.event.exchange.server.starts_with(Exchange::REDIS)
+    is_request(line) && line.event.exchange.server.starts_with(ServerExchange::REDIS)
 }
 
 fn topics<'a>(line: &'a Line<'_>) -> impl Iterator<Item = u32> + 'a {

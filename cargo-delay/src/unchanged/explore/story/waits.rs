@@ -6,8 +6,7 @@
 use super::{
     Story,
     calls::{Call, Callee},
-    lines::Line,
-    outcome,
+    holders, outcome,
     page::Page,
     places::{Within, first_line, place},
     requests::is_request,
@@ -234,8 +233,11 @@ impl<'a> Story<'a> {
         {
             rows.push(format!("for the answer to {} on connection {}", line.text, line.event.exchange.connection));
         }
-        for Line { event, frames, .. } in holders(wait, lines, all) {
-            rows.push(format!("{} took that lock at {}", event.task, first_line(frames).unwrap_or_default()));
+        let waiters: Vec<_> = all.iter().map(|it| (it.event.task.as_str(), &*it.call)).collect();
+        rows.extend(holders::rows((&event.task, call), lines, &waiters));
+        let shares_thread = all.iter().any(|it| it.event.process == event.process && it.event.task != event.task);
+        if shares_thread && wait.is_certain && event.kind == Kind::Blocks {
+            rows.push("it blocks the only thread of its runtime, so no other task or timer runs there".to_owned());
         }
         rows.extend((!task.obstacle.is_empty()).then(|| format!("it is ready to run, but {}", task.obstacle)));
         rows
@@ -250,45 +252,4 @@ fn subject(waits: &[&Wait<'_>]) -> String {
     }
     let verbs = if waits[0].is_certain { ["waits", "wait"] } else { ["was last", "were last"] };
     format!("{} {}", super::listed(&names), verbs[usize::from(waits.len() > 1)])
-}
-
-/// The last lines that have taken the lock of a `wait`, and have not released it.
-fn holders<'l, 'a>(wait: &Wait<'_>, lines: &'l [Line<'a>], all: &[Wait<'_>]) -> Vec<&'l Line<'a>> {
-    let attempt = |wait: &Wait<'_>| {
-        let is_attempt = |line: &&Line<'_>| {
-            line.event.task == wait.event.task
-                && line.call.is_same(&wait.call)
-                && line.lock.is_some()
-                && !line.is_resumed
-        };
-        lines.iter().rfind(is_attempt).filter(|_| wait.call.callee == Callee::Lock && !wait.call.is_drop)
-    };
-    let Some(lock) = attempt(wait).and_then(|line| line.lock) else { return Vec::new() };
-    let mut holders: Vec<&Line<'_>> = Vec::new();
-    for line in lines {
-        let own = holders.iter().rposition(|holder| holder.event.task == line.event.task);
-        if line.drops_future {
-            // A dropped future gives up its attempt, and releases its guards.
-            let is_dropped = |holder: &Line<'_>| {
-                holder.frames.iter().any(|it| line.frames.iter().any(|dropped| dropped.symbol == it.symbol))
-            };
-            holders.retain(|holder| holder.event.task != line.event.task || !is_dropped(holder));
-        } else if line.event.kind == Kind::Fires {
-            holders.retain(|holder| holder.event.task != line.event.task || !holder.call.is_same(&line.call));
-        } else if line.lock == Some(lock) && !line.is_resumed && !line.text.contains("::try_") {
-            match (line.call.is_drop, own) {
-                (false, _) => holders.push(line),
-                (true, _) if holders.is_empty() => {}
-                // An owned guard may have moved to another task.
-                (true, own) => drop(holders.remove(own.unwrap_or(0))),
-            }
-        }
-    }
-    for other in all {
-        let is_pending = |holder: &Line<'_>| attempt(other).is_some_and(|line| std::ptr::eq(line, holder));
-        let has_unlocked = other.call.name.starts_with("Condvar::");
-        holders.retain(|holder| holder.event.task != other.event.task || !is_pending(holder) && !has_unlocked);
-    }
-    let most = if wait.call.name.contains("Mutex") { 1 } else { NAMES_MAX };
-    holders.split_off(holders.len().saturating_sub(most))
 }

@@ -83,7 +83,9 @@ impl<'a> Story<'a> {
                 && other.deviations.is_empty()
                 && matches!(other.settings.explorer, Explorer::Rr | Explorer::Rtc) =>
             {
-                (format!("with {} (seed {})", self.seeded_choices(), other.seed), comparison.divergence())
+                // The seed also changes each `select!` that does not matter.
+                let difference = comparison.divergence().filter(|_| !self.execution.has(Fact::Selects));
+                (format!("with {} (seed {})", self.seeded_choices(), other.seed), difference)
             }
             _ => match comparison.swap(Level::Direct) {
                 Some(swap) => ("with another order of its tasks".to_owned(), Some(swap)),
@@ -97,11 +99,12 @@ impl<'a> Story<'a> {
 
     /// What another seed changes in this test.
     fn seeded_choices(&self) -> String {
-        let sources = [
-            (Fact::DrawsRandom, ", or other random numbers"),
-            (Fact::Selects, ", or other orders in several `select!`s"),
-        ];
-        let others: String = sources.iter().filter(|(fact, _)| self.execution.has(*fact)).map(|it| it.1).collect();
+        let selects = self.events.iter().filter(|event| event.kind == Kind::Selects).count();
+        let random = self.execution.has(Fact::DrawsRandom).then_some(", or other random numbers");
+        let others: String = random
+            .into_iter()
+            .chain((selects > 1).then_some(", or other orders in several polls of `select!`"))
+            .collect();
         format!("another order of its `HashMap`s and `HashSet`s{others}")
     }
 
@@ -152,7 +155,7 @@ impl<'a> Comparison<'_, 'a> {
     fn contrast(&self, here: Option<usize>, instead: usize) -> Why {
         let other = self.passing.lines[instead].event;
         let text = here.map_or_else(
-            || format!("{} gets no further", other.task),
+            || format!("{} is still delayed when the test fails", other.task),
             |at| self.failing.sentence((self.failing.lines[at].event, at)),
         );
         let rows =
@@ -195,9 +198,10 @@ impl<'a> Comparison<'_, 'a> {
                     continue;
                 }
                 let earlier = uses.entry(object).or_default();
-                let mut rivals = earlier.iter().rev().take(RIVALS_MAX).filter(|(it, ..)| it.1 != second.1);
-                if let Some((first, _, other)) =
-                    rivals.find(|(_, has_changed, other)| (changes || *has_changed) && *other > there)
+                let rivals = earlier.iter().rev().take(RIVALS_MAX).filter(|(it, ..)| it.1 != second.1);
+                let swapped = rivals.filter(|(_, has_changed, other)| (changes || *has_changed) && *other > there);
+                // A read that sees another value says more than the order of two writes.
+                if let Some((first, _, other)) = swapped.min_by_key(|(_, has_changed, _)| *has_changed)
                     && let level = self.failing.level(first.0).min(self.failing.level(event))
                     && best.map_or(level >= least, |(best, _, _)| level > best)
                 {
@@ -226,8 +230,8 @@ impl<'a> Comparison<'_, 'a> {
         let shown: HashSet<_> =
             self.failing.lines.iter().chain(&self.passing.lines).filter(is_shown).map(key).collect();
         let counts = |line: &Line<'a>| {
-            let is_news =
-                !matches!(line.event.kind, Kind::Deviation | Kind::Starves | Kind::Blocks) && !line.is_resumed;
+            let is_news = !matches!(line.event.kind, Kind::Deviation | Kind::Starves | Kind::Blocks | Kind::Wakes)
+                && !line.is_resumed;
             is_news && line.event.step >= self.from && shown.contains(&key(line))
         };
         let [failing, passing] = [self.failing, self.passing].map(|story| {
@@ -235,7 +239,9 @@ impl<'a> Comparison<'_, 'a> {
             for (at, line) in story.lines.iter().enumerate().filter(|(_, line)| counts(line)) {
                 tasks.entry(&line.event.task).or_default().push((key(line), at));
             }
-            tasks.values_mut().for_each(|lines| lines.dedup_by(|a, b| a.0 == b.0));
+            for lines in tasks.values_mut() {
+                lines.dedup_by(|a, b| a.0 == b.0);
+            }
             tasks
         });
         let first_difference = |(task, lines): (&&str, &Vec<(_, usize)>)| {
