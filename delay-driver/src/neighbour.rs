@@ -5,13 +5,14 @@ use crate::{
     execution::{Execution, Outcome},
     minimise::Finding,
 };
-use delay_sim::wire::{Explorer, Fact, ForcedSelect, Kind, Limits, Schedule, Settings};
-use std::{collections::HashMap, io, rc::Rc, time::Duration};
+use delay_sim::wire::{Candidate, Explorer, Fact, ForcedSelect, Kind, Limits, Schedule, Settings, WITHIN_CALL};
+use std::{cmp::Reverse, collections::HashMap, io, rc::Rc, time::Duration};
 
 /// No further schedule of one kind is tried after this long. A report does not need a passing schedule.
 const SEARCH_TIME_MAX: Duration = Duration::from_secs(5);
 
-const SELECTS_MAX: usize = 200;
+/// Nor after this many.
+const CANDIDATES_MAX: usize = 200;
 
 /// A passing execution, which is narrated. If it has the failing schedule, one `select!` was forced to begin with another branch.
 #[derive(Debug)]
@@ -21,40 +22,76 @@ pub struct Neighbour {
 }
 
 impl<R: Runner> Driver<R> {
-    /// Tries the failing schedule without its last deviation, then without any, and then with another first branch in one `select!`.
-    /// After those come another seed, other explorers, and the first schedule that has passed.
+    /// Tries the failing schedule without its last deviation, and then without any. If neither passes, tries in turn: another first
+    /// branch in one `select!`, another seed, one more delay, other explorers, and the first schedule that has passed.
     pub fn passing_neighbour(&mut self, finding: &Finding) -> io::Result<Option<Neighbour>> {
         let failing = &finding.schedule;
         let prefix = |length| Schedule { deviations: failing.deviations[..length].to_vec(), ..failing.clone() };
-        let unforced = |schedule| (schedule, ForcedSelect::default());
-        let mut groups = vec![[failing.deviations.len().saturating_sub(1), 0].map(prefix).map(unforced).to_vec()];
-        if let Some(passed) = &self.passing_schedule {
-            groups
-                .push(other_selects(&finding.execution).into_iter().map(|select| (failing.clone(), select)).collect());
+        let mut shorter = [failing.deviations.len().saturating_sub(1), 0].map(prefix).to_vec();
+        shorter.dedup();
+        let mut found = self.first_passing(unforced(shorter, failing))?;
+        let Some(passed) = self.passing_schedule.clone().filter(|_| found.is_none()) else { return Ok(found) };
+        found = self.first_passing(other_selects(&finding.execution).into_iter().map(|it| (failing.clone(), it)))?;
+        if found.is_none() && !self.runner.is_interrupted() {
+            let other_seed =
+                (!failing.settings.explorer.is_random()).then(|| Schedule { seed: passed.seed, ..prefix(0) });
+            let longer = with_one_more_delay(failing, &*self.run_to_end(failing)?);
+            found = self.first_passing(unforced(other_seed.into_iter().chain(longer), failing))?;
+        }
+        if found.is_none() {
             let with_explorer = |explorer: &Explorer| Settings { explorer: *explorer, ..failing.settings.clone() };
             let explorers = Explorer::ALL.iter().filter(|it| **it != failing.settings.explorer).map(with_explorer);
-            let mut others = vec![Schedule::new(failing.settings.clone(), passed.seed, Vec::new())];
-            others.extend(explorers.map(|settings| Schedule::new(settings, failing.seed, Vec::new())));
-            others.extend(failing.settings.scenario.is_none().then(|| passed.clone()));
-            groups.push(others.into_iter().map(unforced).collect());
+            let others = explorers.map(|settings| Schedule::new(settings, failing.seed, Vec::new()));
+            found = self.first_passing(unforced(
+                others.chain(failing.settings.scenario.is_none().then_some(passed)),
+                failing,
+            ))?;
         }
-        for mut candidates in groups {
-            candidates.dedup();
-            let deadline = self.runner.elapsed() + SEARCH_TIME_MAX;
-            for (schedule, forced_select) in candidates.into_iter().filter(|it| *it != unforced(failing.clone())) {
-                if self.runner.is_interrupted() || self.runner.elapsed() > deadline {
-                    break;
-                }
-                let limits = Limits { is_narrated: true, forced_select, ..self.budget.limits(Duration::MAX) };
-                let execution = self.run(&schedule, limits)?;
-                // A failure that was set aside is no example of a good end, unless only a race is compared.
-                if execution.outcome == Outcome::Passed || execution.passes() && execution.has(Fact::Raced) {
-                    return Ok(Some(Neighbour { schedule, execution }));
-                }
+        Ok(found)
+    }
+
+    fn first_passing(
+        &mut self,
+        candidates: impl Iterator<Item = (Schedule, ForcedSelect)>,
+    ) -> io::Result<Option<Neighbour>> {
+        // A failure that was set aside is no example of a good end, unless only a race is compared.
+        let passes = |it: &Execution| it.outcome == Outcome::Passed || it.passes() && it.has(Fact::Raced);
+        let deadline = self.runner.elapsed() + SEARCH_TIME_MAX;
+        for (tried, (schedule, forced_select)) in candidates.take(CANDIDATES_MAX).enumerate() {
+            if self.runner.is_interrupted() || self.runner.elapsed() > deadline {
+                break;
+            }
+            // Most candidates after the first fail, and an execution is much faster without its events.
+            if tried > 0 && forced_select.nth == 0 && !passes(&*self.run_to_end(&schedule)?) {
+                continue;
+            }
+            let limits = Limits { is_narrated: true, forced_select, ..self.budget.limits(Duration::MAX) };
+            let execution = self.run(&schedule, limits)?;
+            if passes(&execution) {
+                return Ok(Some(Neighbour { schedule, execution }));
             }
         }
         Ok(None)
     }
+}
+
+fn unforced(
+    schedules: impl IntoIterator<Item = Schedule>,
+    failing: &Schedule,
+) -> impl Iterator<Item = (Schedule, ForcedSelect)> {
+    schedules
+        .into_iter()
+        .filter(move |schedule| schedule != failing)
+        .map(|schedule| (schedule, ForcedSelect::default()))
+}
+
+/// The `failing` schedule with each delay that its `execution` offers. The latest comes first, because it changes the least.
+fn with_one_more_delay(failing: &Schedule, execution: &Execution) -> Vec<Schedule> {
+    let mut delays: Vec<_> =
+        execution.candidates.iter().filter(|it| !it.is_choice && it.after == failing.deviations.len()).collect();
+    delays.sort_by_key(|it| (it.weight == WITHIN_CALL, Reverse(it.step)));
+    let longer = |it: &Candidate| failing.deviations.iter().chain([&it.deviation]).cloned().collect();
+    delays.into_iter().map(|it| Schedule { deviations: longer(it), ..failing.clone() }).collect()
 }
 
 /// The other branches with which the polls of `select!` could have begun. The last poll of each `select!` comes first, so that
@@ -68,5 +105,5 @@ fn other_selects(execution: &Execution) -> Vec<ForcedSelect> {
         others.extend(branches.map(|branch| (later, ForcedSelect { nth, branch })));
     }
     others.sort_by_key(|(later, _)| *later);
-    others.into_iter().map(|(_, select)| select).take(SELECTS_MAX).collect()
+    others.into_iter().map(|(_, select)| select).collect()
 }

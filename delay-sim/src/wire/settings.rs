@@ -18,6 +18,13 @@ named! {
     }
 }
 
+impl Explorer {
+    /// Whether its order depends on the seed.
+    pub fn is_random(self) -> bool {
+        matches!(self, Self::Prr | Self::Ordered)
+    }
+}
+
 named! {
     /// A kind of fault with a budget.
     Fault {

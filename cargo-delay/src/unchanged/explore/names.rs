@@ -24,6 +24,12 @@ impl Frame {
         self.symbol.trim_start_matches(['<', '&']).starts_with(start)
     }
 
+    /// A frame for the line of another package that is inlined here.
+    pub(super) fn inlined(&self) -> Option<Self> {
+        let line = Some(self.inlined_line.clone()?);
+        Some(Self { code: Code::Crate, symbol: String::new(), line, inlined_line: None, ..*self })
+    }
+
     /// The directory of the package that has its line.
     pub(super) fn package(&self) -> Option<&str> {
         self.line.as_deref().map(package_of)

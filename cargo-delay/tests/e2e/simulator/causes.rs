@@ -158,5 +158,10 @@ fn a_crash_that_loses_nothing_says_so_and_hides_no_later_failure() {
 
 #[test]
 fn a_failing_default_schedule_hides_no_other_failure() {
-    report("fails_by_default --all-findings").says(&["2 distinct failures in all", "too early", "rounds"]);
+    report("fails_by_default --all-findings").says(&[
+        "2 distinct failures in all",
+        "too early",
+        "why: the test passes if main is delayed",
+        "rounds",
+    ]);
 }

@@ -26,6 +26,8 @@ const LOCKS: [&str; 3] = ["Mutex", "RwLock", "Semaphore"];
 const TESTKIT: [&str; 2] = ["delay_testkit::", "delay_tokio::"];
 /// The crates whose combinators only pass a poll on to the crate that the user means.
 const ADAPTERS: [&str; 3] = ["futures_util", "futures_lite", "tokio_stream"];
+/// Ends the name of an executor's function, which also only passes polls on.
+pub(super) const BLOCK_ON: &str = "::block_on";
 
 /// What the user's code calls. A later variant says more about a failure.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -114,7 +116,10 @@ impl<'a> Calls<'a> {
 /// frames, and the frames inside them.
 fn split_at_library(below: &[Rc<Frame>]) -> (Vec<Rc<Frame>>, &[Rc<Frame>]) {
     let crates = || below.iter().filter(|frame| frame.code == Code::Crate && frame.line.is_some());
-    let is_adapter = |frame: &Frame| crate_of(&frame.symbol).is_some_and(|name| ADAPTERS.contains(&name));
+    let executor = crates().next_back().filter(|frame| frame.symbol.ends_with(BLOCK_ON)).map(|frame| frame.package());
+    let is_adapter = |frame: &Frame| {
+        Some(frame.package()) == executor || crate_of(&frame.symbol).is_some_and(|name| ADAPTERS.contains(&name))
+    };
     let called = crates().rfind(|frame| !is_adapter(frame)).or_else(|| crates().next_back());
     let is_called = |frame: &Rc<Frame>| called.is_some_and(|called| called.package() == frame.package());
     (
@@ -147,7 +152,14 @@ impl Call {
         let is_manager = manager.is_some();
         let (callee, name) =
             manager.or_else(|| called().find_map(describe)).unwrap_or((Callee::Resource, String::new()));
-        let (library, inner) = split_at_library(&frames[..below.len()]);
+        let (mut library, inner) = split_at_library(&frames[..below.len()]);
+        // The outermost function of a dependency's own task says little about an operation.
+        let named = if own.is_empty() { library.first() } else { library.last().filter(|_| !name.ends_with("::drop")) };
+        let name =
+            named.filter(|_| callee == Callee::Dependency).and_then(|it| describe(it)).map_or(name, |(_, name)| name);
+        if library.is_empty() {
+            library.extend(own.first().and_then(|frame| frame.inlined()).map(Rc::new));
+        }
         let primitives = || below.iter().copied().take_while(|frame| frame.code != Code::Crate);
         let is_timer = primitives().any(|frame| TIMERS.iter().any(|path| frame.is_in(path)) && !is_timeout(&frame));
         // The value that the last `Arc` drops may do more than count.

@@ -251,6 +251,9 @@ impl<'a> Reader<'a, '_> {
         }
         if races && !std::mem::replace(&mut line.races, true) {
             line.within.clear();
+            if call.own.is_empty() && !call.name.is_empty() {
+                line.text.clone_from(&call.name);
+            }
         }
         line.add_within(Within::of(event, call).filter(|_| races));
         line.weight =

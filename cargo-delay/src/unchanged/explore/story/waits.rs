@@ -5,7 +5,7 @@
 
 use super::{
     Story,
-    calls::{Call, Callee},
+    calls::{BLOCK_ON, Call, Callee},
     holders, outcome,
     page::Page,
     places::{Within, first_line, place},
@@ -179,6 +179,12 @@ impl<'a> Story<'a> {
         };
         let latest = || task.poll.iter().rev().map(wait);
         let last = latest().find(|it| it.is_certain || !it.call.is_bookkeeping).or_else(|| latest().next())?;
+        if last.call.name.ends_with(BLOCK_ON) && last.is_certain {
+            let future = latest()
+                .take_while(|it| it.call.own.iter().any(|it| it.address == last.event.site.own))
+                .find(|it| it.call.registers_waker);
+            return Some(future.unwrap_or(last));
+        }
         if last.event.kind == Kind::Blocks || last.call.is_testkit {
             return Some(last).filter(|it| !it.call.is_testkit);
         }

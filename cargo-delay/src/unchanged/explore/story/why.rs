@@ -11,7 +11,7 @@ use super::{
     places::{Within, first_line, place},
     requests::is_request,
 };
-use delay_sim::wire::{Effect, Event, Explorer, Fact, Kind, SOCKETS, Schedule};
+use delay_sim::wire::{Effect, Event, Fact, Kind, SOCKETS, Schedule};
 use std::collections::{HashMap, HashSet};
 
 /// An access is compared with at most this many earlier ones to the same object.
@@ -79,10 +79,20 @@ impl<'a> Story<'a> {
                     _ => (condition, divergence().or_else(swap)),
                 }
             }
-            _ if has_order
-                && other.deviations.is_empty()
-                && matches!(other.settings.explorer, Explorer::Rr | Explorer::Rtc) =>
+            [] if has_order
+                && has_seed
+                && other.deviations.len() == schedule.deviations.len() + 1
+                && let Some(delay) = passing.lines.iter().rfind(|line| line.event.kind == Kind::Deviation) =>
             {
+                let comparison = Comparison { from: delay.event.step, ..comparison };
+                let preposition = if delay.near.is_some() { "" } else { " at" };
+                let at = passing.place(delay).map_or_else(String::new, |place| format!("{preposition} {place}"));
+                (
+                    format!("if {} is delayed{at}", delay.event.task),
+                    comparison.swap(Level::OtherTask).or_else(|| comparison.divergence()),
+                )
+            }
+            _ if has_order && other.deviations.is_empty() && !other.settings.explorer.is_random() => {
                 // The seed also changes each `select!` that does not matter.
                 let difference = comparison.divergence().filter(|_| !self.execution.has(Fact::Selects));
                 (format!("with {} (seed {})", self.seeded_choices(), other.seed), difference)
