@@ -1,7 +1,7 @@
 //! Runs single schedules within a budget, and remembers what a passing execution looks like.
 
 use crate::{
-    budget::Budget, distinct::KnownFailures, excuse::SetAside, execution::Execution, oracle::Oracle, outside::Outside,
+    budget::Budget, excuse::SetAside, execution::Execution, oracle::Oracle, outside::Outside, signature::KnownFailures,
 };
 use delay_formats::coverage::{ConditionStatus, Conditions};
 use delay_sim::{

@@ -9,7 +9,7 @@
 //! - [`search`] runs the schedules of one phase, which the [`strategies`] choose. `allowance.rs` says how many those are.
 //! - `set_aside.rs` decides whether a failure counts, and [`excuse`] keeps the tally of those that do not.
 //! - [`minimise`] shrinks a failing schedule and confirms that it repeats. [`neighbour`] finds a passing one beside it.
-//! - `distinct.rs` lets a search go on past the failures that have been reported.
+//! - `distinct.rs` lets a search go on past the failures that have been reported, which `signature.rs` tells apart.
 //! - [`statement`] says what was covered if nothing has failed.
 
 mod allowance;
@@ -31,6 +31,7 @@ pub mod risk;
 pub mod search;
 mod serial;
 mod set_aside;
+mod signature;
 pub mod statement;
 pub mod strategies;
 pub mod survey;
