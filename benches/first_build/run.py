@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
-"""Times a new user's first build, with the manifest and the test of the README, and searches in that build.
+"""Times a new user's first build under plain `cargo test`, with the README's test and the guide's profile, and searches in that build.
 
-A contestant is a git revision, `.` for the working tree, or profile keys that replace the README's in the working tree, such as
+A contestant is a git revision, `.` for the working tree, or profile keys that replace the guide's in the working tree, such as
 `opt-level = 3`. Contestants take turns. Times are CPU seconds, and ratios are to the first contestant.
 """
 
@@ -15,6 +15,7 @@ import tempfile
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
+PROFILE = "[profile.dev.package]"
 
 
 def run(command: list[str], directory: Path) -> tuple[float, str]:
@@ -40,6 +41,9 @@ def write_crate(contestant: str, crate: Path) -> None:
     readme = (tree / "README.md").read_text()
     manifest, test = (readme.split(f"```{language}\n")[1].split("```")[0] for language in ("toml", "rust"))
     manifest = manifest.replace("../delay", str(tree))
+    # Up to release 0.3, the README has the profile.
+    if PROFILE not in manifest:
+        manifest += PROFILE + (tree / "docs/guide/first-test.md").read_text().split(PROFILE)[1].split("```")[0]
     if "=" in contestant:
         manifest = re.sub(r"\{ opt-level.*\}", "{ " + contestant + " }", manifest)
     # The examples need these, which `delay` builds anyway, and a feature for their drivers.

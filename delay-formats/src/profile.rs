@@ -22,7 +22,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_readme_has_these_lines() {
-        assert!(include_str!("../../README.md").replace("\r\n", "\n").contains(&lines(&ENGINE)));
+    fn the_guide_has_these_lines() {
+        assert!(include_str!("../../docs/guide/first-test.md").replace("\r\n", "\n").contains(&lines(&ENGINE)));
     }
 }

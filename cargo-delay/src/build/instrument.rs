@@ -1,6 +1,7 @@
 //! The compiler flags by which both engines see atomic operations. They come last, and so override the profile.
 
-use super::workspace::Workspace;
+use super::{workspace::Workspace, wrapper::is_local};
+use std::ffi::OsString;
 
 /// The targets for which the hooks exist.
 pub(crate) const TARGETS: [&str; 2] = ["x86_64-unknown-linux-gnu", "aarch64-unknown-linux-gnu"];
@@ -51,6 +52,12 @@ pub(crate) fn optimising_passes(more: &[&str]) -> String {
     format!(
         "-Cpasses=always-inline function({tsan},lower-expect) forceattrs cgscc(inline,function({simplify})) globaldce"
     )
+}
+
+/// Whether a call of the compiler keeps its full debug information. Reports need only lines, and a debugger needs more only of the
+/// user's own code.
+pub(crate) fn is_debuggable(words: &[OsString]) -> bool {
+    is_local(words) && words.iter().any(|word| word.to_string_lossy().contains("debuginfo=2"))
 }
 
 /// Whether the tests of `workspace` are built for one of the [`TARGETS`].

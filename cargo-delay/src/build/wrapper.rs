@@ -47,15 +47,20 @@ pub(crate) fn value<'a>(words: &'a [OsString], flag: &str) -> Option<&'a str> {
     words.windows(2).find(|pair| pair[0] == flag)?[1].to_str()
 }
 
+/// Whether a call of the compiler is for a package that cargo has found by its path.
+pub(crate) fn is_local(words: &[OsString]) -> bool {
+    words.iter().all(|word| word != "--cap-lints")
+}
+
 /// The call that cargo has meant, behind the user's own wrapper.
 pub(crate) fn compiler_words() -> Vec<OsString> {
     let wrapper = env::var_os(WRAPPER_ENV).filter(|wrapper| !wrapper.is_empty());
     wrapper.into_iter().chain(env::args_os().skip(1)).collect()
 }
 
-pub(crate) fn run_compiler(words: &[OsString]) -> io::Result<ExitCode> {
+pub(crate) fn run_compiler(words: &[OsString], variables: &[(&str, &str)]) -> io::Result<ExitCode> {
     let (program, arguments) = words.split_first().ok_or(io::ErrorKind::InvalidInput)?;
-    let status = Command::new(program).args(arguments).status();
+    let status = Command::new(program).args(arguments).envs(variables.iter().copied()).status();
     let status = status.map_err(|error| io::Error::other(format!("cannot run {}: {error}", program.display())))?;
     Ok(if status.success() { ExitCode::SUCCESS } else { ExitCode::FAILURE })
 }

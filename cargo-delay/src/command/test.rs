@@ -5,11 +5,17 @@ use crate::{
     build::{cargo_config::CargoConfig, workspace::Workspace},
     cli::{MessageFormat, NoTests, OutputArgs, SearchArgs, TestArgs, UnchangedArgs},
     exit::{code::Code, error::Error},
+    model::optimise,
     report::{
         Report, Summary, export::Export, progress::Meter, reach::ReachTable, saved_report::SavedReport, saving::Saving,
         style::WARNING, terminal::Terminal,
     },
-    run::{OnFailure, Plan, RunEvent, interrupt::Interrupt, outcome::Status},
+    run::{
+        OnFailure, Plan, RunEvent,
+        interrupt::Interrupt,
+        outcome::Status,
+        provisional::{self, Rest},
+    },
     suite::{
         discover::{Found, Test},
         filter::{self, Filter},
@@ -23,9 +29,10 @@ use delay_formats::{
 };
 use std::{collections::BTreeMap, io::Write as _, thread};
 
-/// The variables by which a person sets the threads of a search and its part, without this command.
+/// The variables by which a person sets the threads of a search, its part and its checkpoint, without this command.
 const JOBS_ENV: &str = "DELAY_JOBS";
 const SHARD_ENV: &str = "DELAY_SHARD";
+const CHECKPOINT_ENV: &str = "DELAY_CHECKPOINT";
 
 /// Runs the tests that the filter admits.
 pub(crate) fn test(arguments: &TestArgs, output: &OutputArgs) -> Result<Code, Error> {
@@ -40,6 +47,7 @@ pub(crate) fn test(arguments: &TestArgs, output: &OutputArgs) -> Result<Code, Er
     if cargo.is_unchanged() {
         UnchangedArgs::refuse_exhaustive_options(arguments)?;
     }
+    let is_provisional = starts_provisionally(&workspace, arguments)?;
     let found = find_tests(&workspace, cargo, output)?;
     let remarks = remarks(&workspace, arguments, &file, &found, output);
     let mut tests = filter.select(&found.tests);
@@ -64,16 +72,12 @@ pub(crate) fn test(arguments: &TestArgs, output: &OutputArgs) -> Result<Code, Er
     let plan = plan(&tests, arguments, &workspace.config, &interrupt);
     let terminal = Terminal::stderr(verbosity(output));
     let meter = Meter::new(runner.show_progress, tests.len());
-    let budget = search.budget.or_else(|| BUDGET.parse(workspace.config.variable(BUDGET.name)?.to_str()?).ok());
-    let mut report = Report::new(&tests, skipped, terminal, meter).with_budget(budget);
+    let mut report = Report::new(&tests, skipped, terminal, meter).with_budget(budget(search, &workspace.config));
     report.begin()?;
     let mut saved = SavedReport::of(shard, &tests);
     saved.partition = runner.partition.map(|partition| (partition, whole));
     let (mut reach, mut risks) = (ReachTable::default(), BTreeMap::new());
-    let is_bounded =
-        budget.or(search.samples).is_some() || workspace.config.variable(SAMPLES.name).is_some_and(|it| !it.is_empty());
-    let optimise = |crates: &[String]| optimise(crates, &workspace, arguments, output);
-    let result = rounds::run(&plan, unchanged, is_bounded, optimise, |happening| {
+    let result = run_plan(&plan, is_provisional, &workspace, arguments, output, |happening| {
         if let RunEvent::Ended(index, run) = &happening {
             saved.tests[*index].end(run);
             reach.add(&tests[*index].label(), run.story.reach.as_ref());
@@ -101,15 +105,54 @@ pub(crate) fn test(arguments: &TestArgs, output: &OutputArgs) -> Result<Code, Er
     Ok(if summary.failures.is_empty() && summary.run() == summary.meant { Code::Ok } else { Code::TestFailed })
 }
 
-/// Builds the tests again, now that these `crates` are hot.
-fn optimise(crates: &[String], workspace: &Workspace, arguments: &TestArgs, output: &OutputArgs) -> Result<(), Error> {
-    if !output.quiet {
-        say(&[format!(
-            "  Optimising {}, where tests spend their time; later runs keep this build",
-            crates.join(", ")
-        )])?;
+/// Whether the run begins with a provisional build. A checkpoint belongs to one binary, so its search is optimised from the start.
+fn starts_provisionally(workspace: &Workspace, arguments: &TestArgs) -> Result<bool, Error> {
+    if arguments.search.checkpoint.is_some() || is_set(CHECKPOINT_ENV, &workspace.config) {
+        optimise::request(workspace, &arguments.cargo)?;
     }
-    find_tests(workspace, &arguments.cargo, output).map(drop)
+    Ok(optimise::is_provisional(workspace, &arguments.cargo))
+}
+
+/// Runs the tests, and builds them again with more optimisation when they need that.
+fn run_plan(
+    plan: &Plan<'_>,
+    is_provisional: bool,
+    workspace: &Workspace,
+    TestArgs { search, unchanged, cargo, .. }: &TestArgs,
+    output: &OutputArgs,
+    mut tell: impl FnMut(RunEvent) -> Result<(), Error>,
+) -> Result<(), Error> {
+    let rebuild = |what: &str| {
+        if !output.quiet {
+            say(&[format!("  Optimising {what}; later runs keep this build")])?;
+        }
+        find_tests(workspace, cargo, output)
+    };
+    let rest = if is_provisional { provisional::run(plan, provisional::PATIENCE, &mut tell)? } else { Rest::all(plan) };
+    let mut tests: Vec<Test> = rest.indices.iter().map(|index| plan.tests[*index].clone()).collect();
+    if !rest.postponed.is_empty() {
+        optimise::request(workspace, cargo)?;
+        let rebuilt = rebuild("the search and your packages, because the tests need more speed")?.tests;
+        for test in tests.iter_mut().filter(|test| !is_unchanged(test)) {
+            if let Some(same) = rebuilt.iter().find(|new| !is_unchanged(new) && new.binary.id == test.binary.id) {
+                test.binary = same.binary.clone();
+            }
+        }
+    }
+    let is_bounded =
+        budget(search, &workspace.config).or(search.samples).is_some() || is_set(SAMPLES.name, &workspace.config);
+    let optimise =
+        |crates: &[String]| rebuild(&format!("{}, where tests spend their time", crates.join(", "))).map(drop);
+    rounds::run(&plan.with(&tests), unchanged, is_bounded, optimise, |event| tell(rest.translate(event)))
+}
+
+/// The milliseconds that the user has given to each test.
+fn budget(search: &SearchArgs, config: &CargoConfig) -> Option<u64> {
+    search.budget.or_else(|| BUDGET.parse(config.variable(BUDGET.name)?.to_str()?).ok())
+}
+
+fn is_set(variable: &str, config: &CargoConfig) -> bool {
+    config.variable(variable).is_some_and(|value| !value.is_empty())
 }
 
 /// Whether the run prints or saves the details of each result.
@@ -136,6 +179,7 @@ fn plan<'a>(tests: &'a [Test], arguments: &TestArgs, config: &CargoConfig, inter
         threads,
         on_failure: if goes_on { OnFailure::GoOn } else { OnFailure::Stop },
         interrupt,
+        cutoff: None,
     }
 }
 

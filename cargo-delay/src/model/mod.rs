@@ -1,6 +1,6 @@
-//! Builds the binaries of delay tests: with hooks on their atomics where that is possible, and with an optimised engine.
+//! Builds the binaries of delay tests: with hooks on their atomics where that is possible, and optimised once a search needs that.
 
-mod optimise;
+pub(crate) mod optimise;
 pub(crate) mod watch;
 
 use crate::{
@@ -25,9 +25,8 @@ pub(crate) fn build(
     output: &OutputArgs,
 ) -> Result<Vec<TestBinary>, Error> {
     let is_wanted = |package: &Package| can_hold_tests(package) || arguments.packages.is_explicit();
-    let (mut optimised, words) = optimise::plan(workspace, arguments);
     if watch::applies(workspace, arguments) {
-        let words = [words, optimise::code_under_test(workspace, arguments)].concat();
+        let words = optimise::watched(workspace, arguments);
         return Ok(binaries(
             workspace,
             &watch::build(workspace, packages, arguments, output, words)?,
@@ -35,6 +34,7 @@ pub(crate) fn build(
             is_wanted,
         ));
     }
+    let (mut optimised, words) = optimise::unwatched(workspace, arguments);
     let mut command = command(packages, arguments, output);
     command.args(words);
     let products = run_cargo(command)?;

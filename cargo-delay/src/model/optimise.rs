@@ -1,29 +1,78 @@
-//! Has cargo optimise the engine and the code under test in a debug build, unless the user has chosen their level.
+//! Has cargo optimise the engine and the code under test in a debug build, once a search needs that.
+//!
+//! Most first tests end in milliseconds, while optimising takes minutes. So a target directory starts with a *provisional* build,
+//! which is not optimised. `run/provisional.rs` decides when that build is too slow, and a file then tells all later builds.
 
-use crate::{build::workspace::Workspace, cli::cargo::CargoArgs};
+use super::watch;
+use crate::{
+    build::{workspace::Workspace, wrapper::write},
+    cli::cargo::CargoArgs,
+    exit::error::Error,
+};
 use delay_formats::{
     profile::{ENGINE, KEYS, SOLVER},
     site::PACKAGES,
 };
-use std::{env, ffi::OsString, fs, path::Path};
+use std::{
+    env,
+    ffi::OsString,
+    fs,
+    path::{Path, PathBuf},
+};
 use toml::{Table, Value};
 
-/// The packages to optimise, and the words for cargo that do it. Cargo ignores those that the build does not have.
-pub(crate) fn plan(workspace: &Workspace, arguments: &CargoArgs) -> (Vec<&'static str>, Vec<OsString>) {
+/// The file whose existence says that builds are optimised. No package can have this name.
+fn marker(workspace: &Workspace, arguments: &CargoArgs) -> PathBuf {
+    arguments.target_directory().unwrap_or(workspace.target_directory()).join("delay/.optimised")
+}
+
+/// Whether the next build is provisional. That is never so if the user has chosen a level for the whole profile.
+pub(crate) fn is_provisional(workspace: &Workspace, arguments: &CargoArgs) -> bool {
     let settings = Settings::load(workspace.root().as_std_path(), arguments);
-    let is_open = |package: &&str| settings.leaves_open(arguments.profile(), package);
+    let is_open = |package| settings.leaves_open(arguments.profile(), package);
+    let can_improve = if watch::applies(workspace, arguments) { is_open("*") } else { ENGINE.into_iter().any(is_open) };
+    can_improve && !marker(workspace, arguments).exists()
+}
+
+/// Makes all later builds in this target directory optimised.
+pub(crate) fn request(workspace: &Workspace, arguments: &CargoArgs) -> Result<(), Error> {
+    let path = marker(workspace, arguments);
+    write(&path, b"").map_err(|error| Error::File { path, error })
+}
+
+/// For a build without hooks: the packages to optimise, and the arguments for cargo. Cargo ignores packages that the build lacks.
+pub(super) fn unwatched(workspace: &Workspace, arguments: &CargoArgs) -> (Vec<&'static str>, Vec<OsString>) {
+    let settings = Settings::load(workspace.root().as_std_path(), arguments);
+    let is_wanted = !is_provisional(workspace, arguments);
+    let is_open = |package: &&str| is_wanted && settings.leaves_open(arguments.profile(), package);
     let packages: Vec<&str> = ENGINE.into_iter().chain(SOLVER).filter(is_open).collect();
     let words = packages.iter().flat_map(|package| settings.words(package)).collect();
     (packages, words)
 }
 
-/// The words for cargo that optimise the code under test: the members of the workspace, and the API that they call at every step.
-/// Other dependencies keep their level, because most of them never run in a search. A debugger needs the members unoptimised.
-pub(crate) fn code_under_test(workspace: &Workspace, arguments: &CargoArgs) -> Vec<OsString> {
+/// The arguments for cargo in a build with hooks.
+///
+/// That build shares nothing with `cargo test`, so the manifest's lines for the engine do not apply. The code under test is optimised
+/// with the engine: the members of the workspace, and the API that they call at every step. Other dependencies keep their level,
+/// because most of them never run in a search. A debugger needs the members unoptimised.
+pub(super) fn watched(workspace: &Workspace, arguments: &CargoArgs) -> Vec<OsString> {
     let settings = Settings::load(workspace.root().as_std_path(), arguments);
+    let engine = || ENGINE.into_iter().chain(SOLVER);
+    // Users neither edit nor debug our packages, even if cargo finds them by a path.
+    let ours = PACKAGES.into_iter().flat_map(|package| ["debug", "incremental"].map(|key| word(package, key, "false")));
+    if is_provisional(workspace, arguments) {
+        return ours.chain(engine().map(|package| word(package, "opt-level", "0"))).collect();
+    }
     let members = workspace.members().into_iter().filter(|member| !arguments.is_debugged && !PACKAGES.contains(member));
-    let open = members.chain(["delay-api"]).filter(|package| settings.leaves_open(arguments.profile(), package));
-    open.map(|package| format!("--config=profile.dev.package.{package}.opt-level=2").into()).collect()
+    let under_test = members.chain(["delay-api"]).filter(|package| settings.leaves_open(arguments.profile(), package));
+    ours.chain(engine().flat_map(|package| KEYS.map(|(key, value)| word(package, key, value))))
+        .chain(under_test.map(|package| word(package, "opt-level", "2")))
+        .collect()
+}
+
+/// Sets a key for a package, in every profile that inherits from `dev`.
+fn word(package: &str, key: &str, value: &str) -> OsString {
+    format!("--config=profile.dev.package.{package}.{key}={value}").into()
 }
 
 /// Every place where a profile can be set, the strongest first.
@@ -50,10 +99,10 @@ impl Settings {
         profiles.find_map(|profile| keys.iter().try_fold(profile, |value, key| value.get(key)))
     }
 
-    /// Sets the keys that the user has not set for this package, in every profile that inherits from `dev`.
+    /// Sets the keys that the user has not set for this package.
     fn words(&self, package: &str) -> impl Iterator<Item = OsString> {
         let open = KEYS.into_iter().filter(move |(key, _)| self.get("dev", &["package", package, key]).is_none());
-        open.map(move |(key, value)| format!("--config=profile.dev.package.{package}.{key}={value}").into())
+        open.map(move |(key, value)| word(package, key, value))
     }
 
     /// Whether the profile is `dev` or inherits from it, and nothing on the way sets the package's level.

@@ -8,6 +8,7 @@ pub(crate) mod family;
 pub(crate) mod interrupt;
 pub(crate) mod outcome;
 mod output;
+pub(crate) mod provisional;
 mod watchdog;
 
 use crate::{
@@ -66,6 +67,8 @@ pub(crate) struct Plan<'a> {
     pub(crate) on_failure: OnFailure,
     /// Heard while tests run.
     pub(crate) interrupt: &'a Interrupt,
+    /// Set for a provisional build. A test that is still running then, or whose own time has run out, is postponed and halts the run.
+    pub(crate) cutoff: Option<Instant>,
 }
 
 impl Plan<'_> {
@@ -99,6 +102,19 @@ pub(crate) enum RunEvent {
     Quiet,
 }
 
+impl RunEvent {
+    /// The same event for a plan in which the tests have other indices.
+    pub(crate) fn renumbered(self, index: impl FnOnce(usize) -> usize) -> Self {
+        match self {
+            Self::Started(at) => Self::Started(index(at)),
+            Self::Progress(at, progress) => Self::Progress(index(at), progress),
+            Self::Postponed(at) => Self::Postponed(index(at)),
+            Self::Ended(at, run) => Self::Ended(index(at), run),
+            Self::Quiet => Self::Quiet,
+        }
+    }
+}
+
 /// Runs the plan and tells `tell`, on this thread. Ends with the first error, and after that starts nothing.
 pub(crate) fn run(plan: &Plan<'_>, mut tell: impl FnMut(RunEvent) -> Result<(), Error>) -> Result<(), Error> {
     let scratch = tempfile::Builder::new().prefix("cargo-delay-").tempdir();
@@ -123,8 +139,15 @@ pub(crate) fn run(plan: &Plan<'_>, mut tell: impl FnMut(RunEvent) -> Result<(), 
 
 /// Runs the tests one after another with their own settings. Returns one run for each.
 pub(crate) fn each(tests: &[Test], request: Request, interrupt: &Interrupt) -> Result<Vec<TestRun>, Error> {
-    let plan =
-        Plan { tests, request, overrides: Overrides::default(), threads: 1, on_failure: OnFailure::GoOn, interrupt };
+    let plan = Plan {
+        tests,
+        request,
+        overrides: Overrides::default(),
+        threads: 1,
+        on_failure: OnFailure::GoOn,
+        interrupt,
+        cutoff: None,
+    };
     let mut runs = Vec::new();
     run(&plan, |event| {
         if let RunEvent::Ended(_, run) = event {
@@ -190,10 +213,12 @@ fn work(
         match request
             .save(&files.request)
             .map_err(Error::from)
-            .and_then(|()| execute(test, &files, control, &on_progress))
+            .and_then(|()| execute(test, &files, control, plan.cutoff, &on_progress))
         {
             Ok(run) => {
-                if plan.on_failure == OnFailure::Stop && !run.status().is_success() && !run.story.is_postponed {
+                let is_fatal = plan.on_failure == OnFailure::Stop && !run.status().is_success();
+                let halts = if run.story.is_postponed { plan.cutoff.is_some() } else { is_fatal };
+                if halts {
                     control.halted.store(true, Ordering::Relaxed);
                 }
                 tell(Ok(RunEvent::Ended(index, Box::new(run))));
@@ -227,6 +252,7 @@ fn execute(
     test: &Test,
     files: &Files,
     control: &Control<'_>,
+    cutoff: Option<Instant>,
     on_progress: &dyn Fn(Progress),
 ) -> Result<TestRun, Error> {
     let unusable = |error| Error::File { path: files.events.clone(), error };
@@ -238,6 +264,7 @@ fn execute(
     let mut story = Story::default();
     let mut stop = Stop::default();
     let mut family = Family::of(child.id());
+    let mut is_cut_off = false;
     let (status, excess) = loop {
         output.wait(POLL);
         if let Some(progress) = events.read(&mut story).map_err(unusable)? {
@@ -246,9 +273,11 @@ fn execute(
         if let Some(status) = child.try_wait().map_err(failed)? {
             break (status, None);
         }
-        if let Some(excess) = Excess::of(&story, &mut family) {
+        let excess = Excess::of(&story, &mut family);
+        is_cut_off = stop.since.is_none() && cutoff.is_some_and(|cutoff| Instant::now() >= cutoff);
+        if excess.is_some() || is_cut_off {
             family.kill();
-            break (child.kill().and_then(|()| child.wait()).map_err(failed)?, Some(excess));
+            break (child.kill().and_then(|()| child.wait()).map_err(failed)?, excess);
         }
         stop.enact(control.wish(), &mut child, files).map_err(failed)?;
     };
@@ -260,6 +289,7 @@ fn execute(
         (None, Some(excess)) => (excess.conclude(&mut story, started.elapsed()), Leave::Cut),
         (None, None) => (end(status), Leave::Undisturbed),
     };
+    story.is_postponed |= cutoff.is_some() && (is_cut_off || leave == Leave::Cut || story.has_run_out_of_time());
     Ok(TestRun { story, end, leave, elapsed: started.elapsed(), output: output.text() })
 }
 
@@ -352,16 +382,16 @@ impl EventFile {
 
 #[cfg(test)]
 #[cfg(unix)]
-mod tests {
+pub(crate) mod tests {
     use super::*;
     use crate::{run::outcome::Status, suite::discover::tests::test};
     use std::{os::unix::fs::PermissionsExt as _, sync::Arc};
 
-    const STARTED: &str = r#"{"seq":0,"type":"started","version":8,"test":"t","file":"f","line":1}"#;
-    const FINISHED: &str = r#"{"seq":1,"type":"finished","verdict":"passed","coverage":"all","executions":1,"steps":2,"states":3,"elapsed_ms":4}"#;
+    pub(crate) const STARTED: &str = r#"{"seq":0,"type":"started","version":8,"test":"t","file":"f","line":1}"#;
+    pub(crate) const FINISHED: &str = r#"{"seq":1,"type":"finished","verdict":"passed","coverage":"all","executions":1,"steps":2,"states":3,"elapsed_ms":4}"#;
 
     /// A test whose process is the shell script `body`, in `directory`.
-    fn script(directory: &Path, name: &str, body: &str) -> Test {
+    pub(crate) fn script(directory: &Path, name: &str, body: &str) -> Test {
         let path = directory.join(name);
         let say = "say() { printf '%s\\n' \"$1\" >> \"$CARGO_DELAY_EVENTS\"; }";
         fs::write(&path, format!("#!/bin/sh\n{say}\n{body}\n")).unwrap();
@@ -373,8 +403,15 @@ mod tests {
 
     /// The runs of `tests` in the order they ended.
     fn run_all(tests: &[Test], threads: usize, on_failure: OnFailure, interrupt: &Interrupt) -> Vec<(usize, TestRun)> {
-        let plan =
-            Plan { tests, request: Request::Test, overrides: Overrides::default(), threads, on_failure, interrupt };
+        let plan = Plan {
+            tests,
+            request: Request::Test,
+            overrides: Overrides::default(),
+            threads,
+            on_failure,
+            interrupt,
+            cutoff: None,
+        };
         let mut runs = Vec::new();
         run(&plan, |happening| {
             if let RunEvent::Ended(index, run) = happening {
@@ -438,6 +475,7 @@ mod tests {
             threads: 1,
             on_failure: OnFailure::GoOn,
             interrupt: &interrupt,
+            cutoff: None,
         };
         let mut statuses = Vec::new();
         run(&plan, |happening| {
@@ -463,7 +501,7 @@ mod tests {
         let control =
             Control { interrupt: &interrupt, halted: AtomicBool::new(false), abandoned: AtomicBool::new(false) };
         let files = Files::new(directory.path(), 0);
-        let run = execute(&tests[0], &files, &control, &|_| {}).unwrap();
+        let run = execute(&tests[0], &files, &control, None, &|_| {}).unwrap();
         assert_eq!(run.status(), Status::Stopped);
     }
 

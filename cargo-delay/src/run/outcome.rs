@@ -9,7 +9,7 @@ use delay_formats::{
     numbers::grouped,
     protocol::{
         Envelope, ErrorKind, Event, Finding, Finished, Pin, Progress, Reach, Replayed, SetAside, Terms, VERSION,
-        Verdict,
+        Verdict, covered::Stop,
     },
 };
 use serde::{Deserialize, Serialize};
@@ -73,6 +73,12 @@ impl Story {
                 None
             }
         }
+    }
+
+    /// Whether a time limit has ended the search, so that a faster build could have another result.
+    pub(crate) fn has_run_out_of_time(&self) -> bool {
+        let covered = self.finished.as_ref().and_then(|finished| finished.covered.as_ref());
+        covered.is_some_and(|covered| covered.stop == Stop::Time)
     }
 
     fn check(&mut self, seq: u64, event: &Event) {

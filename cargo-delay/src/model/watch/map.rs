@@ -1,6 +1,6 @@
 //! Writes the [`Map`] of a test binary, so that the engine need not guess whose code or static it has met.
 
-use crate::build::wrapper::{value, write};
+use crate::build::wrapper::{is_local, value, write};
 use delay_formats::watched::{Map, Package};
 use object::{Object, ObjectSection, ObjectSegment, ObjectSymbol, SymbolKind};
 use std::{
@@ -26,7 +26,7 @@ pub(super) fn note_package(directory: &Path, words: &[OsString]) -> io::Result<(
         name: variable("CARGO_PKG_NAME"),
         version: (number("CARGO_PKG_VERSION_MAJOR"), number("CARGO_PKG_VERSION_MINOR")),
         directory: variable("CARGO_MANIFEST_DIR"),
-        is_local: words.iter().all(|word| word != "--cap-lints"),
+        is_local: is_local(words),
     };
     let name = BuildHasherDefault::<DefaultHasher>::default().hash_one(&package.directory);
     write(&directory.join(PACKAGES).join(format!("{name:x}.json")), &serde_json::to_vec(&package)?)

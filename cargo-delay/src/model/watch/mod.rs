@@ -6,8 +6,8 @@
 //! allocation. `delay-core/src/live/memory/` handles the calls, and checks that both kinds of hook are reached.
 //!
 //! Watched code is built with line tables, and without LTO or remapped paths. A crate that cargo wants optimised gets
-//! the passes of `passes.rs`. Coverage stays on, and the hooks skip its counters. The engine itself has no hooks and is
-//! always optimised, because below level 2 a crate shares its generic code with other crates.
+//! the passes of `passes.rs`. Coverage stays on, and the hooks skip its counters. The engine itself has no hooks, so it
+//! must not share instances of generic functions with other crates, as rustc does below level 2.
 
 mod map;
 mod passes;
@@ -15,7 +15,7 @@ mod passes;
 use crate::{
     build::{
         self, Products,
-        instrument::{FRAME_POINTERS, READABLE, is_supported},
+        instrument::{FRAME_POINTERS, READABLE, is_debuggable, is_supported},
         workspace::Workspace,
         wrapper::{self, write},
     },
@@ -37,6 +37,7 @@ pub(crate) const DIRECTORY_ENV: &str = "CARGO_DELAY_WATCH";
 
 /// For all crates under test. The hooks are an object of their own, which link-time optimisation would not see.
 const FLAGS: [&str; 2] = ["--cfg=delay_watched", "-Cprefer-dynamic=no"];
+const PRIVATE_GENERICS: &str = "-Zshare-generics=no";
 const OVERRULED: [&str; 3] = ["-Clto", "-Clinker-plugin-lto", "--remap-path-prefix"];
 
 /// The paths and texts of the hooks. Two of the files are the simulator's.
@@ -83,7 +84,7 @@ pub(crate) fn compile(directory: &Path) -> io::Result<ExitCode> {
     let mut words = wrapper::compiler_words();
     let has = |words: &[OsString], part: &str| words.iter().any(|word| word.to_string_lossy().contains(part));
     let Some(target) = wrapper::value(&words, "--target").map(str::to_owned) else {
-        return wrapper::run_compiler(&words);
+        return wrapper::run_compiler(&words, &[]);
     };
     let package = env::var("CARGO_PKG_NAME").unwrap_or_default();
     let is_linked = wrapper::value(&words, "--crate-type").is_none_or(|kind| !["lib", "rlib"].contains(&kind))
@@ -91,10 +92,15 @@ pub(crate) fn compile(directory: &Path) -> io::Result<ExitCode> {
     // Cargo also asks which `cfg`s hold.
     let hooks =
         (is_linked && !has(&words, "--print")).then(|| compile_hooks(&words, directory, &target)).transpose()?;
+    if !has(&words, "--print") {
+        map::note_package(directory, &words)?;
+    }
     overrule(&mut words);
     words.extend(FLAGS.into_iter().chain(READABLE).map(Into::into));
     if !is_linked && ENGINE.into_iter().chain(SOLVER).any(|engine| engine == package) {
-        // Below this level a crate lends its generic code to others, which would then have no hooks.
+        if !is_optimised(&words) {
+            return compile_unoptimised_engine(words);
+        }
         words.extend((!has(&words, "opt-level=3")).then(|| "-Copt-level=2".into()));
     } else if is_optimised(&words) {
         words.extend(passes::optimised().map(Into::into));
@@ -104,20 +110,31 @@ pub(crate) fn compile(directory: &Path) -> io::Result<ExitCode> {
         }
     } else {
         words.extend(passes::unoptimised().map(Into::into));
-        words.push(if has(&words, "debuginfo=2") { "-Cdebuginfo=2" } else { "-Cdebuginfo=1" }.into());
+        words.extend((!is_debuggable(&words)).then(|| "-Cdebuginfo=1".into()));
     }
     if let Some(hooks) = &hooks {
         words.extend([wrapped(hooks)?.into(), format!("-Clink-arg={}", hooks.display()).into()]);
     }
-    if !has(&words, "--print") {
-        map::note_package(directory, &words)?;
-    }
-    let code = wrapper::run_compiler(&words);
+    let code = wrapper::run_compiler(&words, &[]);
     if let Some(hooks) = hooks {
         _ = fs::remove_file(hooks);
         map::save(directory, &words)?;
     }
     code
+}
+
+/// Level 0 needs an unstable flag to keep generic code private. A compiler that has lost the flag gets level 2 instead.
+fn compile_unoptimised_engine(mut words: Vec<OsString>) -> io::Result<ExitCode> {
+    let unstable = [("RUSTC_BOOTSTRAP", "1")];
+    let probe = Command::new(compiler(&words)?).args([PRIVATE_GENERICS, "--print=sysroot"]).envs(unstable).output()?;
+    words.push(if probe.status.success() { PRIVATE_GENERICS } else { "-Copt-level=2" }.into());
+    wrapper::run_compiler(&words, &unstable)
+}
+
+/// The compiler of this call, without the wrappers before it.
+fn compiler(words: &[OsString]) -> io::Result<&OsString> {
+    let programs = words.iter().take_while(|word| !word.to_string_lossy().starts_with('-'));
+    Ok(programs.last().ok_or(io::ErrorKind::InvalidInput)?)
 }
 
 /// Whether the last level among these arguments of the compiler is above 0.
@@ -148,9 +165,8 @@ fn wrapped(hooks: &Path) -> io::Result<String> {
 
 /// Makes an object of the hooks with the compiler of this call, which alone can be linked with what it compiles.
 fn compile_hooks(words: &[OsString], directory: &Path, target: &str) -> io::Result<path::PathBuf> {
-    let compiler = words.iter().take_while(|word| !word.to_string_lossy().starts_with('-')).last();
     let object = directory.join(format!("hooks-{}.o", std::process::id()));
-    let mut command = Command::new(compiler.ok_or(io::ErrorKind::InvalidInput)?);
+    let mut command = Command::new(compiler(words)?);
     command.args([
         "--crate-type=lib",
         "--edition=2024",

@@ -5,7 +5,7 @@
 //! never unwinds. An optimised crate therefore gets the short pipeline of `instrument.rs`. A function that calls a hook is
 //! never inlined, so its callers still expect it to unwind.
 //!
-//! The command optimises the packages of your workspace, and leaves debug assertions and overflow checks as your
+//! The optimised build includes the packages of your workspace, and leaves debug assertions and overflow checks as your
 //! profile has them. If your profile sets an `opt-level`, the command respects it, and does not optimise packages whose
 //! level is 0. To speed up a dependency, such as a Raft library, set `[profile.dev.package.NAME] opt-level = 2`. `cargo
 //! delay replay --debugger` builds your packages at your profile's level, because a debugger can show their variables

@@ -8,8 +8,8 @@ use super::{
     optimise, patch,
 };
 use crate::build::{
-    instrument::{HOOKED, READABLE},
-    wrapper::{compiler_words, run_compiler, value},
+    instrument::{HOOKED, READABLE, is_debuggable},
+    wrapper::{compiler_words, is_local, run_compiler, value},
 };
 use std::{
     env,
@@ -122,10 +122,6 @@ fn link_statically(words: &mut Vec<OsString>) {
     }
 }
 
-fn is_local(words: &[OsString]) -> bool {
-    words.iter().all(|word| word != "--cap-lints")
-}
-
 fn is_optimised(words: &[OsString]) -> bool {
     codegen_option(words, "opt-level").is_some_and(|level| level != "0")
 }
@@ -144,9 +140,8 @@ fn instrument(words: &mut Vec<OsString>, directory: &Path) -> Vec<String> {
         keep_assertions(words);
         words.push("-Copt-level=0".into());
     }
-    // Reports need lines. A debugger needs more, but only of the user's own code.
-    let lines = (!(is_local(words) && has(words, "debuginfo=2"))).then(|| "-Cdebuginfo=line-tables-only".to_owned());
     link_statically(words);
+    let lines = (!is_debuggable(words)).then(|| "-Cdebuginfo=line-tables-only".to_owned());
     lines.into_iter().chain(flags(directory)).collect()
 }
 
@@ -200,7 +195,7 @@ pub(crate) fn compile(directory: &Path) -> io::Result<ExitCode> {
         words.extend(host_flags.split_terminator(FLAG_SEPARATOR).map(Into::into));
         corrections.push(Correction::Variable { name: HOST_FLAGS_ENV, value: Some(&host_flags) });
     }
-    let code = if is_compiled { ExitCode::SUCCESS } else { run_compiler(&words)? };
+    let code = if is_compiled { ExitCode::SUCCESS } else { run_compiler(&words, &[])? };
     // If the plain build fails too, the fault is the crate's, and rustc has said so.
     if let Some(warning) = fallback.filter(|_| code == ExitCode::SUCCESS) {
         eprintln!("warning: {warning}");

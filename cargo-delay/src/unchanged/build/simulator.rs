@@ -1,6 +1,9 @@
 //! Builds the simulator from the sources that this command carries.
 
-use super::rustc::{LIBRARY, SIMULATOR_LOCK};
+use super::{
+    cache,
+    rustc::{FLAG_SEPARATOR, LIBRARY, SIMULATOR_LOCK},
+};
 use crate::{
     build::{instrument::FRAME_POINTERS, workspace::cargo, wrapper::write},
     cli::{OutputArgs, cargo::CargoArgs},
@@ -28,7 +31,7 @@ lints.rust.warnings = "allow"
 [workspace]
 "#;
 
-/// Runs `build_tests`, and meanwhile builds the simulator unless it is up to date. The wrapper of rustc waits for the simulator
+/// Runs `build_tests`, and meanwhile builds the simulator unless it is up to date or in the cache. The wrapper of rustc waits for the simulator
 /// before it links a test.
 pub(super) fn build_beside<T>(
     directory: &Path,
@@ -43,14 +46,23 @@ pub(super) fn build_beside<T>(
         return build_tests();
     }
     let unusable = |error| Error::File { path: directory.to_owned(), error };
+    let install = |library: &[u8]| {
+        write(&directory.join(LIBRARY), library).and_then(|()| write(&stamp_file, stamp.as_bytes())).map_err(unusable)
+    };
+    let cached = cache::Entry::of(&stamp);
+    if let Some(library) = cached.as_ref().and_then(cache::Entry::load) {
+        return install(&library).and_then(|()| build_tests());
+    }
     let lock = write_sources(directory).map_err(unusable)?;
     if !output.quiet {
-        eprintln!("   Compiling delay's simulator, once for this target directory");
+        eprintln!("   Compiling delay's simulator, once for this toolchain");
     }
     let build_simulator = || {
         let _lock = lock;
-        build(directory, target, arguments)?;
-        write(&stamp_file, stamp.as_bytes()).map_err(unusable)
+        let library = build(directory, target, arguments)?;
+        // If the cache cannot be written, each target directory builds its own simulator.
+        _ = cached.map(|entry| entry.store(&library));
+        install(&library)
     };
     // With such a compiler the tests would be built in vain.
     if too_old_compiler().is_some() {
@@ -77,7 +89,8 @@ fn write_sources(directory: &Path) -> io::Result<File> {
     lock.lock().map(|()| lock)
 }
 
-fn build(directory: &Path, target: &str, arguments: &CargoArgs) -> Result<(), Error> {
+/// Returns the contents of the library.
+fn build(directory: &Path, target: &str, arguments: &CargoArgs) -> Result<Vec<u8>, Error> {
     let failed = |error| Error::Process { program: "cargo build".to_owned(), error };
     let command = |verb, place: &Path| {
         let mut command = Command::new(cargo());
@@ -97,7 +110,9 @@ fn build(directory: &Path, target: &str, arguments: &CargoArgs) -> Result<(), Er
     };
     let source = [(true, "."), (true, "/"), (false, "."), (false, "/")].into_iter().find(has_libc);
     let mut build = command("build", source.map_or(".", |(_, place)| place).as_ref());
-    build.args(["--release", "--target", target]).env("CARGO_ENCODED_RUSTFLAGS", FRAME_POINTERS);
+    // These flags overrule a release profile in this project's configuration, which must not reach other projects through the cache.
+    let flags = [FRAME_POINTERS, "-Copt-level=3", "-Cpanic=abort", "-Cdebug-assertions=no", "-Coverflow-checks=no"];
+    build.args(["--release", "--target", target]).env("CARGO_ENCODED_RUSTFLAGS", flags.join(FLAG_SEPARATOR));
     let built = build.output().map_err(failed)?;
     if !built.status.success() {
         let messages = String::from_utf8_lossy(&built.stderr);
@@ -113,9 +128,7 @@ fn build(directory: &Path, target: &str, arguments: &CargoArgs) -> Result<(), Er
         return Err(Error::BuildFailed);
     }
     let path = directory.join("sim/target").join(target).join("release").join(LIBRARY);
-    fs::read(&path)
-        .and_then(|bytes| write(&directory.join(LIBRARY), &bytes))
-        .map_err(|error| Error::File { path, error })
+    fs::read(&path).map_err(|error| Error::File { path, error })
 }
 
 /// The version of the project's compiler, if that is older than [`RUST_VERSION`].

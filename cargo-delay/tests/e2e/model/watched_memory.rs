@@ -15,21 +15,39 @@ fn everyday_bugs_are_found_and_their_fixes_pass() {
     assert!(plain.stdout.contains("not watched:"), "{}", plain.stdout);
 }
 
+const OUT_OF_TIME: &str = r#"
+#[delay::delay_test(budget = "50ms")]
+#[ignore]
+async fn runs_out_of_time() {
+    for _ in 0..60 {
+        delay::flip().await;
+    }
+}
+"#;
+
+/// No other project in the shared target directory leaves its level open, so no other test depends on the marker.
 #[test]
-fn optimised_code_has_the_same_verdicts() {
-    let source = include_str!("../../watched/everyday.rs");
-    let project = Project::depending("everyday_optimised", source, "parking_lot = '0.12'\n");
-    // Without a level in the profile, the command optimises this package. The others keep the build that all projects share.
-    let manifest = project.read("Cargo.toml").replace("opt-level = 0\n", "");
-    let shared = ["api", "core", "explorers"].map(|name| format!("package.delay-{name}.opt-level = 0\n")).concat();
-    project.write("Cargo.toml", &(manifest + &shared));
+fn the_provisional_and_the_optimised_build_have_the_same_verdicts() {
+    let source = [include_str!("../../watched/everyday.rs"), OUT_OF_TIME].concat();
+    let project = Project::depending("everyday_optimised", &source, "parking_lot = '0.12'\n");
+    // Without a level in the profile, the command optimises this package. The API keeps the build that all projects share.
+    let manifest = project.read("Cargo.toml").replace("opt-level = 0\n", "package.delay-api.opt-level = 0\n");
+    project.write("Cargo.toml", &manifest);
     project
         .write("build.rs", r#"fn main() { println!("cargo::warning=level {}", std::env::var("OPT_LEVEL").unwrap()) }"#);
-    project
-        .delay(&["test", "--lib"])
-        .ends_with(0)
-        .says(&["level 2", "18 passed, 16 failed as expected"])
-        .does_not_say("not watched:");
+    let forget_optimising = || _ = fs::remove_file(Project::target().join("delay/.optimised"));
+    let all = |level| {
+        let outcome = project.delay(&["test", "--lib"]).ends_with(0);
+        outcome.says(&[level, "18 passed, 16 failed as expected"]).does_not_say("not watched:")
+    };
+    forget_optimising();
+    all("level 0");
+
+    forget_optimising();
+    let slow = project.delay(&["test", "--lib", "--run-ignored=only", "--message-format=json"]).ends_with(0);
+    let events = slow.says(&["level 0", "Optimising the search", "level 2", "1 test run"]).stdout;
+    assert_eq!(["test-started", "test-finished"].map(|kind| events.matches(kind).count()), [1, 1], "{events}");
+    all("level 2").does_not_say("Optimising");
 }
 
 #[test]

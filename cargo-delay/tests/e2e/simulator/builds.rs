@@ -77,3 +77,22 @@ fn a_killed_build_leaves_no_lockfile() {
     fs::remove_file(waiting).unwrap();
     assert!(is_gone);
 }
+
+#[test]
+fn another_target_directory_takes_the_simulator_from_the_cache() {
+    let project = Project::without_delay(
+        "cached_simulator",
+        "#[test] fn joins() { std::thread::spawn(|| ()).join().unwrap() }",
+        "",
+    );
+    let run = || {
+        let target = tempfile::tempdir().unwrap();
+        let outcome = project.delay(&["test", "--target-dir", target.path().to_str().unwrap()]).ends_with(0);
+        (outcome.says(&["1 passed"]), target.path().join("delay/.tokio/sim/target").exists())
+    };
+    // This waits for the build that the other tests share, which usually fills the cache.
+    project.delay(&["list"]).ends_with(0);
+    run();
+    let (second, has_built_simulator) = run();
+    assert!(!has_built_simulator, "{}", second.stderr);
+}

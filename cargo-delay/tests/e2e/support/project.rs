@@ -153,7 +153,10 @@ impl Project {
                 command.env_remove(name);
             }
         }
-        command.env("CARGO_TARGET_DIR", &*TARGET).env("CARGO_TERM_COLOR", "never");
+        command
+            .env("CARGO_TARGET_DIR", &*TARGET)
+            .env("XDG_CACHE_HOME", TARGET.join("cache"))
+            .env("CARGO_TERM_COLOR", "never");
         if cfg!(delay_portable) {
             command.env("RUSTFLAGS", "--cfg delay_portable");
         }
