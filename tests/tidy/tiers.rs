@@ -23,10 +23,6 @@ const EXCEPTIONS: [(&str, &str); 6] = [
     ("tests/api/tokio_compat/items/listing.rs", "takes a minute and the network: only for another version of tokio"),
 ];
 
-/// The targets with `test = false`. `.ci/test` runs these without `--ignored`.
-const WHOLE_TARGETS: [&str; 3] =
-    ["cargo-delay/tests/e2e", "examples/evaluation/tests/evaluation", "examples/tests/deployed"];
-
 /// The only other workspace whose tests `.ci/test weekly` runs.
 const WEEKLY_WORKSPACE: &str = "examples/sans-io/";
 
@@ -44,7 +40,7 @@ fn is_in_main_workspace(path: &str) -> bool {
 }
 
 fn is_run(path: &str, attribute: &str) -> bool {
-    let is_reached = is_in_main_workspace(path) && !WHOLE_TARGETS.iter().any(|target| path.starts_with(target));
+    let is_reached = is_in_main_workspace(path);
     match attribute {
         LONG => is_reached,
         WEEKLY => is_reached || path.starts_with(WEEKLY_WORKSPACE),
@@ -53,10 +49,10 @@ fn is_run(path: &str, attribute: &str) -> bool {
 }
 
 #[test]
-fn a_tier_reaches_only_its_own_attribute_in_the_targets_that_it_builds() {
+fn a_tier_reaches_only_its_own_attribute_in_the_workspaces_that_it_builds() {
     assert!(is_run("tests/memory.rs", LONG) && is_run("examples/sans-io/tests/a.rs", WEEKLY));
     assert!(!is_run("tests/memory.rs", r#"#[ignore = "takes a minute"]"#) && !is_run("tests/memory.rs", "#[ignore]"));
-    assert!(!is_run("examples/sans-io/tests/a.rs", LONG) && !is_run("cargo-delay/tests/e2e/main.rs", WEEKLY));
+    assert!(!is_run("examples/sans-io/tests/a.rs", LONG));
 }
 
 #[test]
@@ -73,6 +69,19 @@ fn every_ignored_test_is_in_a_tier() {
     }
     problems.extend(exceptions.iter().map(|(path, text)| format!("{path} has no {text}: remove the exception")));
     none(&problems, &format!("mark a slow test with {LONG} or {WEEKLY}"));
+}
+
+#[test]
+fn the_long_tier_has_every_test_target_that_the_quick_one_leaves_out() {
+    let script = read(".ci/test");
+    let listed = script.lines().find(|line| line.starts_with("long_targets=")).expect("the script lists them");
+    for package in [".", "cargo-delay", "examples", "examples/evaluation", "tests/search"] {
+        let manifest = read(&format!("{package}/Cargo.toml"));
+        for table in manifest.split("\n[").filter(|it| it.starts_with("[test]]") && it.contains("\ntest = false")) {
+            let name = table.split('"').nth(1).expect("the name comes first");
+            assert!(listed.split(['{', ',', '}']).any(|word| word == name), "add {name} to .ci/test");
+        }
+    }
 }
 
 #[test]

@@ -369,6 +369,7 @@ mod below_std {
     }
 
     #[test]
+    #[ignore = "long tier"]
     fn an_executor_that_stays_blocked_leaves_no_waker_behind() {
         passes(&CHECKER, || async {
             let notify = Arc::new(Notify::new());

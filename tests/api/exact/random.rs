@@ -101,6 +101,7 @@ fn so_it_has_with_every_op_a_step() {
 }
 
 #[test]
+#[ignore = "long tier"]
 fn learned_execution_visits_the_same() {
     each(0..40, |program| {
         let [live, learned] = [Execution::Live, Execution::Learned].map(|execution| {
@@ -117,6 +118,7 @@ fn learned_execution_visits_the_same() {
 }
 
 #[test]
+#[ignore = "long tier"]
 fn movers_lead_to_the_same_ends() {
     each(0..40, |program| {
         let search = SEARCH.execution(Execution::Learned).as_if_large();

@@ -218,6 +218,7 @@ fn a_timer_that_has_run_out_wins_a_biased_select() {
 }
 
 #[test]
+#[ignore = "long tier"]
 fn a_loop_that_reads_the_clock_ends_or_is_refused() {
     let spins = || async {
         let end = Instant::now() + TICK;

@@ -52,6 +52,7 @@ fn passes(report: &Report) -> bool {
 }
 
 #[test]
+#[ignore = "long tier"]
 fn an_execution_goes_on_until_the_longest_wait_is_over() {
     let lossy = BASELINE.faults(Faults::NONE.drop(1)).time(Time::Ordered);
     let (short, long) = (Duration::from_mins(1), Duration::from_mins(2));

@@ -91,6 +91,7 @@ fn only_a_biased_select_starves_a_branch_that_is_ready() {
 }
 
 #[test]
+#[ignore = "long tier"]
 fn a_timer_that_is_made_anew_need_not_fire_and_an_interval_does() {
     for checker in [CHECKER, CHECKER.time(Time::Ordered)] {
         starves(&checker, |is_fresh| async move {
@@ -207,6 +208,7 @@ fn a_monitor_needs_no_checkpoint_and_a_far_timer_is_a_way_back() {
 }
 
 #[test]
+#[ignore = "long tier"]
 fn the_claim_up_to_a_time_includes_the_states_of_a_search_with_that_horizon() {
     let body = || async { drop([tick(false), tick(false)]) };
     let report = Checker::new().budget(Duration::from_hours(1)).time(Time::Ordered).max_states(20_000).check(body);

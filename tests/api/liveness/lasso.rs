@@ -93,6 +93,7 @@ fn finds_none(report: &Report) {
 }
 
 #[test]
+#[ignore = "long tier"]
 fn a_token_that_goes_around_while_a_request_waits_is_found() {
     for explorer in ["rtc", "rr", "prr", "ordered", "rtc-recv"] {
         for granularity in [Granularity::Send, Granularity::Op] {
