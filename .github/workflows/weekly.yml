@@ -32,7 +32,7 @@ jobs:
       # The packages of the end-to-end tests copy this lockfile, and build offline.
       - run: cargo update tokio tokio-macros && cargo fetch
       # The tests of real servers are left out, because this job installs neither Redis nor PostgreSQL.
-      - run: cargo test --package cargo-delay --test e2e --no-fail-fast -- simulator:: model::watched_memory:: --skip ::postgres:: --skip ::servers::
+      - run: 'cargo test --package cargo-delay --test e2e --no-fail-fast -- simulator:: model::watched_memory:: --skip ::postgres:: --skip ::servers::'
 
   slow:
     name: Slow tests

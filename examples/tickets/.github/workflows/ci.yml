@@ -16,6 +16,8 @@ jobs:
       # The runner's image has PostgreSQL. Schedules run faster against it than against a container.
       - run: sudo systemctl start postgresql
       - run: sudo -u postgres psql -c "CREATE ROLE tickets LOGIN CREATEDB PASSWORD 'tickets'" -c "CREATE DATABASE tickets OWNER tickets"
-      - run: cargo install --locked --git "${{ vars.DELAY_REPOSITORY }}" --rev "${{ vars.DELAY_REVISION }}" cargo-delay
       - run: cargo test --locked
-      - run: cargo delay test --locked --budget 5m --inconclusive deny
+      # Replace OWNER/delay with the repository that you take delay from.
+      - uses: OWNER/delay@v0.4.0
+        with:
+          args: --locked --budget 5m --inconclusive deny
