@@ -209,6 +209,21 @@ fn every_published_crate_has_the_licences() {
 }
 
 #[test]
+fn the_readmes_service_is_the_example() {
+    let (readme, service) = (read("README.md"), read("examples/tickets/src/lib.rs"));
+    let sources = service + &read("examples/tickets/tests/sales.rs");
+    let lines: Vec<&str> = sources.lines().map(str::trim).collect();
+    let (_, block) = readme.split_once("```rust,ignore").expect("the README shows the service");
+    for line in block.lines().take_while(|line| *line != "```") {
+        let (code, comment) = line.split_once(" // ").unwrap_or((line, ""));
+        match comment.strip_prefix("line ").and_then(|number| number.parse::<usize>().ok()) {
+            Some(number) => assert_eq!(lines[number - 1], code.trim()),
+            None => assert!(lines.contains(&code.trim()), "the example has no line `{code}`"),
+        }
+    }
+}
+
+#[test]
 fn the_readme_is_short_and_its_links_lead_somewhere() {
     let readme = read("README.md");
     assert!(readme.lines().count() < 150, "details belong in docs/");
