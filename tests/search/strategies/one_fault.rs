@@ -131,8 +131,7 @@ fn reach(report: &Report) -> Option<u64> {
 fn claims_hold(seeds: std::ops::Range<u64>) -> (usize, usize) {
     let (mut claims_beside_bugs, mut found) = (0, 0);
     for cluster in seeds.map(Cluster::generate) {
-        let others =
-            [Part::Baseline, Part::Incidents, Part::Bounded, Part::Stalls, Part::ShortFaults, Part::LocalFaults];
+        let others = [Part::Baseline, Part::Incidents, Part::Bounded, Part::Stalls, Part::ShortFaults];
         let parts = others.into_iter().fold(Parts::ALL, Parts::without);
         let report = cluster.checker().max_states(100).parts(parts).check(|| cluster.run(Logs::default()));
         if report.is_failure() {
@@ -178,17 +177,6 @@ fn skipping_equal_states_loses_no_outcome() {
         assert_eq!(all.difference(&swept).next(), None, "{cluster:?}");
     }
     assert!(schedules.0 < schedules.1, "the sweep and the brute force ran {schedules:?} schedules");
-}
-
-#[test]
-fn the_sweep_of_local_faults_reaches_a_late_bug_with_fewer_steps() {
-    let cluster = Cluster { fatal_round: Some(9), faults: Faults::NONE.partition(1), ..Cluster::generate(0) };
-    let [local, all] = [Part::LocalFaults, Part::Faults].map(|part| {
-        let measured = cluster.checker().parts(Parts::only(part)).measure(|| cluster.run(Logs::default()));
-        assert!(measured.report.is_failure(), "{part:?}: {}", measured.report.sentences());
-        measured.steps
-    });
-    assert!(local < all, "{local} steps against {all}");
 }
 
 #[test]

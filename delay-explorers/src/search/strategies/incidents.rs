@@ -142,7 +142,7 @@ impl Incident {
         let mut faults: Vec<_> = trial.choices().filter_map(|it| Some((it, world.fairness().fault_of(it)?))).collect();
         let kind = faults.get(self.random.below(faults.len()))?.1.kind;
         faults.retain(|(_, fault)| fault.kind == kind);
-        let node = trial.last_node();
+        let node = (!world.actor().is_environment()).then(|| world.state.tasks.node_of(world.actor())).flatten();
         let own: Vec<_> = faults.iter().copied().filter(|(_, fault)| node.is_some() && fault.node == node).collect();
         let faults = if own.is_empty() || self.below(4) == 0 { faults } else { own };
         Some(faults[self.random.below(faults.len())].0)

@@ -3,7 +3,7 @@
 //! | strategy | what it runs |
 //! |---|---|
 //! | `baseline.rs` | the default schedule, and one deviation of each kind at each place in the code |
-//! | `sweep.rs` | four sweeps over the steps of the default schedule: faults that last, those of the running node, faults that end at once, and stalls |
+//! | `sweep.rs` | three sweeps over the steps of the default schedule: faults that last, faults that end at once, and stalls |
 //! | `incidents.rs` | samples with several faults and stalls in quick succession |
 //! | `exhaustive.rs` | SES, which can visit every state |
 //! | `bounded.rs` | every schedule with few delays, up to a virtual time |
@@ -38,8 +38,7 @@
 //!   It first sweeps 256 steps, and runs all schedules of up to 4,096 steps with up to 8 delays (or `max_delays`).
 //!   It does not end early while a `sometimes!` condition has not held.
 //! - The length of the default schedule sets the lengths of samples and of the bounded strategy's executions. If that
-//!   schedule is long, the sweep of faults and the samplers get more steps.
-//! - If the default schedule does not end, or the test sets a `horizon`, the sweep of local faults runs too.
+//!   schedule is long, the sweep of faults and the samplers get more steps. With a `horizon`, that sweep always does.
 //! - If the default schedule does not end and has no `checkpoint`, the exhaustive strategy gets few steps, and further
 //!   cores take samples.
 //! - Once the exhaustive strategy has finished, the search ends with the harness's closing checks.
@@ -177,8 +176,7 @@ struct Weights {
     exhaustive: u64,
     bounded: u64,
     faults: u64,
-    local_faults: u64,
-    /// Each of the sweeps of short faults and of stalls.
+    /// Each of the two sweeps that make no claim.
     other_sweeps: u64,
     incidents: u64,
     guided: u64,
@@ -192,13 +190,14 @@ impl Weights {
         let [exhaustive, bounded, faults, incidents, guided] =
             match (facts.is_endless, facts.default_steps >= LONG_STEPS) {
                 (true, _) if is_exhaustive => [4, 16, 48, 8, 8],
-                (true, _) => [1, 4, 36, 64, 16],
+                (true, _) => [1, 4, 48, 48, 16],
                 (false, true) => [16 * factor, 2, 16, 16, 48],
                 (false, false) => [8 * factor, 2, 2, 4, 4],
             };
         let other_sweeps = u64::div_ceil(faults, 12);
-        let local_faults = (exhaustive + bounded + faults + incidents + guided) / 4;
-        Self { exhaustive, bounded, faults, local_faults, other_sweeps, incidents, guided }
+        // A cluster that only its horizon ends needs the sweep as much as an endless one does.
+        let faults = if facts.has_horizon && !facts.is_endless { exhaustive + incidents + guided } else { faults };
+        Self { exhaustive, bounded, faults, other_sweeps, incidents, guided }
     }
 }
 
@@ -211,11 +210,8 @@ fn lead<'s, 'b: 's>(shared: &Shared<'s, 'b>) -> Entry<'s, 'b> {
 fn systematic<'s, 'b: 's>(shared: &Shared<'s, 'b>, others: &[AnyExplorer]) -> Vec<Entry<'s, 'b>> {
     let mut entries = Vec::new();
     if shared.facts.has_probes && shared.settings.max_delays != Some(0) {
-        let Weights { faults, local_faults, other_sweeps, .. } = Weights::of(shared.facts);
+        let Weights { faults, other_sweeps, .. } = Weights::of(shared.facts);
         entries.push(entry(Part::Faults, faults, Sweep::new(Kind::Faults)));
-        if shared.facts.is_endless || shared.facts.has_horizon {
-            entries.push(entry(Part::LocalFaults, local_faults, Sweep::new(Kind::LocalFaults)));
-        }
         let others = [(Part::ShortFaults, Kind::ShortFaults), (Part::Stalls, Kind::Stalls)];
         entries.extend(others.map(|(part, kind)| entry(part, other_sweeps, Sweep::new(kind))));
     }

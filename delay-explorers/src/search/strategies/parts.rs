@@ -7,9 +7,7 @@ pub enum Part {
     Baseline,
     /// Each fault at each step of the default schedule.
     Faults,
-    /// Only the crashes and partitions of the node that has just run.
-    LocalFaults,
-    /// Each fault at each step, ended at once.
+    /// The same with faults that end at once.
     ShortFaults,
     /// A stall at each step of the default schedule.
     Stalls,
@@ -43,10 +41,9 @@ pub enum Part {
 
 impl Part {
     /// The strategies of the default search.
-    pub const STRATEGIES: [(Self, &str); 10] = [
+    pub const STRATEGIES: [(Self, &str); 9] = [
         (Self::Baseline, "baseline"),
         (Self::Faults, "faults"),
-        (Self::LocalFaults, "local-faults"),
         (Self::ShortFaults, "short-faults"),
         (Self::Stalls, "stalls"),
         (Self::Incidents, "incidents"),

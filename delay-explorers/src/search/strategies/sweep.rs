@@ -38,8 +38,6 @@ const STEPS_MIN: u32 = 256;
 pub(super) enum Kind {
     /// Each lasts until the longest wait is over.
     Faults,
-    /// Only the crashes and partitions of the node that has just run, without a recovery. These are few and cheap, so they get far ahead.
-    LocalFaults,
     /// Each ends as soon as it has had an effect.
     ShortFaults,
     /// Of the task that would run, and of its node.
@@ -116,9 +114,7 @@ impl Progress {
         let is_wanted = self.kind != Kind::ShortFaults || trial.recover()?;
         // An execution that had to start again has learnt of further steps, which change the default schedule.
         let is_same_schedule = trial.driven.live.executions() == executions;
-        if self.kind == Kind::LocalFaults {
-            self.count(trial.outlast(shared)?, shared);
-        } else if is_wanted {
+        if is_wanted {
             self.count(trial.finish(shared)?, shared);
         }
         if !self.next_losses() {
@@ -241,10 +237,7 @@ fn deviations(kind: Kind, trial: &Trial<'_, '_, '_>, first: Choice) -> Vec<Actio
         return Stalled::instead_of(world, first).filter(|_| can_stall).map(Action::Stall).collect();
     }
     let others = world.state.environment.has_faults_left().then(|| trial.driven.others()).into_iter().flatten();
-    let node = trial.last_node();
-    let is_wanted = |target| kind != Kind::LocalFaults || node.is_some() && target == node;
-    let faults = others.filter(|choice| world.fairness().fault_of(*choice).is_some_and(|fault| is_wanted(fault.node)));
-    faults.map(Action::Choose).collect()
+    others.filter(|choice| world.fairness().fault_of(*choice).is_some()).map(Action::Choose).collect()
 }
 
 /// Identifies a crash or a partition across the steps of an execution.

@@ -168,12 +168,6 @@ impl<'l, 'b, 'm> Trial<'l, 'b, 'm> {
         self.driven.live.world()
     }
 
-    /// The node of the task that has made the last step.
-    pub(super) fn last_node(&self) -> Option<Process> {
-        let actor = Some(self.world().actor()).filter(|actor| !actor.is_environment())?;
-        self.world().state.tasks.node_of(actor)
-    }
-
     /// The choices of the present state that keep the execution within `max_delays`, the explorer's own first.
     pub(super) fn choices(&self) -> impl Iterator<Item = Choice> {
         affordable(&self.driven, self.delays_max.map(|most| most.saturating_add(self.free_delays)))
@@ -240,14 +234,15 @@ impl<'l, 'b, 'm> Trial<'l, 'b, 'm> {
         found.map_or(Ok(()), |finding| Err(Interruption::Found(finding)))
     }
 
-    /// Runs on while the faults last. Returns how far the execution got.
-    pub(super) fn outlast(&mut self, shared: &Shared<'_, 'b>) -> Result<RanOn, Interruption> {
+    /// Runs on to the end. Returns how far the execution got before its faults ended.
+    pub(super) fn finish(mut self, shared: &mut Shared<'_, 'b>) -> Result<RanOn, Interruption> {
         let length = shared.facts.default_steps;
         let has_end = length < WARM_UP_STEPS_MAX.min(self.driven.live.options().max_steps);
         // A program that ends runs to its end, unless the deviation has made it much longer.
         self.run_on.until_step = if has_end { 2 * u64::from(length) } else { 0 };
         // The body may be waiting for the end of a fault, so it is awaited only once all faults have ended.
-        self.run_on.awaits_body = shared.detector.usual_return > 0 && self.recovery().is_none();
+        let usually_returns = shared.detector.usual_return > 0;
+        self.run_on.awaits_body = usually_returns && self.recovery().is_none();
         self.run_on.steps_max = RUN_ON_STEPS.into();
         let mut restarts = Restarts::new(self.driven.live);
         let choose = |driven: &Driven<'_, '_>| driven.first().filter(|_| restarts.check(driven.live).is_none());
@@ -255,16 +250,10 @@ impl<'l, 'b, 'm> Trial<'l, 'b, 'm> {
         if let Some(needed) = restarts.check(self.driven.live) {
             return Err(Interruption::Restarts(Box::new(*needed)));
         }
-        self.driven.finding().map_or(Ok(ran_on), |finding| Err(Interruption::Found(finding)))
-    }
-
-    /// Runs on to the end. Returns how far the execution got before its faults ended.
-    pub(super) fn finish(mut self, shared: &mut Shared<'_, 'b>) -> Result<RanOn, Interruption> {
-        let ran_on = self.outlast(shared)?;
         // Beside a ticker the explorer never gets to a recovery.
         if self.recover()? {
             while self.recover()? {}
-            self.run_on.awaits_body = shared.detector.usual_return > 0;
+            self.run_on.awaits_body = usually_returns;
             self.run_on.run(&mut self.driven, self.meter)?;
         }
         let found = shared.detector.check(&mut self.driven, &shared.explorer, self.meter, |_| true);
