@@ -10,12 +10,7 @@ use crate::{
         Report, Summary, export::Export, progress::Meter, reach::ReachTable, saved_report::SavedReport, saving::Saving,
         style::WARNING, terminal::Terminal,
     },
-    run::{
-        OnFailure, Plan, RunEvent,
-        interrupt::Interrupt,
-        outcome::Status,
-        provisional::{self, Rest},
-    },
+    run::{OnFailure, Plan, RunEvent, interrupt::Interrupt, outcome::Status, provisional, rest::Rest},
     suite::{
         discover::{Found, Test},
         filter::{self, Filter},
@@ -132,7 +127,7 @@ fn run_plan(
     let mut tests: Vec<Test> = rest.indices.iter().map(|index| plan.tests[*index].clone()).collect();
     if !rest.postponed.is_empty() {
         optimise::request(workspace, cargo)?;
-        let rebuilt = rebuild("the search and your packages, because the tests need more speed")?.tests;
+        let rebuilt = rebuild("the search, because the tests need more speed")?.tests;
         for test in tests.iter_mut().filter(|test| !is_unchanged(test)) {
             if let Some(same) = rebuilt.iter().find(|new| !is_unchanged(new) && new.binary.id == test.binary.id) {
                 test.binary = same.binary.clone();

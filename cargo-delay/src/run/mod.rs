@@ -9,6 +9,7 @@ pub(crate) mod interrupt;
 pub(crate) mod outcome;
 mod output;
 pub(crate) mod provisional;
+pub(crate) mod rest;
 mod watchdog;
 
 use crate::{
@@ -100,19 +101,6 @@ pub(crate) enum RunEvent {
     Ended(usize, Box<TestRun>),
     /// Nothing, for a while.
     Quiet,
-}
-
-impl RunEvent {
-    /// The same event for a plan in which the tests have other indices.
-    pub(crate) fn renumbered(self, index: impl FnOnce(usize) -> usize) -> Self {
-        match self {
-            Self::Started(at) => Self::Started(index(at)),
-            Self::Progress(at, progress) => Self::Progress(index(at), progress),
-            Self::Postponed(at) => Self::Postponed(index(at)),
-            Self::Ended(at, run) => Self::Ended(index(at), run),
-            Self::Quiet => Self::Quiet,
-        }
-    }
 }
 
 /// Runs the plan and tells `tell`, on this thread. Ends with the first error, and after that starts nothing.
@@ -289,7 +277,8 @@ fn execute(
         (None, Some(excess)) => (excess.conclude(&mut story, started.elapsed()), Leave::Cut),
         (None, None) => (end(status), Leave::Undisturbed),
     };
-    story.is_postponed |= cutoff.is_some() && (is_cut_off || leave == Leave::Cut || story.has_run_out_of_time());
+    story.is_postponed |=
+        cutoff.is_some() && (is_cut_off || excess == Some(Excess::Time) || story.has_run_out_of_time());
     Ok(TestRun { story, end, leave, elapsed: started.elapsed(), output: output.text() })
 }
 

@@ -3,37 +3,12 @@
 //! Invariant: no result of that build is reported if a time limit has ended the search. Such a test starts again in the optimised
 //! build, with its whole budget.
 
-use super::{OnFailure, Plan, RunEvent, interrupt::Wish, outcome::Leave};
+use super::{OnFailure, Plan, RunEvent, interrupt::Wish, outcome::Leave, rest::Rest};
 use crate::exit::error::Error;
-use std::{
-    collections::BTreeSet,
-    time::{Duration, Instant},
-};
+use std::time::{Duration, Instant};
 
 /// How long all the tests of a run may take without optimisation.
 pub(crate) const PATIENCE: Duration = Duration::from_secs(10);
-
-/// The tests that are left to run, by their indices in the plan.
-#[derive(Debug)]
-pub(crate) struct Rest {
-    pub(crate) indices: Vec<usize>,
-    /// Those for which the build was too slow. Their start has been reported.
-    pub(crate) postponed: BTreeSet<usize>,
-}
-
-impl Rest {
-    pub(crate) fn all(plan: &Plan<'_>) -> Self {
-        Self { indices: (0..plan.tests.len()).collect(), postponed: BTreeSet::new() }
-    }
-
-    /// Turns an event of a run of these tests into one of the whole plan.
-    pub(crate) fn translate(&self, event: RunEvent) -> RunEvent {
-        match event.renumbered(|at| self.indices[at]) {
-            RunEvent::Started(index) if self.postponed.contains(&index) => RunEvent::Quiet,
-            event => event,
-        }
-    }
-}
 
 /// Runs the delay tests, which come first in a plan, until one of them needs the optimised build.
 pub(crate) fn run(

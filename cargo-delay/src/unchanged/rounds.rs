@@ -10,6 +10,7 @@ use crate::{
         self, OnFailure, Plan, RunEvent,
         interrupt::Wish,
         outcome::{Leave, Status, TestRun},
+        rest::Rest,
     },
     suite::{
         discover::Test,
@@ -93,12 +94,10 @@ pub(crate) fn run(
         // The build is not part of the run's time.
         let mut tests = with_turns(plan, &entries, false, ends.map(|ends| ends + began.elapsed()));
         tests.iter_mut().filter_map(|test| test.unchanged.as_mut()).for_each(|job| job.optimised = None);
-        run::run(&plan.with(&tests), |event| match event {
-            RunEvent::Progress(at, progress) => tell(RunEvent::Progress(entries[at].index, progress)),
-            RunEvent::Ended(at, run) => {
-                tell(RunEvent::Ended(entries[at].index, further(postponed.remove(&entries[at].index), run)))
-            }
-            RunEvent::Started(_) | RunEvent::Postponed(_) | RunEvent::Quiet => tell(RunEvent::Quiet),
+        let rest = Rest::postponed(entries.iter().map(|entry| entry.index).collect());
+        run::run(&plan.with(&tests), |event| match rest.translate(event) {
+            RunEvent::Ended(index, run) => tell(RunEvent::Ended(index, further(postponed.remove(&index), run))),
+            event => tell(event),
         })?;
     }
     // The run was cut short. What the first pass has covered stands.
