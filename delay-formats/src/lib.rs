@@ -15,9 +15,13 @@ pub mod panics;
 pub mod profile;
 #[cfg(feature = "results")]
 pub mod protocol;
+#[cfg(feature = "deployed")]
+pub mod recording;
 pub mod settings;
 pub mod shrink;
 pub mod site;
+#[cfg(feature = "deployed")]
+pub mod store;
 #[cfg(feature = "results")]
 pub mod trace;
 #[cfg(feature = "results")]

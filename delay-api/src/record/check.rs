@@ -3,10 +3,7 @@
 //! Invariant: nothing passes in silence. What a recording lacks, what nobody knew, and which monitors heard nothing is part of the result, and a
 //! check in which no monitor heard anything does not hold.
 
-use super::{
-    Travel, Vocabulary,
-    merge::{Carried, Entry, Gap, Lack, Merged, Unreadable},
-};
+use super::{Travel, Vocabulary};
 use crate::{
     monitor::{
         self,
@@ -17,6 +14,7 @@ use crate::{
 use delay_formats::{
     limits,
     numbers::{count, grouped},
+    recording::merge::{Carried, Entry, Gap, Lack, Merged, Unreadable},
 };
 use std::{
     collections::{BTreeMap, VecDeque},
@@ -165,7 +163,7 @@ pub fn check<P: AsRef<Path>>(
     let mut unknown: BTreeMap<String, u64> = BTreeMap::new();
     let mut events = 0;
     let mut post = Post::default();
-    while let Some(entry) = merged.next()? {
+    while let Some(entry) = merged.next_entry()? {
         events += 1;
         post.pass(&entry);
         match read(&vocabulary, &entry) {
@@ -176,7 +174,7 @@ pub fn check<P: AsRef<Path>>(
                     "the event `{}` does not fit the type it has here ({error}): was it recorded by another version of the program?",
                     entry.name
                 );
-                return Err(Unreadable { recording: entry.recording.to_path_buf(), line: Some(entry.line), why });
+                return Err(entry.unreadable(why));
             }
         }
     }

@@ -1,7 +1,7 @@
 //! Recordings: what a production run announced and sent, in a file a process, to be checked against the monitors later.
 //!
 //! A [`Vocabulary`] gives the types of events and messages names that last. [`start`] records them; [`check`] reads the
-//! files of all processes of a run, merges them by their clocks (`clock.rs`) and tells the monitors of an [`Observer`].
+//! files of all processes of a run, merges them by their clocks and tells the monitors of an [`Observer`].
 //! `docs/recording-format.md` has an example of a file.
 //!
 //! Source: PObserve of P, which checks the logs of services against specifications.
@@ -36,11 +36,7 @@
 //! nodes carries its time in 8 bytes, which are zero while nothing is recorded.
 
 mod check;
-pub(crate) mod clock;
-mod line;
-mod merge;
 mod vocabulary;
-mod writer;
 
 use super::{
     backend,
@@ -49,10 +45,15 @@ use super::{
         listener::{Told, short_type_name},
     },
     net::{Address, Network},
+    random::entropy,
 };
 pub use check::{Checked, Extent, Happened, Observer, Verdict, Violation, check};
-use line::Line;
-pub use merge::{Gap, Lack, Unreadable};
+pub(crate) use delay_formats::recording::Travel;
+use delay_formats::recording::{line::Line, writer::Writer};
+pub use delay_formats::recording::{
+    merge::{Gap, Lack, Unreadable},
+    writer::Recorded,
+};
 use serde::{Serialize, de::DeserializeOwned};
 use serde_json::value::RawValue;
 use std::{
@@ -67,7 +68,6 @@ use std::{
 };
 use vocabulary::written;
 pub use vocabulary::{Received, Sent, Vocabulary};
-use writer::Writer;
 
 /// Begins to record what this process announces, as far as the vocabulary has names for it, into a file.
 ///
@@ -122,7 +122,7 @@ pub fn start(path: impl AsRef<Path>, process: &str, vocabulary: Vocabulary) -> R
     if active.is_some() {
         return Err(unrecorded(io::Error::other("this process is already recording: finish that recording first")));
     }
-    let writer = Writer::start(path, process).map_err(unrecorded)?;
+    let writer = Writer::start(path, process, entropy()).map_err(unrecorded)?;
     let new = Arc::new(Active { writer, vocabulary, has_met_nameless: AtomicBool::new(false) });
     *active = Some(Arc::clone(&new));
     monitor::listens(RECORDED);
@@ -161,16 +161,6 @@ impl fmt::Debug for Recording {
     }
 }
 
-/// What a recording holds.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[non_exhaustive]
-pub struct Recorded {
-    /// Lines written since it was started, the first and the last included.
-    pub lines: u64,
-    /// Events and messages that found no room while the disk was slow.
-    pub lost: u64,
-}
-
 impl Recording {
     /// Records the messages of a network too: when they are sent, and when they are received.
     ///
@@ -199,7 +189,7 @@ impl Recording {
     }
 
     fn end(&mut self) -> Result<Recorded, Unrecorded> {
-        let Some(active) = self.active.take() else { return Ok(Recorded { lines: 0, lost: 0 }) };
+        let Some(active) = self.active.take() else { return Ok(Recorded::default()) };
         monitor::listens_no_more(RECORDED);
         *active_mut() = None;
         active.writer.end().map_err(|error| Unrecorded { path: self.path.clone(), error })
@@ -299,13 +289,6 @@ impl<M> Clone for Wording<M> {
 }
 
 impl<M> Copy for Wording<M> {}
-
-/// What happens to a message.
-#[derive(Debug, Clone, Copy)]
-pub(super) enum Travel {
-    Sent,
-    Received,
-}
 
 /// Records a message, if there is a recording and its network is part of it.
 #[inline]

@@ -10,12 +10,12 @@
 //! Invariant: after a file could not be written the store never says again that anything is durable. What a failed `fdatasync` left
 //! on disk is not known, and the next one may succeed without it.
 
-use super::{
-    Stored,
-    file::{CellFile, Found, LogFile, Trouble},
-    lock,
+use super::{Stored, lock};
+use delay_formats::{
+    limits::STORED_BYTES_MAX,
+    settings::Keeps,
+    store::{CellFile, Found, LogFile, Trouble},
 };
-use delay_formats::{limits::STORED_BYTES_MAX, settings::Keeps};
 use std::{
     any::type_name,
     io,

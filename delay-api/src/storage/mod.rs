@@ -31,12 +31,10 @@
 #[cfg_attr(not(feature = "controlled"), path = "../plain/storage.rs")]
 mod controlled;
 mod deployed;
-mod file;
 mod handle;
 mod place;
 #[cfg(feature = "controlled")]
 mod text;
-mod watermark;
 
 use super::payload::Payload;
 use delay_formats::{settings::Keeps, site::Site};

@@ -1,8 +1,8 @@
 //! Where a deployed process keeps its stores, and under which names.
 
-use super::{Stored, deployed::Deployed, file::create_directory, lock, opened_as_another};
+use super::{Stored, deployed::Deployed, lock, opened_as_another};
 use crate::{backend, node};
-use delay_formats::settings::Keeps;
+use delay_formats::{settings::Keeps, store::create_directory};
 use std::{
     any::Any,
     collections::BTreeMap,

@@ -9,14 +9,12 @@ use super::{
     limits::REPLACED_MAX,
     wire::{Answer, Ended, Header, Hello, Reader, Refusal, Writer, header, introduced, introduction, message},
 };
-use crate::{
-    net::{
-        Address, Envelope,
-        outlet::Arrived,
-        transport::{Caller, Identity, Transport},
-    },
-    record::clock,
+use crate::net::{
+    Address, Envelope,
+    outlet::Arrived,
+    transport::{Caller, Identity, Transport},
 };
+use delay_formats::recording::clock;
 use serde::de::DeserializeOwned;
 use std::{
     collections::{BTreeMap, VecDeque},

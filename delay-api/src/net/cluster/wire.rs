@@ -4,7 +4,8 @@
 //! Until it is over a frame has at most [`INTRODUCTION_BYTES_MAX`] bytes: a stranger costs next to nothing. A frame must be whole within the time
 //! in which something must be heard, so that nobody holds a connection by one byte now and then.
 
-use crate::{net::Unsent, record::clock};
+use crate::net::Unsent;
+use delay_formats::recording::clock;
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 use std::{fmt, io, time::Duration};
 use tokio::{
@@ -324,7 +325,7 @@ pub(super) fn message<M: DeserializeOwned>(body: &[u8]) -> Result<M, Ended> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::record::clock::Stamp;
+    use delay_formats::recording::clock::Stamp;
 
     #[test]
     fn a_message_carries_the_time_of_what_was_recorded_before_it() {

@@ -1,4 +1,4 @@
-//! The text of a recording: one JSON object a line. `mod.rs` describes it, and
+//! The text of a recording: one JSON object a line. `delay::record` describes it, and
 //! `docs/recording-format.md` has an example.
 //!
 //! Invariants: a line is whole only with its line end, so that a torn one is recognised; numbers of lines start at 0 and have no gap; a
@@ -14,7 +14,7 @@ pub(super) const VERSION: u32 = 1;
 
 /// What a line says.
 #[derive(Debug)]
-pub(super) enum Line<'a> {
+pub enum Line<'a> {
     /// A process began to record.
     Recording { process: Cow<'a, str>, run: Cow<'a, str> },
     /// An event was announced.

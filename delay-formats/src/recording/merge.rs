@@ -9,7 +9,7 @@ use super::{
     clock::Stamp,
     line::{Line, Numbered, Unread},
 };
-use delay_formats::limits;
+use crate::limits;
 use serde_json::value::RawValue;
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -27,22 +27,31 @@ pub(super) const BEGINNING: &str = "{\"seq\":0,\"type\":\"recording\",";
 const BYTE_ORDER_MARK: &[u8] = "\u{feff}".as_bytes();
 
 /// Something that happened, as it was recorded.
-pub(super) struct Entry {
-    pub(super) at: Stamp,
-    pub(super) process: Rc<str>,
-    pub(super) recording: Rc<Path>,
-    pub(super) line: u64,
-    pub(super) name: String,
+#[derive(Debug)]
+pub struct Entry {
+    pub at: Stamp,
+    pub process: Rc<str>,
+    pub recording: Rc<Path>,
+    pub line: u64,
+    pub name: String,
     /// If it happened to a message.
-    pub(super) message: Option<Carried>,
-    pub(super) data: Box<RawValue>,
+    pub message: Option<Carried>,
+    pub data: Box<RawValue>,
+}
+
+impl Entry {
+    /// An error that points at this entry's line.
+    pub fn unreadable(&self, why: String) -> Unreadable {
+        Unreadable { recording: self.recording.to_path_buf(), line: Some(self.line), why }
+    }
 }
 
 /// What happened to a message, and its endpoints.
-pub(super) struct Carried {
-    pub(super) travel: Travel,
-    pub(super) from: String,
-    pub(super) to: String,
+#[derive(Debug)]
+pub struct Carried {
+    pub travel: Travel,
+    pub from: String,
+    pub to: String,
 }
 
 /// Something a recording lacks. What was checked without it may have been judged wrongly.
@@ -112,9 +121,9 @@ impl fmt::Display for Gap {
 /// A recording cannot be read or understood.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Unreadable {
-    pub(super) recording: PathBuf,
-    pub(super) line: Option<u64>,
-    pub(super) why: String,
+    recording: PathBuf,
+    line: Option<u64>,
+    why: String,
 }
 
 impl fmt::Display for Unreadable {
@@ -130,15 +139,16 @@ impl fmt::Display for Unreadable {
 impl std::error::Error for Unreadable {}
 
 /// The recordings of a run.
-pub(super) struct Merged {
+#[derive(Debug)]
+pub struct Merged {
     /// Each with what comes next in it.
     sources: Vec<(Source, Option<Entry>)>,
     seen: Seen,
 }
 
 /// What was met while reading, besides what happened.
-#[derive(Default)]
-pub(super) struct Seen {
+#[derive(Debug, Default)]
+pub struct Seen {
     /// How much of each there is.
     gaps: BTreeMap<(PathBuf, String, Lack), u64>,
     /// The recordings, and where each is.
@@ -147,7 +157,7 @@ pub(super) struct Seen {
 }
 
 impl Seen {
-    pub(super) fn gaps(&self) -> Vec<Gap> {
+    pub fn gaps(&self) -> Vec<Gap> {
         let gap = |((recording, process, what), count): (&(PathBuf, String, Lack), &u64)| Gap {
             recording: recording.clone(),
             process: process.clone(),
@@ -157,13 +167,13 @@ impl Seen {
         self.gaps.iter().map(gap).collect()
     }
 
-    pub(super) fn processes(&self) -> usize {
+    pub fn processes(&self) -> usize {
         self.processes.len()
     }
 }
 
 impl Merged {
-    pub(super) fn open<'p>(paths: impl IntoIterator<Item = &'p Path>) -> Result<Self, Unreadable> {
+    pub fn open<'p>(paths: impl IntoIterator<Item = &'p Path>) -> Result<Self, Unreadable> {
         let mut merged = Self { sources: Vec::new(), seen: Seen::default() };
         for path in paths {
             let mut source = Source::open(path)?;
@@ -173,8 +183,8 @@ impl Merged {
         Ok(merged)
     }
 
-    /// What happened next.
-    pub(super) fn next(&mut self) -> Result<Option<Entry>, Unreadable> {
+    /// Returns the earliest entry that has not been read yet.
+    pub fn next_entry(&mut self) -> Result<Option<Entry>, Unreadable> {
         let heads = self.sources.iter_mut().filter(|(_, head)| head.is_some());
         let Some((source, head)) = heads.min_by_key(|(_, head)| head.as_ref().map(|entry| entry.at)) else {
             return Ok(None);
@@ -183,12 +193,13 @@ impl Merged {
         Ok(std::mem::replace(head, next))
     }
 
-    pub(super) fn seen(&self) -> &Seen {
+    pub fn seen(&self) -> &Seen {
         &self.seen
     }
 }
 
 /// One file.
+#[derive(Debug)]
 struct Source {
     path: Rc<Path>,
     file: BufReader<File>,
@@ -200,6 +211,7 @@ struct Source {
 }
 
 /// The recording within the file that is being read.
+#[derive(Debug)]
 enum Run {
     /// None yet.
     None,
@@ -375,7 +387,7 @@ impl Source {
                 return Ok(None);
             }
             Line::Recording { process: _, run: _ } => {
-                crate::bug!("a line of type `recording` can only be the first line")
+                bug!("a line of type `recording` can only be the first line")
             }
         };
         let (recording, line, name) = (Rc::clone(&self.path), self.number, name.into_owned());

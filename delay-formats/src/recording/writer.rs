@@ -5,13 +5,11 @@
 //! not handed to the system yet: the last lines, of which the very last may be torn.
 
 use super::{
-    Recorded,
     clock::{self, Stamp},
     line::{Line, Numbered},
     merge::BEGINNING,
 };
-use crate::random::entropy;
-use delay_formats::limits;
+use crate::limits;
 use std::{
     borrow::Cow,
     fs::{File, OpenOptions, TryLockError},
@@ -25,18 +23,30 @@ use std::{
 /// How much of the end of a file is looked at for the last line of an earlier recording: far more than most lines are long.
 const TAIL_BYTES: u64 = 1 << 16;
 
+/// What a recording holds.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Recorded {
+    /// Lines written since it was started, the first and the last included.
+    pub lines: u64,
+    /// Events and messages that found no room while the disk was slow.
+    pub lost: u64,
+}
+
 /// A recording that is being written.
-pub(super) struct Writer {
+#[derive(Debug)]
+pub struct Writer {
     shared: Arc<Shared>,
     thread: Mutex<Option<JoinHandle<()>>>,
 }
 
+#[derive(Debug)]
 struct Shared {
     state: Mutex<State>,
     stirred: Condvar,
 }
 
-#[derive(Default)]
+#[derive(Debug, Default)]
 struct State {
     /// Whole lines that wait to be written.
     pending: Vec<u8>,
@@ -90,8 +100,8 @@ impl State {
 }
 
 impl Writer {
-    /// Begins a recording at the end of the file, which may hold earlier ones.
-    pub(super) fn start(path: &Path, process: &str) -> io::Result<Self> {
+    /// Begins a recording at the end of the file, which may hold earlier ones. The random number `run` tells them apart.
+    pub fn start(path: &Path, process: &str, run: u64) -> io::Result<Self> {
         let mut file = OpenOptions::new().read(true).append(true).create(true).open(path)?;
         file.try_lock().map_err(|error| match error {
             TryLockError::WouldBlock => io::Error::other("another process is recording into it"),
@@ -103,7 +113,7 @@ impl Writer {
         if ends_within_a_line {
             state.pending.push(b'\n');
         }
-        let run = format!("{:016x}", entropy());
+        let run = format!("{run:016x}");
         let line = Line::Recording { process: Cow::Borrowed(process), run: Cow::Borrowed(&run) };
         state.put(line, limits::RECORDING_BYTES_MAX);
         // The first line at once: a file that cannot be written is the caller's error.
@@ -114,13 +124,13 @@ impl Writer {
     }
 
     /// Puts a line at the end, with the time it is now.
-    pub(super) fn put(&self, line: Line<'_>) {
+    pub fn put(&self, line: Line<'_>) {
         self.shared.state().put(line, limits::RECORDING_BYTES_MAX);
         self.shared.stirred.notify_one();
     }
 
     /// Writes what waits to be, and the end. What is put later is not recorded.
-    pub(super) fn end(&self) -> io::Result<Recorded> {
+    pub fn end(&self) -> io::Result<Recorded> {
         let mut state = self.shared.state();
         // Room for the end there is always.
         state.put(Line::End, usize::MAX);
@@ -131,7 +141,7 @@ impl Writer {
         if let Some(thread) = thread
             && thread.join().is_err()
         {
-            crate::bug!("the writer of a recording panicked");
+            bug!("the writer of a recording panicked");
         }
         let mut state = self.shared.state();
         match state.broken.take() {

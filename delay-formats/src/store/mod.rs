@@ -2,7 +2,7 @@
 //!
 //! A log is its magic, then records: length, checksum, payload. The checksum covers where the record stands, so that a record
 //! within the payload of another is never taken for one. A log is read up to the first record that is not whole. Below the
-//! [`Watermark`] that is damage, and the log does not open. Above it, a crash tore the end, and the next append overwrites all of it:
+//! watermark that is damage, and the log does not open. Above it, a crash tore the end, and the next append overwrites all of it:
 //! a disk writes unsynced pages in any order, so whole records may follow. Without a watermark, any whole record after a bad one
 //! counts as damage.
 //!
@@ -10,14 +10,18 @@
 //!
 //! Invariant: what was found when a file was opened is durable, as is that there is this file.
 
-use super::watermark::Watermark;
-use delay_formats::limits::STORED_BYTES_MAX;
+#[cfg(test)]
+mod tests;
+mod watermark;
+
+use crate::limits::STORED_BYTES_MAX;
 use std::{
     fmt,
     fs::{self, File, OpenOptions},
     io::{self, Seek, SeekFrom, Write},
     path::{Path, PathBuf},
 };
+use watermark::Watermark;
 
 const LOG: &[u8] = b"delay log 1\n";
 const CELL: &[u8] = b"delay cell 1\n";
@@ -26,7 +30,7 @@ const HEAD: usize = 8;
 
 /// Why a store's file cannot be opened.
 #[derive(Debug)]
-pub(super) enum Trouble {
+pub enum Trouble {
     Io(io::Error),
     /// It does not begin as a file of ours does.
     Foreign,
@@ -69,7 +73,7 @@ impl fmt::Display for Trouble {
 
 /// A log that is open.
 #[derive(Debug)]
-pub(super) struct LogFile {
+pub struct LogFile {
     file: File,
     watermark: Watermark,
     /// Where the whole records end.
@@ -80,13 +84,14 @@ pub(super) struct LogFile {
 }
 
 /// What a file held when it was opened.
-pub(super) struct Found {
-    pub(super) payloads: Vec<Vec<u8>>,
-    pub(super) is_torn: bool,
+#[derive(Debug)]
+pub struct Found {
+    pub payloads: Vec<Vec<u8>>,
+    pub is_torn: bool,
 }
 
 impl LogFile {
-    pub(super) fn open(path: &Path) -> Result<(Self, Found), Trouble> {
+    pub fn open(path: &Path) -> Result<(Self, Found), Trouble> {
         let mut file = OpenOptions::new().read(true).write(true).create(true).truncate(false).open(path)?;
         let mut bytes = fs::read(path)?;
         if LOG[..LOG.len() - 1].starts_with(&bytes) || bytes == [0; LOG.len()] {
@@ -112,7 +117,7 @@ impl LogFile {
     }
 
     /// Hands records to the operating system.
-    pub(super) fn append(&mut self, payloads: &[Vec<u8>]) -> io::Result<()> {
+    pub fn append(&mut self, payloads: &[Vec<u8>]) -> io::Result<()> {
         if payloads.is_empty() {
             return Ok(());
         }
@@ -137,7 +142,7 @@ impl LogFile {
     }
 
     /// Waits until all records are durable.
-    pub(super) fn sync(&mut self) -> io::Result<()> {
+    pub fn sync(&mut self) -> io::Result<()> {
         if !self.is_durable {
             self.file.sync_data()?;
             self.watermark.set(self.end)?;
@@ -176,12 +181,12 @@ fn checksum(at: usize, payload: &[u8]) -> u32 {
 
 /// A cell that is open.
 #[derive(Debug)]
-pub(super) struct CellFile {
+pub struct CellFile {
     path: PathBuf,
 }
 
 impl CellFile {
-    pub(super) fn open(path: &Path) -> Result<(Self, Found), Trouble> {
+    pub fn open(path: &Path) -> Result<(Self, Found), Trouble> {
         // Left by a process that was killed in `replace`. If it cannot be removed, the next `replace` overwrites it.
         let _ = fs::remove_file(path.with_extension("new"));
         let mut payloads = Vec::new();
@@ -202,7 +207,7 @@ impl CellFile {
     }
 
     /// Replaces the value, durably: a crash leaves the old one or the new one.
-    pub(super) fn replace(&mut self, payload: &[u8]) -> io::Result<()> {
+    pub fn replace(&mut self, payload: &[u8]) -> io::Result<()> {
         let new = self.path.with_extension("new");
         let mut file = File::create(&new)?;
         file.write_all(CELL)?;
@@ -215,7 +220,7 @@ impl CellFile {
 }
 
 /// Makes a directory and those above it, durably.
-pub(super) fn create_directory(path: &Path) -> io::Result<()> {
+pub fn create_directory(path: &Path) -> io::Result<()> {
     if path.is_dir() || path.as_os_str().is_empty() {
         return Ok(());
     }

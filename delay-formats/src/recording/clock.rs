@@ -24,7 +24,7 @@ const MICROS_MAX: u64 = (1 << 51) - 1;
 
 /// A time. Zero is before every event.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default)]
-pub(crate) struct Stamp(u64);
+pub struct Stamp(u64);
 
 impl Stamp {
     /// As it is written: microseconds since 1970, and c.
@@ -33,7 +33,7 @@ impl Stamp {
     }
 
     /// None if there is no such time.
-    pub(crate) fn of_parts((micros, count): (u64, u64)) -> Option<Self> {
+    pub fn of_parts((micros, count): (u64, u64)) -> Option<Self> {
         let fits = micros < 1 << (64 - COUNT_BITS) && count < 1 << COUNT_BITS;
         fits.then_some(Self((micros << COUNT_BITS) | count))
     }
@@ -77,14 +77,12 @@ pub(super) fn tick() -> Stamp {
 
 /// What a message that leaves now carries along: later than nothing that was recorded before it. Zero if nothing is recorded
 /// and nothing was heard of.
-#[cfg(feature = "tcp")]
-pub(crate) fn carried() -> u64 {
+pub fn carried() -> u64 {
     LAST.load(Ordering::Relaxed)
 }
 
 /// A message has brought a time along.
-#[cfg(feature = "tcp")]
-pub(crate) fn heard(carried: u64) {
+pub fn heard(carried: u64) {
     if carried != 0 && !hear_of(&LAST, carried, micros()) && DISBELIEVED.fetch_add(1, Ordering::Relaxed) == 0 {
         tracing::warn!(
             "the clock of another node is more than an hour ahead, and is ignored: recordings may be out of order"
@@ -98,7 +96,7 @@ pub(super) fn disbelieved() -> u64 {
 }
 
 /// A process that goes on with a recording is not earlier than what it recorded.
-pub(crate) fn not_before(stamp: Stamp) {
+pub fn not_before(stamp: Stamp) {
     resume(&LAST, stamp);
 }
 
@@ -118,9 +116,8 @@ fn tick_of(last: &AtomicU64, micros: u64) -> Stamp {
 }
 
 /// Whether it was believed.
-#[cfg(any(test, feature = "tcp"))]
 fn hear_of(last: &AtomicU64, carried: u64, micros: u64) -> bool {
-    let is_far_ahead = carried >> COUNT_BITS > micros + delay_formats::limits::AHEAD_MAX_MICROS;
+    let is_far_ahead = carried >> COUNT_BITS > micros + crate::limits::AHEAD_MAX_MICROS;
     if !is_far_ahead {
         last.fetch_max(carried, Ordering::Relaxed);
     }
@@ -137,7 +134,7 @@ fn micros() -> u64 {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use delay_formats::limits;
+    use crate::limits;
     use proptest::prelude::*;
 
     fn stamp(micros: u64, count: u64) -> Stamp {
