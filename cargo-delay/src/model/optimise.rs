@@ -3,7 +3,6 @@
 //! Most first tests end in milliseconds, while optimising takes minutes. So a target directory starts with a *provisional* build,
 //! which is not optimised. `run/provisional.rs` decides when that build is too slow, and a file then tells all later builds.
 
-use super::watch;
 use crate::{
     build::{workspace::Workspace, wrapper::write},
     cli::cargo::CargoArgs,
@@ -26,12 +25,11 @@ fn marker(workspace: &Workspace, arguments: &CargoArgs) -> PathBuf {
     arguments.target_directory().unwrap_or(workspace.target_directory()).join("delay/.optimised")
 }
 
-/// Whether the next build is provisional. That is never so if the user has chosen a level for the whole profile.
+/// Whether the next build is provisional. That is never so if the user has chosen a level for the engine.
 pub(crate) fn is_provisional(workspace: &Workspace, arguments: &CargoArgs) -> bool {
     let settings = Settings::load(workspace.root().as_std_path(), arguments);
     let is_open = |package| settings.leaves_open(arguments.profile(), package);
-    let can_improve = if watch::applies(workspace, arguments) { is_open("*") } else { ENGINE.into_iter().any(is_open) };
-    can_improve && !marker(workspace, arguments).exists()
+    ENGINE.into_iter().any(is_open) && !marker(workspace, arguments).exists()
 }
 
 /// Makes all later builds in this target directory optimised.
@@ -52,7 +50,7 @@ pub(super) fn unwatched(workspace: &Workspace, arguments: &CargoArgs) -> (Vec<&'
 
 /// The arguments for cargo in a build with hooks.
 ///
-/// That build shares nothing with `cargo test`, so the manifest's lines for the engine do not apply. The code under test is optimised
+/// That build shares nothing with `cargo test`, so it has its own settings for the engine. The code under test is optimised
 /// with the engine: the members of the workspace, and the API that they call at every step. Other dependencies keep their level,
 /// because most of them never run in a search. A debugger needs the members unoptimised.
 pub(super) fn watched(workspace: &Workspace, arguments: &CargoArgs) -> Vec<OsString> {

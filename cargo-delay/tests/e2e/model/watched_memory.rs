@@ -48,6 +48,12 @@ fn the_provisional_and_the_optimised_build_have_the_same_verdicts() {
     let events = slow.says(&["level 0", "Optimising the search", "level 2", "1 test run"]).stdout;
     assert_eq!(["test-started", "test-finished"].map(|kind| events.matches(kind).count()), [1, 1], "{events}");
     all("level 2").does_not_say("Optimising");
+
+    // A manifest that asks for an optimised engine gets no provisional build.
+    forget_optimising();
+    project
+        .write("Cargo.toml", &(manifest + "package.delay-core.opt-level = 2\npackage.delay-explorers.opt-level = 2\n"));
+    project.delay(&["list", "--lib"]).ends_with(0).says(&["level 2"]);
 }
 
 #[test]
