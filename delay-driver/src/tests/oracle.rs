@@ -152,6 +152,7 @@ fn is_linearizable(queue: &VecDeque<usize>, left: &[&Call]) -> bool {
 }
 
 #[test]
+#[ignore = "long tier"]
 fn the_oracle_rejects_exactly_the_outcomes_that_are_not_linearizable() {
     let mut verdicts = [[0; 2]; 2];
     for seed in 0..1_000 {
