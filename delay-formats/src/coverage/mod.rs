@@ -45,6 +45,7 @@ pub struct Stratum {
 }
 
 /// What a search covered.
+// Users can match on all fields of this struct, so a new field would break their code. Add new figures to `Totals`.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Coverage {
     /// Which search.
@@ -83,8 +84,6 @@ pub struct Coverage {
     pub longer_bounds: Vec<Bounded>,
     /// The baseline, if the mode has one.
     pub baseline: Option<Baseline>,
-    /// How far every single fault was tried.
-    pub one_fault: Option<FaultReach>,
     /// Always `None`: a pass needs the [`Coverage::baseline`], not a number of delays.
     pub passing_delays: Option<u32>,
     /// Where the memory has gone, if its limit was reached.
@@ -146,7 +145,6 @@ impl Coverage {
             bounded: None,
             longer_bounds: Vec::new(),
             baseline: None,
-            one_fault: None,
             passing_delays: None,
             out_of_memory: None,
             probed: 0,
@@ -404,8 +402,10 @@ impl Coverage {
     }
 
     fn caveats(&self, stop: &Stop, text: &mut String) {
-        let is_claimed =
-            text.starts_with("every ") || self.proved.is_some() || self.bounded.is_some() || self.one_fault.is_some();
+        let is_claimed = text.starts_with("every ")
+            || self.proved.is_some()
+            || self.bounded.is_some()
+            || self.totals.one_fault.is_some();
         let mut add = |line: String| {
             let _ = write!(text, "\n  {line}");
         };

@@ -1,6 +1,6 @@
 //! What is counted and noticed over all executions, for the coverage statement.
 
-use super::{Conditions, LiveOnlyReason};
+use super::{Conditions, FaultReach, LiveOnlyReason};
 use crate::settings::splits::Splits;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -35,6 +35,8 @@ pub struct Totals {
     pub possible_faults: u8,
     /// The kinds of faults for which there was something to happen to, a bit each.
     pub met_faults: u8,
+    /// How far every single fault was tried. This claim holds for one search, so [`Totals::add`] ignores it.
+    pub one_fault: Option<FaultReach>,
     /// Links that let something happen to messages, and whether one matched.
     pub links: Vec<(String, bool)>,
     /// Scripted links that hold a message, and whether they released it in some execution.
@@ -95,6 +97,7 @@ impl Totals {
             unheard_first,
             possible_faults,
             met_faults,
+            one_fault: _,
             links,
             releases,
             conditions,

@@ -140,7 +140,6 @@ impl Coverage {
             // Shards and saved searches do none of this.
             cut_after: None,
             proved: None,
-            one_fault: None,
             probed: 0,
             has_movers: false,
             #[cfg(feature = "test-hooks")]
@@ -227,6 +226,7 @@ fn stop(word: wire::Stop) -> Option<Stop> {
 
 fn noticed(totals: &Totals) -> wire::Noticed {
     let Totals {
+        one_fault: _,
         executions,
         steps,
         merged_ops,
@@ -308,6 +308,7 @@ fn totals(noticed: wire::Noticed) -> Totals {
         inputs,
     } = noticed;
     Totals {
+        one_fault: None,
         executions,
         steps,
         merged_ops,

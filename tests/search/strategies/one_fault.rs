@@ -124,7 +124,7 @@ impl Cluster {
 }
 
 fn reach(report: &Report) -> Option<u64> {
-    report.coverage.one_fault.unwrap_or_else(|| panic!("no claim in: {}", report.sentences())).before
+    report.coverage.totals.one_fault.unwrap_or_else(|| panic!("no claim in: {}", report.sentences())).before
 }
 
 /// Returns how many claims were checked of programs that have a bug, and how many bugs the sweep has found.
@@ -169,7 +169,7 @@ fn skipping_equal_states_loses_no_outcome() {
         let report = checker.check(|| cluster.run(swept.clone()));
         assert_eq!(reach(&report), None, "{cluster:?}: {}", report.sentences());
         assert!(!cluster.brute_force(u64::MAX, Some(horizon.as_nanos() as u64), &all));
-        schedules.0 += report.coverage.one_fault.map_or(0, |reach| reach.schedules);
+        schedules.0 += report.coverage.totals.one_fault.map_or(0, |reach| reach.schedules);
         schedules.1 += all.lock().unwrap().len() as u64;
         // Which messages arrive depends on the fault alone, but their order also depends on the explorer's state.
         let outcomes = |logs: Logs| logs.lock().unwrap().drain(..).map(BTreeSet::from_iter).collect::<BTreeSet<_>>();

@@ -389,6 +389,7 @@ impl<'b> Live<'b> {
             self.totals.conditions = conditions;
         }
         self.totals.add(&Totals {
+            one_fault: None,
             executions: 0,
             steps,
             merged_ops: context.world.ledger.assumptions.splits.is_refused(),

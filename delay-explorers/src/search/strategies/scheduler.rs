@@ -160,7 +160,7 @@ impl<'s, 'b> Scheduler<'s, 'b> {
         if !(stop == Stop::Exhausted && coverage.truncated == 0) {
             coverage.exact_bound().into_iter().chain(others.bounds()).for_each(|bound| coverage.add_bound(bound));
             (coverage.baseline, coverage.proved) = (others.baseline.clone(), others.proved);
-            coverage.one_fault = others.one_fault;
+            coverage.totals.one_fault = others.totals.one_fault;
             coverage.met_choice |= others.met_choice;
         }
         if !is_lead_final || !stop.is_end() {

@@ -278,7 +278,8 @@ impl<'s, 'b> Strategy<'s, 'b> for Sweep<'b> {
         }
         let progress = &self.progress;
         if progress.kind == Kind::Faults {
-            shared.coverage.one_fault = Some(progress.reach).filter(|it| it.schedules > 0 && it.before != Some(0));
+            shared.coverage.totals.one_fault =
+                Some(progress.reach).filter(|it| it.schedules > 0 && it.before != Some(0));
         }
         // Late steps cost more and repeat what earlier ones have shown, so the sweep's share shrinks as it advances.
         let factor = 1 + u64::from(progress.step * progress.step / (STEPS_MIN * STEPS_MIN));
