@@ -10,7 +10,13 @@ use crate::{
         Report, Summary, export::Export, progress::Meter, reach::ReachTable, saved_report::SavedReport, saving::Saving,
         style::WARNING, terminal::Terminal,
     },
-    run::{OnFailure, Plan, RunEvent, interrupt::Interrupt, outcome::Status, provisional, rest::Rest},
+    run::{
+        OnFailure, Plan, RunEvent,
+        interrupt::Interrupt,
+        outcome::Status,
+        provisional,
+        rest::{Rest, rebuilding},
+    },
     suite::{
         discover::{Found, Test},
         filter::{self, Filter},
@@ -119,7 +125,7 @@ fn run_plan(
 ) -> Result<(), Error> {
     let rebuild = |what: &str| {
         if !output.quiet {
-            say(&[format!("  Optimising {what}; later runs keep this build")])?;
+            say(&[format!("  Optimising {what}; this can take minutes, and later runs keep this build")])?;
         }
         find_tests(workspace, cargo, output)
     };
@@ -127,7 +133,7 @@ fn run_plan(
     let mut tests: Vec<Test> = rest.indices.iter().map(|index| plan.tests[*index].clone()).collect();
     if !rest.postponed.is_empty() {
         optimise::request(workspace, cargo)?;
-        let rebuilt = rebuild("the search, because the tests need more speed")?.tests;
+        let rebuilt = rebuilding(&mut tell, || rebuild("the search, because the tests need more speed"))?.tests;
         for test in tests.iter_mut().filter(|test| !is_unchanged(test)) {
             if let Some(same) = rebuilt.iter().find(|new| !is_unchanged(new) && new.binary.id == test.binary.id) {
                 test.binary = same.binary.clone();

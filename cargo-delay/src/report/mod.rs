@@ -80,6 +80,11 @@ impl<'a, W: Write> Report<'a, W> {
                 meter.hidden(|| terminal.ended(&tests[index], &run)).map_err(Error::Output)?;
             }
             RunEvent::Postponed(index) => drop(self.running.remove(&index)),
+            RunEvent::Rebuilding => self.meter.end(),
+            RunEvent::Rebuilt(time) => {
+                self.started += time;
+                self.meter.resume(self.tests.len());
+            }
             RunEvent::Quiet => {}
         }
         self.show_progress().map_err(Error::Output)

@@ -58,11 +58,18 @@ impl Meter {
                 bar.set_message(line);
                 None
             }
-            Self::Lines(last) if elapsed.saturating_sub(*last) >= HEARTBEAT => {
+            Self::Lines(last) if !line.is_empty() && elapsed.saturating_sub(*last) >= HEARTBEAT => {
                 *last = elapsed;
                 Some(line)
             }
             Self::Lines(_) | Self::Silent => None,
+        }
+    }
+
+    /// Draws the bar again after [`Meter::end`], for `total` tests.
+    pub(crate) fn resume(&mut self, total: usize) {
+        if let Self::Bar(ended) = self {
+            *ended = bar(total);
         }
     }
 
@@ -136,6 +143,13 @@ fn is_ci() -> bool {
 mod tests {
     use super::*;
     use crate::suite::discover::tests::test;
+
+    #[test]
+    fn no_line_is_printed_while_no_test_runs() {
+        let mut meter = Meter::new(ShowProgress::Counter, 1);
+        assert_eq!(meter.show(String::new(), 0, HEARTBEAT), None);
+        assert_eq!(meter.show("1/1 votes".to_owned(), 0, HEARTBEAT).as_deref(), Some("1/1 votes"));
+    }
 
     #[test]
     fn the_line_begins_with_the_bound_and_the_time_left() {

@@ -99,6 +99,10 @@ pub(crate) enum RunEvent {
     Postponed(usize),
     /// A test ended.
     Ended(usize, Box<TestRun>),
+    /// The tests are being built again, and cargo writes to the terminal.
+    Rebuilding,
+    /// That build has ended, after this time.
+    Rebuilt(Duration),
     /// Nothing, for a while.
     Quiet,
 }
@@ -471,7 +475,7 @@ pub(crate) mod tests {
             match happening {
                 RunEvent::Ended(_, run) => statuses.push(run.status()),
                 RunEvent::Started(_) => interrupt.signal(),
-                RunEvent::Progress(_, _) | RunEvent::Postponed(_) | RunEvent::Quiet => {}
+                _ => {}
             }
             Ok(())
         })

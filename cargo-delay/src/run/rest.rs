@@ -1,7 +1,8 @@
 //! The tests of a plan that run in a later round, such as after a rebuild. Reports see all rounds as one run.
 
 use super::{Plan, RunEvent};
-use std::collections::BTreeSet;
+use crate::exit::error::Error;
+use std::{collections::BTreeSet, time::Instant};
 
 /// The tests that are left to run, by their indices in the plan.
 #[derive(Debug)]
@@ -27,7 +28,18 @@ impl Rest {
             RunEvent::Progress(at, progress) => RunEvent::Progress(self.indices[at], progress),
             RunEvent::Postponed(at) => RunEvent::Postponed(self.indices[at]),
             RunEvent::Ended(at, run) => RunEvent::Ended(self.indices[at], run),
-            RunEvent::Started(_) | RunEvent::Quiet => RunEvent::Quiet,
+            RunEvent::Started(_) => RunEvent::Quiet,
+            RunEvent::Rebuilding | RunEvent::Rebuilt(_) | RunEvent::Quiet => event,
         }
     }
+}
+
+/// Runs `build` between two rounds, and reports its start and end.
+pub(crate) fn rebuilding<T>(
+    mut tell: impl FnMut(RunEvent) -> Result<(), Error>,
+    build: impl FnOnce() -> Result<T, Error>,
+) -> Result<T, Error> {
+    tell(RunEvent::Rebuilding)?;
+    let (started, built) = (Instant::now(), build());
+    tell(RunEvent::Rebuilt(started.elapsed())).and(built)
 }

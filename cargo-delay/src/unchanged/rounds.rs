@@ -10,7 +10,7 @@ use crate::{
         self, OnFailure, Plan, RunEvent,
         interrupt::Wish,
         outcome::{Leave, Status, TestRun},
-        rest::Rest,
+        rest::{Rest, rebuilding},
     },
     suite::{
         discover::Test,
@@ -89,7 +89,7 @@ pub(crate) fn run(
         let optimised = plan.tests.iter().find_map(|test| test.unchanged.as_ref()?.optimised.as_ref());
         let (requested, began) = (optimised.map(Optimised::requested).unwrap_or_default(), Instant::now());
         if !requested.is_empty() {
-            optimise(&requested)?;
+            rebuilding(&mut tell, || optimise(&requested))?;
         }
         // The build is not part of the run's time.
         let mut tests = with_turns(plan, &entries, false, ends.map(|ends| ends + began.elapsed()));

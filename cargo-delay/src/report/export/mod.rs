@@ -67,7 +67,7 @@ impl Export {
                 self.annotations.extend(self.annotated.as_ref().and_then(|root| github::annotation(root, test, run)));
                 self.print(&json::test_finished(test, run))
             }
-            RunEvent::Progress(_, _) | RunEvent::Postponed(_) | RunEvent::Quiet => Ok(()),
+            _ => Ok(()),
         }
     }
 

@@ -55,7 +55,7 @@ pub(super) fn build_beside<T>(
     }
     let lock = write_sources(directory).map_err(unusable)?;
     if !output.quiet {
-        eprintln!("   Compiling delay's simulator, once for this toolchain");
+        eprintln!("   Compiling delay's simulator, once for this toolchain; the tests wait a minute or two for it");
     }
     let build_simulator = || {
         let _lock = lock;
