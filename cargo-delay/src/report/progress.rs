@@ -169,7 +169,7 @@ mod tests {
     #[test]
     fn a_line_comes_now_and_then() {
         let due = |mut meter: Meter| {
-            [29, 31, 60, 61].map(|at| meter.show(String::new(), 0, Duration::from_secs(at)).is_some())
+            [29, 31, 60, 61].map(|at| meter.show("votes".to_owned(), 0, Duration::from_secs(at)).is_some())
         };
         assert_eq!(due(Meter::Lines(Duration::ZERO)), [false, true, false, true]);
         assert_eq!(due(Meter::Silent), [false; 4]);
