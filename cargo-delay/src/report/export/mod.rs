@@ -67,7 +67,11 @@ impl Export {
                 self.annotations.extend(self.annotated.as_ref().and_then(|root| github::annotation(root, test, run)));
                 self.print(&json::test_finished(test, run))
             }
-            _ => Ok(()),
+            RunEvent::Progress(_, _)
+            | RunEvent::Postponed(_)
+            | RunEvent::Rebuilding
+            | RunEvent::Rebuilt(_)
+            | RunEvent::Quiet => Ok(()),
         }
     }
 
