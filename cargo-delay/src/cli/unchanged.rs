@@ -9,7 +9,7 @@ use serde::Deserialize;
 use std::collections::BTreeSet;
 
 // No doc comment: clap would take it for the command's.
-#[derive(Debug, Default, PartialEq, Eq, Args)]
+#[derive(Debug, Default, Args)]
 #[command(next_help_heading = "Options for unchanged tests")]
 pub(crate) struct UnchangedArgs {
     /// Fail the run on these kinds of RISK, which otherwise exit with 0. In CI, pass `--deny risks`.
@@ -48,7 +48,7 @@ pub(crate) struct UnchangedArgs {
 }
 
 // No doc comment, as above.
-#[derive(Debug, Default, PartialEq, Eq, Args)]
+#[derive(Debug, Default, Args)]
 pub(crate) struct ServerArgs {
     /// Let unchanged tests connect to this real server: HOST:PORT, HOST or a Unix socket; may be repeated.
     #[arg(long = "server", value_name = "ADDRESS", value_parser = AddressParser)]

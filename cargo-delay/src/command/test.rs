@@ -133,9 +133,9 @@ fn run_plan(
     let mut tests: Vec<Test> = rest.indices.iter().map(|index| plan.tests[*index].clone()).collect();
     if !rest.postponed.is_empty() {
         optimise::request(workspace, cargo)?;
-        let rebuilt = rebuilding(&mut tell, || rebuild("the search, because the tests need more speed"))?.tests;
+        let (rebuilt, _) = rebuilding(&mut tell, || rebuild("the search, because the tests need more speed"))?;
         for test in tests.iter_mut().filter(|test| !is_unchanged(test)) {
-            if let Some(same) = rebuilt.iter().find(|new| !is_unchanged(new) && new.binary.id == test.binary.id) {
+            if let Some(same) = rebuilt.tests.iter().find(|new| !is_unchanged(new) && new.binary.id == test.binary.id) {
                 test.binary = same.binary.clone();
             }
         }

@@ -126,3 +126,22 @@ impl<'a, W: Write> Report<'a, W> {
         Ok(self.summary)
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use std::time::Duration;
+
+    #[test]
+    fn the_time_of_the_summary_leaves_out_a_rebuild() {
+        let mut written = Vec::new();
+        let mut report = Report::new(&[], 0, Terminal::new(&mut written, Verbosity::Normal), Meter::Silent);
+        report.started = report.started.checked_sub(Duration::from_secs(1)).unwrap();
+        report.tell(RunEvent::Rebuilding).unwrap();
+        // The rebuild is longer than the whole run, so no time is left on any machine.
+        report.tell(RunEvent::Rebuilt(Duration::from_hours(24))).unwrap();
+        report.finish().unwrap();
+        let text = String::from_utf8(written).unwrap();
+        assert!(text.contains("[   0.000s]"), "{text}");
+    }
+}

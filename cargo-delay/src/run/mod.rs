@@ -499,7 +499,7 @@ pub(crate) mod tests {
     }
 
     /// The lines of a script that starts and tells these terms.
-    fn agreeing(deadline_ms: &str, memory_bytes: u64) -> String {
+    pub(crate) fn agreeing(deadline_ms: &str, memory_bytes: u64) -> String {
         let terms = format!(r#""deadline_ms":{deadline_ms},"memory_bytes":{memory_bytes},"expects_failure":false"#);
         format!(r#"say '{STARTED}'; say '{{"seq":1,"type":"terms",{terms}}}'"#)
     }

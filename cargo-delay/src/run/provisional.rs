@@ -82,6 +82,14 @@ mod tests {
     }
 
     #[test]
+    #[cfg(all(target_os = "linux", not(delay_portable)))]
+    fn a_test_that_is_killed_for_its_memory_causes_no_second_build() {
+        let greedy = format!("{}; exec sleep 1000", crate::run::tests::agreeing("null", 1));
+        let (ended, rest) = run_scripts(&[&greedy], Duration::from_hours(1));
+        assert!(ended == [0] && rest.indices.is_empty() && rest.postponed.is_empty(), "{ended:?} {rest:?}");
+    }
+
+    #[test]
     fn a_failure_ends_the_run_without_a_second_build() {
         let passes = format!("say '{STARTED}'; say '{FINISHED}'");
         let (ended, rest) = run_scripts(&[&passes, "exit 1", &passes], Duration::from_hours(1));

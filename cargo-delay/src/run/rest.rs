@@ -2,7 +2,10 @@
 
 use super::{Plan, RunEvent};
 use crate::exit::error::Error;
-use std::{collections::BTreeSet, time::Instant};
+use std::{
+    collections::BTreeSet,
+    time::{Duration, Instant},
+};
 
 /// The tests that are left to run, by their indices in the plan.
 #[derive(Debug)]
@@ -34,12 +37,14 @@ impl Rest {
     }
 }
 
-/// Runs `build` between two rounds, and reports its start and end.
+/// Runs `build` between two rounds, and reports its start and end. Returns its result and how long it took.
 pub(crate) fn rebuilding<T>(
     mut tell: impl FnMut(RunEvent) -> Result<(), Error>,
     build: impl FnOnce() -> Result<T, Error>,
-) -> Result<T, Error> {
+) -> Result<(T, Duration), Error> {
     tell(RunEvent::Rebuilding)?;
     let (started, built) = (Instant::now(), build());
-    tell(RunEvent::Rebuilt(started.elapsed())).and(built)
+    let time = started.elapsed();
+    tell(RunEvent::Rebuilt(time))?;
+    Ok((built?, time))
 }

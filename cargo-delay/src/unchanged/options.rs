@@ -84,18 +84,41 @@ impl UnchangedArgs {
         });
     }
 
-    /// For a run without unchanged tests, which would ignore them.
+    /// Refuses these options in a run without unchanged tests, which would ignore them.
     pub(crate) fn refuse_if_given(&self) -> Result<(), Error> {
-        if *self == Self::default() {
+        let Self {
+            deny,
+            without,
+            accept_risks,
+            all_findings,
+            race_requests,
+            flavor,
+            time,
+            faults,
+            run_budget,
+            servers,
+        } = self;
+        let options = [
+            ("--deny", !deny.is_empty()),
+            ("--without", !without.is_empty()),
+            ("--accept-risks", *accept_risks),
+            ("--all-findings", *all_findings),
+            ("--race-requests", *race_requests),
+            ("--flavor", flavor.is_some()),
+            ("--time", time.is_some()),
+            ("--faults", !faults.is_empty()),
+            ("--run-budget", run_budget.is_some()),
+            ("--server", !servers.addresses.is_empty()),
+        ];
+        let Some((name, _)) = options.into_iter().find(|(_, is_given)| *is_given) else {
             return Ok(());
-        }
-        Err(Error::Usage(
-            "--deny, --without, --accept-risks, --all-findings, --race-requests, --flavor, --time, --faults, --server and --run-budget need --unchanged"
-                .to_owned(),
-        ))
+        };
+        Err(Error::Usage(format!(
+            "{name} applies only to unchanged tests, and this run has only delay tests; add --unchanged to explore the ordinary tests"
+        )))
     }
 
-    /// For a run with unchanged tests, which would ignore them.
+    /// Refuses the options of delay tests in a run with unchanged tests, which would ignore them.
     pub(crate) fn refuse_exhaustive_options(TestArgs { search, runner, .. }: &TestArgs) -> Result<(), Error> {
         let options = [
             ("--mode", search.mode.as_ref().is_some_and(|mode| mode != "ss")),

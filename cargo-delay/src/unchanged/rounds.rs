@@ -21,7 +21,7 @@ use delay_formats::protocol::{ErrorKind, Verdict};
 use delay_sim::wire::{Settings, Switch};
 use std::{
     collections::BTreeMap,
-    time::{Duration, Instant, SystemTime},
+    time::{Duration, SystemTime},
 };
 
 const RUN_BUDGET: Duration = Duration::from_mins(5);
@@ -87,12 +87,11 @@ pub(crate) fn run(
     let is_stopped = is_halted && plan.on_failure == OnFailure::Stop || plan.interrupt.wish() != Wish::GoOn;
     if !is_stopped && !entries.is_empty() {
         let optimised = plan.tests.iter().find_map(|test| test.unchanged.as_ref()?.optimised.as_ref());
-        let (requested, began) = (optimised.map(Optimised::requested).unwrap_or_default(), Instant::now());
-        if !requested.is_empty() {
-            rebuilding(&mut tell, || optimise(&requested))?;
-        }
+        let requested = optimised.map(Optimised::requested).unwrap_or_default();
+        let build_time =
+            if requested.is_empty() { Duration::ZERO } else { rebuilding(&mut tell, || optimise(&requested))?.1 };
         // The build is not part of the run's time.
-        let mut tests = with_turns(plan, &entries, false, ends.map(|ends| ends + began.elapsed()));
+        let mut tests = with_turns(plan, &entries, false, ends.map(|ends| ends + build_time));
         tests.iter_mut().filter_map(|test| test.unchanged.as_mut()).for_each(|job| job.optimised = None);
         let rest = Rest::postponed(entries.iter().map(|entry| entry.index).collect());
         run::run(&plan.with(&tests), |event| match rest.translate(event) {

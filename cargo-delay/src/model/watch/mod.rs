@@ -38,6 +38,8 @@ pub(crate) const DIRECTORY_ENV: &str = "CARGO_DELAY_WATCH";
 /// For all crates under test. The hooks are an object of their own, which link-time optimisation would not see.
 const FLAGS: [&str; 2] = ["--cfg=delay_watched", "-Cprefer-dynamic=no"];
 const PRIVATE_GENERICS: &str = "-Zshare-generics=no";
+/// The variable that lets a stable compiler accept [`PRIVATE_GENERICS`].
+const UNSTABLE: [(&str, &str); 1] = [("RUSTC_BOOTSTRAP", "1")];
 const OVERRULED: [&str; 3] = ["-Clto", "-Clinker-plugin-lto", "--remap-path-prefix"];
 
 /// The paths and texts of the hooks. Two of the files are the simulator's.
@@ -99,7 +101,7 @@ pub(crate) fn compile(directory: &Path) -> io::Result<ExitCode> {
     words.extend(FLAGS.into_iter().chain(READABLE).map(Into::into));
     if !is_linked && ENGINE.into_iter().chain(SOLVER).any(|engine| engine == package) {
         if !is_optimised(&words) {
-            return compile_unoptimised_engine(words);
+            return compile_unoptimised_engine(words, &package);
         }
         words.extend((!has(&words, "opt-level=3")).then(|| "-Copt-level=2".into()));
     } else if is_optimised(&words) {
@@ -124,11 +126,20 @@ pub(crate) fn compile(directory: &Path) -> io::Result<ExitCode> {
 }
 
 /// Level 0 needs an unstable flag to keep generic code private. A compiler that has lost the flag gets level 2 instead.
-fn compile_unoptimised_engine(mut words: Vec<OsString>) -> io::Result<ExitCode> {
-    let unstable = [("RUSTC_BOOTSTRAP", "1")];
-    let probe = Command::new(compiler(&words)?).args([PRIVATE_GENERICS, "--print=sysroot"]).envs(unstable).output()?;
-    words.push(if probe.status.success() { PRIVATE_GENERICS } else { "-Copt-level=2" }.into());
-    wrapper::run_compiler(&words, &unstable)
+fn compile_unoptimised_engine(mut words: Vec<OsString>, package: &str) -> io::Result<ExitCode> {
+    if has_private_generics(&words)? {
+        words.push(PRIVATE_GENERICS.into());
+    } else {
+        eprintln!("warning: this compiler refuses {PRIVATE_GENERICS}, so {package} is optimised, which takes longer");
+        words.push("-Copt-level=2".into());
+    }
+    wrapper::run_compiler(&words, &UNSTABLE)
+}
+
+/// Whether the compiler of this call accepts [`PRIVATE_GENERICS`].
+fn has_private_generics(words: &[OsString]) -> io::Result<bool> {
+    let probe = Command::new(compiler(words)?).args([PRIVATE_GENERICS, "--print=sysroot"]).envs(UNSTABLE).output()?;
+    Ok(probe.status.success())
 }
 
 /// The compiler of this call, without the wrappers before it.
@@ -195,6 +206,20 @@ mod tests {
         let lines = ["rustc", "rustc -C opt-level=s", "rustc -C opt-level=3 -Copt-level=0", "rustc -Copt-level=1"];
         let verdicts = lines.map(|line| is_optimised(&line.split(' ').map(OsString::from).collect::<Vec<_>>()));
         assert_eq!(verdicts, [false, true, false, true]);
+    }
+
+    #[test]
+    #[cfg(unix)]
+    fn the_engine_is_optimised_if_the_compiler_cannot_keep_generics_private() {
+        let directory = tempfile::tempdir().unwrap();
+        let [wrapper, log] = ["wrapper", "log"].map(|name| directory.path().join(name));
+        fs::write(&wrapper, format!("echo \"$@\" > '{}'", log.display())).unwrap();
+        // The programs `true` and `false` stand for two compilers, behind a wrapper that logs its arguments.
+        for (compiler, flag) in [("true", PRIVATE_GENERICS), ("false", "-Copt-level=2")] {
+            let words = vec!["sh".into(), wrapper.clone().into(), compiler.into()];
+            compile_unoptimised_engine(words, "delay-core").unwrap();
+            assert_eq!(fs::read_to_string(&log).unwrap(), format!("{compiler} {flag}\n"));
+        }
     }
 
     #[test]

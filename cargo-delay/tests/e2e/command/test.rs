@@ -106,6 +106,8 @@ fn what_is_misspelt_is_refused() {
     let outcome = votes.delay(&["test", "--reduction", "dpro"]).ends_with(2);
     outcome.says(&["invalid value 'dpro' for '--reduction <NAME>'", "a similar value exists: 'dpor'"]);
     votes.delay(&["test", "--samples", "0"]).ends_with(2).says(&["0 is not in 1.."]);
+    let outcome = votes.delay(&["test", "--lib", "--run-budget", "1m"]).ends_with(2);
+    outcome.says(&["--run-budget applies only to unchanged tests", "add --unchanged"]).does_not_say("--deny");
 }
 
 #[test]
