@@ -7,8 +7,7 @@ use std::fmt;
 /// A kind of `RISK`. Those that show the most real bugs come first. Of the risks that a finding needs, the last is the one that is
 /// turned off, and that the report offers for `--without`.
 ///
-/// The compiler does not ask for a new risk in [`Risk::ALL`], in `harsher` of `races/searches.rs`, in `on_several_threads` of `phases.rs`,
-/// or in the command's `RiskName` and `UnchangedArgs::policy`.
+/// "Add a kind of risk" in `CONTRIBUTING.md` lists the places where the compiler does not ask for a new variant.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum Risk {
     Flavor,
