@@ -58,12 +58,14 @@ pub(super) fn watched(workspace: &Workspace, arguments: &CargoArgs) -> Vec<OsStr
     let engine = || ENGINE.into_iter().chain(SOLVER);
     // Users neither edit nor debug our packages, even if cargo finds them by a path.
     let ours = PACKAGES.into_iter().flat_map(|package| ["debug", "incremental"].map(|key| word(package, key, "false")));
+    let common = ours.chain(settings.build_script_word());
     if is_provisional(workspace, arguments) {
-        return ours.chain(engine().map(|package| word(package, "opt-level", "0"))).collect();
+        return common.chain(engine().map(|package| word(package, "opt-level", "0"))).collect();
     }
     let members = workspace.members().into_iter().filter(|member| !arguments.is_debugged && !PACKAGES.contains(member));
     let under_test = members.chain(["delay-api"]).filter(|package| settings.leaves_open(arguments.profile(), package));
-    ours.chain(engine().flat_map(|package| KEYS.map(|(key, value)| word(package, key, value))))
+    common
+        .chain(engine().flat_map(|package| KEYS.map(|(key, value)| word(package, key, value))))
         .chain(under_test.map(|package| word(package, "opt-level", "2")))
         .collect()
 }
@@ -101,6 +103,14 @@ impl Settings {
     fn words(&self, package: &str) -> impl Iterator<Item = OsString> {
         let open = KEYS.into_iter().filter(move |(key, _)| self.get("dev", &["package", package, key]).is_none());
         open.map(move |(key, value)| word(package, key, value))
+    }
+
+    /// Turns off the debug information of build scripts and macros, unless the user has set that key.
+    /// That is cargo's default, but not in a build with `--target`.
+    fn build_script_word(&self) -> Option<OsString> {
+        let is_open = self.get("dev", &["build-override", "debug"]).is_none()
+            && !self.variables.iter().any(|name| name == "CARGO_PROFILE_DEV_BUILD_OVERRIDE_DEBUG");
+        is_open.then(|| "--config=profile.dev.build-override.debug=false".into())
     }
 
     /// Whether the profile is `dev` or inherits from it, and nothing on the way sets the package's level.
@@ -159,6 +169,16 @@ mod tests {
         ];
         let settings = Settings { tables, variables: Vec::new() };
         assert_eq!(settings.words("batsat").collect::<Vec<_>>(), ["--config=profile.dev.package.batsat.opt-level=2"]);
+    }
+
+    #[test]
+    fn build_scripts_have_debug_information_only_on_request() {
+        let is_turned_off = |toml: &str, variables: Vec<String>| {
+            Settings { tables: vec![toml.parse().unwrap()], variables }.build_script_word().is_some()
+        };
+        assert!(is_turned_off("profile.dev.debug = true", Vec::new()));
+        assert!(!is_turned_off("profile.dev.build-override.debug = true", Vec::new()));
+        assert!(!is_turned_off("", vec!["CARGO_PROFILE_DEV_BUILD_OVERRIDE_DEBUG".to_owned()]));
     }
 
     #[test]
