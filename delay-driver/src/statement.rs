@@ -15,7 +15,7 @@ use delay_formats::{
     numbers::{count, grouped},
 };
 use delay_sim::wire::{Fact, Fault, Schedule, Switch};
-use std::io;
+use std::{collections::BTreeSet, io};
 
 /// How the statement begins for a test that needed no search.
 pub const NO_CHOICE: &str = "its first schedule offers no choice";
@@ -77,6 +77,15 @@ impl Statement {
         statement.lines.extend(remarks(survey));
         statement.lines.extend(set_aside.lines());
         Ok(statement)
+    }
+
+    /// Names the `risks` that the user has accepted for this test in the first clause of a pass, since no search has tried those.
+    pub fn add_accepted(&mut self, risks: &BTreeSet<Risk>) {
+        if !risks.is_empty() {
+            let names: Vec<String> = risks.iter().map(|risk| format!("`{risk}`")).collect();
+            let end = self.claim.find(CLAUSE_SEPARATOR).unwrap_or(self.claim.len());
+            self.claim.insert_str(end, &format!(", without the accepted {}", names.join(" and ")));
+        }
     }
 
     /// One line: the first doubt, or what the pass means.

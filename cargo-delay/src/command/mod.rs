@@ -37,14 +37,14 @@ fn find_tests(workspace: &Workspace, arguments: &CargoArgs, output: &OutputArgs)
     // With `--lib` and the like, the delay tests may be in a target that was not built.
     let may_have_more = arguments.narrows_targets() && meant.iter().any(|package| can_hold_tests(package));
     if arguments.is_unchanged() || found.tests.is_empty() && !may_have_more && instrument::is_supported(workspace) {
-        return Ok(Found { tests: ordinary(&arguments.packages.words())?, has_ordinary: true, ..Found::default() });
+        return ordinary(&arguments.packages.words());
     }
     found
         .left_out
         .extend(meant.iter().filter(|package| !can_hold_tests(package)).map(|package| package.name.to_string()));
     found.left_out.retain(|package| !workspace.has_delay_tokio(package));
     if let Some(packages) = workspace.delay_tokio_words(arguments) {
-        found.tests.extend(ordinary(&packages)?);
+        found.tests.extend(ordinary(&packages)?.tests);
     }
     Ok(found)
 }

@@ -25,6 +25,7 @@ use crate::{
     unchanged::{SettingsFile, rounds},
 };
 use delay_formats::{
+    numbers::count,
     protocol::{self, Command, Shard},
     variables::{BUDGET, SAMPLES},
 };
@@ -205,6 +206,10 @@ fn remarks(
         let packages: Vec<&str> = found.left_out.iter().map(String::as_str).collect();
         let packages = if packages.len() > 3 { format!("{} packages", packages.len()) } else { packages.join(", ") };
         remarks.push(format!("note: the ordinary tests of {packages} were left out; --unchanged explores them"));
+    }
+    if found.delay_tests_left_out > 0 && !output.quiet {
+        let tests = count(found.delay_tests_left_out as u64, "delay test");
+        remarks.push(format!("note: this run leaves out {tests}, which only a run without --unchanged searches"));
     }
     remarks
 }

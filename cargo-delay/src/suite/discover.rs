@@ -45,6 +45,8 @@ pub(crate) struct Found {
     pub(crate) left_out: BTreeSet<String>,
     /// Whether the ordinary tests of all selected packages were looked for.
     pub(crate) has_ordinary: bool,
+    /// How many delay tests the binaries have, if only their ordinary tests were asked for.
+    pub(crate) delay_tests_left_out: usize,
 }
 
 /// The delay tests of `binaries`.

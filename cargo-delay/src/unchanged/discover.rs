@@ -11,7 +11,7 @@ use crate::{
     cli::{OutputArgs, UnchangedArgs, cargo::CargoArgs},
     exit::error::Error,
     suite::{
-        discover::{self, Test},
+        discover::{self, Found, Test},
         job::Job,
     },
 };
@@ -20,15 +20,15 @@ use delay_formats::protocol::{Kind, TestRecord};
 use delay_sim::wire::FUNCTIONS_EXTENSION;
 use std::{collections::HashMap, ffi::OsString, fs, io, sync::Arc};
 
-/// Builds the `packages` for the simulator and returns their tests.
+/// Builds the `packages` for the simulator and returns their ordinary tests.
 pub(crate) fn find_tests(
     workspace: &Workspace,
     packages: &[OsString],
     arguments: &CargoArgs,
     output: &OutputArgs,
-) -> Result<Vec<Test>, Error> {
+) -> Result<Found, Error> {
     let built = build::build(workspace, packages, arguments, output)?;
-    let mut tests = Vec::new();
+    let mut all = Found { has_ordinary: true, ..Found::default() };
     for binary in &built.binaries {
         let denies_all = arguments.tokio || workspace.has_delay_tokio(&binary.package);
         let Some(found) = tests_of(&Arc::new(binary.clone()), workspace, denies_all, &built, output)? else {
@@ -37,9 +37,10 @@ pub(crate) fn find_tests(
             }
             continue;
         };
-        tests.extend(found);
+        all.tests.extend(found.tests);
+        all.delay_tests_left_out += found.delay_tests_left_out;
     }
-    Ok(tests)
+    Ok(all)
 }
 
 /// The crates of the workspace that can be part of `binary`: the libraries of the members, and its own crate `krate`.
@@ -74,7 +75,7 @@ fn tests_of(
     denies_all: bool,
     built: &Built,
     output: &OutputArgs,
-) -> Result<Option<Vec<Test>>, Error> {
+) -> Result<Option<Found>, Error> {
     let unreadable = |error| Error::Binary { path: binary.path.clone(), error };
     let bytes = fs::read(&binary.path).map_err(unreadable)?;
     let functions = code_map::functions(&bytes).map_err(unreadable)?;
@@ -84,7 +85,7 @@ fn tests_of(
     }
     let names = discover::list(binary, &[])?;
     if names.is_empty() {
-        return Ok(Some(Vec::new()));
+        return Ok(Some(Found::default()));
     }
     let map = binary.path.with_extension("code-map").into_std_path_buf();
     let lines =
@@ -136,5 +137,7 @@ fn tests_of(
         let record = TestRecord { package, krate, path, file, line, config: String::new(), kind: Kind::Test };
         Test { binary: Arc::clone(binary), ignored: ignored.contains(&record.path), record, unchanged: Some(job) }
     };
-    Ok(Some(names.into_iter().filter(|name| delay_tests.iter().all(|record| record.path != *name)).map(test).collect()))
+    let ordinary = names.into_iter().filter(|name| delay_tests.iter().all(|record| record.path != *name));
+    let delay_tests_left_out = delay_tests.iter().filter(|record| record.kind == Kind::Test).count();
+    Ok(Some(Found { tests: ordinary.map(test).collect(), delay_tests_left_out, ..Found::default() }))
 }

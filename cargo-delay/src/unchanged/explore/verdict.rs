@@ -123,6 +123,7 @@ impl Session<'_> {
         let (budget, conditions, policy) = (self.driver.budget, self.driver.conditions.clone(), &self.job.policy);
         let set_aside = self.driver.set_aside.clone();
         let mut statement = Statement::new(&survey, &budget, &conditions, &set_aside, |schedule| self.title(schedule))?;
+        statement.add_accepted(&policy.accepted);
         statement.lines.extend(self.name_excused_failures()?);
         statement
             .lines

@@ -70,6 +70,13 @@ fn a_line_in_a_library_counts_for_both_ways_in() {
 }
 
 #[test]
+fn a_run_of_ordinary_tests_counts_the_delay_tests_that_it_leaves_out() {
+    let note = format!("this run leaves out {} delay tests", LIBRARY.matches("#[delay_test").count());
+    PROJECT.delay(&["test", "--lib", "--unchanged", "--samples", "200", "both_threads"]).ends_with(0).says(&[&note]);
+    PROJECT.delay(&["test", "--lib", "both_tasks"]).ends_with(0).does_not_say("this run leaves out");
+}
+
+#[test]
 fn an_unmet_condition_is_open_like_any_other_doubt() {
     let in_model = "`sometimes!` \"a third outcome\" at src/lib.rs:41 was never reached";
     let unchanged = "\"another update came between\" at src/lib.rs:8 was never true, and \"no arguments\"";

@@ -107,7 +107,7 @@ fn lateness_has_settings_and_pins() {
     set("deny = ['cancellation']");
     explore(&project, "third_await").ends_with(100);
     set("accept = ['cancellation']");
-    explore(&project, "third_await").ends_with(0).does_not_say("RISK");
+    explore(&project, "third_await").ends_with(0).says(&["without the accepted `cancellation`"]).does_not_say("RISK");
     let trace = Project::trace("tardy", "tardy__timing__cancelled__at_its_third_await");
     project.delay(&["pin", trace.to_str().unwrap()]).ends_with(0);
     explore(&project, "third_await").ends_with(100).says(&["found by a pin", "a box is lost"]);
