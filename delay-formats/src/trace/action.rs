@@ -215,6 +215,12 @@ pub fn without_numbers(text: &str) -> String {
     text.chars().filter(is_kept).collect()
 }
 
+/// A text without the numbers that follow a `#`, and without that sign.
+pub fn without_object_numbers(text: &str) -> String {
+    let mut parts = text.split('#');
+    parts.next().into_iter().chain(parts.map(|part| part.trim_start_matches(|c: char| c.is_ascii_digit()))).collect()
+}
+
 /// The first word.
 pub fn verb(text: &str) -> &str {
     text.split(' ').next().unwrap_or_default()
@@ -248,6 +254,11 @@ mod tests {
     #[test]
     fn numbers_are_removed_and_names_are_kept() {
         assert_eq!(without_numbers("sends (17, Vote { term: 2 }) to n12"), "sends (, Vote { term:  }) to n12");
+    }
+
+    #[test]
+    fn the_numbers_of_objects_are_removed_and_values_are_kept() {
+        assert_eq!(without_object_numbers("sends 17 to channel#12 of mutex#3"), "sends 17 to channel of mutex");
     }
 
     #[test]

@@ -8,7 +8,7 @@ use delay_formats::{
     site::{Site, is_users},
     trace::{
         Line,
-        action::{Action, FAULTS},
+        action::{Action, FAULTS, without_object_numbers},
     },
 };
 use std::panic::Location;
@@ -35,6 +35,11 @@ pub struct Event {
 impl Event {
     pub fn action(&self) -> Action<'_> {
         Action::of(&self.text)
+    }
+
+    /// The text without the numbers of objects, which depend on where steps are split.
+    pub fn unnumbered_text(&self) -> String {
+        without_object_numbers(&self.text)
     }
 
     pub fn is_wait(&self) -> bool {

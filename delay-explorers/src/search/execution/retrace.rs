@@ -77,7 +77,7 @@ impl Lead {
             }
             while let Some(event) = events.next_if(|event| event.step == step) {
                 let own = deeds.entry(event.process.clone()).or_default();
-                own.push(unnumbered(event));
+                own.push(event.unnumbered_text());
                 if let Some(turn) = turns.last_mut() {
                     turn.reached.push((event.process.clone(), own.len()));
                 }
@@ -199,12 +199,6 @@ fn is_deed(event: &Event) -> bool {
     !event.is_wait()
 }
 
-/// So do the numbers of objects.
-fn unnumbered(event: &Event) -> String {
-    let mut parts = event.text.split('#');
-    parts.next().into_iter().chain(parts.map(|part| part.trim_start_matches(|c: char| c.is_ascii_digit()))).collect()
-}
-
 /// A step with several alternatives.
 #[derive(Clone, Copy, Debug)]
 struct Decision {
@@ -313,7 +307,7 @@ impl Run<'_, '_, '_> {
         for event in events[self.seen..].iter().filter(|event| is_deed(event)) {
             let done = self.done.entry(event.process.clone()).or_default();
             let then = self.lead.deeds.get(&event.process).and_then(|deeds| deeds.get(*done));
-            self.strays |= then.is_some_and(|then| *then != unnumbered(event));
+            self.strays |= then.is_some_and(|then| *then != event.unnumbered_text());
             *done += 1;
         }
         self.seen = events.len();
