@@ -187,6 +187,9 @@ fn compile_hooks(words: &[OsString], directory: &Path, target: &str) -> io::Resu
         "-Ccodegen-units=1",
         FRAME_POINTERS,
     ]);
+    // On AArch64, atomic operations would call helper functions in an archive. This object comes last in the linker's
+    // command, and GNU ld does not search earlier archives again.
+    command.args(target.starts_with("aarch64-").then_some("-Ctarget-feature=-outline-atomics"));
     let status = command.args(["--target", target, "-o"]).arg(&object).arg(directory.join("hooks.rs")).status()?;
     if status.success() {
         Ok(object)
