@@ -84,7 +84,7 @@ pub(super) fn build(
 
 /// Makes the directory of the build, and returns its lock.
 fn prepare(targets: &Path, directory: &Path) -> io::Result<File> {
-    // Binaries name the simulator by its path.
+    // Binaries hold the path of the simulator's directory.
     let stamp =
         format!("{}\n{}\n{:?}\n{}", rustc::REVISION, directory.display(), rustc::flags(directory), patch::stamp());
     lock_build(targets, directory, &stamp)

@@ -53,7 +53,11 @@ pub(super) fn flags(directory: &Path) -> Vec<String> {
         "-Clink-arg=-Wl,--no-as-needed",
     ];
     let fixed = READABLE.into_iter().chain(DIRECT_CALLS).chain(HOOKED).chain(fixed);
-    fixed.map(str::to_owned).chain([format!("-Clink-arg={}", directory.join(LIBRARY).display())]).collect()
+    // The loader finds the simulator by its soname, in the run path. `-Wl,` would split a path that has a comma.
+    let (library, run_path) =
+        (directory.join(LIBRARY).display().to_string(), format!("-rpath={}", directory.display()));
+    let linking = [&library, "-Xlinker", &run_path].map(|argument| format!("-Clink-arg={argument}"));
+    fixed.map(str::to_owned).chain(linking).collect()
 }
 
 /// The value of the last `-C NAME=VALUE`, which is the one that counts. A flag without a value gives an empty text.

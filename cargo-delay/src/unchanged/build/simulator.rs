@@ -112,7 +112,10 @@ fn build(directory: &Path, target: &str, arguments: &CargoArgs) -> Result<Vec<u8
     let mut build = command("build", source.map_or(".", |(_, place)| place).as_ref());
     // These flags overrule a release profile in this project's configuration, which must not reach other projects through the cache.
     let flags = [FRAME_POINTERS, "-Copt-level=3", "-Cpanic=abort", "-Cdebug-assertions=no", "-Coverflow-checks=no"];
-    build.args(["--release", "--target", target]).env("CARGO_ENCODED_RUSTFLAGS", flags.join(FLAG_SEPARATOR));
+    // Debian's rustc gives every library a soname. With this flag, tests load the simulator in the same way on all toolchains.
+    let soname = format!("-Clink-arg=-Wl,-soname={LIBRARY}");
+    let flags = [flags.as_slice(), &[&soname]].concat().join(FLAG_SEPARATOR);
+    build.args(["--release", "--target", target]).env("CARGO_ENCODED_RUSTFLAGS", flags);
     let built = build.output().map_err(failed)?;
     if !built.status.success() {
         let messages = String::from_utf8_lossy(&built.stderr);

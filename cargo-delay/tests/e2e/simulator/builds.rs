@@ -86,7 +86,8 @@ fn another_target_directory_takes_the_simulator_from_the_cache() {
         "",
     );
     let run = || {
-        let target = tempfile::tempdir().unwrap();
+        // The linker and the loader both get this path, and each has its own separators.
+        let target = tempfile::TempDir::with_prefix("comma, space").unwrap();
         let outcome = project.delay(&["test", "--target-dir", target.path().to_str().unwrap()]).ends_with(0);
         (outcome.says(&["1 passed"]), target.path().join("delay/.tokio/sim/target").exists())
     };
