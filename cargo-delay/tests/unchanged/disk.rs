@@ -270,8 +270,8 @@ mod cuts {
             let (from, to) = (c_path(dir, "state"), c_path(dir, "archive"));
             #[cfg(target_arch = "x86_64")]
             assert_eq!(libc::syscall(libc::SYS_rename, from.as_ptr(), to.as_ptr()), 0);
-            #[cfg(not(target_arch = "x86_64"))]
-            assert_eq!(libc::syscall(libc::SYS_renameat2, libc::AT_FDCWD, from.as_ptr(), libc::AT_FDCWD, to.as_ptr(), 0), 0);
+            #[cfg(target_arch = "aarch64")]
+            assert_eq!(libc::syscall(38 /* renameat */, libc::AT_FDCWD, from.as_ptr(), libc::AT_FDCWD, to.as_ptr()), 0);
             sync(&dir.join(if is_careful { "." } else { "archive" }));
         };
         updates(update, |dir| dir.join("archive").exists());

@@ -8,6 +8,10 @@ use crate::{
 };
 use libc::{c_long, c_void};
 
+// AArch64 has these system calls too, but not every version of the crate libc has their numbers there.
+const SYS_RENAMEAT: c_long = if cfg!(target_arch = "x86_64") { 264 } else { 38 };
+const SYS_SENDFILE: c_long = if cfg!(target_arch = "x86_64") { 40 } else { 71 };
+
 /// What the function behind a system call returns.
 #[derive(Clone, Copy)]
 enum Width {
@@ -22,8 +26,7 @@ fn namesake(number: c_long, settings: &Settings) -> Option<(*const (), Width)> {
     let (namesake, rule) = match number {
         libc::SYS_read => (long(io::read as _), always),
         libc::SYS_write => (long(io::write as _), always),
-        #[cfg(target_arch = "x86_64")]
-        libc::SYS_sendfile => (long(io::sendfile64 as _), always),
+        SYS_SENDFILE => (long(io::sendfile64 as _), always),
         libc::SYS_getrandom => (long(repeatable::getrandom as _), always),
         libc::SYS_close => (int(descriptors::close as _), always),
         libc::SYS_accept4 => (int(sockets::accept4 as _), always),
@@ -60,8 +63,7 @@ fn namesake(number: c_long, settings: &Settings) -> Option<(*const (), Width)> {
         libc::SYS_creat => (int(files::creat as _), for_paths),
         #[cfg(target_arch = "x86_64")]
         libc::SYS_rename => (int(files::rename as _), for_paths),
-        #[cfg(target_arch = "x86_64")]
-        libc::SYS_renameat => (int(files::renameat as _), for_paths),
+        SYS_RENAMEAT => (int(files::renameat as _), for_paths),
         #[cfg(target_arch = "x86_64")]
         libc::SYS_link => (int(files::link as _), for_paths),
         #[cfg(target_arch = "x86_64")]
