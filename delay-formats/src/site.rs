@@ -102,8 +102,17 @@ pub const PACKAGES: [&str; 6] =
 
 /// Whether a site is outside our packages and the standard library.
 pub fn is_users(site: Site) -> bool {
-    let is_stds = site.file().starts_with("/rustc/") || site.file().contains("/lib/rustlib/src/rust/library/");
-    !is_stds && !is_our_file(site.file())
+    !is_std_file(site.file()) && !is_our_file(site.file())
+}
+
+/// Whether a source file belongs to the standard library or to one of its dependencies.
+pub fn is_std_file(file: &str) -> bool {
+    // A distribution such as Debian builds std itself, and names its sources `../rustc-1.VERSION/library/..`.
+    let within_release = file.split_once("/rustc-1.").and_then(|(_, rest)| rest.split_once('/'));
+    within_release.is_some_and(|(_, path)| path.starts_with("library/"))
+        || file.starts_with("/rustc/")
+        || file.starts_with("/rust/deps/")
+        || file.contains("/lib/rustlib/")
 }
 
 /// Whether a source file belongs to one of [`PACKAGES`], in a checkout or as a registry unpacks it.
@@ -127,6 +136,25 @@ pub fn is_our_crate(name: &str) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_files_of_std_are_known_with_each_kind_of_toolchain() {
+        // This caller is `FnOnce::call_once`, in the std of the toolchain that builds the test.
+        let in_std = std::iter::once_with(Location::caller).next().unwrap().file();
+        for file in [
+            in_std,
+            "/rustc/59807616e/library/core/src/option.rs",
+            "/rust/deps/hashbrown-0.16.1/src/map.rs",
+            "/toolchains/stable/lib/rustlib/src/rust/library/core/src/option.rs",
+            "/usr/src/rustc-1.96.0/library/core/src/option.rs",
+        ] {
+            assert!(is_std_file(file), "{file}");
+        }
+        for file in [file!(), "/app/library/core/src/lib.rs", "/ci/rustc-1.96.0/app/src/lib.rs", "/app/src/rustc/a.rs"]
+        {
+            assert!(!is_std_file(file), "{file}");
+        }
+    }
 
     #[test]
     fn our_files_are_known_wherever_the_packages_lie() {

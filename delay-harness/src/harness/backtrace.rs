@@ -1,12 +1,12 @@
 //! The backtrace of a task's panic, without the frames of the engine and of std.
 
-use delay_formats::site::{is_our_crate, is_our_file};
+use delay_formats::site::{is_our_crate, is_our_file, is_std_file};
 use std::{backtrace::Backtrace, env, panic::PanicHookInfo, thread};
 
 /// The crates besides ours whose frames are left out.
 const HIDDEN: [&str; 7] = ["std", "core", "alloc", "__rustc", "delay", "corosensei", "tracing_core"];
-/// The same by their directories: the name of an inlined function may lack its crate.
-const HIDDEN_DIRECTORIES: [&str; 4] = ["/rustc/", "/rustlib/", "/corosensei-", "/tracing-core-"];
+/// The directories of the hidden crates outside std, because the name of an inlined function may lack its crate.
+const HIDDEN_DIRECTORIES: [&str; 2] = ["/corosensei-", "/tracing-core-"];
 
 /// What to print for a panic. `None` leaves it to the usual hook: no short backtrace is wanted, or no task has panicked.
 pub(super) fn of_task(panic: &PanicHookInfo<'_>) -> Option<String> {
@@ -32,7 +32,9 @@ fn is_users(frame: &[&str]) -> bool {
     match frame.get(1) {
         Some(place) => {
             let file = place.trim_start().trim_start_matches("at ");
-            !is_our_file(file) && !HIDDEN_DIRECTORIES.iter().any(|directory| file.contains(directory))
+            !is_our_file(file)
+                && !is_std_file(file)
+                && !HIDDEN_DIRECTORIES.iter().any(|directory| file.contains(directory))
         }
         None => krate.is_some_and(|krate| !is_our_crate(krate) && !HIDDEN.contains(&krate)),
     }

@@ -1,6 +1,7 @@
 //! Turns addresses of the test binary into source lines and functions.
 
 use crate::{suite::job::Job, unchanged::code_map};
+use delay_formats::site::is_std_file;
 use delay_sim::wire::{CODE_BYTES, Code, Site};
 use std::{cell::RefCell, collections::HashMap, fs, io, rc::Rc};
 
@@ -124,8 +125,7 @@ impl Names {
 
     fn shown(&self, place: &addr2line::Location<'_>) -> Option<String> {
         let (file, line) = place.file.zip(place.line)?;
-        let is_plumbing = file.starts_with("/rustc/")
-            || ["/lib/rustlib/", "/build/patched/tokio-"].iter().any(|part| file.contains(part));
+        let is_plumbing = is_std_file(file) || file.contains("/build/patched/tokio-");
         let short = (!is_plumbing).then(|| code_map::short_path(file, &self.root))?;
         self.paths.borrow_mut().entry(short.clone()).or_insert_with(|| file.to_owned());
         Some(format!("{short}:{line}"))

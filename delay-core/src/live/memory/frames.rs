@@ -2,7 +2,7 @@
 
 use delay_formats::{
     memory::resident,
-    site::is_our_file,
+    site::{is_our_file, is_std_file},
     watched::{Map, Package},
 };
 use std::{
@@ -102,8 +102,7 @@ fn owner<'t>(file: &'t str, packages: &'t [Package]) -> (Owner<'t>, &'t str) {
     let of_std =
         of_std.filter(|(_, within)| ["core/src/", "alloc/src/", "std/src/"].iter().any(|it| within.starts_with(it)));
     // What std itself depends on.
-    let outside =
-        if file.starts_with("/rust/deps/") || file.starts_with("/rustc/") { Owner::Std } else { Owner::Loose };
+    let outside = if is_std_file(file) { Owner::Std } else { Owner::Loose };
     of_packages.chain(of_std).min_by_key(|(_, within)| within.len()).unwrap_or((outside, file))
 }
 
