@@ -3,7 +3,10 @@
 //! The other strategies spread a few delays over a whole execution. This one keeps the deviations that have led to a condition,
 //! and counts further ones from there. A bug behind several conditions is then found in several small searches.
 
-use super::shared::{Shared, Strategy};
+use super::{
+    shared::{Shared, Strategy},
+    stream::Stream,
+};
 use crate::execution::Execution;
 use delay_sim::wire::{Candidate, Schedule};
 use std::collections::BTreeMap;
@@ -42,11 +45,12 @@ pub(super) struct Guided {
     max_delays: Option<u32>,
     /// By the number of conditions and the name of the latest.
     milestones: BTreeMap<(usize, String), Milestone>,
+    random: Stream,
 }
 
 impl Guided {
-    pub(super) fn new(max_delays: Option<u32>) -> Self {
-        Self { max_delays, milestones: BTreeMap::new() }
+    pub(super) fn new(seed: u64, max_delays: Option<u32>) -> Self {
+        Self { max_delays, milestones: BTreeMap::new(), random: Stream::new(seed, "guided") }
     }
 
     /// Whether some milestone has not had its schedules yet.
@@ -65,7 +69,7 @@ impl Strategy for Guided {
         loop {
             let milestone = self.milestones.values_mut().filter(|it| it.has_offers()).min_by_key(|it| it.schedules)?;
             let offers = milestone.offers.iter_mut().find(|offers| !offers.is_empty())?;
-            let schedule = offers.swap_remove(shared.random(2) as usize % offers.len());
+            let schedule = offers.swap_remove(self.random.draw() as usize % offers.len());
             if shared.seen.insert(schedule.clone()) {
                 milestone.schedules += 1;
                 shared.guided_schedules += 1;

@@ -10,7 +10,7 @@
 //! | `stratified.rs` | samples with up to three delays, and other seeds and explorers |
 //!
 //! For each schedule the strategies are asked in this order, and the first that wants the turn gets it. All of them learn from
-//! every execution. The first schedule is always the default one.
+//! every execution. The first schedule is always the default one. Each strategy has its own random numbers (`stream.rs`).
 //!
 //! Turns are counted in schedules and steps. Real time matters in two ways: after an eighth of the test's time the untried
 //! places come first, and a default search takes a test for slow if its first schedule was (`allowance.rs`).
@@ -21,6 +21,7 @@ mod faults;
 mod guided;
 mod shared;
 mod stratified;
+mod stream;
 mod sweeps;
 
 use crate::{budget::Budget, execution::Execution};
@@ -52,7 +53,7 @@ pub struct Sampler {
 impl Sampler {
     /// A sampler that completes no bound.
     pub fn new(settings: Settings, budget: &Budget) -> Self {
-        let sweeps = Sweeps::new(budget.max_delays.is_none() && !settings.has_lateness());
+        let sweeps = Sweeps::new(budget.seed, budget.max_delays.is_none() && !settings.has_lateness());
         let shared = Shared::new(settings, budget);
         let bounded = Bounded::new(shared.max_delays);
         Self {
@@ -61,8 +62,8 @@ impl Sampler {
             sweeps,
             baseline: Baseline::default(),
             bounded,
-            guided: Guided::new(budget.max_delays),
-            stratified: Stratified::default(),
+            guided: Guided::new(budget.seed, budget.max_delays),
+            stratified: Stratified::new(budget.seed),
         }
     }
 

@@ -180,11 +180,6 @@ impl Shared {
         Deviation { alternative: deviation.alternative.min(self.alternative_max), ..deviation }
     }
 
-    /// A random number that depends only on the seed, the number of schedules so far and `salt`.
-    pub(super) fn random(&self, salt: u64) -> u64 {
-        mix(mix(self.seed, self.coverage.schedules), salt)
-    }
-
     pub(super) fn samples(&self) -> u64 {
         self.coverage.schedules - self.bounded_schedules - self.guided_schedules
     }

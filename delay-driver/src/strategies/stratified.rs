@@ -6,7 +6,10 @@
 //!
 //! The places of a stratum take turns by stride scheduling: the place with the lowest `pass` is next, and then advances by its `stride`.
 
-use super::shared::{SEEDS_MIN, Shared, Strategy};
+use super::{
+    shared::{SEEDS_MIN, Shared, Strategy},
+    stream::Stream,
+};
 use crate::execution::Execution;
 use delay_sim::wire::{Candidate, Deviation, Explorer, Schedule, Settings, mix};
 use std::{collections::BTreeMap, rc::Rc};
@@ -49,15 +52,26 @@ impl Place {
     }
 }
 
-#[derive(Default, Debug)]
+#[derive(Debug)]
 pub(super) struct Stratified {
     /// By the number of delays, and then by the key of the place.
     strata: BTreeMap<u32, BTreeMap<u64, Place>>,
+    random: Stream,
+    /// Picks the offers to forget. The executions of all strategies draw from it, so it is apart from `random`.
+    evictions: Stream,
 }
 
 impl Stratified {
+    pub(super) fn new(seed: u64) -> Self {
+        Self {
+            strata: BTreeMap::new(),
+            random: Stream::new(seed, "stratified"),
+            evictions: Stream::new(seed, "evictions"),
+        }
+    }
+
     /// How many delays the next sample should have.
-    fn next_stratum(&self, shared: &Shared) -> u32 {
+    fn next_stratum(&mut self, shared: &Shared) -> u32 {
         let samples = shared.samples();
         if shared.seeds_tried < SEEDS_MIN {
             return u32::from(!samples.is_multiple_of(EARLY_SEED_PERIOD));
@@ -67,14 +81,14 @@ impl Stratified {
         }
         let deep_strata = (self.strata.len() as u32).saturating_sub(DEEP - 1).max(1);
         match ROTATION[samples as usize % ROTATION.len()] {
-            DEEP => DEEP + shared.random(0) as u32 % deep_strata,
+            DEEP => DEEP + self.random.draw() as u32 % deep_strata,
             delays => delays,
         }
     }
 
     /// A new schedule with this many `delays`, if some place still has an offer.
     fn sample(&mut self, shared: &mut Shared, delays: u32) -> Option<Schedule> {
-        let random = shared.random(0);
+        let random = self.random.draw();
         loop {
             let places = self.strata.get_mut(&delays)?.iter_mut().filter(|(_, place)| !place.offers.is_empty());
             let (key, place) = places.min_by_key(|(_, place)| (place.pass, mix(random, place.index)))?;
@@ -116,7 +130,7 @@ impl Strategy for Stratified {
         if !schedule.sweep.is_empty() {
             return;
         }
-        let (base, random) = (Rc::new(schedule.clone()), shared.random(1));
+        let (base, random) = (Rc::new(schedule.clone()), self.evictions.draw());
         for candidate in execution.candidates.iter().filter(|candidate| (candidate.after as u32) < shared.max_delays) {
             let places = self.strata.entry(candidate.after as u32 + 1).or_default();
             let index = places.len() as u64;

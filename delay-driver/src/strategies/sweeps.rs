@@ -3,7 +3,10 @@
 //! A *sweep* is one schedule that deviates once at every place that has had no deviation yet. Its delays can reveal
 //! further races, such as those with a task that the test otherwise aborts before it runs. The next sweep includes those places.
 
-use super::shared::{Shared, Strategy};
+use super::{
+    shared::{Shared, Strategy},
+    stream::Stream,
+};
 use crate::execution::Execution;
 use delay_sim::wire::{Candidate, Fact, REQUEST, Schedule, Switch, Visit};
 
@@ -11,11 +14,12 @@ use delay_sim::wire::{Candidate, Fact, REQUEST, Schedule, Switch, Visit};
 pub(super) struct Sweeps {
     is_enabled: bool,
     completed: u64,
+    random: Stream,
 }
 
 impl Sweeps {
-    pub(super) fn new(is_enabled: bool) -> Self {
-        Self { is_enabled, completed: 0 }
+    pub(super) fn new(seed: u64, is_enabled: bool) -> Self {
+        Self { is_enabled, completed: 0, random: Stream::new(seed, "sweeps") }
     }
 
     /// Among how many of the first visits to a place this sweep picks one.
@@ -41,13 +45,13 @@ impl Strategy for Sweeps {
         if !self.is_enabled || !is_due || untried.clone().next().is_none() {
             return None;
         }
-        let visit = |(candidate, index): (&Candidate, u64)| Visit {
+        let visit = |candidate: &Candidate| Visit {
             place: candidate.place,
-            nth: 1 + shared.random(index) as u32 % self.visits_to_pick_from(candidate.steps),
+            nth: 1 + self.random.draw() as u32 % self.visits_to_pick_from(candidate.steps),
         };
         // Short reads and faults get the last sweep to themselves. Otherwise a race might seem to need one of them.
         let only_choices = untried.clone().all(|candidate| candidate.is_choice);
-        let sweep = untried.filter(|candidate| candidate.is_choice == only_choices).zip(0..).map(visit).collect();
+        let sweep = untried.filter(|candidate| candidate.is_choice == only_choices).map(visit).collect();
         Some(Schedule { sweep, ..shared.default_with(Vec::new()) })
     }
 

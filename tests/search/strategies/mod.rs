@@ -5,4 +5,5 @@ mod conditions;
 mod hangs;
 mod one_fault;
 mod stages;
+mod streams;
 mod turns;

@@ -28,8 +28,8 @@ pub(super) struct State {
 impl Sampler for Guided {
     type State = State;
 
-    fn prepare(&self, _: &mut Worker<'_, '_>, shared: &mut Shared<'_, '_>) -> Result<State, Sample> {
-        Ok(State { samples: guided::Guided::new(shared.settings.seed, shared.coverage.probed), steps: (0, 0) })
+    fn prepare(&self, _: &mut Worker<'_, '_>, shared: &mut Shared<'_, '_>, number: u64) -> Result<State, Sample> {
+        Ok(State { samples: guided::Guided::new(shared.seed_of("guided"), number), steps: (0, 0) })
     }
 
     fn sample(&self, state: &mut State, worker: &mut Worker<'_, '_>, shared: &mut Shared<'_, '_>, _: u64) -> Drawn {

@@ -185,7 +185,7 @@ impl<'s, 'b> Strategy<'s, 'b> for Incidents<'b> {
         let mut meter = shared.budget.meter();
         let ran = runner.repeat(steps, |live| {
             let mut incident = Incident::new(
-                generator(shared.settings.seed, u32::MAX - 5, self.number),
+                generator(shared.seed_of("incidents"), 0, self.number),
                 shared.settings.max_delays.is_none(),
             );
             (self.number, shared.coverage.probed) = (self.number + 1, shared.coverage.probed + 1);

@@ -22,6 +22,7 @@
 //!
 //! Invariants:
 //! - Turns are counted in steps. The clock only ends the search, so a longer budget runs every schedule that a shorter one does.
+//! - Each strategy has its own random numbers (`Shared::seed_of`), so a change to one does not redraw another.
 //! - No execution is under way between two turns, since executions can meet in the program's statics.
 //!
 //! # Which strategies run

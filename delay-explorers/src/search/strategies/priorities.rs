@@ -15,7 +15,10 @@ use crate::{
         },
     },
 };
-use delay_formats::{limits::WARM_UP_STEPS_MAX, settings::Algorithm};
+use delay_formats::{
+    limits::WARM_UP_STEPS_MAX,
+    settings::{Algorithm, Settings},
+};
 
 /// The shortest and the longest sample of a program that never ends. Samples twice as long are half as many.
 const ENDLESS_STEPS: (u32, u32) = (128, 1 << 10);
@@ -43,7 +46,8 @@ impl Priorities {
     fn stratified(&self, worker: &mut Worker<'_, '_>, shared: &Shared<'_, '_>, number: u64) -> Sample {
         let (explorer, delays) = (self.explorer.as_ref().unwrap_or(&shared.explorer), 1 + number % DELAYS_MAX);
         worker.live.cut_after(worker.length.min(shared.program.options.max_steps));
-        match ss::sample(None, worker, explorer, &shared.settings, &[ss::Start::default()], delays as u32, number) {
+        let settings = Settings { seed: shared.seed_of(self.algorithm.name()), ..shared.settings };
+        match ss::sample(None, worker, explorer, &settings, &[ss::Start::default()], delays as u32, number) {
             Sample::Found(_) => {
                 adopt(&mut worker.live, &shared.explorer).map_or_else(Sample::Uncontrolled, Sample::Found)
             }
@@ -64,9 +68,10 @@ fn length(shared: &Shared<'_, '_>, number: u64) -> u32 {
 impl Sampler for Priorities {
     type State = baselines::Sampler;
 
-    fn prepare(&self, worker: &mut Worker<'_, '_>, shared: &mut Shared<'_, '_>) -> Result<Self::State, Sample> {
+    fn prepare(&self, worker: &mut Worker<'_, '_>, shared: &mut Shared<'_, '_>, _: u64) -> Result<Self::State, Sample> {
         worker.length = length(shared, u64::MAX);
-        let sampler = baselines::Sampler::new(self.algorithm, &shared.explorer, shared.settings.seed, worker)?;
+        let seed = shared.seed_of(self.algorithm.name());
+        let sampler = baselines::Sampler::new(self.algorithm, &shared.explorer, seed, worker)?;
         Ok(if self.is_swarm { sampler.with_swarm() } else { sampler })
     }
 

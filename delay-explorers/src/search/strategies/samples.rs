@@ -21,11 +21,16 @@ pub(super) trait Sampler {
     /// What it keeps for one grain of the program.
     type State;
 
-    /// Prepares samples of the worker's program.
+    /// Prepares samples of the worker's program, of which the first has this number.
     ///
     /// # Errors
     /// A trial run ends the search.
-    fn prepare(&self, worker: &mut Worker<'_, '_>, shared: &mut Shared<'_, '_>) -> Result<Self::State, Sample>;
+    fn prepare(
+        &self,
+        worker: &mut Worker<'_, '_>,
+        shared: &mut Shared<'_, '_>,
+        number: u64,
+    ) -> Result<Self::State, Sample>;
 
     /// Takes the sample with this number.
     fn sample(
@@ -76,7 +81,7 @@ impl<'s, 'b, S: Sampler> Samples<'s, 'b, S> {
     ) -> Option<Drawn> {
         let Sampled { worker, state, .. } = sampled;
         let end = steps_of(&mut worker.live) + steps;
-        let prepared = state.take().map_or_else(|| self.sampler.prepare(worker, shared), Ok);
+        let prepared = state.take().map_or_else(|| self.sampler.prepare(worker, shared, self.number), Ok);
         let state = match prepared {
             Ok(prepared) => state.insert(prepared),
             Err(trial) => return Some(Drawn::Sample(trial)),

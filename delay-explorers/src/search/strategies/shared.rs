@@ -17,6 +17,7 @@ use crate::{
 use delay_core::live::{Live, take_paths_to_conditions};
 use delay_formats::{
     coverage::{Baseline, Corner, Coverage, Totals},
+    hash::Fingerprint,
     limits::LONG_STEPS,
     settings::{Premises, Settings, splits::Splits},
     verdict::{Conclusion, Finding},
@@ -102,6 +103,11 @@ impl<'s, 'b> Shared<'s, 'b> {
             lead_so_far: Coverage::new(settings),
             lead: None,
         }
+    }
+
+    /// The seed of the strategy with this name. A strategy derives its random numbers from this and its own counts alone.
+    pub(super) fn seed_of(&self, name: &str) -> u64 {
+        name.bytes().map(u64::from).fold(Fingerprint::default().with(self.settings.seed), Fingerprint::with).short()
     }
 
     /// Makes the next turn report the counts that the result would have now, whichever strategy takes it.

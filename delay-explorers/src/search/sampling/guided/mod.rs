@@ -51,7 +51,7 @@ impl Guided {
             novelty: Novelty::default(),
             archive: Archive::default(),
             milestones: Milestones::default(),
-            random: generator(seed, u32::MAX - 3, round),
+            random: generator(seed, 0, round),
         }
     }
 
