@@ -1,6 +1,7 @@
 //! Tells by their symbols whose code the functions of a binary are. This says where delays may go, and what reports show.
 
-use super::own_code::OwnCode;
+pub(super) use super::symbols::demangle;
+use super::{own_code::OwnCode, symbols::DROP_GLUE};
 use delay_sim::wire::{CODE_BYTES, Code, HOUSEKEEPING};
 use object::{Object as _, ObjectSymbol as _, SymbolKind};
 use std::{collections::BTreeMap, io, ops::Range, sync::LazyLock};
@@ -28,7 +29,7 @@ const CLASSES: [(Code, &str); 7] = [
     (Code::Glue, "tokio::macros:: tokio::future:: tokio::__delay:: tokio::task::coop:: tokio::runtime::coop::"),
     (
         Code::Primitive,
-        "tokio:: std::sync:: std::thread::join std::thread::functions::park std::thread::thread::Thread>::park \
+        "tokio:: std::sync:: std::thread::join std::thread::functions::park std::thread::thread::Thread::park \
          std::time:: std::net:: std::fs:: std::os:: core::sync:: core::task::wake:: alloc::sync:: \
          parking_lot lock_api:: mio:: socket2:: rustix:: futures_core::task:: atomic_waker::",
     ),
@@ -53,10 +54,6 @@ pub(super) fn functions(executable: &[u8]) -> io::Result<Vec<Function>> {
     Ok(file.symbols().filter(|symbol| symbol.kind() == SymbolKind::Text).map(function).collect())
 }
 
-pub(super) fn demangle(symbol: &str) -> String {
-    format!("{:#}", rustc_demangle::demangle(symbol))
-}
-
 /// The two files that the simulator reads: whose code is where, and the names of the functions that a site can be in.
 pub(super) fn map(functions: &[Function], own: &OwnCode) -> (Vec<u8>, String) {
     let (mut map, mut names) = (Vec::new(), BTreeMap::new());
@@ -73,9 +70,9 @@ pub(super) fn map(functions: &[Function], own: &OwnCode) -> (Vec<u8>, String) {
     (map, names.into_values().collect())
 }
 
-/// What follows the name, if the function is one that the compiler writes to drop a value. It has another name from Rust 1.97 on.
+/// What follows the name, if the function is one that the compiler writes to drop a value.
 pub(super) fn dropped_by(name: &str) -> Option<&str> {
-    ["core::ptr::drop_in_place", "core::ptr::drop_glue"].iter().find_map(|glue| name.strip_prefix(glue))
+    name.strip_prefix(DROP_GLUE)
 }
 
 /// The crate of a function. Of a type and a trait, as in `<Vec<u8> as bytes::BufMut>::put`, the one outside std counts.
@@ -103,7 +100,7 @@ fn class_of(path: &str) -> Option<Code> {
 
 fn classify(name: &str, own: &OwnCode) -> Code {
     if let Some(dropped) = dropped_by(name) {
-        let dropped = dropped.trim_start_matches([':', '<']);
+        let dropped = dropped.trim_start_matches('<');
         // Of tokio's own types only a `Stage` counts: it is a task's future or its output.
         let is_programs =
             dropped.starts_with("tokio::runtime::task::core::Stage<") || classify(dropped, own) >= Code::Crate;
@@ -192,11 +189,11 @@ mod tests {
             ("<alloc::sync::Arc<T> as shop::Store>::put::{{closure}}", Code::Own, "Arc::put"),
             ("<F as core::future::into_future::IntoFuture>::into_future", Code::Glue, "F::into_future"),
             ("core::ptr::drop_in_place<shop::Cart>", Code::Drop, "ptr::drop_in_place"),
-            ("core::ptr::drop_glue::<shop::Cart>", Code::Drop, "ptr::drop_glue"),
+            ("web::<impl web::Handler for shop::Cart>::call", Code::Crate, "Cart::call"),
             ("core::ptr::drop_in_place<tokio::runtime::driver::Driver>", Code::Cleanup, "ptr::drop_in_place"),
             ("__rustc::rust_begin_unwind", Code::Glue, "__rustc::rust_begin_unwind"),
             ("std::thread::functions::park", Code::Primitive, "thread::park"),
-            ("<std::thread::thread::Thread>::park", Code::Primitive, "Thread::park"),
+            ("std::thread::thread::Thread::park", Code::Primitive, "Thread::park"),
             ("tokio::task::spawn::spawn", Code::Primitive, "task::spawn"),
             ("tokio_util::sync::CancellationToken::cancel", Code::Crate, "CancellationToken::cancel"),
         ];

@@ -9,6 +9,7 @@ mod own_code;
 pub(crate) mod rounds;
 mod settings_file;
 mod sometimes;
+mod symbols;
 
 pub(crate) use discover::find_tests;
 pub(crate) use settings_file::SettingsFile;

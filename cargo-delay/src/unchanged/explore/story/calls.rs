@@ -222,7 +222,7 @@ impl Call {
 
 /// The kind and the name of a called function. The drop of a wrapper such as `Option` or of a future has none.
 fn describe(frame: &Frame) -> Option<(Callee, String)> {
-    let function = match dropped_by(&frame.symbol).map(|name| name.trim_start_matches([':', '<'])) {
+    let function = match dropped_by(&frame.symbol).map(|name| name.trim_start_matches('<')) {
         Some(dropped) if dropped.starts_with(ARC) => {
             return Some((Callee::Bookkeeping, "Arc::drop".into()));
         }

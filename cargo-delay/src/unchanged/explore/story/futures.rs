@@ -40,7 +40,7 @@ impl Futures {
     /// The futures that `call` is dropping, if the task has polled them. The drop of a closure has only the first line of its code.
     pub(super) fn dropped_in(&self, names: &Names, call: &Call) -> Option<Dropped> {
         let suspended = |glue: &Rc<Frame>| {
-            let dropped = dropped_by(&glue.symbol)?.trim_start_matches(':').strip_prefix('<')?.strip_suffix('>')?;
+            let dropped = dropped_by(&glue.symbol)?.strip_prefix('<')?.strip_suffix('>')?;
             // A future that was never polled is dropped at its beginning, before all of its frames.
             let frames = self.0.get(&function(dropped)).filter(|_| !names.is_at_start(glue))?;
             let earlier = || frames.iter().rev().filter(|frame| frame.position <= glue.position);
