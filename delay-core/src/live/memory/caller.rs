@@ -68,7 +68,8 @@ pub(super) struct Caller {
 }
 
 const ATOMIC: &str = "core/src/sync/atomic.rs";
-const ARC: &str = "alloc/src/sync.rs";
+/// The file of `Arc` in Rust 1.95, and in releases after 1.100.
+const ARC: [&str; 2] = ["alloc/src/sync.rs", "alloc/src/rcs/arc.rs"];
 
 /// These parts of std hand a wake to one thread, or count for the whole process.
 const HIDDEN_IN_STD: [&str; 3] =
@@ -119,6 +120,10 @@ fn parked(frame: &Frame<'_>) -> Option<u64> {
         .map(|lock| lock.3)
 }
 
+fn is_in_arc(frame: &Frame<'_>) -> bool {
+    ARC.iter().any(|file| frame.is_in_std(file))
+}
+
 fn is_hidden(near: &[Frame<'_>]) -> bool {
     let is_bookkeeping = |frame: &Frame<'_>| {
         matches!(frame.owner, Owner::Delay)
@@ -145,8 +150,8 @@ fn role(near: &[Frame<'_>]) -> Role {
 pub(super) fn open_role(near: &[Frame<'_>]) -> Role {
     let Some(first) = near.first() else { return Role::Plain };
     match first.name().as_str() {
-        "clone" | "downgrade" if first.is_in_std(ARC) => return Role::Clone,
-        "drop" if first.is_in_std(ARC) => return Role::Drop,
+        "clone" | "downgrade" if is_in_arc(first) => return Role::Clone,
+        "drop" if is_in_arc(first) => return Role::Drop,
         _ if first.is_in_std("std/src/sync/poison.rs") => return Role::Poison,
         _ => {}
     }
@@ -160,7 +165,7 @@ pub(super) fn open_role(near: &[Frame<'_>]) -> Role {
         Some("unlock" | "unlock_inner" | "unlock_fair" | "write_unlock" | "unlock_exclusive") => Role::Unlock,
         Some("read_unlock" | "unlock_shared") => Role::Unshare,
         _ if first.is_in_std("std/src/sys/sync/once/futex.rs") => Role::Once,
-        _ if near.iter().take_while(|frame| frame.is_stds()).any(|frame| frame.is_in_std(ARC)) => Role::Count,
+        _ if near.iter().take_while(|frame| frame.is_stds()).any(is_in_arc) => Role::Count,
         _ => Role::Plain,
     }
 }
@@ -293,6 +298,8 @@ mod tests {
         assert_eq!(role_of(&[LOCK, USER]), Role::Lock);
         assert_eq!(role_of(&[LOCK, ours, USER]), Role::Hidden);
         assert_eq!(role_of(&[arc, ours]), Role::Drop);
+        let moved = ("<alloc[1f]::rcs::arc::Arc<u8>>::downgrade", "/rustc/0/library/alloc/src/rcs/arc.rs");
+        assert_eq!(role_of(&[moved, USER]), Role::Clone);
         assert_eq!(role_of(&[("try_lock_shared_fast", raw), ("lock_shared", raw), USER]), Role::Share);
     }
 
