@@ -110,9 +110,7 @@ fn resume(last: &AtomicU64, stamp: Stamp) {
 fn tick_of(last: &AtomicU64, micros: u64) -> Stamp {
     let now = micros << COUNT_BITS;
     let next = |last: u64| now.max(last + 1);
-    match last.fetch_update(Ordering::Relaxed, Ordering::Relaxed, |last| Some(next(last))) {
-        Ok(last) | Err(last) => Stamp(next(last)),
-    }
+    Stamp(next(last.update(Ordering::Relaxed, Ordering::Relaxed, next)))
 }
 
 /// Whether it was believed.

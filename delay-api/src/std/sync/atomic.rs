@@ -101,7 +101,7 @@ macro_rules! atomic {
 
             /// As std's: a load, then exchanges until one succeeds.
             #[track_caller]
-            pub fn fetch_update<F>(&self, set: Ordering, fetch: Ordering, mut f: F) -> Result<$value, $value>
+            pub fn try_update<F>(&self, set: Ordering, fetch: Ordering, mut f: F) -> Result<$value, $value>
             where
                 F: FnMut($value) -> Option<$value>,
             {
@@ -113,6 +113,22 @@ macro_rules! atomic {
                     }
                 }
                 Err(seen)
+            }
+
+            /// The older name of [`Self::try_update`].
+            #[track_caller]
+            pub fn fetch_update<F>(&self, set: Ordering, fetch: Ordering, f: F) -> Result<$value, $value>
+            where
+                F: FnMut($value) -> Option<$value>,
+            {
+                self.try_update(set, fetch, f)
+            }
+
+            /// As [`Self::try_update`], with a function that always gives a new value.
+            #[track_caller]
+            pub fn update(&self, set: Ordering, fetch: Ordering, mut f: impl FnMut($value) -> $value) -> $value {
+                let (Ok(old) | Err(old)) = self.try_update(set, fetch, |seen| Some(f(seen)));
+                old
             }
         }
 

@@ -43,7 +43,7 @@ impl Memory {
     /// Takes the bytes of so many slots, or what is left. In slots.
     fn take(&self, slots: u64, bytes: u64) -> u64 {
         let taken = |left: u64| slots.min(left / bytes);
-        self.0.fetch_update(Relaxed, Relaxed, |left| Some(left - taken(left) * bytes)).map_or(0, taken)
+        self.0.try_update(Relaxed, Relaxed, |left| Some(left - taken(left) * bytes)).map_or(0, taken)
     }
 }
 
@@ -222,7 +222,7 @@ impl<const KEY: usize, const WORDS: usize> Access<KEY, WORDS> {
             }
             let limit = held(self.slots.as_ref()).limit();
             let raised = |claimed: u64| (claimed < limit).then(|| limit.min(claimed + CLAIM));
-            if let Ok(claimed) = self.shared.claimed.fetch_update(Relaxed, Relaxed, raised) {
+            if let Ok(claimed) = self.shared.claimed.try_update(Relaxed, Relaxed, raised) {
                 self.claims = CLAIM.min(limit - claimed);
                 return true;
             }
