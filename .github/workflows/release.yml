@@ -18,15 +18,36 @@ defaults:
 jobs:
   archive:
     strategy:
-      # A binary needs at least the glibc of the system that has built it, so these are the oldest images.
       matrix:
-        os: [ubuntu-22.04, ubuntu-22.04-arm]
+        os: [ubuntu-24.04, ubuntu-24.04-arm]
     runs-on: ${{ matrix.os }}
+    # A binary may need the glibc that it was linked against. This container has the oldest one that we support.
+    container: ubuntu:22.04
     timeout-minutes: 30
     steps:
+      - name: Install a linker and Rust
+        run: |
+          apt-get update
+          apt-get install --yes --no-install-recommends binutils ca-certificates curl gcc git libc6-dev
+          curl --proto '=https' --fail --silent --show-error --retry 3 https://sh.rustup.rs |
+            sh -s -- -y --no-modify-path --profile minimal --default-toolchain "$RUSTUP_TOOLCHAIN"
+          echo "$HOME/.cargo/bin" >>"$GITHUB_PATH"
+        env:
+          DEBIAN_FRONTEND: noninteractive
       - uses: actions/checkout@v4
-      - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal
       - run: .ci/archive dist "$GITHUB_REF_NAME"
+      # A requirement without a number, such as GLIBC_ABI_DT_RELR, sorts last and fails too.
+      - name: Check that the binary needs no newer glibc
+        run: |
+          tar -xzf dist/*.tar.gz -C "$RUNNER_TEMP" --strip-components 1
+          needed=$(readelf --version-info --wide "$RUNNER_TEMP/cargo-delay" | grep -oE 'GLIBC_[A-Z0-9_.]+' | sort -V | tail -n 1)
+          if ! printf '%s\n' "$needed" "$SUPPORTED" | sort -V --check=quiet; then
+            echo "::error::cargo-delay needs $needed, but has to run on $SUPPORTED"
+            exit 1
+          fi
+          "$RUNNER_TEMP/cargo-delay" delay --help
+        env:
+          SUPPORTED: GLIBC_2.35
       - uses: actions/upload-artifact@v4
         with:
           name: ${{ matrix.os }}
