@@ -20,10 +20,14 @@ fn main() -> io::Result<()> {
     fs::write(directory.join("sources.rs"), format!("&[{list}]"))
 }
 
-/// Adds the Rust files below a `directory` of `src`, which is empty or ends in a slash.
+/// Adds the Rust files below a `directory` of `src`, which is empty or ends in a slash. Unit tests are left out, so that
+/// a change to one does not invalidate the cached builds of the simulator.
 fn collect(directory: &str, paths: &mut Vec<String>) -> io::Result<()> {
     for entry in fs::read_dir(Path::new("src").join(directory))? {
         let entry = entry?;
+        if entry.file_name() == "tests" || entry.file_name() == "tests.rs" {
+            continue;
+        }
         let path = format!("{directory}{}", entry.file_name().display());
         if entry.path().is_dir() {
             collect(&format!("{path}/"), paths)?;

@@ -24,7 +24,6 @@ mod kernel;
 #[cfg_attr(not(feature = "simulator"), expect(dead_code, reason = "the unsafe layers are left out"))]
 mod protocols;
 #[cfg(all(any(feature = "simulator", test), target_os = "linux"))]
-#[cfg_attr(not(feature = "simulator"), expect(dead_code, reason = "the unsafe layers are left out"))]
 mod report;
 #[cfg(all(any(feature = "simulator", test), target_os = "linux"))]
 #[cfg_attr(not(feature = "simulator"), expect(dead_code, reason = "the unsafe layers are left out"))]

@@ -12,6 +12,8 @@ pub(crate) mod race;
 pub(crate) mod servers;
 mod sleeps;
 pub(crate) mod tasks;
+#[cfg(test)]
+mod tests;
 pub(crate) mod workers;
 mod yields;
 

@@ -2,6 +2,8 @@
 
 mod branches;
 mod offers;
+#[cfg(test)]
+mod tests;
 
 use crate::{
     devices::{Devices, workers::Workers},

@@ -14,6 +14,8 @@ pub(crate) mod queue;
 mod recording;
 mod rivals;
 mod steps;
+#[cfg(test)]
+pub(crate) mod tests;
 mod workloads;
 
 use crate::{
