@@ -1,6 +1,6 @@
-//! What cargo's configuration says about starting a test: the table `[env]` and the target's runner.
+//! What cargo's configuration says about compiling and starting a test.
 
-use crate::{build::cargo_env, exit::error::Error};
+use crate::{build::cargo_env::Tables, exit::error::Error};
 use cargo_config2::{Config, PathAndArgs};
 use std::{
     env,
@@ -9,15 +9,27 @@ use std::{
     process::Command,
 };
 
-/// The settings of `.cargo/config.toml` and of `CARGO_*` variables that apply to a test process.
+/// The settings of `.cargo/config.toml` and of `CARGO_*` variables that apply to tests.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct CargoConfig {
     variables: Vec<(String, OsString)>,
     runner: Option<PathAndArgs>,
+    /// The compiler.
+    pub(crate) rustc: PathBuf,
     /// `build.rustc-wrapper`, or its variable.
     pub(crate) rustc_wrapper: Option<PathBuf>,
+    /// `build.rustc-workspace-wrapper`, or its variable.
+    pub(crate) workspace_wrapper: Option<PathBuf>,
+    /// The linker for the target, if the user has chosen one.
+    pub(crate) linker: Option<PathBuf>,
+    /// The user's flags for the code under test, without those of `--config` and included files.
+    pub(crate) rustflags: Vec<String>,
+    /// A text that changes whenever the user's flags or linker do, wherever they are set.
+    pub(crate) compiler_settings: String,
     /// The flags with which `cargo test` compiles build scripts and macros: `rustflags`, unless the user names a target.
     pub(crate) host_rustflags: Vec<String>,
+    /// `resolver.lockfile-path`.
+    pub(crate) lockfile: Option<PathBuf>,
     /// The triple that tests are built for.
     pub(crate) target: String,
 }
@@ -31,12 +43,20 @@ impl CargoConfig {
             [target] => (config.runner(target).map_err(Error::Config)?, target.triple().to_owned()),
             _ => return Err(Error::Usage("`build.target` names several targets: choose one with --target".to_owned())),
         };
-        let rustflags = if is_cross { None } else { config.rustflags(target.as_str()).map_err(Error::Config)? };
+        let rustflags = config.rustflags(target.as_str()).map_err(Error::Config)?.unwrap_or_default().flags;
+        let linker = config.linker(target.as_str()).map_err(Error::Config)?;
+        let tables = Tables::load(config.current_dir(), overrides)?;
         Ok(Self {
-            variables: cargo_env::variables(config.current_dir(), overrides)?,
-            host_rustflags: rustflags.unwrap_or_default().flags,
+            compiler_settings: format!("{:?}", (&rustflags, &linker, &tables.compilation)),
+            lockfile: tables.lockfile.clone(),
+            variables: tables.variables(),
+            host_rustflags: if is_cross { Vec::new() } else { rustflags.clone() },
+            rustflags,
+            linker,
             runner,
+            rustc: config.build.rustc.unwrap_or_else(|| "rustc".into()),
             rustc_wrapper: config.build.rustc_wrapper,
+            workspace_wrapper: config.build.rustc_workspace_wrapper,
             target,
         })
     }

@@ -1,4 +1,4 @@
-//! The table `[env]` of cargo's configuration, from all its sources: the usual files, their `include`s, and `--config`.
+//! The tables `[env]`, `[build]`, `[target]` and `[resolver]` of cargo's configuration, from all sources: the usual files, their `include`s, and `--config`.
 //!
 //! Stable cargo cannot print its configuration, and `cargo-config2` reads only the usual files.
 
@@ -19,6 +19,9 @@ struct Source {
     include: Vec<Include>,
     #[serde(default)]
     env: BTreeMap<String, Entry>,
+    build: Option<toml::Value>,
+    target: Option<toml::Value>,
+    resolver: Option<toml::Value>,
 }
 
 #[derive(Deserialize)]
@@ -45,34 +48,49 @@ struct Variable {
     is_relative: bool,
 }
 
-/// The variables so far. A later source overrides an earlier one.
+/// What the sources say. A later source overrides an earlier one.
 #[derive(Default)]
-struct Variables(BTreeMap<String, Variable>);
-
-/// The variables that cargo sets for a test, when it runs in `directory` with these values of `--config`.
-///
-/// Cargo has accepted the same configuration before, so it has no cycle of includes, and a file that is missing is optional.
-pub(crate) fn variables(directory: &Path, overrides: &[String]) -> Result<Vec<(String, OsString)>, Error> {
-    let mut variables = Variables::default();
-    let nearest_first: Vec<PathBuf> = cargo_config2::Walk::new(directory).collect();
-    for file in nearest_first.iter().rev() {
-        variables.add_file(file)?;
-    }
-    for text in overrides {
-        let file = directory.join(text);
-        if file.is_file() {
-            variables.add_file(&file)?;
-        } else {
-            let source = toml::from_str(text).map_err(|error| Error::Usage(format!("--config {text}: {error}")))?;
-            variables.add(source, directory, directory)?;
-        }
-    }
-    let applied = variables.0.into_iter().filter(|(name, variable)| variable.is_forced || env::var_os(name).is_none());
-    let resolve = |it: Variable| if it.is_relative { it.base.join(it.value).into() } else { it.value.into() };
-    Ok(applied.map(|(name, variable)| (name, resolve(variable))).collect())
+pub(crate) struct Tables {
+    variables: BTreeMap<String, Variable>,
+    /// Each `[build]` and `[target]`, which can hold flags for the compiler.
+    pub(crate) compilation: Vec<toml::Value>,
+    /// `resolver.lockfile-path`, or its variable.
+    pub(crate) lockfile: Option<PathBuf>,
 }
 
-impl Variables {
+impl Tables {
+    /// Reads what cargo reads when it runs in `directory` with these values of `--config`.
+    ///
+    /// Cargo has accepted the same configuration before, so it has no cycle of includes, and a file that is missing is optional.
+    pub(crate) fn load(directory: &Path, overrides: &[String]) -> Result<Self, Error> {
+        let mut tables = Self::default();
+        let nearest_first: Vec<PathBuf> = cargo_config2::Walk::new(directory).collect();
+        for file in nearest_first.iter().rev() {
+            tables.add_file(file)?;
+        }
+        if let Some(path) = env::var_os("CARGO_RESOLVER_LOCKFILE_PATH") {
+            tables.lockfile = Some(directory.join(path));
+        }
+        for text in overrides {
+            let file = directory.join(text);
+            if file.is_file() {
+                tables.add_file(&file)?;
+            } else {
+                let source = toml::from_str(text).map_err(|error| Error::Usage(format!("--config {text}: {error}")))?;
+                tables.add(source, directory, directory)?;
+            }
+        }
+        Ok(tables)
+    }
+
+    /// The variables that cargo sets for a test.
+    pub(crate) fn variables(self) -> Vec<(String, OsString)> {
+        let applied =
+            self.variables.into_iter().filter(|(name, variable)| variable.is_forced || env::var_os(name).is_none());
+        let resolve = |it: Variable| if it.is_relative { it.base.join(it.value).into() } else { it.value.into() };
+        applied.map(|(name, variable)| (name, resolve(variable))).collect()
+    }
+
     fn add_file(&mut self, path: &Path) -> Result<(), Error> {
         let source = match fs::read_to_string(path) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(()),
@@ -88,12 +106,16 @@ impl Variables {
         for Include::Path(path) | Include::Table { path } in source.include {
             self.add_file(&directory.join(path))?;
         }
+        self.compilation.extend(source.build.into_iter().chain(source.target));
+        if let Some(path) = source.resolver.as_ref().and_then(|resolver| resolver.get("lockfile-path")?.as_str()) {
+            self.lockfile = Some(base.join(path));
+        }
         for (name, entry) in source.env {
             let (value, force, relative) = match entry {
                 Entry::Value(value) => (Some(value), None, None),
                 Entry::Table { value, force, relative } => (value, force, relative),
             };
-            let variable = self.0.entry(name).or_default();
+            let variable = self.variables.entry(name).or_default();
             if let Some(value) = value {
                 (variable.value, variable.base) = (value, base.to_owned());
             }

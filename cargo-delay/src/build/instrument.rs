@@ -1,7 +1,10 @@
 //! The compiler flags by which both engines see atomic operations. They come last, and so override the profile.
 
-use super::{workspace::Workspace, wrapper::is_local};
-use std::ffi::OsString;
+use super::{
+    workspace::Workspace,
+    wrapper::{LLVM_ENV, is_local},
+};
+use std::{env, ffi::OsString};
 
 /// The targets for which the hooks exist.
 pub(crate) const TARGETS: [&str; 2] = ["x86_64-unknown-linux-gnu", "aarch64-unknown-linux-gnu"];
@@ -40,6 +43,15 @@ pub(crate) const OPTIMISED: [&str; 7] = [
     // This level has the lines of inlined functions.
     "-Cdebuginfo=1",
 ];
+
+/// The flag that has to precede all our other passes, in a call of the wrapper.
+///
+/// From LLVM 23 on, `atomic-expand` does nothing unless this analysis has run. LLVM 22 is the first that knows the name, and some
+/// distributions build rustc with an older one.
+pub(crate) fn required_analysis() -> Option<OsString> {
+    let llvm: u32 = env::var(LLVM_ENV).ok()?.parse().ok()?;
+    (llvm >= 22).then(|| "-Cpasses=require<libcall-lowering-info>".into())
+}
 
 /// A short pipeline in place of LLVM's usual one, with `more` passes for each function.
 ///

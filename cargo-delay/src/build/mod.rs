@@ -6,6 +6,8 @@ pub(crate) mod binary;
 pub(crate) mod cargo_config;
 mod cargo_env;
 pub(crate) mod instrument;
+pub(crate) mod proof;
+pub(crate) mod toolchain;
 pub(crate) mod workspace;
 pub(crate) mod wrapper;
 
@@ -26,6 +28,7 @@ use std::{
     env,
     ffi::{OsStr, OsString},
     io::BufReader,
+    path::Path,
     process::{Command, Stdio},
 };
 
@@ -55,6 +58,19 @@ pub(crate) fn command(packages: &[OsString], arguments: &CargoArgs, output: &Out
         command.arg("--quiet");
     }
     command.args(packages).args(arguments.build_words());
+    command
+}
+
+/// A call of cargo for a `package` that the command has written. Beside the user's configuration and `options`, the package keeps
+/// its own `target` directory and lockfile, and its warnings are no errors.
+pub(crate) fn own_command(verb: &str, package: &Path, options: Vec<OsString>) -> Command {
+    let mut command = Command::new(cargo());
+    command.args([verb, "--quiet", "--manifest-path"]).arg(package.join("Cargo.toml")).args(options);
+    for (key, name) in [("build.build-dir", "target"), ("resolver.lockfile-path", "Cargo.lock")] {
+        // A JSON string is a TOML string too.
+        command.arg(format!("--config={key}={}", serde_json::Value::from(package.join(name).to_string_lossy())));
+    }
+    command.arg("--config=build.warnings='warn'").env("CARGO_TARGET_DIR", package.join("target"));
     command
 }
 
@@ -91,7 +107,7 @@ pub(crate) struct Products {
     programs: Vec<Artifact>,
     /// Of packages with a build script: its variables, and `OUT_DIR`.
     script_variables: BTreeMap<String, Vec<(String, OsString)>>,
-    /// Directories of native libraries.
+    /// Directories of native and dynamic libraries.
     library_directories: Vec<Utf8PathBuf>,
 }
 
@@ -119,6 +135,11 @@ impl Products {
                 }
             }
             Message::CompilerArtifact(artifact) => {
+                // From 1.100 on, cargo keeps each library in a directory of its own.
+                if artifact.target.kind.contains(&TargetKind::DyLib) {
+                    self.library_directories
+                        .extend(artifact.filenames.iter().filter_map(|file| Some(file.parent()?.to_owned())));
+                }
                 self.libraries.insert(artifact.target.name, artifact.fresh);
             }
             Message::BuildScriptExecuted(script) => {

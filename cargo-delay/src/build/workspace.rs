@@ -43,6 +43,10 @@ impl Workspace {
         if let Some(path) = &arguments.manifest.manifest_path {
             command.manifest_path(path);
         }
+        // `cargo metadata` lacks this option.
+        if let Some(directory) = arguments.target_directory() {
+            command.env("CARGO_TARGET_DIR", directory);
+        }
         let metadata = command.exec().map_err(Error::Metadata)?;
         Ok(Self { metadata, config: CargoConfig::load(arguments.target(), arguments.config())? })
     }

@@ -1,16 +1,49 @@
 //! What the builds of both engines share. In each, cargo calls this program as a wrapper of rustc, in a directory of its own.
 
+use super::{cargo_config::CargoConfig, toolchain::Toolchain};
+use delay_formats::site::PACKAGES;
 use std::{
     env,
     ffi::OsString,
     fs::{self, File},
     io,
-    path::Path,
+    path::{self, Path},
     process::{Command, ExitCode},
 };
 
 /// Names the user's own wrapper of rustc, if there is one.
-pub(crate) const WRAPPER_ENV: &str = "CARGO_DELAY_RUSTC_WRAPPER";
+const WRAPPER_ENV: &str = "CARGO_DELAY_RUSTC_WRAPPER";
+
+/// Holds the major version of the compiler's LLVM.
+pub(super) const LLVM_ENV: &str = "CARGO_DELAY_LLVM";
+
+/// Is set while cargo builds the probe of `proof/mod.rs`, and names the root of the user's workspace.
+pub(super) const PROBE_ENV: &str = "CARGO_DELAY_PROBE";
+
+/// Turns all lints off, also those that are denied by default or by the user's flags. Unlike cargo's two words, this single word
+/// leaves a package [local](is_local).
+pub(crate) const NO_LINTS: &str = "--cap-lints=allow";
+
+/// Our packages that a user's build can contain beside [`PACKAGES`].
+const FACADES: [&str; 4] = ["delay-macros", "delay-test", "delay-testkit", "delay-tokio"];
+
+/// The variables that make cargo call this program as its wrapper of rustc, and build in `directory`. The variable `role` tells the
+/// wrapper which engine it builds for.
+pub(crate) fn variables(
+    role: &'static str,
+    directory: &Path,
+    config: &CargoConfig,
+    toolchain: &Toolchain,
+) -> io::Result<Vec<(&'static str, OsString)>> {
+    Ok(vec![
+        ("RUSTC_WRAPPER", env::current_exe()?.into()),
+        (role, directory.into()),
+        (WRAPPER_ENV, config.rustc_wrapper.clone().unwrap_or_default().into()),
+        (LLVM_ENV, toolchain.llvm_major().unwrap_or(0).to_string().into()),
+        // A `build.build-dir` would mix these artifacts with ordinary ones.
+        ("CARGO_BUILD_BUILD_DIR", directory.join("build").into()),
+    ])
+}
 
 /// Makes a directory for a build through a wrapper, anew if its stamp has changed. Returns the lock that keeps other runs out.
 pub(crate) fn lock_build(targets: &Path, directory: &Path, stamp: &str) -> io::Result<File> {
@@ -29,6 +62,11 @@ pub(crate) fn lock_build(targets: &Path, directory: &Path, stamp: &str) -> io::R
     }
     write(&directory.join("stamp"), stamp.as_bytes())?;
     Ok(lock)
+}
+
+/// Makes the next [`lock_build`] discard what has been built in `directory`.
+pub(super) fn distrust_build(directory: &Path) -> io::Result<()> {
+    write(&directory.join("stamp"), b"")
 }
 
 /// Replaces a file at once, and leaves it alone if nothing changes: cargo goes by its time.
@@ -52,15 +90,75 @@ pub(crate) fn is_local(words: &[OsString]) -> bool {
     words.iter().all(|word| word != "--cap-lints")
 }
 
-/// The call that cargo has meant, behind the user's own wrapper.
-pub(crate) fn compiler_words() -> Vec<OsString> {
+/// The call that cargo has meant, behind the user's own wrapper. Our own code gets no lints, since the user cannot fix it.
+pub(crate) fn compiler_words() -> io::Result<Vec<OsString>> {
     let wrapper = env::var_os(WRAPPER_ENV).filter(|wrapper| !wrapper.is_empty());
-    wrapper.into_iter().chain(env::args_os().skip(1)).collect()
+    let mut words: Vec<OsString> = wrapper.into_iter().chain(env::args_os().skip(1)).collect();
+    expand_argument_file(&mut words)?;
+    let package = env::var("CARGO_PKG_NAME").unwrap_or_default();
+    if let Some(root) = env::var_os(PROBE_ENV) {
+        // Relative paths in the user's flags start from the user's workspace.
+        for source in words.iter_mut().filter(|word| Path::new(word).extension().is_some_and(|it| it == "rs")) {
+            *source = path::absolute(&source)?.into();
+        }
+        env::set_current_dir(root)?;
+        // With these words the probe counts as a dependency, whose level of optimisation both engines respect.
+        words.extend(["--cap-lints", "allow"].map(Into::into));
+    } else if PACKAGES.into_iter().chain(FACADES).any(|ours| ours == package) {
+        words.push(NO_LINTS.into());
+    }
+    Ok(words)
+}
+
+/// If a call is too long for the system, cargo passes only `@FILE`, with one argument on each line.
+fn expand_argument_file(words: &mut Vec<OsString>) -> io::Result<()> {
+    if programs(words).len() == words.len()
+        && let Some(file) = words.last().and_then(|word| word.to_str()?.strip_prefix('@'))
+    {
+        let arguments = fs::read_to_string(file)?;
+        words.pop();
+        words.extend(arguments.lines().map(Into::into));
+    }
+    Ok(())
+}
+
+/// The words before the first option: the wrappers, and then the compiler.
+pub(crate) fn programs(words: &[OsString]) -> &[OsString] {
+    words.split(|word| word.as_encoded_bytes().starts_with(b"-")).next().unwrap_or_default()
 }
 
 pub(crate) fn run_compiler(words: &[OsString], variables: &[(&str, &str)]) -> io::Result<ExitCode> {
     let (program, arguments) = words.split_first().ok_or(io::ErrorKind::InvalidInput)?;
-    let status = Command::new(program).args(arguments).envs(variables.iter().copied()).status();
+    let run = |arguments: &[OsString]| Command::new(program).args(arguments).envs(variables.iter().copied()).status();
+    let status = match run(arguments) {
+        Err(error) if error.kind() == io::ErrorKind::ArgumentListTooLong => {
+            let ((programs, options), file) =
+                (arguments.split_at(programs(arguments).len()), tempfile::NamedTempFile::new()?);
+            fs::write(&file, options.join("\n".as_ref()).as_encoded_bytes())?;
+            run(&[programs, &[format!("@{}", file.path().display()).into()]].concat())
+        }
+        status => status,
+    };
     let status = status.map_err(|error| io::Error::other(format!("cannot run {}: {error}", program.display())))?;
     Ok(if status.success() { ExitCode::SUCCESS } else { ExitCode::FAILURE })
+}
+
+#[cfg(all(test, target_os = "linux"))]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_call_that_is_too_long_arrives_in_a_file_and_leaves_in_one() {
+        let directory = tempfile::tempdir().unwrap();
+        let [compiler, given, received] = ["compiler", "given", "received"].map(|name| directory.path().join(name));
+        // Linux allows one argument 32 pages.
+        let arguments = format!("--target\nthe target\n--cfg={}", "x".repeat(4 << 20));
+        fs::write(&given, &arguments).unwrap();
+        fs::write(&compiler, format!("cp \"${{1#@}}\" '{}'", received.display())).unwrap();
+        let mut words = vec!["sh".into(), compiler.into(), format!("@{}", given.display()).into()];
+        expand_argument_file(&mut words).unwrap();
+        assert_eq!(value(&words, "--target"), Some("the target"));
+        run_compiler(&words, &[]).unwrap();
+        assert!(fs::read_to_string(received).unwrap() == arguments);
+    }
 }

@@ -110,7 +110,7 @@ pub(crate) fn test(arguments: &TestArgs, output: &OutputArgs) -> Result<Code, Er
 /// Whether the run begins with a provisional build. A checkpoint belongs to one binary, so its search is optimised from the start.
 fn starts_provisionally(workspace: &Workspace, arguments: &TestArgs) -> Result<bool, Error> {
     if arguments.search.checkpoint.is_some() || is_set(CHECKPOINT_ENV, &workspace.config) {
-        optimise::request(workspace, &arguments.cargo)?;
+        optimise::request(workspace)?;
     }
     Ok(optimise::is_provisional(workspace, &arguments.cargo))
 }
@@ -133,7 +133,7 @@ fn run_plan(
     let rest = if is_provisional { provisional::run(plan, provisional::PATIENCE, &mut tell)? } else { Rest::all(plan) };
     let mut tests: Vec<Test> = rest.indices.iter().map(|index| plan.tests[*index].clone()).collect();
     if !rest.postponed.is_empty() {
-        optimise::request(workspace, cargo)?;
+        optimise::request(workspace)?;
         let (rebuilt, _) = rebuilding(&mut tell, || rebuild("the search, because the tests need more speed"))?;
         for test in tests.iter_mut().filter(|test| !is_unchanged(test)) {
             if let Some(same) = rebuilt.tests.iter().find(|new| !is_unchanged(new) && new.binary.id == test.binary.id) {

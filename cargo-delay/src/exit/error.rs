@@ -31,6 +31,8 @@ pub(crate) enum Error {
     List { path: Utf8PathBuf, why: String },
     /// A binary that was built for the simulator cannot be explored.
     Hooks { binary: String, why: String },
+    /// The proof of the toolchain has failed.
+    Toolchain(String),
     /// Nothing to run.
     NoTests(String),
     /// A request cannot be written.
@@ -71,6 +73,7 @@ impl Error {
             Self::Binary { path: _, error: _ }
             | Self::Record { path: _, error: _ }
             | Self::Hooks { binary: _, why: _ }
+            | Self::Toolchain(_)
             | Self::List { path: _, why: _ } => Code::ListFailed,
             Self::NoTests(_) => Code::NoTests,
             Self::Process { program: _, error: _ }
@@ -97,7 +100,9 @@ impl Error {
 impl fmt::Display for Error {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Usage(text) | Self::NoTests(text) | Self::TraceTest(text) => f.write_str(text),
+            Self::Usage(text) | Self::NoTests(text) | Self::TraceTest(text) | Self::Toolchain(text) => {
+                f.write_str(text)
+            }
             Self::Metadata(cargo_metadata::Error::CargoMetadata { stderr }) => {
                 write!(f, "cargo metadata failed\n{}", stderr.trim_end())
             }

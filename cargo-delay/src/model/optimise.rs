@@ -21,20 +21,20 @@ use std::{
 use toml::{Table, Value};
 
 /// The file whose existence says that builds are optimised. No package can have this name.
-fn marker(workspace: &Workspace, arguments: &CargoArgs) -> PathBuf {
-    arguments.target_directory().unwrap_or(workspace.target_directory()).join("delay/.optimised")
+fn marker(workspace: &Workspace) -> PathBuf {
+    workspace.target_directory().join("delay/.optimised")
 }
 
 /// Whether the next build is provisional. That is never so if the user has chosen a level for the engine.
 pub(crate) fn is_provisional(workspace: &Workspace, arguments: &CargoArgs) -> bool {
     let settings = Settings::load(workspace.root().as_std_path(), arguments);
     let is_open = |package| settings.leaves_open(arguments.profile(), package);
-    ENGINE.into_iter().any(is_open) && !marker(workspace, arguments).exists()
+    ENGINE.into_iter().any(is_open) && !marker(workspace).exists()
 }
 
 /// Makes all later builds in this target directory optimised.
-pub(crate) fn request(workspace: &Workspace, arguments: &CargoArgs) -> Result<(), Error> {
-    let path = marker(workspace, arguments);
+pub(crate) fn request(workspace: &Workspace) -> Result<(), Error> {
+    let path = marker(workspace);
     write(&path, b"").map_err(|error| Error::File { path, error })
 }
 

@@ -44,13 +44,10 @@ pub(crate) fn find_tests(
 }
 
 /// The crates of the workspace that can be part of `binary`: the libraries of the members, and its own crate `krate`.
-fn own_crates(workspace: &Workspace, binary: &TestBinary, krate: &str) -> Vec<OwnCrate> {
+fn own_crates(workspace: &Workspace, binary: &TestBinary, krate: &str, libraries: &[String]) -> Vec<OwnCrate> {
     let crate_name = |name: &str| name.replace('-', "_");
     let foreign = workspace.dependencies(&binary.package).filter(|name| !workspace.has_package(name));
     let foreign: Vec<String> = foreign.map(crate_name).collect();
-    let beside = binary.path.with_file_name("").read_dir_utf8().into_iter().flatten().flatten();
-    let libraries: Vec<String> =
-        beside.filter(|it| it.path().extension() == Some("rlib")).map(|it| it.file_name().to_owned()).collect();
     let own_crate = |(package, target): (&str, &Target)| {
         let name = crate_name(&target.name);
         let is_library = !(target.is_bin()
@@ -59,10 +56,10 @@ fn own_crates(workspace: &Workspace, binary: &TestBinary, krate: &str) -> Vec<Ow
             || target.is_bench()
             || target.is_custom_build());
         let is_linked = is_library || package == binary.package && name == krate;
-        // Only libraries leave such files, so this finds the dependencies of dependencies.
-        let is_built = || libraries.iter().any(|file| file.starts_with(&format!("lib{name}-")));
-        let is_ambiguous =
-            code_map::is_known_crate(&name) || foreign.contains(&name) || !is_library && is_linked && is_built();
+        // `libraries` includes the dependencies of dependencies.
+        let is_ambiguous = code_map::is_known_crate(&name)
+            || foreign.contains(&name)
+            || !is_library && is_linked && libraries.contains(&name);
         is_linked.then(|| OwnCrate { name, directory: target.src_path.with_file_name("").into(), is_ambiguous })
     };
     workspace.targets().filter_map(own_crate).collect()
@@ -92,7 +89,7 @@ fn tests_of(
         addr2line::Loader::new(&binary.path).map_err(|error| unreadable(io::Error::other(error.to_string())))?;
     let (krate, _hash) = binary.path.file_name().and_then(|name| name.rsplit_once('-')).unwrap_or_default();
     let own = OwnCode::new(
-        &own_crates(workspace, binary, krate),
+        &own_crates(workspace, binary, krate, &built.libraries),
         functions.iter().map(|function| (function.name.as_str(), function.addresses.start)),
         |address| Some(lines.find_location(address).ok()??.file?.into()),
     );

@@ -11,13 +11,16 @@
 
 mod map;
 mod passes;
+mod probe;
 
 use crate::{
     build::{
         self, Products,
-        instrument::{FRAME_POINTERS, READABLE, is_debuggable, is_supported},
+        instrument::{FRAME_POINTERS, READABLE, is_debuggable, is_supported, required_analysis},
+        proof::Proof,
+        toolchain::{Toolchain, hash},
         workspace::Workspace,
-        wrapper::{self, write},
+        wrapper::{self, NO_LINTS, write},
     },
     cli::{OutputArgs, cargo::CargoArgs},
     exit::error::Error,
@@ -62,28 +65,30 @@ pub(crate) fn build(
     output: &OutputArgs,
     words: Vec<OsString>,
 ) -> Result<Products, Error> {
-    let targets = arguments.target_directory().unwrap_or(workspace.target_directory());
+    let targets = workspace.target_directory();
     let unusable = |error| Error::File { path: targets.to_owned(), error };
     // No package can have this name, and each has a directory beside it.
     let directory = path::absolute(targets.join("delay/.watched")).map_err(unusable)?;
     let passes: Vec<String> = passes::unoptimised().chain(passes::optimised()).collect();
-    let stamp = format!("{:?}", (FLAGS, OVERRULED, READABLE, passes, sources()));
+    let toolchain = Toolchain::of(&workspace.config)?;
+    let stamp = format!("{:?}", (&toolchain, FLAGS, OVERRULED, READABLE, passes, sources()));
     let _lock = wrapper::lock_build(targets, &directory, &stamp).map_err(unusable)?;
     for (path, text) in sources() {
         write(&directory.join(path), text.as_bytes()).map_err(unusable)?;
     }
+    let variables = wrapper::variables(DIRECTORY_ENV, &directory, &workspace.config, &toolchain).map_err(unusable)?;
+    Proof { workspace, arguments, toolchain: &toolchain, directory: &directory }
+        .ensure(&probe::PROBE, |cargo| _ = cargo.envs(variables.clone()))?;
     // With `--target` the wrapper can tell build scripts and macros from the code under test.
     let mut command =
         build::command(packages, &arguments.building_for(&workspace.config.target, &directory.join("build")), output);
-    command.args(words).env("RUSTC_WRAPPER", env::current_exe().map_err(unusable)?).env(DIRECTORY_ENV, &directory);
-    command.env(wrapper::WRAPPER_ENV, workspace.config.rustc_wrapper.clone().unwrap_or_default());
-    command.env("CARGO_BUILD_BUILD_DIR", directory.join("build"));
+    command.args(words).envs(variables);
     build::run_cargo(command)
 }
 
 /// The arguments of this process are the compiler, perhaps behind a wrapper for the workspace, and its own.
 pub(crate) fn compile(directory: &Path) -> io::Result<ExitCode> {
-    let mut words = wrapper::compiler_words();
+    let mut words = wrapper::compiler_words()?;
     let has = |words: &[OsString], part: &str| words.iter().any(|word| word.to_string_lossy().contains(part));
     let Some(target) = wrapper::value(&words, "--target").map(str::to_owned) else {
         return wrapper::run_compiler(&words, &[]);
@@ -105,21 +110,20 @@ pub(crate) fn compile(directory: &Path) -> io::Result<ExitCode> {
         }
         words.extend((!has(&words, "opt-level=3")).then(|| "-Copt-level=2".into()));
     } else if is_optimised(&words) {
-        words.extend(passes::optimised().map(Into::into));
+        words.extend(required_analysis().into_iter().chain(passes::optimised().map(Into::into)));
         // rustc's own inliner runs before the hooks exist, except in an incremental build.
         if !has(&words, "incremental=") {
             words.push(format!("-Cincremental={}", directory.join("build/incremental").display()).into());
         }
     } else {
-        words.extend(passes::unoptimised().map(Into::into));
+        words.extend(required_analysis().into_iter().chain(passes::unoptimised().map(Into::into)));
         words.extend((!is_debuggable(&words)).then(|| "-Cdebuginfo=1".into()));
     }
     if let Some(hooks) = &hooks {
         words.extend([wrapped(hooks)?.into(), format!("-Clink-arg={}", hooks.display()).into()]);
     }
     let code = wrapper::run_compiler(&words, &[]);
-    if let Some(hooks) = hooks {
-        _ = fs::remove_file(hooks);
+    if hooks.is_some() {
         map::save(directory, &words)?;
     }
     code
@@ -144,8 +148,7 @@ fn has_private_generics(words: &[OsString]) -> io::Result<bool> {
 
 /// The compiler of this call, without the wrappers before it.
 fn compiler(words: &[OsString]) -> io::Result<&OsString> {
-    let programs = words.iter().take_while(|word| !word.to_string_lossy().starts_with('-'));
-    Ok(programs.last().ok_or(io::ErrorKind::InvalidInput)?)
+    Ok(wrapper::programs(words).last().ok_or(io::ErrorKind::InvalidInput)?)
 }
 
 /// Whether the last level among these arguments of the compiler is above 0.
@@ -174,15 +177,21 @@ fn wrapped(hooks: &Path) -> io::Result<String> {
     Ok(names.fold("-Clink-arg=-Wl".to_owned(), |flag, name| flag + ",--wrap=" + name))
 }
 
-/// Makes an object of the hooks with the compiler of this call, which alone can be linked with what it compiles.
+/// Returns the object file of the hooks, and compiles it on first use. The hooks use Rust's ABI, so each compiler needs its own object.
 fn compile_hooks(words: &[OsString], directory: &Path, target: &str) -> io::Result<path::PathBuf> {
-    let object = directory.join(format!("hooks-{}.o", std::process::id()));
+    let object = directory.join(format!("build/hooks-{:016x}.o", hash((compiler(words)?, target))));
+    if object.exists() {
+        return Ok(object);
+    }
+    // Cargo can link several binaries at once.
+    let scratch = tempfile::tempdir_in(directory.join("build"))?;
+    let unfinished = scratch.path().join("hooks.o");
     let mut command = Command::new(compiler(words)?);
     command.args([
         "--crate-type=lib",
         "--edition=2024",
         "--emit=obj",
-        "--cap-lints=allow",
+        NO_LINTS,
         "-Copt-level=2",
         "-Ccodegen-units=1",
         FRAME_POINTERS,
@@ -190,9 +199,9 @@ fn compile_hooks(words: &[OsString], directory: &Path, target: &str) -> io::Resu
     // On AArch64, atomic operations would call helper functions in an archive. This object comes last in the linker's
     // command, and GNU ld does not search earlier archives again.
     command.args(target.starts_with("aarch64-").then_some("-Ctarget-feature=-outline-atomics"));
-    let status = command.args(["--target", target, "-o"]).arg(&object).arg(directory.join("hooks.rs")).status()?;
+    let status = command.args(["--target", target, "-o"]).arg(&unfinished).arg(directory.join("hooks.rs")).status()?;
     if status.success() {
-        Ok(object)
+        fs::rename(unfinished, &object).map(|()| object)
     } else {
         Err(io::Error::other(
             "the hooks for std's locks and atomics did not build; `--unwatched` runs the tests without them",

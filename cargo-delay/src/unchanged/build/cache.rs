@@ -2,11 +2,10 @@
 //!
 //! The cache is only a shortcut. If it is missing, damaged or read-only, the simulator is built in the target directory.
 
-use crate::build::wrapper::write;
+use crate::build::{toolchain::hash, wrapper::write};
 use std::{
     env,
     fs::{self, DirEntry},
-    hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher},
     io,
     path::PathBuf,
     process::Command,
@@ -22,15 +21,13 @@ pub(super) struct Entry {
 }
 
 impl Entry {
-    /// The entry for the sources with this stamp, the project's compiler and this system's C library.
+    /// The entry for the build with this stamp, and for this system's C library.
     pub(super) fn of(stamp: &str) -> Option<Self> {
         let chosen = env::var_os("XDG_CACHE_HOME").map(PathBuf::from).filter(|path| path.is_absolute());
         let directory = chosen.or_else(|| Some(env::home_dir()?.join(".cache")))?.join("cargo-delay/simulator");
-        let rustc = cargo_config2::Config::load().ok()?.build.rustc.unwrap_or_else(|| "rustc".into());
-        let compiler = Command::new(rustc).arg("-vV").output().ok()?.stdout;
         // Containers with different versions of glibc can share a home directory.
         let libc = Command::new("getconf").arg("GNU_LIBC_VERSION").output().ok()?.stdout;
-        Some(Self { directory, name: format!("{:016x}", hash(&[stamp.as_bytes(), &compiler, &libc].concat())) })
+        Some(Self { directory, name: format!("{:016x}", hash((stamp, libc))) })
     }
 
     pub(super) fn load(&self) -> Option<Vec<u8>> {
@@ -46,10 +43,6 @@ impl Entry {
         others.sort_by_cached_key(|entry| entry.metadata().and_then(|metadata| metadata.modified()).ok());
         others.iter().rev().skip(ENTRIES_MAX - 1).try_for_each(|entry| fs::remove_file(entry.path()))
     }
-}
-
-fn hash(bytes: &[u8]) -> u64 {
-    BuildHasherDefault::<DefaultHasher>::default().hash_one(bytes)
 }
 
 #[cfg(test)]

@@ -33,6 +33,7 @@ struct Files {
 /// Puts the file back when dropped.
 pub(super) struct Lockfile {
     files: Files,
+    manifest: PathBuf,
     /// It acts when nobody holds the pipe open any more.
     guard: (Child, PipeWriter),
     /// The version of tokio that was too old, and is updated.
@@ -75,16 +76,21 @@ impl Files {
 }
 
 impl Lockfile {
-    /// Makes the file what the build needs.
-    pub(super) fn prepare(root: &Path, directory: &Path, arguments: &CargoArgs) -> Result<Self, Error> {
+    /// Makes the file what the build needs. The file is in the workspace's `root`, unless the configuration has `moved` it.
+    pub(super) fn prepare(
+        root: &Path,
+        moved: Option<PathBuf>,
+        directory: &Path,
+        arguments: &CargoArgs,
+    ) -> Result<Self, Error> {
         // Workspaces may share a target directory.
         let key = delay_sim::wire::mix_bytes(0, root.as_os_str().as_encoded_bytes());
         let [before, after] = ["before", "after"].map(|when| directory.join(format!("lockfiles/{key:016x}.{when}")));
-        let files = Files { path: root.join("Cargo.lock"), before, after };
+        let files = Files { path: moved.unwrap_or_else(|| root.join("Cargo.lock")), before, after };
         // Ctrl-C now ends only cargo, and this process returns through `drop`.
         Interrupt::listen()?;
         let guard = files.start_guard().map_err(|error| Error::File { path: files.path.clone(), error })?;
-        let mut lockfile = Self { files, guard, replaced_tokio: None };
+        let mut lockfile = Self { files, manifest: root.join("Cargo.toml"), guard, replaced_tokio: None };
         // It resolves as a build does, so the build itself has nothing left to change.
         lockfile.run(&["tree", "--depth=0"], &arguments.metadata_words())?;
         if let Some(version) = lockfile.old_tokio() {
@@ -105,7 +111,7 @@ impl Lockfile {
     fn run(&self, words: &[&str], options: &[impl AsRef<OsStr>]) -> Result<(), Error> {
         let (Files { path, after, .. }, mut command) = (&self.files, Command::new(cargo()));
         let unusable = |error| Error::File { path: path.clone(), error };
-        command.args(words).args(options).args(["--quiet", "--manifest-path"]).arg(path.with_extension("toml"));
+        command.args(words).args(options).args(["--quiet", "--manifest-path"]).arg(&self.manifest);
         // Cargo holds the guard's pipe, and what it writes there is ignored.
         command.stdout(self.guard.1.try_clone().map_err(unusable)?);
         let _ = fs::remove_file(after);

@@ -6,6 +6,7 @@ mod dep_info;
 pub(crate) mod lockfile;
 mod optimise;
 mod patch;
+mod probe;
 pub(crate) mod rustc;
 mod simulator;
 
@@ -14,8 +15,10 @@ use crate::{
         self,
         binary::TestBinary,
         instrument,
+        proof::Proof,
+        toolchain::Toolchain,
         workspace::Workspace,
-        wrapper::{WRAPPER_ENV, lock_build},
+        wrapper::{self, lock_build},
     },
     cli::{OutputArgs, cargo::CargoArgs},
     exit::error::Error,
@@ -23,8 +26,8 @@ use crate::{
 };
 use lockfile::Lockfile;
 use rustc::DIRECTORY_ENV;
+use simulator::Simulator;
 use std::{
-    env,
     ffi::OsString,
     fs::File,
     io,
@@ -37,6 +40,8 @@ pub(super) struct Built {
     /// The locked version of tokio, if the binaries have a newer one.
     pub(super) replaced_tokio: Option<String>,
     pub(super) optimised: Optimised,
+    /// The names of all libraries in the build.
+    pub(super) libraries: Vec<String>,
 }
 
 pub(super) fn build(
@@ -50,22 +55,27 @@ pub(super) fn build(
         let targets = instrument::TARGETS.join(" and ");
         return Err(Error::Usage(format!("unchanged tests can be explored on {targets}, not on {target}")));
     }
-    let targets = arguments.target_directory().unwrap_or(workspace.target_directory());
+    let targets = workspace.target_directory();
     let unusable = |error| Error::File { path: targets.to_owned(), error };
     // No package can have this name, and each has a directory beside it.
     let directory = path::absolute(targets.join("delay/.tokio")).map_err(unusable)?;
-    let _lock = prepare(targets, &directory).map_err(unusable)?;
-    let lockfile = Lockfile::prepare(workspace.root().as_std_path(), &directory, arguments)?;
+    let toolchain = Toolchain::of(&workspace.config)?;
+    let _lock = prepare(targets, &directory, &toolchain).map_err(unusable)?;
+    let moved_lockfile = workspace.config.lockfile.clone().filter(|_| toolchain.can_move_lockfile());
+    let lockfile = Lockfile::prepare(workspace.root().as_std_path(), moved_lockfile, &directory, arguments)?;
     // With `--target` the wrapper can tell build scripts and macros from the code under test.
     let mut command = build::command(packages, &arguments.building_for(target, &directory.join("build")), output);
-    command.env("RUSTC_WRAPPER", env::current_exe().map_err(unusable)?).env(DIRECTORY_ENV, &directory);
-    command.env(WRAPPER_ENV, workspace.config.rustc_wrapper.clone().unwrap_or_default());
+    let variables = wrapper::variables(DIRECTORY_ENV, &directory, &workspace.config, &toolchain).map_err(unusable)?;
+    command.envs(variables.clone());
     command.env(rustc::HOST_FLAGS_ENV, workspace.config.host_rustflags.join(rustc::FLAG_SEPARATOR));
-    // A `build.build-dir` would mix these artifacts with ordinary ones.
-    command.env("CARGO_BUILD_BUILD_DIR", directory.join("build"));
     let hot = Optimised::read(optimise::list(&directory)).crates;
     command.envs(hot.iter().map(|krate| (optimise::variable(krate), optimise::HOT)));
-    let products = simulator::build_beside(&directory, target, arguments, output, || build::run_cargo(command))?;
+    let simulator = Simulator { directory: &directory, config: &workspace.config, toolchain: &toolchain, arguments };
+    let products = simulator.build_beside(output, || build::run_cargo(command))?;
+    // The proof comes last, because the probe needs the simulator.
+    Proof { workspace, arguments, toolchain: &toolchain, directory: &directory }.ensure(&probe::PROBE, |cargo| {
+        cargo.envs(variables).env(optimise::variable(probe::HOT_CRATE), optimise::HOT);
+    })?;
     let mut binaries = build::binaries(workspace, &products, arguments, |_| true);
     // The unit tests of a macro are built for the host, without the simulator.
     for binary in binaries.extract_if(.., |binary| !binary.path.starts_with(directory.join("build").join(target))) {
@@ -79,13 +89,23 @@ pub(super) fn build(
     }
     // The build may have added to the list.
     let optimised = Optimised::read(optimise::list(&directory));
-    Ok(Built { binaries, replaced_tokio: lockfile.replaced_tokio.clone(), optimised })
+    Ok(Built {
+        binaries,
+        replaced_tokio: lockfile.replaced_tokio.clone(),
+        optimised,
+        libraries: products.libraries.into_keys().collect(),
+    })
 }
 
 /// Makes the directory of the build, and returns its lock.
-fn prepare(targets: &Path, directory: &Path) -> io::Result<File> {
+fn prepare(targets: &Path, directory: &Path, toolchain: &Toolchain) -> io::Result<File> {
     // Binaries hold the path of the simulator's directory.
-    let stamp =
-        format!("{}\n{}\n{:?}\n{}", rustc::REVISION, directory.display(), rustc::flags(directory), patch::stamp());
+    let stamp = format!(
+        "{toolchain:?}\n{}\n{}\n{:?}\n{}",
+        rustc::REVISION,
+        directory.display(),
+        rustc::flags(directory),
+        patch::stamp()
+    );
     lock_build(targets, directory, &stamp)
 }

@@ -8,8 +8,8 @@ use super::{
     optimise, patch,
 };
 use crate::build::{
-    instrument::{HOOKED, READABLE, is_debuggable},
-    wrapper::{compiler_words, is_local, run_compiler, value},
+    instrument::{HOOKED, READABLE, is_debuggable, required_analysis},
+    wrapper::{NO_LINTS, compiler_words, is_local, run_compiler, value},
 };
 use std::{
     env,
@@ -107,6 +107,8 @@ fn add_hooks(words: &mut Vec<OsString>, directory: &Path, is_under_test: bool) -
         eprintln!("warning: one of delay's hooks does not fit {package}, so {warning}");
     }
     *root = copy.join("lib.rs").into();
+    // A tokio that cargo finds by its path has lints, which the hooks could trigger.
+    words.push(NO_LINTS.into());
     Ok(Some([original, copy]))
 }
 
@@ -145,6 +147,7 @@ fn instrument(words: &mut Vec<OsString>, directory: &Path) -> Vec<String> {
         words.push("-Copt-level=0".into());
     }
     link_statically(words);
+    words.extend(required_analysis());
     let lines = (!is_debuggable(words)).then(|| "-Cdebuginfo=line-tables-only".to_owned());
     lines.into_iter().chain(flags(directory)).collect()
 }
@@ -170,7 +173,7 @@ fn is_hot_from_the_start(words: &[OsString], directory: &Path) -> io::Result<boo
 
 /// The arguments of this process are the compiler, perhaps behind a wrapper for the workspace, and its own.
 pub(crate) fn compile(directory: &Path) -> io::Result<ExitCode> {
-    let mut words = compiler_words();
+    let mut words = compiler_words()?;
     let (is_under_test, dep_info) = (value(&words, "--target").is_some(), dep_info_file(&words));
     let is_library = value(&words, "--crate-type").is_some_and(|kind| kind != "bin");
     let copied = if is_library { add_hooks(&mut words, directory, is_under_test)? } else { None };

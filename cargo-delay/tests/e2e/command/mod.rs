@@ -11,3 +11,4 @@ mod screen_width;
 mod shards;
 mod show;
 mod test;
+mod toolchains;

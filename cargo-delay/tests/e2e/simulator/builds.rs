@@ -22,13 +22,14 @@ fn gnu_ld_finds_what_lld_finds() {
 #[test]
 fn wrappers_and_runners_are_used_and_checked() {
     let project = small("wrapped");
+    // This waits for the shared simulator. Another wrapper discards all builds, so the other runs have their own directory.
+    project.delay(&["list"]).ends_with(0);
+    let target = tempfile::tempdir().unwrap();
     let with = |variable: &str, script: &str| {
-        // Cargo does not notice a new wrapper.
-        project.write("src/lib.rs", &format!("{}\n// {script:?}", project.read("src/lib.rs")));
         project.write("script", &format!("#!/bin/bash\n{script}\n"));
         fs::set_permissions(project.path("script"), std::os::unix::fs::PermissionsExt::from_mode(0o755)).unwrap();
         let mut command = project.command(&["test", "--samples", "500", "races"]);
-        command.env(variable, project.path("script"));
+        command.env(variable, project.path("script")).env("CARGO_TARGET_DIR", target.path());
         project.outcome(command)
     };
     let runner = format!("CARGO_TARGET_{}_UNKNOWN_LINUX_GNU_RUNNER", std::env::consts::ARCH.to_uppercase());
