@@ -1,4 +1,4 @@
-//! How many samples a cluster with watched memory gets in the default budget. Only the command watches, so this is a test:
+//! How many samples a cluster with watched memory gets in ten seconds. Only the command watches, so this is a test:
 //!
 //! `cargo xdelay test -p delay-benches --test cluster -j CORES`
 
@@ -43,7 +43,7 @@ async fn node(network: Network<Counts>, id: usize) {
     }
 }
 
-#[delay_test(faults(drop = 2, crash = 1))]
+#[delay_test(faults(drop = 2, crash = 1), budget = "10s")]
 async fn gossip() {
     let network = Network::with_payload(Delivery::PerSender, Payload::visible());
     for (id, name) in NAMES.into_iter().enumerate() {

@@ -7,7 +7,7 @@ mod shadowed_crates {
     mod delay {}
     mod insta {}
 
-    #[::delay::delay_test(max_delays = 1, explorer = "rtc", budget = "1s")]
+    #[::delay::delay_test(max_delays = 1, explorer = "rtc", budget = "1h")]
     async fn modules_of_the_same_names() {
         ::delay::flip().await;
     }
@@ -28,7 +28,7 @@ mod shadowed_items {
     fn drop() {}
     const SOME: u8 = 0;
 
-    #[delay::delay_test(max_delays = 1, seed = 7, budget = "1s", mode = "ses", end = "body")]
+    #[delay::delay_test(max_delays = 1, seed = 7, budget = "1h", mode = "ses", end = "body")]
     async fn items_of_the_same_names() {
         flip().await;
         assert_eq!(SOME, 0);

@@ -10,7 +10,7 @@ use delay::{Cache, Checker, Mode, choose, delay_test, flip};
     cache = "state+explorer",
     granularity = "macro",
     end = "body",
-    budget = "10s",
+    budget = "1h",
     delta = 2,
     seed = 0xdead,
     max_states = 1_000,

@@ -20,6 +20,8 @@ mod inspect;
 mod measure;
 mod observe;
 mod outcome;
+#[cfg(feature = "test-hooks")]
+mod own_tests;
 mod pins;
 mod places;
 mod plan;
@@ -255,8 +257,9 @@ fn with_session<T: Send>(
     quiet::install_hook();
     on_own_thread(|| {
         let budget = Budget::start(settings.limits, setup.interrupted, setup.progress).within(Room::new(&settings));
+        let baseline_time = resolved.config.baseline_time();
         #[cfg(feature = "test-hooks")]
-        let budget = budget.with_clock(resolved.config.clock);
+        let (budget, baseline_time) = resolved.config.patient(&budget, baseline_time);
         let body = Counted::new(setup.body);
         let is_portfolio = settings.variant == Some(Algorithm::Portfolio);
         let others = PORTFOLIO.into_iter().filter(|other| is_portfolio && *other != explorer);
@@ -265,7 +268,7 @@ fn with_session<T: Send>(
             executions: &|| body.effort().executions,
             may_end_early: resolved.config.may_end_early(),
             wants_proof: resolved.config.inconclusive == Some(Inconclusive::Deny),
-            baseline_time: resolved.config.baseline_time(),
+            baseline_time,
             parts: resolved.config.parts,
             settings,
             test: setup.test.clone(),
@@ -288,7 +291,10 @@ fn with_session<T: Send>(
 
 #[expect(clippy::redundant_closure_for_method_calls, reason = "the method would fix the lifetimes of the session")]
 fn check<'b>(checker: &Checker, own: Option<&dyn OwnExplorer>, body: &'b Body<'b>, work: Work<'_>) -> Report {
-    by_itself(checker, own, body, work, |session, explorer| session.explore(explorer))
+    let report = by_itself(checker, own, body, work, |session, explorer| session.explore(explorer));
+    #[cfg(feature = "test-hooks")]
+    checker.config.assert_untimed(&report);
+    report
 }
 
 fn replay<'b>(checker: &Checker, trace: &Trace, body: &'b Body<'b>) -> Trace {
@@ -307,7 +313,10 @@ fn by_itself<'b, T: Send>(
     run: impl FnOnce(&mut Session<'_, '_>, &AnyExplorer) -> T + Send,
 ) -> T {
     let explorer = own_explorer.map_or(checker.config.explorer, OwnExplorer::name);
-    let resolved = Resolved::as_written(explorer, checker.config).unwrap_or_else(|error| panic!("{error}"));
+    let config = checker.config;
+    #[cfg(feature = "test-hooks")]
+    let config = config.reseeded();
+    let resolved = Resolved::as_written(explorer, config).unwrap_or_else(|error| panic!("{error}"));
     resolved.fits().unwrap_or_else(|error| panic!("{error}"));
     let setup = Setup {
         body,

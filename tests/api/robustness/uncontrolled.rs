@@ -98,7 +98,7 @@ fn a_handle_of_another_execution_is_refused() {
 #[test]
 fn a_checker_inside_a_test_body_is_refused() {
     let report = Checker::new().check(|| async {
-        Checker::new().check(|| async {}).assert_passed();
+        Checker::new().probes(false).check(|| async {}).assert_passed();
     });
     // It runs on a thread of its own, where no execution is in place: that is allowed, and controlled by itself.
     report.assert_passed();

@@ -136,7 +136,7 @@ fn the_reasons_are_the_same_for_any_number_of_threads() {
             .jobs(jobs)
             .mode(Mode::Ses)
             .reduction(delay::Reduction::None)
-            .budget(Duration::from_mins(2))
+            .budget(Duration::from_hours(1))
             .check(some_of_each);
         assert!(report.is_complete(), "{}", report.sentences());
         assert_eq!(reasons(&report), all, "{jobs} threads");

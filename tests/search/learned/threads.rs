@@ -55,7 +55,7 @@ async fn commit(participants: usize, is_hasty: bool) {
 }
 
 fn checker(jobs: u32) -> Checker {
-    Checker::new().jobs(jobs).mode(delay::Mode::Ses).reduction(delay::Reduction::None).budget(Duration::from_mins(2))
+    Checker::new().jobs(jobs).mode(delay::Mode::Ses).reduction(delay::Reduction::None).budget(Duration::from_hours(1))
 }
 
 #[test]

@@ -13,7 +13,7 @@ use std::{
 };
 
 fn checker(algorithm: Algorithm) -> Checker {
-    Checker::new().algorithm(algorithm).probes(false).budget(Duration::from_mins(1))
+    Checker::new().algorithm(algorithm).probes(false).budget(Duration::from_hours(1))
 }
 
 fn finds_and_replays<F: Future<Output = ()>>(checker: Checker, body: fn() -> F) -> String {

@@ -37,7 +37,7 @@ impl Spawned {
 
 /// A search that has to come to its end.
 fn checker() -> Checker {
-    Checker::new().budget(Duration::from_mins(5))
+    Checker::new().budget(Duration::from_hours(1))
 }
 
 /// How many states a search visits that comes to its end, and transitions.

@@ -82,12 +82,12 @@ fn probe() {
     sans_io::start(&Network::with_payload(Delivery::Unordered, Payload::visible()), members, TICK);
 }
 
-#[delay_test(faults(drop = 1), time = "ordered", horizon = "5s", budget = "2m")]
+#[delay_test(faults(drop = 1), time = "ordered", horizon = "5s", budget = "1h")]
 async fn a_lost_message_evicts_nobody() {
     probe();
 }
 
-#[delay_test(faults(partition = 1), time = "ordered", horizon = "5s", budget = "2m", expect = "fail")]
+#[delay_test(faults(partition = 1), time = "ordered", horizon = "5s", budget = "1h", expect = "fail")]
 async fn a_partition_evicts_a_healthy_member() {
     probe();
 }

@@ -115,12 +115,12 @@ fn append_during_a_takeover<const IS_DURABLE: bool>() {
     sans_io::start(&Network::with_payload(Delivery::PerSender, Payload::by_debug()), members, Duration::from_secs(1));
 }
 
-#[delay_test(faults(drop = 1, crash = 1, restart = 1), time = "ordered", horizon = "2s", max_delays = 2, budget = "2m")]
+#[delay_test(faults(drop = 1, crash = 1, restart = 1), time = "ordered", horizon = "2s", max_delays = 2, budget = "1h")]
 async fn logs_agree() {
     append_during_a_takeover::<true>();
 }
 
-#[delay_test(faults(crash = 1, restart = 1), time = "ordered", horizon = "2s", budget = "10m", expect = "fail")]
+#[delay_test(faults(crash = 1, restart = 1), time = "ordered", horizon = "2s", budget = "1h", expect = "fail")]
 #[ignore = "weekly tier"]
 async fn members_must_save_their_log() {
     append_during_a_takeover::<false>();

@@ -88,12 +88,12 @@ fn propose_during_an_election<const IS_DURABLE: bool>() {
     sans_io::start(&Network::with_payload(Delivery::Unordered, Payload::by_debug()), members, Duration::from_secs(1));
 }
 
-#[delay_test(faults(drop = 1, crash = 1, restart = 1), time = "ordered", horizon = "3s", max_delays = 2, budget = "2m")]
+#[delay_test(faults(drop = 1, crash = 1, restart = 1), time = "ordered", horizon = "3s", max_delays = 2, budget = "1h")]
 async fn logs_agree() {
     propose_during_an_election::<true>();
 }
 
-#[delay_test(faults(crash = 1, restart = 1), time = "ordered", horizon = "3s", budget = "2m", expect = "fail")]
+#[delay_test(faults(crash = 1, restart = 1), time = "ordered", horizon = "3s", budget = "1h", expect = "fail")]
 async fn members_must_save_their_state() {
     propose_during_an_election::<false>();
 }
