@@ -47,10 +47,10 @@ fn sampled(coverage: &Coverage) -> (Vec<Stratum>, [u64; 5]) {
 fn the_shards_take_the_samples_of_the_whole_search() {
     // Also where it ends by itself: after the first stratum without an execution of so many delays.
     for checker in [
-        Checker::new().mode(Mode::Ss).samples(40).seed(5),
+        Checker::new().mode(Mode::Ss).samples(40),
         Checker::new().mode(Mode::Ss).max_delays(3),
         Checker::new().mode(Mode::Ss).samples(2),
-        Checker::new().mode(Mode::Random).samples(101).seed(1),
+        Checker::new().mode(Mode::Random).samples(101),
     ] {
         let (whole, _) = checked(checker);
         for of in [1, 2, 3, 7] {

@@ -1,7 +1,7 @@
 //! Chain replication: the correct protocol by exhaustion, and its seeded bugs.
 
 use crate::{
-    limits::{PATIENT, SEEK, WHOLE},
+    limits::{PATIENT, SAMPLE, SEEK, WHOLE},
     replays,
 };
 use delay::{choose, delay_test};
@@ -35,12 +35,12 @@ async fn c5_an_update_of_the_failed_server_arrives_again() {
     survives(3, 1, 1, Bug::TakesFromAnybody).await;
 }
 
-#[delay_test(config = PATIENT, explorer = "prr", seed = 1, mode = "ss", max_delays = 3, expect = "fail")]
+#[delay_test(config = SAMPLE, explorer = "prr", max_delays = 3, expect = "fail")]
 async fn c6_the_head_answers_from_a_register_it_never_wrote() {
     survives(2, 1, 1, Bug::HeadForgets).await;
 }
 
-#[delay_test(config = PATIENT, explorer = "rtc", mode = "ses+ss", max_delays = 4, max_states = 100, expect = "fail")]
+#[delay_test(config = SAMPLE, explorer = "rtc", mode = "ses+ss", max_delays = 4, max_states = 100, expect = "fail")]
 async fn c8_a_server_without_updates_keeps_silent() {
     survives(3, 1, 1, Bug::SilentIfEmpty).await;
 }
@@ -82,7 +82,7 @@ fn every_saved_trace_replays_a_thousand_times() {
     let ses = SEEK;
     replays::a_thousand_times(ses, || survives(3, 1, 1, Bug::IndexesEmptySent));
     replays::a_thousand_times(ses.explorer("rr"), || survives(3, 1, 1, Bug::TakesFromAnybody));
-    replays::a_thousand_times(ses.explorer("prr").seed(1), || survives(2, 1, 1, Bug::HeadForgets));
+    replays::a_thousand_times(ses.explorer("prr"), || survives(2, 1, 1, Bug::HeadForgets));
     replays::a_thousand_times(ses, || survives(3, 1, 1, Bug::SilentIfEmpty));
     replays::a_thousand_times(ses.explorer("ordered"), || survives(2, 1, 1, Bug::KeepsSent));
 }

@@ -13,3 +13,6 @@ pub(crate) const PART: Checker = PATIENT.mode(Mode::Ses).max_states(4_000).incon
 
 /// For a seeded bug. A search that misses it gives up long before its time is over.
 pub(crate) const SEEK: Checker = PATIENT.max_states(2_000_000);
+
+/// For a seeded bug that stratified samples have to find, with any seed. About 300 in each stratum are enough.
+pub(crate) const SAMPLE: Checker = PATIENT.mode(Mode::Ss).samples(1_000);

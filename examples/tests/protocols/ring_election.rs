@@ -1,7 +1,7 @@
 //! Ring leader election: the correct protocol by exhaustion, and its seeded bugs.
 
 use crate::{
-    limits::{PATIENT, SEEK, WHOLE},
+    limits::{SAMPLE, SEEK, WHOLE},
     replays,
 };
 use delay::{choose, delay_test, net::Delivery};
@@ -51,7 +51,7 @@ async fn l1_swallowing_larger_numbers_elects_nobody() {
     election(Delivery::PerSender, &[1, 2, 3], Bug::SwallowsLarger).await;
 }
 
-#[delay_test(config = PATIENT, explorer = "rtc", mode = "ss", max_delays = 3, seed = 1, expect = "fail")]
+#[delay_test(config = SAMPLE, explorer = "rtc", max_delays = 3, expect = "fail")]
 async fn l2_an_announcement_that_overtakes_elects_two() {
     election(Delivery::Unordered, &[1, 2, 3], Bug::TrustsOrder).await;
 }

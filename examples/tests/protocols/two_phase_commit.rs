@@ -1,7 +1,7 @@
 //! Two-phase commit: the correct protocol by exhaustion, and its seeded bugs.
 
 use crate::{
-    limits::{PATIENT, SEEK, WHOLE},
+    limits::{PATIENT, SAMPLE, SEEK, WHOLE},
     replays,
 };
 use delay::{Mode, delay_test, net::Delivery};
@@ -29,7 +29,7 @@ async fn nobody_spends_what_is_not_there() {
     assert_eq!(transfer(100, 170).await, Decision::Abort);
 }
 
-#[delay_test(config = SEEK, explorer = "prr", seed = 1, mode = "ses", expect = "fail")]
+#[delay_test(config = SEEK, explorer = "prr", mode = "ses", expect = "fail")]
 async fn t1_a_stale_vote_counts_for_the_next_transaction() {
     commit(Delivery::Unordered, 2, 2, Bug::CountsStaleVotes).await;
 }
@@ -39,7 +39,7 @@ async fn t2_a_vote_counts_twice() {
     commit(Delivery::PerSender, 2, 1, Bug::CountsVotesTwice).await;
 }
 
-#[delay_test(config = PATIENT, explorer = "rtc", mode = "ss", max_delays = 4, samples = 1_000, expect = "fail")]
+#[delay_test(config = SAMPLE, explorer = "rtc", max_delays = 4, expect = "fail")]
 async fn t3_the_last_vote_is_not_waited_for() {
     commit(Delivery::PerSender, 2, 1, Bug::CommitsEarly).await;
 }
@@ -54,8 +54,8 @@ async fn t6_a_transaction_overtakes_the_last_decision() {
 fn every_saved_trace_replays_a_thousand_times() {
     use Delivery::{PerSender, Unordered};
     let ses = SEEK;
-    replays::a_thousand_times(ses.explorer("prr").seed(1), || commit(Unordered, 2, 2, Bug::CountsStaleVotes));
+    replays::a_thousand_times(ses.explorer("prr"), || commit(Unordered, 2, 2, Bug::CountsStaleVotes));
     replays::a_thousand_times(ses, || commit(PerSender, 2, 1, Bug::CountsVotesTwice));
-    replays::a_thousand_times(ses.mode(Mode::Ss).max_delays(4), || commit(PerSender, 2, 1, Bug::CommitsEarly));
+    replays::a_thousand_times(SAMPLE.max_delays(4), || commit(PerSender, 2, 1, Bug::CommitsEarly));
     replays::a_thousand_times(ses.mode(Mode::Random), || commit(Unordered, 2, 2, Bug::KeepsOneTransaction));
 }

@@ -8,7 +8,7 @@ use delay::{
     task,
     time::{Duration, Instant, interval, sleep, timeout},
 };
-use delay_formats::site::PACKAGES;
+use delay_formats::{numbers::count, site::PACKAGES};
 use delay_harness::harness::failure;
 use std::{future::pending, sync::Arc};
 
@@ -32,14 +32,17 @@ fn passes(report: &Report) -> bool {
     !report.is_failure() && report.coverage.doubt(&report.stop).is_none()
 }
 
-/// What its author reads, without the numbers of lines.
+/// What its author reads, without the numbers of lines, the seed, and the number of samples, which follows from the seed.
 fn text(report: &Report) -> String {
     let summary = report.summary();
     assert!(summary.lines().count() <= 3, "{summary}");
     let text = report.failure.as_ref().map_or(summary.clone(), |found| failure::report(found, &summary, None));
     assert!(PACKAGES.iter().all(|package| !text.contains(package)), "{text}");
     let parts = text.split("answers.rs:").map(|part| part.trim_start_matches(|c: char| c.is_ascii_digit()));
-    parts.collect::<Vec<_>>().join("answers.rs").replace(file!(), "answers.rs")
+    let text = parts.collect::<Vec<_>>().join("answers.rs").replace(file!(), "answers.rs");
+    let seed = report.failure.as_ref().map_or(0, |found| found.trace.seed);
+    text.replace(&format!("(seed {seed})"), "(seed N)")
+        .replace(&format!(" {}", count(report.coverage.probed, "sample")), " N samples")
 }
 
 async fn beside_a_ticker() {

@@ -42,7 +42,7 @@ fn in_parts(settings: Settings, executions: u64, first_states: Option<u64>) -> (
 fn samples_go_on_with_the_next_number() {
     for (settings, executions) in [
         (Settings { mode: Mode::Ss, samples: Some(200), max_delays: Some(4), ..Settings::default() }, 150),
-        (Settings { mode: Mode::Ss, samples: Some(100), seed: 1, ..Settings::default() }, 150),
+        (Settings { mode: Mode::Ss, samples: Some(100), ..Settings::default() }, 150),
         (
             Settings {
                 mode: Mode::Ss,

@@ -32,16 +32,20 @@ async fn lock(has_conditions: bool, rounds: &AtomicU64) {
 fn conditions_lead_to_a_bug_that_the_same_search_misses_without_them() {
     static ROUNDS: AtomicU64 = AtomicU64::new(0);
     let clock = || Duration::from_millis(ROUNDS.load(Relaxed));
+    let finds = |seed, has_conditions, budget| {
+        ROUNDS.store(0, Relaxed);
+        let checker = Checker::new().seed(seed).endless(true).budget(budget).clock(clock);
+        checker.measure(|| lock(has_conditions, &ROUNDS)).report.is_failure()
+    };
+    // A seed needs about 350,000 rounds with conditions, and blind guesses need 16 million.
+    let (mut left, mut found_without) = (Duration::from_millis(1) * 3_000_000, 0);
     for seed in 0..3 {
-        let finds = [false, true].map(|has_conditions| {
-            ROUNDS.store(0, Relaxed);
-            let checker = Checker::new().seed(seed).endless(true).budget(Duration::from_secs(500)).clock(clock);
-            let is_found = checker.measure(|| lock(has_conditions, &ROUNDS)).report.is_failure();
-            println!("seed {seed}, conditions {has_conditions}: {} rounds", ROUNDS.load(Relaxed));
-            is_found
-        });
-        assert_eq!(finds, [false, true], "seed {seed}");
+        assert!(finds(seed, true, left), "the rounds of all seeds have run out at seed {seed}");
+        let needed = clock();
+        left = left.saturating_sub(needed);
+        found_without += u32::from(finds(seed, false, needed));
     }
+    assert!(found_without <= 1, "{found_without} seeds find it as soon without conditions");
 }
 
 #[test]

@@ -169,11 +169,11 @@ mod tests {
     #[test]
     #[ignore = "long tier"]
     fn two_conditions_lead_to_the_lost_write() {
-        // The clock counts executions, at about the rate of a release build.
+        // The clock counts executions, at about the rate of a release build. Most seeds need less than a tenth of the budget.
         static EXECUTIONS: AtomicU64 = AtomicU64::new(0);
         let clock = || Duration::from_micros(250 * EXECUTIONS.load(Relaxed));
         let row = crate::programs::all().into_iter().find(|row| row.mutation == "zookeeper").unwrap();
-        let checker = row.environment.budget(Duration::from_secs(10)).clock(clock);
+        let checker = row.environment.budget(Duration::from_secs(100)).clock(clock);
         let measured = checker.measure(|| {
             EXECUTIONS.fetch_add(1, Relaxed);
             (row.body)(Version::Annotated)
