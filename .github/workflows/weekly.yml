@@ -45,3 +45,5 @@ jobs:
       - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal
       # The failures that our tests provoke must not become annotations.
       - run: env -u GITHUB_ACTIONS .ci/test weekly
+      - run: sudo apt-get update -qq && sudo apt-get install -qq postgresql
+      - run: env -u GITHUB_ACTIONS .ci/slow tickets

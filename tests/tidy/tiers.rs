@@ -72,20 +72,15 @@ fn every_ignored_test_is_in_a_tier() {
 }
 
 #[test]
-fn the_long_tier_has_every_test_target_that_the_quick_one_leaves_out() {
+fn the_quick_tier_is_the_command_of_the_readme() {
     let script = read(".ci/test");
-    let listed = script.lines().find(|line| line.starts_with("long_targets=")).expect("the script lists them");
-    for package in [".", "cargo-delay", "examples", "examples/evaluation", "tests/search"] {
-        let manifest = read(&format!("{package}/Cargo.toml"));
-        for table in manifest.split("\n[").filter(|it| it.starts_with("[test]]") && it.contains("\ntest = false")) {
-            let name = table.split('"').nth(1).expect("the name comes first");
-            assert!(listed.split(['{', ',', '}']).any(|word| word == name), "add {name} to .ci/test");
-        }
-    }
+    let names = script.lines().find_map(|line| line.strip_prefix("quick_targets=(--test={")?.strip_suffix("})"));
+    let options = names.expect("the script lists them").replace(',', " --test ");
+    assert!(read("README.md").contains(&format!("\ncargo test --workspace --test {options} ")));
 }
 
 #[test]
 fn ci_runs_every_tier() {
-    assert!(read(".ci/run").contains("\n.ci/test quick long\n"));
+    assert!(read(".ci/run").contains("\n.ci/test quick long\n") && read(".ci/run").contains(" .ci/test e2e\n"));
     assert!(read(".github/workflows/weekly.yml").contains(" .ci/test weekly\n"));
 }

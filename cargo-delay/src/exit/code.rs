@@ -49,7 +49,7 @@ pub(crate) const MEANINGS: [(Code, &str); 10] = [
     ),
     (Code::BuildFailed, "the build failed"),
     (Code::MetadataFailed, "cargo metadata failed"),
-    (Code::ListFailed, "the tests of a binary could not be listed"),
+    (Code::ListFailed, "the tests of a binary could not be listed, or the toolchain failed its proof"),
     (Code::OutputFailed, "the output could not be written"),
     (Code::Diverged, "a replayed trace no longer applies to the program"),
 ];

@@ -50,7 +50,7 @@ fn without_arguments(name: &str) -> String {
     for letter in name.replace("->", "").replace("::<", "<").chars() {
         match letter {
             '<' if depth > 0 || bare.ends_with(|last: char| last.is_alphanumeric() || "_}".contains(last)) => {
-                depth += 1
+                depth += 1;
             }
             '>' if depth > 0 => depth -= 1,
             _ if depth == 0 => bare.push(letter),

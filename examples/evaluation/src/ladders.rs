@@ -197,7 +197,7 @@ mod tests {
     use std::time::Duration;
 
     #[test]
-    #[ignore = "long tier"]
+    #[ignore = "weekly tier"]
     fn the_smallest_configuration_of_each_protocol_is_exhausted() {
         let over_abstractions = compositions().into_iter().filter(|ladder| ladder.what.contains("single nodes"));
         for ladder in protocols().into_iter().chain(over_abstractions) {

@@ -89,7 +89,7 @@ fn so_it_has_on_one_thread() {
 }
 
 #[test]
-#[ignore = "long tier"]
+#[ignore = "weekly tier"]
 fn so_it_has_for_more_seeds() {
     each(10..100, |program| compare(&SEARCH, program, false));
     each(10..100, |program| compare(&SEARCH.flavor(Flavor::CurrentThread), program, true));

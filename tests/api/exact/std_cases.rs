@@ -329,3 +329,15 @@ mod glob {
         drop(Arc::new(stdlib::sync::Mutex::new(())).lock());
     }
 }
+
+#[test]
+fn an_update_is_repeated_until_it_is_not_lost() {
+    has_outcomes([(1, Err(2), 2), (4, Ok(1), 8)], || {
+        let word = AtomicUsize::new(1);
+        thread::scope(|scope| {
+            let doubling = scope.spawn(|| word.update(SeqCst, SeqCst, |old| old * 2));
+            let added = word.try_update(SeqCst, SeqCst, |old| (old == 1).then_some(old + 3));
+            (doubling.join().unwrap(), added, word.load(SeqCst))
+        })
+    });
+}

@@ -222,7 +222,7 @@ fn nor_does_it_with_partial_partitions() {
 }
 
 #[test]
-#[ignore = "long tier"]
+#[ignore = "weekly tier"]
 fn nor_does_it_in_more_programs() {
     compare_programs(40..400, program);
 }

@@ -208,7 +208,7 @@ fn a_monitor_needs_no_checkpoint_and_a_far_timer_is_a_way_back() {
 }
 
 #[test]
-#[ignore = "long tier"]
+#[ignore = "weekly tier"]
 fn the_claim_up_to_a_time_includes_the_states_of_a_search_with_that_horizon() {
     let body = || async { drop([tick(false), tick(false)]) };
     let report = Checker::new().budget(Duration::from_hours(1)).time(Time::Ordered).max_states(20_000).check(body);

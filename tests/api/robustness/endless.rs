@@ -54,7 +54,7 @@ fn a_heartbeat_server_runs_on_until_it_is_cut() {
 }
 
 #[test]
-#[ignore = "long tier"]
+#[ignore = "weekly tier"]
 fn an_execution_of_a_million_steps_is_no_trouble() {
     async fn long() {
         let (sender, mut receiver) = mpsc::channel(4);

@@ -82,19 +82,19 @@ fn what_tasks_share_is_learnt_as_it_is() {
 }
 
 #[test]
-#[ignore = "long tier"]
+#[ignore = "weekly tier"]
 fn more_programs_are_learnt() {
     compare(LONG, Random(11), program, numbers);
 }
 
 #[test]
-#[ignore = "long tier"]
+#[ignore = "weekly tier"]
 fn more_programs_with_time_and_faults_are_learnt() {
     compare(LONG, Random(12), hostile, numbers);
 }
 
 #[test]
-#[ignore = "long tier"]
+#[ignore = "weekly tier"]
 fn more_programs_that_share_are_learnt() {
     compare(LONG, Random(13), shared_programs::program, numbers_of_shared);
 }

@@ -210,7 +210,7 @@ fn random_programs_are_executed_once_a_class() {
 
 /// `REDUCTION_PROGRAMS=10000` says how many.
 #[test]
-#[ignore = "long tier"]
+#[ignore = "weekly tier"]
 fn many_random_programs_are_executed_once_a_class() {
     let count = env::var("REDUCTION_PROGRAMS").map_or(Ok(160), |count| count.parse());
     let count: usize = count.expect("REDUCTION_PROGRAMS is a number such as 10000");

@@ -173,7 +173,7 @@ fn no_schedule_within_a_claim_fails() {
 }
 
 #[test]
-#[ignore = "long tier"]
+#[ignore = "weekly tier"]
 fn no_schedule_within_the_claims_of_many_programs_fails() {
     assert!(claims_hold(6..46) > 0, "no claim could have been false");
 }

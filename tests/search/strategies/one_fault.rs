@@ -153,7 +153,7 @@ fn no_fault_within_a_claim_leads_to_a_failure() {
 }
 
 #[test]
-#[ignore = "long tier"]
+#[ignore = "weekly tier"]
 fn no_fault_within_the_claims_of_many_programs_leads_to_a_failure() {
     let (claims_beside_bugs, found) = claims_hold(4..44);
     assert!(claims_beside_bugs > 0 && found > 0, "{claims_beside_bugs} claims beside a bug, {found} bugs found");

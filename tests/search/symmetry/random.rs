@@ -208,7 +208,7 @@ fn random_programs_come_to_the_same_outcomes() {
 }
 
 #[test]
-#[ignore = "long tier"]
+#[ignore = "weekly tier"]
 fn more_programs_come_to_the_same_outcomes() {
     compare_programs(15..150);
 }

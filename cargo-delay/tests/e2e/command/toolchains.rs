@@ -46,15 +46,16 @@ impl Wrapped {
 fn a_proof_is_repeated_only_for_other_flags_or_wrappers() {
     let wrapped = Wrapped::new("proved");
     wrapped.project.write("linker-arguments", "");
+    // The package has no delay tests, so the command builds it for the model and then for the simulator.
+    let proofs = |flags| {
+        wrapped.project.write("crates", "");
+        wrapped.list(&[], r#"echo "$CARGO_PKG_NAME" >> "${0%/*}/crates""#, flags).ends_with(0);
+        wrapped.project.read("crates").matches("delay_probe\n").count()
+    };
+    // Lints and relative paths in the user's flags stop neither the probe nor our library.
+    let strict = "-Dwarnings -Aunused-imports -Funsafe-code -Clink-arg=@linker-arguments";
+    assert_eq!(["", "", strict, ""].map(proofs), [2, 0, 2, 0]);
     for engine in ENGINES {
-        let is_proved = |flags| {
-            wrapped.project.write("crates", "");
-            wrapped.list(engine, r#"echo "$CARGO_PKG_NAME" >> "${0%/*}/crates""#, flags).ends_with(0);
-            wrapped.project.read("crates").contains("delay_probe")
-        };
-        // Lints and relative paths in the user's flags stop neither the probe nor our library.
-        let strict = "-Dwarnings -Aunused-imports -Funsafe-code -Clink-arg=@linker-arguments";
-        assert_eq!(["", "", strict, ""].map(is_proved), [true, false, true, false]);
         wrapped.list(engine, r#"set -- "${@//atomic-expand/no-op-function}""#, "").ends_with(104).says(&[
             "cannot control `AtomicU8::fetch_max` in unoptimised code",
             "compiler: rustc 1.",

@@ -12,11 +12,7 @@ fn gnu_ld_finds_what_lld_finds() {
     project.write("build.rs", r#"fn main() { println!("cargo::rustc-link-arg=-fuse-ld=bfd") }"#);
     let told = explore_in(&project, "--samples 2000 tasks_race an_aborted_task").ends_with(100);
     told.says(&["the permit is not back", "an update is lost", "2 failed"]);
-    let listed: serde_json::Value =
-        serde_json::from_str(&project.delay(&["list", "--message-format=json"]).stdout).unwrap();
-    let binary =
-        listed["tests"][0]["binary-path"].as_str().unwrap().replace("TARGET", &Project::target().to_string_lossy());
-    assert!(!String::from_utf8_lossy(&fs::read(binary).unwrap()).contains("Linker: LLD"));
+    assert!(!String::from_utf8_lossy(&fs::read(project.binary()).unwrap()).contains("Linker: LLD"));
 }
 
 #[test]
@@ -36,11 +32,9 @@ fn wrappers_and_runners_are_used_and_checked() {
     with(&runner, r#"echo running >&2; exec "$@""#).ends_with(100).says(&["FINDING", "running"]);
     with(&runner, r#"exec env -i "$@""#).ends_with(100).says(&["ERROR", "wrapped/script` pass on the environment"]);
     with("RUSTC_WRAPPER", r#"exec "$@""#).ends_with(100).says(&["FINDING"]);
-    let without =
-        |flag: &str| format!(r#"for word; do shift; [[ $word = {flag} ]] || set -- "$@" "$word"; done; exec "$@""#);
-    with("RUSTC_WRAPPER", &without("-Cpasses=tsan*"))
-        .ends_with(104)
-        .says(&["its atomic operations are not instrumented"]);
+    // This wrapper spares the probe, so only the check of each binary can notice it.
+    let without_hooks = r#"for word; do shift; [[ $CARGO_PKG_NAME$word = wrapped-Cpasses=tsan* ]] || set -- "$@" "$word"; done; exec "$@""#;
+    with("RUSTC_WRAPPER", without_hooks).ends_with(104).says(&["its atomic operations are not instrumented"]);
 }
 
 #[test]

@@ -59,12 +59,7 @@ fn a_hot_dependency_is_optimised_and_keeps_its_steps() {
     assert_eq!(without_date(), unoptimised);
     project.delay(&["test", "--budget", "10m"]).ends_with(100).does_not_say("Optimising");
     // Only an optimised build inlines the closure.
-    let is_build = |name: &str| name.starts_with("libledger-") && name.contains(".rlib");
-    let builds = fs::read_dir(Project::target().join("delay/.tokio/build")).unwrap().flatten();
-    let files = builds.filter_map(|build| fs::read_dir(build.path().join("debug/deps")).ok()).flatten().flatten();
-    let newest = files.filter(|file| is_build(&file.file_name().to_string_lossy()));
-    let newest = newest.max_by_key(|file| file.metadata().unwrap().modified().unwrap()).unwrap();
-    let bytes = fs::read(newest.path()).unwrap();
+    let bytes = fs::read(project.binary()).unwrap();
     let has_symbol = |part: &str| bytes.windows(part.len()).any(|window| window == part.as_bytes());
     assert!(has_symbol("6Ledger7deposit28_$u7b$$u7b$closure") && !has_symbol("8checksum28_$u7b$$u7b$closure"));
 }

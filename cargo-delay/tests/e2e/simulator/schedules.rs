@@ -120,7 +120,11 @@ fn a_long_wait_is_no_hang() {
 #[test]
 fn bad_luck_is_no_risk_of_the_flavor() {
     // Without a budget, a test that has no choice as it is written meets its other seeds on several threads.
-    CHOSEN.delay(&["test", "unlucky"]).ends_with(100).says(&["bad luck", "and 0 delays"]).does_not_say("risk");
+    CHOSEN
+        .delay(&["test", "--budget", "1h", "unlucky"])
+        .ends_with(100)
+        .says(&["bad luck", "and 0 delays"])
+        .does_not_say("risk");
 }
 
 #[test]

@@ -14,6 +14,10 @@ static TARGET: LazyLock<PathBuf> = LazyLock::new(|| Path::new(env!("CARGO_TARGET
 static WORKSPACE: LazyLock<PathBuf> =
     LazyLock::new(|| Path::new(env!("CARGO_MANIFEST_DIR")).parent().unwrap().to_owned());
 
+/// The command optimises the engine in the profile `dev`. These lines overrule that, because tests use the profile `test`.
+pub(crate) const UNOPTIMISED_ENGINE: &str =
+    "[profile.test.package]\ndelay-core.opt-level = 0\ndelay-explorers.opt-level = 0\n";
+
 /// The package that most tests look at; nobody writes to it.
 static VOTES: LazyLock<Project> = LazyLock::new(|| {
     let project = Project::new("votes", include_str!("../fixtures/votes.rs"));
@@ -40,7 +44,7 @@ impl Project {
         Self::without_delay(
             name,
             library,
-            &format!("delay-test = {{ path = '{}' }}\n{dependencies}", WORKSPACE.display()),
+            &format!("delay-test = {{ path = '{}' }}\n{dependencies}\n{UNOPTIMISED_ENGINE}", WORKSPACE.display()),
         )
     }
 
@@ -97,6 +101,14 @@ impl Project {
     #[cfg(all(target_os = "linux", target_env = "gnu", not(delay_portable)))]
     pub(crate) fn target() -> &'static Path {
         &TARGET
+    }
+
+    /// The executable of the first test that the command lists.
+    #[cfg(all(target_os = "linux", target_env = "gnu", not(delay_portable)))]
+    pub(crate) fn binary(&self) -> PathBuf {
+        let listed = self.delay(&["list", "--message-format=json"]).ends_with(0).stdout;
+        let listed: serde_json::Value = serde_json::from_str(&listed).unwrap();
+        listed["tests"][0]["binary-path"].as_str().unwrap().replace("TARGET", &TARGET.to_string_lossy()).into()
     }
 
     /// Where the test `name` saves its trace.
