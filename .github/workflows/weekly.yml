@@ -46,4 +46,4 @@ jobs:
       # The failures that our tests provoke must not become annotations.
       - run: env -u GITHUB_ACTIONS .ci/test weekly
       - run: sudo apt-get update -qq && sudo apt-get install -qq postgresql
-      - run: env -u GITHUB_ACTIONS .ci/slow tickets
+      - run: env -u GITHUB_ACTIONS .ci/slow examples

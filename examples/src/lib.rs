@@ -42,6 +42,8 @@
 //! `src/bin/two_phase_on_tokio.rs` runs two-phase commit on tokio, `src/bin/two_phase_deployed.rs` between processes over TCP,
 //! `src/bin/services.rs` is a node of replicated services, `src/bin/judge` kills these under a load and measures them, and `tests/protocols/custom_explorer.rs` brings an explorer of
 //! its own.
+// The library has no unit tests, but `cargo test --workspace --lib` would compile all of it again.
+#![cfg(not(test))]
 
 pub mod chain_replication;
 pub mod dispatcher;

@@ -46,10 +46,6 @@ impl Checker {
     #[must_use]
     pub const fn seed(mut self, seed: u64) -> Self {
         self.config.seed = seed;
-        #[cfg(feature = "test-hooks")]
-        {
-            self.config.has_own_seed = true;
-        }
         self
     }
 

@@ -88,8 +88,6 @@ pub(super) struct Config {
     pub(super) wire: Option<delay_core::world::rules::Wire>,
     #[cfg(feature = "test-hooks")]
     pub(super) clock: Option<fn() -> Duration>,
-    #[cfg(feature = "test-hooks")]
-    pub(super) has_own_seed: bool,
 }
 
 impl Config {
@@ -138,8 +136,6 @@ impl Config {
         wire: None,
         #[cfg(feature = "test-hooks")]
         clock: None,
-        #[cfg(feature = "test-hooks")]
-        has_own_seed: false,
     };
 
     /// The error that it is to end early without a finding.

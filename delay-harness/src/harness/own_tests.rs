@@ -1,7 +1,7 @@
 //! Keeps this repository's tests from depending on the machine's speed or on one seed. Only the feature `test-hooks` has this.
 //!
 //! A search without a `budget` has to end by itself or at a count, such as `max_states` or `samples`. It decides as it does for a user,
-//! but the default ten seconds do not stop it. A `Checker` without a `seed` follows `DELAY_SEED`, as a `#[delay_test]` does.
+//! but the default ten seconds do not stop it. A `Checker` with the default seed follows `DELAY_SEED`, as a `#[delay_test]` does.
 
 use super::{Report, config::Config};
 use delay_explorers::search::budget::Budget;
@@ -31,9 +31,9 @@ impl Config {
         assert!(self.is_timed() || !is_out_of_time, "the clock has ended this search: set `max_states` or `samples`");
     }
 
-    /// The same with the seed of `DELAY_SEED`, unless the test names one.
+    /// The same with the seed of `DELAY_SEED`, unless the test has changed the default seed.
     pub(super) fn reseeded(self) -> Self {
-        let seed = variables::SEED.read_unless(self.has_own_seed.then_some(self.seed));
+        let seed = variables::SEED.read_unless((self.seed != Self::DEFAULT.seed).then_some(self.seed));
         Self { seed: seed.unwrap_or_else(|error| panic!("{error}")).unwrap_or(self.seed), ..self }
     }
 

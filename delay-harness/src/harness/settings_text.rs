@@ -29,7 +29,6 @@ impl Resolved {
             #[cfg(feature = "test-hooks")] first_splits: _,
             #[cfg(feature = "test-hooks")] wire: _,
             #[cfg(feature = "test-hooks")] clock: _,
-            #[cfg(feature = "test-hooks")] has_own_seed: _,
         } = self.config;
         let words = [
             ("explorer", word(&self.explorer)),

@@ -66,7 +66,7 @@ async fn the_head_confirms_an_update_that_is_under_way() {
 }
 
 #[delay_test(config = PATIENT, mode = "pb", faults(crash = 1), expect = "fail")]
-#[ignore = "long tier"]
+#[ignore = "weekly tier"]
 async fn the_count_of_updates_overflows_in_a_repair() {
     outlasts_crashes(3, 260, Bug::CountsInAByte).await;
 }

@@ -99,7 +99,7 @@ async fn elasticsearch_as_reported_survives_two_whole_partitions() {
 }
 
 #[delay_test(config = WHOLE, faults(partition = 1, partial_partition = 1))]
-#[ignore = "long tier"]
+#[ignore = "weekly tier"]
 async fn elasticsearch_as_fixed_survives_both_kinds_at_once() {
     reported::elasticsearch_split_brain::scenario(Version::Fixed).await;
 }

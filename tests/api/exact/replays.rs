@@ -49,7 +49,7 @@ fn a_task_that_starts_late_does_so_in_the_replay() {
 }
 
 #[test]
-#[ignore = "long tier"]
+#[ignore = "weekly tier"]
 fn traces_of_random_programs_replay() {
     let mut random = fastrand::Rng::with_seed(1);
     let ops = [Op::Yield, Op::Select, Op::Private, Op::Send, Op::Cancel];

@@ -89,7 +89,7 @@ fn peterson(is_polite: bool) -> usize {
 }
 
 #[test]
-#[ignore = "long tier"]
+#[ignore = "weekly tier"]
 fn petersons_lock_excludes() {
     has_outcomes([2], || peterson(true));
     finds(&UNPROBED, "both", || async { assert_eq!(peterson(false), 2, "both") });

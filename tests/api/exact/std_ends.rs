@@ -116,7 +116,7 @@ fn the_destructor_of_an_aborted_task_locks() {
 }
 
 #[test]
-#[ignore = "long tier"]
+#[ignore = "weekly tier"]
 fn a_crash_ends_the_threads_of_its_node() {
     passes(&CHECKER, || async {
         let node = Node::start("node", || async {

@@ -91,7 +91,7 @@ fn only_a_biased_select_starves_a_branch_that_is_ready() {
 }
 
 #[test]
-#[ignore = "long tier"]
+#[ignore = "weekly tier"]
 fn a_timer_that_is_made_anew_need_not_fire_and_an_interval_does() {
     for checker in [CHECKER, CHECKER.time(Time::Ordered)] {
         starves(&checker, |is_fresh| async move {
@@ -161,7 +161,7 @@ fn a_deadlock_beside_a_ticker_is_a_dead_end_whose_trace_passes_after_the_fix() {
 }
 
 #[test]
-#[ignore = "long tier"]
+#[ignore = "weekly tier"]
 fn an_endless_body_fails_only_if_it_waits_for_a_lock() {
     for repeats in [true, false] {
         assert_eq!(kind(&CHECKER.endless(true).check(move || async move { tick(repeats).await.unwrap() })), None);
@@ -192,7 +192,7 @@ async fn asks(again_after: Duration) {
 }
 
 #[test]
-#[ignore = "long tier"]
+#[ignore = "weekly tier"]
 fn a_monitor_needs_no_checkpoint_and_a_far_timer_is_a_way_back() {
     for checker in [CHECKER, CHECKER.time(Time::Ordered)] {
         let checker = checker.faults(Faults::default().drop(1));

@@ -57,7 +57,7 @@ fn a_short_stall_leads_the_whole_schedule() {
 }
 
 #[test]
-#[ignore = "long tier"]
+#[ignore = "weekly tier"]
 fn no_task_stalls_in_ordered_time() {
     assert!(!CHECKER.time(Time::Ordered).check(|| async { failover(30) }).is_failure());
 }

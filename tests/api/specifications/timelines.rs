@@ -242,7 +242,7 @@ fn a_monitor_past_its_limit_leaves_the_test_open_in_every_mode() {
 }
 
 #[test]
-#[ignore = "long tier"]
+#[ignore = "weekly tier"]
 fn nine_concurrent_calls_on_a_counter_leave_the_test_open() {
     let report = Checker::new().check(|| async {
         monitor::register(Linearizable::new(Counter(0)));

@@ -131,7 +131,7 @@ impl Checked {
 
 /// Schedules, steps and outcomes, with nothing merged.
 #[test]
-#[ignore = "long tier"]
+#[ignore = "weekly tier"]
 fn every_schedule_is_visited_once() {
     for row in table("totals") {
         let subject = Subject::of(&row);

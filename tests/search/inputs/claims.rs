@@ -24,7 +24,7 @@ fn a_plain_integer_of_many_values_loses_completeness() {
 }
 
 #[test]
-#[ignore = "long tier"]
+#[ignore = "weekly tier"]
 fn what_the_solver_cannot_answer_is_not_infeasible() {
     let report = SES.check(|| async {
         let (p, q): (Sym<u32>, Sym<u32>) = input("factor");

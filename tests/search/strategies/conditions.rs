@@ -28,7 +28,7 @@ async fn lock(has_conditions: bool, rounds: &AtomicU64) {
 }
 
 #[test]
-#[ignore = "long tier"]
+#[ignore = "weekly tier"]
 fn conditions_lead_to_a_bug_that_the_same_search_misses_without_them() {
     static ROUNDS: AtomicU64 = AtomicU64::new(0);
     let clock = || Duration::from_millis(ROUNDS.load(Relaxed));

@@ -102,7 +102,7 @@ fn the_statement_says_what_states_were_counted_up_to() {
 }
 
 #[test]
-#[ignore = "long tier"]
+#[ignore = "weekly tier"]
 fn what_is_found_among_all_states_is_found_among_those_and_replays() {
     const WRONG: [&[u32]; 8] = [&[1], &[3], &[4], &[0, 2], &[1, 3], &[2, 0], &[6, 1], &[9]];
     let (mut found, mut not_found) = (0, 0);

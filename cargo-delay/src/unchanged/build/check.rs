@@ -10,7 +10,7 @@ use object::{Object as _, ObjectSection as _};
 const OPERATIONS: [&str; 5] = ["load", "store", "swap", "compare_exchange", "fetch_add"];
 
 /// The error says what is missing, and what can cause that.
-pub(in crate::unchanged) fn hooks(executable: &[u8], functions: &[Function]) -> Result<(), String> {
+pub(crate) fn hooks(executable: &[u8], functions: &[Function]) -> Result<(), String> {
     let file = object::File::parse(executable).map_err(|error| error.to_string())?;
     let names = file.section_by_name(".dynstr").and_then(|section| section.data().ok()).unwrap_or_default();
     let mut imports = names.split(|byte| *byte == 0);

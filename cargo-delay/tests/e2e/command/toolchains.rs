@@ -59,7 +59,8 @@ fn a_proof_is_repeated_only_for_other_flags_or_wrappers() {
         wrapped.list(engine, r#"set -- "${@//atomic-expand/no-op-function}""#, "").ends_with(104).says(&[
             "cannot control `AtomicU8::fetch_max` in unoptimised code",
             "compiler: rustc 1.",
-            "called through: DIR/wrapper",
+            "called through: ",
+            "proved/wrapper",
             "Rust 1.95 works",
         ]);
     }

@@ -3,10 +3,10 @@
 use crate::support::project::Project;
 
 #[test]
-fn a_hundred_thousand_executions_print_nothing() {
+fn ten_thousand_executions_print_nothing() {
     let votes = Project::votes();
     let outcome = votes.delay_in_ci(&["test", "--lib", "--verbose", "--exact", "floods"]).ends_with(0);
-    outcome.says(&["PASS", "100,000 executions"]).does_not_say("OUTPUT");
+    outcome.says(&["PASS", "10,000 executions"]).does_not_say("OUTPUT");
     // As cargo nextest starts a test.
     let outcome = votes.cargo_test(&[], &["--lib", "--", "--exact", "floods", "--nocapture"]).ends_with(0);
     assert!(outcome.stdout.len() + outcome.stderr.len() < 2_000, "{}{}", outcome.stdout, outcome.stderr);

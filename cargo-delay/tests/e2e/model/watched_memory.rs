@@ -1,6 +1,6 @@
 //! Under the command, memory in `std::sync` is searched in full.
 
-use crate::support::project::{Project, UNOPTIMISED_ENGINE};
+use crate::support::project::Project;
 use std::{fs, process::Command};
 
 #[test]
@@ -8,12 +8,6 @@ fn everyday_bugs_are_found_and_their_fixes_pass() {
     let project = Project::depending("everyday", include_str!("../../watched/everyday.rs"), "parking_lot = '0.12'\n");
     project
         .delay(&["test", "--lib"])
-        .ends_with(0)
-        .says(&["18 passed, 16 failed as expected"])
-        .does_not_say("not watched:");
-    // This package now gets the optimising passes.
-    project
-        .delay(&["test", "--lib", "--config=profile.dev.package.everyday.opt-level=2"])
         .ends_with(0)
         .says(&["18 passed, 16 failed as expected"])
         .does_not_say("not watched:");
@@ -33,15 +27,11 @@ async fn runs_out_of_time() {
 
 /// No other project in the shared target directory leaves its level open, so no other test depends on the marker.
 #[test]
-#[ignore = "weekly tier"]
 fn the_provisional_and_the_optimised_build_have_the_same_verdicts() {
     let source = [include_str!("../../watched/everyday.rs"), OUT_OF_TIME].concat();
     let project = Project::depending("everyday_optimised", &source, "parking_lot = '0.12'\n");
     // Without a level in the profile, the command optimises this package. The API keeps the build that all projects share.
-    let manifest = project
-        .read("Cargo.toml")
-        .replace(UNOPTIMISED_ENGINE, "")
-        .replace("opt-level = 0\n", "package.delay-api.opt-level = 0\n");
+    let manifest = project.read("Cargo.toml").replace("opt-level = 0\n", "package.delay-api.opt-level = 0\n");
     project.write("Cargo.toml", &manifest);
     project
         .write("build.rs", r#"fn main() { println!("cargo::warning=level {}", std::env::var("OPT_LEVEL").unwrap()) }"#);

@@ -14,10 +14,6 @@ static TARGET: LazyLock<PathBuf> = LazyLock::new(|| Path::new(env!("CARGO_TARGET
 static WORKSPACE: LazyLock<PathBuf> =
     LazyLock::new(|| Path::new(env!("CARGO_MANIFEST_DIR")).parent().unwrap().to_owned());
 
-/// The command optimises the engine in the profile `dev`. These lines overrule that, because tests use the profile `test`.
-pub(crate) const UNOPTIMISED_ENGINE: &str =
-    "[profile.test.package]\ndelay-core.opt-level = 0\ndelay-explorers.opt-level = 0\n";
-
 /// The package that most tests look at; nobody writes to it.
 static VOTES: LazyLock<Project> = LazyLock::new(|| {
     let project = Project::new("votes", include_str!("../fixtures/votes.rs"));
@@ -44,7 +40,7 @@ impl Project {
         Self::without_delay(
             name,
             library,
-            &format!("delay-test = {{ path = '{}' }}\n{dependencies}\n{UNOPTIMISED_ENGINE}", WORKSPACE.display()),
+            &format!("delay-test = {{ path = '{}' }}\n{dependencies}", WORKSPACE.display()),
         )
     }
 
@@ -57,7 +53,8 @@ impl Project {
             fs::remove_dir_all(project.path("delay-snapshots")).unwrap();
         }
 
-        // Debug information, incremental files and an optimised engine would cost more time than they save here.
+        // Debug information and incremental files would cost more time than they save here. With a level in the profile, the
+        // command optimises only the engine, which the searches of these tests more than pay for.
         let manifest = format!(
             "[package]\nname = \"{name}\"\nversion = \"0.1.0\"\nedition = \"2024\"\n\n[workspace]\n\n\
              [dependencies]\n{dependencies}\n\

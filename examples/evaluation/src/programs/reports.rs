@@ -32,7 +32,7 @@ fn report<F: Future<Output = ()>>(
 }
 
 #[test]
-#[ignore = "long tier"]
+#[ignore = "weekly tier"]
 fn the_order_to_host_a_shard_overtakes_the_news_of_its_end() {
     let mechanism = ["sends 0 to mpsc", "r0 receives Host { shard: 0", "r0 sends Started", "instead: r0 receives 0"];
     let body = || akka_host_during_handoff::scenario(Version::Buggy, Variant::Written);
@@ -49,7 +49,7 @@ fn the_first_leader_hangs_in_a_renewal() {
 }
 
 #[test]
-#[ignore = "long tier"]
+#[ignore = "weekly tier"]
 fn the_leader_takes_an_answer_from_before_the_wipe() {
     let stale = "leader receives Accepted { id: 2, session: 0, upto: 3 }";
     let mechanism = ["holds back", "n2 announces Holds(2, 0)", "Member(2, true)", stale, "n2 sends Rejected"];

@@ -167,7 +167,7 @@ mod tests {
     use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 
     #[test]
-    #[ignore = "long tier"]
+    #[ignore = "weekly tier"]
     fn two_conditions_lead_to_the_lost_write() {
         // The clock counts executions, at about the rate of a release build. Most seeds need less than a tenth of the budget.
         static EXECUTIONS: AtomicU64 = AtomicU64::new(0);

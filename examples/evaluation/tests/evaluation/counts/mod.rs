@@ -1,7 +1,7 @@
 //! Searches every example and bench program, and compares counts and first failures with `counts.txt`.
 //!
 //! A change that only moves or rewrites code of the engine leaves that file as it is. If a change is meant to alter what is visited, record
-//! anew and read the diff: `RECORD_COUNTS=1 cargo test --workspace --test evaluation counts`.
+//! anew and read the diff: `RECORD_COUNTS=1 cargo test --workspace --test evaluation -- --ignored counts`.
 //!
 //! Invariant: each search has one thread and ends by a count, so no line depends on the machine.
 
@@ -81,6 +81,7 @@ fn differences(recorded: &str, now: &str) -> Vec<String> {
 }
 
 #[test]
+#[ignore = "weekly tier"]
 fn every_search_comes_to_what_was_recorded() {
     let cases = [examples::cases(), benches::cases(), searches::cases()].into_iter().flatten().collect();
     let lines: Vec<_> = results(cases).into_iter().map(|(name, result)| format!("{name} | {result}\n")).collect();
