@@ -95,6 +95,10 @@ pub(crate) fn compiler_words() -> io::Result<Vec<OsString>> {
     let wrapper = env::var_os(WRAPPER_ENV).filter(|wrapper| !wrapper.is_empty());
     let mut words: Vec<OsString> = wrapper.into_iter().chain(env::args_os().skip(1)).collect();
     expand_argument_file(&mut words)?;
+    // When cargo asks about the target, it reads the compiler's warnings to learn which crate types are unsupported.
+    if words.iter().any(|word| word == "--print=file-names") {
+        return Ok(words);
+    }
     let package = env::var("CARGO_PKG_NAME").unwrap_or_default();
     if let Some(root) = env::var_os(PROBE_ENV) {
         // Relative paths in the user's flags start from the user's workspace.

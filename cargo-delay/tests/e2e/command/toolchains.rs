@@ -86,3 +86,11 @@ fn each_pipeline_and_the_clock_are_part_of_the_proof() {
         wrapped.list(engine, &script, "").ends_with(104).says(&[failure]);
     }
 }
+
+#[test]
+fn the_probe_of_the_model_can_be_linked_statically() {
+    // The package's own error comes after the proof, and ends the run before the simulator, which needs dynamic linking.
+    let wrapped = Wrapped::new("linked_statically");
+    wrapped.project.write("src/lib.rs", r#"compile_error!("the proof has passed");"#);
+    wrapped.list(&[], "", "-Ctarget-feature=+crt-static").ends_with(101).says(&["the proof has passed"]);
+}
