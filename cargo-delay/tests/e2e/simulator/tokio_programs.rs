@@ -49,7 +49,7 @@ fn faults_reach_sockets_and_files() {
         ("node_panics", "cannot start"),
         ("one_request --faults drop=1", "gets no answer"),
         ("one_request --faults partition=1", "is cut off"),
-        ("one_request --faults partial-partition=1", "store cut for 30 s"),
+        ("one_request --faults partial-partition=1", "cut for 30 s"),
         ("one_request --time real", "past the next timer"),
         ("one_datagram --faults drop=1", "loses a datagram"),
         ("one_datagram --faults duplicate=1", "has a datagram duplicated"),

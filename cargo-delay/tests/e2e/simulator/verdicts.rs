@@ -45,6 +45,11 @@ fn a_long_test_has_each_place_delayed_in_a_few_schedules() {
     explore_in(&GATE, "--samples 2 long::is_right --max-delays 1 -v")
         .ends_with(0)
         .says(&["OPEN", "with up to 1 delay"]);
+}
+
+#[test]
+#[ignore = "weekly tier"]
+fn a_race_is_found_and_reported_at_the_end_of_a_long_test() {
     explore_in(&GATE, "--samples 40 long::races").ends_with(100).says(&[
         "an end is lost",
         "and 1 delay",
