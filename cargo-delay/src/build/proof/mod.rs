@@ -119,7 +119,7 @@ impl Proof<'_> {
         format!(
             "with this toolchain, {failure}\n{}{flags}\n\
              No test was run, because a search could miss bugs. Rust {RUST_VERSION} works, unless a wrapper or a flag changes its \
-             passes.\nTry `cargo +{RUST_VERSION} delay` or a newer cargo-delay.{}",
+             passes.\nRemove such a wrapper or flag, or try `cargo +{RUST_VERSION} delay` or a newer cargo-delay.{}",
             self.toolchain.describe(),
             probe.alternative
         )
