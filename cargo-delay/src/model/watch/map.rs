@@ -1,16 +1,12 @@
 //! Writes the [`Map`] of a test binary, so that the engine need not guess whose code or static it has met.
 
-use crate::build::wrapper::{is_local, value, write};
+use crate::build::{
+    toolchain::hash,
+    wrapper::{is_local, value, write},
+};
 use delay_formats::watched::{Map, Package};
 use object::{Object, ObjectSection, ObjectSegment, ObjectSymbol, SymbolKind};
-use std::{
-    env,
-    ffi::OsString,
-    fs,
-    hash::{BuildHasher, BuildHasherDefault, DefaultHasher},
-    io,
-    path::Path,
-};
+use std::{env, ffi::OsString, fs, io, path::Path};
 
 /// Each call of the compiler leaves a file here.
 const PACKAGES: &str = "build/packages";
@@ -28,7 +24,7 @@ pub(super) fn note_package(directory: &Path, words: &[OsString]) -> io::Result<(
         directory: variable("CARGO_MANIFEST_DIR"),
         is_local: is_local(words),
     };
-    let name = BuildHasherDefault::<DefaultHasher>::default().hash_one(&package.directory);
+    let name = hash(&package.directory);
     write(&directory.join(PACKAGES).join(format!("{name:x}.json")), &serde_json::to_vec(&package)?)
 }
 
