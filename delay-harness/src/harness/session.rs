@@ -1,9 +1,9 @@
-//! What a test does with an explorer at hand: explore, confirm, minimise; or replay a trace.
+//! What a test does with an explorer at hand: confirm and minimise a finding, or replay a trace.
 
-use super::{Checkpoint, Expect, Report, checkpoint::Assumptions, plan, quiet, quiet::Prints, stepper};
+use super::{Checkpoint, Expect, checkpoint::Assumptions, quiet, quiet::Prints, stepper};
 use crate::replay::{self, Replayed, minimise, repair, story::Story};
 use delay_core::{
-    live::{Live, Status, inputs, native::platform, relies_on_waker, traced},
+    live::{Live, Status, relies_on_waker, traced},
     world::Choice,
 };
 use delay_explorers::{
@@ -11,11 +11,9 @@ use delay_explorers::{
     search::{Context, Program, Ran, budget::Budget, run, saved::Saved},
 };
 use delay_formats::{
-    coverage::OutOfMemory,
-    limits,
-    settings::{Settings, fault::Kind, splits::Splits},
+    settings::{Settings, splits::Splits},
     trace::{TestName, Trace, Verdict},
-    verdict::{Divergence, Finding, Forever, Stop, Violation},
+    verdict::{Divergence, Finding, Forever, Violation},
 };
 use std::time::Duration;
 
@@ -92,6 +90,12 @@ pub(super) struct Session<'s, 'b> {
     pub(super) budget: Budget<'s>,
     /// Called with each form of a failure, before it is minimised and after.
     pub(super) on_failure: &'s (dyn Fn(&Failure) + Sync),
+    /// Samples may spend more delays than `max_delays`.
+    pub(super) samples_beyond_bound: bool,
+    /// Like `on_failure`, for a failure beyond `max_delays`. The search goes on afterwards.
+    pub(super) on_risk: &'s (dyn Fn(&Failure) + Sync),
+    /// The minimised failure beyond `max_delays`, if the search has found no failure within the bound.
+    pub(super) risk: Option<Failure>,
     pub(super) work: Work<'s>,
     pub(super) expect: Expect,
     pub(super) prints: Prints,
@@ -137,44 +141,6 @@ impl<'b> Session<'_, 'b> {
         replayed
     }
 
-    pub(super) fn explore(&mut self, explorer: &AnyExplorer) -> Report {
-        let silence = self.prints.silence();
-        let mut report = plan::run(self, explorer);
-        let (Stop::Found(finding), Some(first)) = (report.stop.clone(), report.failure.clone()) else {
-            report.coverage.out_of_memory = (report.stop == Stop::Memory).then(|| self.out_of_memory()).flatten();
-            let impossible = self.impossible(&report);
-            if self.settings.shard.is_whole() {
-                report.stop = impossible.map_or(report.stop, Stop::Impossible);
-            } else {
-                // What this shard did not meet the others may have met.
-                report.coverage.unmet = impossible;
-            }
-            return report;
-        };
-        if matches!(self.work, Work::Find) {
-            return report;
-        }
-        // From here on it is about this execution, which a replay must find under the same.
-        (self.program.options.premises_are_given, self.program.options.patience) = (true, u64::MAX);
-        (self.on_failure)(&first);
-        let mut failure = self.minimise(explorer, &finding, first);
-        let path = self.narrate(explorer, &failure.trace, &mut failure.story);
-        drop(silence);
-        self.prints.show(&mut self.narrator(&failure.trace), &path, "the failing execution once more");
-        Report { failure: Some(failure), ..report }
-    }
-
-    /// Where the memory has gone; none if it was `max_cache` that stopped the search. The search is freed by now, so what stays is the program's.
-    fn out_of_memory(&self) -> Option<OutOfMemory> {
-        platform::trim_heap();
-        let (room, executions) = (self.budget.room(), (self.executions)().max(1));
-        let (limit, left) = (room.bytes()?, room.taken().saturating_sub(inputs::term_bytes() as u64));
-        let leaked = (left > limit / 3).then_some(left / executions);
-        let has_room_for = |cache: u64| cache.saturating_mul(2 * limits::KEPT_PER_CACHE) <= limit;
-        (leaked.is_some() || !self.settings.limits.cache.is_some_and(has_room_for))
-            .then_some(OutOfMemory { limit, leaked })
-    }
-
     /// What a search of the present program is given.
     pub(super) fn context<'c>(&'c self, explorer: &'c AnyExplorer, budget: &Budget<'c>) -> Context<'c, 'b> {
         Context { program: self.program, explorer, settings: &self.settings, budget: *budget }
@@ -188,36 +154,8 @@ impl<'b> Session<'_, 'b> {
         }
     }
 
-    /// What was asked for though there is nothing it could happen to: the test does not test what it seems to.
-    fn impossible(&self, outcome: &Report) -> Option<String> {
-        if matches!(
-            outcome.stop,
-            Stop::Nondeterministic(_) | Stop::Unsound(_) | Stop::Impossible(_) | Stop::Interrupted
-        ) || outcome.coverage.out_of_memory.is_some()
-            || outcome.coverage.is_cut_off()
-        {
-            return None;
-        }
-        if let Some(places) = outcome.coverage.vain_assumptions().filter(|_| outcome.stop == Stop::Exhausted) {
-            return Some(format!("`assume` ends every execution, so nothing is tested: {places}"));
-        }
-        // How far an unfinished search has come depends on the machine. It has seen the whole set-up once its baseline is complete.
-        if !outcome.stop.is_end() && !outcome.coverage.passes_by_baseline(&outcome.stop) {
-            return None;
-        }
-        let (faults, totals) = (self.program.options.faults, &outcome.coverage.totals);
-        // Where not everything was seen, a message may still come that something can happen to.
-        let had = if outcome.stop == Stop::Exhausted { totals.met_faults } else { totals.possible_faults };
-        let is_idle = |kind: &Kind| faults.left(*kind) > 0 && had & 1 << *kind as u8 == 0;
-        if let Some(kind) = Kind::ALL.into_iter().find(is_idle) {
-            return Some(format!("faults({} = ..) can never happen: {}", kind.name(), missing(kind)));
-        }
-        let (link, _) = totals.links.iter().find(|(_, matched)| !matched && outcome.stop.is_end())?;
-        Some(format!("the faults of a {link} can never happen: no message matched it; are its names right?"))
-    }
-
     /// A narrated program that watches the trace's loop.
-    fn narrator(&self, trace: &Trace) -> Live<'b> {
+    pub(super) fn narrator(&self, trace: &Trace) -> Live<'b> {
         let mut live = self.program.live();
         live.narrate();
         live.tell_inputs(trace);
@@ -230,7 +168,7 @@ impl<'b> Session<'_, 'b> {
     }
 
     /// Replaces the story of a trace by a narrated and explained one. Returns the execution's choices.
-    fn narrate(&self, explorer: &AnyExplorer, trace: &Trace, story: &mut Story) -> Vec<Choice> {
+    pub(super) fn narrate(&self, explorer: &AnyExplorer, trace: &Trace, story: &mut Story) -> Vec<Choice> {
         let (mut live, unlimited, deviations) =
             (self.narrator(trace), self.budget.unlimited(), replay::deviations(trace));
         quiet::muted(|| run(&mut live, explorer, &deviations, None, &mut unlimited.meter()));
@@ -243,7 +181,7 @@ impl<'b> Session<'_, 'b> {
         path
     }
 
-    fn minimise(&self, explorer: &AnyExplorer, finding: &Finding, first: Failure) -> Failure {
+    pub(super) fn minimise(&self, explorer: &AnyExplorer, finding: &Finding, first: Failure) -> Failure {
         // In a program that never ends, each candidate that passes would run up to `max_steps`.
         let mut program = self.program;
         let enough = u32::try_from(2 * first.events.len().max(finding.steps as usize)).unwrap_or(u32::MAX);
@@ -314,20 +252,5 @@ impl<'b> Session<'_, 'b> {
         );
         let relies_on_waker = is_waiting.then(|| quiet::muted(|| relies_on_waker(&mut live))).flatten();
         Ok(Recorded { failure, path, doubts, relies_on_waker })
-    }
-}
-
-/// What a kind of fault needs and the test does not have.
-fn missing(kind: Kind) -> &'static str {
-    match kind {
-        Kind::Drop | Kind::Delay => {
-            "no message is sent over a `delay::net::Network`, or every message uses a link with faults of its own"
-        }
-        Kind::Duplicate => "no message that can be copied is sent; give the network a payload with `.cloned()`",
-        Kind::Reorder => "no two messages are kept in order (Delivery::Fifo or PerSender) at an endpoint",
-        Kind::Partition | Kind::PartialPartition => "the test starts fewer than two nodes (`delay::node::Node`)",
-        Kind::Crash | Kind::Restart => {
-            "the test starts no node (`delay::node::Node`), or every node has a fault budget of its own"
-        }
     }
 }

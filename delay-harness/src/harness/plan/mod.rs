@@ -4,6 +4,7 @@
 //! refutes an assumption), `closing.rs`. The strategies and their scheduler are in `delay_explorers::search::strategies`.
 
 mod closing;
+mod explore;
 mod refine;
 mod warm_up;
 
