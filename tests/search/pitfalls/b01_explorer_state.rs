@@ -49,6 +49,6 @@ fn without_it_the_bug_is_found_late_and_no_bound_is_claimed() {
 
 #[test]
 fn the_bounded_strategy_finds_what_that_cache_leaves_out() {
-    let parts = [Part::Baseline, Part::Stalls].into_iter().fold(Parts::ALL, Parts::without);
+    let parts = Parts::ALL.without(Part::Baseline);
     finds(&exhaustive().parts(parts).explorer("rr").max_delays(1).check(late), "m2");
 }

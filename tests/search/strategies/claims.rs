@@ -153,7 +153,7 @@ fn claims_hold(seeds: std::ops::Range<u64>) -> usize {
         far_claims += usize::from(cluster.check(&report) > cluster.timeout.max(cluster.lease).as_nanos() as u64);
         if report.is_failure() {
             // The single deviations find most of these bugs, and a failure has no claim that could be wrong.
-            let others = [Part::Baseline, Part::Stalls, Part::Incidents];
+            let others = [Part::Baseline, Part::Incidents];
             let parts = others.into_iter().fold(Parts::ALL, Parts::without);
             let alone = cluster.checker().parts(parts).check(|| cluster.run());
             claims_beside_bugs += usize::from(cluster.check(&alone) > 0);

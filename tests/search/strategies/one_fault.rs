@@ -131,7 +131,7 @@ fn reach(report: &Report) -> Option<u64> {
 fn claims_hold(seeds: std::ops::Range<u64>) -> (usize, usize) {
     let (mut claims_beside_bugs, mut found) = (0, 0);
     for cluster in seeds.map(Cluster::generate) {
-        let others = [Part::Baseline, Part::Incidents, Part::Bounded, Part::Stalls, Part::ShortFaults];
+        let others = [Part::Baseline, Part::Incidents, Part::Bounded];
         let parts = others.into_iter().fold(Parts::ALL, Parts::without);
         let report = cluster.checker().max_states(100).parts(parts).check(|| cluster.run(Logs::default()));
         if report.is_failure() {

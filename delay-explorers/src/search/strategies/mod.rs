@@ -3,7 +3,7 @@
 //! | strategy | what it runs |
 //! |---|---|
 //! | `baseline.rs` | the default schedule, and one deviation of each kind at each place in the code |
-//! | `sweep.rs` | three sweeps over the steps of the default schedule: faults that last, faults that end at once, and stalls |
+//! | `sweep.rs` | each fault at each step of the default schedule |
 //! | `incidents.rs` | samples with several faults and stalls in quick succession |
 //! | `exhaustive.rs` | SES, which can visit every state |
 //! | `bounded.rs` | every schedule with few delays, up to a virtual time |
@@ -83,7 +83,7 @@ use samples::Samples;
 pub use scheduler::search;
 pub use shared::Resources;
 use shared::Shared;
-use sweep::{Kind, Sweep};
+use sweep::Sweep;
 
 /// All that decides which strategies run, and how many steps each gets.
 #[derive(Clone, Copy, Debug)]
@@ -177,8 +177,6 @@ struct Weights {
     exhaustive: u64,
     bounded: u64,
     faults: u64,
-    /// Each of the two sweeps that make no claim.
-    other_sweeps: u64,
     incidents: u64,
     guided: u64,
 }
@@ -195,10 +193,9 @@ impl Weights {
                 (false, true) => [16 * factor, 2, 16, 16, 48],
                 (false, false) => [8 * factor, 2, 2, 4, 4],
             };
-        let other_sweeps = u64::div_ceil(faults, 12);
         // A cluster that only its horizon ends needs the sweep as much as an endless one does.
         let faults = if facts.has_horizon && !facts.is_endless { exhaustive + incidents + guided } else { faults };
-        Self { exhaustive, bounded, faults, other_sweeps, incidents, guided }
+        Self { exhaustive, bounded, faults, incidents, guided }
     }
 }
 
@@ -211,10 +208,7 @@ fn lead<'s, 'b: 's>(shared: &Shared<'s, 'b>) -> Entry<'s, 'b> {
 fn systematic<'s, 'b: 's>(shared: &Shared<'s, 'b>, others: &[AnyExplorer]) -> Vec<Entry<'s, 'b>> {
     let mut entries = Vec::new();
     if shared.facts.has_probes && shared.settings.max_delays != Some(0) {
-        let Weights { faults, other_sweeps, .. } = Weights::of(shared.facts);
-        entries.push(entry(Part::Faults, faults, Sweep::new(Kind::Faults)));
-        let others = [(Part::ShortFaults, Kind::ShortFaults), (Part::Stalls, Kind::Stalls)];
-        entries.extend(others.map(|(part, kind)| entry(part, other_sweeps, Sweep::new(kind))));
+        entries.push(entry(Part::Faults, Weights::of(shared.facts).faults, Sweep::new()));
     }
     entries.push(entry(Part::Bounded, Weights::of(shared.facts).bounded, Bounded::new(shared)));
     entries.extend(others.iter().map(|other| entry(Part::Portfolio, 2, Exhaustive::with_explorer(shared, other))));

@@ -7,10 +7,6 @@ pub enum Part {
     Baseline,
     /// Each fault at each step of the default schedule.
     Faults,
-    /// The same with faults that end at once.
-    ShortFaults,
-    /// A stall at each step of the default schedule.
-    Stalls,
     /// Samples with a few faults and stalls in quick succession.
     Incidents,
     /// SES, which can visit every state.
@@ -41,11 +37,9 @@ pub enum Part {
 
 impl Part {
     /// The strategies of the default search.
-    pub const STRATEGIES: [(Self, &str); 9] = [
+    pub const STRATEGIES: [(Self, &str); 7] = [
         (Self::Baseline, "baseline"),
         (Self::Faults, "faults"),
-        (Self::ShortFaults, "short-faults"),
-        (Self::Stalls, "stalls"),
         (Self::Incidents, "incidents"),
         (Self::Exhaustive, "exhaustive"),
         (Self::Bounded, "bounded"),

@@ -1,19 +1,19 @@
-//! Every single fault, or every stall, at every step of the default schedule in turn. Each one is a trial (`trial.rs`).
+//! Every single fault at every step of the default schedule in turn. Each one is a trial (`trial.rs`).
 //!
-//! The sweep of faults gives the claim "any one fault in the first 14s". A crash runs with each state that it can leave on the disk.
+//! The sweep gives the claim "any one fault in the first 14s". A crash runs with each state that it can leave on the disk.
 //!
 //! A crash or a partition changes nothing until a message is lost or a task of the node would have run. As long as each step changes the
 //! state exactly as it does in the default schedule, the same fault at those steps would lead to the same state, so it is skipped there.
 //! The explorer's state does not count, so the tasks that can run in that state may go on in another order than after the skipped fault.
-//! Futures cannot be copied, so each trial that is not skipped executes the steps before its deviation again.
+//! Futures cannot be copied, so each trial that is not skipped executes the steps before its fault again.
 //!
-//! Timers fire in the order of their real deadlines. Once a timer has lost its deadline, a sweep starts again with the time of day in
+//! Timers fire in the order of their real deadlines. Once a timer has lost its deadline, the sweep starts again with the time of day in
 //! the state. The other strategies go on without it, because they try other orders of timers anyway, and their states then repeat.
 
 use super::{
     Ended, Strategy, Turn,
     shared::{Grain, Shared},
-    trial::{Action, Interruption, Runner, Stalled, Trial},
+    trial::{Interruption, Runner, Trial},
 };
 use crate::search::{
     budget::{Meter, Spent},
@@ -30,19 +30,8 @@ use delay_formats::{
     limits::RUN_ON_STEPS,
 };
 
-/// A search does not end early before its sweeps have passed so many steps.
+/// A search does not end early before its sweep has passed so many steps.
 const STEPS_MIN: u32 = 256;
-
-/// The deviations of one sweep.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum Kind {
-    /// Each lasts until the longest wait is over.
-    Faults,
-    /// Each ends as soon as it has had an effect.
-    ShortFaults,
-    /// Of the task that would run, and of its node.
-    Stalls,
-}
 
 /// See the module.
 pub(super) struct Sweep<'b> {
@@ -52,8 +41,7 @@ pub(super) struct Sweep<'b> {
 
 /// How far a sweep has come.
 struct Progress {
-    kind: Kind,
-    /// The step of the next trial, and the deviations at that step that are done.
+    /// The step of the next trial, and the faults at that step that are done.
     step: u32,
     done: usize,
     /// For each store of a crashed node: the way in which the next trial loses its writes, and the number of ways.
@@ -70,9 +58,8 @@ struct Progress {
 }
 
 impl Sweep<'_> {
-    pub(super) fn new(kind: Kind) -> Self {
+    pub(super) fn new() -> Self {
         let progress = Progress {
-            kind,
             step: 0,
             done: 0,
             losses: Vec::new(),
@@ -95,28 +82,24 @@ impl Progress {
         meter: &mut Meter<'_>,
     ) -> Result<bool, Interruption> {
         let mut trial = Trial::begin(live, shared, meter);
-        let Some(action) = self.find_next(&mut trial, shared.settings.max_delays)? else {
+        let Some(choice) = self.find_next(&mut trial, shared.settings.max_delays)? else {
             self.is_done = true;
             return Ok(false);
         };
-        let fault = if let Action::Choose(choice) = action { name_of_node_fault(&trial, choice) } else { None };
+        let fault = name_of_node_fault(&trial, choice);
         if fault.is_some() && self.changes.len() <= 2 * self.step as usize {
             self.record_changes(&mut trial, shared)?;
         }
         let executions = trial.driven.live.executions();
-        trial.deviate(action)?;
+        trial.step(choice)?;
         let mut unnoticed = self.step;
         if fault.is_some() {
             self.lose_writes(&mut trial)?;
             unnoticed = self.follow_default(&mut trial)?;
         }
-        // A fault that cannot end, such as a lost message, has no short form.
-        let is_wanted = self.kind != Kind::ShortFaults || trial.recover()?;
         // An execution that had to start again has learnt of further steps, which change the default schedule.
         let is_same_schedule = trial.driven.live.executions() == executions;
-        if is_wanted {
-            self.count(trial.finish(shared)?, shared);
-        }
+        self.count(trial.finish(shared)?, shared);
         if !self.next_losses() {
             self.done += 1;
             self.known_until.extend(fault.map(|fault| (fault, unnoticed)));
@@ -128,20 +111,20 @@ impl Progress {
         Ok(true)
     }
 
-    /// Follows the default schedule to the next deviation that has to run.
+    /// Follows the default schedule to the next fault that has to run.
     fn find_next(
         &mut self,
         trial: &mut Trial<'_, '_, '_>,
         delays: Option<u32>,
-    ) -> Result<Option<Action>, Interruption> {
+    ) -> Result<Option<Choice>, Interruption> {
         trial.go_to(self.step)?;
         while let Some(first) = trial.driven.first().filter(|_| self.step < RUN_ON_STEPS) {
             self.reach_to(Some(trial.world().state.clock.now()));
-            for action in deviations(self.kind, trial, first).into_iter().skip(self.done) {
-                match action {
-                    Action::Choose(choice) if !trial.can_afford(choice) => self.reach.delays = delays,
-                    Action::Choose(choice) if self.is_known(trial, choice) => {}
-                    _ => return Ok(Some(action)),
+            for choice in faults(trial).into_iter().skip(self.done) {
+                if !trial.can_afford(choice) {
+                    self.reach.delays = delays;
+                } else if !self.is_known(trial, choice) {
+                    return Ok(Some(choice));
                 }
                 self.done += 1;
             }
@@ -222,22 +205,16 @@ impl Progress {
     fn count(&mut self, ran_on: RanOn, shared: &mut Shared<'_, '_>) {
         shared.coverage.probed += 1;
         self.reach.schedules += 1;
-        if self.kind == Kind::Faults {
-            self.is_cut |= matches!(ran_on, RanOn::MaxSteps);
-            shared.coverage.baseline.iter_mut().for_each(|baseline| ran_on.note_long_wait(baseline));
-        }
+        self.is_cut |= matches!(ran_on, RanOn::MaxSteps);
+        shared.coverage.baseline.iter_mut().for_each(|baseline| ran_on.note_long_wait(baseline));
     }
 }
 
-/// The deviations of a kind from the present step, whose default choice is `first`.
-fn deviations(kind: Kind, trial: &Trial<'_, '_, '_>, first: Choice) -> Vec<Action> {
+/// The faults that the present step allows.
+fn faults(trial: &Trial<'_, '_, '_>) -> Vec<Choice> {
     let world = trial.world();
-    if kind == Kind::Stalls {
-        let can_stall = trial.choices().nth(1).is_some();
-        return Stalled::instead_of(world, first).filter(|_| can_stall).map(Action::Stall).collect();
-    }
     let others = world.state.environment.has_faults_left().then(|| trial.driven.others()).into_iter().flatten();
-    others.filter(|choice| world.fairness().fault_of(*choice).is_some()).map(Action::Choose).collect()
+    others.filter(|choice| world.fairness().fault_of(*choice).is_some()).collect()
 }
 
 /// Identifies a crash or a partition across the steps of an execution.
@@ -274,20 +251,16 @@ impl<'s, 'b> Strategy<'s, 'b> for Sweep<'b> {
         let ran = runner.repeat(steps, |live| self.progress.run_next(live, shared, &mut meter));
         let steps = runner.end_turn(shared, ran);
         if has_restarted_timer() && !runner.program.options.premises.reads_clock {
-            *self = Self::new(self.progress.kind);
+            *self = Self::new();
         }
         let progress = &self.progress;
-        if progress.kind == Kind::Faults {
-            shared.coverage.totals.one_fault =
-                Some(progress.reach).filter(|it| it.schedules > 0 && it.before != Some(0));
-        }
+        shared.coverage.totals.one_fault = Some(progress.reach).filter(|it| it.schedules > 0 && it.before != Some(0));
         // Late steps cost more and repeat what earlier ones have shown, so the sweep's share shrinks as it advances.
         let factor = 1 + u64::from(progress.step * progress.step / (STEPS_MIN * STEPS_MIN));
         Ok(Turn { steps: factor * steps?, is_done: progress.is_done })
     }
 
-    /// Once the lead has reached its limit, only the sweep that makes a claim goes on.
-    fn is_required(&self, shared: &Shared<'s, 'b>, _: u64) -> bool {
-        self.progress.step < STEPS_MIN && (self.progress.kind == Kind::Faults || shared.lead.is_none())
+    fn is_required(&self, _: &Shared<'s, 'b>, _: u64) -> bool {
+        self.progress.step < STEPS_MIN
     }
 }
