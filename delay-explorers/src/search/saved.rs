@@ -15,16 +15,11 @@
 //! What is not saved: what was learnt of processes. It is ids, and values of the World, by the million; learning it again takes a live execution for each reaction, which are few,
 //! and it is checked as it is learnt. Nor the sample of executions that the audit walks on: one that goes on audits what it visits itself.
 
-pub use crate::search::sampling::ss::Start;
-use crate::search::{
-    budget::{Budget, Progress},
-    exhaustive::visited::Prints,
-    sampling::parallel::Numbers,
-};
+use crate::search::budget::{Budget, Progress};
 use delay_core::name::Order;
 use delay_formats::{
     coverage::Coverage,
-    settings::Settings,
+    settings::{Fingerprints, Settings, Shard},
     verdict::{Conclusion, Deviation},
 };
 use serde::{Deserialize, Serialize};
@@ -60,6 +55,19 @@ pub struct Position {
     pub names: Order,
 }
 
+/// What was visited, as it is saved.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub struct Prints {
+    /// How many bits a fingerprint has.
+    pub fingerprints: Fingerprints,
+    /// States: the words of their fingerprints, in no order.
+    pub states: Vec<u64>,
+    /// States with their explorers: the words of the fingerprint of each, and one that is larger the fewer delays it was reached with.
+    pub pairs: Vec<u64>,
+    /// How many were visited, where nothing is remembered of them.
+    pub forgotten: u64,
+}
+
 /// A state with choices left.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Entry {
@@ -86,6 +94,27 @@ pub struct Sampled {
     pub starts: Arc<[Start]>,
     /// What the exhaustive part before had covered, if there was one.
     pub before: Option<Box<Coverage>>,
+}
+
+/// Where samples start: a state reached with these deviations, the last of them at the state itself.
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+pub struct Start {
+    /// The delays on the way.
+    pub deviations: Vec<Deviation>,
+    /// Further delays are put here or later.
+    pub from: u32,
+}
+
+/// Which samples are to be taken.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Numbers {
+    pub(crate) from: u64,
+    /// The first that is not.
+    pub(crate) to: u64,
+    /// Of these, those of this shard.
+    pub(crate) shard: Shard,
+    /// What the search has covered before these.
+    pub(crate) before: Progress,
 }
 
 /// How many samples are taken before it is looked whether it is time to save. One that is stopped loses what it has taken of the last

@@ -5,7 +5,7 @@ use delay_core::live::{BodyFuture, Options};
 use delay_explorers::{
     any::AnyExplorer,
     run_to_completion::RunToCompletion,
-    search::{Program, budget::Budget, execution::retrace::Lead, saved::Keep, search},
+    search::{Program, budget::Budget, saved::Keep, search, surveys::retrace::Lead},
 };
 use delay_formats::{
     settings::{

@@ -8,10 +8,10 @@ use delay_explorers::{
     search::{
         Outcome, Program,
         budget::{Budget, Progress},
-        execution::scout::Splitter,
         saved::Keep,
         search,
         strategies::{self, Facts, Parts, Resources, Samplers},
+        surveys::scout::Splitter,
     },
 };
 use delay_formats::settings::{Limits, Mode, Settings};

@@ -11,7 +11,7 @@
 //!   would otherwise miss executions.
 //! - The split is *doubted* if the task only waits for more futures, as `join!` does. Lazy futures then have all of
 //!   tokio's orders and some more, so a failure is reported only after it was found again with eager futures
-//!   (`search/execution/retrace.rs` in `delay-explorers`).
+//!   (`search/surveys/retrace.rs` in `delay-explorers`).
 //!
 //! Plain code can still notice that two lazy futures were never ready in one poll. A small search is therefore repeated
 //! with eager futures, and a large one reports the gap.

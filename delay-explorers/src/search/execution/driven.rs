@@ -1,7 +1,7 @@
 //! An execution whose choices are made one by one by some other rule than the explorer's, and written down as deviations from that.
 
 use super::cursor::{Cursor, Unsound};
-use crate::{any::AnyExplorer, search::finding};
+use crate::{any::AnyExplorer, search::context::finding};
 use delay_core::{
     ids::Process,
     live::{Live, Status},

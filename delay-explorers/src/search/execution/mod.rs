@@ -4,8 +4,5 @@ pub mod cursor;
 pub mod driven;
 pub(crate) mod places;
 pub mod restarts;
-pub mod retrace;
 pub mod run;
 pub(crate) mod run_on;
-pub mod scout;
-mod script;

@@ -11,10 +11,9 @@ use super::dpor::trace::{Race, Stands, Trace};
 use crate::{
     any::AnyExplorer,
     search::{
-        Context, Outcome,
         budget::{Meter, Progress},
+        context::{Context, Outcome, finding, lack_of_splits},
         execution::cursor::Cursor,
-        finding, lack_of_splits,
     },
 };
 use delay_core::{

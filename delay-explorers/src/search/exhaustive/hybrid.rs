@@ -7,7 +7,7 @@
 
 use super::{frontier::Frontier, turns};
 use crate::search::{
-    Context, Outcome,
+    context::{Context, Outcome},
     sampling::ss,
     saved::{Keep, Sampled},
 };

@@ -11,6 +11,7 @@ mod frontier;
 mod halt;
 pub(crate) mod hybrid;
 mod paths;
+pub(crate) mod pb;
 mod resume;
 mod round;
 mod ses;
@@ -20,5 +21,3 @@ pub mod visited;
 mod walk;
 pub(crate) mod window;
 mod worker;
-
-pub(crate) use round::locked;

@@ -8,11 +8,14 @@ use super::{
     frontier,
     frontier::Frontier,
     paths::{Node, Paths},
-    round::{Round, Sums, locked},
+    round::{Round, Sums},
     ses::Search,
     visited::Visited,
 };
-use crate::search::saved::{Entry, Keep, Position, Saved};
+use crate::search::{
+    sampling::parallel::locked,
+    saved::{Entry, Keep, Position, Saved},
+};
 use delay_core::name::Order;
 use delay_formats::coverage::Coverage;
 use std::sync::{Arc, Mutex};

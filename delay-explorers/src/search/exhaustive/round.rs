@@ -1,11 +1,12 @@
 //! A stratum of SES, or what is left of one: entries that its workers take up between two meetings.
 
 use super::frontier::Frontier;
+use crate::search::sampling::parallel::locked;
 use delay_formats::coverage::Coverage;
 use std::{
     ops::Range,
     sync::{
-        Mutex, MutexGuard, PoisonError,
+        Mutex, PoisonError,
         atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering::Relaxed},
     },
 };
@@ -120,9 +121,4 @@ impl Round {
         frontiers.retain(|frontier| !frontier.entries.is_empty());
         frontiers
     }
-}
-
-/// What the workers share. One that panics leaves it as it was between two of its changes.
-pub(crate) fn locked<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

@@ -20,14 +20,20 @@ use super::{
     divide::divide,
     frontier::Frontier,
     halt::Halt,
-    round::{Round, Sums, locked},
+    round::{Round, Sums},
     visited::Visited,
     window::Cuts,
     worker::Worker,
 };
 use crate::{
     any::AnyExplorer,
-    search::{Outcome, Program, budget::Budget, execution::cursor::Unsound, sampling::parallel, saved::Keep},
+    search::{
+        budget::Budget,
+        context::{Outcome, Program},
+        execution::cursor::Unsound,
+        sampling::{parallel, parallel::locked},
+        saved::Keep,
+    },
 };
 use delay_core::{
     live::{Live, Options},

@@ -225,7 +225,7 @@ impl<'b> Trail<'b> {
 
     /// The violation that the execution stands at, which the explorer came to with these delays.
     pub(super) fn finding(live: &mut Live<'_>, explorer: &AnyExplorer, spent: Vec<Deviation>) -> Result<Finding, Halt> {
-        let mut finding = crate::search::finding(live, spent);
+        let mut finding = crate::search::context::finding(live, spent);
         if live.world().ledger.assumptions.has_movers() {
             // A trace knows no movers: each is a choice, and may cost delays.
             finding.deviations = deviations_of(live, explorer).map_err(Halt::Diverged)?;

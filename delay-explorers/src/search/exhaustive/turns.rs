@@ -13,7 +13,6 @@
 use super::{
     frontier::Frontier,
     halt::Halt,
-    round::locked,
     ses::{Search, no_exchange},
     visited::{Nothing, Pairs, States, Visited},
     window::Cuts,
@@ -21,7 +20,12 @@ use super::{
 };
 use crate::{
     any::AnyExplorer,
-    search::{Context, Outcome, Program, budget::Budget, saved::Keep},
+    search::{
+        budget::Budget,
+        context::{Context, Outcome, Program},
+        sampling::parallel::locked,
+        saved::Keep,
+    },
 };
 use delay_core::live::{Effort, Live};
 use delay_formats::{

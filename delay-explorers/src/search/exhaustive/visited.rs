@@ -4,6 +4,7 @@ use super::cache::{
     Inserted,
     table::{Access, Memory, Table},
 };
+use crate::search::saved::Prints;
 use delay_formats::{
     hash::{Domain, Fingerprint},
     settings::Fingerprints,
@@ -15,19 +16,6 @@ use std::{
         atomic::{AtomicU64, Ordering},
     },
 };
-
-/// What was visited, as it is saved.
-#[derive(Clone, PartialEq, Eq, Debug, Default)]
-pub struct Prints {
-    /// How many bits a fingerprint has.
-    pub fingerprints: Fingerprints,
-    /// States: the words of their fingerprints, in no order.
-    pub states: Vec<u64>,
-    /// States with their explorers: the words of the fingerprint of each, and one that is larger the fewer delays it was reached with.
-    pub pairs: Vec<u64>,
-    /// How many were visited, where nothing is remembered of them.
-    pub forgotten: u64,
-}
 
 /// One thread's access to a set of visited keys. It must not be held while waiting for another thread.
 pub trait Visited: Sized {

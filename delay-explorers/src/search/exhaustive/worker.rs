@@ -24,7 +24,7 @@ use crate::{
     any::AnyExplorer,
     search::{
         budget::{Budget, Meter, Progress},
-        lack_of_splits,
+        context::lack_of_splits,
         liveness::{dead_end::Walks, lasso::Lassos},
         saved::Keep,
     },

@@ -15,8 +15,8 @@ use crate::{
     any::AnyExplorer,
     search::{
         budget::{Meter, Progress},
+        context::generator,
         execution::driven::{Driven, Position, any_of, any_task, recovery},
-        sampling::ss::generator,
     },
 };
 use delay_core::{

@@ -7,10 +7,9 @@ use super::{
 use crate::{
     any::AnyExplorer,
     search::{
-        Program,
         budget::{Budget, Progress},
+        context::{Program, generator},
         execution::driven::{Driven, Position},
-        sampling::ss::generator,
     },
 };
 use delay_core::{ids::Process, live::Live, world::rules::NEVER};
@@ -27,7 +26,7 @@ const WAIT_LENGTHS: u32 = 8;
 pub fn search(program: Program<'_>, explorer: &AnyExplorer, budget: &Budget<'_>) -> Option<Finding> {
     let mut walks = Walks { live: &mut program.live(), explorer, meter: &mut budget.meter() };
     let Some(at) = walks.last_wait(&Position::default()) else {
-        return walks.live.violation().map(|_| crate::search::finding(walks.live, Vec::new()));
+        return walks.live.violation().map(|_| crate::search::context::finding(walks.live, Vec::new()));
     };
     if is_meant(walks.live) || !walks.seems_dead(&at, Goal::Body) {
         return None;

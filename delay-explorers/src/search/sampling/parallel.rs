@@ -4,12 +4,11 @@
 //! because each thread decides by itself which samples it can afford to check.
 
 use crate::search::{
-    Context, Program,
     budget::{Budget, Meter, Progress, Spent},
+    context::{Context, Program, finding, lack_of_splits},
     execution::{cursor::Unsound, run, run::Positions},
-    exhaustive::locked,
-    finding, lack_of_splits,
     liveness::detector::Detector,
+    saved::Numbers,
 };
 use delay_core::{
     live::{Live, Status, traced},
@@ -17,14 +16,14 @@ use delay_core::{
 };
 use delay_formats::{
     coverage::Coverage,
-    settings::{Settings, Shard},
+    settings::Settings,
     verdict::{
         Conclusion::{self, Finished},
         Deviation, Divergence, Stop,
     },
 };
 use std::sync::{
-    Mutex, PoisonError,
+    Mutex, MutexGuard, PoisonError,
     atomic::{AtomicU64, Ordering},
 };
 
@@ -114,18 +113,6 @@ pub(crate) enum Sample {
     Unsound(Unsound),
 }
 
-/// Which samples are to be taken.
-#[derive(Clone, Copy, Debug)]
-pub(crate) struct Numbers {
-    pub(crate) from: u64,
-    /// The first that is not.
-    pub(crate) to: u64,
-    /// Of these, those of this shard.
-    pub(crate) shard: Shard,
-    /// What the search has covered before these.
-    pub(crate) before: Progress,
-}
-
 /// Takes the samples with these numbers. Says why to stop, if the search has to.
 pub(crate) fn sample(
     context: &Context<'_, '_>,
@@ -165,6 +152,11 @@ pub(crate) fn sample(
     // Pitfall B.17: not the worker that was first.
     let first = locked(&stops).drain(..).min_by_key(|(number, _)| *number);
     (coverage.into_inner().unwrap_or_else(PoisonError::into_inner), first.map(|(_, stop)| stop))
+}
+
+/// What the workers share. One that panics leaves it as it was between two of its changes.
+pub(crate) fn locked<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 /// Works here, and on so many threads beside.

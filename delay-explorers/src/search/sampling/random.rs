@@ -3,15 +3,14 @@
 use super::{
     baselines::Sampler,
     parallel,
-    parallel::{Numbers, Sample, Worker},
-    ss,
+    parallel::{Sample, Worker},
 };
 use crate::{
     any::AnyExplorer,
     search::{
-        Context, Outcome,
+        context::{Context, Outcome, generator},
         execution::{driven::Driven, run::progress},
-        saved::{Keep, Sampled, Saved},
+        saved::{Keep, Numbers, Sampled, Saved},
     },
 };
 use delay_core::live::Status;
@@ -72,7 +71,7 @@ pub(crate) fn search(context: &Context<'_, '_>, keep: &Keep<'_>) -> Outcome {
 
 pub(crate) fn walk(shape: Walk, worker: &mut Worker<'_, '_>, explorer: &AnyExplorer, seed: u64, number: u64) -> Sample {
     let Walk { depth, one_in } = shape;
-    let mut random = ss::generator(seed, u32::MAX, number);
+    let mut random = generator(seed, u32::MAX, number);
     let mut choices = 0;
     let mut driven = Driven::begin(&mut worker.live, explorer);
     while driven.live.status() == Status::Running && driven.at.steps < depth.min(worker.length) {

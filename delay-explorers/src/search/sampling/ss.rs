@@ -16,25 +16,23 @@
 
 use super::{
     parallel,
-    parallel::{Numbers, Sample, Worker},
+    parallel::{Sample, Worker},
 };
 use crate::{
     any::AnyExplorer,
     search::{
-        Context, Outcome,
+        context::{Context, Outcome, generator},
         execution::run::{Departure, Kind, Ran, run},
-        saved::{Keep, Sampled, Saved},
+        saved::{Keep, Numbers, Sampled, Saved, Start},
     },
 };
 use delay_core::{live::Status, random::SplitMix64};
 use delay_formats::{
     coverage::Coverage,
-    hash::Fingerprint,
     limits::UNIFORM_DRAWS_MAX,
     settings::{Inputs, Settings, Shard},
     verdict::{Conclusion, Deviation, Stop},
 };
-use serde::{Deserialize, Serialize};
 use std::sync::OnceLock;
 
 /// Samples per stratum in the paper.
@@ -48,15 +46,6 @@ pub(crate) fn search(context: &Context<'_, '_>, keep: &Keep<'_>) -> Outcome {
     let mut sampled = keep.sampled(context.settings).unwrap_or_else(begin);
     let stop = strata(context, keep, &mut sampled);
     Outcome { coverage: sampled.coverage, stop }
-}
-
-/// Where samples start: a state reached with these deviations, the last of them at the state itself.
-#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
-pub struct Start {
-    /// The delays on the way.
-    pub deviations: Vec<Deviation>,
-    /// Further delays are put here or later.
-    pub from: u32,
 }
 
 /// The loop over strata, from where it stands. It is saved at its end, and now and then on the way.
@@ -196,11 +185,6 @@ fn draw(open: &[Departure], left: u32, random: &mut SplitMix64) -> Departure {
     by_kind.retain(|departures| !departures.is_empty());
     let departures = &by_kind[random.below(by_kind.len())];
     departures[random.below(departures.len())].clone()
-}
-
-/// The generator of one sample.
-pub(crate) fn generator(seed: u64, stratum: u32, number: u64) -> SplitMix64 {
-    SplitMix64::new(Fingerprint::default().with(seed).with(u64::from(stratum)).with(number).short())
 }
 
 #[cfg(test)]

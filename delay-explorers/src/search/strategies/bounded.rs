@@ -16,7 +16,7 @@ use super::{
     shared::{Grain, Shared, steps_of},
 };
 use crate::search::{
-    Outcome, Program,
+    context::{Outcome, Program},
     execution::driven::{Driven, Position},
     exhaustive::{
         turns::{self, Resumable},

@@ -6,8 +6,8 @@ use super::{Ended, Facts, Resources, Strategy, Turn, scheduler::shares_statics, 
 use crate::{
     any::AnyExplorer,
     search::{
-        Outcome, Program,
         budget::Budget,
+        context::{Outcome, Program},
         execution::run::{adopt, run},
         exhaustive::turns::{self, Resumable},
     },

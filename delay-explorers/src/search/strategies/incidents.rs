@@ -11,8 +11,8 @@ use super::{
 };
 use crate::search::{
     budget::Spent,
+    context::generator,
     execution::driven::{any_of, any_task},
-    sampling::ss::generator,
 };
 use delay_core::{
     ids::{Message, Process},

@@ -11,8 +11,8 @@ use super::{
 };
 use crate::search::{
     budget::Budget,
+    context::finding,
     execution::run::{Ran, run as execute},
-    finding,
 };
 use delay_core::live::{Status, native::platform::Fork, traced};
 use delay_formats::{

@@ -69,7 +69,7 @@ mod shared;
 mod sweep;
 mod trial;
 
-use crate::{any::AnyExplorer, search::Outcome};
+use crate::{any::AnyExplorer, search::context::Outcome};
 use bounded::Bounded;
 use delay_core::live::Options;
 use delay_formats::{limits::LONG_STEPS, settings::Algorithm};

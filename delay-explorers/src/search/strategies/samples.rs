@@ -5,7 +5,7 @@ use super::{
     shared::{Grain, Shared, steps_of},
 };
 use crate::search::{
-    Program,
+    context::Program,
     sampling::parallel::{Sample, Worker},
 };
 use delay_formats::{coverage::Totals, verdict::Finding};

@@ -6,7 +6,7 @@ use super::{
 };
 use crate::{
     any::AnyExplorer,
-    search::{Outcome, Program},
+    search::context::{Outcome, Program},
 };
 use delay_core::live::statics;
 use delay_formats::{

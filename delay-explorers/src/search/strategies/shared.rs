@@ -4,14 +4,12 @@ use super::{Ended, Facts, Parts};
 use crate::{
     any::AnyExplorer,
     search::{
-        Context, Outcome, Program,
         budget::{Budget, Progress},
-        execution::{
-            driven::{Driven, Position},
-            scout::Splitter,
-        },
+        context::{Context, Outcome, Program},
+        execution::driven::{Driven, Position},
         liveness::detector::Detector,
         sampling::guided::KEPT_STEPS_MAX,
+        surveys::scout::Splitter,
     },
 };
 use delay_core::live::{Live, take_paths_to_conditions};

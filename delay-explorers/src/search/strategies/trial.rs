@@ -11,8 +11,8 @@ use super::{
     shared::{Shared, steps_of},
 };
 use crate::search::{
-    Program,
     budget::{Meter, Progress, Spent},
+    context::Program,
     execution::{
         driven::{Driven, recovery},
         restarts::Restarts,

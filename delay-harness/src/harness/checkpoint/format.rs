@@ -9,10 +9,7 @@
 use super::{Assumptions, Subject};
 use crc32c::{Crc32cReader, Crc32cWriter};
 use delay_core::name::Order;
-use delay_explorers::search::{
-    exhaustive::visited::Prints,
-    saved::{Entry, Position, Sampled, Saved, Start},
-};
+use delay_explorers::search::saved::{Entry, Position, Prints, Sampled, Saved, Start};
 use delay_formats::{
     coverage::Coverage,
     protocol::Covered,

@@ -2,10 +2,7 @@
 
 use super::{format::*, *};
 use delay_core::name::Order;
-use delay_explorers::search::{
-    exhaustive::visited::Prints,
-    saved::{Entry, Position, Sampled, Start},
-};
+use delay_explorers::search::saved::{Entry, Position, Prints, Sampled, Start};
 use delay_formats::{
     coverage::Totals,
     settings::{Fates, Fingerprints, Settings},

@@ -6,7 +6,7 @@
 
 use super::{Run, refine::Change};
 use delay_core::world::assume::Refuted;
-use delay_explorers::search::{self, Outcome, execution::scout, saved::Keep, strategies::Part};
+use delay_explorers::search::{self, Outcome, saved::Keep, strategies::Part, surveys::scout};
 use delay_formats::{
     coverage::Corner,
     settings::{

@@ -20,11 +20,11 @@ use delay_explorers::{
     any::AnyExplorer,
     search::{
         self, Outcome,
-        execution::scout::Splitter,
         exhaustive::concolic,
         liveness::hang,
         saved::{Keep, Saved},
         strategies::{self, Ended, Part, Resources},
+        surveys::scout::Splitter,
     },
 };
 use delay_formats::{

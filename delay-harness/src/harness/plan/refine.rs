@@ -17,7 +17,7 @@ use delay_core::{
 };
 use delay_explorers::search::{
     Context, Outcome, Program,
-    execution::{retrace::Lead, scout},
+    surveys::{retrace::Lead, scout},
 };
 use delay_formats::{
     coverage::{Corner, Coverage},

@@ -48,10 +48,9 @@ mod wants;
 use crate::{
     any::AnyExplorer,
     search::{
-        Context, Outcome,
         budget::{Budget, Meter, Progress},
+        context::{Context, Outcome, finding, lack_of_splits},
         execution::cursor::{Cursor, Unsound},
-        finding, lack_of_splits,
     },
 };
 use delay_core::{

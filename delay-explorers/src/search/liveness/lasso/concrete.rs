@@ -9,8 +9,8 @@ use super::{
 use crate::{
     any::AnyExplorer,
     search::{
+        context::finding,
         execution::driven::{Driven, Position},
-        finding,
     },
 };
 use delay_core::{

@@ -6,12 +6,11 @@
 //! among the alternatives of one process: the branches of a `select!`, the messages of an unordered mailbox, the values of a `choose`.
 
 mod irs;
-pub(crate) mod pb;
 mod pct;
 mod pctcp;
 mod pos;
 mod profile;
-mod scheduler;
+pub(crate) mod scheduler;
 mod sparse;
 mod surw;
 mod urw;
@@ -19,10 +18,9 @@ mod urw;
 use super::{
     parallel::{Sample, Worker},
     random::{self, Walk},
-    ss::generator,
     swarm::Swarm,
 };
-use crate::any::AnyExplorer;
+use crate::{any::AnyExplorer, search::context::generator};
 use delay_formats::settings::Algorithm;
 use pct::Pct;
 use pctcp::Pctcp;

@@ -8,9 +8,9 @@
 use super::scheduler::{Scheduler, Target, any, execute, targets};
 use crate::{
     any::AnyExplorer,
-    search::sampling::{
-        parallel::{Sample, Worker},
-        ss::generator,
+    search::{
+        context::generator,
+        sampling::parallel::{Sample, Worker},
     },
 };
 use delay_core::{ids::Process, random::SplitMix64, world::World};

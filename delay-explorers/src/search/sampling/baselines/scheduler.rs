@@ -75,7 +75,7 @@ pub(super) fn execute(
 }
 
 /// The tasks that can move, oldest first, and then the environment.
-pub(super) fn enabled(world: &World) -> impl DoubleEndedIterator<Item = Process> {
+pub(crate) fn enabled(world: &World) -> impl DoubleEndedIterator<Item = Process> {
     let all = world.state.tasks.present().iter().copied().chain([Process::CLOCK, Process::FAULTS]);
     all.filter(|process| world.state.alternatives_of(*process) > 0)
 }

@@ -14,9 +14,9 @@ mod milestones;
 mod novelty;
 mod pace;
 
-use super::ss::generator;
 use crate::search::{
     budget::{Meter, Progress, Spent},
+    context::generator,
     execution::driven::{Driven, Position},
 };
 use archive::Archive;

@@ -1,20 +1,18 @@
 //! A few executions at random that tell a search what to assume. They are bounded by counts, so they are the same on every machine.
 
-use super::{
-    driven::{Driven, Position},
-    run::again,
-};
 use crate::{
     any::AnyExplorer,
     search::{
-        Context, Program,
         budget::Budget,
-        finding,
+        context::{Context, Program, finding, generator},
+        execution::{
+            driven::{Driven, Position},
+            run::again,
+        },
         liveness::dead_end::Walks,
         sampling::{
             parallel::{Sample, Worker},
             random::{Walk, walk},
-            ss::generator,
         },
     },
 };

@@ -1,6 +1,6 @@
 //! An execution as a list of who moves. It can be followed with other splits, which a list of deviations cannot.
 
-use super::driven::{Driven, Position, first_move};
+use crate::search::execution::driven::{Driven, Position, first_move};
 use delay_core::{
     ids::Process,
     world::{Choice, Demand, World},

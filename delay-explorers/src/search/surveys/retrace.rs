@@ -3,16 +3,13 @@
 //!
 //! A long execution has too many such turns. If it has few deviations, they are first tried at the same virtual times in the new default schedule.
 
-use super::{
-    driven::{Driven, Position},
-    script,
-    script::Cue,
-};
+use super::{script, script::Cue};
 use crate::{
     any::AnyExplorer,
     search::{
-        Program,
         budget::{Budget, Meter, Progress},
+        context::Program,
+        execution::driven::{Driven, Position},
         liveness::dead_end::Walks,
     },
 };

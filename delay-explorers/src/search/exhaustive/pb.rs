@@ -6,15 +6,14 @@
 //!
 //! Departures: a timer or a fault preempts as a task does. Unlike SES, it uses one thread, looks for no loops and does not audit its cache.
 
-use super::scheduler::enabled;
+use super::visited::{Pairs, Visited};
 use crate::{
     any::AnyExplorer,
     search::{
-        Context, Outcome,
         budget::{Budget, Progress},
+        context::{Context, Outcome, finding, lack_of_splits},
         execution::run::{adopt, progress},
-        exhaustive::visited::{Pairs, Visited},
-        finding, lack_of_splits,
+        sampling::baselines::scheduler::enabled,
     },
 };
 use delay_core::{
