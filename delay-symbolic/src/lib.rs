@@ -3,6 +3,7 @@
 //! Reading order: `op.rs` (what operations mean), `term.rs` (expressions), `path.rs` (a path condition), `query.rs` (the cache, and values
 //! nearest to zero), `solver/mod.rs`.
 
+mod concrete;
 mod op;
 #[cfg(feature = "solver")]
 mod path;

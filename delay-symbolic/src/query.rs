@@ -1,7 +1,7 @@
 //! Questions to the solver. Each execution repeats those of its prefix, so the answers are kept.
 
 use crate::{
-    Feasible, Op, Sort, Term,
+    Feasible, Op, Sort, Term, concrete,
     solver::{Answer, Chosen, Solver},
     values::Values,
 };
@@ -60,7 +60,8 @@ impl Queries {
         let mut inputs: Vec<Term> = conditions.iter().flat_map(Term::inputs).copied().collect();
         Term::sort_by_name(&mut inputs);
         self.solver.tidy();
-        let feasible = match self.solver.solve(conditions, &inputs) {
+        let guessed = concrete::guess(conditions, &inputs).map(Answer::Values);
+        let feasible = match guessed.unwrap_or_else(|| self.solver.solve(conditions, &inputs)) {
             Answer::Values(values) => {
                 self.any.insert(key, inputs.into_iter().zip(values).collect());
                 Feasible::Yes
