@@ -9,7 +9,7 @@ use super::{frontier::Frontier, turns};
 use crate::search::{
     context::{Context, Outcome},
     sampling::ss,
-    saved::{Keep, Sampled},
+    saved::{Keep, Sampled, Start},
 };
 use delay_core::live::native::platform;
 use delay_formats::{
@@ -31,7 +31,7 @@ pub(crate) fn search(context: &Context<'_, '_>, keep: &Keep<'_>) -> Outcome {
             return Outcome { coverage, stop };
         }
         let waiting = frontiers.iter().flat_map(Frontier::deviations);
-        let starts: Vec<ss::Start> = waiting.map(|(deviations, from)| ss::Start { deviations, from }).collect();
+        let starts: Vec<Start> = waiting.map(|(deviations, from)| Start { deviations, from }).collect();
         drop(frontiers);
         platform::trim_heap();
         coverage.sampled_frontier = starts.len() as u64;

@@ -13,6 +13,7 @@ use crate::{
             parallel::{Sample, Worker},
             ss,
         },
+        saved::Start,
     },
 };
 use delay_formats::{
@@ -47,7 +48,7 @@ impl Priorities {
         let (explorer, delays) = (self.explorer.as_ref().unwrap_or(&shared.explorer), 1 + number % DELAYS_MAX);
         worker.live.cut_after(worker.length.min(shared.program.options.max_steps));
         let settings = Settings { seed: shared.seed_of(self.algorithm.name()), ..shared.settings };
-        match ss::sample(None, worker, explorer, &settings, &[ss::Start::default()], delays as u32, number) {
+        match ss::sample(None, worker, explorer, &settings, &[Start::default()], delays as u32, number) {
             Sample::Found(_) => {
                 adopt(&mut worker.live, &shared.explorer).map_or_else(Sample::Uncontrolled, Sample::Found)
             }
