@@ -1,24 +1,13 @@
 //! What a search that has not visited everything can claim: its baseline, and all schedules within some bounds.
 
 use super::{Corner, Coverage, count};
-pub use crate::protocol::covered::{Baseline, Bounded, LongWait};
+pub use crate::protocol::covered::{Baseline, Bounded, FaultReach, LongWait};
 use crate::{
     limits::RUN_ON_STEPS,
     settings::{Algorithm, Cache, Reduction},
     verdict::Stop,
 };
 use std::time::Duration;
-
-/// The steps of the default schedule at which a search has tried each fault.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct FaultReach {
-    /// The schedules that this has taken.
-    pub schedules: u64,
-    /// All steps before this virtual time, in nanoseconds; none for all steps.
-    pub before: Option<u64>,
-    /// The test's `max_delays`, if some fault was left out because it costs more.
-    pub delays: Option<u32>,
-}
 
 impl Coverage {
     /// The highest bound within which this search has run every schedule to its end.
@@ -64,6 +53,20 @@ impl Coverage {
     /// The bound that `max_delays` asks for, if it is covered and the baseline is complete.
     pub fn passing_bound(&self, stop: &Stop) -> Option<Bounded> {
         self.bounded.filter(|bounded| self.passes_by_baseline(stop) && self.max_delays == Some(bounded.delays))
+    }
+
+    /// The faults that the sweep has tried, in words, and the number of its schedules.
+    pub(super) fn swept_faults(&self) -> Option<(String, u64)> {
+        let reach = self.totals.one_fault.filter(|reach| reach.schedules > 0)?;
+        let (faults, verb) = if self.is_shard() {
+            ("this shard's share of the single faults", "cost")
+        } else {
+            ("any one fault", "costs")
+        };
+        let cost = reach.delays.map(|delays| format!(" that {verb} up to {}", count(delays.into(), "delay")));
+        let scope = reach.before.map(|nanos| format!("in the first {:?}", rounded_down(nanos)));
+        let words = format!("{faults}{} {}", cost.unwrap_or_default(), scope.as_deref().unwrap_or("at any step"));
+        Some((words, reach.schedules))
     }
 
     /// The bound that reaches furthest and the one with the most delays. Executions that ran to their ends make others uninteresting.
@@ -115,10 +118,14 @@ impl Baseline {
 }
 
 impl FaultReach {
-    pub(super) fn words(&self) -> String {
-        let cost = self.delays.map(|delays| format!(" that costs up to {}", count(delays.into(), "delay")));
-        let scope = self.before.map(|nanos| format!("in the first {:?}", rounded_down(nanos)));
-        format!("any one fault{} {}", cost.unwrap_or_default(), scope.as_deref().unwrap_or("at any step"))
+    /// What two shards have tried together. Shares of different default schedules do not add up to a claim.
+    pub(super) fn and(self, other: Self) -> Option<Self> {
+        (self.assumptions == other.assumptions).then(|| Self {
+            schedules: self.schedules + other.schedules,
+            before: self.before.into_iter().chain(other.before).min(),
+            delays: self.delays.or(other.delays),
+            assumptions: self.assumptions,
+        })
     }
 }
 

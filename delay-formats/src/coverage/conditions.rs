@@ -72,7 +72,7 @@ pub fn is_written_in(item: &str, test: &str) -> bool {
 impl Coverage {
     /// Names the conditions that have not held. A shard leaves that to the merge, because other shards may have seen them hold.
     pub(super) fn unmet_conditions(&self) -> Option<String> {
-        self.totals.conditions.unmet().filter(|_| !self.is_partial())
+        self.totals.conditions.unmet().filter(|_| !self.relies_on_other_shards())
     }
 
     /// What could still make an unmet condition true.

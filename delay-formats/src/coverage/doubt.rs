@@ -91,7 +91,7 @@ impl Coverage {
             (is_waiting && matches!(stop, Stop::Time | Stop::States), Doubt::NoReturn),
             (!stop.is_end() && !has_answer, Doubt::Unfinished),
             (
-                self.is_all_cut() && !has_answer || self.vain_assumptions().is_some() && !self.is_partial(),
+                self.is_all_cut() && !has_answer || self.vain_assumptions().is_some() && !self.relies_on_other_shards(),
                 Doubt::AllCut,
             ),
             (self.totals.foreign_wakes > 0, Doubt::Uncontrolled),

@@ -405,7 +405,7 @@ impl Coverage {
         let is_claimed = text.starts_with("every ")
             || self.proved.is_some()
             || self.bounded.is_some()
-            || self.totals.one_fault.is_some();
+            || self.swept_faults().is_some();
         let mut add = |line: String| {
             let _ = write!(text, "\n  {line}");
         };
@@ -467,13 +467,13 @@ impl Coverage {
 
     /// A link with faults of its own that no message has matched. Other shards may have seen such a message.
     pub fn unmatched_link(&self) -> Option<&str> {
-        let unmatched = self.totals.links.iter().find(|(_, matched)| !matched && !self.is_partial());
+        let unmatched = self.totals.links.iter().find(|(_, matched)| !matched && !self.relies_on_other_shards());
         unmatched.map(|(link, _)| link.as_str())
     }
 
     /// A scripted link that has released its message in no execution. Other shards may have seen the release.
     fn unreleased_link(&self) -> Option<&str> {
-        let unreleased = self.totals.releases.iter().find(|(_, released)| !released && !self.is_partial());
+        let unreleased = self.totals.releases.iter().find(|(_, released)| !released && !self.relies_on_other_shards());
         unreleased.map(|(link, _)| link.as_str())
     }
 

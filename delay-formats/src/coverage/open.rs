@@ -12,8 +12,8 @@ impl Coverage {
         for bounded in self.bounds() {
             add(format!("no failure found in {}: {}", bounded.words(), count(bounded.states, "state")));
         }
-        if let Some(reach) = self.totals.one_fault {
-            add(format!("no failure found with {}: {}", reach.words(), count(reach.schedules, "schedule")));
+        if let Some((faults, schedules)) = self.swept_faults() {
+            add(format!("no failure found with {faults}: {}", count(schedules, "schedule")));
         }
         if let Some(baseline) = self.baseline.as_ref().filter(|baseline| !baseline.is_complete()) {
             add(baseline.progress());

@@ -1,8 +1,11 @@
 //! What is said of a search that is divided into shards: of one, and of all together.
 //!
-//! Invariants: a shard claims nothing of what it was not given; what all shards together claim rests on each of them.
+//! Shards divide the frontier of an exhaustive search, or the samples of a sampling mode. If the program never ends, each shard instead
+//! runs all strategies of the default search, and only the samples and the sweep are divided.
+//!
+//! Invariants: a shard claims nothing of what it was not given; a claim about divided work rests on every shard.
 
-use super::{Coverage, Stratum, count};
+use super::{Corner, Coverage, Stratum, count};
 use crate::{
     settings::{Cache, Mode, Shard},
     verdict::Stop,
@@ -35,15 +38,33 @@ pub struct Shared {
 }
 
 impl Coverage {
+    /// Whether this is one shard of several.
+    pub(super) fn is_shard(&self) -> bool {
+        matches!(self.part, Part::Of(shard) if !shard.is_whole())
+    }
+
     /// Of a search that goes on from a part of the frontier: what was not in it is not visited.
     pub(super) fn is_partial(&self) -> bool {
-        matches!(self.part, Part::Of(shard) if !shard.is_whole()) && (self.shared.is_some() || self.mode != Mode::Ses)
+        self.is_shard() && (self.shared.is_some() || self.mode != Mode::Ses)
+    }
+
+    /// Whether other strategies ran beside the exhaustive search. Such a search does not divide its frontier.
+    fn has_strategies(&self) -> bool {
+        self.mode == Mode::Ses && self.shared.is_none() && (self.baseline.is_some() || self.probed > 0)
+    }
+
+    /// Whether other shards run executions that this one does not, and so may meet what this one has missed.
+    pub(super) fn relies_on_other_shards(&self) -> bool {
+        self.is_partial() || self.is_shard() && self.has_strategies()
     }
 
     /// What the shards of one search covered together. They must be all of it, in any order.
     pub fn together(shards: &[(Self, Stop)]) -> Option<(Self, Stop)> {
         if let [one] = shards {
             return Some(one.clone());
+        }
+        if shards.iter().any(|(coverage, _)| coverage.has_strategies()) {
+            return Self::of_strategies(shards);
         }
         let is_divided = |(coverage, _): &(Self, Stop)| coverage.shared.is_some() || coverage.mode != Mode::Ses;
         let (mut all, stop) = if let Some(whole) = shards.iter().find(|shard| !is_divided(shard) && shard.1.is_end()) {
@@ -58,6 +79,35 @@ impl Coverage {
         let bounds = shards.iter().map(|(coverage, _)| coverage.completed_bound);
         all.completed_bound = if stop == Stop::Exhausted { bounds.max() } else { bounds.min() }.flatten();
         all.states_per_bound.clear();
+        all.part = Part::All(shards.len() as u32);
+        Some((all, stop))
+    }
+
+    /// Takes the baseline and the exhaustive search from the shard that got furthest, and adds the samples and sweeps of the others.
+    fn of_strategies(shards: &[(Self, Stop)]) -> Option<(Self, Stop)> {
+        let mut others: Vec<_> = shards.iter().collect();
+        others.sort_by_key(|(it, stop)| {
+            (it.has_strategies(), it.is_complete(stop), it.passes_by_baseline(stop), stop.is_end(), it.transitions)
+        });
+        let (mut all, stop) = others.pop()?.clone();
+        for (other, _) in others {
+            // If the body has returned in one shard, the corners that say otherwise do not hold.
+            let has_returned =
+                other.has_strategies() && !other.has_met(Corner::NoReturn) || !all.has_met(Corner::NoReturn);
+            all.absorb(&other.totals);
+            if has_returned {
+                all.totals.corners &= !(Corner::NoReturn.bit() | Corner::LongBody.bit());
+            }
+            all.totals.one_fault =
+                all.totals.one_fault.zip(other.totals.one_fault).and_then(|(one, other)| one.and(other));
+            all.probed += other.probed;
+            all.met_choice |= other.met_choice;
+            other.bounds().for_each(|bound| all.add_bound(bound));
+            if let Some((baseline, other)) = all.baseline.as_mut().zip(other.baseline.as_ref()) {
+                let waits = baseline.long_wait.iter().chain(&other.long_wait);
+                baseline.long_wait = waits.max_by_key(|wait| wait.nanos).cloned();
+            }
+        }
         all.part = Part::All(shards.len() as u32);
         Some((all, stop))
     }
@@ -118,6 +168,14 @@ impl Coverage {
         let is_exhaustive = self.mode == Mode::Ses;
         Some(match (self.part, self.shared) {
             (Part::Of(shard), _) if shard.is_whole() => return None,
+            (Part::Of(shard), _) if self.has_strategies() => format!(
+                "shard {} of {} has its own samples and its share of the single faults; `cargo delay merge` puts the shards together",
+                shard.number(),
+                shard.of()
+            ),
+            (Part::All(shards), _) if self.has_strategies() => {
+                format!("samples and single faults of {shards} shards; the other counts are those of one shard")
+            }
             (Part::Of(shard), _) if !is_exhaustive => format!(
                 "shard {} of {} takes one in {} samples; `cargo delay merge` puts the shards together",
                 shard.number(),
@@ -160,7 +218,10 @@ impl Coverage {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{coverage::LiveOnlyReason, settings::Settings};
+    use crate::{
+        coverage::{Baseline, Doubt, FaultReach, LiveOnlyReason},
+        settings::Settings,
+    };
 
     fn shard(number: u32, of: u32) -> Shard {
         Shard::new(number, of).expect("there is such a shard")
@@ -267,6 +328,49 @@ mod tests {
         assert!(text.contains("samples of 2 shards"), "{text}");
         let one = shards[0].0.sentences(&Stop::Samples);
         assert!(one.contains("shard 1 of 2 takes one in 2 samples"), "{one}");
+    }
+
+    /// Two shards of a program that never ends. Their sweeps have reached three and six seconds.
+    fn endless() -> [(Coverage, Stop); 2] {
+        [1, 2].map(|number| {
+            let baseline = Some(Baseline { schedules: 7, ..Baseline::default() });
+            let mut one = Coverage { baseline, probed: 40, met_choice: true, ..coverage(Mode::Ses, shard(number, 2)) };
+            let before = Some(u64::from(number) * 3_000_000_000);
+            one.totals.one_fault = Some(FaultReach { schedules: 9, before, delays: None, assumptions: 0 });
+            (one, Stop::Time)
+        })
+    }
+
+    /// The merged summary after a change to the first shard.
+    fn merged_after(change: impl FnOnce(&mut Coverage)) -> String {
+        let mut shards = endless();
+        change(&mut shards[0].0);
+        let (all, stop) = Coverage::together(&shards).expect("there are shards");
+        all.summary(&stop)
+    }
+
+    #[test]
+    fn any_one_fault_needs_the_sweep_of_every_shard() {
+        let swept = |change: fn(&mut FaultReach)| merged_after(|it| it.totals.one_fault.iter_mut().for_each(change));
+        assert!(swept(|it| it.schedules = 0).contains("any one fault in the first 3s"));
+        assert!(swept(|it| it.before = None).contains("any one fault in the first 6s"));
+        assert!(swept(|it| it.delays = Some(2)).contains("any one fault that costs up to 2 delays in the first 3s"));
+        for text in [swept(|it| it.assumptions = 1), merged_after(|it| it.totals.one_fault = None)] {
+            assert_eq!(text, "no failure found in 7 baseline schedules, 80 samples");
+        }
+    }
+
+    #[test]
+    fn one_complete_baseline_is_enough_and_none_is_not() {
+        let pending = Some(Baseline { pending: 1, ..Baseline::default() });
+        let text = merged_after(|it| {
+            (it.baseline, it.transitions) = (pending.clone(), 99);
+            it.totals.corners = Corner::NoReturn.bit() | Corner::LongBody.bit();
+        });
+        assert_eq!(text, merged_after(|_| ()));
+        let shards = endless().map(|(one, stop)| (Coverage { baseline: pending.clone(), ..one }, stop));
+        let (all, stop) = Coverage::together(&shards).expect("there are shards");
+        assert_eq!(all.doubt(&stop), Some(Doubt::Unfinished));
     }
 
     #[test]

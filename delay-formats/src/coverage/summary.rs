@@ -92,7 +92,7 @@ impl Coverage {
         let counted = [(baseline.schedules, "baseline schedule"), (self.probed, "sample")];
         let counted = counted.into_iter().filter(|(number, _)| *number > 0).map(|(number, what)| count(number, what));
         let others = visited.into_iter().chain(counted).collect::<Vec<_>>().join(", ");
-        let found = match (self.main_bounds(), self.totals.one_fault.map(|reach| reach.words())) {
+        let found = match (self.main_bounds(), self.swept_faults().map(|(faults, _)| faults)) {
             (Some(bounds), Some(fault)) => {
                 format!("no failure found in {bounds}, nor with {fault}; also tried: {others}")
             }

@@ -9,7 +9,7 @@ use crate::{
     settings::{Algorithm, Cache, Fingerprints, Limits, Reduction, Shard},
     verdict::Stop,
 };
-use std::{collections::BTreeMap, fmt, str::FromStr};
+use std::{collections::BTreeMap, fmt, num::NonZeroU64, str::FromStr};
 
 /// A coverage that cannot be of this version: a setting that is missing, or has a value nobody knows.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -92,6 +92,7 @@ impl Coverage {
             bounded: self.bounded,
             longer_bounds: self.longer_bounds.clone(),
             baseline: self.baseline.clone(),
+            samples: NonZeroU64::new(self.probed),
             passing_delays: None,
             out_of_memory: self.out_of_memory,
         }
@@ -137,10 +138,10 @@ impl Coverage {
             baseline: covered.baseline,
             passing_delays: None,
             out_of_memory: covered.out_of_memory,
-            // Shards and saved searches do none of this.
+            probed: covered.samples.map_or(0, NonZeroU64::get),
+            // Neither a merged nor a resumed search states any of this.
             cut_after: None,
             proved: None,
-            probed: 0,
             has_movers: false,
             #[cfg(feature = "test-hooks")]
             end_states: 0,
@@ -226,7 +227,7 @@ fn stop(word: wire::Stop) -> Option<Stop> {
 
 fn noticed(totals: &Totals) -> wire::Noticed {
     let Totals {
-        one_fault: _,
+        one_fault,
         executions,
         steps,
         merged_ops,
@@ -254,6 +255,7 @@ fn noticed(totals: &Totals) -> wire::Noticed {
         inputs,
     } = totals.clone();
     wire::Noticed {
+        one_fault,
         executions,
         steps,
         merged_ops,
@@ -284,6 +286,7 @@ fn noticed(totals: &Totals) -> wire::Noticed {
 
 fn totals(noticed: wire::Noticed) -> Totals {
     let wire::Noticed {
+        one_fault,
         executions,
         steps,
         merged_ops,
@@ -308,7 +311,7 @@ fn totals(noticed: wire::Noticed) -> Totals {
         inputs,
     } = noticed;
     Totals {
-        one_fault: None,
+        one_fault,
         executions,
         steps,
         merged_ops,

@@ -5,7 +5,10 @@
 
 use super::Shard;
 use serde::{Deserialize, Serialize};
-use std::collections::{BTreeMap, BTreeSet};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    num::NonZeroU64,
+};
 
 /// The numbers of one search.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
@@ -62,6 +65,9 @@ pub struct Covered {
     /// The baseline, if the mode has one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub baseline: Option<Baseline>,
+    /// Executions that were sampled beside the exhaustive search, if there were any.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub samples: Option<NonZeroU64>,
     /// Only in reports of version 5: the bound that made a pass.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub passing_delays: Option<u32>,
@@ -100,6 +106,20 @@ pub struct Baseline {
     pub cut: u64,
     /// The longest wait that the limit on steps kept a schedule from outliving.
     pub long_wait: Option<LongWait>,
+}
+
+/// The steps of the default schedule at which a search has tried each fault. A shard has tried only its share of these steps.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct FaultReach {
+    /// The schedules that this has taken.
+    pub schedules: u64,
+    /// All steps before this virtual time, in nanoseconds; none for all steps.
+    pub before: Option<u64>,
+    /// The test's `max_delays`, if some fault was left out because it costs more.
+    pub delays: Option<u32>,
+    /// A hash of the splits and premises, on which the default schedule depends.
+    pub assumptions: u32,
 }
 
 /// A sleep, a timeout or a deadline.
@@ -220,6 +240,9 @@ pub struct Noticed {
     pub possible_faults: u8,
     /// Kinds of faults for which there was something to happen to, a bit each.
     pub met_faults: u8,
+    /// How far every single fault was tried.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub one_fault: Option<FaultReach>,
     /// Links with faults of their own, and whether a message matched.
     pub links: Vec<(String, bool)>,
     /// Scripted links that hold a message, and whether they released it in some execution.

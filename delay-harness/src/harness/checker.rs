@@ -242,7 +242,10 @@ impl Checker {
     /// Only one of several parts of the search, by its number from 1: all together come to the whole. In mode `ses` by the frontier, in
     /// the others by the number of the sample.
     ///
-    /// Shards of the exhaustive search have these limits:
+    /// If the program never ends and has no `checkpoint`, the default search and `ses` divide their samples and their sweep of single
+    /// faults instead. Each shard then runs the whole baseline.
+    ///
+    /// Shards that divide the frontier have these limits:
     ///
     /// - Each uses one thread and its own cache, so the merged count of states is only an upper bound.
     /// - They do not merge identical tasks, skip independent steps, recheck skipped states, or end with random

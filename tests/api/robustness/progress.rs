@@ -14,7 +14,7 @@ use delay_explorers::{
         surveys::scout::Splitter,
     },
 };
-use delay_formats::settings::{Limits, Mode, Settings};
+use delay_formats::settings::{Limits, Mode, Settings, Shard};
 use delay_harness::harness::Erased;
 use std::{
     sync::{
@@ -70,6 +70,7 @@ fn samplers_report_the_states_of_the_exhaustive_search() {
             body_steps: 50,
             is_endless: false,
             has_horizon: false,
+            shard: Shard::WHOLE,
         };
         let (splitter, others) = (Splitter::default(), Vec::new());
         let mut resources =

@@ -4,7 +4,7 @@
 //! particular heartbeat, so the fault has to come in one short window. The brute force skips nothing, and runs every fault at every step.
 
 use delay::{
-    Checker, Faults, Mode, Report,
+    Checker, Faults, Mode, Report, Stop,
     net::{Delivery, Network},
     node::Node,
     select,
@@ -18,7 +18,7 @@ use delay_explorers::{
         strategies::{Part, Parts},
     },
 };
-use delay_formats::{settings::Clocks, verdict::Violation};
+use delay_formats::{coverage::Coverage, settings::Clocks, verdict::Violation};
 use delay_harness::harness::Erased;
 use std::{
     collections::BTreeSet,
@@ -94,6 +94,12 @@ impl Cluster {
         Checker::new().budget(Duration::from_hours(1)).explorer(self.explorer).faults(self.faults).mode(Mode::Ses)
     }
 
+    /// The sweep, beside a small exhaustive search whose limit ends the test.
+    fn sweeper(self) -> Checker {
+        let others = [Part::Baseline, Part::Incidents, Part::Bounded];
+        self.checker().max_states(100).parts(others.into_iter().fold(Parts::ALL, Parts::without))
+    }
+
     /// Runs each fault at each step before a time, and then the default order for a lease or up to a horizon. Returns whether one fails.
     fn brute_force(self, before: u64, horizon: Option<u64>, logs: &Logs) -> bool {
         let (make, explorer) =
@@ -131,9 +137,7 @@ fn reach(report: &Report) -> Option<u64> {
 fn claims_hold(seeds: std::ops::Range<u64>) -> (usize, usize) {
     let (mut claims_beside_bugs, mut found) = (0, 0);
     for cluster in seeds.map(Cluster::generate) {
-        let others = [Part::Baseline, Part::Incidents, Part::Bounded];
-        let parts = others.into_iter().fold(Parts::ALL, Parts::without);
-        let report = cluster.checker().max_states(100).parts(parts).check(|| cluster.run(Logs::default()));
+        let report = cluster.sweeper().check(|| cluster.run(Logs::default()));
         if report.is_failure() {
             assert!(cluster.fatal_round.is_some(), "{cluster:?}: {}", report.sentences());
             found += 1;
@@ -194,6 +198,94 @@ fn a_bound_on_delays_does_not_count_the_timers_that_a_fault_passes_over() {
         sentences.contains("no failure found with any one fault that costs up to 1 delay in the first"),
         "{sentences}"
     );
+}
+
+/// Merges shards from the numbers in their saved reports.
+fn merge(shards: &[Report]) -> (Coverage, Stop) {
+    let settings = [("mode", "ses"), ("cache", "state"), ("fingerprints", "64"), ("reduction", "none")];
+    let saved = |report: &Report| {
+        let settings = settings.map(|(name, value)| (name.to_owned(), value.to_owned())).into();
+        let (coverage, stop) =
+            Coverage::from_wire(report.coverage.to_wire(&report.stop, settings)).expect("it is known");
+        (coverage, stop.expect("no shard has failed"))
+    };
+    Coverage::together(&shards.iter().map(saved).collect::<Vec<_>>()).expect("there are shards")
+}
+
+#[test]
+fn shards_divide_the_sweep_and_lose_no_outcome() {
+    for seed in 0..4 {
+        let cluster = Cluster { fatal_round: None, ..Cluster::generate(seed) };
+        let checker = cluster.sweeper();
+        let (whole_logs, shard_logs) = (Logs::default(), Logs::default());
+        let whole = checker.check(|| cluster.run(whole_logs.clone()));
+        let shards = [1, 2].map(|number| checker.shard(number, 2).check(|| cluster.run(shard_logs.clone())));
+        let per_second = |report: &Report| report.coverage.probed * 1_000_000_000 / reach(report).unwrap();
+        eprintln!("{:?} {}", shards.each_ref().map(per_second), per_second(&whole));
+        assert!(shards.iter().all(|shard| per_second(shard) < per_second(&whole)), "{cluster:?}");
+        let [all, divided] = [whole_logs, shard_logs]
+            .map(|logs| logs.lock().unwrap().drain(..).map(BTreeSet::from_iter).collect::<BTreeSet<_>>());
+        assert_eq!(all.difference(&divided).next(), None, "{cluster:?}");
+    }
+}
+
+#[test]
+fn no_fault_within_the_merged_claim_of_shards_leads_to_a_failure() {
+    let (mut found, mut claims) = (0, 0);
+    for (seed, round) in [(0, 2), (1, 3), (2, 4), (3, 5), (0, 12), (1, 200)] {
+        let cluster = Cluster { fatal_round: Some(round), ..Cluster::generate(seed) };
+        let checker = cluster.sweeper();
+        let check = |checker: Checker| checker.check(|| cluster.run(Logs::default()));
+        let shards = [1, 2].map(|number| check(checker.shard(number, 2)));
+        if shards.iter().any(Report::is_failure) {
+            found += 1;
+            continue;
+        }
+        assert!(!check(checker).is_failure(), "{cluster:?}");
+        let before = merge(&shards).0.totals.one_fault.and_then(|reach| reach.before).expect("there is a claim");
+        assert!(!cluster.brute_force(before, None, &Logs::default()), "{cluster:?}");
+        claims += 1;
+    }
+    assert!(found > 0 && claims > 0, "{found} bugs found, {claims} claims");
+}
+
+#[test]
+fn the_shards_of_an_endless_program_pass_together_and_reach_further() {
+    let cluster = Cluster { fatal_round: None, ..Cluster::generate(0) };
+    let checker = cluster.checker().max_states(100);
+    let check = |checker: Checker, is_met: bool| {
+        checker.check(|| async {
+            delay::sometimes!(is_met, "only one shard gets here");
+            cluster.run(Logs::default()).await;
+        })
+    };
+    let shards = [1, 2].map(|number| check(checker.shard(number, 2), number == 1));
+    for shard in &shards {
+        let text = shard.summary() + &shard.sentences();
+        assert_eq!(shard.coverage.doubt(&shard.stop), None, "{text}");
+        assert!(text.contains("with this shard's share of the single faults in the first"), "{text}");
+        assert!(text.contains("of 2 has its own samples") && !text.contains("any one fault"), "{text}");
+    }
+    let (all, stop) = merge(&shards);
+    let text = all.sentences(&stop);
+    eprintln!("{}\n{}\n{text}", shards[0].summary(), all.summary(&stop));
+    assert_eq!(all.doubt(&stop), None, "{text}");
+    assert!(text.contains("any one fault in the first") && text.contains("single faults of 2 shards"), "{text}");
+    assert_eq!(all.probed, shards[0].coverage.probed + shards[1].coverage.probed);
+    assert!(all.totals.one_fault.and_then(|reach| reach.before) > reach(&check(checker, true)), "{text}");
+}
+
+#[test]
+fn each_shard_draws_its_own_samples() {
+    let cluster = Cluster { fatal_round: None, ..Cluster::generate(0) };
+    let samples = |number| {
+        let (logs, parts) = (Logs::default(), Parts::ALL.without(Part::Faults).without(Part::Baseline));
+        let checker = Checker::new().budget(Duration::from_hours(1)).faults(cluster.faults).max_states(100);
+        assert!(!checker.parts(parts).shard(number, 2).check(|| cluster.run(logs.clone())).is_failure());
+        std::mem::take(&mut *logs.lock().unwrap())
+    };
+    let second = samples(2);
+    assert!(second != samples(1) && second == samples(2));
 }
 
 /// A node counts heartbeats, and checks at each tick of a much slower interval that some have arrived. Nobody reads the clock.

@@ -37,6 +37,9 @@ use std::{collections::BTreeMap, path::PathBuf, sync::Arc, time::Duration};
 /// Where the settings say that a test expects a failure.
 const EXPECT: &str = "expect";
 
+/// A verdict, what was covered, and a summary where the first line of the coverage is not the claim.
+type Judged = (Verdict, String, Option<String>);
+
 /// Puts the reports named on the command line together.
 pub(crate) fn merge(arguments: &MergeArgs, output: &OutputArgs) -> Result<Code, Error> {
     let MergeArgs { reports, export } = arguments;
@@ -136,7 +139,7 @@ fn named(test: &SavedTest) -> Test {
 
 /// What the shards of a test come to, as if one process had said it.
 fn together(shards: &[(Shard, &SavedTest)]) -> TestRun {
-    let (verdict, coverage) = verdict(shards);
+    let (verdict, coverage, summary) = verdict(shards);
     let mut story = Story::default();
     for (shard, test) in shards {
         for finding in &test.findings {
@@ -166,14 +169,14 @@ fn together(shards: &[(Shard, &SavedTest)]) -> TestRun {
         steps: sum(|finished| finished.steps),
         states: sum(|finished| finished.states),
         elapsed_ms,
-        summary: None,
+        summary,
         covered: None,
     });
     TestRun { story, end, leave, elapsed: Duration::from_millis(elapsed_ms), output: String::new() }
 }
 
 /// The verdict and what was covered. A violation is certain, so it comes first.
-fn verdict(shards: &[(Shard, &SavedTest)]) -> (Verdict, String) {
+fn verdict(shards: &[(Shard, &SavedTest)]) -> Judged {
     let told = |(shard, test): &(Shard, &SavedTest)| {
         by(*shard, test.finished.as_ref().map_or("", |finished| finished.coverage.as_str()))
     };
@@ -183,9 +186,9 @@ fn verdict(shards: &[(Shard, &SavedTest)]) -> (Verdict, String) {
     };
     let found = those(&Status::Failed);
     if !found.is_empty() {
-        return (Verdict::Failed, found.join("\n"));
+        return (Verdict::Failed, found.join("\n"), None);
     }
-    let error = |message: String| (Verdict::Error { kind: ErrorKind::Invalid, message }, String::new());
+    let error = |message: String| (Verdict::Error { kind: ErrorKind::Invalid, message }, String::new(), None);
     let problem = |(shard, test): &(Shard, &SavedTest)| match &test.end {
         None => Some(by(*shard, "not run: --no-fail-fast runs all tests")),
         Some(Status::Error(why)) => Some(by(*shard, why)),
@@ -204,7 +207,7 @@ fn verdict(shards: &[(Shard, &SavedTest)]) -> (Verdict, String) {
     }
     let expected = those(&Status::ExpectedFailure);
     if !expected.is_empty() {
-        return (Verdict::ExpectedFailure, expected.join("\n"));
+        return (Verdict::ExpectedFailure, expected.join("\n"), None);
     }
     match all(shards) {
         Ok(judged) => judged,
@@ -218,19 +221,19 @@ fn by(shard: Shard, text: &str) -> String {
 }
 
 /// What can be said if no shard found anything.
-fn all(shards: &[(Shard, &SavedTest)]) -> Result<(Verdict, String), String> {
+fn all(shards: &[(Shard, &SavedTest)]) -> Result<Judged, String> {
     let mut parts = Vec::new();
     let (mut expects_failure, mut denies) = (false, false);
     for (shard, test) in shards {
         let Some(covered) = covered(test) else {
             if let (Some(Status::Unfinished), Some(finished)) = (&test.end, &test.finished) {
                 // It was ended far past a limit, and has words but no numbers.
-                return Ok((Verdict::Unfinished, by(*shard, &finished.coverage)));
+                return Ok((Verdict::Unfinished, by(*shard, &finished.coverage), None));
             }
             // Stopped before it could say anything: there is nothing to put together.
             let is_stopped = test.end == Some(Status::Stopped);
             let says_nothing = || by(*shard, "its report does not say what the search covered");
-            return is_stopped.then(|| (Verdict::Unfinished, String::new())).ok_or_else(says_nothing);
+            return is_stopped.then(|| (Verdict::Unfinished, String::new(), None)).ok_or_else(says_nothing);
         };
         expects_failure |= covered.settings.get(EXPECT).is_some_and(|expect| expect == "fail");
         denies |= covered.settings.get("inconclusive").is_some_and(|level| level == "deny")
@@ -247,7 +250,7 @@ fn all(shards: &[(Shard, &SavedTest)]) -> Result<(Verdict, String), String> {
     let text = coverage.sentences(&stop);
     if expects_failure {
         let message = format!("expected to find a failure, found none: {text}");
-        return Ok((Verdict::Error { kind: ErrorKind::NotFound, message }, text));
+        return Ok((Verdict::Error { kind: ErrorKind::NotFound, message }, text, None));
     }
     // This doubt does not follow from the numbers.
     let mut statements = shards.iter().filter_map(|(_, test)| test.finished.as_ref());
@@ -256,10 +259,10 @@ fn all(shards: &[(Shard, &SavedTest)]) -> Result<(Verdict, String), String> {
     Ok(match doubt.or(only_failures.then_some(Doubt::OnlyFailures)) {
         Some(doubt) if denies => {
             let message = format!("{}\n  this is an error because `inconclusive` is \"deny\"", doubt.qualify(&text));
-            (Verdict::Error { kind: ErrorKind::Inconclusive, message }, text)
+            (Verdict::Error { kind: ErrorKind::Inconclusive, message }, text, None)
         }
-        Some(doubt) => (Verdict::Unfinished, doubt.qualify(&text)),
-        None => (Verdict::Passed, text),
+        Some(doubt) => (Verdict::Unfinished, doubt.qualify(&text), None),
+        None => (Verdict::Passed, text, coverage.passes_by_baseline(&stop).then(|| coverage.summary(&stop))),
     })
 }
 
@@ -272,7 +275,7 @@ mod tests {
     };
     use delay_formats::protocol::{
         Event,
-        covered::{Stop, Stratum},
+        covered::{Baseline, FaultReach, Stop, Stratum},
     };
 
     fn shard(number: u32, of: u32) -> Shard {
@@ -393,6 +396,27 @@ mod tests {
             text.contains("these 100 samples miss a failure with that many delays with probability at most 2.5e-18"),
             "{text}"
         );
+    }
+
+    #[test]
+    fn the_shards_of_an_endless_program_pass_with_the_least_reach() {
+        let reports = two(|part| {
+            let mut covered = Covered {
+                stop: Stop::Time,
+                executions: 0,
+                strata: Vec::new(),
+                baseline: Some(Baseline { schedules: 7, ..Baseline::default() }),
+                samples: std::num::NonZeroU64::new(40),
+                ..sampled(part, &[("mode", "ses")])
+            };
+            let before = Some(u64::from(part.number()) * 3_000_000_000);
+            covered.noticed.one_fault = Some(FaultReach { schedules: 9, before, delays: None, assumptions: 0 });
+            run(vec![finished(Verdict::Passed, covered)], End::Success)
+        });
+        let all = together(&reports.each_ref().map(|report| (report.part(), &report.tests[0])));
+        assert_eq!(all.status(), Status::Passed);
+        let claim = "no failure found with any one fault in the first 3s; also tried: 7 baseline schedules, 80 samples";
+        assert_eq!(all.story.finished.unwrap().summary.as_deref(), Some(claim));
     }
 
     #[test]

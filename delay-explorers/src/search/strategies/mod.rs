@@ -72,7 +72,10 @@ mod trial;
 use crate::{any::AnyExplorer, search::context::Outcome};
 use bounded::Bounded;
 use delay_core::live::Options;
-use delay_formats::{limits::LONG_STEPS, settings::Algorithm};
+use delay_formats::{
+    limits::LONG_STEPS,
+    settings::{Algorithm, Shard},
+};
 use exhaustive::Exhaustive;
 pub use exhaustive::find_with_few_delays;
 use guided::Guided;
@@ -105,6 +108,8 @@ pub struct Facts {
     pub is_endless: bool,
     /// The test sets a `horizon`.
     pub has_horizon: bool,
+    /// The part of the samples and of the sweep that this search takes. The other strategies are not divided.
+    pub shard: Shard,
 }
 
 /// Which samplers take turns.

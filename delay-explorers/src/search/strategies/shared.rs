@@ -105,7 +105,13 @@ impl<'s, 'b> Shared<'s, 'b> {
 
     /// The seed of the strategy with this name. A strategy derives its random numbers from this and its own counts alone.
     pub(super) fn seed_of(&self, name: &str) -> u64 {
-        name.bytes().map(u64::from).fold(Fingerprint::default().with(self.settings.seed), Fingerprint::with).short()
+        // The first shard draws the numbers of an undivided search.
+        let shard = Some(self.facts.shard.number().into()).filter(|number| *number > 1);
+        name.bytes()
+            .map(u64::from)
+            .chain(shard)
+            .fold(Fingerprint::default().with(self.settings.seed), Fingerprint::with)
+            .short()
     }
 
     /// Makes the next turn report the counts that the result would have now, whichever strategy takes it.

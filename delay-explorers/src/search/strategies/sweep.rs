@@ -9,6 +9,9 @@
 //!
 //! Timers fire in the order of their real deadlines. Once a timer has lost its deadline, the sweep starts again with the time of day in
 //! the state. The other strategies go on without it, because they try other orders of timers anyway, and their states then repeat.
+//!
+//! Shards divide the steps by their virtual times. The numbers of steps would not do, because each shard learns of further steps at its
+//! own pace. A shard skips a fault only after a trial of its own, so several shards may run the same state.
 
 use super::{
     Ended, Strategy, Turn,
@@ -21,13 +24,14 @@ use crate::search::{
 };
 use delay_core::{
     ids::Process,
-    live::{Live, has_restarted_timer},
+    live::{Live, Options, has_restarted_timer},
     world::Choice,
 };
 use delay_formats::{
     coverage::FaultReach,
     hash::{Fingerprint, IdMap},
     limits::RUN_ON_STEPS,
+    settings::Premises,
 };
 
 /// A search does not end early before its sweep has passed so many steps.
@@ -44,6 +48,8 @@ struct Progress {
     /// The step of the next trial, and the faults at that step that are done.
     step: u32,
     done: usize,
+    /// How many of the earlier steps belong to this shard.
+    own_steps: u32,
     /// For each store of a crashed node: the way in which the next trial loses its writes, and the number of ways.
     losses: Vec<(u32, u32)>,
     /// What each of the first steps of the default schedule has changed.
@@ -62,10 +68,11 @@ impl Sweep<'_> {
         let progress = Progress {
             step: 0,
             done: 0,
+            own_steps: 0,
             losses: Vec::new(),
             changes: Vec::new(),
             known_until: IdMap::default(),
-            reach: FaultReach { schedules: 0, before: Some(0), delays: None },
+            reach: FaultReach { schedules: 0, before: Some(0), delays: None, assumptions: 0 },
             is_cut: false,
             is_done: false,
         };
@@ -82,7 +89,7 @@ impl Progress {
         meter: &mut Meter<'_>,
     ) -> Result<bool, Interruption> {
         let mut trial = Trial::begin(live, shared, meter);
-        let Some(choice) = self.find_next(&mut trial, shared.settings.max_delays)? else {
+        let Some(choice) = self.find_next(&mut trial, shared)? else {
             self.is_done = true;
             return Ok(false);
         };
@@ -115,14 +122,16 @@ impl Progress {
     fn find_next(
         &mut self,
         trial: &mut Trial<'_, '_, '_>,
-        delays: Option<u32>,
+        shared: &Shared<'_, '_>,
     ) -> Result<Option<Choice>, Interruption> {
         trial.go_to(self.step)?;
         while let Some(first) = trial.driven.first().filter(|_| self.step < RUN_ON_STEPS) {
-            self.reach_to(Some(trial.world().state.clock.now()));
-            for choice in faults(trial).into_iter().skip(self.done) {
+            let now = trial.world().state.clock.now();
+            self.reach_to(Some(now));
+            let is_own = shared.facts.shard.owns(Fingerprint::default().with(now).short() >> 32);
+            for choice in is_own.then(|| faults(trial)).into_iter().flatten().skip(self.done) {
                 if !trial.can_afford(choice) {
-                    self.reach.delays = delays;
+                    self.reach.delays = shared.settings.max_delays;
                 } else if !self.is_known(trial, choice) {
                     return Ok(Some(choice));
                 }
@@ -130,6 +139,7 @@ impl Progress {
             }
             trial.step(first)?;
             (self.step, self.done) = (self.step + 1, 0);
+            self.own_steps += u32::from(is_own);
         }
         if let Some(finding) = trial.driven.finding() {
             return Err(Interruption::Found(finding));
@@ -217,6 +227,13 @@ fn faults(trial: &Trial<'_, '_, '_>) -> Vec<Choice> {
     others.filter(|choice| world.fairness().fault_of(*choice).is_some()).collect()
 }
 
+/// Identifies the default schedule across the shards of a search.
+fn hash_of_assumptions(options: &Options) -> u32 {
+    let Premises { fates, reads_clock } = options.premises;
+    let premises = Fingerprint::default().with(fates as u64).with(reads_clock.into());
+    options.splits.to_words().into_iter().map(u64::from).fold(premises, Fingerprint::with).short() as u32
+}
+
 /// Identifies a crash or a partition across the steps of an execution.
 fn name_of_node_fault(trial: &Trial<'_, '_, '_>, choice: Choice) -> Option<u64> {
     let world = trial.world();
@@ -245,6 +262,7 @@ impl<'s, 'b> Strategy<'s, 'b> for Sweep<'b> {
         let runner = self.runner.get_or_insert_with(|| {
             let mut program = shared.program_of(Grain::Coarse);
             program.options.premises.reads_clock |= has_restarted_timer();
+            self.progress.reach.assumptions = hash_of_assumptions(&program.options);
             Runner::new(program)
         });
         let mut meter = shared.budget.meter();
@@ -254,13 +272,15 @@ impl<'s, 'b> Strategy<'s, 'b> for Sweep<'b> {
             *self = Self::new();
         }
         let progress = &self.progress;
-        shared.coverage.totals.one_fault = Some(progress.reach).filter(|it| it.schedules > 0 && it.before != Some(0));
+        // The merge needs the reach of a shard even if no fault was in its share.
+        let is_needed = progress.reach.schedules > 0 || !shared.facts.shard.is_whole();
+        shared.coverage.totals.one_fault = Some(progress.reach).filter(|it| is_needed && it.before != Some(0));
         // Late steps cost more and repeat what earlier ones have shown, so the sweep's share shrinks as it advances.
-        let factor = 1 + u64::from(progress.step * progress.step / (STEPS_MIN * STEPS_MIN));
+        let factor = 1 + u64::from(progress.own_steps * progress.own_steps / (STEPS_MIN * STEPS_MIN));
         Ok(Turn { steps: factor * steps?, is_done: progress.is_done })
     }
 
     fn is_required(&self, _: &Shared<'s, 'b>, _: u64) -> bool {
-        self.progress.step < STEPS_MIN
+        self.progress.own_steps < STEPS_MIN
     }
 }

@@ -87,7 +87,7 @@ impl Run<'_, '_, '_> {
         match check {
             Check::Eager => {
                 let is_lazy = coverage.has_met(Corner::Together) && coverage.states <= LAZY_STATES;
-                return if is_lazy && self.session.takes_turns() { self.search_eagerly() } else { Ok(None) };
+                return if is_lazy && self.takes_turns() { self.search_eagerly() } else { Ok(None) };
             }
             Check::Locals => {
                 if is_exhausted(searched) && scout::changes_locals(&self.session.context(self.explorer, &budget)) {

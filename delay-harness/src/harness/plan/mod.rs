@@ -28,8 +28,8 @@ use delay_explorers::{
     },
 };
 use delay_formats::{
-    coverage::{Corner, Coverage, LiveOnlyReason},
-    settings::{Algorithm, Cache, Reduction, Settings},
+    coverage::{self, Corner, Coverage, LiveOnlyReason},
+    settings::{Algorithm, Cache, Reduction, Settings, Shard},
     verdict::{Conclusion, Stop, Violation},
 };
 use refine::{Change, Doubted};
@@ -57,7 +57,7 @@ struct Run<'r, 's, 'b> {
 
 /// Runs the search. A failure is recorded, and not yet minimised.
 pub(super) fn run(session: &mut Session<'_, '_>, explorer: &AnyExplorer) -> Report {
-    let has_baseline = session.takes_turns() && session.has_probes(session.settings.cache);
+    let has_baseline = session.can_take_turns() && session.has_probes(session.settings.cache);
     let mut run = Run {
         first: WarmUp::default(),
         base: session.program.options,
@@ -120,7 +120,7 @@ impl Run<'_, '_, '_> {
         if session.budget.room().stays_full() {
             return alone(Stop::Memory.into());
         }
-        if session.takes_turns() {
+        if self.takes_turns() {
             return self.take_turns();
         }
         if self.first.is_unreturned
@@ -137,11 +137,21 @@ impl Run<'_, '_, '_> {
         search::search(program, explorer, &settings.with_movers(false), &session.budget, &keep)
     }
 
+    /// Whether the search is a list of strategies. The shards of a program that ends divide the exhaustive search instead.
+    fn takes_turns(&self) -> bool {
+        let divides_samples = self.first.is_endless && self.session.has_probes(self.cache);
+        self.session.can_take_turns() && (self.session.settings.shard.is_whole() || divides_samples)
+    }
+
     /// Runs the strategies. The session gets the options of the one that has ended the search.
     fn take_turns(&mut self) -> Outcome {
         let (program, explorer, facts) =
             (self.session.program, self.explorer, self.session.facts(self.first, self.cache));
-        let settings = Settings { jobs: self.jobs, ..self.session.settings.with_movers(self.session.takes_movers()) };
+        let settings = Settings {
+            jobs: self.jobs,
+            shard: Shard::WHOLE,
+            ..self.session.settings.with_movers(self.session.takes_movers())
+        };
         let mut ended = strategies::search(program, explorer, &settings, facts, &mut self.resources);
         if settings.deterministic && settings.jobs > 1 && !ended.outcome.stop.is_open() {
             // Which failure several threads find first depends on their speed.
@@ -178,6 +188,7 @@ impl Run<'_, '_, '_> {
         }
         // Executions outside the last search count too, such as those of the closing checks.
         coverage.totals.conditions.add(&self.session.program.body.conditions());
+        coverage.part = coverage::Part::Of(self.session.settings.shard);
         Report { coverage, stop, failure: self.failure }
     }
 }

@@ -118,7 +118,7 @@ impl Run<'_, '_, '_> {
         let (settings, passes) = (&self.session.settings, self.session.expect == Expect::Pass);
         match settings.mode {
             // What is lacking is neither saved nor told to other shards.
-            _ if self.session.checkpoint.is_some() || !settings.shard.is_whole() => 0,
+            _ if self.session.checkpoint.is_some() || !settings.shard.is_whole() && !self.takes_turns() => 0,
             // Samples are as good with splits, unless a seed was chosen that finds a known bug.
             Mode::Ss | Mode::Random if passes => 0,
             // It executes every class, so a search without splits would cost as much again.

@@ -72,10 +72,13 @@ impl Session<'_, '_> {
                 || world.steps() < u64::from(program.options.max_steps)
                 || world.fairness().owes(Goal::Body) && hang::is_meant(&live),
         };
-        let is_wanted = self.may_end_early && self.takes_turns() && self.has_probes(self.settings.cache);
+        let is_wanted = self.may_end_early && self.can_take_turns() && self.has_probes(self.settings.cache);
         first.ends_early = is_wanted
             && (first.is_endless
-                || !is_long && self.parts.has(Part::PollingCheck) && can_poll_for_ever(&mut live, explorer, budget));
+                || !is_long
+                    && self.settings.shard.is_whole()
+                    && self.parts.has(Part::PollingCheck)
+                    && can_poll_for_ever(&mut live, explorer, budget));
         Ok(first)
     }
 
@@ -111,6 +114,7 @@ impl Session<'_, '_> {
             body_steps: first.body_steps,
             is_endless: first.is_endless,
             has_horizon: self.program.options.clocks.horizon.is_some(),
+            shard: settings.shard,
         }
     }
 
@@ -125,12 +129,11 @@ impl Session<'_, '_> {
             && options.end == End::Quiescent
     }
 
-    /// Whether the search is a list of strategies: it is plain SES or the portfolio, and no file or other shard depends on it.
-    pub(super) fn takes_turns(&self) -> bool {
+    /// Whether the search can be a list of strategies: it is plain SES or the portfolio, and no file depends on it.
+    pub(super) fn can_take_turns(&self) -> bool {
         let settings = &self.settings;
         matches!(settings.algorithm(), Algorithm::Ses | Algorithm::Portfolio)
             && settings.reduction == Reduction::None
-            && settings.shard.is_whole()
             && self.checkpoint.is_none()
     }
 }
