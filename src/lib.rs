@@ -65,7 +65,9 @@ pub use delay_formats::{
 #[cfg(feature = "controlled")]
 pub use delay_harness::harness::Checker;
 #[cfg(feature = "controlled")]
-pub use delay_harness::harness::{Expect, Failure, Flavor, Inconclusive, Measured, Outcome, Report, conformance};
+pub use delay_harness::harness::{
+    BeyondBound, Expect, Failure, Flavor, Inconclusive, Measured, Outcome, Report, conformance,
+};
 pub use delay_macros::{delay_test, observer, test};
 
 /// Writing an explorer of your own.

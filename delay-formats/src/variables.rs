@@ -2,7 +2,7 @@
 
 use crate::{
     numbers::{parse_bytes, parse_milliseconds},
-    protocol::{INCONCLUSIVE, JOBS_MAX, MODES, Overrides, REDUCTIONS, shard},
+    protocol::{BEYOND_BOUND, INCONCLUSIVE, JOBS_MAX, MODES, Overrides, REDUCTIONS, shard},
     settings::{ConfigError, either},
 };
 use std::{env, ops::RangeInclusive};
@@ -79,6 +79,7 @@ pub fn read_all() -> Result<Overrides, ConfigError> {
         checkpoint_every_ms: Variable::new("DELAY_CHECKPOINT_EVERY", time).read()?,
         resume: Variable::new("DELAY_RESUME", switch).read()?,
         inconclusive: ON_INCONCLUSIVE.read()?,
+        beyond_bound: Variable::new("DELAY_BEYOND_BOUND", |text| word(text, &BEYOND_BOUND)).read()?,
     })
 }
 

@@ -93,6 +93,7 @@ const KEYS: &[(&str, Takes)] = &[
     ("samples", COUNT),
     ("expect", Takes::Word(&EXPECTATIONS)),
     ("inconclusive", Takes::Word(&LEVELS)),
+    ("beyond_bound", Takes::Word(&BEYOND_BOUND)),
     ("waiting", Takes::Word(&WAITINGS)),
     ("endless", Takes::Flag),
     ("panics", Takes::Word(&PANICS)),
@@ -137,6 +138,8 @@ const REDUCTIONS: Words = Words { of: "Reduction", variants: &[("none", "None"),
 const EXECUTIONS: Words = Words { of: "Execution", variants: &[("learned", "Learned"), ("live", "Live")] };
 const EXPECTATIONS: Words = Words { of: "Expect", variants: &[("pass", "Pass"), ("fail", "Fail")] };
 const LEVELS: Words = Words { of: "Inconclusive", variants: &[("allow", "Allow"), ("warn", "Warn"), ("deny", "Deny")] };
+const BEYOND_BOUND: Words =
+    Words { of: "BeyondBound", variants: &[("warn", "Warn"), ("deny", "Deny"), ("off", "Off")] };
 const FLAVORS: Words =
     Words { of: "Flavor", variants: &[("multi_thread", "MultiThread"), ("current_thread", "CurrentThread")] };
 const INPUTS: Words = Words { of: "Inputs", variants: &[("delays", "Delays"), ("free", "Free")] };

@@ -31,8 +31,7 @@ pub(crate) struct SearchArgs {
     /// How the exhaustive search of a delay test skips equivalent schedules.
     #[arg(long, value_name = "NAME", value_parser = REDUCTIONS)]
     pub(crate) reduction: Option<String>,
-    /// The most delays in one schedule. In a delay test, this limit also turns off the random samples of the default
-    /// search.
+    /// The most delays in one schedule. The samples of a delay test may have more, and a failure there is a RISK.
     ///
     /// For unchanged tests the default is 3, although a long test also gets schedules with many more. With 1 or 2, the
     /// search tries all schedules within the limit before it samples.
@@ -117,6 +116,8 @@ impl SearchArgs {
             checkpoint_every_ms: *checkpoint_every,
             resume: resume.then_some(true),
             inconclusive: inconclusive.clone(),
+            // The settings file can give each test another level.
+            beyond_bound: None,
         }
     }
 }

@@ -71,6 +71,7 @@ fn overrides_reach_the_request() {
         checkpoint_every_ms: Some(2_000),
         resume: Some(true),
         inconclusive: Some("deny".to_owned()),
+        beyond_bound: None,
     };
     assert_eq!(test_args(&words).search.overrides(), expected);
     assert_eq!(test_args(&[]).search.overrides(), Overrides::default());

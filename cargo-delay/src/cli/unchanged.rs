@@ -95,12 +95,14 @@ pub(crate) enum RiskName {
     Requests,
     /// All risks above.
     Risks,
+    /// A delay test fails with more delays than its `max_delays`. This kind needs no --unchanged.
+    BeyondBound,
     /// This is not a risk, so denying it does nothing. With --without, tasks never wait for a free worker thread.
     Workers,
 }
 
 impl RiskName {
-    /// The risks that the `names` stand for.
+    /// The simulator's risks that the `names` stand for.
     pub(crate) fn risks<'a>(names: impl IntoIterator<Item = &'a Self>) -> BTreeSet<Risk> {
         let risks = |name: &Self| match name {
             Self::Flavor => &[Risk::Flavor][..],
@@ -111,7 +113,7 @@ impl RiskName {
             Self::Yields => &[Risk::Yields],
             Self::Requests => &[Risk::Requests],
             Self::Risks => &Risk::ALL,
-            Self::Workers => &[],
+            Self::BeyondBound | Self::Workers => &[],
         };
         names.into_iter().flat_map(risks).copied().collect()
     }

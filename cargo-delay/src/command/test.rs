@@ -84,8 +84,9 @@ pub(crate) fn test(arguments: &TestArgs, output: &OutputArgs) -> Result<Code, Er
             saved.tests[*index].end(run);
             reach.add(&tests[*index].label(), run.story.reach.as_ref());
             let Test { binary, record, .. } = &tests[*index];
-            if matches!(run.status(), Status::Risk(_)) {
-                risks.insert((binary.id.clone(), record.path.clone()), run.story.risks.clone());
+            if let Status::Risk(kind) = run.status() {
+                let kinds = if is_unchanged(&tests[*index]) { run.story.risks.clone() } else { [kind].into() };
+                risks.insert((binary.id.clone(), record.path.clone()), kinds);
             }
         }
         export.tell(&tests, &happening)?;

@@ -8,7 +8,7 @@ use crate::run::{
 };
 use delay_formats::{
     numbers::grouped,
-    protocol::{ErrorKind, Finished, Progress, Terms, Verdict},
+    protocol::{BEYOND_BOUND_RISK, ErrorKind, Finished, Progress, Terms, Verdict},
 };
 use std::time::Duration;
 
@@ -23,7 +23,7 @@ pub(crate) enum Excess {
 impl Excess {
     /// That of a running test, by the terms that it has told last.
     pub(crate) fn of(story: &Story, family: &mut Family) -> Option<Self> {
-        let ((terms, told), resident) = (story.terms?, family.resident());
+        let ((terms, told), resident) = (story.terms.as_ref()?, family.resident());
         if resident > terms.memory_bytes {
             return Some(Self::Memory(resident));
         }
@@ -36,11 +36,14 @@ impl Excess {
         let (cause, remedy) = self.words(elapsed);
         if story.finished.is_some() {
             story.warnings.push(format!("{cause}; the test had already reported its result"));
-        } else if let Some((terms, _)) = story.terms {
+        } else if let Some((terms, _)) = &story.terms {
             let covered = story.progress.as_ref().map_or("it had reported no progress".to_owned(), progress_words);
             let statement = format!("{cause}\n  until then: {covered}\n  {remedy}");
             let (verdict, coverage) = match (story.findings.is_empty(), terms.expects_failure) {
-                (true, _) => without_finding(terms, &statement),
+                (true, _) => {
+                    story.findings.extend(terms.risk.clone());
+                    without_finding(terms, &statement)
+                }
                 (false, true) => (Verdict::ExpectedFailure, statement),
                 (false, false) => (Verdict::Failed, statement),
             };
@@ -75,9 +78,13 @@ impl Excess {
     }
 }
 
-fn without_finding(terms: Terms, statement: &str) -> (Verdict, String) {
+fn without_finding(terms: &Terms, statement: &str) -> (Verdict, String) {
     let coverage = format!("inconclusive: {statement}");
-    let Some(kind) = terms.error_if_open else { return (Verdict::Unfinished, coverage) };
+    let Some(kind) = terms.error_if_open else {
+        let verdict =
+            if terms.risk.is_some() { Verdict::Risk(BEYOND_BOUND_RISK.to_owned()) } else { Verdict::Unfinished };
+        return (verdict, coverage);
+    };
     let message = match kind {
         ErrorKind::NotFound => format!("expected to find a failure, found none: {coverage}"),
         ErrorKind::Inconclusive => format!("{coverage}\n  this is an error because `inconclusive` is \"deny\""),
@@ -95,17 +102,17 @@ mod tests {
     };
     use delay_formats::protocol::Event;
 
-    fn ended(terms: Terms, last: Event) -> Status {
-        let mut run = run(vec![Event::Terms(terms), last], exit_101());
+    fn ended(terms: &Terms, last: Event) -> Status {
+        let mut run = run(vec![Event::Terms(terms.clone()), last], exit_101());
         run.end = Excess::Time.conclude(&mut run.story, Duration::from_secs(91));
         run.status()
     }
 
     #[test]
     fn an_ended_test_is_judged_by_its_terms_and_by_what_it_had_told() {
-        let usual = Terms::new(Duration::from_secs(10), 1 << 30);
-        let denying = Terms { error_if_open: Some(ErrorKind::Inconclusive), ..usual };
-        let expecting = Terms { expects_failure: true, error_if_open: Some(ErrorKind::NotFound), ..usual };
+        let usual = &Terms::new(Duration::from_secs(10), 1 << 30);
+        let denying = &Terms { error_if_open: Some(ErrorKind::Inconclusive), ..usual.clone() };
+        let expecting = &Terms { expects_failure: true, error_if_open: Some(ErrorKind::NotFound), ..usual.clone() };
         let progress = || Event::Progress(Progress { executions: 41, ..Progress::default() });
         assert_eq!(ended(usual, progress()), Status::Unfinished);
         for (terms, why) in [(denying, "\"deny\""), (expecting, "found none")] {
@@ -115,5 +122,16 @@ mod tests {
         assert_eq!(ended(usual, finding("lost", "")), Status::Failed);
         assert_eq!(ended(expecting, finding("lost", "")), Status::ExpectedFailure);
         assert_eq!(ended(usual, finished(Verdict::Failed)), Status::Failed);
+    }
+
+    #[test]
+    fn a_risk_does_not_change_whether_an_ended_test_fails() {
+        let Event::Finding(risk) = finding("late", "") else { unreachable!() };
+        let risky = Terms { risk: Some(risk), ..Terms::new(Duration::from_secs(10), 1 << 30) };
+        let progress = || Event::Progress(Progress::default());
+        assert_eq!(ended(&risky, progress()), Status::Risk("beyond-bound".to_owned()));
+        assert_eq!(ended(&risky, finding("lost", "")), Status::Failed);
+        let denying = Terms { error_if_open: Some(ErrorKind::Inconclusive), ..risky };
+        assert!(matches!(ended(&denying, progress()), Status::Error(_)));
     }
 }

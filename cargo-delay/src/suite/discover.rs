@@ -27,6 +27,8 @@ pub(crate) struct Test {
     pub(crate) ignored: bool,
     /// Set for an ordinary test that the simulator explores.
     pub(crate) unchanged: Option<Job>,
+    /// For a delay test, the level of `beyond_bound` that the flags or the settings file ask for.
+    pub(crate) beyond_bound: Option<&'static str>,
 }
 
 impl Test {
@@ -110,6 +112,7 @@ fn known_to_libtest(binary: TestBinary, all: &BTreeSet<String>, records: Vec<Tes
         binary: Arc::clone(&binary),
         record,
         unchanged: None,
+        beyond_bound: None,
     });
     Ok(tests.collect())
 }
@@ -146,7 +149,7 @@ pub(crate) mod tests {
             config: "explorer=rtc;mode=ses".to_owned(),
             kind: delay_formats::protocol::Kind::Test,
         };
-        Test { binary: Arc::new(binary), record, ignored, unchanged: None }
+        Test { binary: Arc::new(binary), record, ignored, unchanged: None, beyond_bound: None }
     }
 
     /// A record of this very binary: what the attribute leaves, in the section it is left in.

@@ -132,7 +132,13 @@ fn tests_of(
             replaced_tokio: built.replaced_tokio.clone(),
         };
         let record = TestRecord { package, krate, path, file, line, config: String::new(), kind: Kind::Test };
-        Test { binary: Arc::clone(binary), ignored: ignored.contains(&record.path), record, unchanged: Some(job) }
+        Test {
+            binary: Arc::clone(binary),
+            ignored: ignored.contains(&record.path),
+            record,
+            unchanged: Some(job),
+            beyond_bound: None,
+        }
     };
     let ordinary = names.into_iter().filter(|name| delay_tests.iter().all(|record| record.path != *name));
     let delay_tests_left_out = delay_tests.iter().filter(|record| record.kind == Kind::Test).count();

@@ -1,4 +1,4 @@
-//! What the options and the settings file come to for one unchanged test.
+//! What the options and the settings file come to for one test.
 
 use super::settings_file::{Entry, Expect, SettingsFile};
 use crate::{
@@ -73,12 +73,25 @@ impl UnchangedArgs {
         }
     }
 
+    /// The level of the only kind of risk that a delay test has. `None` leaves the test's own level.
+    fn beyond_bound(&self, entries: &[&Entry]) -> Option<&'static str> {
+        let is_in = |names: &[RiskName]| names.contains(&RiskName::BeyondBound);
+        if is_in(&self.without) || entries.iter().any(|entry| is_in(&entry.accept)) {
+            return Some("off");
+        }
+        let is_denied = is_in(&self.deny) || entries.iter().any(|entry| is_in(&entry.deny));
+        (is_denied && !self.accept_risks).then_some("deny")
+    }
+
     /// Gives each test its policy, and takes those out that the file skips.
     pub(crate) fn apply(&self, file: &SettingsFile<'_>, tests: &mut Vec<Test>, shows_details: bool) {
         self.servers.apply(file, tests);
         tests.retain_mut(|test| {
             let entries = file.of(test);
-            let Some(job) = &mut test.unchanged else { return true };
+            let Some(job) = &mut test.unchanged else {
+                test.beyond_bound = self.beyond_bound(&entries);
+                return true;
+            };
             (job.policy, job.shows_details) = (self.policy(job.denies_all, &entries), shows_details);
             entries.iter().find_map(|entry| entry.skip) != Some(true)
         });
@@ -89,7 +102,7 @@ impl UnchangedArgs {
         let Self {
             deny,
             without,
-            accept_risks,
+            accept_risks: _,
             all_findings,
             race_requests,
             flavor,
@@ -98,10 +111,10 @@ impl UnchangedArgs {
             run_budget,
             servers,
         } = self;
+        let has_other_kind = |names: &[RiskName]| names.iter().any(|name| *name != RiskName::BeyondBound);
         let options = [
-            ("--deny", !deny.is_empty()),
-            ("--without", !without.is_empty()),
-            ("--accept-risks", *accept_risks),
+            ("except for the kind beyond-bound, --deny", has_other_kind(deny)),
+            ("except for the kind beyond-bound, --without", has_other_kind(without)),
             ("--all-findings", *all_findings),
             ("--race-requests", *race_requests),
             ("--flavor", flavor.is_some()),

@@ -72,6 +72,12 @@ pub(super) struct Entry {
     pub(super) expect: Option<Expect>,
 }
 
+impl Entry {
+    fn applies_to_delay_tests(&self) -> bool {
+        self.accept.iter().chain(&self.deny).any(|name| *name == RiskName::BeyondBound)
+    }
+}
+
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub(super) enum Expect {
@@ -164,7 +170,7 @@ impl<'a> SettingsFile<'a> {
     }
 
     fn matches(&self, entry: &Entry, test: &Test) -> bool {
-        test.unchanged.is_some() && is_in(&entry.filter, self.workspace, test)
+        (test.unchanged.is_some() || entry.applies_to_delay_tests()) && is_in(&entry.filter, self.workspace, test)
     }
 
     pub(super) fn of(&self, test: &Test) -> Vec<&Entry> {
@@ -212,10 +218,13 @@ impl<'a> SettingsFile<'a> {
 
     /// A sentence for each entry that none of `tests` matches.
     pub(crate) fn unused(&self, tests: &[Test]) -> Vec<String> {
-        let unused = self.entries.iter().filter(|entry| !tests.iter().any(|test| self.matches(entry, test)));
-        unused
-            .map(|entry| format!("in {FILE}, the filter `{}` matches no unchanged test that was built", entry.filter))
-            .collect()
+        let has_delay_tests = tests.iter().any(|test| test.unchanged.is_none());
+        let relevant = self.entries.iter().filter(|entry| has_delay_tests || !entry.applies_to_delay_tests());
+        let sentence = |entry: &Entry| {
+            let test = if entry.applies_to_delay_tests() { "test" } else { "unchanged test" };
+            format!("in {FILE}, the filter `{}` matches no {test} that was built", entry.filter)
+        };
+        relevant.filter(|entry| !tests.iter().any(|test| self.matches(entry, test))).map(sentence).collect()
     }
 }
 

@@ -15,6 +15,9 @@ const DEADLINE_MARGIN: Duration = Duration::from_mins(1);
 /// A test may pass its limit on memory by half, and at least by this, before it is ended: it needs time to notice, and room to report.
 const MEMORY_MARGIN_MIN: u64 = 256 << 20;
 
+/// The kind of [`Verdict::Risk`] for a delay test that fails only with more delays than its `max_delays`.
+pub const BEYOND_BOUND_RISK: &str = "beyond-bound";
+
 /// An event and its place in the test's stream.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Envelope {
@@ -94,7 +97,7 @@ pub struct Started {
 }
 
 /// When cargo-delay is to end a test that does not stop by itself, and what the test then comes to.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Terms {
     /// From this event on; none for no limit.
     pub deadline_ms: Option<u64>,
@@ -104,6 +107,9 @@ pub struct Terms {
     pub expects_failure: bool,
     /// The error that it is to be ended without a finding; none if it is only unfinished then.
     pub error_if_open: Option<ErrorKind>,
+    /// The failure beyond `max_delays` to report if the test is ended without a finding.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub risk: Option<Finding>,
 }
 
 impl Terms {
@@ -115,6 +121,7 @@ impl Terms {
             memory_bytes: memory.saturating_add((memory / 2).max(MEMORY_MARGIN_MIN)),
             expects_failure: false,
             error_if_open: None,
+            risk: None,
         }
     }
 }
@@ -246,7 +253,7 @@ pub enum Verdict {
     Passed,
     /// Nothing found, but the search is inconclusive. The test is green, and has not passed.
     Unfinished,
-    /// An unchanged test breaks only with these things, which it does not promise to bear. Only cargo-delay's own explorer says this.
+    /// The test fails only under these conditions, which are harsher than those it was written for.
     Risk(String),
     /// A bug was found.
     Failed,

@@ -2,7 +2,8 @@
 //!
 //! Mirror types only: nothing here decides, and no other room's type crosses the process border.
 //! `docs/design/protocol.md` has examples. Invariants: every message carries or is preceded by its version; a reader
-//! refuses a version it does not know instead of guessing; a change of any field is a new [`VERSION`].
+//! refuses a version it does not know instead of guessing; a change of any field is a new [`VERSION`], except for an
+//! optional field that an older reader may ignore, or that only a new option sets.
 //!
 //! `cargo test` and nextest use none of this. An unchanged test has no record, and a second `cargo-delay` process reads
 //! the request and writes the events for it.
@@ -35,6 +36,9 @@
 //! soon as a failure is saved, again when the failure is minimised, and when the search ends. Of several `terms`, or of
 //! findings with the same title or file, the last one counts.
 //!
+//! A failure beyond `max_delays` that is not denied becomes a `finding` only when the search has ended, because the command
+//! fails a test that it kills after a `finding`. Until then the test sends that failure in new `terms`.
+//!
 //! After a replay request, the event `replayed` decides the command's exit code. After a check request, there is a
 //! `finding` for each violation and a `warning` for each gap in the recordings. `--report` saves the field `covered` of
 //! `finished`, which `cargo delay merge` reads.
@@ -50,12 +54,14 @@ pub mod shard;
 pub use covered::Covered;
 pub use emit::Emitter;
 pub use event::{
-    Envelope, ErrorKind, Event, EventError, Finding, Finished, Pin, PinVerdict, Progress, ReplayOutcome, Replayed,
-    SetAside, Started, Terms, Verdict,
+    BEYOND_BOUND_RISK, Envelope, ErrorKind, Event, EventError, Finding, Finished, Pin, PinVerdict, Progress,
+    ReplayOutcome, Replayed, SetAside, Started, Terms, Verdict,
 };
 pub use reach::{Reach, ReachedLine};
 pub use record::{Kind, Record, RecordError, TestRecord, parse_section};
-pub use request::{Command, Extent, INCONCLUSIVE, JOBS_MAX, MODES, Overrides, REDUCTIONS, Request, RequestError};
+pub use request::{
+    BEYOND_BOUND, Command, Extent, INCONCLUSIVE, JOBS_MAX, MODES, Overrides, REDUCTIONS, Request, RequestError,
+};
 pub use shard::{Shard, ShardError};
 
 /// The version of requests and events. A record has its own, [`record::VERSION`], as it is read before anything runs.

@@ -38,6 +38,9 @@ pub const REDUCTIONS: [&str; 2] = ["none", "dpor"];
 /// The words for what an inconclusive search leads to.
 pub const INCONCLUSIVE: [&str; 3] = ["allow", "warn", "deny"];
 
+/// The words for what a failure beyond `max_delays` leads to.
+pub const BEYOND_BOUND: [&str; 3] = ["warn", "deny", "off"];
+
 /// Most threads that search in one test.
 pub const JOBS_MAX: u32 = 1024;
 
@@ -154,6 +157,9 @@ pub struct Overrides {
     /// `allow`, `warn` or `deny`. Unlike the others, it yields to the test's own setting.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub inconclusive: Option<String>,
+    /// One of [`BEYOND_BOUND`]. A test whose own setting is `off` keeps that setting.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub beyond_bound: Option<String>,
 }
 
 impl Request {
@@ -265,6 +271,7 @@ mod tests {
             checkpoint_every_ms: Some(9),
             resume: Some(true),
             inconclusive: Some("deny".to_owned()),
+            beyond_bound: Some("off".to_owned()),
         }
     }
 

@@ -2,7 +2,7 @@
 
 use super::{
     Erased, Flavor, Inconclusive, Report, Work,
-    config::{Config, Expect},
+    config::{BeyondBound, Config, Expect},
     outcome::Outcome,
 };
 use delay_core::explorer::Explorer;
@@ -73,13 +73,24 @@ impl Checker {
         self
     }
 
-    /// Most delays of an execution. Without it the bound rises until nothing is left or the budget ends.
+    /// Most delays of an execution that the result covers. Without it the bound rises until nothing is left or the budget ends.
+    /// Samples may go [beyond the bound](Self::beyond_bound).
     ///
     /// A test with `expect = "fail"` may be searched beyond its limit. This happens if nothing was found within the
     /// limit and the search has had to divide steps, because the same bug may then need more delays.
     #[must_use]
     pub const fn max_delays(mut self, delays: u32) -> Self {
         self.config.max_delays = Some(delays);
+        self
+    }
+
+    /// What a failure with more delays than [`max_delays`](Self::max_delays) leads to. By default it causes a warning.
+    ///
+    /// With [`BeyondBound::Deny`], [`Report::failure`] holds such a failure unless the search finds one within the bound.
+    /// The report's `coverage` and `stop` still describe the search within the bound.
+    #[must_use]
+    pub const fn beyond_bound(mut self, level: BeyondBound) -> Self {
+        self.config.beyond_bound = level;
         self
     }
 
@@ -431,8 +442,8 @@ impl Checker {
         self
     }
 
-    /// Checks a test body and says what was covered and found. Prints and saves nothing, and does not panic for what it
-    /// finds.
+    /// Checks a test body and says what was covered and found. Saves nothing, and does not panic for what it finds.
+    /// Prints only the warning about a failure [beyond the bound](Self::beyond_bound).
     ///
     /// # Panics
     /// If a setting cannot be: an unknown explorer, say.

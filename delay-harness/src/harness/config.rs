@@ -1,14 +1,14 @@
 //! What a test is configured with: data that a `const` can hold, and where each setting can be overridden.
 //!
-//! Precedence: flag (through the request) > `DELAY_*` variable > attribute > default. For `inconclusive` the attribute comes
-//! first, as with lints.
+//! Precedence: flag (through the request) > `DELAY_*` variable > attribute > default. For `inconclusive` and for
+//! `beyond_bound = "off"`, the attribute comes first, as with lints.
 
 use super::{Inconclusive, checkpoint, checkpoint::Place};
 use delay_core::live::Options;
 use delay_explorers::search::strategies::Parts;
 use delay_formats::{
     limits,
-    protocol::{ErrorKind, Overrides, REDUCTIONS},
+    protocol::{BEYOND_BOUND, ErrorKind, Overrides, REDUCTIONS},
     settings::{
         Algorithm, Cache, Clocks, ConfigError, Delta, End, Execution, Fingerprints, Granularity, Inputs, Limits,
         Panics, Plan, Reduction, Settings, Shard, Waiting, either,
@@ -17,7 +17,7 @@ use delay_formats::{
     },
     variables,
 };
-use std::{env, thread, time::Duration};
+use std::{env, str::FromStr, thread, time::Duration};
 
 /// What a test expects of itself.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Hash, Default)]
@@ -39,6 +39,31 @@ pub enum Flavor {
     CurrentThread,
 }
 
+/// What a test does about failures with more delays than its `max_delays`.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub enum BeyondBound {
+    /// Samples may exceed the bound. A failure there is reported as a risk, and does not fail the test.
+    #[default]
+    Warn,
+    /// Samples may exceed the bound, and a failure there fails the test.
+    Deny,
+    /// No sample exceeds the bound.
+    Off,
+}
+
+impl FromStr for BeyondBound {
+    type Err = ConfigError;
+
+    fn from_str(text: &str) -> Result<Self, ConfigError> {
+        match text {
+            "warn" => Ok(Self::Warn),
+            "deny" => Ok(Self::Deny),
+            "off" => Ok(Self::Off),
+            _ => Err(ConfigError::new("beyond_bound", text, &either(&BEYOND_BOUND))),
+        }
+    }
+}
+
 /// The settings of one test.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Config {
@@ -49,6 +74,7 @@ pub(super) struct Config {
     /// The strategies and stages of the default search that run.
     pub(super) parts: Parts,
     pub(super) max_delays: Option<u32>,
+    pub(super) beyond_bound: BeyondBound,
     pub(super) delta: Delta,
     pub(super) max_steps: u32,
     pub(super) granularity: Granularity,
@@ -98,6 +124,7 @@ impl Config {
         plan: Plan::DEFAULT,
         parts: Parts::ALL,
         max_delays: None,
+        beyond_bound: BeyondBound::Warn,
         delta: Delta::Rising,
         max_steps: limits::STEPS_DEFAULT,
         granularity: Granularity::Send,
@@ -146,6 +173,12 @@ impl Config {
         }
     }
 
+    /// Compares the delays of a failure beyond the bound with that bound.
+    pub(super) fn excess(&self, delays: u64) -> String {
+        let bound = self.max_delays.unwrap_or_else(|| crate::bug!("a failure exceeds a bound that is not set"));
+        format!("a schedule with {delays} delays fails, but `max_delays` is {bound}")
+    }
+
     /// The time that the baseline may take before the budget begins. It counts against a budget that the user has set.
     pub(super) fn baseline_time(&self) -> Option<Duration> {
         (!self.has_own_budget).then(|| Duration::from_secs(limits::BASELINE_SECONDS).max(self.budget))
@@ -188,6 +221,9 @@ impl Resolved {
         resolved.apply(overrides)?;
         let level = overrides.inconclusive.as_deref().or(variables.inconclusive.as_deref());
         resolved.config.inconclusive = config.inconclusive.or(level.map(str::parse).transpose()?);
+        if config.beyond_bound == BeyondBound::Off {
+            resolved.config.beyond_bound = BeyondBound::Off;
+        }
         resolved.place = place(&variables, overrides)?;
         resolved.fits()?;
         Ok(resolved)
@@ -208,6 +244,9 @@ impl Resolved {
             let known = Reduction::ALL.into_iter().find(|known| known.name() == reduction);
             config.reduction = known.ok_or_else(|| ConfigError::new("reduction", reduction, &either(&REDUCTIONS)))?;
             config.plan.movers = false;
+        }
+        if let Some(level) = overrides.beyond_bound.as_deref() {
+            config.beyond_bound = level.parse()?;
         }
         config.max_delays = max_delays.or(config.max_delays);
         config.seed = seed.unwrap_or(config.seed);
@@ -316,7 +355,7 @@ fn place(variables: &Overrides, overrides: &Overrides) -> Result<Option<Place>, 
 
 /// The variables that work without the command line tool. Each one stands for the flag of its name, or has a comment,
 /// which the book's reference copies.
-const VARIABLES: [&str; 20] = [
+const VARIABLES: [&str; 21] = [
     "DELAY_EXPLORER",
     "DELAY_MODE",
     "DELAY_REDUCTION",
@@ -341,6 +380,8 @@ const VARIABLES: [&str; 20] = [
     // With `1`, like `--resume`.
     "DELAY_RESUME",
     "DELAY_INCONCLUSIVE",
+    // `warn`, `deny` or `off`, like the attribute's key `beyond_bound`.
+    "DELAY_BEYOND_BOUND",
 ];
 
 /// Names of set `DELAY_*` variables that mean nothing.

@@ -27,6 +27,7 @@ mod places;
 mod plan;
 mod quiet;
 mod replaying;
+mod risk;
 mod schedule;
 mod sentences;
 mod session;
@@ -39,7 +40,7 @@ mod warn;
 pub use checker::Checker;
 use checkpoint::Checkpoint;
 use config::Resolved;
-pub use config::{Expect, Flavor};
+pub use config::{BeyondBound, Expect, Flavor};
 use delay_core::{
     explorer::Explorer,
     live::{
@@ -124,7 +125,8 @@ impl Report {
     #[track_caller]
     pub fn assert_passed(&self) {
         if let Some(failure) = &self.failure {
-            panic!("{}", failure::report(failure, "found by a Checker", None));
+            let beyond = if matches!(self.stop, Stop::Found(_)) { "" } else { " beyond `max_delays`" };
+            panic!("{}", failure::report(failure, &format!("found by a Checker{beyond}"), None));
         }
         if let Some(problem) = problem(&self.stop) {
             panic!("{problem}");
@@ -229,6 +231,7 @@ struct Setup<'s, 'b> {
     progress: &'s (dyn Fn(Duration, &Progress) + Sync),
     prints: Prints,
     on_failure: &'s (dyn Fn(&Failure) + Sync),
+    on_risk: &'s (dyn Fn(&Failure) + Sync),
     checkpoint: Option<&'s Checkpoint>,
 }
 
@@ -275,8 +278,8 @@ fn with_session<T: Send>(
             explorer: explorer.to_owned(),
             budget,
             on_failure: setup.on_failure,
-            samples_beyond_bound: true,
-            on_risk: &|_| {},
+            samples_beyond_bound: resolved.config.beyond_bound != BeyondBound::Off,
+            on_risk: setup.on_risk,
             risk: None,
             prints: setup.prints,
             checkpoint: setup.checkpoint,
@@ -292,9 +295,18 @@ fn with_session<T: Send>(
     })
 }
 
-#[expect(clippy::redundant_closure_for_method_calls, reason = "the method would fix the lifetimes of the session")]
 fn check<'b>(checker: &Checker, own: Option<&dyn OwnExplorer>, body: &'b Body<'b>, work: Work<'_>) -> Report {
-    let report = by_itself(checker, own, body, work, |session, explorer| session.explore(explorer));
+    let (mut report, risk) =
+        by_itself(checker, own, body, work, |session, explorer| (session.explore(explorer), session.risk.take()));
+    match risk {
+        Some(risk) if checker.config.beyond_bound == BeyondBound::Deny => report.failure = Some(risk),
+        Some(risk) => warn::once(&format!(
+            "warning: {}: {}\n  with `.beyond_bound(BeyondBound::Deny)`, the Checker reports this failure",
+            checker.config.excess(risk.trace.delays),
+            failure::title(&risk)
+        )),
+        None => {}
+    }
     #[cfg(feature = "test-hooks")]
     checker.config.assert_untimed(&report);
     report
@@ -330,6 +342,7 @@ fn by_itself<'b, T: Send>(
         progress: &|_, _| {},
         prints: Prints::Unwanted,
         on_failure: &|_| {},
+        on_risk: &|_| {},
         checkpoint: None,
     };
     with_session(&setup, work, run).unwrap_or_else(|error| panic!("{error}"))

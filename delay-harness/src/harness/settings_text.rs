@@ -4,7 +4,7 @@
 
 use super::{
     Flavor,
-    config::{Config, Expect, Resolved},
+    config::{BeyondBound, Config, Expect, Resolved},
 };
 use delay_formats::{
     settings::{
@@ -22,7 +22,7 @@ impl Resolved {
         let Config {
             seed, mode, max_delays, delta, max_steps, granularity, end, endless, cache, fingerprints, reduction,
             execution, budget, max_states, max_cache, samples, expect, waiting, panics, flavor, inputs, faults, time,
-            skew, drift, horizon, temperature,
+            skew, drift, horizon, temperature, beyond_bound,
             explorer: _, plan: _, parts: _, has_own_budget: _, max_memory: _, jobs: _, deterministic: _, shard: _,
             inconclusive: _,
             #[cfg(feature = "test-hooks")] masked: _,
@@ -34,6 +34,7 @@ impl Resolved {
             ("explorer", word(&self.explorer)),
             ("mode", word(mode.name())),
             ("max_delays", max_delays.and_then(|most| number(most.into()))),
+            ("beyond_bound", word("off").filter(|_| beyond_bound == BeyondBound::Off)),
             ("delta", if let Delta::By(delays) = delta { number(delays.into()) } else { word("rising") }),
             ("cache", word(cache.name())),
             ("fingerprints", number(fingerprints.bits().into())),

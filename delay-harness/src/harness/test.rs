@@ -113,7 +113,7 @@ pub(super) struct Run<'r, 'b> {
     place: String,
     pub(super) manifest_dir: PathBuf,
     pub(super) emitter: &'r Emitter,
-    interrupted: &'r AtomicBool,
+    pub(super) interrupted: &'r AtomicBool,
     progress: &'r (dyn Fn(Duration, &Progress) + Sync),
     pub(super) pin: &'r (dyn Fn(&Pin<'_>) + Sync),
     own_explorer: Option<&'r dyn OwnExplorer>,
@@ -144,6 +144,13 @@ pub(super) fn finished(verdict: VerdictEvent, report: Option<&Report>) -> Finish
         elapsed_ms: 0,
         covered: None,
     }
+}
+
+pub(super) fn terms(resolved: &Resolved, error_if_open: Option<ErrorKind>) -> Terms {
+    let (limits, Config { budget, expect, .. }) = (resolved.settings().limits, resolved.config);
+    let own = limits.test_memory().saturating_add(memory::resident().unwrap_or(0));
+    let terms = Terms::new(budget, limits.process_memory().min(own));
+    Terms { expects_failure: expect == Expect::Fail, error_if_open, ..terms }
 }
 
 fn tell_progress(emitter: &Emitter, interrupted: &AtomicBool, elapsed: Duration, progress: &Progress) {
@@ -237,13 +244,9 @@ impl<'b> Run<'_, 'b> {
 
     /// Tells cargo-delay when to end this process, counting from now.
     pub(super) fn tell_terms(&self, resolved: &Resolved, error_if_open: Option<ErrorKind>) {
-        if !self.emitter.is_heard() {
-            return;
+        if self.emitter.is_heard() {
+            self.emitter.send(Event::Terms(terms(resolved, error_if_open)));
         }
-        let (limits, Config { budget, expect, .. }) = (resolved.settings().limits, resolved.config);
-        let own = limits.test_memory().saturating_add(memory::resident().unwrap_or(0));
-        let terms = Terms::new(budget, limits.process_memory().min(own));
-        self.emitter.send(Event::Terms(Terms { expects_failure: expect == Expect::Fail, error_if_open, ..terms }));
     }
 
     pub(super) fn warn(&self, text: String) {
@@ -284,6 +287,7 @@ impl<'b> Run<'_, 'b> {
             prints: self.prints,
             progress: self.progress,
             on_failure: &|_| {},
+            on_risk: &|_| {},
             checkpoint: None,
         }
     }
@@ -296,8 +300,12 @@ impl<'b> Run<'_, 'b> {
             saved.store(self.save(failure, &file), Ordering::Relaxed);
             self.tell(failure, &format!("mode {}", resolved.config.mode.name()), path(), pins);
         };
+        let on_risk = |risk: &Failure| {
+            saved.store(self.save(risk, &file), Ordering::Relaxed);
+            self.announce_risk(risk, resolved, pins, path());
+        };
         let is_resumed = checkpoint.is_some_and(Checkpoint::is_resumed);
-        let setup = Setup { on_failure: &on_failure, checkpoint, ..self.setup(resolved) };
+        let setup = Setup { on_failure: &on_failure, on_risk: &on_risk, checkpoint, ..self.setup(resolved) };
         let mut inspected =
             match with_session(&setup, Work::Explore, |session, explorer| session.inspect(explorer, counts)) {
                 Ok(inspected) => inspected,
@@ -325,7 +333,7 @@ impl<'b> Run<'_, 'b> {
 
     /// How the test ends after its search; a failure was saved in the file `path`.
     fn judged(&self, inspected: &Inspected, resolved: &Resolved, pins: &Pins, path: Option<&Path>) -> Ended {
-        let Inspected { report, only_failures, difference, keeps_state, reach: _ } = inspected;
+        let Inspected { report, risk, only_failures, difference, keeps_state, reach: _ } = inspected;
         if let Stop::Nondeterministic(divergence) = &report.stop {
             return self.nondeterministic(&divergence.to_string(), difference.clone(), Some(report));
         }
@@ -334,14 +342,13 @@ impl<'b> Run<'_, 'b> {
         }
         let expect = resolved.config.expect;
         let Some(failure) = &report.failure else {
-            return self.found_nothing(report, &resolved.config, only_failures.as_deref());
+            let within_bound = self.found_nothing(report, &resolved.config, only_failures.as_deref());
+            // A failing pin takes the place of a risk, as a failure within the bound does.
+            let Some(risk) = risk.as_ref().filter(|_| pins.problem.is_none()) else { return within_bound };
+            return self.judge_risk(within_bound, risk, resolved, pins, path);
         };
         if expect == Expect::Pass && (*keeps_state || self.is_flaky(resolved, failure)) {
-            // The trace does not reproduce the failure. If it cannot be removed, nothing refers to it.
-            let _ = path.map(std::fs::remove_file);
-            let place = if let Violation::Panic { place, .. } = &failure.violation { place.as_ref() } else { None };
-            let what = format!("one schedule both passes and fails: {}", failure.violation);
-            return self.nondeterministic(&what, place.map(|place| format!("at {place}")), None);
+            return self.flaky(failure, path);
         }
         let how = report.summary();
         self.save_notes(&failure.trace, &failure.story);
@@ -362,6 +369,15 @@ impl<'b> Run<'_, 'b> {
                 panics_with: Some(format!("{}: {}", self.name.path, failure.violation)),
             },
         }
+    }
+
+    /// How the test ends if the schedule of its failure also passes.
+    pub(super) fn flaky(&self, failure: &Failure, path: Option<&Path>) -> Ended {
+        // The trace does not reproduce the failure. If it cannot be removed, nothing refers to it.
+        let _ = path.map(std::fs::remove_file);
+        let place = if let Violation::Panic { place, .. } = &failure.violation { place.as_ref() } else { None };
+        let what = format!("one schedule both passes and fails: {}", failure.violation);
+        self.nondeterministic(&what, place.map(|place| format!("at {place}")), None)
     }
 
     fn nondeterministic(&self, what: &str, place: Option<String>, report: Option<&Report>) -> Ended {
@@ -389,18 +405,24 @@ impl<'b> Run<'_, 'b> {
 
     /// Tells cargo-delay of a failure, saved in the file `path`; returns the report.
     pub(super) fn tell(&self, failure: &Failure, how: &str, path: Option<&Path>, pins: &Pins) -> String {
+        let finding = self.finding(failure, how, path, pins);
+        self.emitter.send(Event::Finding(finding.clone()));
+        finding.report
+    }
+
+    /// The report of a failure, with the commands that replay and pin the trace in the file `path`.
+    pub(super) fn finding(&self, failure: &Failure, how: &str, path: Option<&Path>, pins: &Pins) -> Finding {
         let replay = path.map(|path| suggested(&format!("replay {}", quoted(&self.shown(path)))));
         let mut report = failure::report_within(schedule::columns(), failure, how, replay.as_deref());
         if let Some(path) = path.filter(|_| pins.lack(&failure.violation)) {
             report.extend(["keep it with:   ", &suggested(&format!("pin {}", quoted(&self.shown(path)))), "\n"]);
         }
-        self.emitter.send(Event::Finding(Finding {
+        Finding {
             title: failure::title(failure),
-            report: report.clone(),
+            report,
             trace_path: path.map(|path| path.display().to_string()),
             replay: replay.unwrap_or_default(),
-        }));
-        report
+        }
     }
 
     /// The path from the workspace's root, if it lies below that.

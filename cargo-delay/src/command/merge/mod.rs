@@ -29,7 +29,7 @@ use crate::{
 };
 use delay_formats::{
     coverage::Doubt,
-    protocol::{Covered, ErrorKind, Finished, Kind, Shard, TestRecord, Verdict},
+    protocol::{BEYOND_BOUND_RISK, Covered, ErrorKind, Finished, Kind, Shard, TestRecord, Verdict},
 };
 use parts::{Read, each_once};
 use std::{collections::BTreeMap, path::PathBuf, sync::Arc, time::Duration};
@@ -134,7 +134,13 @@ fn named(test: &SavedTest) -> Test {
         config: String::new(),
         kind: Kind::Test,
     };
-    Test { binary: Arc::new(TestBinary::named(binary, package)), record, ignored: false, unchanged: None }
+    Test {
+        binary: Arc::new(TestBinary::named(binary, package)),
+        record,
+        ignored: false,
+        unchanged: None,
+        beyond_bound: None,
+    }
 }
 
 /// What the shards of a test come to, as if one process had said it.
@@ -142,7 +148,9 @@ fn together(shards: &[(Shard, &SavedTest)]) -> TestRun {
     let (verdict, coverage, summary) = verdict(shards);
     let mut story = Story::default();
     for (shard, test) in shards {
-        for finding in &test.findings {
+        // A risk must not hide a failure with the same title.
+        let is_superseded = verdict == Verdict::Failed && matches!(test.end, Some(Status::Risk(_)));
+        for finding in test.findings.iter().filter(|_| !is_superseded) {
             if story.findings.iter().all(|known| known.title != finding.title) {
                 let mut finding = finding.clone();
                 if shard.of() > 1 {
@@ -209,7 +217,12 @@ fn verdict(shards: &[(Shard, &SavedTest)]) -> Judged {
     if !expected.is_empty() {
         return (Verdict::ExpectedFailure, expected.join("\n"), None);
     }
+    let risks = those(&Status::Risk(BEYOND_BOUND_RISK.to_owned()));
     match all(shards) {
+        Ok((verdict, text)) if verdict.is_success() && !risks.is_empty() && those(&Status::Stopped).is_empty() => (
+            Verdict::Risk(BEYOND_BOUND_RISK.to_owned()),
+            text + "\n  a schedule with more delays than `max_delays` fails",
+        ),
         Ok(judged) => judged,
         Err(why) => error(why),
     }
@@ -226,7 +239,7 @@ fn all(shards: &[(Shard, &SavedTest)]) -> Result<Judged, String> {
     let (mut expects_failure, mut denies) = (false, false);
     for (shard, test) in shards {
         let Some(covered) = covered(test) else {
-            if let (Some(Status::Unfinished), Some(finished)) = (&test.end, &test.finished) {
+            if let (Some(Status::Unfinished | Status::Risk(_)), Some(finished)) = (&test.end, &test.finished) {
                 // It was ended far past a limit, and has words but no numbers.
                 return Ok((Verdict::Unfinished, by(*shard, &finished.coverage), None));
             }
@@ -437,6 +450,22 @@ mod tests {
         assert_eq!(run.story.findings[0].report, "3 events\nfound by shard 2/2");
         let expected = found(Verdict::ExpectedFailure, End::Success, "fail");
         assert_eq!(merged(&expected), (Status::ExpectedFailure, "shard 2/2: what it covered".to_owned()));
+    }
+
+    #[test]
+    fn the_risk_of_one_shard_stands_unless_another_shard_fails_or_is_stopped() {
+        let found =
+            |verdict, report, part, end| run(vec![finding("lost", report), finished(verdict, sampled(part, &[]))], end);
+        let mut reports = two(|part| passed(part, &[]));
+        reports[0].tests[0].end(&found(Verdict::Risk("beyond-bound".to_owned()), "a risk", shard(1, 2), End::Success));
+        let (status, text) = merged(&reports);
+        assert_eq!(status, Status::Risk("beyond-bound".to_owned()));
+        assert!(text.contains("100 executions sampled") && text.ends_with("than `max_delays` fails"), "{text}");
+        reports[1].tests[0].end = Some(Status::Stopped);
+        assert_eq!(merged(&reports).0, Status::Stopped);
+        reports[1].tests[0].end(&found(Verdict::Failed, "a failure", shard(2, 2), exit_101()));
+        let run = together(&reports.each_ref().map(|report| (report.part(), &report.tests[0])));
+        assert_eq!((run.status(), &*run.story.findings[0].report), (Status::Failed, "a failure\nfound by shard 2/2"));
     }
 
     #[test]

@@ -58,11 +58,11 @@ fn serve(job: &Job, emitter: &Emitter) -> io::Result<(Ended, Progress)> {
     let Request { command, overrides, version: _ } = Request::load(&request).map_err(io::Error::other)?;
     let mut session = Session::start(job, emitter, &overrides, &request.with_file_name(""))?;
     session.driver.runner.request = Some(request);
-    let mut terms = session.terms;
+    let mut terms = session.terms.clone();
     if matches!(command, Command::Replay { .. } | Command::Follow { .. }) {
         terms.error_if_open = Some(ErrorKind::Invalid);
     }
-    session.driver.runner.terms = Some(terms);
+    session.driver.runner.terms = Some(terms.clone());
     emitter.send(Event::Terms(terms));
     let ended = match command {
         Command::Replay { trace } => session.replay(trace.as_ref()),

@@ -173,7 +173,7 @@ impl<'a> Server<'a> {
                     "not explored: another test was using the server",
                 ));
             }
-            terms.inspect(|terms| emitter.send(Event::Terms(*terms)));
+            terms.as_ref().inspect(|&terms| emitter.send(Event::Terms(terms.clone())));
             Ok(())
         })
     }
@@ -211,7 +211,7 @@ impl Runner for Server<'_> {
     }
 
     fn renew_deadline(&self) {
-        self.terms.inspect(|terms| self.emitter.send(Event::Terms(*terms)));
+        self.terms.as_ref().inspect(|&terms| self.emitter.send(Event::Terms(terms.clone())));
     }
 }
 

@@ -176,7 +176,7 @@ impl Session<'_> {
             return Err(io::Error::other(error));
         }
         for pin::Pin { name, path, trace } in pins.pins {
-            self.emitter.send(Event::Terms(self.terms));
+            self.emitter.send(Event::Terms(self.terms.clone()));
             let (schedule, execution) = self.run_saved(schedule_of(&trace)?, &trace)?;
             let verdict = match execution.outcome {
                 Outcome::Failed(_) => PinVerdict::Fails,

@@ -79,7 +79,8 @@ impl Session<'_> {
     fn run_plainly(&mut self, patience: Duration, is_shown: bool) -> io::Result<Plain> {
         self.driver.runner.prepare_servers(true)?;
         let deadline_ms = self.terms.deadline_ms.map(|it| it.saturating_add(patience.as_millis() as u64));
-        self.emitter.send(Event::Terms(Terms { deadline_ms, ..self.driver.runner.terms.unwrap_or(self.terms) }));
+        let terms = self.driver.runner.terms.as_ref().unwrap_or(&self.terms);
+        self.emitter.send(Event::Terms(Terms { deadline_ms, ..terms.clone() }));
         let Driver { runner, budget, .. } = &self.driver;
         let gives_up = |time| time > patience || runner.is_interrupted();
         server::run_plainly(self.job, &runner.gateway, is_shown, budget.memory, gives_up)

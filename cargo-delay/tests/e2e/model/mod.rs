@@ -1,6 +1,7 @@
 //! Delay tests and observers, which the model runs.
 
 mod attribute_errors;
+mod beyond_bound;
 mod checkpoints;
 mod optimised_engine;
 mod pins;

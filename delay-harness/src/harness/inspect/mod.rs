@@ -7,7 +7,7 @@ mod reach;
 mod repeat;
 mod sampler;
 
-use super::{Expect, Report, Session, quiet};
+use super::{Expect, Failure, Report, Session, quiet};
 use delay_explorers::any::AnyExplorer;
 use delay_formats::{protocol::Reach, settings::Limits, verdict::Stop};
 use sampler::Sampler;
@@ -18,6 +18,8 @@ const HASH_ORDER: &str = "the cause is the order of a std HashMap or HashSet: us
 #[derive(Debug)]
 pub(super) struct Inspected {
     pub(super) report: Report,
+    /// The failure beyond `max_delays`, if the report has no failure.
+    pub(super) risk: Option<Failure>,
     pub(super) reach: Option<Reach>,
     /// Describes a task that never got a message through.
     pub(super) only_failures: Option<String>,
@@ -33,6 +35,7 @@ impl Session<'_, '_> {
         let initial = self.program;
         let passed_at_first = self.passes_by_default(&initial, explorer) == Some(true);
         let report = self.explore(explorer);
+        let risk = self.risk.take();
         let keeps_state =
             passed_at_first && report.is_failure() && self.passes_by_default(&initial, explorer) == Some(false);
 
@@ -56,6 +59,7 @@ impl Session<'_, '_> {
             reach: counts.then(sampler).map(reach::count_lines),
             keeps_state,
             report,
+            risk,
         })
     }
 }
