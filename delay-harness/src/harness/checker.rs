@@ -1,20 +1,26 @@
 //! `Checker`: configures a check and runs it. The attribute macro expands to it.
 
 use super::{
-    Erased, Flavor, Inconclusive, Report, Work,
-    config::{BeyondBound, Config, Expect},
-    outcome::Outcome,
+    body::{Erased, Outcome},
+    config::{BeyondBound, Config, Expect, Flavor, Inconclusive, Resolved},
+    failure,
+    quiet::Prints,
+    report::Report,
+    session::{Session, Shown, Work},
+    setup::{OwnExplorer, Setup, with_session},
+    warn,
 };
-use delay_core::explorer::Explorer;
+use delay_core::{explorer::Explorer, live::Body};
+use delay_explorers::any::AnyExplorer;
 use delay_formats::{
     settings::{
         Algorithm, Cache, Delta, End, Execution, Fingerprints, Granularity, Inputs, Mode, Panics, Reduction, Shard,
         Waiting,
         fault::{Faults, Kind, Time},
     },
-    trace::Trace,
+    trace::{TestName, Trace},
 };
-use std::{future::Future, time::Duration};
+use std::{future::Future, sync::atomic::AtomicBool, time::Duration};
 
 /// Configures a check of a test body. A `const` can hold one and the attribute can name it (`config = SHARED`).
 #[derive(Clone, Copy, Debug)]
@@ -453,7 +459,7 @@ impl Checker {
         Fut: Future,
         Fut::Output: Outcome,
     {
-        super::check(self, None, &Erased(&body), Work::Explore)
+        check(self, None, &Erased(&body), Work::Explore)
     }
 
     /// As [`Checker::check`], with an explorer of your own. `make` gives it in its initial state, from the seed.
@@ -464,7 +470,7 @@ impl Checker {
         Fut: Future,
         Fut::Output: Outcome,
     {
-        super::check(self, Some(&make), &Erased(&body), Work::Explore)
+        check(self, Some(&make), &Erased(&body), Work::Explore)
     }
 
     /// Follows a trace of this body once more and returns it as it is now: the same, if nothing has changed.
@@ -478,6 +484,64 @@ impl Checker {
         Fut::Output: Outcome,
     {
         let erased = Erased(&body);
-        super::replay(self, trace, &erased)
+        replay(self, trace, &erased)
     }
+}
+
+pub(super) fn check<'b>(
+    checker: &Checker,
+    own: Option<&dyn OwnExplorer>,
+    body: &'b Body<'b>,
+    work: Work<'_>,
+) -> Report {
+    let (mut report, risk) =
+        by_itself(checker, own, body, work, |session, explorer| (session.explore(explorer), session.risk.take()));
+    match risk {
+        Some(risk) if checker.config.beyond_bound == BeyondBound::Deny => report.failure = Some(risk),
+        Some(risk) => warn::once(&format!(
+            "warning: {}: {}\n  with `.beyond_bound(BeyondBound::Deny)`, the Checker reports this failure",
+            checker.config.excess(risk.trace.delays),
+            failure::title(&risk)
+        )),
+        None => {}
+    }
+    #[cfg(feature = "test-hooks")]
+    checker.config.assert_untimed(&report);
+    report
+}
+
+fn replay<'b>(checker: &Checker, trace: &Trace, body: &'b Body<'b>) -> Trace {
+    // An expected failure is not explained, which would take many more runs.
+    by_itself(&checker.expect(Expect::Fail), None, body, Work::Replay(trace), |session, explorer| {
+        session.replay(explorer, trace, &Shown::No).trace
+    })
+}
+
+/// Work outside a test: nothing is told to anybody, nothing is saved.
+fn by_itself<'b, T: Send>(
+    checker: &Checker,
+    own_explorer: Option<&dyn OwnExplorer>,
+    body: &'b Body<'b>,
+    work: Work<'_>,
+    run: impl FnOnce(&mut Session<'_, '_>, &AnyExplorer) -> T + Send,
+) -> T {
+    let explorer = own_explorer.map_or(checker.config.explorer, OwnExplorer::name);
+    let config = checker.config;
+    #[cfg(feature = "test-hooks")]
+    let config = config.reseeded();
+    let resolved = Resolved::as_written(explorer, config).unwrap_or_else(|error| panic!("{error}"));
+    resolved.fits().unwrap_or_else(|error| panic!("{error}"));
+    let setup = Setup {
+        body,
+        test: TestName { package: "none".to_owned(), krate: "none".to_owned(), path: "checker".to_owned() },
+        resolved: &resolved,
+        own_explorer,
+        interrupted: &AtomicBool::new(false),
+        progress: &|_, _| {},
+        prints: Prints::Unwanted,
+        on_failure: &|_| {},
+        on_risk: &|_| {},
+        checkpoint: None,
+    };
+    with_session(&setup, work, run).unwrap_or_else(|error| panic!("{error}"))
 }

@@ -3,12 +3,12 @@
 //! Precedence: flag (through the request) > `DELAY_*` variable > attribute > default. For `inconclusive` and for
 //! `beyond_bound = "off"`, the attribute comes first, as with lints.
 
-use super::{Inconclusive, checkpoint, checkpoint::Place};
+use super::{checkpoint, checkpoint::Place};
 use delay_core::live::Options;
 use delay_explorers::search::strategies::Parts;
 use delay_formats::{
     limits,
-    protocol::{BEYOND_BOUND, ErrorKind, Overrides, REDUCTIONS},
+    protocol::{BEYOND_BOUND, ErrorKind, INCONCLUSIVE, Overrides, REDUCTIONS},
     settings::{
         Algorithm, Cache, Clocks, ConfigError, Delta, End, Execution, Fingerprints, Granularity, Inputs, Limits,
         Panics, Plan, Reduction, Settings, Shard, Waiting, either,
@@ -37,6 +37,31 @@ pub enum Flavor {
     MultiThread,
     /// Tasks switch only where a poll returns pending.
     CurrentThread,
+}
+
+/// What a test does if its search finds nothing but proves little, for example because it ran out of time.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub enum Inconclusive {
+    /// It passes.
+    Allow,
+    /// It passes, and prints a warning that the test runner does not capture.
+    #[default]
+    Warn,
+    /// It fails.
+    Deny,
+}
+
+impl FromStr for Inconclusive {
+    type Err = ConfigError;
+
+    fn from_str(text: &str) -> Result<Self, ConfigError> {
+        match text {
+            "allow" => Ok(Self::Allow),
+            "warn" => Ok(Self::Warn),
+            "deny" => Ok(Self::Deny),
+            _ => Err(ConfigError::new("inconclusive", text, &either(&INCONCLUSIVE))),
+        }
+    }
 }
 
 /// What a test does about failures with more delays than its `max_delays`.
@@ -225,7 +250,6 @@ impl Resolved {
             resolved.config.beyond_bound = BeyondBound::Off;
         }
         resolved.place = place(&variables, overrides)?;
-        resolved.fits()?;
         Ok(resolved)
     }
 
@@ -428,7 +452,7 @@ mod tests {
     #[test]
     fn a_search_that_cannot_be_saved_refuses_a_checkpoint() {
         let overrides = Overrides { checkpoint: Some("saved".to_owned()), ..Overrides::default() };
-        let resolve = |mode| Resolved::new(Config { mode, ..Config::DEFAULT }, &overrides);
+        let resolve = |mode| Resolved::new(Config { mode, ..Config::DEFAULT }, &overrides).unwrap().fits();
         assert_eq!(
             resolve(Algorithm::Pb).unwrap_err().to_string(),
             "`checkpoint` has no meaning in mode \"pb\": it cannot be saved"

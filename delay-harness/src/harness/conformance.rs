@@ -8,7 +8,7 @@
 //!
 //! Invariant: the set is closed under prefixes, and complete: it is taken from an exploration that left nothing out.
 
-use super::{Checker, Outcome};
+use super::{body::Outcome, checker::Checker};
 use delay_api::{
     monitor::{self, Monitor},
     shape::Shape,

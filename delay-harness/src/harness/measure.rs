@@ -1,16 +1,19 @@
 //! Counts all the work of a check, to compare settings.
 
-use super::{Checker, Erased, Outcome, OwnExplorer, Report, Work, check};
+use super::{
+    body::{Counted, Erased, Outcome},
+    checker::{Checker, check},
+    report::Report,
+    session::Work,
+    setup::OwnExplorer,
+};
 use delay_core::{
     explorer::Explorer,
-    live::{Body, Effort, Make, context::TaskFuture},
+    live::{Body, Effort},
 };
 use delay_explorers::search::budget::Budget;
-use delay_formats::{coverage::Conditions, settings::Limits};
-use std::{
-    sync::{Mutex, PoisonError, atomic::AtomicBool},
-    time::Duration,
-};
+use delay_formats::settings::Limits;
+use std::{sync::atomic::AtomicBool, time::Duration};
 
 /// A check and its cost, up to its first confirmed failure or its end.
 ///
@@ -59,43 +62,4 @@ fn measure<'b>(checker: &Checker, own: Option<&dyn OwnExplorer>, body: &'b Body<
     let report = check(checker, own, &counted, Work::Find);
     let Effort { executions, steps, states } = counted.effort();
     Measured { report, executions, steps, states, time: clock.elapsed() }
-}
-
-/// A body that sums the work spent on it, and merges the `sometimes!` conditions of all its executions.
-pub(super) struct Counted<'b> {
-    body: &'b Body<'b>,
-    effort: Mutex<Effort>,
-    conditions: Mutex<Conditions>,
-}
-
-impl<'b> Counted<'b> {
-    pub(super) fn new(body: &'b Body<'b>) -> Self {
-        Self { body, effort: Mutex::default(), conditions: Mutex::new(body.conditions()) }
-    }
-
-    pub(super) fn effort(&self) -> Effort {
-        *self.effort.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-}
-
-impl<'a, 'b: 'a> Make<'a> for Counted<'b> {
-    fn make(&self) -> TaskFuture<'a> {
-        self.body.make()
-    }
-
-    fn count(&self, Effort { executions, steps, states }: Effort) {
-        self.body.count(Effort { executions, steps, states });
-        let mut sum = self.effort.lock().unwrap_or_else(PoisonError::into_inner);
-        sum.executions += executions;
-        sum.steps += steps;
-        sum.states += states;
-    }
-
-    fn note_conditions(&self, conditions: &Conditions) {
-        self.conditions.lock().unwrap_or_else(PoisonError::into_inner).add(conditions);
-    }
-
-    fn conditions(&self) -> Conditions {
-        self.conditions.lock().unwrap_or_else(PoisonError::into_inner).clone()
-    }
 }

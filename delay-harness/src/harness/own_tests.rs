@@ -3,7 +3,7 @@
 //! A search without a `budget` has to end by itself or at a count, such as `max_states` or `samples`. It decides as it does for a user,
 //! but the default ten seconds do not stop it. A `Checker` with the default seed follows `DELAY_SEED`, as a `#[delay_test]` does.
 
-use super::{Report, config::Config};
+use super::{config::Config, report::Report};
 use delay_explorers::search::budget::Budget;
 use delay_formats::{variables, verdict::Stop};
 use std::time::Duration;

@@ -1,6 +1,12 @@
 //! What a test does with an explorer at hand: confirm and minimise a finding, or replay a trace.
 
-use super::{Checkpoint, Expect, checkpoint::Assumptions, quiet, quiet::Prints, stepper};
+use super::{
+    checkpoint::{Assumptions, Checkpoint},
+    config::Expect,
+    quiet,
+    quiet::Prints,
+    stepper,
+};
 use crate::replay::{self, Replayed, minimise, repair, story::Story};
 use delay_core::{
     live::{Live, Status, relies_on_waker, traced},

@@ -2,10 +2,7 @@
 //!
 //! Invariant: whatever decides which executions are visited is in it. What only decides how fast, in how much memory, or which of several findings is told, is not.
 
-use super::{
-    Flavor,
-    config::{BeyondBound, Config, Expect, Resolved},
-};
+use super::config::{BeyondBound, Config, Expect, Flavor, Resolved};
 use delay_formats::{
     settings::{
         Delta, Execution, Inputs,

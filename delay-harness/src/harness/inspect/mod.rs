@@ -4,10 +4,15 @@
 //! running user code, so it cannot count executions.
 
 mod reach;
-mod repeat;
+pub(super) mod repeat;
 mod sampler;
 
-use super::{Expect, Failure, Report, Session, quiet};
+use super::{
+    config::Expect,
+    quiet,
+    report::{Report, problem},
+    session::{Failure, Session},
+};
 use delay_explorers::any::AnyExplorer;
 use delay_formats::{protocol::Reach, settings::Limits, verdict::Stop};
 use sampler::Sampler;
@@ -45,7 +50,7 @@ impl Session<'_, '_> {
         let sampler = || Sampler::new(&self.program, explorer, &self.settings, budget.meter());
         let looks_passed = self.expect == Expect::Pass && report.coverage.doubt(&report.stop).is_none();
         let is_nondeterministic = matches!(report.stop, Stop::Nondeterministic(_));
-        let counts = counts && !keeps_state && super::problem(&report.stop).is_none();
+        let counts = counts && !keeps_state && problem(&report.stop).is_none();
         let mut seeded = self.program;
         seeded.options.seeds_hashers = true;
         let with_cause = |difference: String| {

@@ -1,7 +1,7 @@
 //! Runs a schedule more than once, to tell a bug that the schedule causes from a test that is not deterministic.
 
 use super::sampler::Sampler;
-use crate::harness::{Expect, Failure, Resolved, Session, Shown, pins::is_setup_mistake, test::Run};
+use crate::harness::session::Session;
 use delay_core::live::{Status, event::Event};
 use delay_explorers::{
     any::AnyExplorer,
@@ -9,13 +9,10 @@ use delay_explorers::{
 };
 use delay_formats::{
     limits,
-    trace::Verdict,
     verdict::{Conclusion, place},
 };
 
-/// A failure that depends on a coin toss repeats this often with probability 2^-16.
-const REPEATS_MAX: u64 = 16;
-const REPEATED_STEPS_MAX: u64 = 1 << 12;
+pub(in crate::harness) const REPEATED_STEPS_MAX: u64 = 1 << 12;
 
 impl Session<'_, '_> {
     /// Runs the schedule without delays. Returns `None` if that gives no verdict.
@@ -32,32 +29,6 @@ impl Session<'_, '_> {
     }
 }
 
-impl Run<'_, '_> {
-    /// Replays a failure several times and returns whether it ever passes. Warns if it only fails in other ways.
-    pub(in crate::harness) fn is_flaky(&self, resolved: &Resolved, failure: &Failure) -> bool {
-        // Walks have repeated a dead end a hundred times.
-        if is_setup_mistake(&failure.violation) || failure.trace.dead_end.is_some() {
-            return false;
-        }
-        let (trace, mut difference) = (&failure.trace, None);
-        // Spares each replay the work of explaining its failure.
-        let mut resolved = resolved.clone();
-        resolved.config.expect = Expect::Fail;
-        for _ in 0..(REPEATED_STEPS_MAX / (trace.steps + 1)).clamp(1, REPEATS_MAX) {
-            let Ok(now) = self.replay(&resolved, trace, &Shown::No) else { break };
-            if now.trace.verdict == Verdict::Pass {
-                return true;
-            }
-            difference = difference.or_else(|| first_difference(&failure.events, &now.events));
-        }
-        if let Some(difference) = difference {
-            let name = &self.name.path;
-            self.warn(format!("{name} may fail because of a static, a hash order or the real clock: {difference}"));
-        }
-        false
-    }
-}
-
 /// Runs some schedules twice, and describes the first event that differs.
 pub(super) fn difference(mut sampler: Sampler<'_, '_>) -> Option<String> {
     while sampler.steps < REPEATED_STEPS_MAX {
@@ -71,7 +42,7 @@ pub(super) fn difference(mut sampler: Sampler<'_, '_>) -> Option<String> {
     None
 }
 
-fn first_difference(one: &[Event], other: &[Event]) -> Option<String> {
+pub(in crate::harness) fn first_difference(one: &[Event], other: &[Event]) -> Option<String> {
     let words = |event: Option<&Event>| {
         let Some(event) = event else { return "nothing more".to_owned() };
         let at = event.user_site().map(|site| format!(" at {}", place(site))).unwrap_or_default();

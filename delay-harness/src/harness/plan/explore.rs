@@ -1,7 +1,7 @@
 //! Runs the search, and completes its report: a failure is minimised and narrated.
 
 use crate::harness::{
-    Report,
+    report::Report,
     session::{Session, Work},
 };
 use delay_core::live::{inputs, native::platform};

@@ -9,8 +9,8 @@ mod refine;
 mod warm_up;
 
 use super::{
-    Failure, Report,
-    session::{Session, Work},
+    report::Report,
+    session::{Failure, Session, Work},
 };
 use delay_core::{
     live::{Options, has_ever_returned},

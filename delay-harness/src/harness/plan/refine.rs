@@ -10,7 +10,7 @@
 //! Invariants: only [`Run::assume`] changes an assumption; a search that begins anew has given one up, and a program has finitely many.
 
 use super::{Run, warm_up::WarmUp};
-use crate::harness::{Checkpoint, Expect, quiet, session::Recorded};
+use crate::harness::{checkpoint::Checkpoint, config::Expect, quiet, session::Recorded};
 use delay_core::{
     live::{Options, statics},
     world::assume::Refuted,

@@ -1,6 +1,6 @@
 //! Warns under `cargo test` of pins whose test was renamed or deleted. `cargo delay` sees all tests, and checks this itself.
 
-use super::test::Run;
+use super::Run;
 use delay_formats::{
     protocol::{TestRecord, parse_section},
     trace::{TestName, pin, source},

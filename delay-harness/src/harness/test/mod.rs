@@ -1,18 +1,24 @@
 //! What `#[delay_test]` expands to: replay the pins, explore, save, report, and end as libtest wants.
 
+mod flaky;
+mod inconclusive;
+mod pins;
+mod replaying;
+mod risk;
+mod unused_pins;
+
 use super::{
-    Checker, Checkpoint, Failure, Inconclusive, NONDETERMINISM, OwnExplorer, Report, Resolved, Setup, Work,
-    checkpoint::Subject,
-    config,
-    config::{Config, Expect},
+    checker::Checker,
+    checkpoint::{Checkpoint, Subject},
+    config::{self, Config, Expect, Inconclusive, Resolved},
     failure,
     inspect::Inspected,
-    pins::Pins,
-    problem, quiet,
-    quiet::Prints,
+    quiet::{self, Prints},
+    report::{NONDETERMINISM, Report, problem},
     schedule,
-    session::Shown,
-    unknown_explorer, warn, with_session,
+    session::{Failure, Shown, Work},
+    setup::{OwnExplorer, Setup, unknown_explorer, with_session},
+    warn,
 };
 use crate::replay::{Replayed, story::Story};
 use delay_core::live::{Body, statics};
@@ -31,6 +37,7 @@ use delay_formats::{
     trace::{TestName, Trace, pin, text},
     verdict::{Stop, Violation},
 };
+use pins::Pins;
 use std::{
     env,
     panic::resume_unwind,
@@ -107,24 +114,24 @@ pub(super) fn start(record: &str) -> (TestRecord, Emitter) {
     (record, emitter)
 }
 
-pub(super) struct Run<'r, 'b> {
-    pub(super) name: TestName,
+struct Run<'r, 'b> {
+    name: TestName,
     /// `file:line` of the test.
     place: String,
-    pub(super) manifest_dir: PathBuf,
-    pub(super) emitter: &'r Emitter,
-    pub(super) interrupted: &'r AtomicBool,
+    manifest_dir: PathBuf,
+    emitter: &'r Emitter,
+    interrupted: &'r AtomicBool,
     progress: &'r (dyn Fn(Duration, &Progress) + Sync),
-    pub(super) pin: &'r (dyn Fn(&Pin<'_>) + Sync),
+    pin: &'r (dyn Fn(&Pin<'_>) + Sync),
     own_explorer: Option<&'r dyn OwnExplorer>,
     body: &'b Body<'b>,
-    pub(super) prints: Prints,
+    prints: Prints,
 }
 
 /// How the test ends.
-pub(super) struct Ended {
-    pub(super) finished: Finished,
-    pub(super) panics_with: Option<String>,
+struct Ended {
+    finished: Finished,
+    panics_with: Option<String>,
 }
 
 pub(super) fn milliseconds(time: Duration) -> u64 {
@@ -146,7 +153,7 @@ pub(super) fn finished(verdict: VerdictEvent, report: Option<&Report>) -> Finish
     }
 }
 
-pub(super) fn terms(resolved: &Resolved, error_if_open: Option<ErrorKind>) -> Terms {
+fn terms(resolved: &Resolved, error_if_open: Option<ErrorKind>) -> Terms {
     let (limits, Config { budget, expect, .. }) = (resolved.settings().limits, resolved.config);
     let own = limits.test_memory().saturating_add(memory::resident().unwrap_or(0));
     let terms = Terms::new(budget, limits.process_memory().min(own));
@@ -168,13 +175,13 @@ fn tell_progress(emitter: &Emitter, interrupted: &AtomicBool, elapsed: Duration,
 
 impl<'b> Run<'_, 'b> {
     /// Tells a person, unless cargo-delay does: what it needs for that is in the events.
-    pub(super) fn say(&self, text: &str) {
+    fn say(&self, text: &str) {
         if !self.emitter.is_heard() {
             quiet::aloud(|| eprintln!("{text}"));
         }
     }
 
-    pub(super) fn error(&self, kind: ErrorKind, message: String, report: Option<&Report>) -> Ended {
+    fn error(&self, kind: ErrorKind, message: String, report: Option<&Report>) -> Ended {
         self.say(&message);
         Ended {
             finished: finished(VerdictEvent::Error { kind, message: message.clone() }, report),
@@ -234,6 +241,7 @@ impl<'b> Run<'_, 'b> {
 
     fn resolve(&self, config: Config, overrides: &Overrides) -> Result<Resolved, String> {
         let mut resolved = Resolved::new(config, overrides).map_err(|error| error.to_string())?;
+        resolved.fits().map_err(|error| error.to_string())?;
         if let (Some(own), "") = (self.own_explorer, resolved.explorer.as_str()) {
             own.name().clone_into(&mut resolved.explorer);
         } else if !registry::NAMES.contains(&resolved.explorer.as_str()) {
@@ -243,13 +251,13 @@ impl<'b> Run<'_, 'b> {
     }
 
     /// Tells cargo-delay when to end this process, counting from now.
-    pub(super) fn tell_terms(&self, resolved: &Resolved, error_if_open: Option<ErrorKind>) {
+    fn tell_terms(&self, resolved: &Resolved, error_if_open: Option<ErrorKind>) {
         if self.emitter.is_heard() {
             self.emitter.send(Event::Terms(terms(resolved, error_if_open)));
         }
     }
 
-    pub(super) fn warn(&self, text: String) {
+    fn warn(&self, text: String) {
         if !self.emitter.is_heard() {
             warn::once(&format!("warning: {text}"));
         }
@@ -270,7 +278,7 @@ impl<'b> Run<'_, 'b> {
     }
 
     /// Replays a trace. Fails if its explorer is unknown.
-    pub(super) fn replay(&self, resolved: &Resolved, trace: &Trace, shown: &Shown) -> Result<Replayed, String> {
+    fn replay(&self, resolved: &Resolved, trace: &Trace, shown: &Shown) -> Result<Replayed, String> {
         with_session(&self.setup(resolved), Work::Replay(trace), |session, explorer| {
             session.replay(explorer, trace, shown)
         })
@@ -372,7 +380,7 @@ impl<'b> Run<'_, 'b> {
     }
 
     /// How the test ends if the schedule of its failure also passes.
-    pub(super) fn flaky(&self, failure: &Failure, path: Option<&Path>) -> Ended {
+    fn flaky(&self, failure: &Failure, path: Option<&Path>) -> Ended {
         // The trace does not reproduce the failure. If it cannot be removed, nothing refers to it.
         let _ = path.map(std::fs::remove_file);
         let place = if let Violation::Panic { place, .. } = &failure.violation { place.as_ref() } else { None };
@@ -399,19 +407,19 @@ impl<'b> Run<'_, 'b> {
     }
 
     /// Saves what `cargo delay show` adds to a trace. It works without, so an error does not matter.
-    pub(super) fn save_notes(&self, trace: &Trace, story: &Story) {
+    fn save_notes(&self, trace: &Trace, story: &Story) {
         let _ = story.notes().save(&self.trace_file().with_file_name(""), trace);
     }
 
     /// Tells cargo-delay of a failure, saved in the file `path`; returns the report.
-    pub(super) fn tell(&self, failure: &Failure, how: &str, path: Option<&Path>, pins: &Pins) -> String {
+    fn tell(&self, failure: &Failure, how: &str, path: Option<&Path>, pins: &Pins) -> String {
         let finding = self.finding(failure, how, path, pins);
         self.emitter.send(Event::Finding(finding.clone()));
         finding.report
     }
 
     /// The report of a failure, with the commands that replay and pin the trace in the file `path`.
-    pub(super) fn finding(&self, failure: &Failure, how: &str, path: Option<&Path>, pins: &Pins) -> Finding {
+    fn finding(&self, failure: &Failure, how: &str, path: Option<&Path>, pins: &Pins) -> Finding {
         let replay = path.map(|path| suggested(&format!("replay {}", quoted(&self.shown(path)))));
         let mut report = failure::report_within(schedule::columns(), failure, how, replay.as_deref());
         if let Some(path) = path.filter(|_| pins.lack(&failure.violation)) {
@@ -426,14 +434,14 @@ impl<'b> Run<'_, 'b> {
     }
 
     /// The path from the workspace's root, if it lies below that.
-    pub(super) fn shown(&self, path: &Path) -> String {
+    fn shown(&self, path: &Path) -> String {
         let root = self.manifest_dir.ancestors().find(|directory| directory.join("Cargo.lock").exists());
         let short = root.and_then(|root| path.strip_prefix(root).ok()).unwrap_or(path);
         short.display().to_string()
     }
 
     /// `target/delay/<package>/<crate>__<test>.trace`.
-    pub(super) fn trace_file(&self) -> PathBuf {
+    fn trace_file(&self) -> PathBuf {
         let exe = env::current_exe().unwrap_or_default();
         // Cargo tags the directory only if it has created it.
         let target =

@@ -2,11 +2,10 @@
 //!
 //! Invariant: unless the risk is denied, it changes neither the test's exit code nor its pins.
 
-use super::{
+use super::{Ended, Run, pins::Pins, terms};
+use crate::harness::{
     config::{BeyondBound, Config, Resolved},
-    pins::Pins,
     session::Failure,
-    test::{Ended, Run, terms},
     warn,
 };
 use delay_formats::{

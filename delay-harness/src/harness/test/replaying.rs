@@ -1,12 +1,15 @@
 //! Replays one trace for a person: at the request of `cargo delay replay`, or of the variable `DELAY_REPLAY`.
 
-use super::{
-    Expect, Failure, Resolved, failure,
-    schedule::columns,
-    session::Shown,
-    test::{Ended, Run, finished},
+use super::{Ended, Run, finished};
+use crate::{
+    harness::{
+        config::{Expect, Resolved},
+        failure,
+        schedule::columns,
+        session::{Failure, Shown},
+    },
+    replay::{self, Replayed},
 };
-use crate::replay::{self, Replayed};
 use delay_formats::{
     protocol::{ATTACHED_ENV, ErrorKind, Event, ReplayOutcome, Replayed as ReplayedEvent, Verdict as VerdictEvent},
     trace::{TestName, Trace, Verdict, pin},

@@ -1,44 +1,17 @@
 //! How a test ends when its search has found nothing.
 
-use super::{
-    Expect, Report,
-    config::Config,
-    test::{Ended, Run, finished},
+use super::{Ended, Run, finished};
+use crate::harness::{
+    config::{Config, Expect, Inconclusive},
+    report::Report,
     warn,
 };
 use delay_formats::{
     coverage::{Corner, Doubt},
     profile,
-    protocol::{ErrorKind, INCONCLUSIVE, Verdict},
-    settings::{ConfigError, either},
+    protocol::{ErrorKind, Verdict},
     verdict::Stop,
 };
-use std::str::FromStr;
-
-/// What a test does if its search finds nothing but proves little, for example because it ran out of time.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-pub enum Inconclusive {
-    /// It passes.
-    Allow,
-    /// It passes, and prints a warning that the test runner does not capture.
-    #[default]
-    Warn,
-    /// It fails.
-    Deny,
-}
-
-impl FromStr for Inconclusive {
-    type Err = ConfigError;
-
-    fn from_str(text: &str) -> Result<Self, ConfigError> {
-        match text {
-            "allow" => Ok(Self::Allow),
-            "warn" => Ok(Self::Warn),
-            "deny" => Ok(Self::Deny),
-            _ => Err(ConfigError::new("inconclusive", text, &either(&INCONCLUSIVE))),
-        }
-    }
-}
 
 impl Run<'_, '_> {
     /// `only_failures` describes a task that never got a message through.

@@ -3,15 +3,15 @@
 //! Invariants: a pin that fails fails the test, unless the test expects a failure; one that cannot be followed is never passed
 //! over silently; a test writes pins only through insta, and only if the environment asks for that.
 
-use super::{
-    Failure, Resolved,
-    config::Expect,
-    quiet,
-    replaying::divergence,
-    session::Shown,
-    test::{Ended, Pin, Run, finished},
+use super::{Ended, Pin, Run, finished, replaying::divergence};
+use crate::{
+    harness::{
+        config::{Expect, Resolved},
+        quiet,
+        session::{Failure, Shown},
+    },
+    replay::Replayed,
 };
-use crate::replay::Replayed;
 use delay_core::live::panics;
 use delay_formats::{
     panics::text_of,
