@@ -1,6 +1,7 @@
 //! Which crate and which room may use which.
 
 use crate::{
+    cycles::arrows_in,
     none,
     source::{block, positions, read, root, sources},
 };
@@ -9,14 +10,14 @@ use std::{
     process::Command,
 };
 
-/// The markers of the tables in ARCHITECTURE.md: for the model, the simulator and the command.
-const TABLES: [&str; 3] = ["arrows", "layers", "folders"];
+/// The markers of the tables in ARCHITECTURE.md: for the model, the simulator, the command, and the parts of large rooms.
+const TABLES: [&str; 4] = ["arrows", "layers", "folders", "parts"];
 
 /// The command holds these files as text, and compiles them into other crates.
 const COMPILED_ELSEWHERE: [&str; 2] =
     ["cargo-delay/src/model/watch/hooks.rs", "cargo-delay/src/unchanged/build/hooks.rs"];
 
-/// A crate, and one of its top-level modules.
+/// A crate or a folder, and one of its top-level modules.
 type Room = (String, String);
 
 /// The rows of the table between these markers: what each room may use in its crate.
@@ -90,6 +91,10 @@ fn the_arrows_of_the_map_are_those_of_the_code() {
         for other in named.filter(|other| ![room, "bug"].contains(&other.as_str())) {
             arrows.entry(other).or_insert_with(|| source.path.clone());
         }
+    }
+    let folders: BTreeSet<_> = allowed.keys().map(|(place, _)| place).filter(|place| place.ends_with('/')).collect();
+    for folder in folders {
+        used.extend(arrows_in(folder).into_iter().map(|(part, arrows)| ((folder.clone(), part), arrows)));
     }
     let mut problems = Vec::new();
     for (key @ (package, room), arrows) in &used {

@@ -125,6 +125,25 @@ fn modules(directory: &str) -> BTreeMap<Module, String> {
     files
 }
 
+/// For each part of a `folder` such as `a/src/b/`, the other parts that it names, each with a module that does so.
+/// The folder's own file is above all its parts, and is named as `mod.rs`.
+pub(crate) fn arrows_in(folder: &str) -> BTreeMap<String, BTreeMap<String, String>> {
+    let (package, inside) = folder.split_once("/src/").expect("the folder is in a crate's sources");
+    let (inside, mut files) = (module_of(inside.trim_end_matches('/')), modules(&format!("{package}/src/")));
+    for code in files.values_mut() {
+        // A visibility imports nothing.
+        *code = code.replace("pub(in crate::", "pub(in _");
+    }
+    let mut parts: BTreeMap<String, BTreeMap<_, _>> = BTreeMap::new();
+    for (module, targets) in imports(&files) {
+        let Some([part, ..]) = module.strip_prefix(&inside[..]) else { continue };
+        let named = targets.iter().filter_map(|target| target.strip_prefix(&inside[..]));
+        let others = named.map(|rest| rest.first().map_or("mod.rs", String::as_str)).filter(|other| other != part);
+        parts.entry(part.clone()).or_default().extend(others.map(|other| (other.to_owned(), module.join("::"))));
+    }
+    parts
+}
+
 #[test]
 fn the_command_and_its_driver_have_no_import_cycle() {
     for directory in ["cargo-delay/src/", "delay-driver/src/"] {
