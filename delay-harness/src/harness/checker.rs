@@ -20,7 +20,7 @@ use delay_formats::{
     },
     trace::{TestName, Trace},
 };
-use std::{future::Future, sync::atomic::AtomicBool, time::Duration};
+use std::{future::Future, num::NonZeroU64, sync::atomic::AtomicBool, time::Duration};
 
 /// Configures a check of a test body. A `const` can hold one and the attribute can name it (`config = SHARED`).
 #[derive(Clone, Copy, Debug)]
@@ -221,7 +221,7 @@ impl Checker {
     #[must_use]
     pub const fn max_memory(mut self, bytes: u64) -> Self {
         assert!(bytes > 0, "max_memory must be at least 1");
-        self.config.max_memory = Some(bytes);
+        self.config.max_memory = NonZeroU64::new(bytes);
         self
     }
 

@@ -17,7 +17,7 @@ use delay_formats::{
     },
     variables,
 };
-use std::{env, str::FromStr, thread, time::Duration};
+use std::{env, num::NonZeroU64, str::FromStr, thread, time::Duration};
 
 /// What a test expects of itself.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Hash, Default)]
@@ -113,7 +113,7 @@ pub(super) struct Config {
     pub(super) has_own_budget: bool,
     pub(super) max_states: Option<u64>,
     pub(super) max_cache: Option<u64>,
-    pub(super) max_memory: Option<u64>,
+    pub(super) max_memory: Option<NonZeroU64>,
     pub(super) samples: Option<u64>,
     pub(super) jobs: u32,
     pub(super) deterministic: bool,
@@ -335,7 +335,8 @@ impl Resolved {
         let Config { mode, max_delays, delta, cache, fingerprints, reduction, execution, samples, seed, .. } =
             self.config;
         let Config { budget, max_states, max_cache, jobs, deterministic, shard, .. } = self.config;
-        let (memory, run_memory, processes) = (self.config.max_memory, self.run_memory, self.processes);
+        let (memory, run_memory, processes) =
+            (self.config.max_memory.map(NonZeroU64::get), self.run_memory, self.processes);
         let limits = Limits { time: Some(budget), states: max_states, cache: max_cache, memory, run_memory, processes };
         Settings {
             divides: true,
@@ -469,7 +470,7 @@ mod tests {
     #[test]
     fn limits_on_memory_reach_the_search_and_leave_it_the_same_search() {
         let overrides = Overrides { max_memory: Some(800), processes: Some(4), ..Overrides::default() };
-        let resolved = Resolved::new(Config { max_memory: Some(7), ..Config::DEFAULT }, &overrides).unwrap();
+        let resolved = Resolved::new(Config { max_memory: NonZeroU64::new(7), ..Config::DEFAULT }, &overrides).unwrap();
         let Limits { memory, run_memory, processes, .. } = resolved.settings().limits;
         assert_eq!((memory, run_memory, processes), (Some(7), Some(800), Some(4)));
         assert_eq!(resolved.words(), Resolved::new(Config::DEFAULT, &Overrides::default()).unwrap().words());
