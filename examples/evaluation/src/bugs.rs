@@ -37,15 +37,17 @@ pub(crate) enum Family {
     /// Only on the scoreboard, like `Hang`.
     Cluster,
     Hang,
+    /// Clusters that the scoreboard runs only if the filter names this family.
+    HeldOut,
 }
 
 impl Family {
     /// Whether Table 1 of the paper has it.
     pub(crate) fn is_of_paper(self) -> bool {
-        !matches!(self, Self::Raft | Self::Channel | Self::Election | Self::Reported | Self::Cluster | Self::Hang)
+        matches!(self, Self::Commit | Self::Chain | Self::MultiPaxos | Self::Paxos | Self::Manager | Self::Driver)
     }
 
-    fn name(self) -> &'static str {
+    pub(crate) fn name(self) -> &'static str {
         match self {
             Self::Commit => "2pc",
             Self::Chain => "chain",
@@ -59,6 +61,7 @@ impl Family {
             Self::Reported => "reported",
             Self::Cluster => "cluster",
             Self::Hang => "hang",
+            Self::HeldOut => "held-out",
         }
     }
 }

@@ -36,7 +36,7 @@ const SHORT_TIME: Duration = Duration::from_mins(27);
 /// Measures which search finds which bug, and writes the tables. If it is stopped, the same command goes on.
 #[derive(Parser, Debug)]
 struct Options {
-    /// Only the bugs and protocols whose name contains this.
+    /// Only the bugs and protocols whose name contains this. The scoreboard runs `held-out` programs only if this begins with that word.
     #[arg(default_value = "")]
     filter: String,
     /// Only measure this part.

@@ -33,7 +33,7 @@ impl Group {
 
     fn of(row: &Row) -> Self {
         match row.family {
-            Family::Cluster => Self::Clusters,
+            Family::Cluster | Family::HeldOut => Self::Clusters,
             Family::Hang => Self::Hangs,
             _ => Self::Protocols,
         }
@@ -117,7 +117,7 @@ impl Board<'_> {
 /// Makes the runs that are missing, prints the tables and writes `scoreboard.csv`.
 pub(crate) fn evaluate(options: &Options) -> Result<(), Box<dyn Error>> {
     let Options { filter, budget, cores, .. } = options;
-    let rows: Vec<Row> = rows().filter(|row| row.name().contains(filter)).collect();
+    let rows = selected(filter);
     if rows.is_empty() {
         return Err(format!("no program has `{filter}` in its name").into());
     }
@@ -172,6 +172,12 @@ fn rows() -> impl Iterator<Item = Row> {
     bugs::all().into_iter().chain(programs::all())
 }
 
+/// The held-out programs never share a total with the others.
+fn selected(filter: &str) -> Vec<Row> {
+    let wants_held_out = filter.starts_with(Family::HeldOut.name());
+    rows().filter(|row| row.name().contains(filter) && (row.family == Family::HeldOut) == wants_held_out).collect()
+}
+
 fn meaning(search: &str) -> Option<(Column, Version)> {
     match search {
         CORRECT => Some((Column::Default, Version::Correct)),
@@ -222,6 +228,14 @@ mod tests {
     fn no_two_rows_have_one_name() {
         assert_eq!(rows().map(|row| row.name()).collect::<BTreeSet<_>>().len(), rows().count());
         assert_eq!(rows().filter(|row| Group::of(row) == Group::Protocols).count(), bugs::all().len());
+    }
+
+    #[test]
+    fn held_out_programs_run_only_if_the_filter_names_their_family() {
+        assert_eq!(
+            ["", "elasticsearch", "held-out", "held-out/ccf"].map(|filter| selected(filter).len()),
+            [115, 1, 4, 1]
+        );
     }
 
     #[test]

@@ -1,4 +1,4 @@
-//! Programs that never end, each in several variants: the rows that only the scoreboard has.
+//! Programs that never end, most in several variants: the rows that only the scoreboard has.
 //!
 //! Invariant: a variant leaves the bug possible and the fixed version correct. A program that lacks one says why.
 
@@ -9,6 +9,7 @@ mod etcd_old_leader_revokes;
 mod etcd_prevote_stuck;
 mod foca_both_declared_down;
 mod forgot_drop;
+mod held_out;
 mod kafka_empty_replica_joins;
 mod kubernetes_renewal_hangs;
 mod lock_order;
@@ -34,7 +35,7 @@ const TICK: Duration = Duration::from_millis(100);
 pub(crate) fn all() -> Vec<Row> {
     let mut clusters = [safety::rows(), liveness()].concat();
     clusters.sort_by_key(|row| row.mutation.split(',').next());
-    [clusters, hangs()].concat()
+    [clusters, hangs(), held_out::rows()].concat()
 }
 
 /// The clusters whose bug keeps a monitor hot for ever.
