@@ -11,7 +11,7 @@ mod newest_first;
 mod once_stable;
 
 use crate::bugs::{Family, Row, Version};
-use delay::{Algorithm, Cache, Measured, Reduction};
+use delay::{Algorithm, Cache, Expect, Measured, Mode, Reduction};
 use delay_explorers::search::strategies::{Part, Parts};
 use newest_first::NewestFirst;
 use once_stable::OnceStable;
@@ -28,6 +28,9 @@ pub(crate) const BUILT_IN: [&str; 5] = ["rr", "rtc", "prr", "ordered", "rtc-recv
 /// The bound up to which the fewest delays of a bug are found out.
 pub(crate) const DEPTH_MAX: u32 = 3;
 
+/// The `max_delays` of [`Column::Bounded`].
+const BOUND: u32 = 3;
+
 /// The states after which the small SES counts as out of memory.
 const SMALL_STATES: u64 = 10_000;
 
@@ -39,6 +42,8 @@ pub(crate) enum Column {
     Small(Algorithm),
     /// `mode = "ses"` as a test has it, with movers, and with the portfolio's time.
     Patient,
+    /// A test with `explorer = "rtc", mode = "ses", max_delays = 3`. On a buggy version, a failure beyond the bound counts.
+    Bounded,
     Portfolio,
     /// What `#[delay_test]` does.
     Default,
@@ -100,7 +105,8 @@ impl Column {
     /// Those that the scoreboard can be asked for. One that is here and not in `all` is on no page.
     pub(crate) fn selectable() -> impl Iterator<Item = Self> {
         let without = Part::STRATEGIES.into_iter().chain(Part::STAGES).map(|(part, name)| Self::Without(part, name));
-        Self::all().into_iter().chain(without).chain(Part::STRATEGIES.map(|(part, name)| Self::Only(part, name)))
+        let only = Part::STRATEGIES.map(|(part, name)| Self::Only(part, name));
+        Self::all().into_iter().chain([Self::Bounded]).chain(without).chain(only)
     }
 
     pub(crate) fn name(self) -> String {
@@ -109,6 +115,7 @@ impl Column {
             Self::Alone(algorithm, _) => algorithm.name().to_owned(),
             Self::Small(mode) => format!("small {}", mode.name()),
             Self::Patient => "patient ses".to_owned(),
+            Self::Bounded => format!("ses rtc {BOUND}"),
             Self::Portfolio => "portfolio".to_owned(),
             Self::Default => "default".to_owned(),
             Self::Without(_, name) => format!("without {name}"),
@@ -151,6 +158,10 @@ impl Column {
             Self::Alone(algorithm, explorer) => alone(algorithm).explorer(explorer).measure(body),
             Self::Small(mode) => alone(mode).max_states(SMALL_STATES).measure(body),
             Self::Patient => base.algorithm(Algorithm::Ses).probes(false).measure(body),
+            Self::Bounded => {
+                let expect = if version == Version::Correct { Expect::Pass } else { Expect::Fail };
+                base.explorer("rtc").mode(Mode::Ses).max_delays(BOUND).expect(expect).measure(body)
+            }
             Self::Portfolio => base.algorithm(Algorithm::Portfolio).measure(body),
             Self::Default => base.measure(body),
             Self::Without(part, _) => base.parts(Parts::ALL.without(part)).measure(body),

@@ -1,6 +1,6 @@
 //! The runs made so far, one JSON line each. A run that is in the file is not made again, so an evaluation resumes.
 
-use delay::{Measured, Stop};
+use delay::{Measured, Report, Stop};
 use serde::{Deserialize, Serialize};
 use std::{
     collections::BTreeMap,
@@ -38,6 +38,29 @@ pub(crate) enum End {
     Undecided,
 }
 
+/// What a search that found nothing says about the program.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub(crate) enum Claim {
+    Open,
+    /// A `PASS` that covers no bound on delays.
+    Baseline,
+    /// A `PASS` that covers a bound of at least one delay, or every state.
+    Bounded,
+}
+
+impl Claim {
+    pub(crate) fn of(report: &Report) -> Self {
+        let Report { coverage, stop, .. } = report;
+        if coverage.doubt(stop).is_some() {
+            Self::Open
+        } else if report.is_complete() || *stop == Stop::Delays || coverage.bounds().any(|bound| bound.delays > 0) {
+            Self::Bounded
+        } else {
+            Self::Baseline
+        }
+    }
+}
+
 /// What a run took.
 #[derive(Clone, Copy, PartialEq, Debug, Serialize, Deserialize)]
 pub(crate) struct Run {
@@ -56,6 +79,8 @@ pub(crate) struct Run {
     pub(crate) branches: (usize, usize),
     /// The bytes that it was allowed, if the journal says so.
     pub(crate) memory_max: Option<u64>,
+    /// Only the scoreboard records the claim.
+    pub(crate) claim: Option<Claim>,
 }
 
 impl Run {
@@ -72,6 +97,7 @@ impl Run {
             length: 0,
             branches: (0, 0),
             memory_max: None,
+            claim: None,
         }
     }
 
@@ -110,6 +136,7 @@ impl Run {
             length,
             branches: (0, 0),
             memory_max: None,
+            claim: None,
         })
     }
 }

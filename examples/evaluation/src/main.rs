@@ -42,7 +42,7 @@ struct Options {
     /// Only measure this part.
     #[arg(long, value_enum)]
     only: Option<Part>,
-    /// Only the column with this name, or `correct`, or `sometimes` on the scoreboard; can be given several times.
+    /// Only the column with this name, or `correct`, or on the scoreboard `correct NAME` or `sometimes`; can be given several times.
     #[arg(long)]
     search: Vec<String>,
     /// The full evaluation, which takes hours: 20 seeds, a budget of 10 and a limit of 1800, unless they are given.

@@ -10,7 +10,7 @@ use crate::{
     cell::quantile,
     child::{self, Answer},
     columns::Column,
-    journal::{End, Journal, Key, Run},
+    journal::{Claim, End, Journal, Key, Run},
     measure::{self, CORRECT},
     programs, resume,
     tables::table,
@@ -107,10 +107,19 @@ impl Board<'_> {
         lines.map(|cells: Vec<String>| cells.join(",") + "\n").collect()
     }
 
-    /// The rows whose correct version has failed, however late.
-    fn failing(&self) -> Vec<String> {
-        let fails = |row: &&Row| self.runs(row, CORRECT).iter().any(|run| run.end == End::Found);
-        self.rows.iter().filter(fails).map(Row::name).collect()
+    /// What a search says about the correct versions. A failure is an error, however late it comes.
+    fn verdict(&self, search: &str) -> Result<String, String> {
+        let programs = |is_listed: fn(&Run) -> bool| {
+            let rows = self.rows.iter().filter(|row| self.runs(row, search).iter().any(is_listed));
+            rows.map(Row::name).reduce(|names, name| format!("{names}; {name}"))
+        };
+        if let Some(failing) = programs(|run| run.end == End::Found) {
+            return Err(format!("the correct version fails: {failing}"));
+        }
+        let open = programs(|run| matches!(run.claim, None | Some(Claim::Open)));
+        let unbounded = programs(|run| run.claim == Some(Claim::Baseline));
+        let [open, unbounded] = [open, unbounded].map(|names| names.unwrap_or_else(|| "none".to_owned()));
+        Ok(format!("No correct version has failed.\nNot a PASS: {open}\nA PASS without a bounded claim: {unbounded}"))
     }
 }
 
@@ -122,7 +131,7 @@ pub(crate) fn evaluate(options: &Options) -> Result<(), Box<dyn Error>> {
         return Err(format!("no program has `{filter}` in its name").into());
     }
     let usual = || Column::scored().into_iter().map(Column::name).collect();
-    let mut searches: Vec<String> = if options.search.is_empty() { usual() } else { options.search.clone() };
+    let searches: Vec<String> = if options.search.is_empty() { usual() } else { options.search.clone() };
     let jobs = jobs(&rows, &searches, options.seeds)?;
     // The other parts give some searches more time, so their runs cannot stand here.
     let mut journal = resume(&options.runs.join(format!("scoreboard-{budget:?}-{cores}.jsonl")))?;
@@ -132,18 +141,13 @@ pub(crate) fn evaluate(options: &Options) -> Result<(), Box<dyn Error>> {
             "warning: the time of a short evaluation is over, and some runs are not made; the same command goes on"
         );
     }
-    let checks_correct = searches.iter().any(|search| search == CORRECT);
-    searches.retain(|search| search != CORRECT);
+    let (checks, searches): (Vec<_>, Vec<_>) = searches.into_iter().partition(|search| search.starts_with(CORRECT));
     let board = Board { rows: &rows, searches: &searches, journal: &journal, options };
     if !searches.is_empty() {
         publish(&board)?;
     }
-    if checks_correct {
-        let failing = board.failing();
-        if !failing.is_empty() {
-            return Err(format!("the correct version fails: {}", failing.join("; ")).into());
-        }
-        println!("No correct version has failed.");
+    for search in checks {
+        println!("{search}:\n{}", board.verdict(&search)?);
     }
     Ok(())
 }
@@ -165,7 +169,8 @@ pub(crate) fn search(key: &Key, options: &Options) -> Option<Answer> {
         }
         _ => {}
     }
-    Some(Ok(run))
+    let claim = measured.report.failure.is_none().then(|| Claim::of(&measured.report));
+    Some(Ok(Run { claim, ..run }))
 }
 
 fn rows() -> impl Iterator<Item = Row> {
@@ -179,10 +184,14 @@ fn selected(filter: &str) -> Vec<Row> {
 }
 
 fn meaning(search: &str) -> Option<(Column, Version)> {
+    let column = |name: &str| Column::selectable().find(|column| column.name() == name);
     match search {
         CORRECT => Some((Column::Default, Version::Correct)),
         ANNOTATED => Some((Column::Default, Version::Annotated)),
-        name => Some((Column::selectable().find(|column| column.name() == name)?, Version::Buggy)),
+        _ => match search.split_once(' ') {
+            Some((CORRECT, name)) => Some((column(name)?, Version::Correct)),
+            _ => Some((column(search)?, Version::Buggy)),
+        },
     }
 }
 
@@ -243,6 +252,8 @@ mod tests {
         for column in Column::scored() {
             assert_eq!(meaning(&column.name()), Some((column, Version::Buggy)));
         }
+        assert_eq!(meaning("ses rtc 3"), Some((Column::Bounded, Version::Buggy)));
+        assert_eq!(meaning("correct ses rtc 3"), Some((Column::Bounded, Version::Correct)));
         assert!(jobs(&bugs::all(), &["pcx".to_owned()], 1).unwrap_err().starts_with("there is no search `pcx`"));
     }
 
@@ -274,6 +285,21 @@ mod tests {
         );
         assert_eq!(body(board.differences().unwrap()), ["| cluster/foca, reversed | 1 | 0 |"]);
         assert_eq!(board.csv().lines().nth(2), Some("\"cluster/foca, reversed\",1,0.5000,0,inf"));
-        assert_eq!(board.failing(), [hang]);
+        assert_eq!(board.verdict(CORRECT), Err(format!("the correct version fails: {hang}")));
+    }
+
+    #[test]
+    fn correct_versions_without_a_pass_or_a_bound_are_listed() {
+        let (folder, rows) = (tempfile::tempdir().unwrap(), selected("held-out"));
+        let mut journal = Journal::open(&folder.path().join("runs.jsonl"), String::new()).unwrap();
+        for (row, claim) in rows.iter().zip([None, Some(Claim::Open), Some(Claim::Bounded), Some(Claim::Baseline)]) {
+            let run = Run { claim, ..Run::without_counts(End::Time, Duration::ZERO) };
+            journal.add(Key::new(&row.name(), CORRECT, 0), run).unwrap();
+        }
+        let board = Board { rows: &rows, searches: &[], journal: &journal, options: &Options::parse_from([""]) };
+        assert_eq!(
+            board.verdict(CORRECT).unwrap().lines().skip(1).collect::<Vec<_>>(),
+            ["Not a PASS: held-out/ccf; held-out/cockroach", "A PASS without a bounded claim: held-out/redisraft"]
+        );
     }
 }
