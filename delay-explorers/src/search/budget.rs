@@ -115,7 +115,12 @@ impl<'a> Budget<'a> {
     /// The same, for which the time that has passed so far does not count.
     #[must_use]
     pub fn renewed(&self) -> Self {
-        Self { exempt: self.exempt + self.elapsed(), ..*self }
+        self.exempting(self.elapsed())
+    }
+
+    /// The same, for which so much of the time that has passed does not count.
+    pub(crate) fn exempting(&self, time: Duration) -> Self {
+        Self { exempt: self.exempt + time, ..*self }
     }
 
     /// The same with a limit on memory.

@@ -76,6 +76,7 @@ pub(super) struct Recorded {
 }
 
 /// Everything that the work needs but the explorer.
+#[derive(Clone)]
 pub(super) struct Session<'s, 'b> {
     pub(super) program: Program<'b>,
     pub(super) settings: Settings,
@@ -187,7 +188,11 @@ impl<'b> Session<'_, 'b> {
         path
     }
 
-    pub(super) fn minimise(&self, explorer: &AnyExplorer, finding: &Finding, first: Failure) -> Failure {
+    /// Makes a confirmed finding smaller, and passes the failure to `on_failure` before and after that.
+    pub(super) fn minimise(&mut self, explorer: &AnyExplorer, finding: &Finding, first: Failure) -> (Finding, Failure) {
+        // The assumptions no longer change, since a replay has to find this execution under the same ones.
+        (self.program.options.premises_are_given, self.program.options.patience) = (true, u64::MAX);
+        (self.on_failure)(&first);
         // In a program that never ends, each candidate that passes would run up to `max_steps`.
         let mut program = self.program;
         let enough = u32::try_from(2 * first.events.len().max(finding.steps as usize)).unwrap_or(u32::MAX);
@@ -196,14 +201,14 @@ impl<'b> Session<'_, 'b> {
         }
         let smallest = quiet::muted(|| minimise::minimise(program, explorer, finding.clone(), &self.budget));
         if smallest == *finding {
-            return first;
+            return (smallest, first);
         }
         match self.record(explorer, &smallest) {
             Ok(Recorded { failure, doubts, relies_on_waker: None, .. }) if doubts.is_empty() => {
                 (self.on_failure)(&failure);
-                failure
+                (smallest, failure)
             }
-            _ => first,
+            _ => (finding.clone(), first),
         }
     }
 

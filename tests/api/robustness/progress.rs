@@ -71,12 +71,20 @@ fn samplers_report_the_states_of_the_exhaustive_search() {
             is_endless: false,
             has_horizon: false,
             shard: Shard::WHOLE,
+            may_exceed_bound: false,
         };
         let (splitter, others) = (Splitter::default(), Vec::new());
         let mut resources =
             Resources { budget, baseline_budget: None, baseline: None, splitter, others, parts: Parts::ALL };
-        strategies::search(program, explorer, &Settings { limits, ..Settings::default() }, facts, &mut resources)
-            .outcome
+        strategies::search(
+            program,
+            explorer,
+            &Settings { limits, ..Settings::default() },
+            facts,
+            &mut resources,
+            &strategies::end_search,
+        )
+        .outcome
     });
     assert!(outcome.coverage.probed > 0, "samples follow the exhaustive search");
     assert!(reports.is_sorted_by_key(|progress| progress.executions));

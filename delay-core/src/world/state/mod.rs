@@ -6,6 +6,7 @@ mod fingerprint;
 mod key;
 mod lazy;
 mod links;
+pub mod offers;
 pub mod parts;
 mod places;
 pub mod preview;

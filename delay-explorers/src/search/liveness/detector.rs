@@ -31,6 +31,8 @@ pub(crate) struct Detector {
     can_return: Option<bool>,
     /// The steps after which the body returns in the default schedule; 0 if it does not.
     pub(crate) usual_return: u32,
+    /// The baseline has yet to find out whether the body is meant to return, so the body is not checked.
+    pub(crate) skips_body: bool,
     checks: u64,
     /// The steps of all samples, and those of their checks.
     sample_steps: u64,
@@ -103,7 +105,7 @@ impl Detector {
         }
         let is_endless = self.can_return == Some(false) && !live.world().fairness().is_body_locked_out();
         let mut goals = dead_end::owed(live.world());
-        goals.retain(|goal| *goal != Goal::Body || !is_endless);
+        goals.retain(|goal| *goal != Goal::Body || !is_endless && !self.skips_body);
         goals
     }
 

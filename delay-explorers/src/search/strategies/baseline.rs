@@ -113,6 +113,7 @@ fn run_default<'b>(
     let (ran_on, world) = (RunOn::judge(&driven), driven.live.world());
     let has_ended = driven.first().is_none() && world.steps() < driven.live.options().max_steps.into();
     shared.detector.usual_return = if world.fairness().owes(Goal::Body) { 0 } else { awaited };
+    shared.detector.skips_body = false;
     // A body that has returned in no schedule is for `hang::search` to judge.
     let is_wanted = |goal| goal != Goal::Body || has_ever_returned();
     let found = shared.detector.check(&mut driven, &shared.explorer, &mut meter, is_wanted);
@@ -122,7 +123,7 @@ fn run_default<'b>(
 impl<'s, 'b> Strategy<'s, 'b> for Baseline<'b> {
     fn take_turn(&mut self, shared: &mut Shared<'s, 'b>, steps: u64) -> Result<Turn, Box<Ended>> {
         let is_new = self.pass.is_none();
-        let grain = if self.covered.is_empty() && shared.lacked.is_empty() { Grain::Coarse } else { Grain::Racing };
+        let grain = if self.done.schedules + self.done.cut == 0 { Grain::Coarse } else { Grain::Racing };
         let (mut runner, mut candidates) =
             self.pass.take().unwrap_or_else(|| (Runner::new(shared.program_of(grain)), Vec::new()));
         let ran = if is_new {

@@ -1,6 +1,6 @@
 //! The deviations of the baseline: the first one of each kind at each place in the code that the default schedule reaches.
 
-use super::trial::{Action, Stalled, Trial};
+use super::trial::{Action, Trial};
 use crate::search::{
     budget::Spent,
     execution::places::{Place, kind_of},
@@ -86,7 +86,7 @@ impl<'c> Collector<'c> {
             self.add(step, Action::Choose(choice), kind, key);
         }
         if !actor.is_environment() && world.state.choosing().is_none() {
-            self.add(step, Action::Stall(Stalled { task: actor, node: None }), Kind::Stall, place.in_code);
+            self.add(step, Action::Stall(actor), Kind::Stall, place.in_code);
         }
     }
 

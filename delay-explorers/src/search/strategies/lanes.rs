@@ -5,16 +5,16 @@
 //! Invariant: the failure of a further lane counts only if it shows again in the first.
 
 use super::{
-    Ended, Resources, Samplers, sampling,
+    Ended, Judgement, Resources, Samplers, end_search, sampling,
     scheduler::{Scheduler, shares_statics},
     shared::{Grain, Shared},
 };
 use crate::search::{
     budget::Budget,
-    context::finding,
+    context::{Program, finding},
     execution::run::{Ran, run as execute},
 };
-use delay_core::live::{Status, native::platform::Fork, traced};
+use delay_core::live::{Options, Status, native::platform::Fork, traced};
 use delay_formats::{
     coverage::Conditions,
     hash::Fingerprint,
@@ -23,6 +23,7 @@ use delay_formats::{
 };
 use serde::{Deserialize, Serialize};
 use std::{
+    cell::Cell,
     sync::{
         atomic::{AtomicU64, Ordering::Relaxed},
         mpsc,
@@ -59,18 +60,22 @@ struct Answer {
 #[derive(Debug, Serialize, Deserialize)]
 struct Failure {
     grain: u32,
+    /// Incidents may have added this premise.
+    reads_clock: bool,
+    /// The sample was free to exceed `max_delays`, so its failure does not end the other lanes.
+    exceeds_bound: bool,
     deviations: Vec<Deviation>,
     dead_end: Option<DeadEnd>,
 }
 
 /// The further lanes of a search. It has none if the exhaustive search uses the cores, or if its result must not depend on them.
-pub(super) fn count(shared: &mut Shared<'_, '_>) -> Option<Lanes> {
+pub(super) fn count<'s, 'b: 's>(shared: &mut Shared<'s, 'b>) -> Option<Lanes> {
     let Settings { jobs, deterministic, limits, .. } = shared.settings;
     if jobs <= 1
         || shared.lead.is_some()
         || deterministic
         || limits.states.is_some()
-        || shared.facts.samplers == Samplers::None
+        || shared.facts.samplers == Samplers::None && (!shared.facts.is_endless || sampling(shared, &[]).is_empty())
     {
         return None;
     }
@@ -94,13 +99,22 @@ pub(super) fn run<'s, 'b>(
     let (facts, lacked, budget, tips) = (shared.facts, shared.lacked, shared.budget, shared.tips.clone());
     let further = |number: u32, budget: &Budget<'_>| {
         let seed = Fingerprint::default().with(settings.seed).with(number.into()).short();
+        let exceeds_bound = Cell::new(false);
+        let judge = |ended| {
+            exceeds_bound.set(true);
+            end_search(ended)
+        };
         let mut own = Shared::new(program, &explorer, &Settings { seed, ..settings }, facts, &resources);
         (own.budget, own.lacked, own.is_further_lane) = (budget.silent(), lacked, true);
+        own.judge = &judge;
         own.tips.clone_from(&tips);
         let Ended { outcome, options } = *Scheduler::new(sampling(&own, &resources.others), &resources).run(&mut own);
-        let grain = programs.iter().position(|program| program.options == options);
+        let grain =
+            programs.iter().position(|program| Options { premises: options.premises, ..program.options } == options);
         let failure = outcome.stop.finding().zip(grain).map(|(finding, grain)| Failure {
             grain: grain as u32,
+            reads_clock: options.premises.reads_clock,
+            exceeds_bound: exceeds_bound.get(),
             deviations: finding.deviations.clone(),
             dead_end: if let Some(Forever::DeadEnd(at)) = finding.violation.forever() { Some(at) } else { None },
         });
@@ -112,15 +126,25 @@ pub(super) fn run<'s, 'b>(
     for answer in &answers {
         program.body.note_conditions(&answer.conditions);
     }
-    let confirm = |Failure { grain, deviations, dead_end }| {
-        let program = programs.get(grain as usize)?;
-        let mut live = program.live();
-        live.watch(dead_end.map(Forever::DeadEnd));
-        let ran = execute(&mut live, &explorer, &deviations, None, &mut budget.unlimited().meter());
-        (ran == Ran::Through(Status::Violated)).then(|| shared.found(program, finding(&live, deviations), &mut live))
-    };
     let failures = answers.into_iter().filter_map(|answer| answer.failure).filter(|_| ended.outcome.stop.is_open());
-    failures.into_iter().find_map(confirm).unwrap_or(ended)
+    failures.into_iter().find_map(|failure| confirm(failure, &programs, shared)).unwrap_or(ended)
+}
+
+/// Repeats the failure of a further lane in the first. Returns the end of the search, if the failure ends it.
+fn confirm<'b>(failure: Failure, programs: &[Program<'b>], shared: &mut Shared<'_, 'b>) -> Option<Box<Ended>> {
+    let Failure { grain, reads_clock, exceeds_bound, deviations, dead_end } = failure;
+    let mut program = *programs.get(grain as usize)?;
+    program.options.premises.reads_clock = reads_clock;
+    let mut live = program.live();
+    live.watch(dead_end.map(Forever::DeadEnd));
+    let ran = execute(&mut live, &shared.explorer, &deviations, None, &mut shared.budget.unlimited().meter());
+    let ended = (ran == Ran::Through(Status::Violated))
+        .then(|| shared.found(&program, finding(&live, deviations), &mut live))?;
+    drop(live);
+    if !exceeds_bound {
+        return Some(ended);
+    }
+    if let Judgement::EndSearch(ended) = shared.judge(*ended) { Some(ended) } else { None }
 }
 
 #[expect(clippy::disallowed_methods, reason = "the lanes are joined here")]
@@ -146,7 +170,10 @@ fn side_by_side<T>(
     let forks: Vec<Fork> = (0..copies).filter_map(fork).collect();
     let (sender, answers) = mpsc::channel();
     let tell = |answer: Answer| {
-        end.fetch_min(if answer.failure.is_some() { earliest } else { u64::MAX }, Relaxed);
+        end.fetch_min(
+            if answer.failure.as_ref().is_some_and(|it| !it.exceeds_bound) { earliest } else { u64::MAX },
+            Relaxed,
+        );
         _ = sender.send(answer);
     };
     let (ended, mut all) = thread::scope(|scope| {

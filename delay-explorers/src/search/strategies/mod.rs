@@ -4,7 +4,7 @@
 //! |---|---|
 //! | `baseline.rs` | the default schedule, and one deviation of each kind at each place in the code |
 //! | `sweep.rs` | each fault at each step of the default schedule |
-//! | `incidents.rs` | samples with several faults and stalls in quick succession |
+//! | `incidents.rs` | samples in which a few faults, pauses and slow links overlap |
 //! | `exhaustive.rs` | SES, which can visit every state |
 //! | `bounded.rs` | every schedule with few delays, up to a virtual time |
 //! | `guided.rs` | samples that continue earlier ones, and that `sometimes!` steers |
@@ -30,7 +30,8 @@
 //! The [`Facts`] of a test decide which strategies run, and which share of the steps each one gets:
 //!
 //! - If the test names `mode = "ses"`, `max_delays` or `execution = "live"`, the search takes no random samples, except
-//!   incidents if the default schedule does not end.
+//!   incidents in a *cluster*: a program whose default schedule does not end, or is long and ends at a `horizon`.
+//!   With `max_delays`, further incidents exceed that bound (`risk.rs`).
 //!   `mode = "portfolio"` adds samplers and explorers instead.
 //! - If the test turns off `Checker::probes`, only the exhaustive strategy runs, and the bounded one joins it once an
 //!   execution is long.
@@ -63,6 +64,7 @@ mod incidents;
 mod lanes;
 mod parts;
 mod priorities;
+mod risk;
 mod samples;
 mod scheduler;
 mod shared;
@@ -82,6 +84,7 @@ use guided::Guided;
 use incidents::Incidents;
 pub use parts::{Part, Parts};
 use priorities::Priorities;
+pub use risk::{Judge, Judgement, end_search};
 use samples::Samples;
 pub use scheduler::search;
 pub use shared::Resources;
@@ -110,6 +113,18 @@ pub struct Facts {
     pub has_horizon: bool,
     /// The part of the samples and of the sweep that this search takes. The other strategies are not divided.
     pub shard: Shard,
+    /// The test has `max_delays`, and samples may spend more.
+    pub may_exceed_bound: bool,
+}
+
+/// With a `horizon`, a default schedule of so many steps is taken to be too long for an exhaustive search.
+const CLUSTER_STEPS_MIN: u32 = 256;
+
+impl Facts {
+    /// Whether the program never ends by itself, so that samples come first.
+    pub fn is_cluster(self) -> bool {
+        self.is_endless || self.has_horizon && self.default_steps >= CLUSTER_STEPS_MIN
+    }
 }
 
 /// Which samplers take turns.
@@ -170,11 +185,13 @@ struct Entry<'s, 'b> {
     weight: u64,
     /// The steps that it has had.
     steps: u64,
+    /// Further steps, from before the turns began.
+    early_steps: u64,
     is_done: bool,
 }
 
 fn entry<'s, 'b>(part: Part, weight: u64, strategy: impl Strategy<'s, 'b> + 's) -> Entry<'s, 'b> {
-    Entry { part, strategy: Box::new(strategy), weight, steps: 0, is_done: false }
+    Entry { part, strategy: Box::new(strategy), weight, steps: 0, early_steps: 0, is_done: false }
 }
 
 /// The shares of the steps.
@@ -193,13 +210,14 @@ impl Weights {
         let factor = if is_exhaustive { 6 } else { 1 };
         let [exhaustive, bounded, faults, incidents, guided] =
             match (facts.is_endless, facts.default_steps >= LONG_STEPS) {
-                (true, _) if is_exhaustive => [4, 16, 48, 8, 8],
-                (true, _) => [1, 4, 48, 48, 16],
+                (true, _) if is_exhaustive => [4, 16, 48, 64, 8],
+                (true, _) => [1, 4, 24, 64, 16],
                 (false, true) => [16 * factor, 2, 16, 16, 48],
                 (false, false) => [8 * factor, 2, 2, 4, 4],
             };
         // A cluster that only its horizon ends needs the sweep as much as an endless one does.
         let faults = if facts.has_horizon && !facts.is_endless { exhaustive + incidents + guided } else { faults };
+        let incidents = if facts.is_cluster() && !facts.wants_proof { incidents.max(faults) } else { incidents };
         Self { exhaustive, bounded, faults, incidents, guided }
     }
 }
@@ -223,9 +241,14 @@ fn systematic<'s, 'b: 's>(shared: &Shared<'s, 'b>, others: &[AnyExplorer]) -> Ve
 /// The strategies that further cores run too.
 fn sampling<'s, 'b: 's>(shared: &Shared<'s, 'b>, others: &[AnyExplorer]) -> Vec<Entry<'s, 'b>> {
     let (facts, weights, mut entries) = (shared.facts, Weights::of(shared.facts), Vec::new());
-    if facts.samplers != Samplers::None || facts.is_endless && facts.has_probes && shared.settings.max_delays != Some(0)
-    {
-        entries.push(entry(Part::Incidents, weights.incidents, Incidents::default()));
+    let may_sample = facts.has_probes && shared.settings.max_delays != Some(0);
+    if may_sample && facts.may_exceed_bound {
+        entries.push(entry(Part::Incidents, weights.incidents, Incidents::beyond_bound()));
+    }
+    if facts.samplers != Samplers::None || may_sample && facts.is_cluster() {
+        // Within a bound, most incidents repeat what the sweep and the bounded strategy do.
+        let weight = weights.incidents.div_ceil(if shared.settings.max_delays.is_some() { 6 } else { 1 });
+        entries.push(entry(Part::Incidents, weight, Incidents::default()));
     }
     if facts.samplers != Samplers::None {
         entries.push(entry(Part::Guided, weights.guided, Samples::new(Guided)));

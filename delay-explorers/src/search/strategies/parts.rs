@@ -7,7 +7,7 @@ pub enum Part {
     Baseline,
     /// Each fault at each step of the default schedule.
     Faults,
-    /// Samples with a few faults and stalls in quick succession.
+    /// Samples in which a few faults, pauses and slow links overlap.
     Incidents,
     /// SES, which can visit every state.
     Exhaustive,

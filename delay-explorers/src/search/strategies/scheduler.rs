@@ -1,8 +1,9 @@
-//! The one loop over strategies. The baseline runs first. Then the strategy that is furthest behind its share of the steps gets the next turn.
+//! The one loop over strategies. The baseline runs first, in a cluster by turns with incidents. Then the strategy that is furthest behind its
+//! share of the steps gets the next turn.
 
 use super::{
-    Ended, Entry, Facts, Part, Resources, Samplers, baseline::Baseline, entry, lanes, lead, sampling, shared::Shared,
-    systematic,
+    Ended, Entry, Facts, Judge, Part, Resources, Samplers, baseline::Baseline, entry, lanes, lead, sampling,
+    shared::Shared, systematic,
 };
 use crate::{
     any::AnyExplorer,
@@ -28,6 +29,12 @@ const HEAD_START: u64 = 1 << 14;
 /// The steps for each unit of weight that a strategy gets before the search ends early, or at `max_states`.
 const SHARE_MIN: u64 = 1 << 11;
 
+/// In a cluster, incidents get so many steps before the baseline begins, and at most so many before it is complete.
+const OPENING_STEPS: (u64, u64) = (1 << 15, 1 << 19);
+
+/// Between those two, incidents get so many steps for each step of the baseline.
+const OPENING_FACTOR: u64 = 3;
+
 /// Runs the strategies until one of them ends the search.
 pub fn search(
     program: Program<'_>,
@@ -35,6 +42,7 @@ pub fn search(
     settings: &Settings,
     facts: Facts,
     resources: &mut Resources<'_>,
+    judge: Judge<'_>,
 ) -> Ended {
     // With it another lane can end the first.
     let end = AtomicU64::new(u64::MAX);
@@ -44,23 +52,53 @@ pub fn search(
     baseline.is_done = !parts.has(Part::Baseline) || !facts.has_probes || resources.baseline.is_some();
     let has_head_start = !facts.is_endless && parts.has(Part::Exhaustive) && parts.has(Part::HeadStart);
 
-    shared.budget = resources.baseline_budget.unwrap_or(resources.budget);
-    let mut stop = baseline.run_ahead(&mut shared, u64::MAX).err();
+    (shared.budget, shared.judge) = (resources.baseline_budget.unwrap_or(resources.budget), judge);
+    let mut samplers = sampling(&shared, &resources.others);
+    let has_opening = facts.is_cluster() && (settings.max_delays.is_none() || facts.may_exceed_bound);
+    let incidents = samplers.first_mut().filter(|entry| has_opening && parts.has(entry.part));
+    let mut stop = open(&mut baseline, incidents, &mut shared).err();
+    resources.exempt_judging(&mut shared);
     if resources.baseline_budget.is_some() && stop.as_ref().is_none_or(|it| it.outcome.stop == Stop::Time) {
         (resources.baseline_budget, resources.budget, stop) = (None, resources.budget.renewed(), None);
     }
     shared.budget = resources.budget.ending_at(&end);
     let stop = stop.or_else(|| lead.run_ahead(&mut shared, if has_head_start { HEAD_START } else { 0 }).err());
-    let others = systematic(&shared, &resources.others).into_iter().chain(sampling(&shared, &resources.others));
+    let others = systematic(&shared, &resources.others).into_iter().chain(samplers);
     let mut scheduler = Scheduler::new([lead, baseline].into_iter().chain(others), resources);
     let ended = stop.unwrap_or_else(|| match lanes::count(&mut shared) {
         None => scheduler.run(&mut shared),
         Some(lanes) => lanes::run(lanes, &mut shared, &end, resources, |shared| scheduler.run(shared)),
     });
     let ended = if ended.outcome.stop.is_open() { scheduler.conclude(&mut shared, &ended) } else { *ended };
+    resources.exempt_judging(&mut shared);
     resources.baseline = shared.coverage.baseline.filter(|baseline| baseline.pending == 0);
     resources.splitter = shared.splitter;
     ended
+}
+
+/// Runs the baseline to its end. Incidents find most bugs of a cluster sooner, so they get most of the steps at first.
+fn open<'s, 'b>(
+    baseline: &mut Entry<'s, 'b>,
+    incidents: Option<&mut Entry<'s, 'b>>,
+    shared: &mut Shared<'s, 'b>,
+) -> Result<(), Box<Ended>> {
+    if let Some(incidents) = incidents.filter(|_| !baseline.is_done) {
+        shared.detector.skips_body = shared.facts.body_steps == 0;
+        while !baseline.is_done {
+            let share = (OPENING_STEPS.0 + OPENING_FACTOR * baseline.early_steps).min(OPENING_STEPS.1);
+            incidents.run_ahead(shared, share.saturating_sub(incidents.early_steps))?;
+            baseline.run_ahead(shared, HEAD_START / 2)?;
+        }
+    }
+    baseline.run_ahead(shared, u64::MAX)
+}
+
+impl Resources<'_> {
+    fn exempt_judging(&mut self, shared: &mut Shared<'_, '_>) {
+        let time = std::mem::take(&mut shared.judging_time);
+        self.budget = self.budget.exempting(time);
+        self.baseline_budget = self.baseline_budget.map(|budget| budget.exempting(time));
+    }
 }
 
 impl<'s, 'b> Entry<'s, 'b> {
@@ -74,7 +112,8 @@ impl<'s, 'b> Entry<'s, 'b> {
     /// Runs for up to so many steps, which do not count towards its share.
     fn run_ahead(&mut self, shared: &mut Shared<'s, 'b>, mut steps: u64) -> Result<(), Box<Ended>> {
         while steps > 0 && !self.is_done {
-            steps = steps.saturating_sub(self.take_turn(shared, steps.min(HEAD_START))?);
+            let taken = self.take_turn(shared, steps.min(HEAD_START))?;
+            (steps, self.early_steps) = (steps.saturating_sub(taken), self.early_steps + taken);
         }
         Ok(())
     }
@@ -84,7 +123,7 @@ impl<'s, 'b> Entry<'s, 'b> {
     }
 
     fn lacks_share(&self) -> bool {
-        !self.is_done && self.steps < SHARE_MIN * self.weight
+        !self.is_done && self.steps + self.early_steps < SHARE_MIN * self.weight
     }
 
     /// Whether the strategy gets further turns. After the lead has ended, that depends on why it has.

@@ -1,6 +1,9 @@
 //! What the strategies of one search have in common.
 
-use super::{Ended, Facts, Parts};
+use super::{
+    Ended, Facts, Parts,
+    risk::{Judge, Judgement, end_search},
+};
 use crate::{
     any::AnyExplorer,
     search::{
@@ -20,6 +23,7 @@ use delay_formats::{
     settings::{Premises, Settings, splits::Splits},
     verdict::{Conclusion, Finding},
 };
+use std::time::Duration;
 
 /// What outlasts a search that starts again under other assumptions.
 #[derive(Clone, Debug)]
@@ -52,6 +56,9 @@ pub(super) struct Shared<'s, 'b> {
     /// `lacked` no longer grows, since the first lane has to know the programs of the others.
     pub(super) is_further_lane: bool,
     pub(super) detector: Detector,
+    pub(super) judge: Judge<'s>,
+    /// The time that the judge has taken, which `budget` already leaves out.
+    pub(super) judging_time: Duration,
     /// The positions at which a `sometimes!` has first held for some strategy, each with the splits and premises of its steps.
     /// Guided samples take them from here.
     pub(super) tips: Vec<((Splits, Premises), Position)>,
@@ -96,6 +103,8 @@ impl<'s, 'b> Shared<'s, 'b> {
             lacked: Splits::NONE,
             is_further_lane: false,
             detector: Detector::new(facts.body_steps),
+            judge: &end_search,
+            judging_time: Duration::ZERO,
             tips: Vec::new(),
             coverage: Coverage { baseline: resources.baseline.clone(), ..Coverage::new(settings) },
             lead_so_far: Coverage::new(settings),
@@ -179,19 +188,34 @@ impl<'s, 'b> Shared<'s, 'b> {
         counted: &mut Totals,
     ) -> Result<u64, Box<Ended>> {
         self.collect_tips(live);
-        let mut totals = live.totals();
-        live.tear_down();
-        let (executions, steps) = (totals.executions - counted.executions, totals.steps - counted.steps);
-        self.coverage.totals.executions += executions;
-        self.coverage.totals.steps += steps;
-        counted.clone_from(&totals);
+        let steps = self.count_turn(live, counted);
+        let mut totals = counted.clone();
         if program.options.premises_are_given && !self.program.options.premises_are_given {
             // What only steps of single ops run into limits no claim.
             let Totals { links, releases, possible_faults, .. } = totals;
             totals = Totals { links, releases, possible_faults, ..Totals::default() };
         }
         self.learn(program, &totals)?;
-        Ok(executions + steps)
+        Ok(steps)
+    }
+
+    /// The same without taking note of what the executions have shown.
+    pub(super) fn count_turn(&mut self, live: &mut Live<'_>, counted: &mut Totals) -> u64 {
+        let before = std::mem::replace(counted, live.totals());
+        live.tear_down();
+        let (executions, steps) = (counted.executions - before.executions, counted.steps - before.steps);
+        self.coverage.totals.executions += executions;
+        self.coverage.totals.steps += steps;
+        executions + steps
+    }
+
+    /// Asks the judge about a sample beyond the bound, and stops the budget's clock meanwhile.
+    pub(super) fn judge(&mut self, ended: Ended) -> Judgement {
+        let began = self.budget.elapsed();
+        let judgement = (self.judge)(ended);
+        let time = self.budget.elapsed().saturating_sub(began);
+        (self.budget, self.judging_time) = (self.budget.exempting(time), self.judging_time + time);
+        judgement
     }
 
     /// Runs the paths to new conditions again, to turn them into positions that the executions of another strategy can follow.

@@ -31,9 +31,6 @@ use delay_formats::{
     verdict::{Conclusion, Finding},
 };
 
-/// The steps of a trial that runs on only briefly.
-const BRIEF_STEPS: u32 = 48;
-
 /// Why an execution ends the search.
 pub(super) enum Interruption {
     Spent(Spent),
@@ -81,18 +78,23 @@ impl<'b> Runner<'b> {
         shared: &mut Shared<'_, 'b>,
         ran: Result<(), Interruption>,
     ) -> Result<u64, Box<Ended>> {
+        if let Err(Interruption::Spent(_)) = ran {
+            shared.end_turn(&self.program, &mut self.live, &mut self.counted)?;
+        }
+        ran.map_err(|interruption| self.interrupt(shared, interruption))?;
+        shared.end_turn(&self.program, &mut self.live, &mut self.counted)
+    }
+
+    /// The end of the search that an interruption stands for.
+    pub(super) fn interrupt(&mut self, shared: &mut Shared<'_, 'b>, interruption: Interruption) -> Box<Ended> {
         let program = &self.program;
-        match ran {
-            Ok(()) => shared.end_turn(program, &mut self.live, &mut self.counted),
-            Err(Interruption::Found(finding)) => Err(shared.found(program, finding, &mut self.live)),
-            Err(Interruption::Restarts(needed)) => {
+        match interruption {
+            Interruption::Found(finding) => shared.found(program, finding, &mut self.live),
+            Interruption::Restarts(needed) => {
                 let totals = Totals { lacks: *needed, ..Totals::default() };
-                Err(shared.end(program, Conclusion::Refuted(program.options.premises), &totals))
+                shared.end(program, Conclusion::Refuted(program.options.premises), &totals)
             }
-            Err(Interruption::Spent(spent)) => {
-                shared.end_turn(program, &mut self.live, &mut self.counted)?;
-                Err(shared.end(program, spent.into(), &Totals::default()))
-            }
+            Interruption::Spent(spent) => shared.end(program, spent.into(), &Totals::default()),
         }
     }
 }
@@ -103,41 +105,15 @@ pub(super) enum Action {
     /// Another choice is made.
     Choose(Choice),
     /// A task stands still while the others go on.
-    Stall(Stalled),
+    Stall(Process),
 }
 
-/// A task that stands still, and with it all tasks of a node, if there is one.
-#[derive(Clone, Copy, Debug)]
-pub(super) struct Stalled {
-    pub(super) task: Process,
-    pub(super) node: Option<Process>,
-}
-
-impl Stalled {
-    /// The stalls that prevent a choice: that of the task which it moves, and that of its node if the node has further tasks.
-    pub(super) fn instead_of(world: &World, choice: Choice) -> impl Iterator<Item = Self> + use<> {
-        let task = match world.state.choosing().is_none().then(|| world.fairness().moved_by(choice)).flatten() {
-            Some(Demand::Process(task) | Demand::Timer(task, _)) => Some(task),
-            _ => None,
-        };
-        let tasks = &world.state.tasks;
-        let root = task.and_then(|task| tasks.node_of(task)).filter(|root| tasks.members(*root).len() > 1);
-        let nodes = [None].into_iter().chain(root.map(Some));
-        nodes.filter_map(move |node| Some(Self { task: task?, node }))
-    }
-
-    pub(super) fn includes(self, world: &World, task: Process) -> bool {
-        task == self.task || self.node.is_some() && world.state.tasks.node_of(task) == self.node
-    }
-
-    /// Whether a choice injects no fault, and moves none of these tasks.
-    pub(super) fn is_left_alone(self, world: &World, choice: Choice) -> bool {
-        let task = match world.fairness().moved_by(choice) {
-            _ if world.state.choosing().is_some() => return true,
-            Some(Demand::Process(task) | Demand::Timer(task, _)) => task,
-            _ => return choice.process == Process::CLOCK,
-        };
-        !self.includes(world, task)
+/// Whether a choice injects no fault, and does not move this task.
+fn leaves_alone(stalled: Process, world: &World, choice: Choice) -> bool {
+    match world.fairness().moved_by(choice) {
+        _ if world.state.choosing().is_some() => true,
+        Some(Demand::Process(task) | Demand::Timer(task, _)) => task != stalled,
+        _ => choice.process == Process::CLOCK,
     }
 }
 
@@ -156,6 +132,11 @@ impl<'l, 'b, 'm> Trial<'l, 'b, 'm> {
     pub(super) fn begin(live: &'l mut Live<'b>, shared: &Shared<'_, 'b>, meter: &'l mut Meter<'m>) -> Self {
         let (driven, delays_max) = (Driven::begin(live, &shared.explorer), shared.settings.max_delays);
         Self { driven, meter, run_on: RunOn::default(), delays_max, free_delays: 0 }
+    }
+
+    /// The same with another bound than the test's.
+    pub(super) fn bounded_by(self, delays_max: Option<u32>) -> Self {
+        Self { delays_max, ..self }
     }
 
     /// Starts the execution again.
@@ -209,7 +190,7 @@ impl<'l, 'b, 'm> Trial<'l, 'b, 'm> {
                 let delays_max = self.delays_max;
                 self.run_on.steps_max = LONG_STEPS.into();
                 let choose = |driven: &Driven<'_, '_>| {
-                    affordable(driven, delays_max).find(|choice| stalled.is_left_alone(driven.live.world(), *choice))
+                    affordable(driven, delays_max).find(|choice| leaves_alone(stalled, driven.live.world(), *choice))
                 };
                 self.run_on.run_with(&mut self.driven, self.meter, choose).map(drop)
             }
@@ -217,19 +198,17 @@ impl<'l, 'b, 'm> Trial<'l, 'b, 'm> {
     }
 
     /// The choice that ends a fault: it restarts a node, heals a partition or delivers a message that was held back.
-    pub(super) fn recovery(&self) -> Option<Choice> {
+    fn recovery(&self) -> Option<Choice> {
         self.driven.first().and_then(|_| recovery(self.world())).filter(|choice| self.can_afford(*choice))
     }
 
     /// Ends a fault. Returns false if none can end.
-    pub(super) fn recover(&mut self) -> Result<bool, Spent> {
+    fn recover(&mut self) -> Result<bool, Spent> {
         self.recovery().map_or(Ok(false), |choice| self.step(choice))
     }
 
-    /// Ends all faults and makes a few more steps, instead of outliving the longest wait.
+    /// Checks the execution where it stands, instead of outliving the longest wait.
     pub(super) fn finish_briefly(mut self, shared: &mut Shared<'_, 'b>) -> Result<(), Interruption> {
-        while self.recover()? {}
-        self.go_to(self.driven.at.steps + BRIEF_STEPS)?;
         let found = shared.detector.check_sample(&mut self.driven, &shared.explorer, self.meter);
         found.map_or(Ok(()), |finding| Err(Interruption::Found(finding)))
     }

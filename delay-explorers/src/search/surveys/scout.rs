@@ -132,11 +132,12 @@ pub fn repeats(context: &Context<'_, '_>) -> bool {
 pub fn survey_near(mut program: Program<'_>, explorer: &AnyExplorer, path: &[Choice], budget: &Budget<'_>) -> Splits {
     program.options.watches &= program.options.splits.watches_memory();
     (program.options.splits, program.options.premises_are_given) = (program.options.splits.boundaries(), true);
+    program.options.max_choices = program.options.max_choices.min(path.len() as u64 + 32);
     let (mut live, mut found) = (program.live(), Splits::NONE);
-    for number in 0..(SURVEYED_STEPS_MAX / (path.len() as u64 + 1)).clamp(1, SURVEYED_MAX) {
+    for number in 0..SURVEYED_MAX {
         walk_near(&mut live, explorer, path, &mut generator(0, 0, number));
         found.extend(&live.survey());
-        if is_slow(&live) || budget.is_spent() {
+        if is_slow(&live) || budget.is_spent() || live.totals().steps > SURVEYED_STEPS_MAX {
             break;
         }
     }

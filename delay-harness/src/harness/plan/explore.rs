@@ -23,13 +23,11 @@ impl Session<'_, '_> {
             }
             return report;
         };
+        self.risk = None;
         if matches!(self.work, Work::Find) {
             return report;
         }
-        // From here on it is about this execution, which a replay must find under the same.
-        (self.program.options.premises_are_given, self.program.options.patience) = (true, u64::MAX);
-        (self.on_failure)(&first);
-        let mut failure = self.minimise(explorer, &finding, first);
+        let (_, mut failure) = self.minimise(explorer, &finding, first);
         let path = self.narrate(explorer, &failure.trace, &mut failure.story);
         drop(silence);
         self.prints.show(&mut self.narrator(&failure.trace), &path, "the failing execution once more");

@@ -1,11 +1,12 @@
 //! One search from start to end: a warm-up, the search that the settings ask for, and the closing checks.
 //!
 //! Reading order: this file, `warm_up.rs` (the facts that decide which strategies run), `refine.rs` (what follows when a search
-//! refutes an assumption), `closing.rs`. The strategies and their scheduler are in `delay_explorers::search::strategies`.
+//! refutes an assumption), `risk.rs`, `closing.rs`. The strategies and their scheduler are in `delay_explorers::search::strategies`.
 
 mod closing;
 mod explore;
 mod refine;
+mod risk;
 mod warm_up;
 
 use super::{
@@ -33,6 +34,7 @@ use delay_formats::{
     verdict::{Conclusion, Stop, Violation},
 };
 use refine::{Change, Doubted};
+use std::cell::OnceCell;
 use warm_up::WarmUp;
 
 /// A test on its way to a report.
@@ -49,6 +51,8 @@ struct Run<'r, 's, 'b> {
     cache: Cache,
     jobs: u32,
     doubted: Option<Doubted>,
+    /// Splits were added for a doubted finding after a survey of its path alone. A new search needs the full survey first.
+    is_survey_due: bool,
     /// The search that has found nothing, and how many closing checks have followed it.
     searched: Option<Outcome>,
     checks_done: usize,
@@ -57,28 +61,7 @@ struct Run<'r, 's, 'b> {
 
 /// Runs the search. A failure is recorded, and not yet minimised.
 pub(super) fn run(session: &mut Session<'_, '_>, explorer: &AnyExplorer) -> Report {
-    let has_baseline = session.can_take_turns() && session.has_probes(session.settings.cache);
-    let mut run = Run {
-        first: WarmUp::default(),
-        base: session.program.options,
-        resources: Resources {
-            budget: session.budget,
-            baseline_budget: session.baseline_time.filter(|_| has_baseline).map(|time| session.budget.lasting(time)),
-            baseline: None,
-            splitter: Splitter::default(),
-            others: session.others.clone(),
-            parts: session.parts,
-        },
-        cache: session.settings.cache,
-        jobs: session.settings.jobs,
-        session,
-        explorer,
-        from: None,
-        doubted: None,
-        searched: None,
-        checks_done: 0,
-        failure: None,
-    };
+    let mut run = Run::new(session, explorer);
     if !run.session.budget.room().stays_full() {
         run.first = refine(|| run.warm_up());
     }
@@ -88,7 +71,36 @@ pub(super) fn run(session: &mut Session<'_, '_>, explorer: &AnyExplorer) -> Repo
     run.report(outcome)
 }
 
-impl Run<'_, '_, '_> {
+impl<'r, 's, 'b> Run<'r, 's, 'b> {
+    fn new(session: &'r mut Session<'s, 'b>, explorer: &'r AnyExplorer) -> Self {
+        let has_baseline = session.can_take_turns() && session.has_probes(session.settings.cache);
+        Self {
+            first: WarmUp::default(),
+            base: session.program.options,
+            resources: Resources {
+                budget: session.budget,
+                baseline_budget: session
+                    .baseline_time
+                    .filter(|_| has_baseline)
+                    .map(|time| session.budget.lasting(time)),
+                baseline: None,
+                splitter: Splitter::default(),
+                others: session.others.clone(),
+                parts: session.parts,
+            },
+            cache: session.settings.cache,
+            jobs: session.settings.jobs,
+            session,
+            explorer,
+            from: None,
+            doubted: None,
+            is_survey_due: false,
+            searched: None,
+            checks_done: 0,
+            failure: None,
+        }
+    }
+
     /// Goes on under the present assumptions, until the test has a result or one of them is refuted.
     fn attempt(&mut self) -> Result<Outcome, Refuted> {
         if let Some(outcome) = self.retrace() {
@@ -152,17 +164,21 @@ impl Run<'_, '_, '_> {
             shard: Shard::WHOLE,
             ..self.session.settings.with_movers(self.session.takes_movers())
         };
-        let mut ended = strategies::search(program, explorer, &settings, facts, &mut self.resources);
+        let (risk, session, first) = (OnceCell::new(), &*self.session, self.first);
+        let judge = &|ended| risk::judge(session.clone(), explorer, first, ended, &risk);
+        let mut ended = strategies::search(program, explorer, &settings, facts, &mut self.resources, judge);
         if settings.deterministic && settings.jobs > 1 && !ended.outcome.stop.is_open() {
             // Which failure several threads find first depends on their speed.
             let resources = &mut Resources { baseline: None, ..self.resources.clone() };
-            let again = strategies::search(program, explorer, &Settings { jobs: 1, ..settings }, facts, resources);
+            let again =
+                strategies::search(program, explorer, &Settings { jobs: 1, ..settings }, facts, resources, judge);
             ended = Some(again).filter(|again| !again.outcome.stop.is_open()).unwrap_or(ended);
         }
         if self.resources.parts.has(Part::FewDelays) && self.may_have_simpler_failure(&ended.outcome) {
             ended =
                 strategies::find_with_few_delays(program, explorer, &settings, facts, &self.resources).unwrap_or(ended);
         }
+        self.session.risk = self.session.risk.take().or(risk.into_inner());
         let Ended { outcome, options } = ended;
         (self.session.program.options, self.session.budget) = (options, self.resources.budget);
         outcome

@@ -5,7 +5,8 @@
 //! at once, and so do sampling and `"dpor"` if the test expects a pass.
 //!
 //! Before the first split, and for a failing path, a survey of 32 random executions finds the places that must not be
-//! split (`delay-core/src/live/task/survey.rs`). If merged states turn out to differ, the next search merges none.
+//! split (`delay-core/src/live/task/survey.rs`). In a program that never ends, the first survey waits until a search needs it.
+//! If merged states turn out to differ, the next search merges none.
 //!
 //! Invariants: only [`Run::assume`] changes an assumption; a search that begins anew has given one up, and a program has finitely many.
 
@@ -38,8 +39,8 @@ pub(super) enum Change {
     Split(Splits),
     /// The same for a finding that is in doubt. It was made without watching memory, and needs none.
     Doubt(Splits),
-    /// These starts and ready ops are steps. That needs no survey.
-    Boundaries(Splits),
+    /// Splits without the full survey: starts and ready ops need none, and a finding in a cluster has its path surveyed.
+    Unsurveyed(Splits),
     /// States are no longer merged.
     NoCache,
     /// Memory is no longer watched.
@@ -101,7 +102,7 @@ impl Run<'_, '_, '_> {
                 context.program.options.watches &= matches!(change, Change::Split(_)) || more.watches_memory();
                 options = Options { watches: options.watches, ..splitter.split(&context, &more).options };
             }
-            Change::Boundaries(more) => options.splits.extend(&more),
+            Change::Unsurveyed(more) => options.splits.extend(&more),
             Change::Unwatched => (options.splits, options.watches) = (options.splits.unwatched(), false),
             Change::NoCache | Change::Unbounded => {}
         }
@@ -110,7 +111,7 @@ impl Run<'_, '_, '_> {
 
     pub(super) fn warm_up(&mut self) -> Result<WarmUp, Refuted> {
         let budget = self.resources.baseline_budget.unwrap_or(self.session.budget);
-        self.session.warm_up(self.explorer, &budget).map_err(|splits| self.begin_anew(&Change::Boundaries(*splits)))
+        self.session.warm_up(self.explorer, &budget).map_err(|splits| self.begin_anew(&Change::Unsurveyed(*splits)))
     }
 
     /// For how many steps a search goes on although it lacks splits.
@@ -150,6 +151,10 @@ impl Run<'_, '_, '_> {
                 Some(Change::Premises(premises))
             }
             Conclusion::Refuted(_) => Some(Change::Split(outcome.coverage.totals.lacks)),
+            Conclusion::Finished(Stop::Nondeterministic(_)) if self.is_survey_due => {
+                self.catch_up_on_survey();
+                return Err(Refuted);
+            }
             Conclusion::Finished(Stop::Nondeterministic(_)) if self.searched.is_none() => {
                 self.explain_difference(&outcome.coverage)
             }
@@ -215,10 +220,19 @@ impl Run<'_, '_, '_> {
             );
             return Ok(Conclusion::Unsupported(Unsupported::Unmodelled(what)));
         }
-        if !doubts.is_empty() {
+        let budget = self.session.budget.overtime();
+        let survey_near = || scout::survey_near(before, explorer, &path, &budget);
+        if doubts.is_empty() {
+            if !failure.trace.splits.is_empty() && !self.is_survey_due {
+                self.assume(&Change::Split(survey_near()));
+            }
+        } else if self.first.is_endless && self.takes_turns() && !doubts.watches_memory() {
+            if !std::mem::replace(&mut self.is_survey_due, true) {
+                self.assume(&Change::Unsurveyed(survey_near()));
+            }
+            self.assume(&Change::Unsurveyed(doubts));
+        } else {
             self.assume(&Change::Doubt(doubts));
-        } else if !failure.trace.splits.is_empty() {
-            self.assume(&Change::Split(scout::survey_near(before, explorer, &path, &self.session.budget.overtime())));
         }
         if self.session.program.options.splits != before.options.splits {
             let lead = quiet::muted(|| Lead::of(before, explorer, &finding));
@@ -234,9 +248,18 @@ impl Run<'_, '_, '_> {
         let Doubted { lead, coverage } = self.doubted.take()?;
         let found = lead.and_then(|lead| self.follow(&lead));
         if found.is_none() && self.searched.is_none() {
+            self.catch_up_on_survey();
             self.assume(&Change::Split(coverage.totals.lacks));
         }
         found.map(|finding| Outcome { coverage, stop: finding.into() })
+    }
+
+    /// Runs the full survey, if a doubted finding has put it off.
+    fn catch_up_on_survey(&mut self) {
+        if std::mem::take(&mut self.is_survey_due) {
+            let found = self.resources.splitter.survey(&self.session.context(self.explorer, &self.session.budget));
+            self.assume(&Change::Split(found));
+        }
     }
 
     fn follow(&mut self, lead: &Lead) -> Option<Finding> {

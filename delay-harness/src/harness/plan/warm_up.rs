@@ -115,6 +115,7 @@ impl Session<'_, '_> {
             is_endless: first.is_endless,
             has_horizon: self.program.options.clocks.horizon.is_some(),
             shard: settings.shard,
+            may_exceed_bound: self.samples_beyond_bound && settings.max_delays.is_some() && self.risk.is_none(),
         }
     }
 

@@ -1,0 +1,82 @@
+//! The lasting conditions of an incident, and the choices that they leave.
+
+use delay_core::{
+    ids::Process,
+    world::{
+        Choice, Demand, World,
+        state::offers::{Cause, Offer},
+    },
+};
+
+/// Something that lasts for a while.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Condition {
+    PausedTask(Process),
+    PausedNode(Process),
+    /// A task gets no messages from one sender.
+    SlowLink {
+        from: Process,
+        to: Process,
+    },
+    /// A node is down, a link is cut or a message is held back, until the environment meets this demand.
+    Fault(Demand),
+}
+
+impl Condition {
+    fn prevents(self, world: &World, offer: Offer) -> bool {
+        match self {
+            Self::PausedTask(task) => offer.task == task,
+            Self::PausedNode(node) => world.state.tasks.node_of(offer.task) == Some(node),
+            Self::SlowLink { from, to } => {
+                offer.task == to && matches!(offer.cause, Cause::Message { sender } if sender == from)
+            }
+            Self::Fault(_) => false,
+        }
+    }
+}
+
+/// A condition ends at this virtual time or at this step, whichever comes first.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(super) struct End {
+    pub(super) time: u64,
+    pub(super) step: u32,
+}
+
+/// The conditions that hold now.
+#[derive(Debug, Default)]
+pub(super) struct Conditions(Vec<(Condition, End)>);
+
+impl Conditions {
+    pub(super) fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
+    /// A condition that holds already keeps its end.
+    pub(super) fn begin(&mut self, condition: Condition, end: End) {
+        if self.0.iter().all(|(other, _)| *other != condition) {
+            self.0.insert(self.0.partition_point(|(_, other)| *other <= end), (condition, end));
+        }
+    }
+
+    pub(super) fn allow(&self, world: &World, offer: Offer) -> bool {
+        !self.0.iter().any(|(condition, _)| condition.prevents(world, offer))
+    }
+
+    /// Removes the first condition that has ended by this time or step.
+    pub(super) fn take_ended(&mut self, by: End) -> Option<(Condition, End)> {
+        let index = self.0.iter().position(|(_, end)| end.time <= by.time || end.step <= by.step)?;
+        Some(self.0.remove(index))
+    }
+}
+
+pub(super) fn choices_of(world: &World, process: Process) -> impl Iterator<Item = Choice> + use<> {
+    (0..world.state.alternatives_of(process)).map(move |alternative| Choice { process, alternative })
+}
+
+/// The choices that end a fault, each with the demand that it meets.
+pub(super) fn recoveries(world: &World) -> impl Iterator<Item = (Choice, Demand)> {
+    let with_demand = |choice| Some((choice, world.fairness().moved_by(choice)?));
+    let arrivals = choices_of(world, Process::CLOCK).filter_map(with_demand);
+    let arrivals = arrivals.filter(|(_, demand)| matches!(demand, Demand::Late(..)));
+    choices_of(world, Process::FAULTS).map_while(with_demand).chain(arrivals)
+}

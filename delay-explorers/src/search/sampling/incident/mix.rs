@@ -1,0 +1,118 @@
+//! The parameters that each incident draws for itself. No single setting suits all bugs, so each has a few values that lie far apart.
+
+use delay_core::{
+    random::SplitMix64,
+    world::{World, state::offers::Cause},
+};
+use std::ops::Range;
+
+/// Most incidents begin within so many steps.
+const START_MAX: u32 = 64;
+
+/// The steps in which conditions begin, and the most steps for which they last after that.
+const LENGTHS: [u32; 3] = [32, 96, 96];
+const OVERHANGS: [u32; 3] = [16, 48, 96];
+
+/// With one chance in so many, these numbers of steps are doubled, again and again.
+const DOUBLED_ONE_IN: usize = 4;
+const DOUBLINGS_MAX: usize = 6;
+
+/// In a program that ends, one incident in so many begins at any step of the default schedule.
+const ANYWHERE_ONE_IN: usize = 8;
+
+/// How many conditions of each kind are attempted, on average. An attempt at a link or a message needs a step that receives one.
+const PAUSES: [u32; 4] = [0, 2, 6, 6];
+const SLOW_LINKS: [u32; 4] = [0, 4, 12, 24];
+const MESSAGE_FAULTS: [u32; 2] = [4, 12];
+const NODE_FAULTS: [u32; 3] = [1, 3, 6];
+
+/// The longest duration of a condition, in halves of one of the program's waits.
+const HALF_WAITS: [u64; 4] = [1, 4, 4, 12];
+
+/// One incident in so many measures its conditions in steps, so that they can end while tasks are busy and no time passes.
+const IN_STEPS_ONE_IN: usize = 4;
+
+/// See the module.
+#[derive(Clone, Debug)]
+pub(super) struct Mix {
+    /// The steps at which conditions begin.
+    pub(super) window: Range<u32>,
+    /// The step at which all conditions end at the latest.
+    pub(super) last_step: u32,
+    /// The steps that follow the last condition.
+    pub(super) aftermath: u32,
+    pub(super) pauses: u32,
+    pub(super) slow_links: u32,
+    pub(super) message_faults: u32,
+    pub(super) node_faults: u32,
+    /// `None` if conditions last for a number of steps.
+    pub(super) half_waits: Option<u64>,
+    /// Tasks run in any order, and not in the explorer's.
+    pub(super) shuffles: bool,
+    /// Explicit choices get random outcomes.
+    pub(super) draws_outcomes: bool,
+}
+
+impl Mix {
+    /// `length` is that of the default schedule, if it ends.
+    pub(super) fn draw(length: Option<u32>, random: &mut SplitMix64) -> Self {
+        let scale = 1 << (0..DOUBLINGS_MAX).take_while(|_| random.below(DOUBLED_ONE_IN) == 0).count();
+        let latest = match length {
+            Some(length) if random.below(ANYWHERE_ONE_IN) == 0 => length,
+            Some(length) => (length / 2).min(START_MAX * scale),
+            None => START_MAX * scale,
+        };
+        // A share of the incidents begins with the first step, since many bugs need a late start.
+        let start = (random.below(latest as usize * 5 / 4 + 1) as u32).saturating_sub(latest / 4);
+        let span = any(LENGTHS, random) * any([1, scale], random);
+        let end = start + length.map_or(span, |length| span.min(LENGTHS[0] + 2 * length));
+        Self {
+            window: start..end,
+            last_step: end + any(OVERHANGS, random) * scale,
+            aftermath: LENGTHS[0] * scale,
+            pauses: any(PAUSES, random),
+            slow_links: any(SLOW_LINKS, random),
+            message_faults: any(MESSAGE_FAULTS, random),
+            node_faults: any(NODE_FAULTS, random),
+            half_waits: (random.below(IN_STEPS_ONE_IN) > 0)
+                .then(|| any(HALF_WAITS, random) * u64::from(any([1, scale], random))),
+            shuffles: random.below(2) == 0,
+            draws_outcomes: random.below(4) > 0,
+        }
+    }
+
+    /// The same for a bound on delays, which shuffling or many pauses would use up before the first fault.
+    pub(super) fn frugal(self) -> Self {
+        Self { shuffles: false, pauses: self.pauses / 2, slow_links: self.slow_links / 8, ..self }
+    }
+}
+
+fn any<T: Copy, const N: usize>(values: [T; N], random: &mut SplitMix64) -> T {
+    values[random.below(N)]
+}
+
+/// The durations for which the program has been seen to wait: the longest of each place in the code.
+#[derive(Debug, Default)]
+pub(crate) struct Waits(Vec<(u64, u64)>);
+
+impl Waits {
+    /// Notes the pending timers, and the longest wait, which may be a deadline that the program only compares.
+    pub(super) fn learn(&mut self, world: &World) {
+        let timers = world.fairness().timers().filter_map(|offer| match offer.cause {
+            Cause::Timer { deadline, place } => Some((place, deadline.saturating_sub(world.state.clock.now()))),
+            _ => None,
+        });
+        let longest = world.ledger.recorder.longest_wait.nanos;
+        for (place, nanos) in timers.chain([(0, longest)]).filter(|(_, nanos)| (1..=longest).contains(nanos)) {
+            match self.0.iter_mut().find(|(known, _)| *known == place) {
+                Some((_, known)) => *known = nanos.max(*known),
+                None => self.0.push((place, nanos)),
+            }
+        }
+    }
+
+    /// One of the waits in nanoseconds, unless the program has no timers.
+    pub(super) fn draw(&self, random: &mut SplitMix64) -> Option<u64> {
+        self.0.get(random.below(self.0.len())).map(|(_, nanos)| *nanos)
+    }
+}
