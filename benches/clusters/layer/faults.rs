@@ -9,8 +9,8 @@ use madsim::{
 };
 use std::ops::Range;
 
-/// The virtual time after which a run ends, if it has operations left.
-pub(crate) const HORIZON: Duration = Duration::from_secs(120);
+/// The virtual time after which a run ends, if it has operations left and the program sets no horizon.
+const HORIZON: Duration = Duration::from_secs(120);
 
 // Each run draws one value from each of these ranges.
 const OPERATIONS: Range<f64> = 30.0..500.0;
@@ -27,20 +27,27 @@ const WITH_STALLS: f64 = 0.75;
 /// The share in which each node may start late.
 const WITH_LATE_STARTS: f64 = 0.5;
 
-/// The faults that a program allows. There are no partitions, because no program with a safety bug allows one.
-///
-/// The fixed programs withstand any number of faults, and more faults find the bugs sooner. So only crashes without a
-/// restart keep to their number.
-#[derive(Clone, Copy, Debug)]
+/// Whether a run keeps to the numbers in [`Faults`].
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Limits {
+    /// As in `delay`.
+    Kept,
+    /// The fixed programs withstand any number of faults. Only crashes without a restart keep to their number.
+    Lifted,
+}
+
+/// The faults that a program allows.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Faults {
     drop: u32,
     delay: u32,
+    partition: u32,
     crash: u32,
     restart: u32,
 }
 
 impl Faults {
-    pub const NONE: Self = Self { drop: 0, delay: 0, crash: 0, restart: 0 };
+    pub const NONE: Self = Self { drop: 0, delay: 0, partition: 0, crash: 0, restart: 0 };
 
     pub const fn drop(self, drop: u32) -> Self {
         Self { drop, ..self }
@@ -50,12 +57,28 @@ impl Faults {
         Self { delay, ..self }
     }
 
+    pub const fn partition(self, partition: u32) -> Self {
+        Self { partition, ..self }
+    }
+
     pub const fn crash(self, crash: u32) -> Self {
         Self { crash, ..self }
     }
 
     pub const fn restart(self, restart: u32) -> Self {
         Self { restart, ..self }
+    }
+
+    fn without_limits(self) -> Self {
+        let lift = |limit| if limit > 0 { u32::MAX } else { 0 };
+        let crash = if self.restart > 0 { lift(self.crash) } else { self.crash };
+        Self {
+            drop: lift(self.drop),
+            delay: lift(self.delay),
+            partition: lift(self.partition),
+            crash,
+            restart: lift(self.restart),
+        }
     }
 }
 
@@ -72,12 +95,13 @@ pub enum Time {
 pub struct Checker {
     faults: Faults,
     time: Time,
+    pub(crate) horizon: Duration,
 }
 
 impl Checker {
     #[expect(clippy::new_without_default, reason = "only constants use it")]
     pub const fn new() -> Self {
-        Self { faults: Faults::NONE, time: Time::Any }
+        Self { faults: Faults::NONE, time: Time::Any, horizon: HORIZON }
     }
 
     pub const fn faults(self, faults: Faults) -> Self {
@@ -87,13 +111,30 @@ impl Checker {
     pub const fn time(self, time: Time) -> Self {
         Self { time, ..self }
     }
+
+    pub const fn horizon(self, horizon: Duration) -> Self {
+        Self { horizon, ..self }
+    }
 }
 
-/// The probability of each fault at an operation that it can affect.
+/// The faults that a program names, apart from restarts.
+#[derive(Clone, Copy)]
+pub(crate) enum Fault {
+    Loss,
+    Hold,
+    Crash,
+    Partition,
+}
+
+/// The faults of one kind that a run can still have.
+struct Supply {
+    /// The probability at an operation that the fault can affect.
+    rate: f64,
+    left: u32,
+}
+
+/// The probability of each stall at an operation that it can affect. Like `delay`'s early timers, stalls have no limit.
 pub(crate) struct Rates {
-    pub(crate) loss: f64,
-    pub(crate) hold: f64,
-    pub(crate) crash: f64,
     pub(crate) pause: f64,
     /// That a message or a sync takes as long as a fault lasts.
     pub(crate) slow: f64,
@@ -104,27 +145,32 @@ pub(crate) struct Rates {
 /// The parameters of one run.
 pub(crate) struct Plan {
     pub(crate) random: GlobalRng,
-    pub(crate) rates: Rates,
+    rates: Rates,
+    /// In the order of [`Fault`].
+    supplies: [Supply; 4],
     /// What is left of each.
     pub(crate) operations: u32,
-    pub(crate) crashes: u32,
-    /// Whether a crashed node starts again.
-    pub(crate) restarts: bool,
+    pub(crate) restarts: u32,
     /// Upper limits, in seconds.
     latency: f64,
     duration: f64,
 }
 
 impl Plan {
-    pub(crate) fn draw(Checker { faults, time }: Checker, mut random: GlobalRng) -> Self {
+    pub(crate) fn draw(Checker { faults, time, .. }: Checker, limits: Limits, mut random: GlobalRng) -> Self {
+        let faults = if limits == Limits::Kept { faults } else { faults.without_limits() };
         let stalls = time == Time::Any;
         let mut rate = |is_allowed: bool, share, range| {
             if is_allowed && random.gen_bool(share) { log_uniform(&mut random, range) } else { 0.0 }
         };
+        let supplies = [
+            (faults.drop, MESSAGE_FAULT_RATE),
+            (faults.delay, MESSAGE_FAULT_RATE),
+            (faults.crash, NODE_FAULT_RATE),
+            (faults.partition, NODE_FAULT_RATE),
+        ]
+        .map(|(left, range)| Supply { rate: rate(left > 0, WITH_FAULT, range), left });
         let rates = Rates {
-            loss: rate(faults.drop > 0, WITH_FAULT, MESSAGE_FAULT_RATE),
-            hold: rate(faults.delay > 0, WITH_FAULT, MESSAGE_FAULT_RATE),
-            crash: rate(faults.crash > 0, WITH_FAULT, NODE_FAULT_RATE),
             pause: rate(stalls, WITH_STALLS, NODE_FAULT_RATE),
             slow: rate(stalls, WITH_STALLS, MESSAGE_FAULT_RATE),
             late: if stalls && random.gen_bool(WITH_LATE_STARTS) { 0.5 } else { 0.0 },
@@ -132,13 +178,21 @@ impl Plan {
         let latency = if stalls { LONGEST_LATENCY_SECONDS } else { LONGEST_ORDERED_LATENCY_SECONDS };
         Self {
             rates,
+            supplies,
             operations: log_uniform(&mut random, OPERATIONS) as u32,
-            crashes: if faults.restart > 0 { u32::MAX } else { faults.crash },
-            restarts: faults.restart > 0,
+            restarts: faults.restart,
             latency: log_uniform(&mut random, latency),
             duration: log_uniform(&mut random, LONGEST_FAULT_SECONDS),
             random,
         }
+    }
+
+    /// Decides whether the fault happens at this operation, and counts it. Callers ask only where it would have an effect.
+    pub(crate) fn injects(&mut self, fault: Fault) -> bool {
+        let Supply { rate, left } = &mut self.supplies[fault as usize];
+        let is_injected = *left > 0 && *rate > 0.0 && self.random.gen_bool(*rate);
+        *left -= u32::from(is_injected);
+        is_injected
     }
 
     pub(crate) fn happens(&mut self, rate: impl FnOnce(&Rates) -> f64) -> bool {

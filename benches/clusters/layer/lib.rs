@@ -11,14 +11,16 @@ mod node;
 mod run;
 pub mod storage;
 
-pub use faults::{Checker, Faults, Time};
+pub use faults::{Checker, Faults, Limits, Time};
 pub use input::{Sym, assume, input};
 pub use monitor::invariant;
+pub use run::Outcome;
 pub use std::collections;
 pub use tokio::{select, sync};
 
 pub mod prelude {
     pub use crate::{
+        Faults,
         monitor::{Monitor, announce, observe},
         net::Payload,
         node::Node,

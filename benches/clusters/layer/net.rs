@@ -4,8 +4,12 @@
 //! that `select!` cancels can lose one. Its connections lose no single message. Neither keeps a message for an endpoint
 //! that is not bound yet. A message here costs one timer, and a datagram of madsim costs three.
 
-use crate::{node::fault_point, run::Run};
-use madsim::time::{Instant, sleep_until};
+use crate::{faults::Fault, node::fault_point, run::Run};
+use madsim::{
+    plugin,
+    task::NodeId,
+    time::{Instant, sleep_until},
+};
 use std::{
     collections::VecDeque,
     convert::Infallible,
@@ -51,6 +55,8 @@ struct InFlight<M> {
 
 struct Inbox<M> {
     name: String,
+    /// The node that has bound the endpoint.
+    host: Option<NodeId>,
     /// Its endpoint was dropped, as in a crash. Messages are lost until it is bound again.
     is_closed: bool,
     /// In the order of arrival.
@@ -73,14 +79,21 @@ impl<M> Network<M> {
     pub fn address(&self, name: &str) -> Address {
         let mut inboxes = self.inboxes();
         Address(inboxes.iter().position(|inbox| inbox.name == name).unwrap_or_else(|| {
-            inboxes.push(Inbox { name: name.to_owned(), is_closed: false, queue: VecDeque::new(), receiver: None });
+            inboxes.push(Inbox {
+                name: name.to_owned(),
+                host: None,
+                is_closed: false,
+                queue: VecDeque::new(),
+                receiver: None,
+            });
             inboxes.len() - 1
         }))
     }
 
     pub fn endpoint(&self, name: &str) -> Endpoint<M> {
         let address = self.address(name);
-        self.inboxes()[address.0].is_closed = false;
+        let inbox = &mut self.inboxes()[address.0];
+        (inbox.host, inbox.is_closed) = (Some(plugin::node()), false);
         Endpoint { address, network: Self { delivery: self.delivery, inboxes: self.inboxes.clone() } }
     }
 
@@ -90,13 +103,14 @@ impl<M> Network<M> {
 
     fn post(&self, to: Address, mail: Mail<M>) {
         let inbox = &mut self.inboxes()[to.0];
-        if inbox.is_closed || Run::with(|run| run.plan.happens(|rates| rates.loss)) {
+        let is_cut_off = |run: &Run| inbox.host.is_some_and(|host| run.nodes.is_cut_off(host));
+        if inbox.is_closed || Run::with(|run| is_cut_off(run) || run.plan.injects(Fault::Loss)) {
             return;
         }
         let (is_held, latency) =
             Run::with(
                 |Run { plan, .. }| {
-                    if plan.happens(|rates| rates.hold) { (true, plan.duration()) } else { (false, plan.latency()) }
+                    if plan.injects(Fault::Hold) { (true, plan.duration()) } else { (false, plan.latency()) }
                 },
             );
         let mut arrival = Instant::now() + latency;

@@ -1,8 +1,12 @@
-//! Nodes and tasks, and their crashes, restarts and pauses, which madsim carries out.
+//! Nodes and tasks, and their crashes, restarts and pauses, which madsim carries out, and their partitions.
 //!
-//! A task that the test body spawns gets a node of its own, so that it can pause alone. It never crashes.
+//! A task that the test body spawns gets a node of its own, so that it can pause alone. As in `delay`, such a task
+//! never crashes, and reaches both sides of a partition.
 
-use crate::run::Run;
+use crate::{
+    faults::{Fault, Faults},
+    run::Run,
+};
 use madsim::{
     plugin,
     rand::{Rng, seq::IteratorRandom},
@@ -24,6 +28,10 @@ pub(crate) struct Nodes {
     nemesis: NodeHandle,
     /// The first runs the test body.
     members: Vec<Member>,
+    /// The members that the program has started as a [`Node`].
+    servers: Vec<NodeId>,
+    /// During a partition, a bit for each of `servers`, which says on which side it is.
+    sides: Option<u32>,
 }
 
 impl Nodes {
@@ -31,13 +39,20 @@ impl Nodes {
         let handle = Handle::current();
         let id = handle.create_node().init(move || stay_up(body())).build().id();
         let members = vec![Member { id, can_crash: false, is_up: true }];
-        Self { nemesis: handle.create_node().build(), handle, members }
+        Self { nemesis: handle.create_node().build(), handle, members, servers: Vec::new(), sides: None }
     }
 
     pub(crate) fn kill_all(&self) {
         for id in self.members.iter().map(|member| member.id).chain([self.nemesis.id()]) {
             self.handle.kill(id);
         }
+    }
+
+    /// Whether a partition lies between the current node and the other one.
+    pub(crate) fn is_cut_off(&self, other: NodeId) -> bool {
+        let Some(sides) = self.sides else { return false };
+        let side = |id| self.servers.iter().position(|server| *server == id).map(|index| sides >> index & 1);
+        side(plugin::node()).zip(side(other)).is_some_and(|(here, there)| here != there)
     }
 
     fn after(&self, duration: Duration, work: impl FnOnce(&mut Self) + Send + 'static) {
@@ -51,10 +66,32 @@ impl Nodes {
 pub struct Node;
 
 impl Node {
-    pub fn start<F: Future + 'static>(_name: &str, first_task: impl Fn() -> F + Send + Sync + 'static) -> Self {
-        let node = Handle::current().create_node().init(move || stay_up(boot(first_task()))).build();
-        Run::with(|run| run.nodes.members.push(Member { id: node.id(), can_crash: true, is_up: true }));
-        Self
+    pub fn start<F: Future + 'static>(name: &str, first_task: impl Fn() -> F + Send + Sync + 'static) -> Self {
+        Self::builder(name).start(first_task)
+    }
+
+    pub fn builder(_name: &str) -> Builder {
+        Builder { can_crash: true }
+    }
+}
+
+pub struct Builder {
+    can_crash: bool,
+}
+
+impl Builder {
+    pub fn faults(self, faults: Faults) -> Self {
+        assert_eq!(faults, Faults::NONE, "the layer can spare a node, but has no limits for a single node");
+        Self { can_crash: false }
+    }
+
+    pub fn start<F: Future + 'static>(self, first_task: impl Fn() -> F + Send + Sync + 'static) -> Node {
+        let id = Handle::current().create_node().init(move || stay_up(boot(first_task()))).build().id();
+        Run::with(|Run { nodes, .. }| {
+            nodes.members.push(Member { id, can_crash: self.can_crash, is_up: true });
+            nodes.servers.push(id);
+        });
+        Node
     }
 }
 
@@ -88,7 +125,7 @@ async fn boot(first_task: impl Future) {
     first_task.await;
 }
 
-/// Counts an operation, and may crash or pause a node before it.
+/// Counts an operation, and may begin a partition, or crash or pause a node, before it.
 pub(crate) async fn fault_point() {
     if Run::with(Run::inject) {
         task::yield_now().await;
@@ -96,10 +133,13 @@ pub(crate) async fn fault_point() {
 }
 
 impl Run {
-    /// Returns whether there was a fault.
+    /// Returns whether a node has crashed or paused.
     fn inject(&mut self) -> bool {
         self.count_operation();
-        if self.plan.crashes > 0 && self.plan.happens(|rates| rates.crash) {
+        if self.nodes.sides.is_none() && self.nodes.servers.len() > 1 && self.plan.injects(Fault::Partition) {
+            self.partition();
+        }
+        if self.nodes.members.iter().any(|member| member.can_crash && member.is_up) && self.plan.injects(Fault::Crash) {
             self.victim(|member| member.can_crash).map(|index| self.crash(index)).is_some()
         } else if self.plan.happens(|rates| rates.pause) {
             self.victim(|_| true).map(|index| self.pause(index)).is_some()
@@ -119,16 +159,22 @@ impl Run {
 
     fn crash(&mut self, index: usize) {
         let id = self.nodes.members[index].id;
-        self.plan.crashes -= 1;
         self.nodes.members[index].is_up = false;
         self.nodes.handle.kill(id);
         self.disks.lose_power(id, &mut self.plan.random);
-        if self.plan.restarts {
+        if self.plan.restarts > 0 {
+            self.plan.restarts -= 1;
             self.nodes.after(self.plan.duration(), move |nodes| {
                 nodes.members[index].is_up = true;
                 nodes.handle.restart(id);
             });
         }
+    }
+
+    /// Every division into two sides is equally likely, and neither side is empty.
+    fn partition(&mut self) {
+        self.nodes.sides = Some(self.plan.random.gen_range(1..1 << (self.nodes.servers.len() - 1)));
+        self.nodes.after(self.plan.duration(), |nodes| nodes.sides = None);
     }
 
     fn pause(&mut self, index: usize) {

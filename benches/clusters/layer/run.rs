@@ -1,7 +1,7 @@
 //! One run on a new madsim runtime, and the state that the layer keeps for it.
 
 use crate::{
-    faults::{Checker, HORIZON, Plan},
+    faults::{Checker, Limits, Plan},
     monitor::Specifications,
     node::Nodes,
     storage::Disks,
@@ -13,6 +13,12 @@ use std::{
 };
 use tokio::sync::oneshot;
 
+pub struct Outcome {
+    pub operations: u64,
+    /// The message of the failure.
+    pub failure: Option<String>,
+}
+
 pub(crate) struct Run {
     pub(crate) plan: Plan,
     pub(crate) nodes: Nodes,
@@ -20,6 +26,7 @@ pub(crate) struct Run {
     pub(crate) specifications: Specifications,
     /// Its inputs violate an assumption, so a failure does not count.
     pub(crate) is_discarded: bool,
+    operations_made: u64,
     /// The run ends when this is dropped.
     alive: Option<oneshot::Sender<()>>,
 }
@@ -38,6 +45,7 @@ impl Run {
     }
 
     pub(crate) fn count_operation(&mut self) {
+        self.operations_made += 1;
         match self.plan.operations.checked_sub(1) {
             Some(left) => self.plan.operations = left,
             None => self.end(),
@@ -46,8 +54,8 @@ impl Run {
 }
 
 impl Checker {
-    /// Makes one run, and returns the message of its failure. Unlike `#[madsim::test]`, it starts no thread for that.
-    pub fn run<F>(self, seed: u64, body: impl Fn() -> F + Send + Sync + 'static) -> Result<(), String>
+    /// Makes one run. Unlike `#[madsim::test]`, it starts no thread for that.
+    pub fn run<F>(self, limits: Limits, seed: u64, body: impl Fn() -> F + Send + Sync + 'static) -> Outcome
     where
         F: Future<Output = ()> + 'static,
     {
@@ -56,21 +64,24 @@ impl Checker {
             runtime.block_on(async {
                 let (alive, ended) = oneshot::channel();
                 RUN.set(Some(Run {
-                    plan: Plan::draw(self, thread_rng()),
+                    plan: Plan::draw(self, limits, thread_rng()),
                     nodes: Nodes::start(body),
                     disks: Disks::default(),
                     specifications: Specifications::default(),
                     is_discarded: false,
+                    operations_made: 0,
                     alive: Some(alive),
                 }));
-                let _ = timeout(HORIZON, ended).await;
+                let _ = timeout(self.horizon, ended).await;
                 // A runtime that is dropped does not free the tasks that still wait.
                 Run::with(|run| run.nodes.kill_all());
             });
         }));
-        let is_discarded = RUN.take().is_some_and(|run| run.is_discarded);
-        let Some(panic) = outcome.err().filter(|_| !is_discarded) else { return Ok(()) };
-        let text = panic.downcast_ref::<String>().map(String::as_str).or(panic.downcast_ref::<&str>().copied());
-        Err(text.unwrap_or("a panic without a message").to_owned())
+        let run = RUN.take().expect("the run has started");
+        let failure = outcome.err().filter(|_| !run.is_discarded).map(|panic| {
+            let text = panic.downcast_ref::<String>().map(String::as_str).or(panic.downcast_ref::<&str>().copied());
+            text.unwrap_or("a panic without a message").to_owned()
+        });
+        Outcome { operations: run.operations_made, failure }
     }
 }

@@ -13,6 +13,7 @@ pub(crate) enum Version {
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Family {
     Cluster,
+    HeldOut,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -27,6 +28,7 @@ impl Row {
     pub(crate) fn name(&self) -> String {
         match self.family {
             Family::Cluster => format!("cluster/{}", self.mutation),
+            Family::HeldOut => format!("held-out/{}", self.mutation),
         }
     }
 }
