@@ -8,14 +8,15 @@
 //! finding's number of delays.
 
 use super::simplify::simplify;
-use delay_core::live::{Options, Status};
+use delay_core::live::{Options, Status, has_ever_returned};
 use delay_explorers::{
     any::AnyExplorer,
     search::{
         Program, Ran,
         budget::{Budget, Meter},
+        execution::driven::Position,
         finding,
-        liveness::dead_end::Walks,
+        liveness::dead_end::{Walks, is_tangled},
         run,
         saved::Keep,
         search,
@@ -24,14 +25,12 @@ use delay_explorers::{
 use delay_formats::{
     settings::{Cache, Limits, Mode, Settings},
     shrink::remove_unneeded,
-    verdict::{Conclusion, Deviation, Finding, Stop, Violation},
+    verdict::{Conclusion, Deviation, Finding, Goal, Stop, Violation},
 };
 use std::convert::Infallible;
 
 /// States the exact search for fewer delays may visit; a count, so that the result is the same on every machine that has the time.
 const STATES_MAX: u64 = 20_000;
-/// With more deviations than these, taking out one upsets the others.
-const FEW_DEVIATIONS: usize = 3;
 /// Candidates tried for fewer steps.
 const SHIFTS_MAX: u32 = 400;
 
@@ -43,15 +42,17 @@ pub fn minimise(program: Program<'_>, explorer: &AnyExplorer, finding: Finding, 
         return finding;
     }
     let program = Program { options: Options { temperature: None, ..program.options }, ..program };
-    if matches!(finding.violation, Violation::DeadEnd { .. }) {
-        let finding = simplified(&program, explorer, finding, budget);
+    if let Violation::DeadEnd { at, .. } = finding.violation {
+        let finding = simplified(&program, explorer, &finding, budget)
+            .or_else(|| first_dead_end(&program, explorer, &finding, at.goal, budget))
+            .unwrap_or(finding);
         let unlimited = budget.unlimited();
         return Walks { live: &mut program.live(), explorer, meter: &mut unlimited.meter() }
             .until_the_body_waits(&finding)
             .unwrap_or(finding);
     }
-    let is_tangled = finding.deviations.len() > FEW_DEVIATIONS;
-    let finding = if is_tangled { simplified(&program, explorer, finding, budget) } else { finding };
+    let simpler = is_tangled(&finding.deviations).then(|| simplified(&program, explorer, &finding, budget));
+    let finding = simpler.flatten().unwrap_or(finding);
     let budget = &budget.allowance();
     let finding = fewer_delays(&program, explorer, finding, budget);
     let mut smaller = Smaller { live: program.live(), explorer, meter: budget.meter(), best: finding };
@@ -61,8 +62,28 @@ pub fn minimise(program: Program<'_>, explorer: &AnyExplorer, finding: Finding, 
     smaller.best
 }
 
-fn simplified(program: &Program<'_>, explorer: &AnyExplorer, finding: Finding, budget: &Budget<'_>) -> Finding {
-    simplify(&mut program.live(), explorer, &finding, &budget.second_round()).unwrap_or(finding)
+fn simplified(
+    program: &Program<'_>,
+    explorer: &AnyExplorer,
+    finding: &Finding,
+    budget: &Budget<'_>,
+) -> Option<Finding> {
+    simplify(&mut program.live(), explorer, finding, &budget.second_round())
+}
+
+/// The first dead end of a tangled execution, for which the search has only confirmed some dead end. A hang has no first one.
+fn first_dead_end(
+    program: &Program<'_>,
+    explorer: &AnyExplorer,
+    finding: &Finding,
+    goal: Goal,
+    budget: &Budget<'_>,
+) -> Option<Finding> {
+    if !is_tangled(&finding.deviations) || goal == Goal::Body && !has_ever_returned() {
+        return None;
+    }
+    let mut walks = Walks { live: &mut program.live(), explorer, meter: &mut budget.second_round().meter() };
+    walks.locate_from(Some(0), &Position::of(finding), goal, &mut None)
 }
 
 /// The execution with the fewest delays, if an exhaustive search below the finding's number meets one in time.

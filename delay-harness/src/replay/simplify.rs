@@ -207,6 +207,6 @@ impl Trials<'_, '_> {
         let mut walks =
             Walks { live: self.live, explorer: self.explorer, meter: &mut self.budget.second_round().meter() };
         let end = if walks.seems_dead(&last_delay, goal) { &last_delay } else { &failing.at };
-        walks.locate_from(from, end, goal, &mut None)
+        walks.locate_from(Some(from), end, goal, &mut None)
     }
 }

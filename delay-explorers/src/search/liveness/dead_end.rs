@@ -25,7 +25,7 @@ use delay_core::{
     random::SplitMix64,
     world::{Choice, World, rules::NEVER},
 };
-use delay_formats::verdict::{DeadEnd, Finding, Forever, Goal};
+use delay_formats::verdict::{DeadEnd, Deviation, Finding, Forever, Goal};
 
 /// So many walks of so many steps. The short ones come first, since most goals are near.
 type Effort = &'static [(u32, u32)];
@@ -44,6 +44,14 @@ const ROUND: u32 = 32;
 
 /// Most explicit choices in a row that a walk makes while another task could run.
 const UNFAIR_MAX: u32 = 128;
+
+/// The steps after which a long execution is first checked for any dead end.
+const NEAR_STEPS: u32 = 512;
+
+/// Whether an execution has so many deviations that taking out one upsets the others. Minimising then rebuilds the execution.
+pub fn is_tangled(deviations: &[Deviation]) -> bool {
+    deviations.len() > 3
+}
 
 /// How a walk treats time, as far as its [`Timing`] allows.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -111,14 +119,16 @@ impl Walks<'_, '_, '_> {
     }
 
     /// The first dead end on the way to a position. `hang.rs` judges a body that returns from nowhere.
+    ///
+    /// In a [tangled](is_tangled) execution it may be a later one: finding the first takes many walks, and minimising moves it anyway.
     pub fn locate(&mut self, end: &Position, goal: Goal, can_return: &mut Option<bool>) -> Option<Finding> {
-        self.locate_from(0, end, goal, can_return)
+        self.locate_from((!is_tangled(&end.until(NEAR_STEPS).deviations)).then_some(0), end, goal, can_return)
     }
 
-    /// The same if the goal is known to be within reach before the step `from`.
+    /// The first dead end from the step `from` on, before which the goal is within reach. Without `from`, any dead end will do.
     pub fn locate_from(
         &mut self,
-        mut from: u32,
+        from: Option<u32>,
         end: &Position,
         goal: Goal,
         can_return: &mut Option<bool>,
@@ -126,6 +136,7 @@ impl Walks<'_, '_, '_> {
         let mut driven = Driven::begin(self.live, self.explorer);
         driven.go_to(end)?;
         let world = driven.live.world();
+        let (is_exact, mut from) = (from.is_some(), from.unwrap_or(0));
         let is_locked_out = world.fairness().is_body_locked_out();
         if let Goal::Monitor(number) = goal {
             from =
@@ -140,7 +151,13 @@ impl Walks<'_, '_, '_> {
                 return if is_locked_out { self.confirm(end, goal) } else { self.hang(end) };
             }
         }
-        self.first_dead(from, end, goal)
+        if is_exact { self.first_dead(from, end, goal) } else { self.any_dead(from, end, goal) }
+    }
+
+    /// A dead end on the way to `end`. Each walk repeats the steps before it, so a long execution is tried at earlier steps first.
+    fn any_dead(&mut self, from: u32, end: &Position, goal: Goal) -> Option<Finding> {
+        let earlier = (0..8).map(|doublings| from + (NEAR_STEPS << doublings)).take_while(|step| 2 * step < end.steps);
+        earlier.chain([end.steps]).find_map(|step| self.confirm(&end.until(step), goal))
     }
 
     /// The first dead end on the way to `end`, from the step `from` on.

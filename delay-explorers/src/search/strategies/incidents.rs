@@ -15,7 +15,10 @@ use crate::search::{
     context::{Program, generator},
     sampling::incident::{Incident, Waits},
 };
-use delay_core::live::{Live, has_restarted_timer};
+use delay_core::{
+    live::{Live, has_restarted_timer},
+    name::Histories,
+};
 use delay_formats::{coverage::Totals, limits::WARM_UP_STEPS_MAX};
 
 /// The samples that outlive the longest wait get one step for so many of the other samples.
@@ -47,6 +50,12 @@ impl Incidents<'_> {
     }
 }
 
+fn new_runner(program: Program<'_>) -> Runner<'_> {
+    let mut runner = Runner::new(program);
+    runner.live.keep_histories(Histories::IfNeeded);
+    runner
+}
+
 impl Series {
     fn sample<'b>(
         &mut self,
@@ -68,7 +77,7 @@ impl Series {
             && (incident.is_unfolding() || !keeps_faults)
         {
             let choice = incident.choose(trial.world(), first, &|choice| trial.can_afford(choice));
-            trial.step(choice)?;
+            trial.step_unnoted(choice)?;
         }
         if is_long {
             let (own, before) = (trial.world().steps(), steps_of(trial.driven.live));
@@ -92,7 +101,7 @@ impl<'s, 'b> Strategy<'s, 'b> for Incidents<'b> {
         // Without the time of day, an interval in a `select!` would start its wait again after each message.
         program.options.premises.reads_clock |= has_restarted_timer() && shared.facts.is_cluster();
         self.runner.take_if(|runner| runner.program.options != program.options);
-        let (runner, mut meter) = (self.runner.get_or_insert_with(|| Runner::new(program)), shared.budget.meter());
+        let (runner, mut meter) = (self.runner.get_or_insert_with(|| new_runner(program)), shared.budget.meter());
         let ran = runner.repeat(steps, |live| self.series.sample(live, shared, &mut meter).map(|()| true));
         if !self.series.exceeds_bound {
             return Ok(Turn { steps: runner.end_turn(shared, ran)?, is_done: false });
@@ -106,7 +115,7 @@ impl<'s, 'b> Strategy<'s, 'b> for Incidents<'b> {
         match shared.judge(*ended) {
             Judgement::EndSearch(ended) => return Err(ended),
             Judgement::EndSamples => self.runner = None,
-            Judgement::Retry(options) => self.runner = Some(Runner::new(Program { options: *options, ..program })),
+            Judgement::Retry(options) => self.runner = Some(new_runner(Program { options: *options, ..program })),
         }
         Ok(Turn { steps, is_done: self.runner.is_none() })
     }

@@ -235,9 +235,17 @@ impl<'s, 'b> Shared<'s, 'b> {
     }
 
     /// The end of the search for a reason that a strategy other than the lead has met.
-    pub(super) fn end(&self, program: &Program<'b>, stop: Conclusion, totals: &Totals) -> Box<Ended> {
+    pub(super) fn end(&self, program: &Program<'b>, mut stop: Conclusion, totals: &Totals) -> Box<Ended> {
+        let mut options = program.options;
+        // A strategy that has added the time of day for itself does not pass that premise on to the next search.
+        if let Conclusion::Refuted(premises) = &mut stop
+            && options.premises.reads_clock
+            && !self.program.options.premises.reads_clock
+        {
+            (premises.reads_clock, options.premises.reads_clock) = (false, false);
+        }
         let coverage = Coverage { totals: totals.clone(), probed: self.coverage.probed, ..self.lead_so_far.clone() };
-        Box::new(Ended { outcome: Outcome { coverage, stop }, options: program.options })
+        Box::new(Ended { outcome: Outcome { coverage, stop }, options })
     }
 
     /// The same for a failure in a sample.

@@ -161,13 +161,19 @@ impl<'l, 'b, 'm> Trial<'l, 'b, 'm> {
 
     /// Makes a choice. Returns false if the state has no such choice.
     pub(super) fn step(&mut self, choice: Choice) -> Result<bool, Spent> {
+        let is_made = self.step_unnoted(choice);
+        self.run_on.note(&self.driven);
+        is_made
+    }
+
+    /// The same without noting which wait the task has reached. That is faster, and only makes the trial run on for longer.
+    pub(super) fn step_unnoted(&mut self, choice: Choice) -> Result<bool, Spent> {
         if choice.process == Process::FAULTS && self.delays_max.is_some() {
             let passed = self.driven.others().take_while(|other| *other != choice);
             let early_timers = passed.filter(|other| other.process == Process::CLOCK).count();
             self.free_delays += if self.driven.first() == Some(choice) { 0 } else { early_timers as u32 };
         }
         let is_made = self.driven.step(choice).is_some();
-        self.run_on.note(&self.driven);
         self.meter.tick(Progress::default).map_or(Ok(is_made), Err)
     }
 

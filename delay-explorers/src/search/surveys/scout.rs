@@ -47,7 +47,7 @@ fn sample(worker: &mut Worker<'_, '_>, context: &Context<'_, '_>, number: u64) -
     walk(Walk::UNIFORM, worker, context.explorer, context.settings.seed, number)
 }
 
-/// Adds splits to programs. Before a program's first split it is surveyed, once.
+/// Adds splits to programs. A program is surveyed once, before its first split that does more than make a start or a ready op a step.
 #[derive(Clone, Debug, Default)]
 pub struct Splitter {
     /// What the survey has found, under these premises and with memory watched or not.
@@ -58,8 +58,8 @@ impl Splitter {
     /// The program with these splits too.
     pub fn split<'b>(&mut self, context: &Context<'_, 'b>, more: &Splits) -> Program<'b> {
         let mut program = context.program;
-        if program.options.splits.is_empty() {
-            program.options.splits = self.survey(context);
+        if program.options.splits == program.options.splits.boundaries() {
+            program.options.splits.extend(&self.survey(context));
             program.options.patience /= 8;
         }
         program.options.splits.extend(more);

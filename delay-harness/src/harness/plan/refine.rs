@@ -92,7 +92,7 @@ impl Run<'_, '_, '_> {
             Change::Begin => {
                 #[cfg(feature = "test-hooks")]
                 options.splits.extend(options.first_splits.unwrap_or(&Splits::NONE));
-                if !options.splits.is_empty() {
+                if options.splits != options.splits.boundaries() {
                     options.splits.extend(&splitter.survey(&context));
                 }
                 options.patience = self.patience();
@@ -223,7 +223,9 @@ impl Run<'_, '_, '_> {
         let budget = self.session.budget.overtime();
         let survey_near = || scout::survey_near(before, explorer, &path, &budget);
         if doubts.is_empty() {
-            if !failure.trace.splits.is_empty() && !self.is_survey_due {
+            let has_splits =
+                !failure.trace.splits.is_empty() && before.options.splits != before.options.splits.boundaries();
+            if has_splits && !self.is_survey_due {
                 self.assume(&Change::Split(survey_near()));
             }
         } else if self.first.is_endless && self.takes_turns() && !doubts.watches_memory() {

@@ -11,7 +11,7 @@ const START_MAX: u32 = 64;
 
 /// The steps in which conditions begin, and the most steps for which they last after that.
 const LENGTHS: [u32; 3] = [32, 96, 96];
-const OVERHANGS: [u32; 3] = [16, 48, 96];
+const OVERHANGS: [u32; 3] = [8, 32, 96];
 
 /// With one chance in so many, these numbers of steps are doubled, again and again.
 const DOUBLED_ONE_IN: usize = 4;
@@ -22,15 +22,15 @@ const ANYWHERE_ONE_IN: usize = 8;
 
 /// How many conditions of each kind are attempted, on average. An attempt at a link or a message needs a step that receives one.
 const PAUSES: [u32; 4] = [0, 2, 6, 6];
-const SLOW_LINKS: [u32; 4] = [0, 4, 12, 24];
+const SLOW_LINKS: [u32; 4] = [0, 12, 32, 32];
 const MESSAGE_FAULTS: [u32; 2] = [4, 12];
-const NODE_FAULTS: [u32; 3] = [1, 3, 6];
+const NODE_FAULTS: [u32; 3] = [1, 4, 6];
 
 /// The longest duration of a condition, in halves of one of the program's waits.
 const HALF_WAITS: [u64; 4] = [1, 4, 4, 12];
 
 /// One incident in so many measures its conditions in steps, so that they can end while tasks are busy and no time passes.
-const IN_STEPS_ONE_IN: usize = 4;
+const IN_STEPS_ONE_IN: usize = 6;
 
 /// See the module.
 #[derive(Clone, Debug)]
@@ -76,7 +76,7 @@ impl Mix {
             node_faults: any(NODE_FAULTS, random),
             half_waits: (random.below(IN_STEPS_ONE_IN) > 0)
                 .then(|| any(HALF_WAITS, random) * u64::from(any([1, scale], random))),
-            shuffles: random.below(2) == 0,
+            shuffles: random.below(3) > 0,
             draws_outcomes: random.below(4) > 0,
         }
     }
