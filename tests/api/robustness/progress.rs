@@ -74,8 +74,15 @@ fn samplers_report_the_states_of_the_exhaustive_search() {
             may_exceed_bound: false,
         };
         let (splitter, others) = (Splitter::default(), Vec::new());
-        let mut resources =
-            Resources { budget, baseline_budget: None, baseline: None, splitter, others, parts: Parts::ALL };
+        let mut resources = Resources {
+            budget,
+            baseline_budget: None,
+            baseline: None,
+            samples: 0,
+            splitter,
+            others,
+            parts: Parts::ALL,
+        };
         strategies::search(
             program,
             explorer,

@@ -219,9 +219,10 @@ fn verdict(shards: &[(Shard, &SavedTest)]) -> Judged {
     }
     let risks = those(&Status::Risk(BEYOND_BOUND_RISK.to_owned()));
     match all(shards) {
-        Ok((verdict, text)) if verdict.is_success() && !risks.is_empty() && those(&Status::Stopped).is_empty() => (
+        Ok((verdict, text, _)) if verdict.is_success() && !risks.is_empty() && those(&Status::Stopped).is_empty() => (
             Verdict::Risk(BEYOND_BOUND_RISK.to_owned()),
             text + "\n  a schedule with more delays than `max_delays` fails",
+            None,
         ),
         Ok(judged) => judged,
         Err(why) => error(why),

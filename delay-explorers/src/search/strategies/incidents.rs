@@ -19,7 +19,7 @@ use delay_core::{
     live::{Live, has_restarted_timer},
     name::Histories,
 };
-use delay_formats::{coverage::Totals, limits::WARM_UP_STEPS_MAX};
+use delay_formats::{coverage::Totals, limits::WARM_UP_STEPS_MAX, settings::splits::Class};
 
 /// The samples that outlive the longest wait get one step for so many of the other samples.
 const RUN_ON_ONE_IN: u64 = 6;
@@ -98,8 +98,18 @@ impl<'s, 'b> Strategy<'s, 'b> for Incidents<'b> {
             return Ok(Turn { steps, is_done: false });
         }
         let mut program = self.runner.as_ref().map_or_else(|| shared.program_of(Grain::Coarse), |it| it.program);
-        // Without the time of day, an interval in a `select!` would start its wait again after each message.
-        program.options.premises.reads_clock |= has_restarted_timer() && shared.facts.is_cluster();
+        // The first sample shows whether the program reads the clock by itself, which all strategies have to know.
+        let steps = if self.series.number == 0 { 1 } else { steps };
+        if shared.facts.is_cluster() && self.series.number > 0 {
+            // Without the time of day, an interval in a `select!` would start its wait again after each message.
+            program.options.premises.reads_clock |= has_restarted_timer();
+            // A pause leaves timers overdue. Without this split, most failures would be in doubt and have to be found again.
+            if program.options.premises.reads_clock
+                && (self.series.exceeds_bound || shared.settings.max_delays.is_none())
+            {
+                program.options.splits = program.options.splits.everywhere(Class::Due);
+            }
+        }
         self.runner.take_if(|runner| runner.program.options != program.options);
         let (runner, mut meter) = (self.runner.get_or_insert_with(|| new_runner(program)), shared.budget.meter());
         let ran = runner.repeat(steps, |live| self.series.sample(live, shared, &mut meter).map(|()| true));

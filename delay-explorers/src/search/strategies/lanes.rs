@@ -11,14 +11,14 @@ use super::{
 };
 use crate::search::{
     budget::Budget,
-    context::{Program, finding},
+    context::finding,
     execution::run::{Ran, run as execute},
 };
 use delay_core::live::{Options, Status, native::platform::Fork, traced};
 use delay_formats::{
     coverage::Conditions,
     hash::Fingerprint,
-    settings::Settings,
+    settings::{Settings, splits::Splits},
     verdict::{DeadEnd, Deviation, Forever},
 };
 use serde::{Deserialize, Serialize};
@@ -56,12 +56,13 @@ struct Answer {
     failure: Option<Failure>,
 }
 
-/// A failing execution of the program with the grain at this index.
+/// A failing execution.
 #[derive(Debug, Serialize, Deserialize)]
 struct Failure {
-    grain: u32,
-    /// Incidents may have added this premise.
+    /// The options in which the lane's strategy may differ from the search.
+    splits: Vec<u32>,
     reads_clock: bool,
+    premises_are_given: bool,
     /// The sample was free to exceed `max_delays`, so its failure does not end the other lanes.
     exceeds_bound: bool,
     deviations: Vec<Deviation>,
@@ -93,8 +94,7 @@ pub(super) fn run<'s, 'b>(
     resources: &Resources<'_>,
     first: impl FnOnce(&mut Shared<'s, 'b>) -> Box<Ended>,
 ) -> Box<Ended> {
-    let programs = Grain::ALL.map(|grain| shared.program_of(grain));
-    let resources = Resources { splitter: shared.splitter.clone(), ..resources.clone() };
+    let resources = Resources { splitter: shared.splitter.clone(), samples: 0, ..resources.clone() };
     let (program, explorer, settings) = (shared.program, shared.explorer.clone(), shared.settings);
     let (facts, lacked, budget, tips) = (shared.facts, shared.lacked, shared.budget, shared.tips.clone());
     let further = |number: u32, budget: &Budget<'_>| {
@@ -109,10 +109,9 @@ pub(super) fn run<'s, 'b>(
         own.judge = &judge;
         own.tips.clone_from(&tips);
         let Ended { outcome, options } = *Scheduler::new(sampling(&own, &resources.others), &resources).run(&mut own);
-        let grain =
-            programs.iter().position(|program| Options { premises: options.premises, ..program.options } == options);
-        let failure = outcome.stop.finding().zip(grain).map(|(finding, grain)| Failure {
-            grain: grain as u32,
+        let failure = outcome.stop.finding().map(|finding| Failure {
+            splits: options.splits.to_words(),
+            premises_are_given: options.premises_are_given,
             reads_clock: options.premises.reads_clock,
             exceeds_bound: exceeds_bound.get(),
             deviations: finding.deviations.clone(),
@@ -127,13 +126,14 @@ pub(super) fn run<'s, 'b>(
         program.body.note_conditions(&answer.conditions);
     }
     let failures = answers.into_iter().filter_map(|answer| answer.failure).filter(|_| ended.outcome.stop.is_open());
-    failures.into_iter().find_map(|failure| confirm(failure, &programs, shared)).unwrap_or(ended)
+    failures.into_iter().find_map(|failure| confirm(failure, shared)).unwrap_or(ended)
 }
 
 /// Repeats the failure of a further lane in the first. Returns the end of the search, if the failure ends it.
-fn confirm<'b>(failure: Failure, programs: &[Program<'b>], shared: &mut Shared<'_, 'b>) -> Option<Box<Ended>> {
-    let Failure { grain, reads_clock, exceeds_bound, deviations, dead_end } = failure;
-    let mut program = *programs.get(grain as usize)?;
+fn confirm(failure: Failure, shared: &mut Shared<'_, '_>) -> Option<Box<Ended>> {
+    let Failure { splits, premises_are_given, reads_clock, exceeds_bound, deviations, dead_end } = failure;
+    let mut program = shared.program_of(Grain::Coarse);
+    program.options = Options { splits: Splits::from_words(&splits)?, premises_are_given, ..program.options };
     program.options.premises.reads_clock = reads_clock;
     let mut live = program.live();
     live.watch(dead_end.map(Forever::DeadEnd));

@@ -72,6 +72,9 @@ pub fn search(
     let ended = if ended.outcome.stop.is_open() { scheduler.conclude(&mut shared, &ended) } else { *ended };
     resources.exempt_judging(&mut shared);
     resources.baseline = shared.coverage.baseline.filter(|baseline| baseline.pending == 0);
+    if facts.is_cluster() {
+        resources.samples = shared.coverage.probed;
+    }
     resources.splitter = shared.splitter;
     ended
 }
@@ -138,7 +141,7 @@ impl<'s, 'b> Entry<'s, 'b> {
             }
             // A test that sets `max_cache` asks for a search of that size.
             Some(Conclusion::Finished(Stop::Memory)) => {
-                !self.is_done && has_samplers && shared.settings.limits.cache.is_none()
+                !self.is_done && (has_samplers || shared.facts.is_cluster()) && shared.settings.limits.cache.is_none()
             }
             Some(_) => false,
         }

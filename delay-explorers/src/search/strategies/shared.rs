@@ -34,6 +34,8 @@ pub struct Resources<'s> {
     pub baseline_budget: Option<Budget<'s>>,
     /// The baseline, once all of it has run.
     pub baseline: Option<Baseline>,
+    /// The samples of a cluster's earlier searches. They count in the result, since they have found no failure either.
+    pub samples: u64,
     /// Adds splits to the program.
     pub splitter: Splitter,
     /// The other explorers of the portfolio.
@@ -106,7 +108,11 @@ impl<'s, 'b> Shared<'s, 'b> {
             judge: &end_search,
             judging_time: Duration::ZERO,
             tips: Vec::new(),
-            coverage: Coverage { baseline: resources.baseline.clone(), ..Coverage::new(settings) },
+            coverage: Coverage {
+                baseline: resources.baseline.clone(),
+                probed: resources.samples,
+                ..Coverage::new(settings)
+            },
             lead_so_far: Coverage::new(settings),
             lead: None,
         }

@@ -22,7 +22,10 @@ use delay_core::{
     world::Choice,
 };
 use delay_formats::{
-    settings::{Premises, splits::Splits},
+    settings::{
+        Premises,
+        splits::{Class, Splits},
+    },
     verdict::{DeadEnd, Deviation, Finding, Forever, Goal, Violation},
 };
 
@@ -47,7 +50,12 @@ fn sample(worker: &mut Worker<'_, '_>, context: &Context<'_, '_>, number: u64) -
     walk(Walk::UNIFORM, worker, context.explorer, context.settings.seed, number)
 }
 
-/// Adds splits to programs. A program is surveyed once, before its first split that does more than make a start or a ready op a step.
+/// Whether a survey could rule out any of these splits. Those of starts, ready ops and overdue timers hold for every program.
+pub fn needs_survey(splits: &Splits) -> bool {
+    splits.everywhere(Class::Due) != splits.boundaries().everywhere(Class::Due)
+}
+
+/// Adds splits to programs. A program is surveyed once, before its first split that [needs that](needs_survey).
 #[derive(Clone, Debug, Default)]
 pub struct Splitter {
     /// What the survey has found, under these premises and with memory watched or not.
@@ -58,7 +66,7 @@ impl Splitter {
     /// The program with these splits too.
     pub fn split<'b>(&mut self, context: &Context<'_, 'b>, more: &Splits) -> Program<'b> {
         let mut program = context.program;
-        if program.options.splits == program.options.splits.boundaries() {
+        if !needs_survey(&program.options.splits) {
             program.options.splits.extend(&self.survey(context));
             program.options.patience /= 8;
         }

@@ -84,6 +84,7 @@ impl<'r, 's, 'b> Run<'r, 's, 'b> {
                     .filter(|_| has_baseline)
                     .map(|time| session.budget.lasting(time)),
                 baseline: None,
+                samples: 0,
                 splitter: Splitter::default(),
                 others: session.others.clone(),
                 parts: session.parts,

@@ -92,7 +92,7 @@ impl Run<'_, '_, '_> {
             Change::Begin => {
                 #[cfg(feature = "test-hooks")]
                 options.splits.extend(options.first_splits.unwrap_or(&Splits::NONE));
-                if options.splits != options.splits.boundaries() {
+                if scout::needs_survey(&options.splits) {
                     options.splits.extend(&splitter.survey(&context));
                 }
                 options.patience = self.patience();
@@ -223,8 +223,7 @@ impl Run<'_, '_, '_> {
         let budget = self.session.budget.overtime();
         let survey_near = || scout::survey_near(before, explorer, &path, &budget);
         if doubts.is_empty() {
-            let has_splits =
-                !failure.trace.splits.is_empty() && before.options.splits != before.options.splits.boundaries();
+            let has_splits = !failure.trace.splits.is_empty() && scout::needs_survey(&before.options.splits);
             if has_splits && !self.is_survey_due {
                 self.assume(&Change::Split(survey_near()));
             }

@@ -47,6 +47,8 @@ pub(super) struct Mix {
     pub(super) node_faults: u32,
     /// `None` if conditions last for a number of steps.
     pub(super) half_waits: Option<u64>,
+    /// Some of the first tasks begin with a pause.
+    pub(super) starts_late: bool,
     /// Tasks run in any order, and not in the explorer's.
     pub(super) shuffles: bool,
     /// Explicit choices get random outcomes.
@@ -62,7 +64,7 @@ impl Mix {
             Some(length) => (length / 2).min(START_MAX * scale),
             None => START_MAX * scale,
         };
-        // A share of the incidents begins with the first step, since many bugs need a late start.
+        // A share of the incidents begins with the first step, where many bugs lie.
         let start = (random.below(latest as usize * 5 / 4 + 1) as u32).saturating_sub(latest / 4);
         let span = any(LENGTHS, random) * any([1, scale], random);
         let end = start + length.map_or(span, |length| span.min(LENGTHS[0] + 2 * length));
@@ -76,6 +78,7 @@ impl Mix {
             node_faults: any(NODE_FAULTS, random),
             half_waits: (random.below(IN_STEPS_ONE_IN) > 0)
                 .then(|| any(HALF_WAITS, random) * u64::from(any([1, scale], random))),
+            starts_late: random.below(4) == 0,
             shuffles: random.below(3) > 0,
             draws_outcomes: random.below(4) > 0,
         }
@@ -83,7 +86,7 @@ impl Mix {
 
     /// The same for a bound on delays, which shuffling or many pauses would use up before the first fault.
     pub(super) fn frugal(self) -> Self {
-        Self { shuffles: false, pauses: self.pauses / 2, slow_links: self.slow_links / 8, ..self }
+        Self { shuffles: false, starts_late: false, pauses: self.pauses / 2, slow_links: self.slow_links / 8, ..self }
     }
 }
 

@@ -94,6 +94,13 @@ impl<'w> Incident<'w> {
         if std::mem::take(&mut self.has_new_fault) {
             recoveries(world).for_each(|(_, demand)| self.begin(Condition::Fault(demand), world));
         }
+        if std::mem::take(&mut self.mix.starts_late) {
+            for task in world.state.tasks.present() {
+                if self.random.below(3) == 0 {
+                    self.begin(Condition::PausedTask(*task), world);
+                }
+            }
+        }
         let mut attempts = if self.mix.window.contains(&self.step) { ATTEMPTS_MAX } else { 0 };
         if attempts == 0 && self.conditions.is_empty() && !self.is_shuffling() {
             return None;
@@ -195,12 +202,15 @@ impl<'w> Incident<'w> {
     /// Draws how long a condition lasts.
     fn begin(&mut self, condition: Condition, world: &World) {
         self.waits.learn(world);
+        let is_fault = matches!(condition, Condition::Fault(_));
         // With ordered time, no time passes while a task could run.
-        let lets_time_pass = world.state.environment.plan.lets_time_pass() || matches!(condition, Condition::Fault(_));
+        let lets_time_pass = world.state.environment.plan.lets_time_pass() || is_fault;
         let timed = self.mix.half_waits.zip(self.waits.draw(&mut self.random)).filter(|_| lets_time_pass);
         let mut end = End { time: u64::MAX, step: self.mix.last_step };
         if matches!(condition, Condition::Fault(Demand::Restart(_))) && self.random.below(2) == 0 {
             end.step = self.step;
+        } else if is_fault && self.random.below(4) == 0 {
+            // The fault outlasts all that begins after it.
         } else if let Some((halves, wait)) = timed {
             let nanos = (u128::from(wait) * u128::from(halves) * self.random.below(1 << 16) as u128) >> 17;
             end.time = self.now.saturating_add(nanos.try_into().unwrap_or(u64::MAX));
