@@ -4,6 +4,7 @@ pub use delay_core::live::observed::Observed;
 use delay_core::{
     live::{
         context,
+        monitors::Listener,
         observed::Value,
         point, prints,
         showing::{Purpose, text_for},
@@ -65,9 +66,12 @@ pub fn observe<T: Hash + fmt::Debug + 'static>(name: impl Into<Cow<'static, str>
         return;
     }
     let name = name.into();
+    let mut is_withheld = false;
     if recorded {
         // Shown outside the borrow: `Debug` is the user's code.
         let text = text_for(Purpose::Trace, || format!("observes {name} = {value:?}"));
+        let index = context::with(|context| context.recorder.as_ref().map(Vec::len)).flatten();
+        is_withheld = index.is_some_and(|index| Listener::Invariants.misses(index));
         context::with(|context| context.record_text(context.world.actor(), site, text));
     }
     if !looked_at {
@@ -81,7 +85,8 @@ pub fn observe<T: Hash + fmt::Debug + 'static>(name: impl Into<Cow<'static, str>
     let value = Value { shown: Box::new(value), type_name: type_name::<T>() };
     // What was there before is dropped outside the borrow.
     let _before = context::with(|context| {
-        let before = context.specifications.observations.set(name, value);
+        let observations = &mut context.specifications.observations;
+        let before = if is_withheld { Some(observations.skip(value)) } else { observations.set(name, value) };
         context.apply(Op::Monitor(MonitorOp::Observe(of_name, print)));
         before
     });

@@ -226,6 +226,11 @@ pub fn verb(text: &str) -> &str {
     text.split(' ').next().unwrap_or_default()
 }
 
+/// Whether an event sends a message that never reaches its mailbox.
+pub fn is_sent_in_vain(text: &str) -> bool {
+    verb(text) == SENT && text.contains(" in vain to ")
+}
+
 /// Whether a message or a watched value gets through.
 pub fn communicates(text: &str) -> bool {
     matches!(outcome(text), Ok(SENT | RECEIVED | "changes" | "sees a change"))
@@ -240,7 +245,7 @@ pub fn outcome(text: &str) -> Result<&str, &str> {
         return Ok(phrase);
     }
     match verb(text) {
-        SENT if text.contains(" in vain to ") => Err("lost"),
+        SENT if is_sent_in_vain(text) => Err("lost"),
         "chooses" | "flips" | "sees" => Ok(text),
         "finds" => Ok(text.split_once(" in ").map_or(text, |(found, _)| found)),
         verb => Ok(verb),

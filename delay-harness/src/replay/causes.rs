@@ -1,8 +1,11 @@
 //! The chain of causes: from a failure back to the last thing its task learnt from another, and so on from there.
+//!
+//! A task that a timer wakes from waiting for a message acts because nothing came. That timer is a link of its own, and the chain ends
+//! there if the task's last message was routine, such as a ping.
 
 use delay_core::live::event::Event;
 use delay_formats::{
-    trace::action::{self, Action},
+    trace::action::{self, Action, without_numbers},
     verdict::Violation,
 };
 use std::collections::BTreeSet;
@@ -19,24 +22,26 @@ pub(super) struct Hop {
     pub(super) from: usize,
     /// The event of the same task in which it has learnt something from another one. That may be `from` itself.
     pub(super) effect: usize,
-    /// The event of that other task.
+    /// The event of that other task. A timeout is both the effect and the cause.
     pub(super) cause: usize,
 }
 
-/// The indices of the events that lead to a violation. Empty if no other task had a part in it.
+impl Hop {
+    pub(super) fn events(self) -> [usize; 3] {
+        [self.from, self.effect, self.cause]
+    }
+}
+
+/// The indices of the events that lead to a violation. Empty if no other task and no timeout had a part in it.
 pub(super) fn chain(events: &[Event], violation: &Violation) -> BTreeSet<usize> {
-    hops(events, violation).into_iter().flat_map(|hop| [hop.from, hop.effect, hop.cause]).collect()
+    hops(events, violation).into_iter().flat_map(Hop::events).collect()
 }
 
 /// The links of that chain, from the violation backwards.
 pub(super) fn hops(events: &[Event], violation: &Violation) -> Vec<Hop> {
     let last_of = |process: &str| events.iter().rposition(|event| event.process == process);
     let ends: Vec<usize> = match violation {
-        // The task goes on to the end of its step.
-        Violation::Monitor { process, .. } => {
-            let is_announcement = |event: &Event| event.process == *process && event.action() == Action::Announces;
-            events.iter().rposition(is_announcement).into_iter().collect()
-        }
+        Violation::Monitor { .. } => rejected(events, violation).into_iter().collect(),
         Violation::Panic { process, .. }
         | Violation::Invariant { process, .. }
         | Violation::Unhandled { process, .. } => last_of(process).into_iter().collect(),
@@ -56,14 +61,46 @@ pub(super) fn hops(events: &[Event], violation: &Violation) -> Vec<Hop> {
     ends.into_iter().flat_map(|end| hops_to(events, end)).collect()
 }
 
+/// The announcement at which a monitor fails, or the last observation before an invariant fails. The task goes on to the end of its step.
+pub(super) fn rejected(events: &[Event], violation: &Violation) -> Option<usize> {
+    match violation {
+        Violation::Monitor { .. } => events.iter().rposition(|event| event.subject.is_rejected),
+        Violation::Invariant { .. } => events.iter().rposition(|event| event.action() == Action::Announces),
+        _ => None,
+    }
+}
+
 /// The links of the chain that leads to one event, from there backwards.
 pub(super) fn hops_to(events: &[Event], end: usize) -> impl Iterator<Item = Hop> {
     let hop_from = move |from| hop(events, from).map(|(effect, cause)| Hop { from, effect, cause });
     std::iter::successors(hop_from(end), move |last| hop_from(last.cause)).take(HOPS_MAX)
 }
 
-/// The latest event of the same task, up to `from`, that another one caused, and that cause.
+/// The effect and the cause that explain the event `from`.
 fn hop(events: &[Event], from: usize) -> Option<(usize, usize)> {
+    let input = last_input(events, from);
+    if events[from].subject.is_timeout {
+        return input.filter(|(effect, _)| !is_routine(events, &events[*effect]));
+    }
+    let since = match input {
+        Some((_, cause)) if events[cause].action().starts(&events[from].process) => cause,
+        Some((effect, _)) => effect,
+        None => from.saturating_sub(DISTANCE_MAX),
+    };
+    let timeout =
+        (since..from).rfind(|at| events[*at].subject.is_timeout && events[*at].process == events[from].process);
+    timeout.map(|at| (at, at)).or(input)
+}
+
+/// Whether the event receives a message that its task receives more than once, apart from numbers.
+fn is_routine(events: &[Event], event: &Event) -> bool {
+    let text = without_numbers(&event.text);
+    let receipts = events.iter().filter(|it| it.process == event.process && matches!(it.action(), Action::Receives(_)));
+    receipts.filter(|it| without_numbers(&it.text) == text).nth(1).is_some()
+}
+
+/// The latest event of the same task, up to `from`, that another one caused, and that cause.
+fn last_input(events: &[Event], from: usize) -> Option<(usize, usize)> {
     let task = &events[from].process;
     // Two faults have nothing to do with each other.
     let first = if task == action::FAULTS { from } else { from.saturating_sub(DISTANCE_MAX) };

@@ -1,11 +1,10 @@
 //! The interventions of an execution as a report lists them.
 
-use super::interventions::{self, Effect, Intervention};
+use super::interventions::{Effect, Intervention};
 use delay_core::{
     ids::Process,
     live::{Live, event::Event},
 };
-use delay_explorers::{any::AnyExplorer, search::execution::driven::Position};
 use std::time::Duration;
 
 /// Time passes at least so often in a stall. One early timer is plain from its delay.
@@ -52,9 +51,8 @@ pub struct Stall {
     pub before: Option<usize>,
 }
 
-/// Runs the narrated execution that has these events once more, and lists its deviations.
-pub(super) fn list(live: &mut Live<'_>, explorer: &AnyExplorer, end: &Position, events: &[Event]) -> Vec<Deviation> {
-    let interventions = interventions::read(live, explorer, end).unwrap_or_default();
+/// The deviations of the narrated execution that has these interventions and events.
+pub(super) fn list(live: &Live<'_>, interventions: &[Intervention], events: &[Event]) -> Vec<Deviation> {
     interventions.iter().filter_map(|intervention| describe(intervention, live, events)).collect()
 }
 

@@ -1,6 +1,10 @@
 //! Which events of a long execution a report shows, if it has no room for all.
 
-use super::{causes, deviations::Kind, story::Story};
+use super::{
+    causes::{self, Hop},
+    deviations::Kind,
+    story::Story,
+};
 use delay_core::live::event::Event;
 use delay_formats::{
     trace::action::{self, Action, without_numbers},
@@ -12,20 +16,27 @@ use std::collections::{BTreeMap, BTreeSet};
 const LAST_EVENTS: usize = 12;
 /// An event that occurs more often than this is routine, such as a heartbeat. It is shown only as a cause.
 const REPETITIONS_MAX: usize = 3;
+/// Most messages that are shown of those that partitions and crashes have lost.
+const LOSSES_MAX: usize = 4;
 
 impl Story {
     /// The indices of the events that are worth showing, the most important first. `is_own` tells the user's code from dependencies.
     pub(crate) fn highlights(&self, is_own: impl Fn(&Event) -> bool) -> Vec<usize> {
         let events = &self.events;
         let (effects, causes) = self.distinct_hops();
-        let (mut effects, mut announcements) = (effects.into_iter(), self.last_announcements().into_iter());
-        // Neither a long chain of causes nor many announcements may crowd out the other.
+        let to_conflicts = self.hops_to_conflicts().flat_map(Hop::events).filter(|at| !self.conflicts.contains(at));
+        let (mut effects, mut announcements) = (effects.into_iter(), to_conflicts.chain(self.last_announcements()));
+        let mut losses = self.losses().into_iter();
+        // The chain of causes, the announcements and the lost messages must not crowd each other out.
         let by_turns = std::iter::from_fn(|| {
-            let next: Vec<_> = [effects.next(), announcements.next(), effects.next()].into_iter().flatten().collect();
+            let next: Vec<_> =
+                [effects.next(), announcements.next(), losses.next(), effects.next()].into_iter().flatten().collect();
             (!next.is_empty()).then_some(next)
         });
         let mut seen = BTreeSet::new();
         (events.len().checked_sub(1).into_iter())
+            .chain(self.violation.as_ref().and_then(|violation| causes::rejected(events, violation)))
+            .chain(self.conflicts.iter().copied())
             .chain(self.decisive())
             .chain(self.first_lap())
             .chain(by_turns.flatten())
@@ -46,6 +57,26 @@ impl Story {
         let concerned =
             (0..events.len()).filter(|at| events[*at].subject.message.is_some_and(|it| messages.contains(&it)));
         why.chain(faults).chain(concerned).filter(|at| *at < events.len()).collect()
+    }
+
+    /// The first lost message of each kind whose sender or receiver later has a part in the chain of causes.
+    ///
+    /// The rarest kinds come first, since a partition loses many heartbeats.
+    fn losses(&self) -> Vec<usize> {
+        let events = &self.events;
+        let receipts = events.iter().filter(|event| matches!(event.action(), Action::Receives(_)));
+        let receivers: BTreeMap<_, _> = receipts.filter_map(|it| Some((it.subject.object?, &it.process))).collect();
+        let mut kinds = BTreeMap::new();
+        for (at, event) in events.iter().enumerate().filter(|(_, event)| action::is_sent_in_vain(&event.text)) {
+            kinds.entry((&event.process, without_numbers(&event.text))).or_insert((0_usize, at)).0 += 1;
+        }
+        let matters = |(_, at): &(usize, usize)| {
+            let receiver = events[*at].subject.object.and_then(|mailbox| receivers.get(&mailbox).copied());
+            let ends = [Some(&events[*at].process), receiver];
+            self.chain.range(at..).any(|later| ends.contains(&Some(&events[*later].process)))
+        };
+        let by_rarity: BTreeSet<_> = kinds.into_values().filter(matters).collect();
+        by_rarity.into_iter().map(|(_, at)| at).take(LOSSES_MAX).collect()
     }
 
     /// The first time around a loop, with its marks.

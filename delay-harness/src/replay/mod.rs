@@ -3,6 +3,7 @@
 pub mod afterwards;
 mod align;
 mod causes;
+mod conflicts;
 pub mod deviations;
 mod highlights;
 mod interventions;

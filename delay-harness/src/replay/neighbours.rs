@@ -2,7 +2,10 @@
 //!
 //! Invariant: every outcome here is that of an execution that was run. All bounds are counts, but for the allowance of time.
 
-use super::causes;
+use super::{
+    causes,
+    interventions::{self, Intervention, Matching},
+};
 use delay_core::live::{Live, Status, event::Event};
 use delay_explorers::{
     any::AnyExplorer,
@@ -25,6 +28,8 @@ use std::mem;
 const RUNS_MAX: u32 = 200;
 /// No neighbour is started after this many steps.
 const STEPS_MAX: u64 = 40_000;
+/// No run without a fault is started after this many steps of such runs.
+const FAULT_STEPS_MAX: u64 = 100_000;
 /// An early timer hides many failures and explains few. If one does, so many earlier steps are still tried for another order of tasks.
 const FURTHER_STEPS: usize = 8;
 
@@ -68,6 +73,7 @@ pub(super) struct Neighbours<'t, 'b, 'm> {
     glance: u32,
     runs: u32,
     steps: u64,
+    fault_steps: u64,
     /// How many of the neighbours have failed.
     pub(super) failures: u32,
 }
@@ -83,7 +89,20 @@ impl<'t, 'b, 'm> Neighbours<'t, 'b, 'm> {
         let (world, max_steps) = (live.world(), live.options().max_steps);
         let (faults, doubts) = (world.state.environment.faults(), world.ledger.assumptions.splits.doubts());
         let glance = world.steps().saturating_mul(4).saturating_add(500).min(max_steps.into()) as u32;
-        Self { live, explorer, meter, violation, faults, doubts, max_steps, glance, runs: 0, steps: 0, failures: 0 }
+        Self {
+            live,
+            explorer,
+            meter,
+            violation,
+            faults,
+            doubts,
+            max_steps,
+            glance,
+            runs: 0,
+            steps: 0,
+            fault_steps: 0,
+            failures: 0,
+        }
     }
 
     /// The events of the execution that repairs all faults at a position, and then goes on in the explorer's order.
@@ -106,6 +125,26 @@ impl<'t, 'b, 'm> Neighbours<'t, 'b, 'm> {
             rest.retain(|deviation| deviation.step != step);
         }
         self.ending()
+    }
+
+    /// Whether the failure is gone without the fault or the recovery in this step. The other interventions stay with their events.
+    ///
+    /// These runs do not count against those of the other neighbours.
+    pub(super) fn needs_fault(&mut self, all: &[Intervention], step: u64) -> bool {
+        // The pauses that begin in a step are listed before its move.
+        let Some(index) = all.iter().rposition(|it| u64::from(it.step) + 1 == step) else { return false };
+        let rest = [&all[..index], &all[index + 1..]].concat();
+        // Only later interventions can be matched in more than one way.
+        let matchings = &[Matching::ByText, Matching::ByTime][..=usize::from(index < rest.len())];
+        self.live.cut_after(self.glance);
+        matchings.iter().all(|matching| {
+            if self.fault_steps >= FAULT_STEPS_MAX || self.meter.is_spent() {
+                return false;
+            }
+            interventions::play(&mut Driven::begin(self.live, self.explorer), &rest, *matching, u32::MAX);
+            self.fault_steps += self.live.world().steps() + 1;
+            self.ending().is_some_and(|ending| ending != Ending::FailsAlike)
+        })
     }
 
     /// A neighbour that ends well. The last resort is the default schedule, which differs in the first deviation.

@@ -2,7 +2,10 @@
 
 use super::{
     afterwards::{self, Blocked},
-    causes, deviations,
+    causes::{self, Hop},
+    conflicts,
+    deviations::{self, Kind},
+    interventions,
     neighbours::{Ending, Neighbour, Neighbours},
 };
 use delay_core::live::{Live, event::Event, has_body_timed_out, monitor_explanation};
@@ -12,7 +15,7 @@ use delay_explorers::{
 };
 use delay_formats::{
     trace::{
-        action::{Action, FAULTS},
+        action::FAULTS,
         notes::{MonitorState, Note, Notes},
     },
     verdict::{Deviation, Violation, place},
@@ -21,6 +24,8 @@ use std::collections::BTreeSet;
 
 /// With more steps that have delays, none is left out to see whether it is needed, and a report does not show them one by one.
 pub(crate) const TURNS_MAX: usize = 8;
+/// Most links that are followed back from a conflict.
+const CONFLICT_HOPS_MAX: usize = 3;
 
 /// An execution with the names and events of a report.
 #[derive(Clone, Debug, Default)]
@@ -37,6 +42,8 @@ pub struct Story {
     pub deviations: Vec<deviations::Deviation>,
     /// The indices of the events that lead to the failure.
     pub chain: BTreeSet<usize>,
+    /// The indices of the earlier announcements with which the failure of a monitor or an invariant conflicts, the latest first.
+    pub conflicts: Vec<usize>,
     /// An execution that differs by one decision and does not fail.
     pub nearest: Option<Neighbour>,
     /// The first step in which time passes while a task could move.
@@ -98,6 +105,11 @@ impl Story {
         (0..self.events.len()).filter(move |at| is_scripted(&self.events[*at]))
     }
 
+    /// The last links of the chains that lead to the conflicts.
+    pub(super) fn hops_to_conflicts(&self) -> impl Iterator<Item = Hop> {
+        self.conflicts.iter().flat_map(|at| causes::hops_to(&self.events, *at).take(CONFLICT_HOPS_MAX))
+    }
+
     /// What a diagram needs.
     pub(crate) fn notes(&self) -> Notes {
         let note = |(at, event): (usize, &Event)| Note {
@@ -129,7 +141,10 @@ impl Story {
         self.explanation = monitor_explanation(live);
         let delays = self.turns.iter().map(|turn| turn.deviation).collect();
         let end = Position { deviations: delays, steps: live.path().len() as u32 };
-        self.deviations = deviations::list(live, explorer, &end, &self.events);
+        self.conflicts = conflicts::find(live, explorer, &end, &self.events, meter).unwrap_or_default();
+        // This runs the failing execution once more, so `live` stands at its end again.
+        let interventions = interventions::read(live, explorer, &end).unwrap_or_default();
+        self.deviations = deviations::list(live, &interventions, &self.events);
         self.waits = afterwards::blocked(live, Some(&self.events));
         live.watch(None);
         let mut neighbours = Neighbours::new(live, explorer, meter, violation);
@@ -144,6 +159,9 @@ impl Story {
         {
             self.waits.retain(|other| waits.iter().all(|named| named.process != other.wait.process));
         }
+        let faults = self.deviations.iter().filter(|it| matches!(it.kind, Kind::Fault(_) | Kind::Recovery(_)));
+        let needed_faults: Vec<u64> =
+            faults.map(|it| it.step).filter(|step| neighbours.needs_fault(&interventions, *step)).collect();
         // The last deviation is the likeliest culprit.
         let suspect = self.deviations.last().map(|last| last.step as u32 - 1);
         self.nearest = neighbours.nearest(&end, suspect, &self.events);
@@ -151,13 +169,14 @@ impl Story {
         for (at, turn) in self.turns.iter_mut().enumerate().rev().filter(|_| end.deviations.len() <= TURNS_MAX) {
             turn.without = neighbours.without(&end.deviations, at);
         }
-        self.mark_decisions();
+        self.mark_decisions(&needed_faults);
+        self.mark_conflicts();
     }
 
     /// Adds the decisions that the failure needs to the chain, which has only followed messages and locks so far.
-    fn mark_decisions(&mut self) {
+    fn mark_decisions(&mut self, steps_of_faults: &[u64]) {
         let needed = self.turns.iter().filter(|turn| turn.without.is_some_and(|ending| ending != Ending::FailsAlike));
-        let steps = needed.map(|turn| u64::from(turn.deviation.step) + 1);
+        let steps = needed.map(|turn| u64::from(turn.deviation.step) + 1).chain(steps_of_faults.iter().copied());
         for step in steps.chain(self.nearest.as_ref().map(|nearest| nearest.step)) {
             let first = self.events.partition_point(|event| event.step < step);
             let events = (first..).zip(&self.events[first..]).take_while(|(_, event)| event.step == step);
@@ -166,12 +185,18 @@ impl Story {
                 self.chain.extend(causes::cause(&self.events[..at], event));
             }
         }
-        self.chain.extend(self.scripted_faults().collect::<Vec<_>>());
-        // A timer alone can lead to the event that breaks a specification, and then no hop ends in it.
-        if let Some(Violation::Invariant { .. } | Violation::Monitor { .. }) =
-            self.violation.as_ref().filter(|_| !self.chain.is_empty())
-        {
-            self.chain.extend(self.events.iter().rposition(|event| event.action() == Action::Announces));
+        let is_scripted_crash = |event: &Event| event.is_fault() && event.process != FAULTS;
+        let crashes = (0..self.events.len()).filter(|at| is_scripted_crash(&self.events[*at]));
+        self.chain.extend(self.scripted_faults().chain(crashes).collect::<Vec<_>>());
+    }
+
+    /// Adds the announcements that break a specification together to the chain, with the events that lead to the earlier ones.
+    fn mark_conflicts(&mut self) {
+        self.chain.extend(self.hops_to_conflicts().flat_map(Hop::events).collect::<Vec<_>>());
+        self.chain.extend(&self.conflicts);
+        // A sleep alone can lead to the rejected announcement, and then no hop ends in it.
+        if let Some(violation) = self.violation.as_ref().filter(|_| !self.chain.is_empty()) {
+            self.chain.extend(causes::rejected(&self.events, violation));
         }
     }
 }

@@ -3,6 +3,7 @@
 
 mod alike;
 mod beginning;
+mod causes;
 mod edited;
 mod endless;
 mod ends;

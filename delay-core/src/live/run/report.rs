@@ -6,7 +6,7 @@ use crate::{
     live::task::{
         context::{Context, Further},
         event::{Event, Subject},
-        monitors,
+        monitors::{self, Listener},
     },
 };
 use delay_formats::{site::Site, trace::notes::MonitorState, verdict::Violation};
@@ -29,6 +29,20 @@ impl Live<'_> {
 
     pub fn monitor_states(&self) -> Vec<MonitorState> {
         self.outside().labels.aliases.as_ref().map(|aliases| aliases.monitors.clone()).unwrap_or_default()
+    }
+
+    /// The monitor or the invariants that have failed this execution.
+    pub fn objector(&self) -> Option<Listener> {
+        match self.violation()? {
+            Violation::Monitor { .. } => Some(Listener::Monitor(self.outside().specifications.objector)),
+            Violation::Invariant { .. } => Some(Listener::Invariants),
+            _ => None,
+        }
+    }
+
+    /// Until the next call, narrated executions do not tell the listener the announcements with these indices in [`Self::events`].
+    pub fn withhold(&mut self, listener: Listener, events: &[usize]) {
+        self.outside_mut().specifications.withheld = Some((listener, events.to_vec()));
     }
 
     /// Sets `max_steps`.

@@ -59,9 +59,13 @@ impl Event {
 /// What an event touches, to find the event that caused it.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct Subject {
-    pub(crate) object: Option<Object>,
+    pub object: Option<Object>,
     pub(crate) store: Option<Store>,
     pub message: Option<Message>,
+    /// The event is a timer that fires while its task also waits for a message.
+    pub is_timeout: bool,
+    /// The event is the announcement at which a monitor fails the execution.
+    pub is_rejected: bool,
 }
 
 impl From<&Event> for Line {

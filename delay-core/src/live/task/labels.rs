@@ -49,7 +49,7 @@ impl Labels {
         self.aliases.as_ref().map(|aliases| aliases.mentioned.take()).unwrap_or_default()
     }
 
-    fn mention(&self, change: impl FnOnce(Subject) -> Subject) {
+    pub(super) fn mention(&self, change: impl FnOnce(Subject) -> Subject) {
         if let Some(aliases) = &self.aliases {
             aliases.mentioned.update(change);
         }

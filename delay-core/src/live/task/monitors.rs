@@ -42,6 +42,23 @@ pub trait Monitor: Any {
     fn explanation(&self) -> Option<String>;
 }
 
+/// The recipient of an announcement or an observation.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Listener {
+    /// The monitor with this number.
+    Monitor(usize),
+    /// All invariants, which share the observed values.
+    Invariants,
+}
+
+impl Listener {
+    /// Whether the recorded event with this index is withheld from the listener.
+    pub fn misses(self, event: usize) -> bool {
+        let is_listed = |(listener, events): &(Self, Vec<usize>)| *listener == self && events.contains(&event);
+        context::with(|context| context.specifications.withheld.as_ref().is_some_and(is_listed)) == Some(true)
+    }
+}
+
 pub(crate) struct Registered {
     /// Only reports need it.
     pub(crate) name: fn() -> String,
@@ -128,7 +145,9 @@ fn shown(monitor: &dyn Monitor) -> Option<String> {
 /// `narrated_at` is the index of the announcement among the events of a narrated execution.
 fn tell(index: usize, mut monitor: Box<dyn Monitor>, event: &dyn Any, narrated_at: Option<usize>) {
     let excerpt = narrated_at.and_then(|at| Some((at, unwatched(Excerpt::begin)?)));
-    let said = panics::said(|| monitor.on(event));
+    // The ops around a withheld announcement remain, so that the execution keeps its steps.
+    let is_withheld = narrated_at.is_some_and(|at| Listener::Monitor(index).misses(at));
+    let said = if is_withheld { Ok(()) } else { panics::said(|| monitor.on(event)) };
     if let Some((at, excerpt)) = excerpt {
         unwatched(|| add_prints(at, index, &excerpt.end(PRINTED_BYTES_MAX)));
     }
@@ -148,6 +167,9 @@ fn tell(index: usize, mut monitor: Box<dyn Monitor>, event: &dyn Any, narrated_a
             }
             if context.violation.is_none() {
                 context.specifications.objector = index;
+                if let Some(event) = narrated_at.and_then(|at| context.recorder.as_mut()?.get_mut(at)) {
+                    event.subject.is_rejected = true;
+                }
             }
             let process = context.labels.process(&context.world, context.world.actor());
             context.violate(Violation::Monitor { monitor, process, message });

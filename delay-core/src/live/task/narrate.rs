@@ -3,7 +3,7 @@
 use super::context::{self, Context};
 use crate::{
     ids::{Object, Process},
-    live::task::event::Event,
+    live::task::event::{Event, Subject},
     world::op::{MailboxOp, Op},
 };
 use delay_formats::{
@@ -69,7 +69,12 @@ impl Context {
         }
         match Action::of(&text) {
             Action::Spawns(_) => (site, text),
-            Action::SeesTimer => (site, text + &self.overtaken(task).unwrap_or_default()),
+            Action::SeesTimer => {
+                let is_timeout =
+                    self.world.task(task).waiting().any(|it| matches!(it.op, Op::Mailbox(_, MailboxOp::Receive)));
+                self.labels.mention(|subject| Subject { is_timeout, ..subject });
+                (site, text + &self.overtaken(task).unwrap_or_default())
+            }
             _ => (self.labels.awaited_at(task, site), text),
         }
     }

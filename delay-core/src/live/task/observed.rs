@@ -98,6 +98,12 @@ impl Observations {
         self.observed.values.insert(name, value)
     }
 
+    /// Gives back a value that is withheld. The invariants are checked as after [`Self::set`].
+    pub fn skip(&mut self, value: Value) -> Value {
+        self.changed = true;
+        value
+    }
+
     /// The first invariant that does not hold, and what it says.
     pub(crate) fn broken(&self) -> Option<(String, String)> {
         self.invariants.iter().find_map(|(name, holds)| {

@@ -8,7 +8,7 @@ use super::{
     inputs::InputState,
     known::{self, Known},
     labels::Labels,
-    monitors::Registered,
+    monitors::{Listener, Registered},
     observed::Observations,
     sometimes::Tracker,
     survey::Survey,
@@ -114,6 +114,8 @@ pub struct Specifications {
     pub unseen: u64,
     /// Outlives executions.
     pub(crate) sometimes: Tracker,
+    /// A listener, and the indices of the recorded events that are withheld from it. Outlives executions.
+    pub(crate) withheld: Option<(Listener, Vec<usize>)>,
 }
 
 /// What ops see of the execution they run in.
