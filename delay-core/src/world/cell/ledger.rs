@@ -76,11 +76,24 @@ pub(in crate::world) struct Progress {
     pub(in crate::world) has_forgotten: bool,
     /// It uses `delay::stdlib`.
     pub(in crate::world) has_threads: bool,
+    /// The time of day is part of the state, and a timer or a deadline has moved it past zero.
+    pub(in crate::world) has_time_passed: bool,
     /// The first step in which time passed while a task could have moved.
     pub(in crate::world) first_slow: Option<u64>,
     /// Which tasks made endpoints, monitors and budgets in steps, having seen what. Other tasks find these without an op, so this is part
     /// of the place of each.
     pub(in crate::world) late_set_up: Fingerprint,
+}
+
+impl Progress {
+    /// The name of a [`Point`] at which a task has this history.
+    ///
+    /// Points with one name must agree on whether they need a step of their own. An interval that starts at time zero needs none,
+    /// because its task holds no deadline then, but a later one does. Saved traces rely on the steps of both cases.
+    #[inline]
+    pub(in crate::world) fn name_of_point(&self, history: Fingerprint) -> Fingerprint {
+        if self.has_time_passed { history.with(1) } else { history }
+    }
 }
 
 /// How far the running step has come. A step is right-movers, one op that commits it, then left-movers.
@@ -139,6 +152,7 @@ impl Default for Progress {
             has_fifo_in_macro: false,
             has_forgotten: false,
             has_threads: false,
+            has_time_passed: false,
             first_slow: None,
             late_set_up: Fingerprint::default(),
         }

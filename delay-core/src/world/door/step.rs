@@ -451,13 +451,14 @@ impl World {
             return None;
         }
         let local = ledger.local(ledger.actor());
-        let point = Point::Op(from.map_or(local, |from| {
+        let history = from.map_or(local, |from| {
             Mailbox::after_receive(
                 local,
                 ledger.names.object_short(from),
                 state.mailboxes[from].queue.peek().messages[0].id,
             )
-        }));
+        });
+        let point = Point::Op(ledger.progress.name_of_point(history));
         if ledger.assumptions.is_boundary(point) {
             return None;
         }
@@ -500,7 +501,8 @@ impl World {
         let Self { state, ledger, .. } = self;
         let (child, origin) = (state.tasks.spawn(site, ledger), state.tasks[ledger.actor()].origin);
         let is_split = ledger.splits(Class::Start.at(origin)) || ledger.splits(Class::Begin.at(Origin::of(site)));
-        if is_split || ledger.assumptions.is_boundary(Point::Start(ledger.local(child))) {
+        if is_split || ledger.assumptions.is_boundary(Point::Start(ledger.progress.name_of_point(ledger.local(child))))
+        {
             if !is_split {
                 ledger.assumptions.splits.record_start();
             }
@@ -520,7 +522,7 @@ impl World {
         let ledger = &mut self.ledger;
         (ledger.progress.actor, ledger.is_first_poll) = (child, child != Process::BODY);
         ledger.continue_phase();
-        ledger.inside = ledger.is_first_poll.then(|| Point::Start(ledger.local(child)));
+        ledger.inside = ledger.is_first_poll.then(|| Point::Start(ledger.progress.name_of_point(ledger.local(child))));
     }
 
     /// The tasks that can run now can so because of the spawner's step.
@@ -645,7 +647,7 @@ impl World {
             (Life::new(Status::Live), Aborted::default(), initial, false);
         self.ledger.histories.mark_dirty(root);
         self.ledger.events.push(Event::Start(root));
-        if self.ledger.assumptions.is_boundary(Point::Start(initial)) {
+        if self.ledger.assumptions.is_boundary(Point::Start(self.ledger.progress.name_of_point(initial))) {
             self.give_turn(root, Turn::Start, site);
         }
     }

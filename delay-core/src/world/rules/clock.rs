@@ -252,7 +252,8 @@ impl Time<'_> {
         let shown = self.shown();
         self.see(shown);
         if self.ledger.splits(Class::Stamp.key()) {
-            self.advance(self.clock.now() + 1, true);
+            // This must not rename the start of a task that the actor has just spawned.
+            self.move_to(self.clock.now() + 1, true);
         }
         shown
     }
@@ -475,6 +476,12 @@ impl Time<'_> {
 
     /// It is at least this late. `may_race`: some task reads the clock, and could have done so first.
     fn advance(&mut self, time: u64, may_race: bool) {
+        self.ledger.progress.has_time_passed |= time > 0 && self.reads_clock();
+        self.move_to(time, may_race);
+    }
+
+    #[inline]
+    fn move_to(&mut self, time: u64, may_race: bool) {
         let (clock, cx) = (&mut **self.clock, &mut self.ledger.at(Place::CLOCK));
         let now = if may_race { clock.now.write(cx) } else { clock.now.own(cx) };
         *now = time.max(*now);

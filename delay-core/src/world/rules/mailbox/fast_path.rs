@@ -147,14 +147,14 @@ impl FastPath<'_> {
         if ledger.keeps_histories() {
             let history = ledger.histories.plain_mut(task);
             local = Mailbox::after_receive(history.local, ledger.names.object_short(from), first.id);
-            if is_inside && ledger.assumptions.is_boundary(Point::Op(local)) {
+            if is_inside && ledger.assumptions.is_boundary(Point::Op(ledger.progress.name_of_point(local))) {
                 return false;
             }
             history.local = local;
             ledger.histories.mark_dirty(task);
         }
         if is_inside {
-            (ledger.inside, ledger.phase) = (Some(Point::Op(local)), Phase::default());
+            (ledger.inside, ledger.phase) = (Some(Point::Op(ledger.progress.name_of_point(local))), Phase::default());
         }
         ledger.progress.steps += 1;
         // A receive that waits reports nothing but to the recorders.
