@@ -91,11 +91,11 @@ mod tests {
     #[test]
     fn a_child_without_an_answer_has_a_run_too() {
         let end = |script, terms| watch(Command::new("sh").args(["-c", script]), terms).unwrap().map(|run| run.end);
-        let free = Terms::new(Duration::MAX, u64::MAX);
-        assert_eq!(end("kill -s KILL $$", free), Ok(End::Died));
-        assert_eq!(end("echo half; exit 101", free), Ok(End::Died));
-        assert_eq!(end("read line", Terms { memory_bytes: 1, ..free }), Ok(End::Memory));
-        assert_eq!(end("read line", Terms { deadline_ms: Some(1), ..free }), Ok(End::Time));
-        assert_eq!(end(r#"echo noise; echo '{"Err":"wrong"}'"#, free), Err("wrong".to_owned()));
+        let free = || Terms::new(Duration::MAX, u64::MAX);
+        assert_eq!(end("kill -s KILL $$", free()), Ok(End::Died));
+        assert_eq!(end("echo half; exit 101", free()), Ok(End::Died));
+        assert_eq!(end("read line", Terms { memory_bytes: 1, ..free() }), Ok(End::Memory));
+        assert_eq!(end("read line", Terms { deadline_ms: Some(1), ..free() }), Ok(End::Time));
+        assert_eq!(end(r#"echo noise; echo '{"Err":"wrong"}'"#, free()), Err("wrong".to_owned()));
     }
 }
