@@ -215,7 +215,8 @@ impl Messages {
 
     fn is_first_of_sender(&self, place: usize) -> bool {
         let items = self.items();
-        items[..place].iter().all(|earlier| earlier.sender != items[place].sender)
+        // Backwards, so that asking this of a whole backlog takes linear time for each sender.
+        items[..place].iter().rev().all(|earlier| earlier.sender != items[place].sender)
     }
 
     /// Whether the message at a place is the first of its sender.

@@ -63,9 +63,9 @@ impl Conditions {
     }
 
     /// Removes the first condition that has ended by this time or step.
-    pub(super) fn take_ended(&mut self, by: End) -> Option<(Condition, End)> {
+    pub(super) fn take_ended(&mut self, by: End) -> Option<Condition> {
         let index = self.0.iter().position(|(_, end)| end.time <= by.time || end.step <= by.step)?;
-        Some(self.0.remove(index))
+        Some(self.0.remove(index).0)
     }
 }
 

@@ -21,13 +21,13 @@ const DOUBLINGS_MAX: usize = 6;
 const ANYWHERE_ONE_IN: usize = 8;
 
 /// How many conditions of each kind are attempted, on average. An attempt at a link or a message needs a step that receives one.
-const PAUSES: [u32; 4] = [0, 2, 6, 6];
+const PAUSES: [u32; 4] = [0, 3, 6, 12];
 const SLOW_LINKS: [u32; 4] = [0, 12, 32, 32];
 const MESSAGE_FAULTS: [u32; 2] = [4, 12];
-const NODE_FAULTS: [u32; 3] = [1, 4, 6];
+const NODE_FAULTS: [u32; 3] = [2, 4, 12];
 
 /// The longest duration of a condition, in halves of one of the program's waits.
-const HALF_WAITS: [u64; 4] = [1, 4, 4, 12];
+const HALF_WAITS: [u64; 4] = [1, 4, 8, 8];
 
 /// One incident in so many measures its conditions in steps, so that they can end while tasks are busy and no time passes.
 const IN_STEPS_ONE_IN: usize = 6;
@@ -45,6 +45,8 @@ pub(super) struct Mix {
     pub(super) slow_links: u32,
     pub(super) message_faults: u32,
     pub(super) node_faults: u32,
+    /// Crashes and partitions wait until tasks catch up after another condition, since that runs code which is seldom tested.
+    pub(super) strikes_backlog: bool,
     /// `None` if conditions last for a number of steps.
     pub(super) half_waits: Option<u64>,
     /// Some of the first tasks begin with a pause.
@@ -76,6 +78,7 @@ impl Mix {
             slow_links: any(SLOW_LINKS, random),
             message_faults: any(MESSAGE_FAULTS, random),
             node_faults: any(NODE_FAULTS, random),
+            strikes_backlog: random.below(2) == 0,
             half_waits: (random.below(IN_STEPS_ONE_IN) > 0)
                 .then(|| any(HALF_WAITS, random) * u64::from(any([1, scale], random))),
             starts_late: random.below(4) == 0,
@@ -86,7 +89,14 @@ impl Mix {
 
     /// The same for a bound on delays, which shuffling or many pauses would use up before the first fault.
     pub(super) fn frugal(self) -> Self {
-        Self { shuffles: false, starts_late: false, pauses: self.pauses / 2, slow_links: self.slow_links / 8, ..self }
+        Self {
+            shuffles: false,
+            strikes_backlog: false,
+            starts_late: false,
+            pauses: self.pauses / 2,
+            slow_links: self.slow_links / 8,
+            ..self
+        }
     }
 }
 

@@ -6,7 +6,7 @@
 //! durations (`mix.rs`).
 //!
 //! These refinements found the scoreboard's bugs no sooner: a latency for each message, links or timers that are slow throughout,
-//! and conditions that prefer rare events or end at one.
+//! conditions that prefer rare events or end at one, and incidents that begin at a rare step of the default schedule.
 
 mod conditions;
 mod mix;
@@ -35,7 +35,7 @@ pub(crate) struct Incident<'w> {
     random: SplitMix64,
     waits: &'w mut Waits,
     conditions: Conditions,
-    /// The World's clock only moves when a timer fires. This one also moves to the end of a condition.
+    /// The virtual time, which only moves when a timer fires.
     now: u64,
     step: u32,
     /// The latest step within the window or under a condition.
@@ -92,12 +92,12 @@ impl<'w> Incident<'w> {
             (self.now, self.has_backlog) = (world.state.clock.now(), false);
         }
         if std::mem::take(&mut self.has_new_fault) {
-            recoveries(world).for_each(|(_, demand)| self.begin(Condition::Fault(demand), world));
+            recoveries(world).for_each(|(_, demand)| self.begin(Condition::Fault(demand), self.now, world));
         }
         if std::mem::take(&mut self.mix.starts_late) {
             for task in world.state.tasks.present() {
                 if self.random.below(3) == 0 {
-                    self.begin(Condition::PausedTask(*task), world);
+                    self.begin(Condition::PausedTask(*task), self.now, world);
                 }
             }
         }
@@ -108,11 +108,8 @@ impl<'w> Incident<'w> {
         loop {
             let offer = self.next_offer(world, first);
             let time = offer.map_or(u64::MAX, |offer| offer.cause.deadline().max(self.now));
-            if let Some((condition, end)) = self.conditions.take_ended(End { time, step: self.step }) {
+            if let Some(condition) = self.conditions.take_ended(End { time, step: self.step }) {
                 self.has_backlog = true;
-                if end.time <= time && end.time < u64::MAX {
-                    self.now = self.now.max(end.time);
-                }
                 if let Condition::Fault(demand) = condition
                     && let Some((choice, _)) = self.any(recoveries(world).filter(|(_, met)| *met == demand))
                 {
@@ -129,8 +126,7 @@ impl<'w> Incident<'w> {
                 return Some(fault);
             }
             let Some(condition) = self.draw_slowness(world, offer?) else { return Some(offer?.choice) };
-            self.now = time;
-            self.begin(condition, world);
+            self.begin(condition, time, world);
         }
     }
 
@@ -184,7 +180,7 @@ impl<'w> Incident<'w> {
         if !world.state.environment.has_faults_left() {
             return None;
         }
-        if self.happens(self.mix.node_faults) {
+        if (self.has_backlog || !self.mix.strikes_backlog) && self.happens(self.mix.node_faults) {
             let faults: Vec<_> = faults_of(Process::FAULTS).collect();
             let of_kind = self.any(faults.chunk_by(|one, other| one.1.kind == other.1.kind))?;
             let node = offer.and_then(|offer| world.state.tasks.node_of(offer.task));
@@ -199,8 +195,8 @@ impl<'w> Incident<'w> {
         )
     }
 
-    /// Draws how long a condition lasts.
-    fn begin(&mut self, condition: Condition, world: &World) {
+    /// Draws how long a condition lasts that begins at this virtual time.
+    fn begin(&mut self, condition: Condition, time: u64, world: &World) {
         self.waits.learn(world);
         let is_fault = matches!(condition, Condition::Fault(_));
         // With ordered time, no time passes while a task could run.
@@ -213,7 +209,7 @@ impl<'w> Incident<'w> {
             // The fault outlasts all that begins after it.
         } else if let Some((halves, wait)) = timed {
             let nanos = (u128::from(wait) * u128::from(halves) * self.random.below(1 << 16) as u128) >> 17;
-            end.time = self.now.saturating_add(nanos.try_into().unwrap_or(u64::MAX));
+            end.time = time.saturating_add(nanos.try_into().unwrap_or(u64::MAX));
         } else {
             let magnitude = 2 << self.random.below(self.mix.window.len().ilog2() as usize);
             end.step = end.step.min(self.step + (magnitude / 2 + self.random.below(magnitude)) as u32);
