@@ -95,7 +95,7 @@ use proc_macro::TokenStream;
 ///
 /// | mode | what it does, and what a pass means |
 /// |---|---|
-/// | `ses` | Stratified exhaustive search tries all executions with no delay, then all with one, and so on. If it finishes, it has visited every reachable state. Unlike the default search, it takes no random samples. The "samples" in its result are schedules that differ from the default one at a single point. |
+/// | `ses` | Stratified exhaustive search tries all executions with no delay, then all with one, and so on. If it finishes, it has visited every reachable state. It samples random incidents only if the program never ends, or if `max_delays` is too large to be searched to its end. The other "samples" in its result are schedules with a single fault. |
 /// | `ss` | Stratified sampling runs random executions for each number of delays. `-v` prints the probability that it has missed a bug, by the formula at `Mode::Ss`. |
 /// | `portfolio` | The default search takes turns with more explorers and samplers. A pass means as much as one of the default search, but takes several times as long. |
 ///

@@ -21,7 +21,8 @@ pub use memory::{guards, is_watched, statics, symbol_bytes};
 pub use native::streams;
 pub use run::{
     Footprint, GaveUp, Live, Options, Status, has_body_timed_out, has_ever_returned, has_restarted_timer, last_access,
-    learnt_bytes, mechanism, milestone, monitor_explanation, relies_on_waker, take_paths_to_conditions,
+    learnt_bytes, mechanism, milestone, monitor_explanation, objector, relies_on_waker, take_paths_to_conditions,
+    withhold,
 };
 pub use task::{
     body::{Body, BodyFuture, Effort, Make},

@@ -7,7 +7,7 @@
 //! Invariant: a run has shown each conflict. All bounds are counts, but for the allowance of time.
 
 use super::causes;
-use delay_core::live::{Live, event::Event, monitors::Listener};
+use delay_core::live::{Live, event::Event, monitors::Listener, objector, withhold};
 use delay_explorers::{
     any::AnyExplorer,
     search::{
@@ -55,7 +55,7 @@ pub(super) fn find(
     events: &[Event],
     meter: &mut Meter<'_>,
 ) -> Option<Vec<usize>> {
-    let (listener, violation) = (live.objector()?, live.violation()?.clone());
+    let (listener, violation) = (objector(live)?, live.violation()?.clone());
     let at = causes::rejected(live.events(), &violation)?;
     let (earlier, rejected) = (announcements(&live.events()[..at]), (at, live.events()[at].clone()));
     let runs = RUNS_MAX.min(STEPS_MAX / end.steps.max(1) as usize);
@@ -66,7 +66,7 @@ pub(super) fn find(
     if conflicts.is_empty() {
         conflicts = scan_by(Violation::eq);
     }
-    live.withhold(listener, &[]);
+    withhold(live, listener, &[]);
     let in_story = announcements(events);
     Some(conflicts.into_iter().map(|nth| in_story[nth]).collect())
 }
@@ -104,7 +104,7 @@ fn scan(earlier: &[usize], runs: usize, mut run: impl FnMut(&[usize]) -> Option<
 impl Trials<'_, '_, '_> {
     /// Returns `None` if the time is up.
     fn run(&mut self, withheld: &[usize], is_same: Likeness) -> Option<Objection> {
-        self.live.withhold(self.listener, withheld);
+        withhold(self.live, self.listener, withheld);
         let mut driven = Driven::begin(self.live, self.explorer);
         while driven.at.steps < self.end.steps && driven.follow(self.end).is_some() {
             if self.meter.tick(Progress::default).is_some() {

@@ -6,6 +6,7 @@ use delay::{
     task,
     time::{Duration, sleep},
 };
+use delay_explorers::search::strategies::{Part, Parts};
 use delay_harness::harness::failure;
 
 const CHECKER: Checker = Checker::new().budget(Duration::from_hours(1)).max_steps(8_192).max_states(5_000);
@@ -40,7 +41,7 @@ fn text(report: &Report) -> String {
 
 #[test]
 fn a_long_stall_is_found_by_the_baseline_and_leads_the_report() {
-    let report = CHECKER.check(|| async { failover(30) });
+    let report = CHECKER.parts(Parts::ALL.without(Part::Incidents)).check(|| async { failover(30) });
     let text = text(&report);
     assert_eq!(report.coverage.probed, 1, "the baseline finds it");
     let lead = text.split("\nschedule:").next().unwrap_or_default();

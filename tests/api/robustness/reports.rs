@@ -296,5 +296,5 @@ fn a_backlog_after_a_stall_costs_no_execution_for_each_message() {
     });
     assert!(!measured.report.is_failure());
     assert_eq!(measured.report.coverage.baseline.map(|baseline| baseline.pending), Some(0));
-    assert!(measured.executions < 600, "{}", measured.executions);
+    assert!(measured.executions - measured.report.coverage.probed < 600, "{}", measured.executions);
 }

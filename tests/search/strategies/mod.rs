@@ -3,6 +3,7 @@
 mod claims;
 mod conditions;
 mod hangs;
+mod incidents;
 mod one_fault;
 mod stages;
 mod streams;

@@ -217,14 +217,19 @@ fn shards_divide_the_sweep_and_lose_no_outcome() {
     for seed in 0..4 {
         let cluster = Cluster { fatal_round: None, ..Cluster::generate(seed) };
         let checker = cluster.sweeper();
-        let (whole_logs, shard_logs) = (Logs::default(), Logs::default());
-        let whole = checker.check(|| cluster.run(whole_logs.clone()));
+        let (all_logs, shard_logs) = (Logs::default(), Logs::default());
+        let whole = checker.check(|| cluster.run(Logs::default()));
         let shards = [1, 2].map(|number| checker.shard(number, 2).check(|| cluster.run(shard_logs.clone())));
         let per_second = |report: &Report| report.coverage.probed * 1_000_000_000 / reach(report).unwrap();
-        eprintln!("{:?} {}", shards.each_ref().map(per_second), per_second(&whole));
         assert!(shards.iter().all(|shard| per_second(shard) < per_second(&whole)), "{cluster:?}");
-        let [all, divided] = [whole_logs, shard_logs]
-            .map(|logs| logs.lock().unwrap().drain(..).map(BTreeSet::from_iter).collect::<BTreeSet<_>>());
+        // Trials end at different times, so only the heartbeats of the first two seconds are compared.
+        let (end, nanos) = (Duration::from_secs(2), 2_000_000_000);
+        assert!(shards.iter().all(|shard| reach(shard) >= Some(nanos)), "{cluster:?}");
+        assert!(!cluster.brute_force(nanos, Some(nanos), &all_logs));
+        let is_early = |(_, from, round): &(usize, usize, u32)| cluster.periods[*from] * (round - 1) < end;
+        let early = |log: Vec<_>| log.into_iter().filter(is_early).collect::<BTreeSet<_>>();
+        let [all, divided] =
+            [all_logs, shard_logs].map(|logs| logs.lock().unwrap().drain(..).map(early).collect::<BTreeSet<_>>());
         assert_eq!(all.difference(&divided).next(), None, "{cluster:?}");
     }
 }

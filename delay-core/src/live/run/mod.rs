@@ -55,7 +55,7 @@ use learning::Learning;
 pub use learning::{GaveUp, learnt_bytes};
 pub use options::Options;
 pub use reexecute::Footprint;
-pub use report::{has_body_timed_out, last_access, monitor_explanation, relies_on_waker};
+pub use report::{has_body_timed_out, last_access, monitor_explanation, objector, relies_on_waker, withhold};
 use std::sync::{
     Arc,
     atomic::{AtomicU64, Ordering},

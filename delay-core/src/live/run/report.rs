@@ -31,20 +31,6 @@ impl Live<'_> {
         self.outside().labels.aliases.as_ref().map(|aliases| aliases.monitors.clone()).unwrap_or_default()
     }
 
-    /// The monitor or the invariants that have failed this execution.
-    pub fn objector(&self) -> Option<Listener> {
-        match self.violation()? {
-            Violation::Monitor { .. } => Some(Listener::Monitor(self.outside().specifications.objector)),
-            Violation::Invariant { .. } => Some(Listener::Invariants),
-            _ => None,
-        }
-    }
-
-    /// Until the next call, narrated executions do not tell the listener the announcements with these indices in [`Self::events`].
-    pub fn withhold(&mut self, listener: Listener, events: &[usize]) {
-        self.outside_mut().specifications.withheld = Some((listener, events.to_vec()));
-    }
-
     /// Sets `max_steps`.
     pub fn cut_after(&mut self, steps: u32) {
         self.options.max_steps = steps;
@@ -114,4 +100,18 @@ pub fn monitor_explanation(live: &mut Live<'_>) -> Option<String> {
 /// Where a task has used watched memory, if nobody has since.
 pub fn last_access(live: &Live<'_>, task: Process) -> Option<Site> {
     live.memory.as_ref()?.last_access(task)
+}
+
+/// The monitor or the invariants that have failed this execution.
+pub fn objector(live: &Live<'_>) -> Option<Listener> {
+    match live.violation()? {
+        Violation::Monitor { .. } => Some(Listener::Monitor(live.outside().specifications.objector)),
+        Violation::Invariant { .. } => Some(Listener::Invariants),
+        _ => None,
+    }
+}
+
+/// Until the next call, narrated executions do not tell the listener the announcements with these indices in [`Live::events`].
+pub fn withhold(live: &mut Live<'_>, listener: Listener, events: &[usize]) {
+    live.outside_mut().specifications.withheld = Some((listener, events.to_vec()));
 }

@@ -13,8 +13,8 @@
 //! A task's start, and a receive whose message is already there, join the step before them unless something visible
 //! follows. An execution restarts to find that out, once for each such point. If the default schedule, or the part of a
 //! schedule after its single deviation, restarts more than 32 times, the search adds the splits `begin` and `ready`.
-//! These make every start and every such receive of the affected tasks a step of its own. Samples do not count their
-//! restarts.
+//! These make every start and every such receive of the affected tasks a step of its own. Incidents add them for
+//! themselves, and other samples do not count their restarts.
 //!
 //! `tests/api/exact/` compares the outcomes with those of a reference interpreter, and the interpreter with tokio.
 //!

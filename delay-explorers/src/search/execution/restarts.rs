@@ -7,7 +7,7 @@ use delay_core::{explorer::Event, live::Live};
 use delay_formats::settings::splits::{Class, Splits};
 
 /// The restarts that one execution may have.
-const RESTARTS_MAX: u64 = 32;
+pub(crate) const RESTARTS_MAX: u64 = 32;
 
 /// The restarts of one execution.
 #[derive(Debug)]

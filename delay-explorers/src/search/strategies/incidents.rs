@@ -13,10 +13,11 @@ use super::{
 use crate::search::{
     budget::Meter,
     context::{Program, generator},
+    execution::restarts::RESTARTS_MAX,
     sampling::incident::{Incident, Waits},
 };
 use delay_core::{
-    live::{Live, has_restarted_timer},
+    live::{Live, Options, has_restarted_timer},
     name::Histories,
 };
 use delay_formats::{coverage::Totals, limits::WARM_UP_STEPS_MAX, settings::splits::Class};
@@ -40,6 +41,7 @@ struct Series {
     exceeds_bound: bool,
     waits: Waits,
     number: u64,
+    restarts: u64,
     brief_steps: u64,
     long_steps: u64,
 }
@@ -57,6 +59,27 @@ fn new_runner(program: Program<'_>) -> Runner<'_> {
 }
 
 impl Series {
+    fn bound(&self, shared: &Shared<'_, '_>) -> Option<u32> {
+        shared.settings.max_delays.filter(|_| !self.exceeds_bound)
+    }
+
+    /// Gives up the assumptions that long pauses break.
+    fn adapt(&self, Options { premises, splits, .. }: &mut Options, shared: &Shared<'_, '_>) {
+        // Without the time of day, an interval in a `select!` would start its wait again after each message.
+        premises.reads_clock |= has_restarted_timer();
+        if self.bound(shared).is_some() {
+            return;
+        }
+        // A pause leaves timers overdue. Without this split, most failures would be in doubt and have to be found again.
+        if premises.reads_clock {
+            *splits = splits.everywhere(Class::Due);
+        }
+        // It also leaves a backlog, each message of which can restart the execution (`execution/restarts.rs`).
+        if self.restarts > RESTARTS_MAX + self.number {
+            *splits = splits.everywhere(Class::Begin).everywhere(Class::Ready);
+        }
+    }
+
     fn sample<'b>(
         &mut self,
         live: &mut Live<'b>,
@@ -65,13 +88,14 @@ impl Series {
     ) -> Result<(), Interruption> {
         let random = generator(shared.seed_of("incidents"), 0, self.number);
         (self.number, shared.coverage.probed) = (self.number + 1, shared.coverage.probed + 1);
-        let bound = shared.settings.max_delays.filter(|_| !self.exceeds_bound);
+        let bound = self.bound(shared);
         let length = Some(shared.facts.default_steps).filter(|steps| *steps < WARM_UP_STEPS_MAX);
         let mut incident = Incident::new(random, &mut self.waits, length, bound.is_some());
         let mut trial = Trial::begin(live, shared, meter).bounded_by(bound);
         let is_long = self.number > RUN_ON_ONE_IN && self.long_steps * RUN_ON_ONE_IN < self.brief_steps;
         // Half of the long samples keep the faults that have not ended with the window.
         let keeps_faults = is_long && self.number.is_multiple_of(2);
+        let executions = trial.driven.live.executions();
         while let Some(first) = trial.driven.first()
             && !incident.is_over()
             && (incident.is_unfolding() || !keeps_faults)
@@ -79,6 +103,7 @@ impl Series {
             let choice = incident.choose(trial.world(), first, &|choice| trial.can_afford(choice));
             trial.step_unnoted(choice)?;
         }
+        self.restarts += trial.driven.live.executions() - executions;
         if is_long {
             let (own, before) = (trial.world().steps(), steps_of(trial.driven.live));
             trial.finish(shared)?;
@@ -101,14 +126,7 @@ impl<'s, 'b> Strategy<'s, 'b> for Incidents<'b> {
         // The first sample shows whether the program reads the clock by itself, which all strategies have to know.
         let steps = if self.series.number == 0 { 1 } else { steps };
         if shared.facts.is_cluster() && self.series.number > 0 {
-            // Without the time of day, an interval in a `select!` would start its wait again after each message.
-            program.options.premises.reads_clock |= has_restarted_timer();
-            // A pause leaves timers overdue. Without this split, most failures would be in doubt and have to be found again.
-            if program.options.premises.reads_clock
-                && (self.series.exceeds_bound || shared.settings.max_delays.is_none())
-            {
-                program.options.splits = program.options.splits.everywhere(Class::Due);
-            }
+            self.series.adapt(&mut program.options, shared);
         }
         self.runner.take_if(|runner| runner.program.options != program.options);
         let (runner, mut meter) = (self.runner.get_or_insert_with(|| new_runner(program)), shared.budget.meter());

@@ -15,7 +15,7 @@ use delay_formats::{
     settings::{Settings, splits::Splits},
     verdict::{Conclusion, Stop},
 };
-use std::{convert::Infallible, sync::atomic::AtomicU64};
+use std::{convert::Infallible, sync::atomic::AtomicU64, time::Duration};
 
 /// The steps of a first turn, for each unit of weight.
 const TURN_MIN: u64 = 512;
@@ -34,6 +34,9 @@ const OPENING_STEPS: (u64, u64) = (1 << 15, 1 << 19);
 
 /// Between those two, incidents get so many steps for each step of the baseline.
 const OPENING_FACTOR: u64 = 3;
+
+/// The steps of each turn until the baseline is complete.
+const OPENING_TURN: u64 = 1 << 12;
 
 /// Runs the strategies until one of them ends the search.
 pub fn search(
@@ -56,8 +59,9 @@ pub fn search(
     let mut samplers = sampling(&shared, &resources.others);
     let has_opening = facts.is_cluster() && (settings.max_delays.is_none() || facts.may_exceed_bound);
     let incidents = samplers.first_mut().filter(|entry| has_opening && parts.has(entry.part));
-    let mut stop = open(&mut baseline, incidents, &mut shared).err();
-    resources.exempt_judging(&mut shared);
+    let own_time = resources.baseline_budget.and(resources.budget.limits().time);
+    let mut stop = open(&mut baseline, incidents, own_time, &mut shared).err();
+    resources.take_exempt_time(&mut shared);
     if resources.baseline_budget.is_some() && stop.as_ref().is_none_or(|it| it.outcome.stop == Stop::Time) {
         (resources.baseline_budget, resources.budget, stop) = (None, resources.budget.renewed(), None);
     }
@@ -70,7 +74,7 @@ pub fn search(
         Some(lanes) => lanes::run(lanes, &mut shared, &end, resources, |shared| scheduler.run(shared)),
     });
     let ended = if ended.outcome.stop.is_open() { scheduler.conclude(&mut shared, &ended) } else { *ended };
-    resources.exempt_judging(&mut shared);
+    resources.take_exempt_time(&mut shared);
     resources.baseline = shared.coverage.baseline.filter(|baseline| baseline.pending == 0);
     if facts.is_cluster() {
         resources.samples = shared.coverage.probed;
@@ -80,25 +84,33 @@ pub fn search(
 }
 
 /// Runs the baseline to its end. Incidents find most bugs of a cluster sooner, so they get most of the steps at first.
+///
+/// If the baseline has a budget of its own, the incidents take nothing from that, and stop after `own_time` instead.
 fn open<'s, 'b>(
     baseline: &mut Entry<'s, 'b>,
     incidents: Option<&mut Entry<'s, 'b>>,
+    mut own_time: Option<Duration>,
     shared: &mut Shared<'s, 'b>,
 ) -> Result<(), Box<Ended>> {
     if let Some(incidents) = incidents.filter(|_| !baseline.is_done) {
         shared.detector.skips_body = shared.facts.body_steps == 0;
-        while !baseline.is_done {
+        while !baseline.is_done && !incidents.is_done && own_time != Some(Duration::ZERO) {
             let share = (OPENING_STEPS.0 + OPENING_FACTOR * baseline.early_steps).min(OPENING_STEPS.1);
-            incidents.run_ahead(shared, share.saturating_sub(incidents.early_steps))?;
-            baseline.run_ahead(shared, HEAD_START / 2)?;
+            if incidents.early_steps < share {
+                let began = shared.budget.elapsed();
+                incidents.run_ahead(shared, OPENING_TURN)?;
+                own_time = own_time.map(|left| left.saturating_sub(shared.exempt_since(began)));
+            } else {
+                baseline.run_ahead(shared, OPENING_TURN)?;
+            }
         }
     }
     baseline.run_ahead(shared, u64::MAX)
 }
 
 impl Resources<'_> {
-    fn exempt_judging(&mut self, shared: &mut Shared<'_, '_>) {
-        let time = std::mem::take(&mut shared.judging_time);
+    fn take_exempt_time(&mut self, shared: &mut Shared<'_, '_>) {
+        let time = std::mem::take(&mut shared.exempt_time);
         self.budget = self.budget.exempting(time);
         self.baseline_budget = self.baseline_budget.map(|budget| budget.exempting(time));
     }

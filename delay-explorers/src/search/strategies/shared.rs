@@ -59,8 +59,8 @@ pub(super) struct Shared<'s, 'b> {
     pub(super) is_further_lane: bool,
     pub(super) detector: Detector,
     pub(super) judge: Judge<'s>,
-    /// The time that the judge has taken, which `budget` already leaves out.
-    pub(super) judging_time: Duration,
+    /// The time that `budget` leaves out, and the budgets of [`Resources`] do not yet.
+    pub(super) exempt_time: Duration,
     /// The positions at which a `sometimes!` has first held for some strategy, each with the splits and premises of its steps.
     /// Guided samples take them from here.
     pub(super) tips: Vec<((Splits, Premises), Position)>,
@@ -106,7 +106,7 @@ impl<'s, 'b> Shared<'s, 'b> {
             is_further_lane: false,
             detector: Detector::new(facts.body_steps),
             judge: &end_search,
-            judging_time: Duration::ZERO,
+            exempt_time: Duration::ZERO,
             tips: Vec::new(),
             coverage: Coverage {
                 baseline: resources.baseline.clone(),
@@ -219,9 +219,15 @@ impl<'s, 'b> Shared<'s, 'b> {
     pub(super) fn judge(&mut self, ended: Ended) -> Judgement {
         let began = self.budget.elapsed();
         let judgement = (self.judge)(ended);
-        let time = self.budget.elapsed().saturating_sub(began);
-        (self.budget, self.judging_time) = (self.budget.exempting(time), self.judging_time + time);
+        self.exempt_since(began);
         judgement
+    }
+
+    /// Sets the budget's clock back to an earlier reading. Returns the time that no longer counts.
+    pub(super) fn exempt_since(&mut self, began: Duration) -> Duration {
+        let time = self.budget.elapsed().saturating_sub(began);
+        (self.budget, self.exempt_time) = (self.budget.exempting(time), self.exempt_time + time);
+        time
     }
 
     /// Runs the paths to new conditions again, to turn them into positions that the executions of another strategy can follow.
@@ -255,9 +261,11 @@ impl<'s, 'b> Shared<'s, 'b> {
     }
 
     /// The same for a failure in a sample.
-    pub(super) fn found(&mut self, program: &Program<'b>, finding: Finding, live: &mut Live<'_>) -> Box<Ended> {
-        self.coverage.probed += u64::from(!finding.deviations.is_empty() || self.lead_so_far.states > 0);
-        self.end(program, finding.into(), &live.totals())
+    pub(super) fn found(&self, program: &Program<'b>, finding: Finding, live: &mut Live<'_>) -> Box<Ended> {
+        let is_first_schedule = finding.deviations.is_empty() && self.lead_so_far.states == 0;
+        let mut ended = self.end(program, finding.into(), &live.totals());
+        ended.outcome.coverage.probed = if is_first_schedule { 0 } else { self.coverage.probed + 1 };
+        ended
     }
 }
 

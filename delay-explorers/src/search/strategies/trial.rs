@@ -86,7 +86,7 @@ impl<'b> Runner<'b> {
     }
 
     /// The end of the search that an interruption stands for.
-    pub(super) fn interrupt(&mut self, shared: &mut Shared<'_, 'b>, interruption: Interruption) -> Box<Ended> {
+    pub(super) fn interrupt(&mut self, shared: &Shared<'_, 'b>, interruption: Interruption) -> Box<Ended> {
         let program = &self.program;
         match interruption {
             Interruption::Found(finding) => shared.found(program, finding, &mut self.live),

@@ -52,7 +52,8 @@ fn sample(worker: &mut Worker<'_, '_>, context: &Context<'_, '_>, number: u64) -
 
 /// Whether a survey could rule out any of these splits. Those of starts, ready ops and overdue timers hold for every program.
 pub fn needs_survey(splits: &Splits) -> bool {
-    splits.everywhere(Class::Due) != splits.boundaries().everywhere(Class::Due)
+    let with_those = |splits| [Class::Begin, Class::Ready, Class::Due].into_iter().fold(splits, Splits::everywhere);
+    with_those(*splits) != with_those(splits.boundaries())
 }
 
 /// Adds splits to programs. A program is surveyed once, before its first split that [needs that](needs_survey).

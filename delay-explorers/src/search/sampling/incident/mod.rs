@@ -205,8 +205,8 @@ impl<'w> Incident<'w> {
         let mut end = End { time: u64::MAX, step: self.mix.last_step };
         if matches!(condition, Condition::Fault(Demand::Restart(_))) && self.random.below(2) == 0 {
             end.step = self.step;
-        } else if is_fault && self.random.below(4) == 0 {
-            // The fault outlasts all that begins after it.
+        } else if self.random.below(if is_fault { 4 } else { 32 }) == 0 {
+            // The condition outlasts all that begins after it.
         } else if let Some((halves, wait)) = timed {
             let nanos = (u128::from(wait) * u128::from(halves) * self.random.below(1 << 16) as u128) >> 17;
             end.time = time.saturating_add(nanos.try_into().unwrap_or(u64::MAX));

@@ -1,0 +1,105 @@
+//! Incidents come first in a program that never ends, combine lasting conditions, and may exceed `max_delays`.
+
+use delay::{
+    BeyondBound, Checker, Faults, Mode,
+    net::{Delivery, Network},
+    node::Node,
+    task,
+    time::{Duration, sleep, timeout},
+};
+use delay_explorers::search::strategies::{Part, Parts};
+use delay_formats::limits::RUN_ON_STEPS;
+
+const TICK: Duration = Duration::from_millis(100);
+const BOUNDED: Checker = Checker::new().mode(Mode::Ses).max_delays(1).max_states(2_000);
+
+/// Starts a node that sends the numbers 0, 1, 2 and so on to the endpoint "watcher".
+fn start_sender(net: &Network<u32>, name: &'static str) {
+    let net = net.clone();
+    Node::start(name, move || {
+        let net = net.clone();
+        async move {
+            let endpoint = net.endpoint(name);
+            for number in 0.. {
+                _ = endpoint.send(net.address("watcher"), number).await;
+                sleep(TICK).await;
+            }
+        }
+    });
+}
+
+/// Fails at the third timeout, and each timeout costs a delay.
+async fn three_timeouts() {
+    let net = Network::new(Delivery::PerSender);
+    start_sender(&net, "sender");
+    let (mut endpoint, mut missed) = (net.endpoint("watcher"), 0);
+    task::spawn(async move {
+        loop {
+            missed += u32::from(timeout(2 * TICK, endpoint.recv()).await.is_err());
+            assert!(missed < 3, "the watcher gives up");
+        }
+    });
+    task::yield_now().await;
+}
+
+#[test]
+fn a_shallow_bug_costs_less_than_the_warm_up_and_the_default_schedule_of_the_baseline() {
+    let mut steps = [1, 2, 3, 4, 5].map(|seed| {
+        let measured = Checker::new().seed(seed).measure(three_timeouts);
+        assert!(measured.report.is_failure());
+        measured.steps
+    });
+    steps.sort_unstable();
+    assert!(steps[2] < 2 * u64::from(RUN_ON_STEPS), "{steps:?}");
+}
+
+#[test]
+fn one_node_restarts_while_another_is_slow() {
+    let checker = Checker::new().faults(Faults::NONE.crash(1).restart(1)).parts(Parts::only(Part::Incidents));
+    let measured = checker.measure(async || {
+        let net = Network::new(Delivery::PerSender);
+        start_sender(&net, "restarted");
+        start_sender(&net, "slow");
+        let (mut endpoint, mut latest) = (net.endpoint("watcher"), [0; 2]);
+        task::spawn(async move {
+            loop {
+                let mail = endpoint.recv().await;
+                let sender = usize::from(mail.from == net.address("slow"));
+                assert!((sender, mail.message) != (0, 0) || latest[0] < latest[1] + 3, "no sender is up to date");
+                latest[sender] = mail.message;
+            }
+        });
+    });
+    assert!(measured.report.failure.unwrap().violation.to_string().contains("no sender is up to date"));
+}
+
+#[test]
+fn a_failure_beyond_the_bound_replays_and_leaves_the_claim_as_it_is() {
+    let [off, warned, denied] = [BeyondBound::Off, BeyondBound::Warn, BeyondBound::Deny]
+        .map(|level| BOUNDED.beyond_bound(level).check(three_timeouts));
+    assert!(!off.is_failure() && !warned.is_failure());
+    let claims = [&off, &warned].map(|report| report.summary().split(';').next().unwrap().to_owned());
+    assert!(claims[0] == claims[1] && claims[0].starts_with("no failure found"), "{claims:?}");
+    let trace = denied.failure.expect("the risk is denied").trace;
+    assert!(trace.delays >= 3);
+    assert_eq!(BOUNDED.replay(&trace, three_timeouts), trace);
+}
+
+#[test]
+fn no_sample_exceeds_a_bound_of_zero() {
+    assert!(!BOUNDED.max_delays(0).beyond_bound(BeyondBound::Deny).check(three_timeouts).is_failure());
+}
+
+#[test]
+fn a_failure_within_the_bound_is_still_found_after_a_risk() {
+    let report = BOUNDED.check(async || {
+        three_timeouts().await;
+        task::spawn(async {
+            for _ in 0..1_000 {
+                sleep(TICK).await;
+            }
+            assert_eq!(delay::choose(2).await, 0, "a late choice");
+        });
+    });
+    assert!(report.failure.unwrap().violation.to_string().contains("a late choice"));
+}
