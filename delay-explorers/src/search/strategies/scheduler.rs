@@ -11,7 +11,7 @@ use crate::{
 };
 use delay_core::live::statics;
 use delay_formats::{
-    coverage::Coverage,
+    coverage::{self, Coverage},
     settings::{Settings, splits::Splits},
     verdict::{Conclusion, Stop},
 };
@@ -93,6 +93,7 @@ fn open<'s, 'b>(
     shared: &mut Shared<'s, 'b>,
 ) -> Result<(), Box<Ended>> {
     if let Some(incidents) = incidents.filter(|_| !baseline.is_done) {
+        shared.coverage.baseline = Some(coverage::Baseline { pending: 1, ..Default::default() });
         shared.detector.skips_body = shared.facts.body_steps == 0;
         while !baseline.is_done && !incidents.is_done && own_time != Some(Duration::ZERO) {
             let share = (OPENING_STEPS.0 + OPENING_FACTOR * baseline.early_steps).min(OPENING_STEPS.1);
