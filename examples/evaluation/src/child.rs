@@ -33,7 +33,7 @@ pub(crate) type Answer = Result<Run, String>;
 pub(crate) fn run(key: &Key, budget: Duration, processes: u32, options: &Options) -> Answer {
     let limits = Limits { run_memory: options.max_memory, processes: Some(processes), ..Limits::default() };
     let memory_max = limits.process_memory().min(limits.test_memory());
-    let watched = command(key, memory_max).and_then(|mut command| watch(&mut command, Terms::new(budget, memory_max)));
+    let watched = command(key, memory_max).and_then(|mut command| watch(&mut command, &Terms::new(budget, memory_max)));
     let run = watched.map_err(|error| format!("cannot run the search: {error}"))??;
     if run.end == End::Died {
         eprintln!("warning: the process of {}, {}, seed {} died", key.program, key.search, key.seed);
@@ -64,7 +64,7 @@ fn command(key: &Key, memory_max: u64) -> io::Result<Command> {
 }
 
 /// Waits for the answer, and ends a child that does not keep to its limits.
-fn watch(command: &mut Command, terms: Terms) -> io::Result<Answer> {
+fn watch(command: &mut Command, terms: &Terms) -> io::Result<Answer> {
     let (started, mut child) = (Instant::now(), command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn()?);
     let lines = BufReader::new(child.stdout.take().expect("it is piped")).split(b'\n');
     let (sender, receiver) = mpsc::channel();
@@ -90,7 +90,7 @@ mod tests {
 
     #[test]
     fn a_child_without_an_answer_has_a_run_too() {
-        let end = |script, terms| watch(Command::new("sh").args(["-c", script]), terms).unwrap().map(|run| run.end);
+        let end = |script, terms| watch(Command::new("sh").args(["-c", script]), &terms).unwrap().map(|run| run.end);
         let free = || Terms::new(Duration::MAX, u64::MAX);
         assert_eq!(end("kill -s KILL $$", free()), Ok(End::Died));
         assert_eq!(end("echo half; exit 101", free()), Ok(End::Died));

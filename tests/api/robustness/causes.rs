@@ -187,9 +187,9 @@ fn the_chain_passes_a_sleep_and_a_timeout_after_a_single_request() {
             });
             while rx.recv().await != Some(requests) {}
             if is_timeout {
-                _ = timeout(TICK, rx.recv()).await
+                _ = timeout(TICK, rx.recv()).await;
             } else {
-                sleep(TICK).await
+                sleep(TICK).await;
             }
             panic!("too late");
         });

@@ -35,7 +35,9 @@ pub(super) fn judge(
     (session.program.options, session.on_failure) = (ended.options, session.on_risk);
     let mut run = Run { first, ..Run::new(&mut session, explorer) };
     let Some(Outcome { coverage, stop }) = run.settle(ended.outcome) else {
-        return Judgement::Retry(Box::new(Options { patience: u64::MAX, ..run.base }));
+        let options = Options { patience: u64::MAX, ..run.base };
+        // Under the same assumptions, every further failure would take the same time and be lost in the same way.
+        return if options == ended.options { Judgement::EndSamples } else { Judgement::Retry(Box::new(options)) };
     };
     let (Some(finding), Some(failure)) = (stop.finding(), run.failure) else { return Judgement::EndSamples };
     let (smallest, mut failure) = session.minimise(explorer, finding, failure);

@@ -34,6 +34,7 @@ const IN_STEPS_ONE_IN: usize = 6;
 
 /// See the module.
 #[derive(Clone, Debug)]
+#[expect(clippy::struct_excessive_bools, reason = "independent draws")]
 pub(super) struct Mix {
     /// The steps at which conditions begin.
     pub(super) window: Range<u32>,
