@@ -166,10 +166,14 @@ pub(crate) fn any_task(world: &World, among: impl Fn(Process) -> bool, random: &
     enabled.nth(random.below(count))
 }
 
+/// All choices of a task or of an environment.
+pub(crate) fn choices_of(world: &World, process: Process) -> impl Iterator<Item = Choice> + use<> {
+    (0..world.state.alternatives_of(process)).map(move |alternative| Choice { process, alternative })
+}
+
 /// The first move of an environment that meets such a demand.
 pub(crate) fn first_move(world: &World, process: Process, meets: impl Fn(Demand) -> bool) -> Option<Choice> {
-    let mut moves = (0..world.state.alternatives_of(process)).map(|alternative| Choice { process, alternative });
-    moves.find(|choice| world.fairness().moved_by(*choice).is_some_and(&meets))
+    choices_of(world, process).find(|choice| world.fairness().moved_by(*choice).is_some_and(&meets))
 }
 
 /// A restart, the end of a partition, or the arrival of a message that was held back. Beside a ticker the explorer never gets to them.

@@ -30,7 +30,7 @@
 //! The [`Facts`] of a test decide which strategies run, and which share of the steps each one gets:
 //!
 //! - If the test names `mode = "ses"`, `max_delays` or `execution = "live"`, the search takes no random samples, except
-//!   incidents in a *cluster*: a program whose default schedule does not end, or is long and ends at a `horizon`.
+//!   incidents in a *cluster*: a program whose default schedule does not end and has no `checkpoint`, or is long under a `horizon`.
 //!   With `max_delays`, further incidents exceed that bound (`risk.rs`).
 //!   `mode = "portfolio"` adds samplers and explorers instead.
 //! - If the test turns off `Checker::probes`, only the exhaustive strategy runs, and the bounded one joins it once an

@@ -55,7 +55,7 @@ pub(super) struct Shared<'s, 'b> {
     pub(super) splitter: Splitter,
     /// The splits that some strategy has lacked.
     pub(super) lacked: Splits,
-    /// `lacked` no longer grows, since the first lane has to know the programs of the others.
+    /// A further lane never ends early, and keeps the `lacked` splits with which it started.
     pub(super) is_further_lane: bool,
     pub(super) detector: Detector,
     pub(super) judge: Judge<'s>,

@@ -1,5 +1,6 @@
 //! The lasting conditions of an incident, and the choices that they leave.
 
+use crate::search::execution::driven::choices_of;
 use delay_core::{
     ids::Process,
     world::{
@@ -67,10 +68,6 @@ impl Conditions {
         let index = self.0.iter().position(|(_, end)| end.time <= by.time || end.step <= by.step)?;
         Some(self.0.remove(index).0)
     }
-}
-
-pub(super) fn choices_of(world: &World, process: Process) -> impl Iterator<Item = Choice> + use<> {
-    (0..world.state.alternatives_of(process)).map(move |alternative| Choice { process, alternative })
 }
 
 /// The choices that end a fault, each with the demand that it meets.

@@ -11,7 +11,8 @@
 mod conditions;
 mod mix;
 
-use conditions::{Condition, Conditions, End, choices_of, recoveries};
+use crate::search::execution::driven::choices_of;
+use conditions::{Condition, Conditions, End, recoveries};
 use delay_core::{
     ids::Process,
     random::SplitMix64,
