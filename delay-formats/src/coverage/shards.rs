@@ -341,6 +341,15 @@ mod tests {
         })
     }
 
+    /// The command of release 0.4 refuses fields that it does not know.
+    #[test]
+    fn only_a_shard_sends_its_samples_and_its_sweep() {
+        let [(shard, stop), _] = endless();
+        let whole = Coverage { part: Part::Of(Shard::WHOLE), ..shard.clone() };
+        let sent = [shard, whole].map(|coverage| coverage.to_wire(&stop, [].into()));
+        assert_eq!(sent.map(|it| (it.samples.is_some(), it.one_fault.is_some())), [(true, true), (false, false)]);
+    }
+
     /// The merged summary after a change to the first shard.
     fn merged_after(change: impl FnOnce(&mut Coverage)) -> String {
         let mut shards = endless();

@@ -89,10 +89,11 @@ impl Coverage {
             choices: self.choices,
             met_choice: self.met_choice,
             noticed: noticed(&self.totals),
+            one_fault: self.totals.one_fault.filter(|_| self.is_shard()),
             bounded: self.bounded,
             longer_bounds: self.longer_bounds.clone(),
             baseline: self.baseline.clone(),
-            samples: NonZeroU64::new(self.probed),
+            samples: NonZeroU64::new(self.probed).filter(|_| self.is_shard()),
             passing_delays: None,
             out_of_memory: self.out_of_memory,
         }
@@ -162,7 +163,7 @@ impl Coverage {
             longest: covered.longest,
             choices: covered.choices,
             met_choice: covered.met_choice,
-            totals: totals(covered.noticed),
+            totals: Totals { one_fault: covered.one_fault, ..totals(covered.noticed) },
         };
         Ok((coverage, stop(covered.stop)))
     }
@@ -227,7 +228,7 @@ fn stop(word: wire::Stop) -> Option<Stop> {
 
 fn noticed(totals: &Totals) -> wire::Noticed {
     let Totals {
-        one_fault,
+        one_fault: _,
         executions,
         steps,
         merged_ops,
@@ -255,7 +256,6 @@ fn noticed(totals: &Totals) -> wire::Noticed {
         inputs,
     } = totals.clone();
     wire::Noticed {
-        one_fault,
         executions,
         steps,
         merged_ops,
@@ -286,7 +286,6 @@ fn noticed(totals: &Totals) -> wire::Noticed {
 
 fn totals(noticed: wire::Noticed) -> Totals {
     let wire::Noticed {
-        one_fault,
         executions,
         steps,
         merged_ops,
@@ -311,7 +310,7 @@ fn totals(noticed: wire::Noticed) -> Totals {
         inputs,
     } = noticed;
     Totals {
-        one_fault,
+        one_fault: None,
         executions,
         steps,
         merged_ops,

@@ -65,9 +65,12 @@ pub struct Covered {
     /// The baseline, if the mode has one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub baseline: Option<Baseline>,
-    /// Executions that were sampled beside the exhaustive search, if there were any.
+    /// Only for one shard of several: the executions that it has sampled beside the exhaustive search.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub samples: Option<NonZeroU64>,
+    /// Only for one shard of several: how far it has tried its share of the single faults.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub one_fault: Option<FaultReach>,
     /// Only in reports of version 5: the bound that made a pass.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub passing_delays: Option<u32>,
@@ -240,9 +243,6 @@ pub struct Noticed {
     pub possible_faults: u8,
     /// Kinds of faults for which there was something to happen to, a bit each.
     pub met_faults: u8,
-    /// How far every single fault was tried.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub one_fault: Option<FaultReach>,
     /// Links with faults of their own, and whether a message matched.
     pub links: Vec<(String, bool)>,
     /// Scripted links that hold a message, and whether they released it in some execution.

@@ -273,7 +273,6 @@ fn the_shards_of_an_endless_program_pass_together_and_reach_further() {
     }
     let (all, stop) = merge(&shards);
     let text = all.sentences(&stop);
-    eprintln!("{}\n{}\n{text}", shards[0].summary(), all.summary(&stop));
     assert_eq!(all.doubt(&stop), None, "{text}");
     assert!(text.contains("any one fault in the first") && text.contains("single faults of 2 shards"), "{text}");
     assert_eq!(all.probed, shards[0].coverage.probed + shards[1].coverage.probed);

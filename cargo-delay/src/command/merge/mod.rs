@@ -424,7 +424,7 @@ mod tests {
                 ..sampled(part, &[("mode", "ses")])
             };
             let before = Some(u64::from(part.number()) * 3_000_000_000);
-            covered.noticed.one_fault = Some(FaultReach { schedules: 9, before, delays: None, assumptions: 0 });
+            covered.one_fault = Some(FaultReach { schedules: 9, before, delays: None, assumptions: 0 });
             run(vec![finished(Verdict::Passed, covered)], End::Success)
         });
         let all = together(&reports.each_ref().map(|report| (report.part(), &report.tests[0])));
