@@ -64,6 +64,16 @@ impl Fairness<'_> {
         }
     }
 
+    /// The node of a task or of a message's sender. A task outside all nodes is its own host.
+    #[inline]
+    pub fn host_of(self, process: Process) -> Process {
+        let host = match process.endpoint().map(|endpoint| &self.state.mailboxes[endpoint]) {
+            Some(mailbox) => mailbox.host.peek().1.or(mailbox.reader),
+            None => self.state.tasks.node_of(process),
+        };
+        host.unwrap_or(process)
+    }
+
     /// The timers that may fire now, by deadline.
     #[inline]
     pub fn timers(self) -> impl Iterator<Item = Offer> {

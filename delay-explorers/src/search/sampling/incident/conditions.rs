@@ -14,6 +14,8 @@ use delay_core::{
 pub(super) enum Condition {
     PausedTask(Process),
     PausedNode(Process),
+    /// A host pauses, and no task gets its messages (`rolling.rs`).
+    Outage(Process),
     /// A task gets no messages from one sender.
     SlowLink {
         from: Process,
@@ -28,6 +30,10 @@ impl Condition {
         match self {
             Self::PausedTask(task) => offer.task == task,
             Self::PausedNode(node) => world.state.tasks.node_of(offer.task) == Some(node),
+            Self::Outage(host) => {
+                let is_out = |process| world.fairness().host_of(process) == host;
+                is_out(offer.task) || matches!(offer.cause, Cause::Message { sender } if is_out(sender))
+            }
             Self::SlowLink { from, to } => {
                 offer.task == to && matches!(offer.cause, Cause::Message { sender } if sender == from)
             }
@@ -57,6 +63,11 @@ impl Conditions {
         if self.0.iter().all(|(other, _)| *other != condition) {
             self.0.insert(self.0.partition_point(|(_, other)| *other <= end), (condition, end));
         }
+    }
+
+    pub(super) fn move_outage(&mut self, host: Process, end: End) {
+        self.0.retain(|(condition, _)| !matches!(condition, Condition::Outage(_)));
+        self.begin(Condition::Outage(host), end);
     }
 
     pub(super) fn allow(&self, world: &World, offer: Offer) -> bool {

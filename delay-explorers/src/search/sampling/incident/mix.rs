@@ -11,7 +11,7 @@ const START_MAX: u32 = 64;
 
 /// The steps in which conditions begin, and the most steps for which they last after that.
 const LENGTHS: [u32; 3] = [32, 96, 96];
-const OVERHANGS: [u32; 3] = [8, 32, 96];
+const OVERHANGS: [u32; 3] = [8, 8, 96];
 
 /// With one chance in so many, these numbers of steps are doubled, again and again.
 const DOUBLED_ONE_IN: usize = 4;
@@ -26,15 +26,17 @@ const SLOW_LINKS: [u32; 4] = [0, 12, 32, 32];
 const MESSAGE_FAULTS: [u32; 2] = [4, 12];
 const NODE_FAULTS: [u32; 3] = [2, 4, 12];
 
+/// Half of the incidents that are long enough have a rolling outage, which stays at one host for about so many steps.
+const OUTAGE_STEPS: [u32; 2] = [8, 24];
+
 /// The longest duration of a condition, in halves of one of the program's waits.
-const HALF_WAITS: [u64; 4] = [1, 4, 8, 8];
+const HALF_WAITS: [u64; 3] = [1, 4, 8];
 
 /// One incident in so many measures its conditions in steps, so that they can end while tasks are busy and no time passes.
 const IN_STEPS_ONE_IN: usize = 6;
 
 /// See the module.
 #[derive(Clone, Debug)]
-#[expect(clippy::struct_excessive_bools, reason = "independent draws")]
 pub(super) struct Mix {
     /// The steps at which conditions begin.
     pub(super) window: Range<u32>,
@@ -46,8 +48,8 @@ pub(super) struct Mix {
     pub(super) slow_links: u32,
     pub(super) message_faults: u32,
     pub(super) node_faults: u32,
-    /// Crashes and partitions wait until tasks catch up after another condition, since that runs code which is seldom tested.
-    pub(super) strikes_backlog: bool,
+    /// The steps for which a rolling outage stays at one host, if the incident has such an outage.
+    pub(super) outage_steps: Option<u32>,
     /// `None` if conditions last for a number of steps.
     pub(super) half_waits: Option<u64>,
     /// Some of the first tasks begin with a pause.
@@ -79,7 +81,7 @@ impl Mix {
             slow_links: any(SLOW_LINKS, random),
             message_faults: any(MESSAGE_FAULTS, random),
             node_faults: any(NODE_FAULTS, random),
-            strikes_backlog: random.below(2) == 0,
+            outage_steps: (span > LENGTHS[0] && random.below(2) == 0).then(|| any(OUTAGE_STEPS, random) * scale),
             half_waits: (random.below(IN_STEPS_ONE_IN) > 0)
                 .then(|| any(HALF_WAITS, random) * u64::from(any([1, scale], random))),
             starts_late: random.below(4) == 0,
@@ -92,7 +94,7 @@ impl Mix {
     pub(super) fn frugal(self) -> Self {
         Self {
             shuffles: false,
-            strikes_backlog: false,
+            outage_steps: None,
             starts_late: false,
             pauses: self.pauses / 2,
             slow_links: self.slow_links / 8,
@@ -103,6 +105,11 @@ impl Mix {
 
 fn any<T: Copy, const N: usize>(values: [T; N], random: &mut SplitMix64) -> T {
     values[random.below(N)]
+}
+
+/// Reservoir sampling: the item with number n replaces the earlier ones with probability 1/n.
+pub(super) fn any_of<T>(items: impl Iterator<Item = T>, random: &mut SplitMix64) -> Option<T> {
+    items.zip(1..).filter(|(_, number)| random.below(*number) == 0).last().map(|(item, _)| item)
 }
 
 /// The durations for which the program has been seen to wait: the longest of each place in the code.

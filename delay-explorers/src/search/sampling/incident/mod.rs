@@ -3,13 +3,14 @@
 //! A task or a whole node pauses, a link is slow, or a fault happens (`conditions.rs`). Each condition lasts for about as long as one
 //! of the program's own waits. Meanwhile all other tasks go on, and timers fire in their order once no task can run. When a
 //! condition ends, the messages and timers that have piled up are taken in any order. Each incident draws its own rates and
-//! durations (`mix.rs`).
+//! durations (`mix.rs`). In some incidents, an outage also moves from host to host (`rolling.rs`).
 //!
 //! These refinements found the scoreboard's bugs no sooner: a latency for each message, links or timers that are slow throughout,
-//! conditions that prefer rare events or end at one, and incidents that begin at a rare step of the default schedule.
+//! conditions that prefer rare events or end at one, and incidents that begin at a rare step of the default schedule or of an earlier incident.
 
 mod conditions;
 mod mix;
+mod rolling;
 
 use crate::search::execution::driven::choices_of;
 use conditions::{Condition, Conditions, End, recoveries};
@@ -23,6 +24,7 @@ use delay_core::{
 };
 use mix::Mix;
 pub(crate) use mix::Waits;
+use rolling::Rolling;
 
 /// Most conditions that begin before one step.
 const ATTEMPTS_MAX: u32 = 3;
@@ -36,6 +38,7 @@ pub(crate) struct Incident<'w> {
     random: SplitMix64,
     waits: &'w mut Waits,
     conditions: Conditions,
+    rolling: Option<Rolling>,
     /// The virtual time, which only moves when a timer fires.
     now: u64,
     step: u32,
@@ -51,8 +54,10 @@ impl<'w> Incident<'w> {
     /// `length` is that of the default schedule, if it ends.
     pub(crate) fn new(mut random: SplitMix64, waits: &'w mut Waits, length: Option<u32>, is_bounded: bool) -> Self {
         let mix = Mix::draw(length, &mut random);
+        let mix = if is_bounded { mix.frugal() } else { mix };
         Self {
-            mix: if is_bounded { mix.frugal() } else { mix },
+            rolling: mix.outage_steps.map(Rolling::new),
+            mix,
             random,
             waits,
             conditions: Conditions::default(),
@@ -121,6 +126,9 @@ impl<'w> Incident<'w> {
             if attempts == 0 {
                 return offer.map(|offer| offer.choice);
             }
+            if self.roll_outage(world, time > self.now) {
+                continue;
+            }
             attempts -= 1;
             if let Some(fault) = self.draw_fault(world, offer, is_affordable) {
                 self.has_new_fault = true;
@@ -129,6 +137,15 @@ impl<'w> Incident<'w> {
             let Some(condition) = self.draw_slowness(world, offer?) else { return Some(offer?.choice) };
             self.begin(condition, time, world);
         }
+    }
+
+    /// Begins or moves the rolling outage if that is due. Returns whether it has done so.
+    fn roll_outage(&mut self, world: &World, is_idle: bool) -> bool {
+        // With ordered time, no round of the protocol could pass while a host stands still.
+        self.rolling.take_if(|_| !world.state.environment.plan.lets_time_pass());
+        let host = self.rolling.as_mut().and_then(|it| it.advance(world, self.step, is_idle, &mut self.random));
+        let end = End { time: u64::MAX, step: self.mix.last_step };
+        host.inspect(|host| self.conditions.move_outage(*host, end)).is_some()
     }
 
     fn is_shuffling(&self) -> bool {
@@ -181,13 +198,17 @@ impl<'w> Incident<'w> {
         if !world.state.environment.has_faults_left() {
             return None;
         }
-        if (self.has_backlog || !self.mix.strikes_backlog) && self.happens(self.mix.node_faults) {
+        if self.rolling.as_ref().is_none_or(|it| it.has_moved) && self.happens(self.mix.node_faults) {
             let faults: Vec<_> = faults_of(Process::FAULTS).collect();
             let of_kind = self.any(faults.chunk_by(|one, other| one.1.kind == other.1.kind))?;
             let node = offer.and_then(|offer| world.state.tasks.node_of(offer.task));
             let node = node.filter(|_| self.random.below(3) > 0);
             let own = self.any(of_kind.iter().filter(|(_, fault)| node.is_some() && fault.node == node));
-            return own.or_else(|| self.any(of_kind.iter())).map(|(choice, _)| *choice);
+            let (choice, fault) = own.or_else(|| self.any(of_kind.iter()))?;
+            if let Some(rolling) = &mut self.rolling {
+                rolling.note_fault(fault.node);
+            }
+            return Some(*choice);
         }
         let offer = offer.filter(|_| self.happens(self.mix.message_faults))?;
         let message_of = |choice| world.fairness().preview(choice)?.message;
@@ -223,8 +244,7 @@ impl<'w> Incident<'w> {
         self.random.below(self.mix.window.len()) < times as usize
     }
 
-    /// Reservoir sampling: the item with number n replaces the earlier ones with probability 1/n.
     fn any<T>(&mut self, items: impl Iterator<Item = T>) -> Option<T> {
-        items.zip(1..).filter(|(_, number)| self.random.below(*number) == 0).last().map(|(item, _)| item)
+        mix::any_of(items, &mut self.random)
     }
 }
