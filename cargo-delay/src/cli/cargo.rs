@@ -2,6 +2,7 @@
 //!
 //! Invariant: what cargo nextest hands on is handed on, with its names; only `-j` is renamed, to `--build-jobs`.
 
+use cargo_metadata::{Target, TargetKind};
 use clap::{ArgAction, Args};
 use std::{ffi::OsString, path::Path};
 
@@ -210,6 +211,20 @@ impl CargoArgs {
         arguments
     }
 
+    /// Replaces the selection of targets.
+    pub(crate) fn select(&mut self, targets: &[&Target]) {
+        self.targets = TargetArgs::default();
+        for Target { name, kind, .. } in targets {
+            match kind[..] {
+                [TargetKind::Test] => self.targets.test.push(name.clone()),
+                [TargetKind::Bin] => self.targets.bin.push(name.clone()),
+                [TargetKind::Example] => self.targets.example.push(name.clone()),
+                [TargetKind::Bench] => self.targets.bench.push(name.clone()),
+                _ => self.targets.lib = true,
+            }
+        }
+    }
+
     /// Whether the command line asks for the ordinary tests.
     pub(crate) fn is_unchanged(&self) -> bool {
         self.unchanged || self.tokio
@@ -229,11 +244,16 @@ impl CargoArgs {
         words.0
     }
 
-    /// Whether options such as `--lib` leave targets out.
-    pub(crate) fn narrows_targets(&self) -> bool {
+    /// Whether any option selects targets.
+    pub(crate) fn selects_targets(&self) -> bool {
         let mut words = Words::default();
         self.targets.add(&mut words);
-        !words.0.is_empty() && !self.targets.all_targets
+        !words.0.is_empty()
+    }
+
+    /// Whether options such as `--lib` leave targets out.
+    pub(crate) fn narrows_targets(&self) -> bool {
+        self.selects_targets() && !self.targets.all_targets
     }
 
     /// The words for `cargo test`, but for the packages.

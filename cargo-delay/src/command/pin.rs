@@ -4,7 +4,7 @@
 
 use super::{
     find_tests,
-    replay::{for_trace, found, shown, the_test},
+    replay::{build_for, for_trace, found, shown, the_test},
     unused_pins,
 };
 use crate::{
@@ -48,8 +48,7 @@ struct Pinner<'a> {
 
 pub(crate) fn pin(arguments: &PinArgs, output: &OutputArgs) -> Result<Code, Error> {
     let workspace = &Workspace::load(&arguments.cargo)?;
-    let build = |cargo: &_| -> Result<_, Error> {
-        let mut tests = find_tests(workspace, cargo, output)?.tests;
+    let pinner_of = |mut tests: Vec<Test>| -> Result<_, Error> {
         arguments.servers.load_and_apply(workspace, &mut tests)?;
         Ok(Pinner { arguments, workspace, tests, interrupt: Interrupt::listen()? })
     };
@@ -58,7 +57,7 @@ pub(crate) fn pin(arguments: &PinArgs, output: &OutputArgs) -> Result<Code, Erro
         let mut cargo = arguments.cargo.clone();
         let pins = workspace.accepted_pins();
         cargo.unchanged |= pins.iter().any(is_unchanged);
-        let mut pinner = build(&cargo)?;
+        let mut pinner = pinner_of(find_tests(workspace, &cargo, output)?.tests)?;
         // Each kind of pin needs its own build.
         if cargo.unchanged && !arguments.cargo.is_unchanged() && !pins.iter().all(is_unchanged) {
             pinner.tests.extend(super::find(protocol::Kind::Test, workspace, &arguments.cargo, output)?.tests);
@@ -70,10 +69,13 @@ pub(crate) fn pin(arguments: &PinArgs, output: &OutputArgs) -> Result<Code, Erro
     if !workspace.has_package(&header.package) {
         return Err(Error::TraceTest(format!("the trace's package `{}` is not in this workspace", header.package)));
     }
-    let pinner = build(&for_trace(&arguments.cargo, &header))?;
-    match &arguments.to {
-        Some(name) => pinner.hand_over(&trace, name)?,
-        None => drop(pinner.keep(&trace, the_test(&pinner.tests, &header)?)?),
+    if let Some(name) = &arguments.to {
+        // The new test may be in any target of the package.
+        let tests = find_tests(workspace, &for_trace(&arguments.cargo, &header), output)?.tests;
+        pinner_of(tests)?.hand_over(&trace, name)?;
+    } else {
+        let pinner = pinner_of(build_for(&header, workspace, &arguments.cargo, output)?.tests)?;
+        pinner.keep(&trace, the_test(&pinner.tests, &header)?)?;
     }
     Ok(Code::Ok)
 }

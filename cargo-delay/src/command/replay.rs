@@ -2,7 +2,7 @@
 //!
 //! Invariant: whether the program follows the trace is judged by the test alone.
 
-use super::{attach, find_tests, verbosity};
+use super::{attach, find, find_tests, verbosity};
 use crate::{
     build::workspace::Workspace,
     cli::{OutputArgs, ReplayArgs, attach::AttachArgs, cargo::CargoArgs},
@@ -14,13 +14,14 @@ use crate::{
         outcome::{Story, TestRun},
     },
     suite::{
-        discover::Test,
+        discover::{Found, Test},
         filter::{near_test, nearest},
         trace_header::TraceHeader,
     },
 };
+use cargo_metadata::Target;
 use delay_formats::{
-    protocol::{Command, ErrorKind, Finished, ReplayOutcome, TestRecord, Verdict, quoted},
+    protocol::{Command, ErrorKind, Finished, Kind, ReplayOutcome, TestRecord, Verdict, quoted},
     trace::pin,
 };
 use std::path::{self, Path, PathBuf};
@@ -41,9 +42,9 @@ pub(crate) fn replay(arguments: &ReplayArgs, output: &OutputArgs) -> Result<Code
             format!("the trace belongs to the test `{test}` of package `{package}`, which is not in this workspace");
         return Err(Error::TraceTest(text));
     }
-    let mut cargo = for_trace(cargo, &header);
+    let mut cargo = cargo.clone();
     cargo.is_debugged = attach.debugger()?.is_some();
-    let mut tests = find_tests(&workspace, &cargo, output)?.tests;
+    let mut tests = build_for(&header, &workspace, &cargo, output)?.tests;
     servers.load_and_apply(&workspace, &mut tests)?;
     let test = the_test(&tests, &header)?;
     if *attach != AttachArgs::default() {
@@ -93,7 +94,33 @@ pub(super) fn shown(path: &Path) -> String {
     path.strip_prefix(std::env::current_dir().unwrap_or_default()).unwrap_or(path).display().to_string()
 }
 
-/// `arguments`, changed to build the test of a trace.
+/// Builds only the crate that a trace names, and only for the trace's engine.
+pub(super) fn build_for(
+    header: &TraceHeader,
+    workspace: &Workspace,
+    arguments: &CargoArgs,
+    output: &OutputArgs,
+) -> Result<Found, Error> {
+    let mut arguments = for_trace(arguments, header);
+    let in_package = workspace.targets().filter(|(package, _)| *package == header.package).map(|(_, target)| target);
+    let mut targets: Vec<&Target> = in_package.filter(|target| target.name.replace('-', "_") == header.krate).collect();
+    if targets.len() == 1 {
+        arguments.select(&targets);
+    } else if !arguments.selects_targets() {
+        // Targets can share a name, as a library and its program do. Cargo refuses a named target whose features are off.
+        targets.retain(|target| target.test);
+        if targets.iter().all(|target| target.required_features.is_empty()) {
+            arguments.select(&targets);
+        }
+    }
+    if header.is_unchanged {
+        find_tests(workspace, &arguments, output)
+    } else {
+        find(Kind::Test, workspace, &arguments, output)
+    }
+}
+
+/// `arguments`, changed to build the package of a trace.
 pub(super) fn for_trace(arguments: &CargoArgs, header: &TraceHeader) -> CargoArgs {
     let mut arguments = in_package(arguments, &header.package);
     (arguments.unchanged, arguments.tokio) = (header.is_unchanged, false);

@@ -7,7 +7,8 @@ const RING: &str = include_str!("../fixtures/ring.rs");
 #[test]
 fn a_trace_replays_the_same_each_time_until_the_program_changes() {
     let project = Project::new("ring", RING);
-    project.delay(&["test"]).ends_with(100).says(&["two leaders", "replay it with: cargo delay replay "]);
+    project.write("tests/other.rs", "compile_error!(\"`replay` and `pin` build only the trace's binary\");");
+    project.delay(&["test", "--lib"]).ends_with(100).says(&["two leaders", "replay it with: cargo delay replay "]);
     let trace = Project::trace("ring", "ring__elects");
     project.delay(&["pin", trace.to_str().unwrap()]).ends_with(0);
     let [pin] = project.pins().try_into().unwrap();

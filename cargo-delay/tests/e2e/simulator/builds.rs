@@ -16,6 +16,19 @@ fn gnu_ld_finds_what_lld_finds() {
 }
 
 #[test]
+fn replay_and_pin_build_only_the_binary_of_the_trace() {
+    let project = small("narrowed");
+    project.write("src/main.rs", "fn main() {}");
+    project.write("tests/two-words.rs", &project.read("src/lib.rs"));
+    project.write("tests/other.rs", "compile_error!(\"no trace names this crate\");");
+    explore_in(&project, "--lib --test two-words --samples 500 races").ends_with(100).says(&["2 failed"]);
+    let [unit, integration] = ["narrowed__races", "two_words__races"].map(|name| Project::trace("narrowed", name));
+    project.delay(&["replay", integration.to_str().unwrap(), "--tests"]).ends_with(0).says(&["as recorded"]);
+    // The library shares its name with the program.
+    project.delay(&["pin", unit.to_str().unwrap()]).ends_with(0).says(&["it still fails"]);
+}
+
+#[test]
 fn wrappers_and_runners_are_used_and_checked() {
     let project = small("wrapped");
     // This waits for the shared simulator. Another wrapper discards all builds, so the other runs have their own directory.
