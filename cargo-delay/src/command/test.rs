@@ -14,22 +14,21 @@ use crate::{
         OnFailure, Plan, RunEvent,
         interrupt::Interrupt,
         outcome::Status,
-        provisional,
-        rest::{Rest, rebuilding},
+        rounds::{self, Slow},
     },
     suite::{
         discover::{Found, Test},
         filter::{self, Filter},
         partition,
     },
-    unchanged::{SettingsFile, rounds},
+    unchanged::SettingsFile,
 };
 use delay_formats::{
     numbers::count,
     protocol::{self, Command, Shard},
     variables::{BUDGET, SAMPLES},
 };
-use std::{collections::BTreeMap, io::Write as _, thread};
+use std::{collections::BTreeMap, io::Write as _, thread, time::Instant};
 
 /// The variables by which a person sets the threads of a search, its part and its checkpoint, without this command.
 const JOBS_ENV: &str = "DELAY_JOBS";
@@ -71,7 +70,7 @@ pub(crate) fn test(arguments: &TestArgs, output: &OutputArgs) -> Result<Code, Er
         unchanged.refuse_if_given()?;
     }
     let interrupt = Interrupt::listen()?;
-    let plan = plan(&tests, arguments, &workspace.config, &interrupt);
+    let plan = plan(&tests, arguments, &workspace.config, &interrupt, is_provisional);
     let terminal = Terminal::stderr(verbosity(output));
     let meter = Meter::new(runner.show_progress, tests.len());
     let mut report = Report::new(&tests, skipped, terminal, meter).with_budget(budget(search, &workspace.config));
@@ -79,7 +78,7 @@ pub(crate) fn test(arguments: &TestArgs, output: &OutputArgs) -> Result<Code, Er
     let mut saved = SavedReport::of(shard, &tests);
     saved.partition = runner.partition.map(|partition| (partition, whole));
     let (mut reach, mut risks) = (ReachTable::default(), BTreeMap::new());
-    let result = run_plan(&plan, is_provisional, &workspace, arguments, output, |happening| {
+    let result = run_plan(&plan, &workspace, arguments, output, |happening| {
         if let RunEvent::Ended(index, run) = &happening {
             saved.tests[*index].end(run);
             reach.add(&tests[*index].label(), run.story.reach.as_ref());
@@ -119,34 +118,27 @@ fn starts_provisionally(workspace: &Workspace, arguments: &TestArgs) -> Result<b
 /// Runs the tests, and builds them again with more optimisation when they need that.
 fn run_plan(
     plan: &Plan<'_>,
-    is_provisional: bool,
     workspace: &Workspace,
     TestArgs { search, unchanged, cargo, .. }: &TestArgs,
     output: &OutputArgs,
-    mut tell: impl FnMut(RunEvent) -> Result<(), Error>,
+    tell: impl FnMut(RunEvent) -> Result<(), Error>,
 ) -> Result<(), Error> {
-    let rebuild = |what: &str| {
+    let rebuild = |slow| {
+        let what = match slow {
+            Slow::Model => {
+                optimise::request(workspace)?;
+                "the search, because the tests need more speed".to_owned()
+            }
+            Slow::Dependencies(crates) => format!("{}, where tests spend their time", crates.join(", ")),
+        };
         if !output.quiet {
             say(&[format!("  Optimising {what}; this can take minutes, and later runs keep this build")])?;
         }
-        find_tests(workspace, cargo, output)
+        Ok(find_tests(workspace, cargo, output)?.tests)
     };
-    let rest = if is_provisional { provisional::run(plan, provisional::PATIENCE, &mut tell)? } else { Rest::all(plan) };
-    let mut tests: Vec<Test> = rest.indices.iter().map(|index| plan.tests[*index].clone()).collect();
-    if !rest.postponed.is_empty() {
-        optimise::request(workspace)?;
-        let (rebuilt, _) = rebuilding(&mut tell, || rebuild("the search, because the tests need more speed"))?;
-        for test in tests.iter_mut().filter(|test| !is_unchanged(test)) {
-            if let Some(same) = rebuilt.tests.iter().find(|new| !is_unchanged(new) && new.binary.id == test.binary.id) {
-                test.binary = same.binary.clone();
-            }
-        }
-    }
     let is_bounded =
         budget(search, &workspace.config).or(search.samples).is_some() || is_set(SAMPLES.name, &workspace.config);
-    let optimise =
-        |crates: &[String]| rebuild(&format!("{}, where tests spend their time", crates.join(", "))).map(drop);
-    rounds::run(&plan.with(&tests), unchanged, is_bounded, optimise, |event| tell(rest.translate(event)))
+    rounds::run(plan, unchanged.shared_budget(plan.tests, is_bounded), rebuild, tell)
 }
 
 /// The milliseconds that the user has given to each test.
@@ -167,7 +159,13 @@ fn is_unchanged(test: &Test) -> bool {
     test.unchanged.is_some()
 }
 
-fn plan<'a>(tests: &'a [Test], arguments: &TestArgs, config: &CargoConfig, interrupt: &'a Interrupt) -> Plan<'a> {
+fn plan<'a>(
+    tests: &'a [Test],
+    arguments: &TestArgs,
+    config: &CargoConfig,
+    interrupt: &'a Interrupt,
+    is_provisional: bool,
+) -> Plan<'a> {
     let TestArgs { search, runner, .. } = arguments;
     // A delay test searches on all cores, an unchanged test on one.
     let are_unchanged = tests.iter().all(is_unchanged);
@@ -182,7 +180,7 @@ fn plan<'a>(tests: &'a [Test], arguments: &TestArgs, config: &CargoConfig, inter
         threads,
         on_failure: if goes_on { OnFailure::GoOn } else { OnFailure::Stop },
         interrupt,
-        cutoff: None,
+        cutoff: is_provisional.then(|| Instant::now() + optimise::PATIENCE),
     }
 }
 

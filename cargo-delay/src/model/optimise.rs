@@ -1,7 +1,7 @@
 //! Has cargo optimise the engine and the code under test in a debug build, once a search needs that.
 //!
 //! Most first tests end in milliseconds, while optimising takes minutes. So a target directory starts with a *provisional* build,
-//! which is not optimised. `run/provisional.rs` decides when that build is too slow, and a file then tells all later builds.
+//! which is not optimised. `run/rounds.rs` decides when that build is too slow, and a file then tells all later builds.
 
 use crate::{
     build::{workspace::Workspace, wrapper::write},
@@ -17,8 +17,12 @@ use std::{
     ffi::OsString,
     fs,
     path::{Path, PathBuf},
+    time::Duration,
 };
 use toml::{Table, Value};
+
+/// How long all the delay tests of a run may take in a provisional build.
+pub(crate) const PATIENCE: Duration = Duration::from_secs(10);
 
 /// The file whose existence says that builds are optimised. No package can have this name.
 fn marker(workspace: &Workspace) -> PathBuf {

@@ -8,8 +8,7 @@ pub(crate) mod family;
 pub(crate) mod interrupt;
 pub(crate) mod outcome;
 mod output;
-pub(crate) mod provisional;
-pub(crate) mod rest;
+pub(crate) mod rounds;
 mod watchdog;
 
 use crate::{
@@ -68,7 +67,7 @@ pub(crate) struct Plan<'a> {
     pub(crate) on_failure: OnFailure,
     /// Heard while tests run.
     pub(crate) interrupt: &'a Interrupt,
-    /// Set for a provisional build. A test that is still running then, or whose own time has run out, is postponed and halts the run.
+    /// Set for a provisional build. A delay test that is still running then, or whose own time has run out, is postponed and halts the run.
     pub(crate) cutoff: Option<Instant>,
 }
 
@@ -203,14 +202,15 @@ fn work(
         let request = delay_formats::protocol::Request::new(plan.request.clone(), overrides);
         let files = Files::new(scratch, index);
         let on_progress = |progress| tell(Ok(RunEvent::Progress(index, progress)));
+        let cutoff = plan.cutoff.filter(|_| test.unchanged.is_none());
         match request
             .save(&files.request)
             .map_err(Error::from)
-            .and_then(|()| execute(test, &files, control, plan.cutoff, &on_progress))
+            .and_then(|()| execute(test, &files, control, cutoff, &on_progress))
         {
             Ok(run) => {
                 let is_fatal = plan.on_failure == OnFailure::Stop && !run.status().is_success();
-                let halts = if run.story.is_postponed { plan.cutoff.is_some() } else { is_fatal };
+                let halts = if run.story.is_postponed { cutoff.is_some() } else { is_fatal };
                 if halts {
                     control.halted.store(true, Ordering::Relaxed);
                 }
@@ -282,8 +282,8 @@ fn execute(
         (None, Some(excess)) => (excess.conclude(&mut story, started.elapsed()), Leave::Cut),
         (None, None) => (end(status), Leave::Undisturbed),
     };
-    story.is_postponed |=
-        cutoff.is_some() && (is_cut_off || excess == Some(Excess::Time) || story.has_run_out_of_time());
+    let is_too_slow = cutoff.is_some() && (is_cut_off || excess == Some(Excess::Time) || story.has_run_out_of_time());
+    story.is_postponed = is_too_slow && leave != Leave::Stopped || story.is_postponed && leave == Leave::Undisturbed;
     Ok(TestRun { story, end, leave, elapsed: started.elapsed(), output: output.text() })
 }
 

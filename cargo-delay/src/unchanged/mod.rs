@@ -6,7 +6,6 @@ mod discover;
 pub(crate) mod explore;
 mod options;
 mod own_code;
-pub(crate) mod rounds;
 mod settings_file;
 mod sometimes;
 mod symbols;

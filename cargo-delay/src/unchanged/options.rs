@@ -5,10 +5,16 @@ use crate::{
     build::workspace::Workspace,
     cli::{Flavor, RiskName, ServerArgs, TestArgs, Time, UnchangedArgs, named_server::NamedServer},
     exit::error::Error,
-    suite::{discover::Test, job::Policy},
+    suite::{
+        discover::Test,
+        job::{Job, Policy},
+    },
 };
 use delay_driver::risk::Risk;
 use delay_sim::wire::{Explorer, Fault, Settings, Switch};
+use std::time::Duration;
+
+const RUN_BUDGET: Duration = Duration::from_mins(5);
 
 impl ServerArgs {
     /// Tells each unchanged test the servers that the flags and the file name.
@@ -36,6 +42,14 @@ impl ServerArgs {
 }
 
 impl UnchangedArgs {
+    /// The time that the tests of a run share. `is_bounded` says that the user has given each test its length.
+    pub(crate) fn shared_budget(&self, tests: &[Test], is_bounded: bool) -> Option<Duration> {
+        // Each race of requests brings its own time.
+        let races = |job: &Job| job.policy.settings.parse().is_ok_and(|it: Settings| it.has(Switch::RaceRequests));
+        let is_bounded = is_bounded || tests.iter().filter_map(|test| test.unchanged.as_ref()).any(races);
+        self.run_budget.map(Duration::from_millis).or((!is_bounded).then_some(RUN_BUDGET))
+    }
+
     /// `entries` are those of the settings file that match the test. The first that has a key counts, and a flag wins over all.
     pub(super) fn policy(&self, denies_all: bool, entries: &[&Entry]) -> Policy {
         let accepted = RiskName::risks(entries.iter().flat_map(|entry| &entry.accept));
