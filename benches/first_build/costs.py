@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Measures the CPU seconds that a new user waits for, each from an empty target directory.
+"""Measures the CPU seconds that a new user waits for, each from an empty target directory and an empty cache.
 
 install     `cargo install`
 first-test  the README's #[delay_test] under `cargo delay test`, up to its report
@@ -26,7 +26,7 @@ def run(command: list[str], directory: Path, target: Path, code: int = 0) -> flo
     """Returns the CPU seconds of a command. Its output is appended to a log beside the target directory."""
     log, before = target.with_suffix(".log"), sum(resource.getrusage(resource.RUSAGE_CHILDREN)[:2])
     with log.open("a") as file:
-        variables = os.environ | {"CARGO_TARGET_DIR": str(target)}
+        variables = os.environ | {"CARGO_TARGET_DIR": str(target), "XDG_CACHE_HOME": str(target / "cache")}
         done = subprocess.run(command, cwd=directory, env=variables, stdout=file, stderr=file)
     if done.returncode != code:
         raise SystemExit(f"{log.read_text()}\n{shlex.join(command)} has ended with {done.returncode}")

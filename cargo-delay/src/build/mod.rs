@@ -3,6 +3,7 @@
 //! Invariant: a test process started from here finds the same directory, variables and libraries as under `cargo test`.
 
 pub(crate) mod binary;
+pub(crate) mod cache;
 pub(crate) mod cargo_config;
 mod cargo_env;
 pub(crate) mod instrument;

@@ -57,11 +57,16 @@ pub(crate) fn lock_build(targets: &Path, directory: &Path, stamp: &str) -> io::R
         lock.lock()?;
     }
     // Cargo does not notice that a wrapper has changed.
-    if fs::read_to_string(directory.join("stamp")).is_ok_and(|old| old != stamp) && directory.join("build").exists() {
+    if read_stamp(directory).is_ok_and(|old| old != stamp) && directory.join("build").exists() {
         fs::remove_dir_all(directory.join("build"))?;
     }
     write(&directory.join("stamp"), stamp.as_bytes())?;
     Ok(lock)
+}
+
+/// The stamp that [`lock_build`] has left in `directory`.
+pub(crate) fn read_stamp(directory: &Path) -> io::Result<String> {
+    fs::read_to_string(directory.join("stamp"))
 }
 
 /// Makes the next [`lock_build`] discard what has been built in `directory`.
@@ -83,6 +88,12 @@ pub(crate) fn write(path: &Path, bytes: &[u8]) -> io::Result<()> {
 /// The argument that follows `flag` in a call of the compiler.
 pub(crate) fn value<'a>(words: &'a [OsString], flag: &str) -> Option<&'a str> {
     words.windows(2).find(|pair| pair[0] == flag)?[1].to_str()
+}
+
+/// The name that a call of the compiler gives to its outputs, without `lib` and the extension.
+pub(crate) fn output_stem(words: &[OsString]) -> String {
+    let suffix = words.iter().find_map(|word| word.to_str()?.strip_prefix("extra-filename="));
+    [value(words, "--crate-name"), suffix].into_iter().flatten().collect()
 }
 
 /// Whether a call of the compiler is for a package that cargo has found by its path.

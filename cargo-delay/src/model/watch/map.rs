@@ -2,7 +2,7 @@
 
 use crate::build::{
     toolchain::hash,
-    wrapper::{is_local, value, write},
+    wrapper::{is_local, output_stem, value, write},
 };
 use delay_formats::watched::{Map, Package};
 use object::{Object, ObjectSection, ObjectSegment, ObjectSymbol, SymbolKind};
@@ -30,9 +30,7 @@ pub(super) fn note_package(directory: &Path, words: &[OsString]) -> io::Result<(
 
 /// Maps the executable that the compiler has linked for these words, if there is one.
 pub(super) fn save(directory: &Path, words: &[OsString]) -> io::Result<()> {
-    let [out, name] = ["--out-dir", "--crate-name"].map(|flag| value(words, flag).unwrap_or_default());
-    let suffix = words.iter().find_map(|word| word.to_str()?.strip_prefix("extra-filename=")).unwrap_or_default();
-    let path = Path::new(out).join(format!("{name}{suffix}"));
+    let path = Path::new(value(words, "--out-dir").unwrap_or_default()).join(output_stem(words));
     if !path.is_file() {
         return Ok(());
     }

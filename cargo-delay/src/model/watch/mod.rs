@@ -5,13 +5,14 @@
 //! LLVM's `tsan` pass turns each atomic operation into a call of a hook, and the linker does the same for each
 //! allocation. `delay-core/src/live/memory/` handles the calls, and checks that both kinds of hook are reached.
 //!
-//! Watched code is built with line tables, and without LTO or remapped paths. A crate that cargo wants optimised gets
+//! Watched code is built with line tables, and without LTO or the user's remapped paths. A crate that cargo wants optimised gets
 //! the passes of `passes.rs`. Coverage stays on, and the hooks skip its counters. The engine itself has no hooks, so it
 //! must not share instances of generic functions with other crates, as rustc does below level 2.
 
 mod map;
 mod passes;
 mod probe;
+mod reuse;
 
 use crate::{
     build::{
@@ -104,9 +105,10 @@ pub(crate) fn compile(directory: &Path) -> io::Result<ExitCode> {
     }
     overrule(&mut words);
     words.extend(FLAGS.into_iter().chain(READABLE).map(Into::into));
+    words.extend(reuse::generated_sources_flag(&words));
     if !is_linked && ENGINE.into_iter().chain(SOLVER).any(|engine| engine == package) {
         if !is_optimised(&words) {
-            return compile_unoptimised_engine(words, &package);
+            return reuse::or_compile(directory, &words, || compile_unoptimised_engine(words.clone(), &package));
         }
         words.extend((!has(&words, "opt-level=3")).then(|| "-Copt-level=2".into()));
     } else if is_optimised(&words) {
@@ -122,7 +124,7 @@ pub(crate) fn compile(directory: &Path) -> io::Result<ExitCode> {
     if let Some(hooks) = &hooks {
         words.extend([wrapped(hooks)?.into(), format!("-Clink-arg={}", hooks.display()).into()]);
     }
-    let code = wrapper::run_compiler(&words, &[]);
+    let code = reuse::or_compile(directory, &words, || wrapper::run_compiler(&words, &[]));
     if hooks.is_some() {
         map::save(directory, &words)?;
     }

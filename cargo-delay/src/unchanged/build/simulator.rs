@@ -1,11 +1,9 @@
 //! Builds the simulator from the sources that this command carries.
 
-use super::{
-    cache,
-    rustc::{FLAG_SEPARATOR, LIBRARY, SIMULATOR_LOCK},
-};
+use super::rustc::{FLAG_SEPARATOR, LIBRARY, SIMULATOR_LOCK};
 use crate::{
     build::{
+        cache,
         cargo_config::CargoConfig,
         instrument::FRAME_POINTERS,
         own_command,
@@ -19,6 +17,7 @@ use std::{
     fs::{self, File},
     io,
     path::Path,
+    process::Command,
     thread,
 };
 
@@ -66,7 +65,9 @@ impl Simulator<'_> {
                 .and_then(|()| write(&stamp_file, stamp.as_bytes()))
                 .map_err(unusable)
         };
-        let cached = cache::Entry::of(&stamp);
+        // Containers with different versions of glibc can share a home directory.
+        let libc = Command::new("getconf").arg("GNU_LIBC_VERSION").output().ok();
+        let cached = libc.and_then(|libc| cache::Entry::of("simulator", (&stamp, libc.stdout)));
         if let Some(library) = cached.as_ref().and_then(cache::Entry::load) {
             return install(&library).and_then(|()| build_tests());
         }
@@ -167,11 +168,7 @@ mod tests {
         write_sources(directory).unwrap();
         let source = directory.join("sim/sources/lib.rs");
         write(&source, b"#![allow(warnings)]\npub fn byte() -> u8 { 256 }").unwrap();
-        let plain = std::process::Command::new(&config.rustc)
-            .arg("--crate-type=lib")
-            .arg(source)
-            .current_dir(directory)
-            .output();
+        let plain = Command::new(&config.rustc).arg("--crate-type=lib").arg(source).current_dir(directory).output();
         assert!(String::from_utf8(plain.unwrap().stderr).unwrap().contains("deny(overflowing_literals)"));
 
         let toolchain = &Toolchain::of(config).unwrap();

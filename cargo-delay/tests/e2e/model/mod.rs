@@ -10,6 +10,8 @@ mod plain_cargo_test;
 mod program_output;
 mod recordings;
 mod replay;
+#[cfg(all(target_os = "linux", target_env = "gnu", not(delay_portable)))]
+mod shared_engine;
 mod verdicts;
 #[cfg(all(target_os = "linux", target_env = "gnu", not(delay_portable)))]
 mod watched_memory;

@@ -1,42 +1,44 @@
-//! Keeps the built simulator in the user's cache directory, so that all projects with one toolchain share it.
+//! Keeps builds of both engines in the user's cache directory, so that projects share them.
 //!
-//! The cache is only a shortcut. If it is missing, damaged or read-only, the simulator is built in the target directory.
+//! The cache is only a shortcut. If it is missing, damaged or read-only, each target directory has its own build. An entry is replaced
+//! atomically, so concurrent runs need no lock.
 
-use crate::build::{toolchain::hash, wrapper::write};
+use super::{toolchain::hash, wrapper::write};
 use std::{
     env,
-    fs::{self, DirEntry},
+    fs::{self, DirEntry, File},
+    hash::Hash,
     io,
     path::PathBuf,
-    process::Command,
+    time::SystemTime,
 };
 
-/// Adding an entry removes the oldest ones beyond this number.
-const ENTRIES_MAX: usize = 16;
+/// Each engine keeps this many entries. Adding one more removes the least recently used.
+const ENTRIES_MAX: usize = 24;
 
 /// The place of one build. Its file holds the library, and then the library's checksum.
-pub(super) struct Entry {
+pub(crate) struct Entry {
     directory: PathBuf,
     name: String,
 }
 
 impl Entry {
-    /// The entry for the build with this stamp, and for this system's C library.
-    pub(super) fn of(stamp: &str) -> Option<Self> {
+    /// The entry for a library of `engine`. The `key` holds everything that determines the library.
+    pub(crate) fn of(engine: &str, key: impl Hash) -> Option<Self> {
         let chosen = env::var_os("XDG_CACHE_HOME").map(PathBuf::from).filter(|path| path.is_absolute());
-        let directory = chosen.or_else(|| Some(env::home_dir()?.join(".cache")))?.join("cargo-delay/simulator");
-        // Containers with different versions of glibc can share a home directory.
-        let libc = Command::new("getconf").arg("GNU_LIBC_VERSION").output().ok()?.stdout;
-        Some(Self { directory, name: format!("{:016x}", hash((stamp, libc))) })
+        let directory = chosen.or_else(|| Some(env::home_dir()?.join(".cache")))?.join("cargo-delay").join(engine);
+        Some(Self { directory, name: format!("{:016x}", hash(key)) })
     }
 
-    pub(super) fn load(&self) -> Option<Vec<u8>> {
-        let bytes = fs::read(self.directory.join(&self.name)).ok()?;
+    pub(crate) fn load(&self) -> Option<Vec<u8>> {
+        let path = self.directory.join(&self.name);
+        let bytes = fs::read(&path).ok()?;
+        _ = File::open(path).and_then(|file| file.set_modified(SystemTime::now()));
         let (library, checksum) = bytes.split_last_chunk()?;
         (hash(library).to_le_bytes() == *checksum).then(|| library.to_vec())
     }
 
-    pub(super) fn store(&self, library: &[u8]) -> io::Result<()> {
+    pub(crate) fn store(&self, library: &[u8]) -> io::Result<()> {
         write(&self.directory.join(&self.name), &[library, &hash(library).to_le_bytes()].concat())?;
         let mut others: Vec<DirEntry> =
             fs::read_dir(&self.directory)?.flatten().filter(|entry| entry.file_name() != *self.name).collect();
@@ -57,7 +59,7 @@ mod tests {
             assert_eq!(entry.load(), None);
             entry.store(b"a whole library").unwrap();
             assert_eq!(entry.load().unwrap(), b"a whole library");
-            fs::write(directory.path().join(&entry.name), &b"a whole library, cut"[..number]).unwrap();
+            fs::write(directory.path().join(&entry.name), &b"a whole library, cut at any byte"[..number]).unwrap();
             assert_eq!(entry.load(), None);
         }
         assert_eq!(fs::read_dir(directory.path()).unwrap().count(), ENTRIES_MAX);
