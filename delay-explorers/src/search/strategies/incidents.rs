@@ -90,7 +90,7 @@ impl Series {
         (self.number, shared.coverage.probed) = (self.number + 1, shared.coverage.probed + 1);
         let bound = self.bound(shared);
         let length = Some(shared.facts.default_steps).filter(|steps| *steps < WARM_UP_STEPS_MAX);
-        let mut incident = Incident::new(random, &mut self.waits, length, bound.is_some());
+        let mut incident = Incident::new(self.number, random, &mut self.waits, length, bound.is_some());
         let mut trial = Trial::begin(live, shared, meter).bounded_by(bound);
         let is_long = self.number > RUN_ON_ONE_IN && self.long_steps * RUN_ON_ONE_IN < self.brief_steps;
         // Half of the long samples keep the faults that have not ended with the window.

@@ -10,12 +10,18 @@ use std::ops::Range;
 const START_MAX: u32 = 64;
 
 /// The steps in which conditions begin, and the most steps for which they last after that.
-const LENGTHS: [u32; 3] = [32, 96, 96];
-const OVERHANGS: [u32; 3] = [8, 8, 96];
+const LENGTHS: [u32; 3] = [48, 96, 96];
+const OVERHANGS: [u32; 3] = [8, 16, 64];
+
+/// The steps that follow the last condition.
+const AFTERMATH: u32 = 24;
 
 /// With one chance in so many, these numbers of steps are doubled, again and again.
-const DOUBLED_ONE_IN: usize = 4;
+const DOUBLED_ONE_IN: usize = 5;
 const DOUBLINGS_MAX: usize = 6;
+
+/// After so many incidents the short ones have shown most of what they can, so every second incident has four times the steps.
+const SHORT_INCIDENTS: u64 = 1 << 15;
 
 /// In a program that ends, one incident in so many begins at any step of the default schedule.
 const ANYWHERE_ONE_IN: usize = 8;
@@ -24,16 +30,16 @@ const ANYWHERE_ONE_IN: usize = 8;
 const PAUSES: [u32; 4] = [0, 3, 6, 12];
 const SLOW_LINKS: [u32; 4] = [0, 12, 32, 32];
 const MESSAGE_FAULTS: [u32; 2] = [4, 12];
-const NODE_FAULTS: [u32; 3] = [2, 4, 12];
+const NODE_FAULTS: [u32; 3] = [2, 5, 8];
 
-/// Half of the incidents that are long enough have a rolling outage, which stays at one host for about so many steps.
+/// Most incidents that are long enough have a rolling outage, which stays at one host for about so many steps.
 const OUTAGE_STEPS: [u32; 2] = [8, 24];
 
 /// The longest duration of a condition, in halves of one of the program's waits.
 const HALF_WAITS: [u64; 3] = [1, 4, 8];
 
 /// One incident in so many measures its conditions in steps, so that they can end while tasks are busy and no time passes.
-const IN_STEPS_ONE_IN: usize = 6;
+const IN_STEPS_ONE_IN: usize = 8;
 
 /// See the module.
 #[derive(Clone, Debug)]
@@ -61,30 +67,34 @@ pub(super) struct Mix {
 }
 
 impl Mix {
-    /// `length` is that of the default schedule, if it ends.
-    pub(super) fn draw(length: Option<u32>, random: &mut SplitMix64) -> Self {
-        let scale = 1 << (0..DOUBLINGS_MAX).take_while(|_| random.below(DOUBLED_ONE_IN) == 0).count();
+    /// `number` counts the earlier incidents. `length` is that of the default schedule, if it ends.
+    pub(super) fn draw(number: u64, length: Option<u32>, random: &mut SplitMix64) -> Self {
+        let base = if number >= SHORT_INCIDENTS { any([1, 4], random) } else { 1 };
+        let scale = base << (0..DOUBLINGS_MAX).take_while(|_| random.below(DOUBLED_ONE_IN) == 0).count();
         let latest = match length {
             Some(length) if random.below(ANYWHERE_ONE_IN) == 0 => length,
             Some(length) => (length / 2).min(START_MAX * scale),
             None => START_MAX * scale,
         };
         // A share of the incidents begins with the first step, where many bugs lie.
-        let start = (random.below(latest as usize * 5 / 4 + 1) as u32).saturating_sub(latest / 4);
-        let span = any(LENGTHS, random) * any([1, scale], random);
+        let start = (random.below(latest as usize * 9 / 8 + 1) as u32).saturating_sub(latest / 8);
+        let span = any(LENGTHS, random) * any([base, scale], random);
         let end = start + length.map_or(span, |length| span.min(LENGTHS[0] + 2 * length));
+        let rolls = span > LENGTHS[0] && random.below(3) > 0;
+        // The hosts that an outage leaves have to complete their rounds.
+        let divisor = if rolls { 2 } else { 1 };
         Self {
             window: start..end,
             last_step: end + any(OVERHANGS, random) * scale,
-            aftermath: LENGTHS[0] * scale,
-            pauses: any(PAUSES, random),
-            slow_links: any(SLOW_LINKS, random),
+            aftermath: AFTERMATH * scale,
+            pauses: any(PAUSES, random) / divisor,
+            slow_links: any(SLOW_LINKS, random) / divisor,
             message_faults: any(MESSAGE_FAULTS, random),
             node_faults: any(NODE_FAULTS, random),
-            outage_steps: (span > LENGTHS[0] && random.below(2) == 0).then(|| any(OUTAGE_STEPS, random) * scale),
+            outage_steps: rolls.then(|| any(OUTAGE_STEPS, random) * scale),
             half_waits: (random.below(IN_STEPS_ONE_IN) > 0)
                 .then(|| any(HALF_WAITS, random) * u64::from(any([1, scale], random))),
-            starts_late: random.below(4) == 0,
+            starts_late: !rolls && random.below(4) == 0,
             shuffles: random.below(3) > 0,
             draws_outcomes: random.below(4) > 0,
         }

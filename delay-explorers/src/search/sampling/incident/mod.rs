@@ -51,9 +51,15 @@ pub(crate) struct Incident<'w> {
 }
 
 impl<'w> Incident<'w> {
-    /// `length` is that of the default schedule, if it ends.
-    pub(crate) fn new(mut random: SplitMix64, waits: &'w mut Waits, length: Option<u32>, is_bounded: bool) -> Self {
-        let mix = Mix::draw(length, &mut random);
+    /// `number` counts the earlier incidents. `length` is that of the default schedule, if it ends.
+    pub(crate) fn new(
+        number: u64,
+        mut random: SplitMix64,
+        waits: &'w mut Waits,
+        length: Option<u32>,
+        is_bounded: bool,
+    ) -> Self {
+        let mix = Mix::draw(number, length, &mut random);
         let mix = if is_bounded { mix.frugal() } else { mix };
         Self {
             rolling: mix.outage_steps.map(Rolling::new),
@@ -202,7 +208,7 @@ impl<'w> Incident<'w> {
             let faults: Vec<_> = faults_of(Process::FAULTS).collect();
             let of_kind = self.any(faults.chunk_by(|one, other| one.1.kind == other.1.kind))?;
             let node = offer.and_then(|offer| world.state.tasks.node_of(offer.task));
-            let node = node.filter(|_| self.random.below(3) > 0);
+            let node = node.filter(|_| self.random.below(6) > 0);
             let own = self.any(of_kind.iter().filter(|(_, fault)| node.is_some() && fault.node == node));
             let (choice, fault) = own.or_else(|| self.any(of_kind.iter()))?;
             if let Some(rolling) = &mut self.rolling {
