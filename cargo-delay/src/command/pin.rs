@@ -34,6 +34,8 @@ use std::{
 /// What the current program makes of a trace.
 enum Followed {
     To(Box<Trace>),
+    /// Why its incident cannot be staged. A fix may be the cause, so the pin stays as it is.
+    Dormant(String),
     /// Why it no longer applies.
     Stale(String),
 }
@@ -109,6 +111,7 @@ impl Pinner<'_> {
             Followed::To(now) if now.verdict == Verdict::Fail => (*now, "it still fails"),
             // After the fix, the old events are the only record of the bug.
             Followed::To(_) => (pin::load(file)?, "it passes now"),
+            Followed::Dormant(_) => (pin::load(file)?, "it is dormant"),
         };
         trace.test = name_of(test);
         let (package, mut name) = (test.binary.directory.as_std_path(), pin::name(&trace));
@@ -169,6 +172,10 @@ impl Pinner<'_> {
             Followed::To(now) => {
                 say("Changed", WARNING, &format!("{}: {} (--update rewrites it)", shown(path), change(&then, &now)))?;
             }
+            Followed::Dormant(why) => {
+                say("Dormant", WARNING, &format!("{}: {why} (kept, in case a fix is the cause)", shown(path)))?;
+                return Ok(Some(true));
+            }
             Followed::Stale(why) => self.stale(path, &why)?,
         }
         Ok(Some(false))
@@ -196,7 +203,10 @@ impl Pinner<'_> {
             (Status::Error(why), verdict) if verdict != Some(protocol::Verdict::Passed) => {
                 Err(Error::TraceTest(format!("cannot pin {}: {why}", shown(file))))
             }
-            _ => Ok(Followed::To(Box::new(pin::load(&to)?))),
+            _ => match run.story.notes.into_iter().find(|note| note.ends_with(protocol::NO_LONGER_HAPPENS)) {
+                Some(why) => Ok(Followed::Dormant(why)),
+                None => Ok(Followed::To(Box::new(pin::load(&to)?))),
+            },
         }
     }
 }

@@ -186,13 +186,13 @@ pub struct Pin {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum PinVerdict {
-    /// Replayed, and it passes.
+    /// Nothing has failed. The pin was recorded as a pass, or a note says that the pin is [dormant](super::dormant_pin).
     Passes,
-    /// Recorded as a failure, and it passes now.
+    /// Recorded as a failure. Its incident has happened again, and nothing has failed.
     Fixed,
     /// Replayed, and it still fails.
     Fails,
-    /// The program no longer follows it.
+    /// The pin is [stale](super::stale_pin).
     Diverged,
     /// Written, waiting to be accepted.
     Pending,

@@ -94,7 +94,22 @@ pub fn quoted(word: &str) -> String {
     }
 }
 
-/// The warning about a pin that the program no longer follows.
+/// The end of every [`missing_event`], by which the command tells that note from others.
+pub const NO_LONGER_HAPPENS: &str = "no longer happens";
+
+/// Why a pin is dormant or stale. `event` is the first event of the pin's incident that could not be staged.
+pub fn missing_event(event: &str) -> String {
+    format!("`{event}` {NO_LONGER_HAPPENS}")
+}
+
+/// The note about a pin whose incident cannot be staged, although the program still does most of what the pin has recorded.
+///
+/// A fix can have that effect, so no command changes or deletes such a pin.
+pub fn dormant_pin(path: &str, why: &str) -> String {
+    format!("the pin {path} is dormant: {why}\n  the pin is kept, in case a fix has removed that event")
+}
+
+/// The warning about a pin whose incident cannot be staged, because most of what the pin has recorded is gone.
 pub fn stale_pin(path: &str, why: &str) -> String {
     format!("the pin {path} is stale: {why}\n  `{}` removes it", suggested("pin --prune"))
 }

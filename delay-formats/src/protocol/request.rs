@@ -66,6 +66,9 @@ pub enum Command {
     /// As `Test`, then count the operations that the test reaches.
     Reach,
     /// Follow a trace as if it were a pin, and save what happens now.
+    ///
+    /// For a dormant pin, the test saves the trace unchanged but for the verdict `pass`, and sends a note that names the missing event.
+    /// A stale pin is the error `diverged`.
     Follow {
         /// Absolute path of the trace.
         trace: String,
