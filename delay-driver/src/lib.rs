@@ -9,6 +9,7 @@
 //! - [`search`] runs the schedules of one phase, which the [`strategies`] choose. `allowance.rs` says how many those are.
 //! - `set_aside.rs` decides whether a failure counts, and [`excuse`] keeps the tally of those that do not.
 //! - [`minimise`] shrinks a failing schedule and confirms that it repeats. [`neighbour`] finds a passing one beside it.
+//! - [`incident`] replays a saved schedule, and searches around it after an edit.
 //! - `distinct.rs` lets a search go on past the failures that have been reported, which `signature.rs` tells apart.
 //! - [`statement`] says what was covered if nothing has failed.
 
@@ -19,6 +20,7 @@ pub mod driver;
 pub mod excuse;
 pub mod execution;
 mod guards;
+pub mod incident;
 pub mod minimise;
 pub mod mismatch;
 pub mod neighbour;

@@ -46,6 +46,32 @@ pub fn explore<R: Runner>(driver: &mut Driver<R>, survey: &mut Survey) -> Result
     }
 }
 
+/// Judges a `schedule` that has failed outside the phases as if they had found it. So its failure does not count if it needs a risk
+/// that is accepted, turned off or reported already.
+pub fn adopt<R: Runner>(
+    driver: &mut Driver<R>,
+    survey: &mut Survey,
+    schedule: &Schedule,
+    origin: &str,
+) -> Result<(), Stop> {
+    let schedule = Schedule { settings: schedule.settings.without(Switch::NoExcuses), ..schedule.clone() };
+    let execution = driver.run_to_end(&schedule)?;
+    if !driver.is_new_failure(&schedule, &execution)? {
+        return Ok(());
+    }
+    let mut finding = survey.finding(driver, &schedule, &execution, origin)?;
+    if let Some(pair) = races::pair_name(&finding) {
+        let mut known = survey.risks.iter().filter_map(races::pair_name).chain(survey.accepted_races.iter().cloned());
+        if known.any(|pattern| races::is_match(&pattern, &pair)) {
+            return Ok(());
+        }
+        finding.risks = [Risk::Requests].into();
+    }
+    let searched = survey.without_known_risks(&survey.requested);
+    let is_searched = |risk| Risk::excluded([risk], &searched) != searched;
+    if finding.risks.iter().all(is_searched) { survey.keep(finding) } else { Ok(()) }
+}
+
 /// Whether the other tests of the run should have their first passes before this one goes on.
 fn should_postpone<R: Runner>(driver: &Driver<R>, survey: &Survey) -> bool {
     let has_more = survey.searches().any(|searched| searched.is_unfinished)

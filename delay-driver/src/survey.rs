@@ -220,6 +220,18 @@ impl Survey {
         failure: &Execution,
         origin: &str,
     ) -> Result<(), Stop> {
+        let finding = self.finding(driver, schedule, failure, origin)?;
+        self.keep(finding)
+    }
+
+    /// Minimises a failing schedule, and works out which risks it needs.
+    pub(crate) fn finding<R: Runner>(
+        &self,
+        driver: &mut Driver<R>,
+        schedule: &Schedule,
+        failure: &Execution,
+        origin: &str,
+    ) -> Result<Finding, Stop> {
         let mut finding = confirm(driver, schedule, failure, origin)?.map_err(Stop::NotRepeatable)?;
         // A server that is broken, or full of what earlier schedules have left, makes every schedule fail.
         if self.first.has(Fact::UsesServer) {
@@ -237,6 +249,11 @@ impl Survey {
             Risk::Requests => false,
         };
         finding.risks = Risk::ALL.into_iter().filter(is_needed).collect();
+        Ok(finding)
+    }
+
+    /// Keeps a finding that is a risk, and stops the exploration at any other.
+    pub(crate) fn keep(&mut self, finding: Finding) -> Result<(), Stop> {
         if finding.risks.is_subset(&self.denied) {
             return Err(Stop::Failed(Box::new(finding)));
         }

@@ -9,6 +9,13 @@ use crate::{
 use delay_formats::numbers::count;
 use delay_sim::scenario::{Callable, Scenario};
 
+/// The scenario in which each of the `calls` has the caller that the test has given it.
+pub(crate) fn scenario_of_functions(calls: &[Callable]) -> Scenario {
+    let of = |caller| (0..calls.len()).filter(|call| calls[*call].caller == caller).collect::<Vec<_>>();
+    let callers = (1..=calls.iter().map(|call| call.caller).max().unwrap_or(0)).map(of).collect();
+    Scenario { race: calls[0].race, callers, after: of(0), ..Scenario::default() }
+}
+
 /// Searches the one scenario of the `calls`, in one of so many `parts` of the time that is left.
 pub(super) fn explore<R: Runner>(
     driver: &mut Driver<R>,
@@ -16,9 +23,7 @@ pub(super) fn explore<R: Runner>(
     calls: &[Callable],
     parts: u32,
 ) -> Result<(), Stop> {
-    let of = |caller| (0..calls.len()).filter(|call| calls[*call].caller == caller).collect::<Vec<_>>();
-    let callers = (1..=calls.iter().map(|call| call.caller).max().unwrap_or(0)).map(of).collect();
-    let scenario = Scenario { race: calls[0].race, callers, after: of(0), ..Scenario::default() };
+    let scenario = scenario_of_functions(calls);
     let (name, settings) =
         (format!("a race of {}", count(scenario.racing_slots().len() as u64, "call")), settings_for(survey, scenario));
     if let Some(problem) = check_serial_order(driver, &settings, calls)? {

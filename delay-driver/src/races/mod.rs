@@ -17,6 +17,8 @@ use delay_sim::{
     scenario::{Callable, Form, REQUESTS},
     wire::Switch,
 };
+pub(crate) use functions::scenario_of_functions;
+pub(crate) use requests::is_match;
 pub use requests::{PAIR_SEPARATOR, pair_name};
 use std::collections::BTreeMap;
 
@@ -25,12 +27,18 @@ pub(crate) fn applies(survey: &Survey) -> bool {
     !survey.first.callables.is_empty()
 }
 
-/// Searches all races of a test, and adds the results to `survey`.
-pub(crate) fn explore<R: Runner>(driver: &mut Driver<R>, survey: &mut Survey) -> Result<(), Stop> {
+/// The calls of each race, in the order by which scenarios name them.
+pub(crate) fn by_race(callables: &[Callable]) -> BTreeMap<u32, Vec<Callable>> {
     let mut races = BTreeMap::<u32, Vec<Callable>>::new();
-    for callable in survey.first.callables.iter().filter(|callable| !callable.role.is_set_up()) {
+    for callable in callables.iter().filter(|callable| !callable.role.is_set_up()) {
         races.entry(callable.race).or_default().push(callable.clone());
     }
+    races
+}
+
+/// Searches all races of a test, and adds the results to `survey`.
+pub(crate) fn explore<R: Runner>(driver: &mut Driver<R>, survey: &mut Survey) -> Result<(), Stop> {
+    let mut races = by_race(&survey.first.callables);
     let requests = races.remove(&REQUESTS).unwrap_or_default();
     driver.oracle.requests = Some(requests.clone());
     for (calls, parts) in races.values().zip((1..=races.len() as u32).rev()) {

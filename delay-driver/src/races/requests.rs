@@ -47,7 +47,7 @@ fn name_of<'a>(routes: impl Iterator<Item = &'a str>) -> String {
 }
 
 /// Whether the user's `pattern` names this `pair`. The routes may be in either order, and a segment in braces stands for any segment.
-fn is_match(pattern: &str, pair: &str) -> bool {
+pub(crate) fn is_match(pattern: &str, pair: &str) -> bool {
     let fits = |pattern: &str, route: &str| {
         let is_alike = |(pattern, segment): (&str, &str)| pattern == segment || pattern.starts_with('{');
         pattern.split('/').count() == route.split('/').count() && pattern.split('/').zip(route.split('/')).all(is_alike)
@@ -237,8 +237,8 @@ pub(super) fn explore<R: Runner>(
     requests: &[Callable],
 ) -> Result<(), Stop> {
     let writing: Vec<usize> = (0..requests.len()).filter(|request| requests[*request].role == Role::Call).collect();
-    let mut racer =
-        Racer { driver, survey, requests, found: BTreeSet::new(), raced: 0, accepted: 0, left_out: BTreeSet::new() };
+    let found = survey.risks.iter().filter_map(pair_name).collect();
+    let mut racer = Racer { driver, survey, requests, found, raced: 0, accepted: 0, left_out: BTreeSet::new() };
     for (at, request) in writing.iter().enumerate() {
         racer.race([*request; 2])?;
         if let Some(next) = writing.get(at + 1) {

@@ -4,6 +4,7 @@ mod conditions;
 mod fake;
 mod faults;
 mod guards;
+mod incidents;
 mod minimising;
 mod oracle;
 mod sampling;

@@ -40,7 +40,8 @@ fn find(notes: &[Note], from: usize, wanted: &str) -> Option<usize> {
 
 impl Session<'_> {
     pub(super) fn attach(&mut self, trace: &Path, arguments: &AttachArgs) -> io::Result<ExitCode> {
-        let (then, schedule, execution) = self.load_and_run(trace)?;
+        let (then, staged) = self.load_and_run(trace)?;
+        let (schedule, execution) = staged.run;
         let story = self.titled_story(&execution, then.violation.first())?;
         let notes = story.notes();
         let stop = arguments.stop().map(|wanted| find(&notes, 0, wanted).ok_or(wanted));

@@ -35,6 +35,17 @@ pub(super) struct Reported {
     pub(super) titles: Vec<String>,
 }
 
+/// The names in the test binary, once they have been needed.
+#[derive(Default)]
+pub(super) struct LazyNames(OnceCell<Rc<Names>>);
+
+impl LazyNames {
+    pub(super) fn get(&self, job: &Job) -> io::Result<Rc<Names>> {
+        let names = self.0.get().cloned().map_or_else(|| Names::of(job).map(Rc::new), Ok)?;
+        Ok(Rc::clone(self.0.get_or_init(|| names)))
+    }
+}
+
 pub(super) struct Session<'a> {
     pub(super) job: &'a Job,
     pub(super) emitter: &'a Emitter,
@@ -42,7 +53,7 @@ pub(super) struct Session<'a> {
     /// When the runner is to end this process and the test's, and what an `OPEN` result means.
     pub(super) terms: Terms,
     pub(super) reported: Reported,
-    names: OnceCell<Rc<Names>>,
+    pub(super) names: LazyNames,
 }
 
 impl<'a> Session<'a> {
@@ -50,13 +61,12 @@ impl<'a> Session<'a> {
         let (budget, terms) = budget::resolve(flags, job).map_err(io::Error::other)?;
         let mut driver = Driver::new(Server::start(job, emitter, scratch)?, budget);
         driver.conditions.add(&job.conditions);
-        Ok(Self { job, emitter, driver, terms, reported: Reported::default(), names: OnceCell::new() })
+        Ok(Self { job, emitter, driver, terms, reported: Reported::default(), names: LazyNames::default() })
     }
 
     /// Reads the debug information at the first call.
     pub(super) fn names(&self) -> io::Result<Rc<Names>> {
-        let names = self.names.get().cloned().map_or_else(|| Names::of(self.job).map(Rc::new), Ok)?;
-        Ok(Rc::clone(self.names.get_or_init(|| names)))
+        self.names.get(self.job)
     }
 
     /// The story of an `execution` that follows a trace with this `title`.

@@ -2,12 +2,14 @@
 
 use super::{
     finding::FOUND_BY_A_PIN,
+    incident::{Absence, BEFORE_LABEL, incident_of},
     server::print_output,
     session::{Ended, Session},
     story::{NEEDS_VARIABLES, Story, why::Why},
 };
 use delay_driver::{
     execution::{Execution, Outcome},
+    incident::Staged,
     minimise::Finding,
 };
 use delay_formats::{
@@ -18,33 +20,19 @@ use delay_formats::{
         pin, text,
     },
 };
-use delay_sim::wire::{Deviation, Label, Rule, Schedule, Taken};
+use delay_sim::wire::{Rule, Schedule, Taken};
 use std::{
     collections::HashMap,
     env, io,
     path::{Path, PathBuf},
-    rc::Rc,
 };
 
 const REPLAY_ROWS: usize = 500;
 const DIVERGED: &str = "the program no longer has the steps that were delayed";
 
-/// Stands between a task and the text of a label, as in `task 1, at Mutex::lock in Cart::add`.
-const BEFORE_LABEL: &str = ", ";
-
 fn saved(Taken { step, deviation, text, .. }: &Taken) -> trace::Deviation {
     let process = format!("{}{BEFORE_LABEL}{text}", deviation.process);
     trace::Deviation { step: step - 1, delays: deviation.alternative, process, nth: deviation.nth }
-}
-
-fn schedule_of(trace: &Trace) -> io::Result<Schedule> {
-    let settings = trace.explorer.parse().map_err(|why| io::Error::other(format!("cannot follow the trace: {why}")))?;
-    let deviation = |it: &trace::Deviation| {
-        let labelled = it.process.split_once(BEFORE_LABEL).map(|(process, text)| (process, Label::of(text)));
-        let (process, label) = labelled.unwrap_or((&it.process, Label::ANY));
-        Deviation { process: process.replace([',', '\t', '\n'], ""), label, nth: it.nth, alternative: it.delays }
-    };
-    Ok(Schedule::new(settings, trace.seed, trace.schedule.iter().map(deviation).collect()))
 }
 
 impl Session<'_> {
@@ -106,9 +94,10 @@ impl Session<'_> {
         }
     }
 
-    pub(super) fn load_and_run(&mut self, path: &Path) -> io::Result<(Trace, Schedule, Rc<Execution>)> {
+    pub(super) fn load_and_run(&mut self, path: &Path) -> io::Result<(Trace, Staged)> {
         let trace = pin::load(path).map_err(io::Error::other)?;
-        let schedule = schedule_of(&trace)?;
+        let incident = incident_of(&trace)?;
+        let schedule = &incident.schedule;
         self.driver.budget.max_steps = trace.max_steps;
         // That it was saved shows that other schedules end far sooner.
         self.driver.passing = (trace.steps >= u64::from(trace.max_steps)).then(Default::default);
@@ -116,15 +105,15 @@ impl Session<'_> {
             // Only the usual length tells a guard that is too short from one that shows a hang.
             self.driver.run_to_end(&Schedule::new(schedule.settings.clone(), schedule.seed, Vec::new()))?;
         }
-        let (schedule, execution) = self.run_saved(schedule, &trace)?;
-        if let Outcome::Unknown(why) = &execution.outcome {
+        let staged = self.stage(&incident, &trace)?;
+        if let Outcome::Unknown(why) = &staged.run.1.outcome {
             return Err(io::Error::other(format!("the schedule has no verdict: {why}")));
         }
-        Ok((trace, schedule, execution))
+        Ok((trace, staged))
     }
 
     pub(super) fn replay(&mut self, path: &Path) -> io::Result<Ended> {
-        let (then, schedule, execution) = self.load_and_run(path)?;
+        let (then, Staged { run: (schedule, execution), .. }) = self.load_and_run(path)?;
         let story = self.titled_story(&execution, then.violation.first())?;
         self.emitter.send(Event::Replayed(self.compare(&then, &schedule, &story)));
         print_output(&execution, self.job, ..)?;
@@ -153,50 +142,77 @@ impl Session<'_> {
     }
 
     pub(super) fn follow(&mut self, path: &Path, to: &Path) -> io::Result<Ended> {
-        let (then, schedule, execution) = self.load_and_run(path)?;
-        let story = self.titled_story(&execution, then.violation.first())?;
-        let mut now = self.trace(&schedule, &story);
+        let (then, staged) = self.load_and_run(path)?;
+        match self.absence(&then, &staged)? {
+            Some(Absence { why, is_stale: true }) => {
+                return Ok(Ended::new(Verdict::Error { kind: ErrorKind::Diverged, message: why }, ""));
+            }
+            Some(Absence { why, .. }) => self.emitter.send(Event::Note { text: why }),
+            None => {}
+        }
+        let (schedule, execution) = &staged.run;
+        let now = if staged.fails || staged.missing.is_none() && execution.passes() {
+            self.renewed(then, schedule, execution)?
+        } else {
+            // Neither another failure nor a part of the incident may take the place of the pin.
+            Trace { verdict: trace::Verdict::Pass, violation: Vec::new(), ..then }
+        };
+        pin::save(to, &text::print(&now)).map_err(io::Error::other)?;
+        Ok(Ended::new(Verdict::Passed, ""))
+    }
+
+    /// The trace of an `execution` that has followed the trace `then`.
+    fn renewed(&self, then: Trace, schedule: &Schedule, execution: &Execution) -> io::Result<Trace> {
+        let story = self.titled_story(execution, then.violation.first())?;
+        let mut now = self.trace(schedule, &story);
         // An earlier release has told the same execution in other words, which is no change of the program.
         let is_same = (now.steps, &now.schedule) == (then.steps, &then.schedule)
             && story.has_title(then.violation.first(), str::to_owned);
         if is_same && !schedule.settings.follows(Rule::PresentWording) {
             (now.violation, now.events) = (then.violation, then.events);
         }
-        if execution.taken.len() < schedule.deviations.len() {
-            return Ok(Ended::new(Verdict::Error { kind: ErrorKind::Diverged, message: DIVERGED.to_owned() }, ""));
-        }
-        pin::save(to, &text::print(&now)).map_err(io::Error::other)?;
-        Ok(Ended::new(Verdict::Passed, ""))
+        Ok(now)
     }
 
-    /// Reports the pins that fail. Returns whether the test goes on.
-    pub(super) fn replay_pins(&mut self) -> io::Result<bool> {
+    /// Reports the pins that fail. If the test goes on, returns the schedules near the pins that have failed in other ways.
+    pub(super) fn replay_pins(&mut self) -> io::Result<Option<Vec<Schedule>>> {
         let pins = pin::pins(&env::current_dir()?, &self.job.test_name());
         if let Some(error) = pins.errors.into_iter().next() {
             return Err(io::Error::other(error));
         }
+        let mut others = Vec::new();
         for pin::Pin { name, path, trace } in pins.pins {
             self.emitter.send(Event::Terms(self.terms.clone()));
-            let (schedule, execution) = self.run_saved(schedule_of(&trace)?, &trace)?;
-            let verdict = match execution.outcome {
-                Outcome::Failed(_) => PinVerdict::Fails,
-                Outcome::Passed | Outcome::SetAside if execution.taken.len() < schedule.deviations.len() => {
-                    self.emitter.send(Event::Warning { text: protocol::stale_pin(&self.job.shown(&path), DIVERGED) });
-                    PinVerdict::Diverged
-                }
-                Outcome::Passed | Outcome::SetAside if trace.verdict == trace::Verdict::Fail => PinVerdict::Fixed,
-                Outcome::Passed | Outcome::SetAside => PinVerdict::Passes,
-                Outcome::Unknown(ref why) => {
-                    let text = format!("the pin {} has no verdict: {why}", self.job.shown(&path));
-                    self.emitter.send(Event::Warning { text });
-                    PinVerdict::Diverged
-                }
-            };
+            let staged = self.stage(&incident_of(&trace)?, &trace)?;
+            let verdict = self.judge_pin(&self.job.shown(&path), &trace, &staged)?;
             self.emitter.send(Event::Pin(protocol::Pin { name, verdict, path: path.display().to_string() }));
-            if verdict == PinVerdict::Fails && !self.add_failure(&Finding::new(schedule, execution, FOUND_BY_A_PIN))? {
-                return Ok(false);
+            let Staged { run: (schedule, execution), fails, other_failures, .. } = staged;
+            if fails && !self.add_failure(&Finding::new(schedule, execution, FOUND_BY_A_PIN))? {
+                return Ok(None);
             }
+            others.extend(other_failures.into_iter().map(|(schedule, _)| schedule));
         }
-        Ok(true)
+        Ok(Some(others))
+    }
+
+    /// The verdict on the pin at `path`. Also tells the user why a pin could not be checked.
+    fn judge_pin(&self, path: &str, trace: &Trace, staged: &Staged) -> io::Result<PinVerdict> {
+        if let Outcome::Unknown(why) = &staged.run.1.outcome {
+            self.emitter.send(Event::Warning { text: format!("the pin {path} has no verdict: {why}") });
+            return Ok(PinVerdict::Diverged);
+        }
+        Ok(match self.absence(trace, staged)? {
+            Some(Absence { why, is_stale: true }) => {
+                self.emitter.send(Event::Warning { text: protocol::stale_pin(path, &why) });
+                PinVerdict::Diverged
+            }
+            Some(Absence { why, .. }) => {
+                self.emitter.send(Event::Note { text: protocol::dormant_pin(path, &why) });
+                PinVerdict::Passes
+            }
+            None if staged.fails => PinVerdict::Fails,
+            None if trace.verdict == trace::Verdict::Fail && staged.other_failures.is_empty() => PinVerdict::Fixed,
+            None => PinVerdict::Passes,
+        })
     }
 }

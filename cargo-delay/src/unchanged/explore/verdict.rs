@@ -44,22 +44,25 @@ impl Session<'_> {
         if let Some(turn) = self.job.turn.filter(|_| self.driver.runner.gateway.used().next().is_some()) {
             self.driver.budget.run_share = turn.share();
         }
-        if !self.replay_pins()? {
-            return Ok(self.failed());
-        }
-        let mut explored = phases::explore(&mut self.driver, &mut survey);
+        let Some(other_failures) = self.replay_pins()? else { return Ok(self.failed()) };
+        let mut other_failures = other_failures.iter();
+        let mut explore = |driver: &mut _, survey: &mut _| {
+            other_failures.try_for_each(|schedule| phases::adopt(driver, survey, schedule, "found near a pin"))?;
+            phases::explore(driver, survey)
+        };
+        let mut explored = explore(&mut self.driver, &mut survey);
         if let Err(Stop::FailsInRealTime(schedule, failure)) = &explored
             && self.reported.origins.is_empty()
         {
             match self.triage_real_time(schedule, failure)? {
                 Some(ended) => return Ok(ended),
-                None => explored = phases::explore(&mut self.driver, &mut survey),
+                None => explored = explore(&mut self.driver, &mut survey),
             }
         }
         while let Err(Stop::Failed(finding)) = &explored
             && self.add_failure(finding)?
         {
-            explored = phases::explore(&mut self.driver, &mut survey);
+            explored = explore(&mut self.driver, &mut survey);
         }
         // Executions that get fresh random bytes, such as the nonce of a login, are meant to differ.
         if let Some(divergence) = self.driver.divergence.as_ref().filter(|_| !survey.first.has(Fact::DrawsFresh)) {

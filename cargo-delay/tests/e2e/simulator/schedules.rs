@@ -65,13 +65,55 @@ fn a_pin_shows_its_bug_after_edits() {
     let text = fs::read_to_string(&trace).unwrap();
     assert!(text.contains("thread 1, at ") && text.contains("::store in till::pay.1\n"), "{text}");
     project.delay(&["pin", trace.to_str().unwrap()]).ends_with(0);
-    for (mark, code) in [
-        ("/* pay */", "for _ in 0..99 { drop(Mutex::new(0).lock()); }"),
-        ("/* pay */", "for n in 0..3 { AtomicU8::new(0).store(n, SeqCst); }"),
-        ("/* body */", "thread::spawn(|| ()).join().unwrap();"),
+    let test = |source: &str| {
+        project.write("src/lib.rs", source);
+        project.delay(&["test", "--samples", "1", "--max-delays", "0"])
+    };
+    // This fix removes the function at which the pin is anchored.
+    let fixed = TILL
+        .replace("SUM.store(SUM.load(SeqCst) + 1,", "SUM.fetch_add(1,")
+        .replace("pay(", "add(")
+        .replace("(pay)", "(add)");
+    test(&fixed).ends_with(0).says(&["is dormant", "::store in till::pay` no longer happens"]).does_not_say("fixed:");
+    for flag in ["--update", "--prune", "--check"] {
+        project.delay(&["pin", flag]).ends_with(0).says(&["Dormant"]);
+    }
+    for source in [
+        TILL.replace("/* pay */", "for n in 0..200 { drop(Mutex::new(0).lock()); AtomicU8::new(0).store(n, SeqCst); }"),
+        TILL.replace("/* body */", "for _ in 0..60 { thread::spawn(pay).join().unwrap(); } SUM.store(0, SeqCst);"),
+        TILL.replace("pay(", "add(").replace("(pay)", "(add)"),
     ] {
-        project.write("src/lib.rs", &TILL.replace(mark, code));
-        project.delay(&["test", "--samples", "1"]).ends_with(100).says(&["found by a pin", "a payment is lost"]);
+        test(&source).ends_with(100).says(&["found by a pin", "a payment is lost"]);
+    }
+    let other =
+        TILL.replace("/* body */", "thread::spawn(|| ()).join().unwrap();").replace("a payment is lost", "other");
+    test(&other).ends_with(100).says(&["found near a pin", "keep it with"]);
+}
+
+#[test]
+fn pins_of_races_risks_and_faults_survive_a_log_line_an_idle_task_and_an_earlier_request() {
+    let (project, source) =
+        (package("edited", "version = '1'", "mod pinned;"), include_str!("../../unchanged/pinned.rs"));
+    let tests = ["two_clients", "raced_request", "late_writer", "ignored_error"];
+    project.write("src/pinned.rs", source);
+    for (test, flag) in tests.into_iter().zip([
+        "--without=short-io",
+        "--race-requests",
+        "--without=cancellation",
+        "--faults=io-error=1",
+    ]) {
+        project.delay(&["test", test, flag, "--samples", "60", "--deny", "flavor,requests,slow-tasks"]).ends_with(100);
+        let trace = Project::trace("edited", &format!("edited__pinned__{test}"));
+        project.delay(&["pin", trace.to_str().unwrap()]).ends_with(0);
+    }
+    let edited = source.replace("// edit: ", "");
+    for (source, code, words) in
+        [(edited.replace("// fix: ", ""), 0, "fixed: the pinned"), (edited, 100, "found by a pin")]
+    {
+        project.write("src/pinned.rs", &source);
+        for test in tests {
+            project.delay(&["test", test, "--samples", "1", "--max-delays", "0"]).ends_with(code).says(&[words]);
+        }
     }
 }
 

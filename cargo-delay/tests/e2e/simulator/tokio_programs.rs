@@ -140,7 +140,11 @@ fn a_package_without_delay_keeps_its_files_and_can_pin() {
     project.delay(&["test", "--samples", "50", "atomic"]).ends_with(0).says(&["fixed: the pinned trace"]);
 
     project.write("src/bugs.rs", "#[tokio::test]\nasync fn atomic() {}");
-    project.delay(&test).ends_with(0).says(&["is stale", "pin --prune"]);
+    project.delay(&test).ends_with(0).says(&[
+        "is stale",
+        "fetch_add in bugs::atomic` no longer happens",
+        "pin --prune",
+    ]);
     project.delay(&["pin", "--prune"]).ends_with(0);
     assert!(project.pins().is_empty());
 }

@@ -24,6 +24,7 @@ use delay_driver::execution::{Execution, Failure};
 use delay_formats::numbers::count;
 use delay_sim::wire::{Effect, Event, Fact, Kind, MAIN, Taken};
 use lines::{Line, Weight};
+pub(super) use outcome::calls_in_title;
 use std::{collections::HashMap, rc::Rc};
 
 /// Begins a line of the violation, so that a trace holds it. The values may be secrets, and are not told.

@@ -46,6 +46,12 @@ pub(super) fn title(Mismatch { scenario, rows, .. }: &Mismatch) -> String {
     }
 }
 
+/// Undoes [`title`] for several calls. A name with a comma comes back in parts.
+pub(crate) fn calls_in_title(title: &str) -> Vec<&str> {
+    let names = title.strip_prefix("no serial order of ").and_then(|rest| rest.strip_suffix(" gives this outcome"));
+    names.into_iter().flat_map(|names| names.split(" and ")).flat_map(|names| names.split(", ")).collect()
+}
+
 /// The status of a response, with its location and body. Other headers are shown only if nothing else differs from the `other` result.
 fn shown(result: &str, other: &str) -> String {
     let is_main = |(index, line): &(usize, &str)| *index == 0 || MAIN_LINES.iter().any(|start| line.starts_with(start));
