@@ -86,10 +86,13 @@ impl Session<'_> {
             let story = Story::titled(&self.names.get(self.job)?, execution, title, !self.job.servers.is_empty());
             Ok(story.has_title(title, letters))
         };
+        // The result counts the schedules of the usual searches, so it must not count failures that are set aside here.
+        let set_aside = std::mem::take(&mut self.driver.set_aside);
         let staged = match title {
             Some(_) => incident.stage(&mut self.driver, &is_saved_failure),
             None => incident.replay(&mut self.driver),
         };
+        self.driver.set_aside = set_aside;
         if has_real_sleeps {
             self.driver.budget = before;
         }

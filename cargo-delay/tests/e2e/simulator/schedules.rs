@@ -111,9 +111,9 @@ fn pins_of_races_risks_and_faults_survive_a_log_line_an_idle_task_and_an_earlier
         [(edited.replace("// fix: ", ""), 0, "fixed: the pinned"), (edited, 100, "found by a pin")]
     {
         project.write("src/pinned.rs", &source);
-        for test in tests {
-            project.delay(&["test", test, "--samples", "1", "--max-delays", "0"]).ends_with(code).says(&[words]);
-        }
+        let outcome = project.delay(&["test", "--no-fail-fast", "--samples", "1", "--max-delays", "0"]);
+        let text = outcome.ends_with(code).does_not_say("set aside").stderr;
+        assert_eq!(text.split("Summary").next().unwrap().matches(words).count(), tests.len(), "{text}");
     }
 }
 
