@@ -1,9 +1,14 @@
 //! Ranks the steps of an execution at which a saved deviation may belong.
 
-use super::{DETOUR, VARIANTS_MAX};
 use crate::execution::Execution;
 use delay_sim::wire::{Branch, Deviation, Event, Fact, Kind, LATENESS, Label, delay};
 use std::{cmp::Reverse, collections::HashMap};
+
+/// Multiplies the rank of a pick that departs from the incident, such as another seed or a further delay.
+pub(super) const DETOUR: usize = 4;
+
+/// No search gets as far as a higher rank.
+const RANK_MAX: usize = 128;
 
 /// One way to place a saved deviation, or to leave it out.
 pub(super) struct Pick {
@@ -55,11 +60,9 @@ pub(super) fn picks(saved: &Deviation, is_choice: bool, execution: &Execution) -
     let left_out = Pick { deviation: None, rank: if nearest.is_empty() { 1 } else { DETOUR }, is_faithful: false };
     let mut picks = Vec::from_iter(latest.is_empty().then_some(left_out));
     for (order, first_rank) in [(nearest, 1), (racing, 2), (latest, 3)] {
-        for ((likeness, step), rank) in order.into_iter().zip(first_rank..VARIANTS_MAX) {
+        for ((likeness, step), rank) in order.into_iter().zip(first_rank..RANK_MAX) {
             let is_faithful = likeness == Likeness::Same || likeness == Likeness::SameFunction && !is_choice;
-            for (nth, alternative) in
-                alternatives(saved.alternative, offered(step)).take(VARIANTS_MAX / rank).enumerate()
-            {
+            for (nth, alternative) in alternatives(saved.alternative, offered(step)).take(RANK_MAX / rank).enumerate() {
                 let deviation =
                     Deviation { process: step.process.clone(), label: step.label, nth: step.visit, alternative };
                 picks.push(Pick { deviation: Some(deviation), rank: rank * (nth + 1), is_faithful });
@@ -86,5 +89,5 @@ pub(super) fn further_delays(saved: &[Deviation], execution: &Execution) -> impl
     let mut delays: Vec<_> = execution.candidates.iter().filter(|it| !it.is_choice).collect();
     let is_near = |delay: &Deviation| saved.iter().any(|it| it.label.function == delay.label.function);
     delays.sort_by_key(|it| Reverse((is_near(&it.deviation), it.weight)));
-    delays.into_iter().take(VARIANTS_MAX / DETOUR).map(|it| it.deviation.clone())
+    delays.into_iter().take(RANK_MAX / DETOUR).map(|it| it.deviation.clone())
 }

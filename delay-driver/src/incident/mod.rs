@@ -14,6 +14,7 @@ use crate::{
     driver::{Driver, Runner},
     execution::Execution,
 };
+use anchors::DETOUR;
 use delay_sim::wire::{Deviation, Explorer, Fact, Label, Limits, Schedule, Settings, mix};
 use std::{
     collections::{BTreeMap, HashSet},
@@ -32,9 +33,6 @@ pub(crate) const VARIANTS_MIN: usize = 8;
 /// Work misses what a test computes between its steps. So further variants also end after a quarter of the test's time, or
 /// after this time if that is longer.
 const TIME_MIN: Duration = Duration::from_millis(2_500);
-
-/// Multiplies the rank of a pick that departs from the incident, such as another seed or a further delay.
-const DETOUR: usize = 4;
 
 /// A schedule and its execution.
 pub type Run = (Schedule, Rc<Execution>);
