@@ -1,4 +1,4 @@
-//! Reads the text of an event. A trace stores only that text, and no other file takes it apart.
+//! Reads the text of an event. A trace stores only that text, and only this file and `wording.rs` take it apart.
 
 /// The actor of injected faults.
 pub const FAULTS: &str = "faults";

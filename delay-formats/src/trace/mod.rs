@@ -15,6 +15,7 @@ pub mod source;
 pub mod temporary;
 pub mod text;
 mod value;
+pub mod wording;
 pub mod wrap;
 
 use crate::{

@@ -4,6 +4,7 @@ use super::{
     body::{Erased, Outcome},
     config::{BeyondBound, Config, Expect, Flavor, Inconclusive, Resolved},
     failure,
+    plan::pin::Tried,
     quiet::Prints,
     report::Report,
     session::{Session, Shown, Work},
@@ -486,6 +487,17 @@ impl Checker {
         let erased = Erased(&body);
         replay(self, trace, &erased)
     }
+
+    /// Tries a trace as a test tries its pin, for our own benchmark and tests.
+    #[doc(hidden)]
+    pub fn try_pin<F, Fut>(&self, trace: &Trace, body: F) -> Tried
+    where
+        F: Fn() -> Fut + Send + Sync,
+        Fut: Future,
+        Fut::Output: Outcome,
+    {
+        try_pin(self, trace, &Erased(&body))
+    }
 }
 
 pub(super) fn check<'b>(
@@ -518,6 +530,11 @@ fn replay<'b>(checker: &Checker, trace: &Trace, body: &'b Body<'b>) -> Trace {
 }
 
 /// Work outside a test: nothing is told to anybody, nothing is saved.
+fn try_pin<'b>(checker: &Checker, trace: &Trace, body: &'b Body<'b>) -> Tried {
+    let own = by_itself(checker, None, body, Work::Explore, |session, _| session.program.options);
+    by_itself(checker, None, body, Work::Replay(trace), |session, explorer| session.try_pin(explorer, trace, &own))
+}
+
 fn by_itself<'b, T: Send>(
     checker: &Checker,
     own_explorer: Option<&dyn OwnExplorer>,

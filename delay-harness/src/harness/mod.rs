@@ -38,6 +38,7 @@ pub use checker::Checker;
 pub use config::{BeyondBound, Expect, Flavor, Inconclusive};
 pub use measure::Measured;
 pub use observe::observe;
+pub use plan::pin::{PinStatus, Tried};
 pub use report::Report;
 pub use session::Failure;
 pub use setup::OwnExplorer;

@@ -121,12 +121,9 @@ impl<'b> Session<'_, 'b> {
             }
         }
         let silence = self.prints.silence();
-        if trace.splits.iter().any(|(class, _)| class.watches_memory()) {
-            // Lazy initialisation uses atomics of its own.
-            quiet::muted(|| replay::replay(&mut self.program.live(), explorer, trace, meter));
-        }
+        self.initialise(explorer, trace);
         let mut replayed = quiet::muted(|| replay::replay_or_repair(&mut self.program.live(), explorer, trace, meter));
-        // Any failure will do for a pin, but a person has asked for these events.
+        // A person has asked for these events, so not any failure will do.
         if *shown != Shown::No && replayed.trace.verdict == Verdict::Fail && replayed.trace.events != trace.events {
             let repaired = quiet::muted(|| repair::repair(&mut self.program.live(), explorer, trace, meter));
             replayed.repaired = repaired.filter(|repaired| repaired.replayed.violation.is_some()).map(Box::new);
@@ -146,6 +143,23 @@ impl<'b> Session<'_, 'b> {
             }
         }
         replayed
+    }
+
+    /// Follows the decisions of a trace, whatever events they lead to.
+    pub(super) fn replay_exactly(&self, explorer: &AnyExplorer, trace: &Trace) -> Replayed {
+        self.initialise(explorer, trace);
+        self.follow(explorer, trace)
+    }
+
+    /// Lazy initialisation uses atomics of its own, so it has to be over before a trace that watches memory is followed.
+    fn initialise(&self, explorer: &AnyExplorer, trace: &Trace) {
+        if trace.splits.iter().any(|(class, _)| class.watches_memory()) {
+            self.follow(explorer, trace);
+        }
+    }
+
+    fn follow(&self, explorer: &AnyExplorer, trace: &Trace) -> Replayed {
+        quiet::muted(|| replay::replay(&mut self.program.live(), explorer, trace, &mut self.budget.unlimited().meter()))
     }
 
     /// What a search of the present program is given.

@@ -6,6 +6,7 @@ mod causes;
 mod conflicts;
 pub mod deviations;
 mod highlights;
+pub mod incident;
 mod interventions;
 pub mod minimise;
 pub mod neighbours;
@@ -104,19 +105,18 @@ pub fn replay(live: &mut Live<'_>, explorer: &AnyExplorer, trace: &Trace, meter:
 /// Follows a trace by its decisions, and also by its events unless the decisions still lead to those events or to a failure.
 pub fn replay_or_repair(live: &mut Live<'_>, explorer: &AnyExplorer, trace: &Trace, meter: &mut Meter<'_>) -> Replayed {
     let now = replay(live, explorer, trace, meter);
-    let is_followed = match now.trace.verdict {
-        Verdict::Fail => true,
-        Verdict::Pass => {
-            let mut events = now.trace.events.iter().filter(|line| repair::is_followed(line));
-            trace.events.iter().filter(|line| repair::is_followed(line)).all(|line| events.next() == Some(line))
-        }
-        Verdict::Diverged { .. } => false,
-    };
-    if is_followed {
+    if now.trace.verdict == Verdict::Fail || has_same_events(trace, &now.trace) {
         now
     } else {
         Replayed { repaired: repair::repair(live, explorer, trace, meter).map(Box::new), ..now }
     }
+}
+
+/// Whether a replay passes, and begins with the events of its trace.
+pub(crate) fn has_same_events(then: &Trace, now: &Trace) -> bool {
+    let mut events = now.events.iter().filter(|line| repair::is_followed(line));
+    now.verdict == Verdict::Pass
+        && then.events.iter().filter(|line| repair::is_followed(line)).all(|line| events.next() == Some(line))
 }
 
 /// Names the process behind each deviation, as it is in the present execution.

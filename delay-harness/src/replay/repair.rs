@@ -1,5 +1,7 @@
 //! Replay by events: finds the decisions under which an edited program does what a trace recorded.
 //!
+//! This is for a person who replays a trace, and wants to see the closest execution. Pins look for a failure instead (`incident/`).
+//!
 //! A best-first search over prefixes of executions, ordered by the distance of their events from the trace's (`align.rs`).
 //! Its bounds are counts, so the result is the same on every machine.
 

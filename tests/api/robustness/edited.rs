@@ -14,12 +14,12 @@ use delay_explorers::{
 };
 use delay_formats::{settings::Limits, trace::Verdict, verdict::Deviation};
 use delay_harness::{
-    harness::Erased,
+    harness::{Erased, PinStatus},
     replay::{neighbours::Ending, repair::Repaired, replay_or_repair, story::Story},
 };
 use std::sync::atomic::AtomicBool;
 
-/// Finds a failure of `body(false)` and follows its trace in the edited program, `body(true)`.
+/// Finds a failure of `body(false)` and follows its trace in the edited program, `body(true)`. A pin has to agree on the verdict.
 fn repaired<F: Future<Output = ()>>(checker: Checker, body: impl Fn(bool) -> F + Send + Sync) -> Repaired {
     let trace = checker.explorer("rr").check(|| body(false)).failure.expect("it fails").trace;
     let edited = || body(true);
@@ -29,6 +29,8 @@ fn repaired<F: Future<Output = ()>>(checker: Checker, body: impl Fn(bool) -> F +
     let now = replay_or_repair(&mut live, &AnyExplorer::Rr(RoundRobin::default()), &trace, &mut budget.meter());
     let repaired = *now.repaired.expect("the decisions no longer fit");
     assert_eq!(checker.replay(&repaired.replayed.trace, edited), repaired.replayed.trace);
+    let pin = checker.expect(delay::Expect::Fail).try_pin(&trace, edited).status;
+    assert_eq!(matches!(pin, PinStatus::Fails(_)), repaired.replayed.violation.is_some(), "{pin:?}");
     repaired
 }
 

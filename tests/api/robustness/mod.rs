@@ -14,6 +14,7 @@ mod many;
 mod memory;
 mod orders;
 mod panics;
+mod pinned;
 mod progress;
 mod reports;
 mod uncontrolled;

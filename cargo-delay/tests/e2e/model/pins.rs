@@ -1,4 +1,4 @@
-//! The life of a pin: kept, repaired, fixed, updated, deleted.
+//! The life of a pin: kept, staged after edits, fixed, dormant, updated, deleted.
 
 use crate::support::project::Project;
 use std::fs;
@@ -30,7 +30,7 @@ fn a_pin_is_a_bug_report_then_a_regression_test() {
     // All steps have shifted, and the events still lead to the bug.
     let edited = RING.replace("// one more step here", "delay::task::yield_now().await;");
     project.write("src/lib.rs", &edited);
-    project.delay(&BLIND).ends_with(100).says(&["FAIL", "two leaders", "replay delay-snapshots/pinned__elects@"]);
+    project.delay(&BLIND).ends_with(100).says(&["FAIL", "two leaders", "replay TARGET/delay/pinned/pinned__elects@"]);
     project.delay(&["pin", "--check"]).ends_with(100).says(&["Changed", "same outcome, other steps"]);
     project.delay(&["pin", "--prune"]).ends_with(0);
     assert_eq!(text(), original);
@@ -53,9 +53,44 @@ fn a_pin_is_a_bug_report_then_a_regression_test() {
     project.write("delay-snapshots/damaged.snap", "delay trace 1\n");
     let pruned = project.delay(&["pin", "--prune"]).ends_with(96);
     pruned
-        .says(&["error", "damaged.snap", "Deleted", "diverged at step", "Unused", "no test `pinned::gone`"])
+        .says(&[
+            "error",
+            "damaged.snap",
+            "Deleted",
+            "chooses 1",
+            "no longer happens",
+            "Unused",
+            "no test `pinned::gone`",
+        ])
         .does_not_say("gated");
     assert_eq!(project.pins(), ["damaged.snap", "pinned__gated@0.snap", "pinned__gone@0.snap"]);
+}
+
+#[test]
+fn a_fix_that_removes_an_anchor_does_not_cost_the_pin() {
+    let project = Project::new("greeting", include_str!("../fixtures/greeting.rs"));
+    let edited = |edit: &str, words: &[&str]| {
+        let mut command = project.command(words);
+        command.env("EDIT", edit);
+        project.outcome(command)
+    };
+    edited("", &["test"]).ends_with(100);
+    edited("", &["pin", Project::trace("greeting", "greeting__greets").to_str().unwrap()]).ends_with(0);
+    let texts = || project.pins().iter().map(|pin| project.read(&format!("delay-snapshots/{pin}"))).collect::<Vec<_>>();
+    let (original, missing) = (texts(), "`faults loses Hello to server` no longer happens");
+
+    edited("fix", &["test"]).ends_with(0).says(&["is dormant", missing]).does_not_say("fixed:");
+    for option in ["--check", "--update", "--prune"] {
+        edited("fix", &["pin", option]).ends_with(0).says(&["Dormant", missing]);
+    }
+    assert_eq!(texts(), original);
+    edited("log", &BLIND).ends_with(100).says(&["pinned trace greeting__greets@", "a stranger asks"]);
+
+    // Another failure near the incident is subject to `max_delays`.
+    edited("log,other", &BLIND).ends_with(0).says(&["RISK", "no session"]).does_not_say("fixed:");
+    edited("log,other", &[&BLIND[..], &["--without", "beyond-bound"]].concat()).ends_with(0).does_not_say("no session");
+    let within = project.cargo_test(&[("EDIT", "log,other")], &["--lib", "--", "--nocapture"]);
+    within.ends_with(101).says(&["another failure is near the pinned trace", "no session"]);
 }
 
 #[test]
@@ -88,7 +123,11 @@ fn insta_writes_pins_when_asked_and_cannot_make_a_failure_pass() {
 
     project.write("src/lib.rs", &RING.replace("leaders < 2", "leaders < 9"));
     test(&[("INSTA_UPDATE", "always")]).ends_with(0);
-    assert!(project.read(&format!("delay-snapshots/{pin}")).contains("\nverdict: pass\n"));
+    let path = format!("delay-snapshots/{pin}");
+    let (text, failure) = (project.read(&path), "verdict: fail\nviolation:\n  | panic in main: two leaders\n");
+    assert!(text.contains(failure), "the pin of a fixed bug keeps its failure");
+    // Release 0.4 let insta save such a pin as a pass.
+    project.write(&path, &text.replace(failure, "verdict: pass\nviolation:\n"));
     project.write("src/lib.rs", &RING.replace("// one more step here", "delay::task::yield_now().await;"));
     project.delay(&BLIND).ends_with(100).says(&["FAIL", "two leaders"]);
     project.delay(&["pin", "--check"]).ends_with(100).says(&["it fails again"]);

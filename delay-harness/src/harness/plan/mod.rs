@@ -5,6 +5,7 @@
 
 mod closing;
 mod explore;
+pub(super) mod pin;
 mod refine;
 mod risk;
 mod warm_up;

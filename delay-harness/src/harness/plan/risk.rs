@@ -52,7 +52,7 @@ pub(super) fn judge(
 
 impl Run<'_, '_, '_> {
     /// The outcome once it rests on no doubted assumption; none if only a new search could tell.
-    fn settle(&mut self, mut outcome: Outcome) -> Option<Outcome> {
+    pub(super) fn settle(&mut self, mut outcome: Outcome) -> Option<Outcome> {
         loop {
             match self.judge(outcome) {
                 Ok(settled) => return Some(settled),

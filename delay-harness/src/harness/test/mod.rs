@@ -257,6 +257,11 @@ impl<'b> Run<'_, 'b> {
         }
     }
 
+    fn note(&self, text: String) {
+        self.say(&format!("note: {text}"));
+        self.emitter.send(Event::Note { text });
+    }
+
     fn warn(&self, text: String) {
         if !self.emitter.is_heard() {
             warn::once(&format!("warning: {text}"));
@@ -271,8 +276,7 @@ impl<'b> Run<'_, 'b> {
         let subject = Subject { test: self.name.clone(), settings: resolved.words(), shard };
         let checkpoint = Checkpoint::open(place, &subject)?;
         if let Some(text) = checkpoint.greeting(place) {
-            self.say(&format!("note: {text}"));
-            self.emitter.send(Event::Note { text });
+            self.note(text);
         }
         Ok(Some(checkpoint))
     }
@@ -321,6 +325,9 @@ impl<'b> Run<'_, 'b> {
             };
         if let Some(reach) = inspected.reach.take() {
             self.emitter.send(Event::Reach(reach));
+        }
+        if inspected.risk.is_none() && !inspected.report.is_failure() {
+            inspected.risk = pins.risk.clone().inspect(on_risk);
         }
         let report = &inspected.report;
         if let Some(text) = checkpoint.and_then(|checkpoint| checkpoint.warning(&report.coverage)) {

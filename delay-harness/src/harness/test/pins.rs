@@ -3,23 +3,31 @@
 //! Invariants: a pin that fails fails the test, unless the test expects a failure; one that cannot be followed is never passed
 //! over silently; a test writes pins only through insta, and only if the environment asks for that.
 
-use super::{Ended, Pin, Run, finished, replaying::divergence};
+use super::{Ended, Pin, Run, finished};
 use crate::{
     harness::{
-        config::{Expect, Resolved},
+        config::{BeyondBound, Expect, Resolved},
+        plan::pin::{PinStatus, Tried},
         quiet,
-        session::{Failure, Shown},
+        session::{Failure, Work},
+        setup::{Setup, with_session},
     },
-    replay::Replayed,
+    replay::has_same_events,
 };
 use delay_core::live::panics;
 use delay_formats::{
     panics::text_of,
-    protocol::{ErrorKind, Event, Pin as PinEvent, PinVerdict, Verdict as VerdictEvent, stale_pin},
-    trace::{Trace, Verdict, action::Action, pin, text},
+    protocol::{
+        ErrorKind, Event, Pin as PinEvent, PinVerdict, Verdict as VerdictEvent, dormant_pin, missing_event, stale_pin,
+    },
+    settings::Algorithm,
+    trace::{Line, Trace, Verdict, pin, text},
     verdict::Violation,
 };
-use std::{env, path::Path};
+use std::{
+    env,
+    path::{Path, PathBuf},
+};
 
 /// What became of the pins.
 pub(super) struct Pins {
@@ -28,6 +36,8 @@ pub(super) struct Pins {
     violations: Vec<Violation>,
     /// The first thing that is wrong with them.
     pub(super) problem: Option<(VerdictEvent, String)>,
+    /// A failure near a pin that is not the pinned one, and has more delays than `max_delays`.
+    pub(super) risk: Option<Failure>,
 }
 
 impl Pins {
@@ -52,6 +62,10 @@ pub(super) fn is_setup_mistake(violation: &Violation) -> bool {
         || matches!(violation, Violation::Panic { message, .. } if panics::hint_for(message).is_some())
 }
 
+fn missing(Line { process, text, .. }: &Line) -> String {
+    missing_event(&format!("{process} {text}"))
+}
+
 /// Whether this run is part of one of insta's workflows.
 fn insta_is_asked() -> bool {
     let names = ["INSTA_UPDATE", "INSTA_FORCE_PASS", "INSTA_CARGO_INSTA", "INSTA_SNAPSHOT_REFERENCES_FILE"];
@@ -62,7 +76,7 @@ impl Run<'_, '_> {
     /// Replays the accepted pins, newest first.
     pub(super) fn replay_pins(&self, resolved: &Resolved) -> Pins {
         let found = pin::pins(&self.manifest_dir, &self.name);
-        let mut pins = Pins { accepted: found.pins.len(), violations: Vec::new(), problem: None };
+        let mut pins = Pins { accepted: found.pins.len(), violations: Vec::new(), problem: None, risk: None };
         for error in found.errors {
             self.complain(&mut pins, error.to_string());
         }
@@ -76,88 +90,120 @@ impl Run<'_, '_> {
                 self.hand_to_insta(&pinned.name, &pinned.trace);
                 continue;
             }
-            match self.follow(resolved, &pinned.trace) {
-                Ok(now) => self.judge(resolved, &mut pins, &pinned, &now),
-                Err((ErrorKind::Diverged, why)) => {
-                    self.warn(stale_pin(&path, &why));
-                    self.tell_pin(&pinned.name, PinVerdict::Diverged, &pinned.path);
-                    self.hand_to_insta(&pinned.name, &pinned.trace);
-                }
-                Err((_, why)) => self.complain(&mut pins, format!("{path}: {why}")),
+            match self.try_pin(resolved, &pinned.trace) {
+                Ok(tried) => self.judge(resolved, &mut pins, &pinned, tried),
+                Err(why) => self.complain(&mut pins, format!("{path}: {why}")),
             }
         }
         pins
     }
 
-    /// Finds the execution that a trace stands for in the current program.
-    fn follow(&self, resolved: &Resolved, trace: &Trace) -> Result<Replayed, (ErrorKind, String)> {
-        let replay = |trace: &Trace| self.replay(resolved, trace, &Shown::No).map_err(|why| (ErrorKind::Invalid, why));
-        let mut now = replay(trace)?;
-        if let Some(mistake) = now.violation.as_ref().and_then(Violation::own_mistake) {
-            return Err((ErrorKind::Invalid, mistake));
-        }
-        // Such an execution has neither failed nor passed.
-        if let Some(undecided @ Violation::Undecided { .. }) = &now.closest().violation {
-            return Err((ErrorKind::Diverged, undecided.to_string()));
-        }
-        if trace.verdict == Verdict::Pass && now.repaired.as_ref().is_some_and(|it| it.replayed.violation.is_none()) {
-            // A task that panics does not end, so a repair that aims for these events avoids the bug.
-            let events = trace.events.iter().filter(|line| Action::of(&line.text) != Action::Ends).cloned().collect();
-            let failing =
-                replay(&Trace { events, ..trace.clone() })?.repaired.filter(|it| it.replayed.violation.is_some());
-            now.repaired = failing.or(now.repaired);
-        }
-        // A fix changes some events. If half of them are gone, this is another program.
-        let repaired = now.repaired.take();
-        let repaired =
-            repaired.filter(|it| it.replayed.violation.is_some() || 2 * it.unfollowed.len() < trace.events.len());
-        match (repaired, &now.trace.verdict) {
-            (Some(repaired), _) => Ok(repaired.replayed),
-            (None, Verdict::Diverged { step, expected, saw }) => {
-                Err((ErrorKind::Diverged, divergence(*step, expected, saw)))
-            }
-            (None, Verdict::Fail | Verdict::Pass) => Ok(now),
-        }
+    fn try_pin(&self, resolved: &Resolved, trace: &Trace) -> Result<Tried, String> {
+        // Minimising a failure takes time of its own.
+        let on_failure = &|_: &Failure| self.tell_terms(resolved, Some(ErrorKind::Invalid));
+        let tried =
+            with_session(&Setup { on_failure, ..self.setup(resolved) }, Work::Replay(trace), |session, explorer| {
+                session.try_pin(explorer, trace, &resolved.options())
+            });
+        let tried = tried.map_err(|error| error.to_string())?;
+        tried.exact.violation.as_ref().and_then(Violation::own_mistake).map_or(Ok(tried), Err)
     }
 
     /// Answers a request of `cargo delay pin`.
     pub(super) fn follow_file(&self, resolved: &Resolved, trace: &Path, to: &Path) -> Ended {
         let invalid = |error: pin::PinError| (ErrorKind::Invalid, error.to_string());
-        let now = pin::load(trace).map_err(invalid).and_then(|trace| self.follow(resolved, &trace));
-        let saved = now.and_then(|now| match now.violation.filter(is_setup_mistake) {
-            Some(mistake) => Err((ErrorKind::Invalid, format!("this is a mistake in the test's set-up: {mistake}"))),
-            None => pin::save(to, &text::print(&now.trace)).map_err(invalid),
-        });
-        match saved {
+        let now = pin::load(trace).map_err(invalid).and_then(|trace| self.follow(resolved, trace));
+        match now.and_then(|now| pin::save(to, &text::print(&now)).map_err(invalid)) {
             Ok(()) => Ended { finished: finished(VerdictEvent::Passed, None), panics_with: None },
             Err((kind, message)) => self.error(kind, message, None),
         }
     }
 
-    fn judge(&self, resolved: &Resolved, pins: &mut Pins, pinned: &pin::Pin, now: &Replayed) {
-        let name = &pinned.name;
-        let is_mistake = now.violation.as_ref().is_some_and(is_setup_mistake);
-        self.hand_to_insta(name, if is_mistake { &pinned.trace } else { &now.trace });
-        let verdict = match Failure::of(now) {
-            Some(failure) => {
-                let violation = &failure.violation;
-                pins.violations.push(violation.clone());
+    /// The trace of the pinned failure as it happens now. Without that failure, the same incident with the verdict `pass`.
+    fn follow(&self, resolved: &Resolved, trace: Trace) -> Result<Trace, (ErrorKind, String)> {
+        let Tried { status, exact, .. } = self.try_pin(resolved, &trace).map_err(|why| (ErrorKind::Invalid, why))?;
+        match status {
+            PinStatus::Fails(failure) if is_setup_mistake(&failure.violation) => {
+                return Err((
+                    ErrorKind::Invalid,
+                    format!("this is a mistake in the test's set-up: {}", failure.violation),
+                ));
+            }
+            PinStatus::Fails(failure) => return Ok(failure.trace),
+            PinStatus::Stale(event) => return Err((ErrorKind::Diverged, missing(&event))),
+            PinStatus::Undecided(why) => return Err((ErrorKind::Invalid, why)),
+            PinStatus::Dormant(event) => self.emitter.send(Event::Note { text: missing(&event) }),
+            PinStatus::Staged if has_same_events(&trace, &exact.trace) => return Ok(exact.trace),
+            PinStatus::Staged => {}
+        }
+        Ok(Trace { verdict: Verdict::Pass, violation: Vec::new(), ..trace })
+    }
+
+    fn judge(&self, resolved: &Resolved, pins: &mut Pins, pinned: &pin::Pin, tried: Tried) {
+        let (name, path) = (&pinned.name, self.shown(&pinned.path));
+        // Without a failure, the old events are the only record of the bug.
+        let mut latest = &pinned.trace;
+        let verdict = match &tried.status {
+            PinStatus::Fails(failure) => {
+                pins.violations.push(failure.violation.clone());
+                if !is_setup_mistake(&failure.violation) {
+                    latest = &failure.trace;
+                }
                 if resolved.config.expect == Expect::Pass {
-                    let message = format!("{}: the pinned trace {name} fails: {violation}", self.name.path);
-                    self.save_notes(&failure.trace, &failure.story);
-                    let report = self.tell(&failure, "pinned", Some(&pinned.path), pins);
-                    pins.problem.get_or_insert((VerdictEvent::Failed, message));
-                    self.say(&format!("the pinned trace {name} fails: {report}"));
+                    let file = if tried.tries == 0 { Some(pinned.path.clone()) } else { self.save_near(name, failure) };
+                    self.fail(pins, failure, (&format!("the pinned trace {name} fails"), "pinned"), file.as_deref());
                 }
                 PinVerdict::Fails
             }
-            None if pinned.trace.verdict == Verdict::Fail => {
+            PinStatus::Staged if pinned.trace.verdict == Verdict::Fail && tried.other.is_none() => {
                 self.say(&format!("the pinned trace {name} no longer fails"));
                 PinVerdict::Fixed
             }
-            None => PinVerdict::Passes,
+            PinStatus::Staged => PinVerdict::Passes,
+            PinStatus::Dormant(event) => {
+                self.note(dormant_pin(&path, &missing(event)));
+                PinVerdict::Passes
+            }
+            PinStatus::Stale(event) => {
+                self.warn(stale_pin(&path, &missing(event)));
+                PinVerdict::Diverged
+            }
+            PinStatus::Undecided(why) => {
+                self.warn(format!("the pin {path} has neither passed nor failed: {why}"));
+                return self.hand_to_insta(name, latest);
+            }
         };
+        self.hand_to_insta(name, latest);
         self.tell_pin(name, verdict, &pinned.path);
+        if let Some(other) = tried.other {
+            self.judge_other(resolved, pins, name, other);
+        }
+    }
+
+    /// Judges a failure near a pin that is not the pinned one, as if the test's search had found it.
+    fn judge_other(&self, resolved: &Resolved, pins: &mut Pins, name: &str, failure: Failure) {
+        let config = &resolved.config;
+        let bound = config.max_delays.filter(|_| config.mode != Algorithm::Random);
+        if bound.is_some_and(|bound| failure.trace.delays > u64::from(bound)) {
+            pins.risk = pins.risk.take().or((config.beyond_bound != BeyondBound::Off).then_some(failure));
+        } else if pins.problem.is_none() {
+            let (what, file) =
+                (format!("another failure is near the pinned trace {name}"), self.save_near(name, &failure));
+            self.fail(pins, &failure, (&what, "found near a pin"), file.as_deref());
+        }
+    }
+
+    /// Saves a failure that the pin `name` does not replay exactly, in a file that the test's search does not overwrite.
+    fn save_near(&self, name: &str, failure: &Failure) -> Option<PathBuf> {
+        Some(self.trace_file().with_file_name(format!("{name}.trace"))).filter(|file| self.save(failure, file))
+    }
+
+    fn fail(&self, pins: &mut Pins, failure: &Failure, (what, how): (&str, &str), file: Option<&Path>) {
+        self.save_notes(&failure.trace, &failure.story);
+        let report = self.tell(failure, how, file, pins);
+        pins.problem
+            .get_or_insert((VerdictEvent::Failed, format!("{}: {what}: {}", self.name.path, failure.violation)));
+        self.say(&format!("{what}: {report}"));
     }
 
     fn tell_pin(&self, name: &str, verdict: PinVerdict, path: &Path) {

@@ -145,6 +145,6 @@ fn sentence(trace: &Trace) -> String {
     }
 }
 
-pub(super) fn divergence(step: u64, expected: &str, saw: &str) -> String {
+fn divergence(step: u64, expected: &str, saw: &str) -> String {
     format!("diverged at step {step}: expected {expected}, saw {saw}")
 }
