@@ -14,6 +14,7 @@ mod ladders;
 mod lines;
 mod measure;
 mod output;
+mod pins;
 mod programs;
 mod scoreboard;
 mod tables;
@@ -99,6 +100,8 @@ enum Part {
     Pages,
     /// The bugs that each search finds in equal time, with programs that never end. It is made only if asked for.
     Scoreboard,
+    /// How often the pin of a cluster catches its bug in other variants. It is made only if asked for, and prints its table.
+    Pins,
 }
 
 fn seconds(text: &str) -> Result<Duration, String> {
@@ -128,7 +131,11 @@ fn start(mut options: Options) -> Result<(), Box<dyn Error>> {
     {
         options.max_memory = Some(size(&text).map_err(|why| format!("{}: {why}", child::MEMORY_ENV))?);
     }
-    if options.only == Some(Part::Scoreboard) { scoreboard::evaluate(&options) } else { evaluate(&options) }
+    match options.only {
+        Some(Part::Scoreboard) => scoreboard::evaluate(&options),
+        Some(Part::Pins) => pins::evaluate(&options.filter),
+        _ => evaluate(&options),
+    }
 }
 
 fn evaluate(options: &Options) -> Result<(), Box<dyn Error>> {
