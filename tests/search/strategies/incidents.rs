@@ -74,6 +74,28 @@ fn one_node_restarts_while_another_is_slow() {
 }
 
 #[test]
+fn each_node_in_turn_is_left_out_of_a_quorum() {
+    const NAMES: [&str; 3] = ["a", "b", "c"];
+    let measured = Checker::new().parts(Parts::only(Part::Incidents)).measure(async || {
+        let net = Network::new(Delivery::PerSender);
+        for name in NAMES {
+            start_sender(&net, name);
+        }
+        let (mut endpoint, mut latest, mut was_behind) = (net.endpoint("watcher"), [0; 3], [false; 3]);
+        task::spawn(async move {
+            loop {
+                let mail = endpoint.recv().await;
+                let sender = NAMES.iter().position(|name| mail.from == net.address(name)).unwrap();
+                latest[sender] = mail.message;
+                was_behind[sender] |= latest.iter().filter(|other| **other >= mail.message + 2).count() == 2;
+                assert!(was_behind != [true; 3], "each sender has missed two rounds");
+            }
+        });
+    });
+    assert!(measured.report.failure.unwrap().violation.to_string().contains("each sender has missed"));
+}
+
+#[test]
 fn a_failure_beyond_the_bound_replays_and_leaves_the_claim_as_it_is() {
     let [off, warned, denied] = [BeyondBound::Off, BeyondBound::Warn, BeyondBound::Deny]
         .map(|level| BOUNDED.beyond_bound(level).check(three_timeouts));
