@@ -52,7 +52,7 @@ fn heartbeats(period: u64, order: [&'static str; 3], is_fixed: bool) {
 
 #[test]
 fn a_partition_is_staged_with_other_periods_and_another_order_of_nodes() {
-    let checker = CHECKER.time(delay::Time::Ordered).faults(Faults::NONE.partition(1));
+    let checker = CHECKER.time(Time::Ordered).faults(Faults::NONE.partition(1));
     let trace = pin(checker, async || heartbeats(200, ["leader", "follower", "idle"], false));
     let edited = |is_fixed| checker.try_pin(&trace, async || heartbeats(100, ["idle", "follower", "leader"], is_fixed));
     let (buggy, fixed) = (edited(false), edited(true));
