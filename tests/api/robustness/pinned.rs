@@ -101,3 +101,21 @@ fn a_monitor_that_cannot_decide_makes_a_pin_neither_fixed_nor_stale() {
     let tried = CHECKER.try_pin(&pin(CHECKER, || body(false)), || body(true));
     assert!(matches!(&tried.status, PinStatus::Undecided(why) if why.contains("cannot decide")), "{tried:?}");
 }
+
+#[test]
+fn a_fix_and_new_names_do_not_make_a_pin_stale() {
+    let checker = CHECKER.time(Time::Ordered).faults(Faults::NONE.drop(1));
+    let greet = async |[client, server, greeting]: [&'static str; 3], is_fixed: bool| {
+        let net = Network::with_payload(Delivery::Fifo, Payload::visible());
+        let (sender, mut receiver) = (net.endpoint(client), net.endpoint(server));
+        for message in [greeting, client] {
+            _ = sender.send(net.address(server), message).await;
+        }
+        assert!(receiver.recv().await.message == greeting || is_fixed, "no greeting");
+    };
+    let trace = pin(checker, || greet(["client", "server", "hello"], false));
+    let renamed = checker.try_pin(&trace, || greet(["caller", "callee", "hi"], true));
+    assert!(matches!(renamed.status, PinStatus::Staged | PinStatus::Dormant(_)), "{renamed:?}");
+    let rewritten = checker.try_pin(&trace, async || task::yield_now().await);
+    assert!(matches!(rewritten.status, PinStatus::Stale(_)), "{rewritten:?}");
+}

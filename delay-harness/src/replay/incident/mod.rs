@@ -26,7 +26,7 @@ use delay_explorers::{
 };
 use delay_formats::{
     limits::LONG_STEPS,
-    trace::{Line, Trace, wording::Symptom},
+    trace::{Line, Trace, action, wording::Symptom},
     verdict::{Finding, Goal, Violation},
 };
 use script::Script;
@@ -108,11 +108,14 @@ impl<'t> Search<'t> {
 
     /// Whether most kinds of events are gone, both of the whole pin and of its part up to the missing event.
     ///
-    /// A fix can remove all that follows from the bug, but leaves most of what leads up to the bug.
+    /// A fix can remove all that follows from the bug, but leaves most of what leads up to the bug. Only verbs are
+    /// compared, because a pin can still catch its bug after its nodes and messages were renamed.
     pub(crate) fn is_another_program(&self) -> bool {
+        let seen = self.signs.seen_verbs();
         [self.reached + 1, self.script.cues.len()].into_iter().all(|count| {
-            let shapes: BTreeSet<_> = self.script.cues.iter().take(count).map(|cue| cue.sign.shape).collect();
-            2 * shapes.iter().filter(|shape| self.signs.has_seen(**shape)).count() < shapes.len()
+            let verbs: BTreeSet<_> =
+                self.script.cues.iter().take(count).map(|cue| action::verb(&cue.line.text)).collect();
+            2 * verbs.intersection(&seen).count() < verbs.len()
         })
     }
 

@@ -5,7 +5,7 @@
 
 use delay_formats::{
     hash::IdSet,
-    trace::{Line, wording},
+    trace::{Line, action, wording},
 };
 use std::{
     cmp::Reverse,
@@ -87,6 +87,12 @@ impl Signs {
     /// Whether any execution has had an event with this shape or text.
     pub(super) fn has_seen(&self, id: Id) -> bool {
         self.seen.values().any(|seen| seen.contains(&id))
+    }
+
+    /// The verbs of all events that any execution has had.
+    pub(super) fn seen_verbs(&self) -> BTreeSet<&str> {
+        let seen = self.texts.iter().filter(|(_, read)| read.is_some_and(|(_, text)| self.has_seen(text)));
+        seen.map(|(text, _)| action::verb(text)).collect()
     }
 
     /// Whether the pin has an event of this kind.
