@@ -68,7 +68,7 @@ async fn opposite_locks() {
         task::spawn(async move { drop((locks[first].lock().await, locks[1 - first].lock().await)) })
     });
     for task in tasks {
-        task.await.unwrap();
+        task.await.expect("the task does not panic");
     }
 }
 
