@@ -81,7 +81,7 @@ impl Mix {
         let span = any(LENGTHS, random) * any([base, scale], random);
         let end = start + length.map_or(span, |length| span.min(LENGTHS[0] + 2 * length));
         let rolls = span > LENGTHS[0] && random.below(3) > 0;
-        // The hosts that an outage leaves have to complete their rounds.
+        // Fewer pauses and slow links let the remaining hosts make progress during an outage.
         let divisor = if rolls { 2 } else { 1 };
         Self {
             window: start..end,

@@ -6,7 +6,7 @@
 //! durations (`mix.rs`). In some incidents, an outage also moves from host to host (`rolling.rs`).
 //!
 //! These refinements found the scoreboard's bugs no sooner: a latency for each message, links or timers that are slow throughout,
-//! conditions that prefer rare events or end at one, and incidents that begin at a rare step of the default schedule or of an earlier incident.
+//! conditions that prefer rare events or end at one, and incidents that begin at a rare step of the default schedule.
 
 mod conditions;
 mod mix;
