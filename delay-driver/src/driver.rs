@@ -1,7 +1,8 @@
 //! Runs single schedules within a budget, and remembers what a passing execution looks like.
 
 use crate::{
-    budget::Budget, excuse::SetAside, execution::Execution, oracle::Oracle, outside::Outside, signature::KnownFailures,
+    budget::Budget, excuse::SetAside, execution::Execution, fault_counts::FaultCounts, oracle::Oracle,
+    outside::Outside, signature::KnownFailures,
 };
 use delay_formats::coverage::{ConditionStatus, Conditions};
 use delay_sim::{
@@ -58,6 +59,8 @@ pub struct Driver<R> {
     pub(crate) probes: HashMap<(Schedule, u64), Rc<Execution>>,
     pub(crate) oracle: Oracle,
     pub set_aside: SetAside,
+    /// The faults of the schedules that searches for failures have run.
+    pub faults: FaultCounts,
     pub(crate) known: KnownFailures,
     /// The first schedule on several threads, once it is known that all others there fail too.
     pub(crate) fails_for_its_flavor: Option<Schedule>,
@@ -77,6 +80,7 @@ impl<R: Runner> Driver<R> {
             probes: HashMap::new(),
             oracle: Oracle::default(),
             set_aside: SetAside::default(),
+            faults: FaultCounts::default(),
             known: KnownFailures::default(),
             fails_for_its_flavor: None,
         }

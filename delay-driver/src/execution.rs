@@ -5,7 +5,8 @@ use delay_formats::{memory::KILLED, numbers};
 use delay_sim::{
     scenario::{Call, Callable},
     wire::{
-        Addresses, Candidate, Evaluation, Event, Fact, LATENESS, Limits, MILLISECOND, Schedule, Suspect, Taken, Totals,
+        Addresses, Candidate, Evaluation, Event, Fact, LATENESS, Limits, MILLISECOND, Schedule, Settings, Suspect,
+        Taken, Totals,
     },
 };
 use std::{collections::BTreeMap, str::FromStr, time::Duration};
@@ -173,8 +174,12 @@ impl Execution {
         self.outcome == other.outcome && (self.mismatch.is_some() || first_panic(self) == first_panic(other))
     }
 
-    /// The `requested` schedule, with its sweep replaced by the deviations that took place.
+    /// The `requested` schedule, with the incident or the deviations of a sweep that took place.
     pub(crate) fn resolved(&self, requested: &Schedule) -> Schedule {
+        if let Some(incident) = self.facts.get(&Fact::Incident) {
+            let settings = Settings { incident: incident.parse().ok(), ..requested.settings.clone() };
+            return Schedule { settings, draw: None, ..requested.clone() };
+        }
         if requested.sweep.is_empty() {
             return requested.clone();
         }

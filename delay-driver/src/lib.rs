@@ -5,6 +5,7 @@
 //!
 //! From the top down:
 //! - [`phases`] searches the test as it is written, and then under each harsher condition. A [`survey::Survey`] collects the results.
+//! - `random_incidents.rs` comes first in a test that allows faults. [`fault_counts`] keeps the tally of all injected faults.
 //! - [`races`] makes scenarios of the calls that a test only runs one after another. `serial.rs` judges their outcomes.
 //! - [`search`] runs the schedules of one phase, which the [`strategies`] choose. `allowance.rs` says how many those are.
 //! - `set_aside.rs` decides whether a failure counts, and [`excuse`] keeps the tally of those that do not.
@@ -19,6 +20,7 @@ mod distinct;
 pub mod driver;
 pub mod excuse;
 pub mod execution;
+pub mod fault_counts;
 mod guards;
 pub mod incident;
 pub mod minimise;
@@ -28,6 +30,7 @@ mod oracle;
 pub mod outside;
 pub mod phases;
 pub mod races;
+mod random_incidents;
 mod rechecks;
 pub mod risk;
 pub mod search;

@@ -1,4 +1,4 @@
-//! The searches of one test, in order: as the test is written, on several threads, with a late task, and with forced yields.
+//! The searches of one test, in order: random incidents, as the test is written, on several threads, with a late task, and with forced yields.
 //!
 //! Each phase decides from the default execution whether it applies. After a risk, a phase starts again without that risk.
 //! All phases have their first pass, which completes the baseline, before any has its second. Generated races come between the passes.
@@ -8,7 +8,7 @@ use crate::{
     budget::SIDE_SEARCH_SHARE,
     driver::{Driver, Runner},
     execution::Execution,
-    races,
+    races, random_incidents,
     risk::Risk,
     search::{Pass, Searched, find_execution, find_failure},
     strategies::Sampler,
@@ -83,6 +83,7 @@ fn should_postpone<R: Runner>(driver: &Driver<R>, survey: &Survey) -> bool {
 }
 
 fn run_phases<R: Runner>(driver: &mut Driver<R>, survey: &mut Survey, pass: Pass) -> Result<(), Stop> {
+    random_incidents::explore(driver, survey, pass)?;
     let share = driver.time_left() / SIDE_SEARCH_SHARE;
     let for_lateness = survey.lateness_settings().map_or(Duration::ZERO, |_| share);
     let for_yields = survey.yield_settings().map_or(Duration::ZERO, |_| share);
@@ -108,9 +109,10 @@ fn search<R: Runner>(
     find_failure(driver, searched, turn.pass, driver.time_left().saturating_sub(turn.reserved) / parts)
 }
 
-/// Whether the test leaves its flavor open, and has tasks that several threads could run.
+/// Whether the test leaves its flavor open, and has tasks that several threads could run. Nodes have runtimes of their own.
 fn may_use_several_threads(first: &Execution) -> bool {
-    first.has(Fact::MayConvert) && first.has(Fact::HasTasks) && !first.has(Fact::PausesTime)
+    let has_tasks = first.has(Fact::HasTasks) && (!first.has(Fact::HasNodes) || first.has(Fact::BodyRunsTasks));
+    first.has(Fact::MayConvert) && has_tasks && !first.has(Fact::PausesTime)
 }
 
 fn as_written<R: Runner>(driver: &mut Driver<R>, survey: &mut Survey, turn: Turn) -> Result<(), Stop> {

@@ -17,10 +17,11 @@ pub enum Risk {
     Cancellation,
     Yields,
     Requests,
+    Outages,
 }
 
 impl Risk {
-    pub const ALL: [Self; 7] = [
+    pub const ALL: [Self; 8] = [
         Self::Flavor,
         Self::ShortIo,
         Self::TaskPanics,
@@ -28,7 +29,10 @@ impl Risk {
         Self::Cancellation,
         Self::Yields,
         Self::Requests,
+        Self::Outages,
     ];
+    /// The risks of release 0.4, which `--deny risks` and `--tokio` stand for. A later kind is denied only by its name.
+    pub const ORIGINAL: &[Self] = Self::ALL.split_at(7).0;
     /// The risks in which a task is late.
     pub const LATE: [Self; 2] = [Self::SlowTasks, Self::Cancellation];
     /// The risks that have short searches of their own, and are left out of the others. `--tokio` turns them off instead of denying them.
@@ -44,6 +48,7 @@ impl Risk {
             Self::Cancellation => settings.without(Switch::Cancellation),
             Self::Yields => settings.without(Switch::Yields),
             Self::Requests => settings.without(Switch::RaceRequests),
+            Self::Outages => settings.with(Switch::NoOutages),
         })
     }
 
@@ -59,6 +64,9 @@ impl Risk {
             Self::Cancellation => "a timeout drops a future halfway; the test goes on, and breaks later",
             Self::Yields => "a busy task uses up its cooperative budget, and tokio makes it yield at this `await`",
             Self::Requests => "the test sends its requests one at a time, but two clients can send these at once",
+            Self::Outages => {
+                "real networks have latency and outages of any length; `limit_outages` states which ones the test has to survive"
+            }
         }
     }
 }
@@ -73,6 +81,7 @@ impl fmt::Display for Risk {
             Self::Cancellation => "cancellation",
             Self::Yields => "yields",
             Self::Requests => "requests",
+            Self::Outages => "outages",
         })
     }
 }

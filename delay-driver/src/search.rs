@@ -172,6 +172,9 @@ fn search<R: Runner>(
             Some((default, execution)) if *default == requested => Rc::clone(execution),
             _ => driver.run(&requested, limits)?,
         };
+        if overtime == Overtime::ForBaseline {
+            driver.faults.add(&execution);
+        }
         if is_wanted(driver, &requested, &execution)? {
             searched.found = Some((execution.resolved(&requested), execution));
             return Ok(());

@@ -5,6 +5,7 @@
 use crate::{
     budget::Budget,
     excuse::SetAside,
+    fault_counts::FaultCounts,
     risk::Risk,
     search::Searched,
     strategies::Coverage,
@@ -67,6 +68,7 @@ impl Statement {
             let title = title(schedule)?;
             statement.lines.push(format!("(it needs its flavor: on several threads every schedule ends with {title})"));
         }
+        statement.lines.extend(survey.incidents.as_ref().map(|it| count(it.samples, "random incident")));
         statement.lines.extend(survey.as_written.as_ref().and_then(faults_tried));
         statement.lines.extend(side_search_line("with a slow task or a timeout", &survey.late));
         statement.lines.extend(side_search_line("with forced yields", survey.yields.as_slice()));
@@ -86,6 +88,18 @@ impl Statement {
             let end = self.claim.find(CLAUSE_SEPARATOR).unwrap_or(self.claim.len());
             self.claim.insert_str(end, &format!(", without the accepted {}", names.join(" and ")));
         }
+    }
+
+    /// Counts the injected `faults` after the first clause of a pass, and names the kinds that have applied nowhere within that clause.
+    pub fn add_faults(&mut self, faults: &FaultCounts) {
+        let end = self.claim.find(CLAUSE_SEPARATOR).unwrap_or(self.claim.len());
+        for (separator, text) in [(CLAUSE_SEPARATOR, faults.injected()), (", but ", faults.inert())] {
+            if let Some(text) = text {
+                self.claim.insert_str(end, &format!("{separator}{text}"));
+                self.lines.push(text);
+            }
+        }
+        self.doubts.splice(..0, faults.doubt());
     }
 
     /// One line: the first doubt, or what the pass means.
@@ -138,6 +152,9 @@ impl Statement {
                 texts.extend((!texts.contains(&text)).then_some(text));
             }
         }
+        let unknown = survey.incidents.iter().flat_map(|it| &it.unknown);
+        let texts = if survey.is_denied(Risk::Outages) { &mut self.doubts } else { &mut self.lines };
+        texts.extend(unknown.map(|why| format!("under some random incidents {why}")));
         if survey.sleeps_too_long {
             self.doubts.push(format!("{SLEEPS_TOO_LONG} (see --budget)"));
         }
@@ -171,7 +188,8 @@ fn missing_baseline(coverage: &Coverage) -> Option<String> {
 
 /// The summary of a pass: the number of schedules, the gaps, and what was exhaustive.
 fn claim(survey: &Survey, conditions: &Conditions, set_aside: &SetAside) -> String {
-    let schedules: u64 = survey.searches().map(Searched::schedules).sum();
+    let incidents = survey.incidents.as_ref();
+    let schedules: u64 = survey.searches().map(Searched::schedules).chain(incidents.map(|it| it.samples)).sum();
     // Without any search, the default schedule has still run.
     let (total, mut races) = (count(schedules.max(1) + survey.races.schedules, "schedule"), survey.races.claims.iter());
     // The first clause is never left out, so it holds all counts of work that was skipped or discarded.
@@ -181,7 +199,10 @@ fn claim(survey: &Survey, conditions: &Conditions, set_aside: &SetAside) -> Stri
     let gaps = [
         (matches!(survey.multi_thread, MultiThread::AlwaysFails(_)), "it needs its flavor"),
         (lacks_multi_thread_runtime(survey), "one thread only"),
-        (survey.searches().any(|searched| !searched.unknown.is_empty()), "some had no verdict"),
+        (
+            survey.searches().map(|it| &it.unknown).chain(incidents.map(|it| &it.unknown)).any(|it| !it.is_empty()),
+            "some had no verdict",
+        ),
         (survey.first.has(Fact::HasLeapt), "no delays past --max-steps"),
     ];
     clauses.extend(gaps.into_iter().filter(|(applies, _)| *applies).map(|(_, text)| text.to_owned()));

@@ -7,6 +7,7 @@ use crate::{
     driver::{Divergence, Driver, Runner},
     execution::Execution,
     minimise::{Finding, confirm},
+    random_incidents::Incidents,
     risk::Risk,
     search::Searched,
     strategies::Sampler,
@@ -89,6 +90,7 @@ pub struct Survey {
     pub first: Rc<Execution>,
     /// The findings that do not fail the run.
     pub risks: Vec<Finding>,
+    pub(crate) incidents: Option<Incidents>,
     pub(crate) as_written: Option<Searched>,
     pub(crate) multi_thread: MultiThread,
     /// The searches with a late task, one for each flavor.
@@ -112,6 +114,7 @@ impl Survey {
             requested,
             denied,
             risks: Vec::new(),
+            incidents: None,
             as_written: None,
             multi_thread: MultiThread::NotTried,
             late: Vec::new(),
@@ -135,6 +138,7 @@ impl Survey {
             }
             if first.passes() {
                 driver.default = Some((default.clone(), Rc::clone(&first)));
+                driver.faults.add(&first);
                 driver.budget.adapt_steps(first.totals.steps);
                 return Ok(Self { default, first, ..survey });
             }
@@ -179,6 +183,10 @@ impl Survey {
         self.as_written.iter().chain(self.multi_thread_search()).chain(&self.late).chain(&self.yields)
     }
 
+    pub(crate) fn has_outage_risk(&self) -> bool {
+        !self.is_denied(Risk::Outages) && self.risks.iter().any(|finding| finding.risks.contains(&Risk::Outages))
+    }
+
     pub(crate) fn is_denied(&self, risk: Risk) -> bool {
         self.denied.contains(&risk)
     }
@@ -201,8 +209,8 @@ impl Survey {
     /// `settings` without one risk of each finding so far. That is the risk that the user would accept, unless it is denied.
     pub(crate) fn without_known_risks(&self, settings: &Settings) -> Settings {
         let found = self.risks.iter().filter_map(|finding| finding.risks.difference(&self.denied).last());
-        // Other searches race no requests, and would begin anew if their settings changed.
-        let settings = Risk::excluded(found.filter(|risk| **risk != Risk::Requests), settings);
+        // Other searches have no raced requests and no outages, and would begin anew if their settings changed.
+        let settings = Risk::excluded(found.filter(|risk| !matches!(risk, Risk::Requests | Risk::Outages)), settings);
         // A late child is the one kind of slow task that needs no search of its own.
         let has_late_child = self.risks.iter().any(|finding| finding.execution.has(Fact::HasLateChild));
         if has_late_child && !self.is_denied(Risk::SlowTasks) {
@@ -247,6 +255,7 @@ impl Survey {
             Risk::Cancellation => has(Fact::Cancels),
             Risk::Yields => has(Fact::Yields),
             Risk::Requests => false,
+            Risk::Outages => has(Fact::HasUnstatedOutage),
         };
         finding.risks = Risk::ALL.into_iter().filter(is_needed).collect();
         Ok(finding)

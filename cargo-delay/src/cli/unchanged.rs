@@ -34,7 +34,7 @@ pub(crate) struct UnchangedArgs {
     #[arg(long, value_enum)]
     pub(crate) time: Option<Time>,
     /// Allow this many faults in one schedule, such as drop=1,crash=1. The other kinds are duplicate, partition,
-    /// partial-partition and io-error.
+    /// partial-partition, pause and io-error.
     #[arg(long, value_name = "KIND=N", value_delimiter = ',', value_parser = parse_fault)]
     pub(crate) faults: Vec<(Fault, u32)>,
     /// The time that all tests share, after the build [default: 5m; with --budget, --samples or --race-requests, no limit].
@@ -95,6 +95,8 @@ pub(crate) enum RiskName {
     Requests,
     /// All risks above.
     Risks,
+    /// A test that allows faults meets latency, downtime or a partition of any length. `--without risks` includes this kind.
+    Outages,
     /// A delay test fails with more delays than its `max_delays`. This kind needs no --unchanged.
     BeyondBound,
     /// This is not a risk, so denying it does nothing. With --without, tasks never wait for a free worker thread.
@@ -112,7 +114,8 @@ impl RiskName {
             Self::Cancellation => &[Risk::Cancellation],
             Self::Yields => &[Risk::Yields],
             Self::Requests => &[Risk::Requests],
-            Self::Risks => &Risk::ALL,
+            Self::Risks => Risk::ORIGINAL,
+            Self::Outages => &[Risk::Outages],
             Self::BeyondBound | Self::Workers => &[],
         };
         names.into_iter().flat_map(risks).copied().collect()

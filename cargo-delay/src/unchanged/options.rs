@@ -54,6 +54,8 @@ impl UnchangedArgs {
     pub(super) fn policy(&self, denies_all: bool, entries: &[&Entry]) -> Policy {
         let accepted = RiskName::risks(entries.iter().flat_map(|entry| &entry.accept));
         let mut without = &RiskName::risks(&self.without) | &accepted;
+        let mut unwanted = self.without.iter().chain(entries.iter().flat_map(|entry| &entry.accept));
+        without.extend(unwanted.clone().any(|name| *name == RiskName::Risks).then_some(Risk::Outages));
         if self.flavor.or(entries.iter().find_map(|entry| entry.flavor)) == Some(Flavor::AsWritten) {
             without.insert(Risk::Flavor);
         }
@@ -62,9 +64,8 @@ impl UnchangedArgs {
         without.extend(Risk::LATE.iter().filter(|_| time.is_some()));
         let has_punctual_children = without.contains(&Risk::SlowTasks);
         without.extend(Risk::SIDE_SEARCHES.iter().filter(|risk| denies_all && !denied.contains(risk)));
-        denied.extend(Risk::ALL.iter().filter(|_| denies_all));
+        denied.extend(Risk::ORIGINAL.iter().filter(|_| denies_all));
         denied.retain(|_| !self.accept_risks);
-        let mut unwanted = self.without.iter().chain(entries.iter().flat_map(|entry| &entry.accept));
         let mut switches = vec![Switch::SlowTasks, Switch::Cancellation, Switch::Yields];
         switches.extend((!unwanted.any(|name| *name == RiskName::Workers)).then_some(Switch::Workers));
         switches.extend(has_punctual_children.then_some(Switch::NoLateChildren));

@@ -18,7 +18,7 @@ mod race;
 mod scenario;
 mod simulator;
 
-pub use controls::{Fault, explore_from_here, faults, is_explored};
+pub use controls::{Fault, explore_from_here, faults, is_explored, limit_outages};
 pub use crash_test::{Progress, crash_test};
 #[cfg(feature = "tower")]
 pub use layer::{RaceBody, RaceLayer, RaceService};

@@ -3,12 +3,9 @@
 //! The other strategies spread a few delays over a whole execution. This one keeps the deviations that have led to a condition,
 //! and counts further ones from there. A bug behind several conditions is then found in several small searches.
 
-use super::{
-    shared::{Shared, Strategy},
-    stream::Stream,
-};
+use super::shared::{Shared, Strategy};
 use crate::execution::Execution;
-use delay_sim::wire::{Candidate, Schedule};
+use delay_sim::wire::{Candidate, Schedule, Stream};
 use std::collections::BTreeMap;
 
 /// While this strategy has work, it chooses one schedule in so many.

@@ -10,7 +10,7 @@
 //! | `stratified.rs` | samples with up to three delays, and other seeds and explorers |
 //!
 //! For each schedule the strategies are asked in this order, and the first that wants the turn gets it. All of them learn from
-//! every execution. The first schedule is always the default one. Each strategy has its own random numbers (`stream.rs`).
+//! every execution. The first schedule is always the default one. Each strategy has its own random numbers.
 //!
 //! Turns are counted in schedules and steps. Real time matters in two ways: after an eighth of the test's time the untried
 //! places come first, and a default search takes a test for slow if its first schedule was (`allowance.rs`).
@@ -21,8 +21,9 @@ mod faults;
 mod guided;
 mod shared;
 mod stratified;
-mod stream;
 mod sweeps;
+#[cfg(test)]
+mod tests;
 
 use crate::{budget::Budget, execution::Execution};
 use baseline::Baseline;

@@ -6,12 +6,9 @@
 //!
 //! The places of a stratum take turns by stride scheduling: the place with the lowest `pass` is next, and then advances by its `stride`.
 
-use super::{
-    shared::{SEEDS_MIN, Shared, Strategy},
-    stream::Stream,
-};
+use super::shared::{SEEDS_MIN, Shared, Strategy};
 use crate::execution::Execution;
-use delay_sim::wire::{Candidate, Deviation, Explorer, Schedule, Settings, mix};
+use delay_sim::wire::{Candidate, Deviation, Explorer, Schedule, Settings, Stream, mix};
 use std::{collections::BTreeMap, rc::Rc};
 
 /// The numbers of delays of successive samples. Few delays show most bugs, so half of the samples have one and a quarter have two.

@@ -3,12 +3,9 @@
 //! A *sweep* is one schedule that deviates once at every place that has had no deviation yet. Its delays can reveal
 //! further races, such as those with a task that the test otherwise aborts before it runs. The next sweep includes those places.
 
-use super::{
-    shared::{Shared, Strategy},
-    stream::Stream,
-};
+use super::shared::{Shared, Strategy};
 use crate::execution::Execution;
-use delay_sim::wire::{Candidate, Fact, REQUEST, Schedule, Switch, Visit};
+use delay_sim::wire::{Candidate, Fact, REQUEST, Schedule, Stream, Switch, Visit};
 
 #[derive(Debug)]
 pub(super) struct Sweeps {

@@ -4,6 +4,7 @@
 use super::{confined, descriptors::Descriptor};
 use crate::{
     access::Address,
+    devices::incident::Call,
     kernel::{Answer, Endpoint, Object, Socket, address_of},
     machine::errno::{answer, fail},
     real::{
@@ -11,7 +12,7 @@ use crate::{
         descriptor::{self, at_once, is_blocking, is_ready},
     },
     turns::Sim,
-    wire::{Fact, Fault, Site},
+    wire::{Disruption, Fact, Fault, Site},
 };
 use libc::{addrinfo, c_char, c_void, sockaddr};
 use std::{
@@ -81,13 +82,15 @@ impl Descriptor<'_> {
             );
         }
         let peer = self.sim.devices.hosts.destination(self.sim.scheduler, socket, address::read(to))?;
+        let injected = self.sim.inject_before(Call::Connect(peer.host)).map(|it| it.disruption);
         self.sim.devices.hosts.offer_partial_partition(self.sim.scheduler, host, peer.host, site);
         let outcomes = ["finds its connection refused", "gets no answer to its connect, as from a full backlog"];
         let answer = match (
             self.sim.scheduler.choose_fault(Fault::Drop, site, &outcomes),
             self.sim.devices.hosts.partition(self.sim.scheduler, host, peer.host, site),
         ) {
-            (0, None) => Answer::Usual,
+            _ if injected == Some(Disruption::Drop) => Answer::Refusal,
+            (0, None) if injected.is_none() => Answer::Usual,
             (1, _) => Answer::Refusal,
             _ => Answer::Silence,
         };

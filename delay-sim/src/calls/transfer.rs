@@ -6,7 +6,7 @@ use super::{
     descriptors::{Descriptor, ioctl},
 };
 use crate::{
-    devices::fault_points::Before,
+    devices::{fault_points::Before, incident::Call},
     kernel::{IN, OUT},
     machine::{
         errno::{answer, checked, fail},
@@ -17,7 +17,7 @@ use crate::{
         descriptor::{is_blocking, is_ready, is_stream},
     },
     turns::Sim,
-    wire::{Effect, Fact, Fault, Relevance, Site, Switch},
+    wire::{Disruption, Effect, Fact, Fault, MILLISECOND, Relevance, Site, Switch},
 };
 use libc::{iovec, msghdr};
 
@@ -211,7 +211,9 @@ impl Transfer<'_> {
             return Ok(bytes.len() as isize);
         }
         if let Some(peer) = peer.filter(|_| connection.is_none()) {
-            if self.sim.scheduler.choose_fault(Fault::Drop, site, &["finds its connection reset"]) > 0 {
+            if self.sim.inject_before(Call::Send(peer.host, bytes.len())).is_some()
+                || self.sim.scheduler.choose_fault(Fault::Drop, site, &["finds its connection reset"]) > 0
+            {
                 self.sim.scheduler.kernel_now().reset(socket);
             }
             release = self.sim.devices.hosts.partition(self.sim.scheduler, host, peer.host, site).unwrap_or(0);
@@ -248,19 +250,25 @@ impl Transfer<'_> {
         };
         let me = &self.sim.scheduler.kernel.sockets[socket];
         let (host, class) = (me.host, ancillary::class(me, message, to.address.is_ipv4()));
+        let injected = self.sim.inject_before(Call::Datagram(to.host, buffers::length(message)));
         self.sim.devices.hosts.offer_partial_partition(self.sim.scheduler, host, to.host, site);
         let is_lost = self.sim.scheduler.kernel_now().cut_until(host, to.host).is_some()
             || self.sim.devices.hosts.partition(self.sim.scheduler, host, to.host, site).is_some()
             || self.sim.scheduler.choose_fault(Fault::Drop, site, &["loses a datagram"]) > 0;
-        let copies = if is_lost {
-            0
-        } else {
-            1 + self.sim.scheduler.choose_fault(Fault::Duplicate, site, &["has a datagram duplicated"])
+        let delays = match injected {
+            Some(copy) if copy.disruption == Disruption::Duplicate && !is_lost => vec![0, copy.lasts * MILLISECOND],
+            None if !is_lost => {
+                vec![
+                    0;
+                    1 + self.sim.scheduler.choose_fault(Fault::Duplicate, site, &["has a datagram duplicated"]) as usize
+                ]
+            }
+            _ => Vec::new(),
         };
         self.sim
             .scheduler
             .kernel_now()
-            .send_datagram(socket, to, &buffers::gather(message), class, copies)
+            .send_datagram(socket, to, &buffers::gather(message), class, &delays)
             .map(|length| length as isize)
     }
 }

@@ -64,6 +64,7 @@ impl FaultPoints {
         [lines, shape]: [u64; 2],
     ) -> u32 {
         let alternative = scheduler.step(Kind::Choice, site, mix_bytes(0, call) as usize, alternatives);
+        scheduler.budgets.applicable.insert(fault);
         if self.are_reported {
             self.points.push(Point { step: scheduler.steps, fault, lines, shape });
         }
@@ -82,7 +83,7 @@ impl FaultPoints {
         before: Before,
     ) -> Option<usize> {
         let host = scheduler.disk_host();
-        if !scheduler.budgets.has_left(Fault::Crash) || !hosts.may_crash(scheduler, host) {
+        if !scheduler.may_deviate_with(Fault::Crash) || !hosts.may_crash(scheduler, host) {
             return None;
         }
         let text = format!("crashes with {}", hosts.nodes[host - 1]);
@@ -133,7 +134,7 @@ impl FaultPoints {
         outcomes: usize,
     ) -> Option<usize> {
         // The search with forced yields is short, and others have tried the errors.
-        if !scheduler.budgets.has_left(Fault::IoError) || scheduler.has(Switch::Yields) {
+        if !scheduler.may_deviate_with(Fault::IoError) || scheduler.has(Switch::Yields) {
             return None;
         }
         let line = scheduler.user_site(site).own.into();

@@ -3,14 +3,20 @@
 use crate::{
     kernel::{Endpoint, address_of},
     scheduler::{Process, Scheduler, Wait},
-    wire::{Fact, Fault, Rule, Site},
+    wire::{Fact, Fault, MILLISECOND, Rule, Site, TEST_HOST},
 };
 use std::{
     collections::{BTreeMap, BTreeSet},
     net::{IpAddr, SocketAddr},
 };
 
-const PARTITION_NANOSECONDS: u64 = 30_000_000_000;
+const PARTITION_MILLISECONDS: u64 = 30_000;
+
+/// How many nanoseconds the partition of a deviation lasts, and the same in words.
+fn partition_length(scheduler: &Scheduler) -> (u64, String) {
+    let length = scheduler.budgets.outage_limits.map_or(u64::MAX, |it| it.longest).min(PARTITION_MILLISECONDS);
+    (length * MILLISECOND, format!("{} s", f64::from(length as u32) / 1000.0))
+}
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum NodeEnd {
@@ -24,6 +30,8 @@ pub(crate) struct Hosts {
     pub(crate) nodes: Vec<String>,
     /// When two hosts, the lower first, can reach each other again.
     heals: BTreeMap<(usize, usize), u64>,
+    /// The hosts that run the workload of a `crash_test`.
+    pub(crate) workloads: BTreeSet<usize>,
     /// The nodes whose work is done.
     finished: BTreeSet<usize>,
     /// The ends that the threads which start the nodes have not seen yet.
@@ -35,8 +43,18 @@ impl Hosts {
         self.nodes.iter().position(|node| node == name).map(|index| index + 1)
     }
 
-    fn name(&self, host: usize) -> &str {
-        host.checked_sub(1).map_or("the test's host", |index| &self.nodes[index])
+    /// As [`Self::named`], and also for the test's host.
+    pub(crate) fn index(&self, name: &str) -> Option<usize> {
+        self.named(name).or((name == TEST_HOST).then_some(0))
+    }
+
+    /// Whether `host` is a `Node`, which starts again after a crash.
+    pub(crate) fn is_node(&self, host: usize) -> bool {
+        host != 0 && !self.workloads.contains(&host)
+    }
+
+    pub(crate) fn name(&self, host: usize) -> &str {
+        host.checked_sub(1).map_or(TEST_HOST, |index| &self.nodes[index])
     }
 
     /// The host that `ip` means on the host `from`.
@@ -51,8 +69,12 @@ impl Hosts {
     /// If the hosts are cut off from each other, or the schedule does that now: until when.
     pub(crate) fn partition(&mut self, scheduler: &mut Scheduler, from: usize, to: usize, site: Site) -> Option<u64> {
         let pair = (from.min(to), from.max(to));
-        if from != to && scheduler.choose_fault(Fault::Partition, site, &["is cut off from its peer for 30 s"]) > 0 {
-            self.heals.insert(pair, scheduler.clock.after(PARTITION_NANOSECONDS));
+        if from != to
+            && scheduler.may_deviate_with(Fault::Partition)
+            && let (length, words) = partition_length(scheduler)
+            && scheduler.choose_fault(Fault::Partition, site, &[&format!("is cut off from its peer for {words}")]) > 0
+        {
+            self.heals.insert(pair, scheduler.clock.after(length));
         }
         self.heals.get(&pair).copied().filter(|heals| *heals > scheduler.clock.now())
     }
@@ -60,16 +82,17 @@ impl Hosts {
     /// Lets the schedule cut the link over which `from` is about to send, in that direction or in both. The kernel applies the cut.
     pub(crate) fn offer_partial_partition(&self, scheduler: &mut Scheduler, from: usize, to: usize, site: Site) {
         if from == to
-            || !scheduler.budgets.has_left(Fault::PartialPartition)
+            || !scheduler.may_deviate_with(Fault::PartialPartition)
             || scheduler.kernel_now().cut_until(from, to).is_some()
         {
             return;
         }
-        let (sender, receiver) = (self.name(from), self.name(to));
-        let one_way = format!("finds the link from {sender} to {receiver} cut for 30 s, in that direction only");
-        let two_way = format!("finds the link between {sender} and {receiver} cut for 30 s, in both directions");
+        let [sender, receiver] = [from, to].map(|host| if host == 0 { "the test's host" } else { self.name(host) });
+        let (length, words) = partition_length(scheduler);
+        let one_way = format!("finds the link from {sender} to {receiver} cut for {words}, in that direction only");
+        let two_way = format!("finds the link between {sender} and {receiver} cut for {words}, in both directions");
         let directions = scheduler.choose_fault(Fault::PartialPartition, site, &[&one_way, &two_way]);
-        let heals = scheduler.clock.after(PARTITION_NANOSECONDS);
+        let heals = scheduler.clock.after(length);
         for (from, to) in [(from, to), (to, from)].into_iter().take(directions as usize) {
             scheduler.kernel.cut(from, to, heals);
         }

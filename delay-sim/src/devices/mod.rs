@@ -8,6 +8,8 @@ pub(crate) mod disk;
 pub(crate) mod fault_points;
 pub(crate) mod guards;
 pub(crate) mod hosts;
+pub(crate) mod incident;
+pub(crate) mod outages;
 pub(crate) mod race;
 pub(crate) mod servers;
 mod sleeps;
@@ -26,6 +28,8 @@ use conditions::Conditions;
 use fault_points::FaultPoints;
 use guards::Guards;
 use hosts::Hosts;
+use incident::Injector;
+use outages::Outages;
 use race::Race;
 use servers::Servers;
 use sleeps::Sleeps;
@@ -39,6 +43,8 @@ pub(crate) struct Devices {
     pub(crate) sleeps: Sleeps,
     pub(crate) yields: Yields,
     pub(crate) hosts: Hosts,
+    pub(crate) outages: Outages,
+    pub(crate) injector: Option<Injector>,
     pub(crate) fault_points: FaultPoints,
     pub(crate) servers: Servers,
     pub(crate) children: Children,
@@ -51,7 +57,26 @@ impl Devices {
         let (tasks, sleeps, yields, hosts, servers, children, conditions) = Default::default();
         let (guards, fault_points) = (Guards::new(schedule, limits), FaultPoints::new(schedule, limits));
         let race = Race::new(schedule.settings.scenario.clone());
-        Self { tasks, guards, sleeps, yields, hosts, fault_points, servers, children, race, conditions }
+        let (outages, injector) = (Outages::default(), Injector::new(schedule));
+        Self {
+            tasks,
+            guards,
+            sleeps,
+            yields,
+            hosts,
+            outages,
+            injector,
+            fault_points,
+            servers,
+            children,
+            race,
+            conditions,
+        }
+    }
+
+    /// Set if this execution measures the scale of random incidents.
+    pub(crate) fn measurement(&mut self) -> Option<&mut incident::Measurement> {
+        self.injector.as_mut()?.measurement.as_mut()
     }
 
     /// The running process polls a task, or with 0 the future of its `block_on`.

@@ -2,9 +2,9 @@
 
 use super::slice::Slice;
 use crate::{
-    devices::{fault_points::Before, hosts::NodeEnd},
+    devices::{fault_points::Before, hosts::NodeEnd, incident::Injector},
     machine::frames,
-    scheduler::Wait,
+    scheduler::{Wait, budgets::OutageLimits},
     turns::{Sim, crashes::Node},
     wire::{Control, Fact, Fault, Kind, parse_fault},
 };
@@ -33,6 +33,8 @@ impl Sim {
             (Control::Explore, _) => {
                 self.scheduler.facts.learn(Fact::SkipsSetUp, "");
                 self.scheduler.history.log.explore_from_here();
+                self.scheduler.budgets.applicable.clear();
+                self.devices.injector.iter_mut().for_each(Injector::end_set_up);
             }
             (Control::ConditionHolds, _) => self.devices.conditions.note_condition(self.scheduler, text, true),
             (Control::ConditionIsFalse, _) => self.devices.conditions.note_condition(self.scheduler, text, false),
@@ -40,16 +42,28 @@ impl Sim {
             (Control::AddNode, None) => {
                 self.scheduler.facts.learn(Fact::HasNodes, "");
                 self.devices.hosts.nodes.push(text.to_owned());
+                self.devices.outages.apply(self.scheduler, &self.devices.hosts);
             }
             (Control::EnterNode, Some(host)) => self.devices.hosts.enter_node(self.scheduler, host),
             (Control::LeaveNode, _) => self.devices.hosts.leave_node(self.scheduler),
             (Control::AwaitCrash, Some(host)) => {
-                if !self.devices.hosts.ends.contains_key(&host) {
+                while !self.devices.hosts.ends.contains_key(&host) || self.devices.outages.is_down(host) {
                     self.block(Wait::Crash(host), None);
                 }
                 return self.devices.hosts.ends.remove(&host) == Some(NodeEnd::Crashed);
             }
             (Control::MayCrash, _) => self.crash_point(Before::Output),
+            (Control::Script, _) => return self.follow_script(text).is_some(),
+            (Control::LimitOutages, _) => {
+                let limits = text.split_once(' ').map(|(a, b)| [a, b].map(|it| it.parse().unwrap_or(u64::MAX)));
+                self.scheduler.budgets.outage_limits =
+                    limits.map(|[longest, latency]| OutageLimits { longest, latency });
+            }
+            (Control::Crash, Some(host)) if self.devices.outages.is_down(host) => {
+                self.devices
+                    .outages
+                    .end(self.scheduler, &self.devices.hosts, frames::site(), |it, _| it.keeps_down(host));
+            }
             (Control::Crash, Some(host)) => {
                 self.scheduler.note(Kind::Note, frames::site(), 0, format!("restarts {text}"));
                 Node { sim: self, host }.restart();

@@ -7,6 +7,7 @@
 mod atomics;
 mod controls;
 mod races;
+mod script;
 mod slice;
 mod timers;
 mod tokio;

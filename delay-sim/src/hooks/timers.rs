@@ -50,7 +50,7 @@ impl Sim {
                 {
                     self.scheduler.facts.learn(Fact::HasOwnTimer, "");
                 }
-                return self.scheduler.schedule.settings.has_lateness();
+                return self.scheduler.schedule.settings.has_lateness() || self.devices.measurement().is_some();
             }
             hook::Timer::HasLeft(left) => return self.poll_timer(left),
             hook::Timer::Fires => {
@@ -87,6 +87,10 @@ impl Sim {
     /// One of tokio's timers is polled, and has so much time `left`. Returns whether it has expired all the same.
     fn poll_timer(&mut self, left: u64) -> bool {
         let (site, stack) = (frames::site(), frames::stack_hash().unwrap_or(0));
+        if let Some(measurement) = self.devices.measurement() {
+            measurement.add_wait(mix(stack, site.caller.into()), left);
+            return false;
+        }
         let mut timer = if let Some(scope) = self.scheduler.me().next_timeout.take() {
             Timer { stack, scope, is_timeout: true, is_own_sleep: false }
         } else {

@@ -111,6 +111,9 @@ impl Sim {
         let Self { scheduler, devices, .. } = self;
         match hook {
             hook::Task::Runs(id) => {
+                if scheduler.is_body() {
+                    scheduler.facts.learn(Fact::BodyRunsTasks, "");
+                }
                 devices.begin_poll(scheduler, id);
                 scheduler.narrate_poll(id, frames::stack);
             }

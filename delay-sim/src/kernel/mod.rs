@@ -1,18 +1,21 @@
 //! The part of Linux that has timers of its own or reaches other machines: TCP, UDP, timerfd, and epoll over these.
 //!
 //! Each object has a real descriptor of its kind, which keeps its flags and options and is never bound or armed. Everything
-//! arrives within the call that sends it, as on loopback, unless a fault holds it back. Errors are values of `errno`.
+//! arrives within the call that sends it, as on loopback, unless a fault or latency holds it back. Errors are values of `errno`.
 //! The test `kernel` of `cargo-delay/tests/unchanged` compares random sequences of calls with the real kernel.
 
 #![expect(clippy::cast_sign_loss, reason = "libc's flags are signed")]
 
 mod epoll;
+mod links;
 mod ports;
 mod tcp;
 mod timer;
 mod udp;
 
 use epoll::Epoll;
+use links::Links;
+pub(crate) use links::{Barrier, Link};
 pub(crate) use ports::{Endpoint, address_of};
 use std::{
     collections::{BTreeMap, BTreeSet, VecDeque},
@@ -46,6 +49,10 @@ enum Due {
     Syn(usize, u32),
     /// What a socket has sent into a partition arrives.
     Release(usize),
+    /// A socket whose peer has lost power sends its first keepalive probe.
+    Probe(usize),
+    /// Its last probe has had no answer.
+    GiveUp(usize),
 }
 
 pub(crate) struct Socket {
@@ -114,8 +121,7 @@ pub(crate) struct Kernel {
     ports_used: BTreeSet<u16>,
     /// The sockets for which the program has asked for any free port.
     pub(crate) seekers: Vec<usize>,
-    /// When a partial partition lets the first host send to the second one again.
-    cuts: BTreeMap<(usize, usize), u64>,
+    pub(crate) links: Links,
     agenda: BTreeSet<(u64, Due)>,
     now: u64,
 }
@@ -176,29 +182,28 @@ impl Kernel {
     }
 
     pub(crate) fn next_due(&self) -> Option<u64> {
-        self.agenda.first().map(|(time, _)| *time)
+        let arrival = self.links.in_flight.first_key_value().map(|((time, _), _)| *time);
+        self.agenda.first().map(|(time, _)| *time).into_iter().chain(arrival).min()
     }
 
     pub(crate) fn advance(&mut self, now: u64) {
         self.now = now;
         while self.next_due().is_some_and(|time| time <= now) {
+            if let Some(packet) =
+                self.links.in_flight.first_entry().filter(|it| it.key().0 <= now).map(|it| it.remove_entry().1)
+            {
+                self.land(packet);
+                continue;
+            }
             match self.agenda.pop_first() {
                 Some((_, Due::Timer(timer))) => self.wake(Object::Timer(timer), IN),
                 Some((_, Due::Syn(socket, tries))) => self.ask(socket, tries),
                 Some((_, Due::Release(socket))) => self.flush(socket),
+                Some((_, Due::Probe(socket))) => self.probe(socket),
+                Some((_, Due::GiveUp(socket))) => self.give_up(socket),
                 None => {}
             }
         }
-    }
-
-    /// Nothing passes from one host to the other until the time `heals`.
-    pub(crate) fn cut(&mut self, from: usize, to: usize, heals: u64) {
-        self.cuts.insert((from, to), heals);
-    }
-
-    /// If a partial partition has cut this direction: until when.
-    pub(crate) fn cut_until(&self, from: usize, to: usize) -> Option<u64> {
-        self.cuts.get(&(from, to)).copied().filter(|heals| *heals > self.now)
     }
 
     /// The events that `poll` would report. Of an epoll, only as far as simulated objects go.

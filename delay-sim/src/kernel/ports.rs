@@ -105,6 +105,13 @@ impl Kernel {
         self.seekers.iter().any(|socket| self.references.get(&super::Object::Socket(*socket)) == Some(&0))
     }
 
+    /// Whether `host` has a socket on a port of its own choice, as servers have and clients do not.
+    pub(crate) fn has_server(&self, host: usize) -> bool {
+        [false, true].iter().any(|is_stream| {
+            self.ports.range((host, *is_stream, 1)..(host, *is_stream, FIRST_FREE_PORT)).next().is_some()
+        })
+    }
+
     pub(crate) fn has_listener(&self, at: Endpoint) -> bool {
         at.address.ip().is_loopback() && self.receiver(true, at, at).is_some()
     }

@@ -3,7 +3,11 @@
 //! A partial partition holds back bytes and closes in the cut direction, and the acknowledgements for the other direction. So in
 //! the other direction one more segment arrives, and the rest waits for its acknowledgement. A handshake needs both directions.
 
-use super::{ANY, Due, HUP, IN, Kernel, OUT, Object, Socket, ports::Endpoint};
+use super::{
+    ANY, Due, HUP, IN, Kernel, OUT, Object, Socket,
+    links::{Link, Packet, UNTIL_LIFTED},
+    ports::Endpoint,
+};
 use std::{collections::VecDeque, mem};
 
 const SECOND: u64 = 1_000_000_000;
@@ -11,6 +15,9 @@ const SECOND: u64 = 1_000_000_000;
 /// Linux's defaults: after the last try, which ends 127 s after the first, a connect times out.
 const SYN_TRIES: u32 = 7;
 const BACKLOG_MAX: usize = 4096;
+
+/// The options of keepalive with Linux's defaults: the seconds before the first probe and between probes, and their number.
+const KEEPALIVE: [(i32, u64); 3] = [(libc::TCP_KEEPIDLE, 7_200), (libc::TCP_KEEPINTVL, 75), (libc::TCP_KEEPCNT, 9)];
 
 /// About what the two sides buffer on loopback, unless the program says otherwise.
 const SEND_BYTES: usize = 2 << 20;
@@ -36,10 +43,16 @@ pub(crate) enum Answer {
     Silence,
 }
 
-enum Segment {
+pub(super) enum Segment {
     Bytes(Vec<u8>),
     Fin,
     Reset,
+}
+
+impl Segment {
+    fn length(&self) -> usize {
+        if let Self::Bytes(bytes) = self { bytes.len() } else { 0 }
+    }
 }
 
 #[derive(Default)]
@@ -59,7 +72,12 @@ pub(crate) struct Stream {
     pub(super) inbox: VecDeque<u8>,
     /// What a partition holds back.
     held: VecDeque<Segment>,
+    /// The bytes that are held back or on their way.
     held_bytes: usize,
+    /// When the last segment that it has sent arrives. No later one overtakes that.
+    last_arrival: u64,
+    /// Its host has lost power, and knows nothing of the connection any more.
+    is_forgotten: bool,
     /// Until when a partial partition holds back the acknowledgement of what was sent.
     unacknowledged_until: u64,
     /// Of a listener: the connections that wait for `accept`.
@@ -162,7 +180,11 @@ impl Kernel {
                 (me.local, me.peer, me.error) = (me.source(to).address, Some(to), 0);
                 *self.stream(socket) =
                     Stream { state: State::Connecting, answer, is_unreported: true, ..Stream::default() };
-                self.ask(socket, 0);
+                let here = self.sockets[socket].host;
+                match self.latency((here, to.host)) + self.latency((to.host, here)) {
+                    0 => self.ask(socket, 0),
+                    round_trip => _ = self.agenda.insert((self.now + round_trip, Due::Syn(socket, 0))),
+                }
                 Err(libc::EINPROGRESS)
             }
             _ => Err(libc::EISCONN),
@@ -298,10 +320,14 @@ impl Kernel {
         (self.sockets[socket].host, self.sockets[other].host)
     }
 
+    fn held_until(&self, from: usize, to: usize) -> Option<u64> {
+        self.barrier((from, to)).map(|_| UNTIL_LIFTED).or(self.cut_until(from, to))
+    }
+
     /// Notes that a socket sends a segment. If a partial partition holds the segment back: until when.
     fn meet_cut(&mut self, socket: usize) -> Option<u64> {
         let (here, there) = self.hosts(socket);
-        self.cut_until(here, there).or_else(|| {
+        self.held_until(here, there).or_else(|| {
             let (heals, stream) = (self.cut_until(there, here)?, self.stream(socket));
             let (previous, other) = (mem::replace(&mut stream.unacknowledged_until, heals), stream.other);
             // A closed socket answers with a reset, which cannot pass the cut either.
@@ -312,34 +338,120 @@ impl Kernel {
     fn transmit(&mut self, socket: usize, segment: Segment, release: u64) {
         let release = release.max(self.meet_cut(socket).unwrap_or(0));
         let (is_late, stream) = (release > self.now, self.stream(socket));
+        stream.held_bytes += segment.length();
         if !is_late && stream.held.is_empty() {
-            let other = stream.other;
-            return self.arrive(other, segment);
+            return self.launch_segment(socket, segment);
         }
-        stream.held_bytes += if let Segment::Bytes(bytes) = &segment { bytes.len() } else { 0 };
         stream.held.push_back(segment);
-        self.agenda.extend(is_late.then_some((release, Due::Release(socket))));
+        self.agenda.extend((is_late && release != UNTIL_LIFTED).then_some((release, Due::Release(socket))));
     }
 
     pub(super) fn flush(&mut self, socket: usize) {
         let (here, there) = self.hosts(socket);
-        if let Some(heals) = self.cut_until(here, there) {
-            self.agenda.insert((heals, Due::Release(socket)));
-            return;
+        if let Some(heals) = self.held_until(here, there) {
+            return self.agenda.extend((heals != UNTIL_LIFTED).then_some((heals, Due::Release(socket))));
         }
-        let stream = self.stream(socket);
-        let (other, held, _) = (stream.other, mem::take(&mut stream.held), mem::take(&mut stream.held_bytes));
-        for segment in held {
+        for segment in mem::take(&mut self.stream(socket).held) {
+            self.launch_segment(socket, segment);
+        }
+    }
+
+    /// Sends what was held back on the connections for which the barrier of a link `is_lifted`.
+    pub(super) fn resume_streams(&mut self, is_lifted: impl Fn(Link) -> bool) {
+        for socket in 0..self.sockets.len() {
+            let is_waiting = |it: &Stream| !it.held.is_empty() || it.unacknowledged_until == UNTIL_LIFTED;
+            if self.sockets[socket].stream.as_ref().is_some_and(is_waiting)
+                && let (here, there) = self.hosts(socket)
+                && (is_lifted((here, there)) || is_lifted((there, here)))
+            {
+                self.stream(socket).unacknowledged_until = 0;
+                if self.agenda.iter().all(|(_, due)| *due != Due::Release(socket)) {
+                    self.flush(socket);
+                }
+            }
+        }
+    }
+
+    fn launch_segment(&mut self, socket: usize, segment: Segment) {
+        let link = self.hosts(socket);
+        let arrival = (self.now + self.latency(link)).max(self.stream(socket).last_arrival);
+        self.stream(socket).last_arrival = arrival;
+        self.launch(Packet::Segment(socket, segment), arrival);
+    }
+
+    pub(super) fn land_segment(&mut self, sender: usize, segment: Segment) {
+        let stream = self.stream(sender);
+        stream.held_bytes = stream.held_bytes.saturating_sub(segment.length());
+        let other = stream.other;
+        // The sender may have been disconnected for a new attempt while the segment was on its way.
+        if matches!(stream.state, State::Connected | State::Done) {
             self.arrive(other, segment);
+        }
+    }
+
+    fn answer_with_reset(&mut self, socket: usize) {
+        let link = self.hosts(socket);
+        if self.barrier(link).is_some() {
+            self.transmit(socket, Segment::Reset, 0);
+        } else {
+            self.launch_segment(socket, Segment::Reset);
+        }
+    }
+
+    /// `host` forgets its connections, and what it has not sent yet. A peer learns of that only by sending something.
+    pub(crate) fn cut_power(&mut self, host: usize) {
+        for socket in 0..self.sockets.len() {
+            let me = &self.sockets[socket];
+            if me.host != host
+                || !me.stream.as_ref().is_some_and(|it| it.state == State::Connected || !it.held.is_empty())
+            {
+                continue;
+            }
+            let stream = self.stream(socket);
+            (stream.state, stream.is_forgotten, stream.held) = (State::Done, true, VecDeque::new());
+            let other = stream.other;
+            if self.available(socket) > self.sockets[socket].buffer(libc::SO_RCVBUF, RECEIVE_BYTES)
+                || self.stream(other).was_full
+            {
+                // The peer has bytes that are not acknowledged, and keeps asking for room.
+                self.probe(other);
+            }
+            let peer = &self.sockets[other];
+            if peer.option(libc::SOL_SOCKET, libc::SO_KEEPALIVE, 0) != 0 {
+                let [idle, interval, probes] =
+                    KEEPALIVE.map(|(name, usual)| match peer.option(libc::IPPROTO_TCP, name, 0) {
+                        0 => usual,
+                        chosen => chosen as u64,
+                    });
+                let first = self.now + idle * SECOND;
+                self.agenda
+                    .extend([(first, Due::Probe(other)), (first + interval * probes * SECOND, Due::GiveUp(other))]);
+            }
+        }
+    }
+
+    /// The peer of `socket` has lost power, and answers a probe with a reset once it is back.
+    pub(super) fn probe(&mut self, socket: usize) {
+        if let Some(other) = self.other_end(socket) {
+            self.answer_with_reset(other);
+        }
+    }
+
+    pub(super) fn give_up(&mut self, socket: usize) {
+        if self.sockets[socket].is(State::Connected) {
+            self.fail(socket, libc::ETIMEDOUT);
         }
     }
 
     fn arrive(&mut self, socket: usize, segment: Segment) {
         let (is_read_shut, stream) = (self.sockets[socket].is_read_shut, self.stream(socket));
-        let other = stream.other;
         match segment {
-            Segment::Bytes(_) if stream.state != State::Connected => self.arrive(other, Segment::Reset),
-            Segment::Bytes(_) if stream.is_orphan || is_read_shut && stream.has_sent_fin => self.reset(socket),
+            Segment::Bytes(_) if stream.state != State::Connected => self.answer_with_reset(socket),
+            Segment::Fin if stream.is_forgotten => self.answer_with_reset(socket),
+            Segment::Bytes(_) if stream.is_orphan || is_read_shut && stream.has_sent_fin => {
+                self.arrive(socket, Segment::Reset);
+                self.answer_with_reset(socket);
+            }
             Segment::Bytes(bytes) => {
                 stream.inbox.extend(bytes);
                 self.wake(Object::Socket(socket), IN);

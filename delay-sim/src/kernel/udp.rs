@@ -1,6 +1,10 @@
 //! UDP. A receiver has room for all that is sent, so only a fault loses a datagram.
 
-use super::{ERR, IN, Kernel, Object, ports::Endpoint};
+use super::{
+    ERR, IN, Kernel, Object,
+    links::{Barrier, Packet},
+    ports::Endpoint,
+};
 use std::net::SocketAddr;
 
 /// What an IP packet has room for.
@@ -17,6 +21,14 @@ pub(crate) struct Datagram {
     pub(crate) time: u64,
 }
 
+/// A datagram that has not arrived yet.
+pub(super) struct Addressed {
+    from: Endpoint,
+    to: Endpoint,
+    bytes: Vec<u8>,
+    class: i32,
+}
+
 impl Kernel {
     /// From now on the socket sends to `peer` and hears only that. With `None` it hears all again.
     pub(crate) fn associate(&mut self, socket: usize, peer: Option<Endpoint>) -> Result<(), i32> {
@@ -26,14 +38,14 @@ impl Kernel {
         Ok(())
     }
 
-    /// Sends a datagram, of which `copies` arrive.
+    /// Sends a datagram, of which one copy arrives after each of the `delays`, in nanoseconds.
     pub(crate) fn send_datagram(
         &mut self,
         socket: usize,
         to: Endpoint,
         bytes: &[u8],
         class: i32,
-        copies: u32,
+        delays: &[u64],
     ) -> Result<usize, i32> {
         self.autobind(socket)?;
         if to.address.port() == 0 {
@@ -48,20 +60,34 @@ impl Kernel {
             return Err(libc::EPIPE);
         }
         let from = me.source(to);
-        for _ in 0..copies {
-            if let Some(receiver) = self.receiver(false, from, to) {
-                let datagram =
-                    Datagram { bytes: bytes.to_vec(), from: from.address, to: to.address, class, time: self.now };
-                self.sockets[receiver].datagrams.push_back(datagram);
-                self.wake(Object::Socket(receiver), IN);
-            } else if let Some(told) = self.receiver(false, to, from).filter(|told| self.sockets[*told].peer.is_some())
-            {
-                // The refusal is a packet too, so another socket on the sender's port may get it.
-                self.sockets[told].error = libc::ECONNREFUSED;
-                self.wake(Object::Socket(told), ERR);
-            }
+        for delay in delays {
+            self.route_datagram(Addressed { from, to, bytes: bytes.to_vec(), class }, *delay);
         }
         Ok(bytes.len())
+    }
+
+    pub(super) fn route_datagram(&mut self, datagram: Addressed, delay: u64) {
+        let link = (datagram.from.host, datagram.to.host);
+        if self.barrier(link).is_some() {
+            // A datagram that is sent into a cut does not get here, but one that was held before the cut does.
+            return self.links.held_datagrams.push(datagram);
+        }
+        let arrival = self.now + delay + self.latency(link);
+        self.launch(Packet::Datagram(datagram), arrival);
+    }
+
+    pub(super) fn land_datagram(&mut self, Addressed { from, to, bytes, class }: Addressed) {
+        if let Some(receiver) = self.receiver(false, from, to) {
+            let datagram = Datagram { bytes, from: from.address, to: to.address, class, time: self.now };
+            self.sockets[receiver].datagrams.push_back(datagram);
+            self.wake(Object::Socket(receiver), IN);
+        } else if let Some(told) = self.receiver(false, to, from).filter(|told| self.sockets[*told].peer.is_some())
+            && self.barrier((to.host, from.host)) != Some(Barrier::Cut)
+        {
+            // The refusal is a packet too, so another socket on the sender's port may get it.
+            self.sockets[told].error = libc::ECONNREFUSED;
+            self.wake(Object::Socket(told), ERR);
+        }
     }
 
     pub(crate) fn receive_datagram(&mut self, socket: usize, peeks: bool) -> Result<Datagram, i32> {

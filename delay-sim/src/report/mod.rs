@@ -48,7 +48,11 @@ fn judge(scheduler: &mut Scheduler, devices: &Devices) {
     if overlaps.mark_overlaps(log, &schedule.settings) {
         facts.learn(Fact::Overlaps, "");
     }
+    if let Some(injector) = &devices.injector {
+        injector.report(scheduler);
+    }
     let lists = [
+        (Fact::AllowedFaults, scheduler.budgets.allowed_faults()),
         (Fact::OwnData, devices.servers.own_data()),
         (Fact::Branches, Offers::new(scheduler).branches()),
         (Fact::FaultPoints, devices.fault_points.fault_points(scheduler)),

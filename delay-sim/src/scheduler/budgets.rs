@@ -1,38 +1,70 @@
 //! How many faults of each kind an execution may still have.
 
-use crate::wire::Fault;
-use std::collections::BTreeMap;
+use crate::wire::{AllowedFault, Fault};
+use std::collections::{BTreeMap, BTreeSet};
 
-pub(crate) struct Budgets(BTreeMap<Fault, u32>);
+/// What the test has passed to `limit_outages`, in milliseconds.
+#[derive(Clone, Copy)]
+pub(crate) struct OutageLimits {
+    pub(crate) longest: u64,
+    pub(crate) latency: u64,
+}
+
+#[derive(Default)]
+pub(crate) struct Budgets {
+    left: BTreeMap<Fault, u32>,
+    /// The kinds that have had a budget above 0, and whether the test has set that itself.
+    allowed: BTreeMap<Fault, bool>,
+    /// The kinds that could have come at some call.
+    pub(crate) applicable: BTreeSet<Fault>,
+    spent: Vec<Fault>,
+    pub(crate) outage_limits: Option<OutageLimits>,
+}
 
 impl Budgets {
     pub(super) fn new(faults: &[(Fault, u32)]) -> Self {
-        Self(faults.iter().copied().collect())
+        let left: BTreeMap<_, _> = faults.iter().copied().collect();
+        let allowed = left.iter().filter(|(_, most)| **most > 0).map(|(fault, _)| (*fault, false)).collect();
+        Self { left, allowed, ..Self::default() }
     }
 
     /// Whether the test was allowed `fault`, also if that budget is spent.
     pub(crate) fn allows(&self, fault: Fault) -> bool {
-        self.0.contains_key(&fault)
+        self.left.contains_key(&fault)
     }
 
     pub(crate) fn has_left(&self, fault: Fault) -> bool {
-        self.0.get(&fault).is_some_and(|left| *left > 0)
+        self.left.get(&fault).is_some_and(|left| *left > 0)
     }
 
-    pub(super) fn spend(&mut self, fault: Fault) {
-        self.0.entry(fault).and_modify(|left| *left -= 1);
+    pub(crate) fn spend(&mut self, fault: Fault) {
+        self.left.entry(fault).and_modify(|left| *left -= 1);
+        self.spent.push(fault);
     }
 
+    /// The test sets a budget itself.
     pub(crate) fn set(&mut self, fault: Fault, most: u32) {
-        self.0.insert(fault, most);
+        self.left.insert(fault, most);
+        self.allowed.extend((most > 0).then_some((fault, true)));
     }
 
-    /// The same, unless `fault` has a budget already.
+    /// Sets a budget unless `fault` has one already.
     pub(crate) fn set_default(&mut self, fault: Fault, most: u32) {
-        self.0.entry(fault).or_insert(most);
+        if *self.left.entry(fault).or_insert(most) > 0 {
+            self.allowed.entry(fault).or_default();
+        }
     }
 
     pub(crate) fn clear(&mut self) {
-        self.0.clear();
+        self.left.clear();
+    }
+
+    /// The text of `Fact::AllowedFaults`, if any fault was allowed.
+    pub(crate) fn allowed_faults(&self) -> Option<String> {
+        let item = |(&fault, &is_own)| {
+            let injected = self.spent.iter().filter(|spent| **spent == fault).count() as u64;
+            AllowedFault { fault, is_own, applies: self.applicable.contains(&fault), injected }.to_string() + "\t"
+        };
+        (!self.allowed.is_empty()).then(|| self.allowed.iter().map(item).collect())
     }
 }

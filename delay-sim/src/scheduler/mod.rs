@@ -3,10 +3,10 @@
 //! The scheduler knows no device. A device calls it to take a step, to let the schedule choose an outcome, or to block and wake
 //! processes. It owns the simulated kernel, because the kernel's timers are among the deadlines to which the clock jumps.
 //!
-//! Invariant: a process is running, in the queue, in `blocked`, or none of these because it is a task that waits for its waker.
+//! Invariant: a process is running, in the queue, in `blocked`, in `suspended`, or none of these because it is a task that waits for its waker.
 
 mod body;
-mod budgets;
+pub(crate) mod budgets;
 pub(crate) mod clock;
 pub(crate) mod lateness;
 mod overtime;
@@ -188,6 +188,11 @@ pub(crate) struct Scheduler {
     kinds: Table<u32, u32>,
     pub(crate) queue: Queue,
     blocked: Vec<Blocked>,
+    paused_hosts: Vec<usize>,
+    /// The processes of those hosts that would be ready.
+    suspended: Vec<usize>,
+    /// When the next fault of an incident begins or ends.
+    pub(crate) alarm: Option<u64>,
     pub(crate) delays: Delays,
     pub(crate) budgets: Budgets,
     pub(crate) workloads: Workloads,
@@ -207,6 +212,9 @@ impl Scheduler {
             workloads: Workloads::new(&schedule.settings),
             history: History::new(functions),
             processes: vec![Process::default()],
+            paused_hosts: Vec::new(),
+            suspended: Vec::new(),
+            alarm: None,
             schedule,
             limits,
             current,
@@ -339,7 +347,7 @@ impl Scheduler {
     }
 
     pub(crate) fn deadlines(&self) -> impl Iterator<Item = u64> {
-        self.blocked.iter().filter_map(|blocked| blocked.deadline).chain(self.kernel.next_due())
+        self.blocked.iter().filter_map(|blocked| blocked.deadline).chain(self.kernel.next_due()).chain(self.alarm)
     }
 
     /// The end of the last wait that is as good as equal to one that ends at `first`. A wait of another length keeps its place:
@@ -364,12 +372,17 @@ impl Scheduler {
     }
 
     /// Begins the turn of the process that `pick` takes from the queue, if one is ready.
-    pub(crate) fn next(&mut self, pick: impl FnOnce(&mut Self) -> Option<usize>) -> Option<usize> {
+    pub(crate) fn next(&mut self, mut pick: impl FnMut(&mut Self) -> Option<usize>) -> Option<usize> {
         self.delays.has_passed = false;
         self.history.log.hand_over();
         self.history.log.last_step = None;
         self.expire();
-        self.current = pick(self)?;
+        let mut next = pick(self)?;
+        while self.is_paused(next) {
+            self.suspended.push(next);
+            next = pick(self)?;
+        }
+        self.current = next;
         self.me().is_delayed = false;
         self.resume_cause();
         self.delays.sweep.begin_turn(self.current as u32, self.queue.len());
@@ -405,6 +418,22 @@ impl Scheduler {
     /// The host whose crash can undo the changes that the running process makes to files.
     pub(crate) fn disk_host(&self) -> usize {
         self.workloads.disk_host(self.processes[self.current].host)
+    }
+
+    pub(crate) fn is_paused(&self, process: usize) -> bool {
+        self.paused_hosts.contains(&self.processes[process].host)
+    }
+
+    pub(crate) fn set_paused_hosts(&mut self, hosts: Vec<usize>) {
+        self.paused_hosts = hosts;
+        for process in std::mem::take(&mut self.suspended) {
+            self.enqueue(process, Turn::Ranked);
+        }
+    }
+
+    /// Whether a random incident may have outages.
+    pub(crate) fn allows_outages(&self) -> bool {
+        !self.has(Switch::NoOutages) || self.budgets.outage_limits.is_some()
     }
 
     /// The processes of `host` never run again.

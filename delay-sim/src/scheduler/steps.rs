@@ -241,11 +241,17 @@ impl Scheduler {
         alternative
     }
 
-    /// The same, while the budget for `fault` lasts.
+    /// Whether a deviation may inject `fault`. A schedule with an incident has no deviations.
+    pub(crate) fn may_deviate_with(&self, fault: Fault) -> bool {
+        self.budgets.has_left(fault) && self.schedule.settings.incident.is_none()
+    }
+
+    /// As [`Self::choose`], while the budget for `fault` lasts.
     pub(crate) fn choose_fault(&mut self, fault: Fault, site: Site, outcomes: &[&str]) -> u32 {
-        if !self.budgets.has_left(fault) {
+        if !self.may_deviate_with(fault) {
             return 0;
         }
+        self.budgets.applicable.insert(fault);
         let alternative = self.choose(site, outcomes);
         if alternative > 0 {
             self.spend_fault(fault);

@@ -5,11 +5,11 @@
 
 use super::Sim;
 use crate::{
-    devices::{disk::crash::Crash, fault_points::Before},
+    devices::{disk::crash::Crash, fault_points::Before, incident::Call, outages::Outage},
     machine::frames,
     real::files::crash::Cause,
     scheduler::Wait,
-    wire::{Fact, Kind, Rule},
+    wire::{Fact, Kind, Rule, Site},
 };
 use std::io;
 
@@ -34,6 +34,7 @@ impl Node<'_> {
     /// A `crash_test` is about to run its workload, or its check, on this node.
     pub(crate) fn begin_workload(&mut self) {
         let host = self.host;
+        self.sim.devices.hosts.workloads.insert(host);
         if self.sim.scheduler.follows(Rule::StrictDisk) {
             self.sim.scheduler.workloads.begin(host);
             self.sim.files.watch_all_maps(self.sim.scheduler, host);
@@ -64,7 +65,7 @@ impl Node<'_> {
         self.crash(Cause::Restart);
     }
 
-    fn crash(&mut self, cause: Cause) {
+    pub(super) fn crash(&mut self, cause: Cause) {
         let host = self.host;
         let crash = self.sim.files.disk.crash(host);
         let result = if self.sim.scheduler.follows(Rule::PowerCuts) {
@@ -75,6 +76,8 @@ impl Node<'_> {
         self.sim.after_restoring(result);
         self.sim.files.close_all(self.sim.scheduler, host);
         self.sim.devices.hosts.crash(self.sim.scheduler, host);
+        let Sim { scheduler, devices, .. } = &mut *self.sim;
+        devices.outages.end(scheduler, &devices.hosts, Site::default(), |outage, _| *outage == Outage::Pause(host));
         self.sim.deliver();
     }
 
@@ -101,6 +104,7 @@ impl Sim {
         if before != Before::Output {
             let host = self.scheduler.me().host;
             self.scheduler.workloads.uses_disk(host, &mut self.scheduler.facts);
+            self.inject_at_crash_point(if before == Before::FileCall { Call::Write } else { Call::Sync }, before);
         }
         let host = self.scheduler.disk_host();
         if host == 0 || self.files.has_deferred_crash() {

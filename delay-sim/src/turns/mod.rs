@@ -13,6 +13,7 @@
 pub(crate) mod callers;
 pub(crate) mod crashes;
 mod files;
+mod incident;
 mod steps;
 mod waits;
 mod workers;
@@ -145,6 +146,9 @@ impl Sim {
     /// Serves requests and moves the clock until a process is ready. Ends the execution at a deadlock.
     fn next_process(&mut self) -> usize {
         loop {
+            if self.scheduler.alarm.is_some_and(|time| time <= self.scheduler.clock.now()) {
+                self.end_outages();
+            }
             if self.scheduler.has_kernel_news() {
                 self.deliver();
             }
@@ -157,7 +161,11 @@ impl Sim {
             {
                 return process;
             }
-            if !self.deliver() && !self.outside.await_outside(self.scheduler, self.devices) && !self.scheduler.idle() {
+            if !self.deliver()
+                && !self.inject_when_idle()
+                && !self.outside.await_outside(self.scheduler, self.devices)
+                && !self.scheduler.idle()
+            {
                 self.end(Fact::Deadlock, "");
             }
         }

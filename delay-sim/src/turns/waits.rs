@@ -57,6 +57,9 @@ impl Sim {
     fn begin_timed_wait(&mut self, wait: &Wait, deadline: u64) -> Option<Timer> {
         let stack = frames::stack_hash()?;
         self.scheduler.facts.learn(Fact::UsesTime, "");
+        if let Some(measurement) = self.devices.measurement() {
+            measurement.add_wait(stack, deadline.saturating_sub(self.scheduler.clock.now()));
+        }
         if self.scheduler.finds_overlaps() && frames::site().is_direct() {
             self.scheduler.sets_own_timer(deadline);
         }

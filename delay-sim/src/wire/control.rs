@@ -31,11 +31,35 @@ named! {
         AwaitCrash = "await crash",
         /// The running node may crash here.
         MayCrash = "may crash",
+        /// Crashes the node unless it is down, and lets it start again.
         Crash = "crash",
+        /// With a [`Script`], a node, and any further arguments. Null characters separate them.
+        Script = "script",
+        /// With the longest outage and the highest latency in milliseconds, and a space between them.
+        LimitOutages = "limit outages",
         BeginWorkload = "begin workload",
         /// The answer says whether the running workload has had a deferred crash.
         HasCrashed = "has crashed",
         /// The answer says the same.
         EndWorkload = "end workload",
+    }
+}
+
+named! {
+    /// The methods of `Node` that begin or end a fault.
+    Script {
+        Crash = "crash",
+        Isolate = "isolate",
+        Rejoin = "rejoin",
+        Pause = "pause",
+        Resume = "resume",
+        /// This one and those below come with a second node.
+        Partition = "partition",
+        PartitionOneWay = "partition one way",
+        Heal = "heal",
+        Hold = "hold",
+        Release = "release",
+        /// Also with the nanoseconds.
+        SetLatency = "set latency",
     }
 }

@@ -27,6 +27,18 @@ named! {
         /// It pauses tokio's clock, which only `current_thread` can do.
         PausesTime = "pauses-time",
         HasNodes = "has-nodes",
+        /// The runtime of the test's function has run a task on that function's thread.
+        BodyRunsTasks = "body-runs-tasks",
+        /// It has sent or connected to a simulated socket.
+        UsesNetwork = "uses-network",
+        /// With each [`AllowedFault`] and a tab after it.
+        AllowedFaults = "allowed-faults",
+        /// With the [`Incident`](super::Incident) that took place.
+        Incident = "incident",
+        /// With the [`Scale`](super::Scale) that it was asked to measure.
+        Scale = "scale",
+        /// Its incident has had an outage, and the test had not stated the limits of those.
+        HasUnstatedOutage = "has-unstated-outage",
         /// It has come to a step at which a node may crash.
         MayCrash = "may-crash",
         /// With each [`FaultPoint`] and a tab after it. Only an execution without deviations says this, along with its branches.
@@ -157,6 +169,19 @@ record! {
         nth: u32,
         /// With the highest alternative. For a crash, that is an upper bound on the number of disk states.
         deviation: Deviation,
+    }
+}
+
+record! {
+    /// A kind of fault that has had a budget.
+    #[derive(Copy)]
+    AllowedFault ':' {
+        fault: Fault,
+        /// The test has set the budget itself.
+        is_own: bool,
+        /// The fault could have come at some call.
+        applies: bool,
+        injected: u64,
     }
 }
 

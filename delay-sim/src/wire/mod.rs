@@ -7,15 +7,18 @@ mod control;
 mod facts;
 mod hash;
 pub mod hook;
+mod incident;
 mod reply;
 pub mod revision;
 mod schedule;
 mod settings;
+mod stream;
 
 pub use code::{Addresses, CODE_BYTES, Code, HOUSEKEEPING, Site};
-pub use control::Control;
-pub use facts::{Branch, Database, Evaluation, Fact, FaultPoint, Suspect};
+pub use control::{Control, Script};
+pub use facts::{AllowedFault, Branch, Database, Evaluation, Fact, FaultPoint, Suspect};
 pub use hash::{mix, mix_bytes};
+pub use incident::{Disruption, Draw, Incident, Injection, Sample, Scale, TEST_HOST};
 pub use reply::{
     Candidate, Effect, Event, FILES, Kind, MAIN, REQUEST, Relevance, Reply, SOCKETS, SPAWNS, ServerExchange, Taken,
     Totals, WITHIN_CALL,
@@ -23,6 +26,7 @@ pub use reply::{
 pub use revision::{REVISION, Rule};
 pub use schedule::{Deviation, ForcedSelect, Label, Limits, Pace, Schedule, Visit, delay};
 pub use settings::{Explorer, Fault, Settings, Switch, parse_fault};
+pub use stream::Stream;
 
 /// Names the file with a [`Code`] for each [`CODE_BYTES`] of the executable. Without it the simulator passes every call on.
 pub const MAP_ENV: &str = "CARGO_DELAY_SIM_MAP";

@@ -20,7 +20,7 @@ use std::{
 };
 
 /// The revision of the rules of a new search. A trace that names no revision has the first.
-pub const REVISION: u32 = 4;
+pub const REVISION: u32 = 5;
 
 /// Without [`Rule::RequestTime`], a request is held back for fewer requests and steps, by this factor.
 pub const SHORT_HOLD_DIVISOR: u32 = 10;

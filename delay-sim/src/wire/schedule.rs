@@ -2,6 +2,7 @@
 
 use super::{
     hash::mix_bytes,
+    incident::Draw,
     settings::{Settings, Switch},
 };
 use crate::{
@@ -124,6 +125,8 @@ pub struct Schedule {
     pub deviations: Vec<Deviation>,
     /// Further deviations, by place, since each changes the numbers of the steps after it. The reply tells what they came to.
     pub sweep: Vec<Visit>,
+    /// Set if the simulator is to make up the incident of the settings. The reply tells what that incident came to.
+    pub draw: Option<Draw>,
     /// The responses that the test's requests have had in its default schedule, from the first request that the scenario races to
     /// the last. The test gets them in place of the responses that a race delays or changes.
     pub usual_responses: Vec<Text>,
@@ -132,7 +135,7 @@ pub struct Schedule {
 impl Schedule {
     /// One without a sweep.
     pub fn new(settings: Settings, seed: u64, deviations: Vec<Deviation>) -> Self {
-        Self { settings, seed, deviations, sweep: Vec::new(), usual_responses: Vec::new() }
+        Self { settings, seed, deviations, sweep: Vec::new(), draw: None, usual_responses: Vec::new() }
     }
 
     /// The same schedule with `switch` on.
@@ -145,6 +148,7 @@ impl Schedule {
     pub fn request(&self, limits: Limits) -> String {
         let mut fields = vec![limits.to_string(), self.settings.to_string(), self.seed.to_string()];
         fields.push(self.sweep.iter().map(|visit| visit.to_string() + " ").collect());
+        fields.push(self.draw.map(|draw| draw.to_string()).unwrap_or_default());
         fields.push(self.usual_responses.len().to_string());
         fields.extend(self.usual_responses.iter().map(ToString::to_string));
         fields.extend(self.deviations.iter().map(ToString::to_string));
@@ -157,9 +161,10 @@ impl Schedule {
         let (limits, settings, seed) =
             (fields.next()?.parse().ok()?, fields.next()?.parse().ok()?, fields.next()?.parse().ok()?);
         let sweep = fields.next()?.split_whitespace().map(str::parse).collect::<Result<_, _>>().ok()?;
+        let draw = fields.next()?.parse().ok();
         let responses = fields.next()?.parse().ok()?;
         let usual_responses = fields.by_ref().take(responses).map(str::parse).collect::<Result<_, _>>().ok()?;
         let deviations = fields.map(str::parse).collect::<Result<_, _>>().ok()?;
-        Some((Self { settings, seed, deviations, sweep, usual_responses }, limits))
+        Some((Self { settings, seed, deviations, sweep, draw, usual_responses }, limits))
     }
 }

@@ -1,6 +1,9 @@
 //! The settings of a schedule, whose text saved traces hold.
 
-use super::revision::{REVISION, Rule};
+use super::{
+    incident::Incident,
+    revision::{REVISION, Rule},
+};
 use crate::{scenario::Scenario, text::named};
 use std::{fmt, str::FromStr};
 
@@ -34,6 +37,7 @@ named! {
         Crash = "crash",
         IoError = "io-error",
         PartialPartition = "partial-partition",
+        Pause = "pause",
     }
 }
 
@@ -68,6 +72,8 @@ named! {
         DeferredCrash = "deferred-crash",
         /// The driver sets no failure aside. The trace of a failure that was set aside has this switch.
         NoExcuses = "no-excuses",
+        /// A random incident has no outage, unless the test states the limits of those.
+        NoOutages = "no-outages",
     }
 }
 
@@ -82,6 +88,8 @@ pub struct Settings {
     /// The Unix time at which the clock starts, in seconds. Without one, it starts on 2027-01-01.
     pub date: Option<u64>,
     pub scenario: Option<Scenario>,
+    /// A schedule with an incident has no deviations.
+    pub incident: Option<Incident>,
 }
 
 impl Settings {
@@ -90,7 +98,15 @@ impl Settings {
 
     /// Settings for a new search, still without a date.
     pub fn new(switches: Vec<Switch>, faults: Vec<(Fault, u32)>) -> Self {
-        Self { explorer: Explorer::Rr, switches, faults, revision: REVISION, date: None, scenario: None }
+        Self {
+            explorer: Explorer::Rr,
+            switches,
+            faults,
+            revision: REVISION,
+            date: None,
+            scenario: None,
+            incident: None,
+        }
     }
 
     /// Whether `rule` applies. It does not to a trace that was saved before the rule was introduced.
@@ -138,6 +154,7 @@ impl fmt::Display for Settings {
             write!(f, " revision={}", self.revision)?;
         }
         self.date.map_or(Ok(()), |date| write!(f, " date={date}"))?;
+        self.incident.as_ref().map_or(Ok(()), |incident| write!(f, " incident={incident}"))?;
         self.scenario.as_ref().map_or(Ok(()), |scenario| write!(f, " race={scenario}"))
     }
 }
@@ -156,6 +173,7 @@ impl FromStr for Settings {
                 Some(("revision", number)) => settings.revision = number.parse().map_err(invalid)?,
                 Some(("date", seconds)) => settings.date = Some(seconds.parse().map_err(invalid)?),
                 Some(("race", scenario)) => settings.scenario = Some(scenario.parse()?),
+                Some(("incident", incident)) => settings.incident = Some(incident.parse()?),
                 Some(_) => settings.faults.push(parse_fault(word)?),
             }
         }
@@ -178,11 +196,12 @@ mod tests {
             ("tokio rr crash=2 io-error=1 revision=3", 3, None),
             ("tokio rr real-sleeps revision=4", 4, None),
             ("tokio rr race-requests revision=4 race=0/1/1|2/", 4, None),
+            ("tokio rr revision=5 incident=crash,host:a,at:3;", 5, None),
         ] {
             let settings: Settings = text.parse().unwrap();
             assert_eq!((settings.revision, settings.date, settings.to_string().as_str()), (revision, date, text));
         }
-        assert!("tokio rr revision=5".parse::<Settings>().is_err());
+        assert!("tokio rr revision=6".parse::<Settings>().is_err());
         assert!("tokio rr date=today".parse::<Settings>().is_err());
     }
 }

@@ -127,6 +127,7 @@ impl Session<'_> {
         let set_aside = self.driver.set_aside.clone();
         let mut statement = Statement::new(&survey, &budget, &conditions, &set_aside, |schedule| self.title(schedule))?;
         statement.add_accepted(&policy.accepted);
+        statement.add_faults(&self.driver.faults);
         statement.lines.extend(self.name_excused_failures()?);
         statement
             .lines

@@ -1,5 +1,7 @@
 //! Makes a failing schedule as small as the time allows, and confirms that its failure repeats.
 
+mod incident;
+
 use crate::{
     budget::Budget,
     driver::{Divergence, Driver, Runner},
@@ -79,7 +81,10 @@ pub fn confirm<R: Runner>(
         search_deadline: now.saturating_add((time_left / SEARCH_TIME_DIVISOR).max(SEARCH_TIME_MIN)),
         deadline: now.saturating_add(time_left).saturating_add(OVERTIME),
     };
-    let schedule = minimiser.reduce_delays(schedule)?;
+    let schedule = match &schedule.settings.incident {
+        Some(incident) => minimiser.reduce_incident(schedule, incident)?,
+        None => minimiser.reduce_delays(schedule)?,
+    };
     let schedule = minimiser.simplify_crashes(schedule)?;
     let schedule = minimiser.reduce_lateness(schedule)?;
     let mut schedule = minimiser.prefer_one_thread(schedule)?;

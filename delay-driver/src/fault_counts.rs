@@ -1,0 +1,52 @@
+//! Counts the faults that the searches of a test have injected, and finds the allowed kinds that apply nowhere.
+
+use crate::execution::Execution;
+use delay_formats::numbers::grouped;
+use delay_sim::wire::{AllowedFault, Fact, Fault};
+use std::collections::BTreeMap;
+
+/// For each kind that the test allows, the sum over all executions.
+#[derive(Debug, Clone, Default)]
+pub struct FaultCounts(BTreeMap<Fault, AllowedFault>);
+
+fn remedy(fault: Fault) -> &'static str {
+    match fault {
+        Fault::Drop => "`drop` needs TCP or UDP between the test's own sockets",
+        Fault::Duplicate => "`duplicate` needs UDP",
+        Fault::Partition | Fault::PartialPartition => "to be cut off, a server has to run on a `Node` of its own",
+        Fault::Crash => "to crash, code has to send or write files on a `Node`, or run in `crash_test`",
+        Fault::Pause => "to pause, a server has to run on a `Node`",
+        Fault::IoError => "`io-error` needs calls on files",
+    }
+}
+
+impl FaultCounts {
+    pub(crate) fn add(&mut self, execution: &Execution) {
+        for new in execution.items(Fact::AllowedFaults).filter_map(|item| item.parse::<AllowedFault>().ok()) {
+            let sum = self.0.entry(new.fault).or_insert(AllowedFault { injected: 0, ..new });
+            sum.injected += new.injected;
+            sum.applies |= new.applies;
+            sum.is_own |= new.is_own;
+        }
+    }
+
+    /// Such as "faults injected: 412 partition, 380 crash".
+    pub(crate) fn injected(&self) -> Option<String> {
+        let applied = self.0.values().filter(|it| it.applies);
+        let counts: Vec<_> = applied.map(|it| format!("{} {}", grouped(it.injected), it.fault)).collect();
+        (!counts.is_empty()).then(|| format!("faults injected: {}", counts.join(", ")))
+    }
+
+    /// Names the allowed kinds that have applied nowhere.
+    pub(crate) fn inert(&self) -> Option<String> {
+        let names: Vec<_> = self.0.values().filter(|it| !it.applies).map(|it| format!("`{}`", it.fault)).collect();
+        (!names.is_empty()).then(|| format!("{} applied nowhere", names.join(" and ")))
+    }
+
+    /// The same with a remedy, if none of the kinds in the test's own calls of `faults` has applied.
+    pub(crate) fn doubt(&self) -> Option<String> {
+        let own = || self.0.values().filter(|it| it.is_own);
+        let first = own().next().filter(|_| own().all(|it| !it.applies))?;
+        Some(format!("{}: {}", self.inert()?, remedy(first.fault)))
+    }
+}

@@ -1,0 +1,168 @@
+//! Says when the faults of an incident begin and end. `turns/incident.rs` carries them out.
+//!
+//! A random incident is drawn while the execution runs, and its faults take the same path as those of a saved incident. The
+//! execution reports the faults that took place, with the anchors at which they did. Following that report repeats the execution.
+
+mod calls;
+mod sampler;
+mod scale;
+
+use super::{
+    hosts::Hosts,
+    outages::{Outage, Outages, Source},
+};
+use crate::{
+    scheduler::Scheduler,
+    wire::{Disruption, Draw, Fact, Fault, Incident, Injection, MILLISECOND, Schedule, Site},
+};
+pub(crate) use calls::Call;
+use calls::Calls;
+use sampler::Sampler;
+pub(crate) use scale::Measurement;
+
+fn millisecond(scheduler: &Scheduler) -> u64 {
+    scheduler.clock.now() / MILLISECOND
+}
+
+/// Whether a random incident may have one more `fault`.
+fn may_inject(scheduler: &Scheduler, fault: Fault) -> bool {
+    let can_be_instant = matches!(fault, Fault::Drop | Fault::Duplicate | Fault::Crash);
+    scheduler.budgets.has_left(fault) && (can_be_instant || scheduler.allows_outages())
+}
+
+pub(crate) struct Injector {
+    /// The faults that are still to come, each with the number of calls that it still waits for.
+    pending: Vec<(Injection, u32)>,
+    injected: Vec<Injection>,
+    /// The indices of the injected faults whose outages have not ended.
+    lasting: Vec<usize>,
+    calls: Calls,
+    sampler: Option<Sampler>,
+    pub(crate) measurement: Option<Measurement>,
+}
+
+/// A fault that begins now.
+pub(crate) struct Strike {
+    pub(crate) injection: Injection,
+    pub(crate) outage: Option<(Outage, Source)>,
+}
+
+impl Injector {
+    /// There is none unless the schedule has an incident.
+    pub(super) fn new(Schedule { settings, seed, draw, .. }: &Schedule) -> Option<Self> {
+        Some(Self {
+            pending: settings.incident.as_ref()?.0.iter().map(|it| (it.clone(), it.call)).collect(),
+            injected: Vec::new(),
+            lasting: Vec::new(),
+            calls: Calls::default(),
+            sampler: if let Some(Draw::Sample(sample)) = draw { Some(Sampler::new(*sample, *seed)) } else { None },
+            measurement: (*draw == Some(Draw::Measure)).then(Measurement::default),
+        })
+    }
+
+    pub(crate) fn end_set_up(&mut self) {
+        self.measurement.iter_mut().for_each(Measurement::skip_set_up);
+        self.sampler.iter_mut().for_each(|sampler| sampler.sample.scale.skips_set_up = false);
+    }
+
+    /// The running host is about to make a `call`. Returns the faults that are due before it.
+    pub(crate) fn before_call(&mut self, scheduler: &mut Scheduler, hosts: &Hosts, call: Call) -> Vec<Injection> {
+        let (host, at) = (scheduler.me().host, millisecond(scheduler));
+        let occasion = self.calls.add(host, call, at);
+        let applies = |fault: &Fault| may_inject(scheduler, *fault) && call.is_occasion_for(*fault, host, hosts);
+        let faults: Vec<Fault> = Fault::ALL.iter().copied().filter(applies).collect();
+        if !faults.is_empty() {
+            scheduler.budgets.applicable.extend(&faults);
+            self.measurement.iter_mut().for_each(|it| it.add_call(occasion, &faults));
+            let drawn = self.sampler.iter_mut().flat_map(|it| it.draw(scheduler, hosts, occasion, &faults));
+            self.pending.extend(drawn.map(|injection| (injection, 1)));
+        }
+        let is_due = |(injection, calls_left): &mut (Injection, u32)| {
+            let counts = injection.call > 0 && injection.at <= at && injection.host == hosts.name(host);
+            *calls_left = calls_left.saturating_sub(counts.into());
+            counts && *calls_left == 0 && call.admits(injection.disruption)
+        };
+        self.pending.extract_if(.., is_due).map(|(it, _)| Injection { at, call: occasion.nth, ..it }).collect()
+    }
+
+    /// All tasks wait. Returns a fault that is due now.
+    pub(crate) fn when_idle(&mut self, scheduler: &mut Scheduler) -> Option<Injection> {
+        let at = millisecond(scheduler);
+        if self.sampler.take_if(|sampler| scheduler.steps > sampler.sample.steps).is_some() {
+            self.pending.clear();
+            for index in &self.lasting {
+                let injection = &mut self.injected[*index];
+                injection.lasts = injection.lasts.min(at + 1 - injection.at);
+            }
+        }
+        let due = self.pending.extract_if(.., |(it, _)| it.call == 0 && it.at <= at).next();
+        self.set_alarm(scheduler);
+        due.map(|(injection, _)| Injection { at, ..injection })
+    }
+
+    fn set_alarm(&self, scheduler: &mut Scheduler) {
+        let beginnings = self.pending.iter().filter(|(it, _)| it.call == 0).map(|(it, _)| it.at);
+        let ends = self.lasting.iter().map(|index| self.injected[*index].at + self.injected[*index].lasts);
+        scheduler.alarm = beginnings.chain(ends).min().map(|time| time * MILLISECOND);
+    }
+
+    /// Records a fault that is due, unless the test does not allow that fault now. Its duration is cut to the test's limit.
+    pub(crate) fn admit(
+        &mut self,
+        scheduler: &mut Scheduler,
+        hosts: &Hosts,
+        outages: &Outages,
+        mut injection: Injection,
+    ) -> Option<Strike> {
+        match scheduler.budgets.outage_limits {
+            Some(limits) if injection.disruption == Disruption::Latency => {
+                injection.amount = limits.latency.min(injection.amount.into()) as u32;
+            }
+            Some(limits) => injection.lasts = injection.lasts.min(limits.longest),
+            None => {}
+        }
+        let is_up = |node: &usize| hosts.is_node(*node) && !outages.is_down(*node) && hosts.may_crash(scheduler, *node);
+        let node = hosts.named(&injection.host).filter(is_up);
+        let groups =
+            injection.groups.each_ref().map(|it| it.iter().filter_map(|it| hosts.index(it)).collect::<Vec<_>>());
+        let link = groups[0].first().copied().zip(groups[1].first().copied());
+        let outage = match injection.disruption {
+            Disruption::Drop | Disruption::NoAnswer | Disruption::Duplicate => None,
+            Disruption::Partition | Disruption::Cut => Some(link.map(|_| Outage::Partition(groups))?),
+            Disruption::OneWayCut => Some(Outage::Cut(link?)),
+            Disruption::Crash => Some(Outage::Down(node?)),
+            Disruption::PowerCut => Some(Outage::PoweredOff(node?)),
+            Disruption::Pause => Some(Outage::Pause(node?)),
+            Disruption::Latency => Some(Outage::Latency(injection.amount)),
+        };
+        if let Some(fault) = injection.disruption.fault() {
+            scheduler.budgets.has_left(fault).then(|| scheduler.budgets.spend(fault))?;
+        }
+        if injection.is_outage() && scheduler.budgets.outage_limits.is_none() {
+            scheduler.facts.learn(Fact::HasUnstatedOutage, "");
+        }
+        let index = self.injected.len();
+        self.injected.push(injection.clone());
+        self.lasting.extend(outage.is_some().then_some(index));
+        self.set_alarm(scheduler);
+        Some(Strike { injection, outage: outage.map(|outage| (outage, Source::Incident(index))) })
+    }
+
+    /// Ends the outages that have had their time. Returns whether there were any.
+    pub(crate) fn end_outages(&mut self, scheduler: &mut Scheduler, hosts: &Hosts, outages: &mut Outages) -> bool {
+        let (now, injected, before) = (millisecond(scheduler), &self.injected, self.lasting.len());
+        for index in self.lasting.extract_if(.., |index| injected[*index].at + injected[*index].lasts <= now) {
+            outages.end(scheduler, hosts, Site::default(), |_, source| source == Source::Incident(index));
+        }
+        self.set_alarm(scheduler);
+        self.lasting.len() < before
+    }
+
+    /// Tells the search which faults took place.
+    pub(crate) fn report(&self, scheduler: &mut Scheduler) {
+        scheduler.facts.set(Fact::Incident, Incident(self.injected.clone()).to_string());
+        if let Some(measurement) = &self.measurement {
+            scheduler.facts.set(Fact::Scale, measurement.scale(millisecond(scheduler)).to_string());
+        }
+    }
+}

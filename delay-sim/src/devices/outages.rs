@@ -1,0 +1,139 @@
+//! The outages that are in force: cut and held links, latency, and nodes that are down or paused.
+//!
+//! An outage comes from the test's script or from an incident. Outages may overlap, so after each change the state of the links
+//! and of the hosts is derived from all of them.
+
+use super::hosts::Hosts;
+use crate::{
+    kernel::{Barrier, Link},
+    scheduler::{Scheduler, Wait},
+    wire::{Kind, Site},
+};
+use std::collections::BTreeMap;
+
+/// Hosts are given by their indices.
+#[derive(Clone, PartialEq, Eq)]
+pub(crate) enum Outage {
+    Partition([Vec<usize>; 2]),
+    /// The node reaches no other node, also of those that start later. It still reaches the test's host.
+    Isolation(usize),
+    Cut(Link),
+    Hold(Link),
+    Down(usize),
+    PoweredOff(usize),
+    Pause(usize),
+    /// With the most milliseconds.
+    Latency(u32),
+}
+
+impl Outage {
+    /// The links that it stops, among so many `hosts`.
+    fn links(&self, hosts: usize) -> Vec<Link> {
+        let between = |near: &[usize], far: &[usize]| {
+            let pairs = near.iter().flat_map(|a| far.iter().flat_map(move |b| [(*a, *b), (*b, *a)]));
+            pairs.filter(|(a, b)| a != b).collect()
+        };
+        match self {
+            Self::Partition([near, far]) => between(near, far),
+            Self::Isolation(node) => between(&[*node], &(1..hosts).collect::<Vec<_>>()),
+            Self::PoweredOff(node) => between(&[*node], &(0..hosts).collect::<Vec<_>>()),
+            Self::Cut(link) | Self::Hold(link) => vec![*link],
+            Self::Down(_) | Self::Pause(_) | Self::Latency(_) => Vec::new(),
+        }
+    }
+
+    /// The sentences for its beginning and for its end.
+    fn sentences(&self, hosts: &Hosts) -> [String; 2] {
+        let name = |host: &usize| hosts.name(*host);
+        let group = |group: &[usize]| group.iter().map(name).collect::<Vec<_>>().join(", ");
+        let (subject, begins, ends) = match self {
+            Self::Partition([near, far]) => {
+                (format!("the partition {} | {}", group(near), group(far)), "begins", "heals")
+            }
+            Self::Isolation(node) => (name(node).to_owned(), "is cut off from all other nodes", "rejoins"),
+            Self::Cut((from, to)) => (format!("the link from {} to {}", name(from), name(to)), "is cut", "heals"),
+            Self::Hold((from, to)) => {
+                (format!("the messages from {} to {}", name(from), name(to)), "are held", "are released")
+            }
+            Self::Down(node) => (name(node).to_owned(), "crashes", "starts again"),
+            Self::PoweredOff(node) => (name(node).to_owned(), "loses power, and closes no connection", "starts again"),
+            Self::Pause(node) => (name(node).to_owned(), "pauses", "resumes"),
+            Self::Latency(most) => (format!("a latency of up to {most} ms"), "begins", "ends"),
+        };
+        [begins, ends].map(|verb| format!("{subject} {verb}"))
+    }
+
+    pub(crate) fn keeps_down(&self, host: usize) -> bool {
+        matches!(self, Self::Down(node) | Self::PoweredOff(node) if *node == host)
+    }
+}
+
+/// Who has begun an outage.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Source {
+    Script,
+    /// The injection with this index.
+    Incident(usize),
+}
+
+#[derive(Default)]
+pub(crate) struct Outages(Vec<(Outage, Source)>);
+
+impl Outages {
+    pub(crate) fn is_down(&self, host: usize) -> bool {
+        self.0.iter().any(|(outage, _)| outage.keeps_down(host))
+    }
+
+    pub(crate) fn begin(
+        &mut self,
+        scheduler: &mut Scheduler,
+        hosts: &Hosts,
+        outage: Outage,
+        source: Source,
+        site: Site,
+    ) {
+        if self.0.iter().all(|known| (&known.0, known.1) != (&outage, source)) {
+            let [text, _] = outage.sentences(hosts);
+            scheduler.note(Kind::Note, site, 0, text);
+            self.0.push((outage, source));
+            self.apply(scheduler, hosts);
+        }
+    }
+
+    /// Ends each outage that `is_over`.
+    pub(crate) fn end(
+        &mut self,
+        scheduler: &mut Scheduler,
+        hosts: &Hosts,
+        site: Site,
+        is_over: impl Fn(&Outage, Source) -> bool,
+    ) {
+        for (outage, _) in self.0.extract_if(.., |(outage, source)| is_over(outage, *source)) {
+            let [_, text] = outage.sentences(hosts);
+            scheduler.note(Kind::Note, site, 0, text);
+            if let Outage::Down(node) | Outage::PoweredOff(node) = outage {
+                scheduler.wake(1, |wait| *wait == Wait::Crash(node));
+            }
+        }
+        self.apply(scheduler, hosts);
+    }
+
+    /// Brings the links and the paused hosts up to date. A new host needs that too.
+    pub(crate) fn apply(&self, scheduler: &mut Scheduler, hosts: &Hosts) {
+        let (mut barriers, mut paused, mut jitter) = (BTreeMap::new(), Vec::new(), None);
+        for (outage, _) in &self.0 {
+            let barrier = if matches!(outage, Outage::Hold(_)) { Barrier::Hold } else { Barrier::Cut };
+            for link in outage.links(hosts.nodes.len() + 1) {
+                barriers.entry(link).and_modify(|other| *other = barrier.max(*other)).or_insert(barrier);
+            }
+            match outage {
+                Outage::Pause(node) => paused.push(*node),
+                Outage::Latency(most) => jitter = Some((scheduler.schedule.seed, *most)),
+                _ => {}
+            }
+        }
+        scheduler.kernel_now().links.jitter = jitter;
+        scheduler.kernel.set_barriers(barriers);
+        scheduler.set_paused_hosts(paused);
+    }
+}

@@ -1,0 +1,103 @@
+//! The links between hosts: which of them are cut or held, and the packets that are on their way.
+//!
+//! A cut stops a packet at its sender. A packet that has left arrives after the link's latency, whatever happens to the link.
+
+use super::{Kernel, tcp::Segment, udp::Addressed};
+use crate::wire::{MILLISECOND, mix};
+use std::collections::BTreeMap;
+
+/// The sending and the receiving host.
+pub(crate) type Link = (usize, usize);
+
+/// The end of a cut that lasts until it is lifted.
+pub(super) const UNTIL_LIFTED: u64 = u64::MAX;
+
+/// What stops the packets of a link.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Barrier {
+    /// Bytes, closes and datagrams wait. Handshakes and acknowledgements pass.
+    Hold,
+    /// Nothing passes, and datagrams are lost.
+    Cut,
+}
+
+pub(super) enum Packet {
+    /// With the socket that has sent it.
+    Segment(usize, Segment),
+    Datagram(Addressed),
+}
+
+#[derive(Default)]
+pub(crate) struct Links {
+    /// When the cuts that deviations have made end.
+    cuts: BTreeMap<Link, u64>,
+    barriers: BTreeMap<Link, Barrier>,
+    /// The latencies that the test has set, in nanoseconds.
+    pub(crate) latencies: BTreeMap<Link, u64>,
+    /// A seed, and the most milliseconds that a packet takes on top of that latency.
+    pub(crate) jitter: Option<(u64, u32)>,
+    /// By their times of arrival, and then in the order of their departures.
+    pub(super) in_flight: BTreeMap<(u64, u64), Packet>,
+    departures: u64,
+    /// For each link, the millisecond of its last packet, and how many it has had in that millisecond.
+    last_packets: BTreeMap<Link, (u64, u64)>,
+    pub(super) held_datagrams: Vec<Addressed>,
+}
+
+impl Kernel {
+    /// Nothing passes from one host to the other until the time `heals`.
+    pub(crate) fn cut(&mut self, from: usize, to: usize, heals: u64) {
+        self.links.cuts.insert((from, to), heals);
+    }
+
+    /// If this direction is cut: until when.
+    pub(crate) fn cut_until(&self, from: usize, to: usize) -> Option<u64> {
+        match self.barrier((from, to)) {
+            Some(Barrier::Cut) => Some(UNTIL_LIFTED),
+            _ => self.links.cuts.get(&(from, to)).copied().filter(|heals| *heals > self.now),
+        }
+    }
+
+    pub(crate) fn barrier(&self, link: Link) -> Option<Barrier> {
+        self.links.barriers.get(&link).copied()
+    }
+
+    /// Replaces all barriers, and sends what those that are lifted have held back.
+    pub(crate) fn set_barriers(&mut self, barriers: BTreeMap<Link, Barrier>) {
+        let mut changed = std::mem::replace(&mut self.links.barriers, barriers);
+        changed.retain(|link, barrier| self.barrier(*link) != Some(*barrier));
+        if !changed.is_empty() {
+            self.resume_streams(|link| changed.contains_key(&link));
+            for datagram in std::mem::take(&mut self.links.held_datagrams) {
+                self.route_datagram(datagram, 0);
+            }
+        }
+    }
+
+    /// The nanoseconds that the next packet on `link` takes. Earlier traffic has no influence, so that an incident keeps its
+    /// course when one of its faults is left out.
+    pub(super) fn latency(&mut self, link @ (from, to): Link) -> u64 {
+        let fixed = self.links.latencies.get(&link).copied().unwrap_or(0);
+        let Some((seed, most)) = self.links.jitter.filter(|_| from != to) else { return fixed };
+        let (now, last) = (self.now / MILLISECOND, self.links.last_packets.entry(link).or_default());
+        *last = (now, if last.0 == now { last.1 + 1 } else { 0 });
+        let lot = [from as u64, to as u64, now, last.1].into_iter().fold(seed, mix);
+        fixed + lot % (u64::from(most) + 1) * MILLISECOND
+    }
+
+    /// Lets `packet` arrive at this time, which may be now.
+    pub(super) fn launch(&mut self, packet: Packet, arrival: u64) {
+        if arrival <= self.now {
+            return self.land(packet);
+        }
+        self.links.departures += 1;
+        self.links.in_flight.insert((arrival, self.links.departures), packet);
+    }
+
+    pub(super) fn land(&mut self, packet: Packet) {
+        match packet {
+            Packet::Segment(sender, segment) => self.land_segment(sender, segment),
+            Packet::Datagram(datagram) => self.land_datagram(datagram),
+        }
+    }
+}

@@ -1,0 +1,223 @@
+//! An *incident*: the faults of one execution, each anchored at a virtual time. Saved traces hold its text.
+//!
+//! Unlike a deviation, a fault of an incident names no step. So an execution can follow an incident without knowing its stacks.
+
+use super::settings::Fault;
+use crate::text::{named, record};
+use std::{fmt, str::FromStr};
+
+/// The name of the host that runs the test's function.
+pub const TEST_HOST: &str = "the test";
+
+named! {
+    /// What an [`Injection`] does.
+    Disruption {
+        /// A datagram is lost, or a connection is refused or reset.
+        Drop = "drop",
+        /// A request for a connection gets no answer.
+        NoAnswer = "no-answer",
+        /// A copy of a datagram arrives when the injection ends.
+        Duplicate = "duplicate",
+        /// The two groups cannot reach each other. All other hosts reach both.
+        Partition = "partition",
+        /// The same for the two ends of one link.
+        Cut = "cut",
+        OneWayCut = "one-way-cut",
+        /// The node's connections are closed, and its ports refuse new ones while it is down.
+        Crash = "crash",
+        /// The node closes no connection, and answers nothing while it is down.
+        PowerCut = "power-cut",
+        /// No task or thread of the node runs. Its kernel and its clock go on.
+        Pause = "pause",
+        /// Each packet between two hosts takes up to [`Injection::amount`] milliseconds.
+        Latency = "latency",
+    }
+}
+
+impl Disruption {
+    /// The budget that it spends.
+    pub fn fault(self) -> Option<Fault> {
+        Some(match self {
+            Self::Drop | Self::NoAnswer => Fault::Drop,
+            Self::Duplicate => Fault::Duplicate,
+            Self::Partition => Fault::Partition,
+            Self::Cut | Self::OneWayCut => Fault::PartialPartition,
+            Self::Crash | Self::PowerCut => Fault::Crash,
+            Self::Pause => Fault::Pause,
+            Self::Latency => return None,
+        })
+    }
+}
+
+/// One fault of an incident. Times are virtual milliseconds.
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+pub struct Injection {
+    pub disruption: Disruption,
+    /// The host whose calls are counted. A crash or a pause strikes this host.
+    pub host: String,
+    pub at: u64,
+    /// The fault comes before this call of the host on a socket or a file, counted from 1 at the time `at`. With 0, the fault
+    /// comes at that time as soon as all tasks wait.
+    pub call: u32,
+    pub lasts: u64,
+    /// For a crash, the index of the state of the disk. For latency, its upper limit.
+    pub amount: u32,
+    /// The two sides of a partition. A one-way cut stops what the first side sends.
+    pub groups: [Vec<String>; 2],
+}
+
+impl Injection {
+    /// A fault without a duration.
+    pub fn new(disruption: Disruption, host: &str, at: u64, call: u32) -> Self {
+        Self { disruption, host: host.to_owned(), at, call, lasts: 0, amount: 0, groups: Default::default() }
+    }
+
+    /// Whether it is harsher than the faults of release 0.4, which deviations still inject.
+    pub fn is_outage(&self) -> bool {
+        use Disruption::{Crash, Drop, Duplicate, NoAnswer};
+        !matches!(self.disruption, Drop | NoAnswer | Duplicate | Crash) || self.lasts > 0 || self.call == 0
+    }
+}
+
+/// Faults in the order in which they begin.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+pub struct Incident(pub Vec<Injection>);
+
+fn escaped(name: &str) -> String {
+    let is_plain = |byte: u8| byte.is_ascii_alphanumeric() || b"-_.".contains(&byte);
+    name.bytes()
+        .map(|byte| if is_plain(byte) { char::from(byte).to_string() } else { format!("%{byte:02x}") })
+        .collect()
+}
+
+fn unescaped(text: &str) -> Option<String> {
+    let mut parts = text.split('%');
+    let mut bytes = parts.next()?.as_bytes().to_vec();
+    for part in parts {
+        let (code, rest) = part.split_at_checked(2)?;
+        bytes.push(u8::from_str_radix(code, 16).ok()?);
+        bytes.extend(rest.bytes());
+    }
+    String::from_utf8(bytes).ok()
+}
+
+impl fmt::Display for Incident {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        for Injection { disruption, host, at, call, lasts, amount, groups } in &self.0 {
+            write!(f, "{disruption},host:{}", escaped(host))?;
+            let numbers = [("at", *at), ("call", (*call).into()), ("for", *lasts), ("amount", (*amount).into())];
+            numbers.iter().filter(|it| it.1 > 0).try_for_each(|(key, number)| write!(f, ",{key}:{number}"))?;
+            for (key, group) in ["from", "to"].iter().zip(groups).filter(|it| !it.1.is_empty()) {
+                write!(f, ",{key}:{}", group.iter().map(|name| escaped(name)).collect::<Vec<_>>().join("+"))?;
+            }
+            f.write_str(";")?;
+        }
+        Ok(())
+    }
+}
+
+fn parse_injection(text: &str) -> Option<Injection> {
+    let mut fields = text.split(',');
+    let mut injection = Injection::new(fields.next()?.parse().ok()?, TEST_HOST, 0, 0);
+    // Longer times would overflow the clock.
+    let time = |value: &str| value.parse().ok().filter(|time| *time <= super::NEVER / super::MILLISECOND);
+    for field in fields {
+        match field.split_once(':')? {
+            ("host", name) => injection.host = unescaped(name)?,
+            ("at", value) => injection.at = time(value)?,
+            ("call", value) => injection.call = value.parse().ok()?,
+            ("for", value) => injection.lasts = time(value)?,
+            ("amount", value) => injection.amount = value.parse().ok()?,
+            (side @ ("from" | "to"), names) => {
+                injection.groups[usize::from(side == "to")] = names.split('+').map(unescaped).collect::<Option<_>>()?;
+            }
+            _ => return None,
+        }
+    }
+    Some(injection)
+}
+
+impl FromStr for Incident {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Self, String> {
+        let parse = |text| parse_injection(text).ok_or_else(|| format!("`{text}` is not a fault of an incident"));
+        text.split_terminator(';').map(parse).collect::<Result<_, _>>().map(Self)
+    }
+}
+
+record! {
+    /// The size of an execution without faults, to which random incidents are fitted. Times are virtual milliseconds.
+    #[derive(Copy, Default)]
+    Scale ':' {
+        /// The calls on sockets and files at which a fault could have come.
+        calls: u32,
+        /// Those of them that write to a file, or follow such a write at once.
+        calls_near_writes: u32,
+        /// Those that were among the first of their kind.
+        rare_calls: u32,
+        /// The time from the first of the calls to the end.
+        span: u64,
+        /// The shortest and the longest of the program's sleeps and timeouts, or 0.
+        shortest_wait: u64,
+        longest_wait: u64,
+        /// A bit for each [`Fault`] that has applied to some call.
+        faults: u32,
+        /// The test calls `explore_from_here`.
+        skips_set_up: bool,
+    }
+}
+
+record! {
+    /// The limits of one random incident.
+    #[derive(Copy)]
+    Sample ',' {
+        scale: Scale,
+        /// After this step all outages end, and no further fault comes.
+        steps: u32,
+        most_faults: u32,
+        /// The first outage is to outlast all waits of the program.
+        is_long: bool,
+    }
+}
+
+/// Asks the simulator to make up the incident of an execution.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+pub enum Draw {
+    /// The incident is empty, and the execution reports its [`Scale`].
+    Measure,
+    Sample(Sample),
+}
+
+impl fmt::Display for Draw {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Measure => f.write_str("measure"),
+            Self::Sample(sample) => sample.fmt(f),
+        }
+    }
+}
+
+impl FromStr for Draw {
+    type Err = ();
+
+    fn from_str(text: &str) -> Result<Self, ()> {
+        if text == "measure" { Ok(Self::Measure) } else { text.parse().map(Self::Sample) }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_incident_keeps_its_text_whatever_its_hosts_are_called() {
+        let text = "partition,host:a,at:7,call:2,for:30,from:a,to:the%20test+%c3%a9%2c%3b;crash,host:b,amount:1;";
+        let incident: Incident = text.parse().unwrap();
+        assert_eq!(incident.0[0].groups[1], [TEST_HOST, "é,;"]);
+        assert_eq!(incident.to_string(), text);
+        for damaged in ["flood,host:a;", "crash,at:soon;", "crash,host:%4;", "crash,for:18446744073709551615;"] {
+            assert!(damaged.parse::<Incident>().is_err(), "{damaged}");
+        }
+    }
+}
