@@ -48,7 +48,8 @@ impl Transfer<'_> {
         let Self { fd, site, .. } = *self;
         let first = buffers::parts(message).iter().find(|part| part.iov_len > 0)?;
         let whole = first.iov_len.min(available);
-        if whole < 2 || site.caller == 0 || self.sim.scheduler.has(Switch::NoShortIo) || !is_stream(fd) {
+        let is_off = self.sim.scheduler.has(Switch::NoShortIo) || self.sim.scheduler.is_incident();
+        if whole < 2 || site.caller == 0 || is_off || !is_stream(fd) {
             return None;
         }
         let outcomes = match events {

@@ -24,7 +24,7 @@ fn scope(inner_frames: usize) -> u64 {
 /// `select!` is about to poll a `future` of this type. Returns whether to leave that future unpolled.
 #[unsafe(no_mangle)]
 extern "C" fn delay_sim_branch(future: Slice) -> bool {
-    let Some(mut sim) = Sim::enter() else { return false };
+    let Some(mut sim) = Sim::enter().filter(|sim| !sim.scheduler.is_light) else { return false };
     let future = future.as_str();
     if TIMER_MODULES.iter().any(|module| future.contains(module)) {
         sim.expect_timeout(SELECT_FRAMES);

@@ -36,8 +36,9 @@ use std::{
     },
 };
 
-/// An execution with more threads, or with larger stacks, starts further donors itself.
-const POOL_THREADS: usize = 16;
+/// An execution with more threads, or with larger stacks, starts further donors itself, and is the last of its process.
+/// Each start of a node takes about six threads.
+const POOL_THREADS: usize = 64;
 const POOL_STACK_BYTES: usize = 9 << 20;
 
 /// A sleeping donor needs a stack only for the signal by which glibc passes on a `setuid`.

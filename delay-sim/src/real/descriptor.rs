@@ -23,16 +23,32 @@ pub(crate) fn is_open(fd: i32) -> bool {
     flags(fd) & libc::O_PATH == 0
 }
 
+fn has_real_events(object: Option<Object>) -> bool {
+    matches!(object, None | Some(Object::Epoll(_)))
+}
+
+/// As [`events_of`], without asking the real kernel.
+pub(super) fn simulated_events_of(kernel: &Kernel, fd: i32, events: i16) -> i16 {
+    kernel.object(fd).map_or(0, |object| kernel.events(object) & (events as u32 | ERR | HUP)) as i16
+}
+
 /// Those of `events` that `fd` has now, and errors.
 pub(crate) fn events_of(kernel: &Kernel, fd: i32, events: i16) -> i16 {
-    let object = kernel.object(fd);
     let mut asked = pollfd { fd, events, revents: 0 };
-    let simulated = object.map_or(0, |object| kernel.events(object) & (events as u32 | ERR | HUP)) as i16;
-    if simulated == 0 && matches!(object, None | Some(Object::Epoll(_))) {
+    let simulated = simulated_events_of(kernel, fd, events);
+    if simulated == 0 && has_real_events(kernel.object(fd)) {
         // SAFETY: it gets one entry.
         unsafe { libc::poll(&raw mut asked, 1, 0) };
     }
     simulated | asked.revents
+}
+
+/// Whether the real kernel certainly has no event for any of `fds`. That is the usual case, and takes one call for all of them.
+pub(super) fn are_quiet<'a>(kernel: &Kernel, fds: impl Iterator<Item = &'a (i32, i16)>) -> bool {
+    let real = fds.filter(|(fd, _)| has_real_events(kernel.object(*fd)));
+    let mut asked: Vec<_> = real.map(|&(fd, events)| pollfd { fd, events, revents: 0 }).collect();
+    // SAFETY: it gets as many entries as there are.
+    asked.is_empty() || unsafe { libc::poll(asked.as_mut_ptr(), asked.len() as libc::nfds_t, 0) } == 0
 }
 
 pub(crate) fn is_any_ready(kernel: &Kernel, fds: &[(i32, i16)]) -> bool {

@@ -34,9 +34,10 @@ impl Clock {
         self.has_jumped && self.busy_steps < QUICK_STEPS
     }
 
-    pub(super) fn tick(&mut self) {
+    /// A step is taken. One that `is_instant` takes time only in a program that stays busy.
+    pub(super) fn tick(&mut self, is_instant: bool) {
         self.busy_steps += 1;
-        self.pass(if self.busy_steps > QUICK_STEPS { 100 } else { 1 });
+        self.pass(if self.busy_steps > QUICK_STEPS { 100 } else { (!is_instant).into() });
     }
 
     /// A process has yielded `rounds` times in a row, perhaps to wait for a timer.

@@ -9,6 +9,7 @@ mod body;
 pub(crate) mod budgets;
 pub(crate) mod clock;
 pub(crate) mod lateness;
+mod light;
 mod overtime;
 pub(crate) mod queue;
 mod recording;
@@ -55,6 +56,7 @@ pub(crate) struct Process {
     /// Of its name and the seed.
     pub(crate) hash: u64,
     pub(crate) steps: u32,
+    turns: u32,
     /// The alternatives that the schedule has for its steps, by their labels and numbers.
     pub(crate) deviations: Table<(Label, u32), u32>,
     /// Its last operation, or where it was spawned.
@@ -175,6 +177,10 @@ pub(crate) struct Delays {
 pub(crate) struct Scheduler {
     pub(crate) schedule: Schedule,
     pub(crate) limits: Limits,
+    /// See `light.rs`.
+    pub(crate) is_light: bool,
+    /// A hash of the process and the step of each turn.
+    pub(crate) turns_digest: u64,
     pub(crate) processes: Vec<Process>,
     /// The index of the running process.
     pub(crate) current: usize,
@@ -211,6 +217,8 @@ impl Scheduler {
             budgets: Budgets::new(&schedule.settings.faults),
             workloads: Workloads::new(&schedule.settings),
             history: History::new(functions),
+            is_light: light::is_light(&schedule, limits),
+            turns_digest: 0,
             processes: vec![Process::default()],
             paused_hosts: Vec::new(),
             suspended: Vec::new(),
@@ -286,13 +294,14 @@ impl Scheduler {
     }
 
     pub(crate) fn enqueue(&mut self, process: usize, turn: Turn) {
-        let Process { hash, steps, has_crashed, .. } = self.processes[process];
+        let Process { hash, steps, turns, has_crashed, .. } = self.processes[process];
+        let nth = if self.is_incident() { turns } else { steps };
         if process != self.current {
             self.history.log.hand_over();
         }
         if !has_crashed {
             self.processes[process].cause = self.history.overlaps.cause;
-            self.queue.push(process, turn, (hash, steps), self.steps);
+            self.queue.push(process, turn, (hash, nth), self.steps);
         }
     }
 
@@ -315,9 +324,18 @@ impl Scheduler {
         self.blocked.push(Blocked { process: self.current, wait, since: self.clock.now(), deadline });
     }
 
+    pub(crate) fn waits(&self) -> impl Iterator<Item = &Wait> {
+        self.blocked.iter().map(|blocked| &blocked.wait)
+    }
+
     /// Makes up to `most` blocked processes ready, and returns how many.
     pub(crate) fn wake(&mut self, most: usize, mut is_over: impl FnMut(&Wait) -> bool) -> usize {
-        let woken: Vec<_> = self.blocked.extract_if(.., |blocked| is_over(&blocked.wait)).take(most).collect();
+        self.wake_by_kernel(most, |_, wait| is_over(wait))
+    }
+
+    /// The same for waits whose end the kernel knows.
+    pub(crate) fn wake_by_kernel(&mut self, most: usize, mut is_over: impl FnMut(&Kernel, &Wait) -> bool) -> usize {
+        let woken: Vec<_> = self.blocked.extract_if(.., |it| is_over(&self.kernel, &it.wait)).take(most).collect();
         for blocked in &woken {
             match blocked.wait {
                 Wait::Futex(_) | Wait::End(_) => self.make_ready(blocked.process),
@@ -384,6 +402,8 @@ impl Scheduler {
         }
         self.current = next;
         self.me().is_delayed = false;
+        self.me().turns += 1;
+        self.turns_digest = mix(self.turns_digest, u64::from(self.steps) << 32 | self.current as u64);
         self.resume_cause();
         self.delays.sweep.begin_turn(self.current as u32, self.queue.len());
         Some(self.current)

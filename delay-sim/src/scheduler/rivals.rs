@@ -39,6 +39,9 @@ impl Scheduler {
     /// The running process uses a word. If that is no step, it counts for the step before it. `line` is the workspace's line that has
     /// led there, or 0 if the use cannot make that line overlap with another.
     pub(crate) fn touch_word(&mut self, touch @ Touch { address, usage, .. }: Touch, line: u32) {
+        if self.is_light {
+            return;
+        }
         self.delays.sweep.touch(address, usage, self.steps);
         let (moment, log) = (self.moment(self.current), &mut self.history.log);
         self.history.races.access(touch, moment, &self.processes[self.current].past, log.last_step, |entry| {

@@ -19,7 +19,7 @@
 use super::{Scheduler, queue::Turn};
 use crate::{
     history::{log::Entry, races::Use},
-    wire::{Effect, Fault, Kind, Label, Relevance, Site, Switch, Taken, delay, mix_bytes},
+    wire::{Effect, Fault, Kind, Label, Relevance, SOCKETS, Site, Switch, Taken, delay, mix_bytes},
 };
 
 /// After this many reads of the same few words, and nothing else, a process is taken to wait for another.
@@ -48,15 +48,18 @@ impl Spin {
 }
 
 impl Scheduler {
-    fn count_step(&mut self) {
+    pub(super) fn count_step(&mut self, address: usize) {
         self.steps += 1;
-        self.clock.tick();
+        self.clock.tick(address > SOCKETS && self.is_incident());
         self.watch_body();
     }
 
     /// Counts a step of the running process, and returns the alternative that the schedule has for it.
     pub(crate) fn step(&mut self, kind: Kind, site: Site, address: usize, alternatives: u8) -> u32 {
-        self.count_step();
+        self.count_step(address);
+        if self.is_light {
+            return 0;
+        }
         if site.own != 0 {
             self.note_work();
         }
@@ -107,11 +110,16 @@ impl Scheduler {
 
     /// The running process is about to touch `address`. Returns whether it has to let others run first.
     /// A step without a site is the runtime's own, and the search is not told of it.
+    #[inline]
     pub(crate) fn point(&mut self, kind: Kind, site: Option<Site>, address: usize) -> bool {
-        let Some(site) = site else {
-            self.count_step();
-            return self.is_preempted(kind, address);
-        };
+        match site {
+            Some(site) if !self.is_light => self.point_at(kind, site, address),
+            _ => self.point_without_site(kind, address),
+        }
+    }
+
+    #[inline(never)]
+    fn point_at(&mut self, kind: Kind, site: Site, address: usize) -> bool {
         let may_stall = self.has(Switch::RealTime) && self.deadlines().next().is_some();
         let alternatives = match may_stall {
             // Other searches have tried the delays.
@@ -201,16 +209,20 @@ impl Scheduler {
     }
 
     /// No real scheduler lets a busy process keep others from running for ever.
-    fn is_preempted(&mut self, kind: Kind, address: usize) -> bool {
+    #[inline]
+    pub(super) fn is_preempted(&mut self, kind: Kind, address: usize) -> bool {
         let rounds = self.me().spin.after(kind, address);
         if rounds > 0 {
             self.clock.spin(rounds);
             self.enqueue(self.current, Turn::Delayed);
             return true;
         }
-        if !self.queue.is_time_to_look(self.steps) {
-            return false;
-        }
+        self.queue.is_time_to_look(self.steps) && self.has_kept_others_waiting()
+    }
+
+    /// Puts the running process back in the queue, if another is starving or the kernel has news.
+    #[cold]
+    fn has_kept_others_waiting(&mut self) -> bool {
         self.expire();
         let starving = self.queue.promote_starving(self.steps);
         let is_starving = starving.inspect(|process| self.processes[*process].favours = FAVOURS).is_some();

@@ -16,11 +16,13 @@ impl Sim {
         self.touch(SOCKETS, Use::Write);
     }
 
-    /// The step before an operation in this `call`. The operations of a table of waiting threads have none.
+    /// The step before an operation in this `call`. The operations of a table of waiting threads have none, except in an incident.
     pub(crate) fn before(&mut self, call: Call, kind: Kind, address: usize) {
         if call.purpose != Some(Code::Parking) {
             let is_seen = call.site.caller != 0 && !(call.is_logging && self.scheduler.passes_over(kind));
             self.point(kind, is_seen.then_some(call.site), address);
+        } else if self.scheduler.is_incident() {
+            self.point(kind, None, address);
         }
     }
 
@@ -76,12 +78,25 @@ impl Sim {
             // SAFETY: it has no preconditions.
             unsafe { libc::raise(libc::SIGTRAP) };
         }
-        if kind.is_operation() && site.is_some_and(|site| site.caller != 0) {
+        if let Some(site) = site {
+            self.follow_site(kind, site, address);
+        }
+        if self.scheduler.point(kind, site, address) {
+            self.switch();
+            self.scheduler.go_on();
+        }
+    }
+
+    /// Keeps track of where the running process is in the program, at a step with this `site`.
+    #[inline(never)]
+    fn follow_site(&mut self, kind: Kind, site: Site, address: usize) {
+        if kind.is_operation() && site.caller != 0 {
             self.keep_stack();
         }
-        if let Some(site) =
-            site.filter(|site| site.own != 0 && kind != Kind::Count && self.devices.guards.follows_calls())
-        {
+        if site.own == 0 || kind == Kind::Count {
+            return;
+        }
+        if self.devices.guards.follows_calls() {
             if site.own != self.scheduler.me().site.own
                 && let Some(stack) = frames::stack_hash()
             {
@@ -89,13 +104,7 @@ impl Sim {
             }
             self.devices.guards.uses_word(self.scheduler, kind, site, address);
         }
-        if let Some(site) = site.filter(|site| site.own != 0 && kind != Kind::Count) {
-            self.follow_for_io_errors(site);
-        }
-        if self.scheduler.point(kind, site, address) {
-            self.switch();
-            self.scheduler.go_on();
-        }
+        self.follow_for_io_errors(site);
     }
 
     /// In a narrated execution, notes the present stack for the next events.

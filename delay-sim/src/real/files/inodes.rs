@@ -7,7 +7,7 @@ use crate::{
 use std::{
     collections::{BTreeMap, BTreeSet},
     ffi::OsStr,
-    fs::File,
+    fs::{File, Metadata},
     io,
     ops::Range,
     os::{
@@ -63,6 +63,12 @@ impl Inodes {
 
     pub(super) fn hold(&mut self, path: &Path) -> io::Result<Inode> {
         self.keep(open_handle(path, 0)?)
+    }
+
+    /// The same for a `path` with this `metadata`. That takes no system call if its inode is held already.
+    pub(super) fn hold_known(&mut self, path: &Path, metadata: &Metadata) -> io::Result<Inode> {
+        let inode = (metadata.dev(), metadata.ino());
+        if self.handles.contains_key(&inode) { Ok(inode) } else { self.hold(path) }
     }
 
     /// Holds the inode that has this `name`, if there is one. A symbolic link is not followed.

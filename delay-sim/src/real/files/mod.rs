@@ -126,12 +126,11 @@ impl Files {
         action: impl FnOnce(&T) -> String,
         call: impl FnOnce() -> T,
     ) -> T {
-        if !self.records(scheduler) || !path.is_file() {
-            return call();
-        }
+        let metadata = self.records(scheduler).then(|| path.metadata().ok()).flatten();
+        let Some(metadata) = metadata.filter(fs::Metadata::is_file) else { return call() };
         self.record_stores(scheduler);
         let inodes = &mut self.inodes;
-        let before = inodes.hold(path).and_then(|file| Ok((file, inodes.image(file, bytes.clone())?)));
+        let before = inodes.hold_known(path, &metadata).and_then(|file| Ok((file, inodes.image(file, bytes.clone())?)));
         let (result, errno) = (call(), errno());
         let images = before.and_then(|(file, before)| Ok((file, before, self.inodes.image(file, bytes)?)));
         if let Some((file, before, after)) = self.or_obstruct(scheduler, images) {

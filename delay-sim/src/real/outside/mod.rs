@@ -14,7 +14,10 @@ mod activity;
 pub(crate) mod children;
 mod links;
 
-use super::{descriptor::is_any_ready, driver};
+use super::{
+    descriptor::{are_quiet, is_any_ready, simulated_events_of},
+    driver,
+};
 use crate::{
     access::Access,
     devices::{
@@ -373,15 +376,18 @@ impl Outside {
 
     /// Wakes those whose descriptors are ready, or whose children have ended. Returns whether there were any.
     pub(crate) fn deliver(&mut self, scheduler: &mut Scheduler) -> bool {
-        let (errno, kernel) = (errno(), mem::take(scheduler.kernel_now()));
+        let errno = errno();
+        scheduler.kernel_now();
         self.settle_children();
-        let woken = scheduler.wake(usize::MAX, |wait| match wait {
-            Wait::Io(fds) => is_any_ready(&kernel, fds),
+        let awaited = scheduler.waits().flat_map(|wait| if let Wait::Io(fds) = wait { &fds[..] } else { &[] });
+        let is_quiet = are_quiet(&scheduler.kernel, awaited);
+        let woken = scheduler.wake_by_kernel(usize::MAX, |kernel, wait| match wait {
+            Wait::Io(fds) if is_quiet => fds.iter().any(|&(fd, events)| simulated_events_of(kernel, fd, events) != 0),
+            Wait::Io(fds) => is_any_ready(kernel, fds),
             Wait::Socket(socket, events) => kernel.events(Object::Socket(*socket)) & (events | ERR | HUP) != 0,
             Wait::Child(kind, id, options) => is_wait_over(*kind, *id, *options),
             _ => false,
         });
-        scheduler.kernel = kernel;
         set_errno(errno);
         woken > 0
     }
