@@ -4,9 +4,13 @@ use super::workers::Workers;
 use crate::{
     history::BODY,
     scheduler::{Poll, Scheduler},
-    wire::{Fact, Site, Switch},
+    wire::{Fact, Rule, Site, Switch},
 };
 use std::collections::BTreeMap;
+
+/// An execution goes on for this many steps after a panic that nobody can join. A short test ends by itself within them, so that
+/// its report also shows what the panic has led to.
+const STEPS_AFTER_PANIC: u32 = 100_000;
 
 #[derive(Default)]
 pub(crate) struct Tasks {
@@ -17,6 +21,10 @@ pub(crate) struct Tasks {
     /// By task: the caller of its panic, and whether the body has gone on since. While the body drops its locals, servers lose their
     /// clients and may panic; that is the end of the test and not a bug.
     unjoined_panics: BTreeMap<u64, (u32, bool)>,
+    /// The first of those tasks whose `JoinHandle` is gone, and the step at which the execution is to end for that.
+    lost_panic: Option<(u64, u32)>,
+    /// The body's future is pending. So the body will go on, or else hang.
+    is_body_waiting: bool,
     /// The test ends when the body's `block_on` returns.
     pub(crate) is_tokio_test: bool,
     /// The next runtime is the test's, in the other flavor.
@@ -122,6 +130,30 @@ impl Tasks {
         self.unjoined_panics.remove(&id);
     }
 
+    /// tokio drops the future or the output of a task.
+    pub(crate) fn task_is_dropped(&mut self, scheduler: &Scheduler, id: u64) {
+        if self.unjoined_panics.contains_key(&id)
+            && scheduler.follows(Rule::EndAfterPanic)
+            && !scheduler.has(Switch::NoTaskPanics)
+            // The oracle of a generated race needs the results of all calls.
+            && scheduler.schedule.settings.scenario.is_none()
+        {
+            self.lost_panic.get_or_insert((id, scheduler.steps + STEPS_AFTER_PANIC));
+        }
+    }
+
+    /// The caller of a panic that is certain to fail the test, once the execution has gone on for long enough.
+    pub(crate) fn overdue_panic(&self, scheduler: &Scheduler) -> Option<u32> {
+        let (id, _) = self.lost_panic.filter(|(_, end)| scheduler.steps >= *end)?;
+        let (caller, counts) = *self.unjoined_panics.get(&id)?;
+        (counts || self.is_body_waiting && scheduler.history.log.is_open).then_some(caller)
+    }
+
+    /// The future of a `block_on` is pending.
+    pub(crate) fn future_waits(&mut self, scheduler: &Scheduler) {
+        self.is_body_waiting |= scheduler.is_body();
+    }
+
     /// The running process goes on after a wait of its own choosing.
     pub(crate) fn has_waited(&mut self, scheduler: &Scheduler) {
         if (scheduler.current == BODY || scheduler.is_body()) && scheduler.history.log.is_open {
@@ -133,7 +165,7 @@ impl Tasks {
     pub(crate) fn future_is_polled(&mut self, scheduler: &mut Scheduler) {
         self.has_waited(scheduler);
         if scheduler.is_body() {
-            scheduler.body.moved_at = scheduler.steps;
+            (scheduler.body.moved_at, self.is_body_waiting) = (scheduler.steps, false);
         }
         scheduler.clock.is_held = false;
         scheduler.causes_work();
@@ -143,7 +175,7 @@ impl Tasks {
         let is_stuck = scheduler.facts.has(Fact::Deadlock);
         let panic = self.unjoined_panics.values().find(|(_, counts)| *counts || is_stuck);
         if let Some((caller, _)) = panic.filter(|_| !scheduler.has(Switch::NoTaskPanics)) {
-            scheduler.facts.set(Fact::UnjoinedPanic, caller.to_string());
+            scheduler.facts.learn(Fact::UnjoinedPanic, &caller.to_string());
         }
     }
 }

@@ -108,6 +108,9 @@ impl MultiThreadRuntime<'_> {
 
 impl Sim {
     fn hear_task(&mut self, hook: hook::Task) -> bool {
+        if let Some(caller) = self.devices.tasks.overdue_panic(self.scheduler) {
+            self.end(Fact::UnjoinedPanic, &caller.to_string());
+        }
         let Self { scheduler, devices, .. } = self;
         match hook {
             hook::Task::Runs(id) => {
@@ -145,6 +148,7 @@ impl Sim {
             hook::Task::Joins => devices.guards.joins(scheduler),
             hook::Task::IsJoined(id) => devices.tasks.task_is_joined(id),
             hook::Task::Panics(id) => devices.tasks.task_panics(scheduler, id),
+            hook::Task::IsDropped(id) => devices.tasks.task_is_dropped(scheduler, id),
             hook::Task::Ends(id) => {
                 let site = scheduler.me().site;
                 self.point(Kind::End, Some(site), 0);
@@ -194,6 +198,7 @@ impl Sim {
                 devices.tasks.future_is_polled(scheduler);
                 scheduler.narrate_poll(0, frames::stack);
             }
+            hook::Runtime::Waits => devices.tasks.future_waits(scheduler),
             hook::Runtime::MayLinger => return self.lingers(),
             hook::Runtime::Returns => {
                 devices.yields.gets_waker(scheduler, 0);

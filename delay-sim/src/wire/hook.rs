@@ -48,6 +48,8 @@ pub enum Task {
     /// The output of this task is taken.
     IsJoined(u64),
     Panics(u64),
+    /// Its future or its output is dropped. After a panic, that means that its `JoinHandle` is gone.
+    IsDropped(u64),
     /// It is about to count as finished.
     Ends(u64),
 }
@@ -68,6 +70,8 @@ pub enum Runtime {
     BlocksOn { capture: usize },
     /// `block_on` polls its future.
     Polls,
+    /// That future is pending.
+    Waits,
     /// That future is ready. The answer says whether to keep its result, and let the runtime go round once more.
     MayLinger,
     /// `block_on` returns or unwinds.

@@ -67,6 +67,8 @@ pub enum Rule {
     RequestTime,
     /// A delayed child process stays stopped while the test sleeps. Before, it went on.
     LateChildren,
+    /// An execution ends soon after the panic of a task that nobody can join. Before, it ran to its end or its limit.
+    EndAfterPanic,
 }
 
 impl Rule {
@@ -89,6 +91,7 @@ impl Rule {
             | Self::TemporaryFiles
             | Self::RequestTime
             | Self::LateChildren => 4,
+            Self::EndAfterPanic => 5,
         }
     }
 }

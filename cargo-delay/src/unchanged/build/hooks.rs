@@ -152,7 +152,13 @@ impl<F: Future> Future for Watched<F> {
         tell!(Task::GetsWaker(waker(cx)));
         let output = match self.1.take() {
             Some(output) => *output,
-            None => std::task::ready!(self.0.as_mut().poll(cx)),
+            None => match self.0.as_mut().poll(cx) {
+                Poll::Ready(output) => output,
+                Poll::Pending => {
+                    tell!(Runtime::Waits);
+                    return Poll::Pending;
+                }
+            },
         };
         if !tell!(Runtime::MayLinger) {
             return Poll::Ready(output);

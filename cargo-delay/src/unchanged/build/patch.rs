@@ -197,6 +197,11 @@ pub(super) const TOKIO: &[Hook] = &[
         At::Body("fn take_output("),
         "crate::__delay::tell!(Task::IsJoined(crate::__delay::number(self.task_id)));",
     ),
+    (
+        "runtime/task/core.rs",
+        At::Body("fn drop_future_or_output("),
+        "crate::__delay::tell!(Task::IsDropped(crate::__delay::number(self.task_id)));",
+    ),
     ("runtime/runtime.rs", At::Body(BLOCK_ON), WATCH),
     ("runtime/handle.rs", At::Body(BLOCK_ON), WATCH),
     ("runtime/local_runtime/runtime.rs", At::If(LOCAL_RUNTIME, BLOCK_ON, &At::Body(BLOCK_ON)), WATCH),

@@ -137,6 +137,33 @@ fn a_panic_fails_the_test_if_the_body_goes_on_and_never_joins_the_task() {
 }
 
 #[test]
+fn an_execution_ends_soon_after_a_panic_that_nobody_can_join() {
+    for (revision, settings, is_dropped, body_waits, ends) in [
+        (5, "rr", true, true, true),
+        (5, "rr", false, true, false),
+        (5, "rr", true, false, false),
+        (5, "rr no-task-panics", true, true, false),
+        (4, "rr", true, true, false),
+    ] {
+        let (mut scheduler, Devices { mut tasks, .. }) = start(settings, &[]);
+        scheduler.schedule.settings.revision = revision;
+        scheduler.blocks_on();
+        if body_waits {
+            tasks.future_waits(&scheduler);
+        }
+        // tokio drops the future before it stores the panic.
+        tasks.task_is_dropped(&scheduler, 1);
+        tasks.task_panics(&mut scheduler, 1);
+        if is_dropped {
+            tasks.task_is_dropped(&scheduler, 1);
+        }
+        assert_eq!(tasks.overdue_panic(&scheduler), None);
+        scheduler.steps += 100_000;
+        assert_eq!(tasks.overdue_panic(&scheduler).is_some(), ends, "{revision} {settings} {is_dropped} {body_waits}");
+    }
+}
+
+#[test]
 fn a_yield_is_offered_once_for_each_call_of_the_users_code() {
     let through_dependency = |own| Site { own, ..line(99) };
     for (settings, choices) in [("rr yields", 3), ("rr", 0)] {
