@@ -1,6 +1,7 @@
 //! How long and how deep a test is searched.
 
-use delay_sim::wire::{Explorer, ForcedSelect, Limits, Pace};
+use delay_formats::protocol::Shard;
+use delay_sim::wire::{Explorer, ForcedSelect, Limits, Pace, mix};
 use std::time::Duration;
 
 const DEFAULT_TIME: Duration = Duration::from_secs(10);
@@ -53,6 +54,8 @@ pub struct Budget {
     pub memory: u64,
     /// The seed of the default schedule.
     pub seed: u64,
+    /// The part of the random incidents that this run takes.
+    pub shard: Shard,
     /// The only explorer to use. Without one, all take turns.
     pub explorer: Option<Explorer>,
     /// This is [`Pace::Sleeps`] once the test has been seen to depend on the real time of a server or a child process.
@@ -75,6 +78,7 @@ impl Default for Budget {
             has_default_steps: true,
             memory: u64::MAX,
             seed: 0,
+            shard: Shard::WHOLE,
             explorer: None,
             pace: Pace::Virtual,
             patience: PATIENCE_MIN,
@@ -105,6 +109,13 @@ impl Budget {
     /// The longest sleep that fits into the real time of one execution.
     pub fn longest_real_sleep(&self) -> Duration {
         self.execution_time(Duration::MAX).saturating_sub(EXECUTION_TIME_MIN)
+    }
+
+    /// The number, from 1, of the random incident that this shard takes after so many `earlier` ones. The shards take turns in an
+    /// order that varies, so that each gets its part of the long incidents.
+    pub(crate) fn incident_number(&self, earlier: u64) -> u64 {
+        let shards = u64::from(self.shard.of());
+        earlier * shards + (mix(0, earlier) % shards + u64::from(self.shard.number())) % shards + 1
     }
 
     /// The time of both passes. A number of samples alone has no time limit, so that its result is the same on every machine.
@@ -172,6 +183,23 @@ impl Budget {
             pace: self.pace,
             patience: self.patience.as_millis().try_into().unwrap_or(u32::MAX),
             probe: 0,
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_incident_belongs_to_one_shard() {
+        for shards in [1, 3, 8] {
+            let budget = |number| Budget { shard: Shard::new(number, shards).unwrap(), ..Budget::default() };
+            let mut numbers: Vec<u64> = (1..=shards)
+                .flat_map(|shard| (0..20).map(move |earlier| budget(shard).incident_number(earlier)))
+                .collect();
+            numbers.sort_unstable();
+            assert!(numbers.into_iter().eq(1..=20 * u64::from(shards)));
         }
     }
 }

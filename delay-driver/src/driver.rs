@@ -25,6 +25,10 @@ pub trait Runner {
     /// Runs the test under `schedule`. The driver fills in the outcome.
     fn run(&mut self, schedule: &Schedule, limits: Limits) -> io::Result<Execution>;
 
+    /// Says that the next calls of [`Self::run`] are likely to ask for `upcoming(0)`, `upcoming(1)` and so on. The runner may begin
+    /// those schedules on other cores.
+    fn run_ahead(&mut self, _upcoming: &dyn Fn(u64) -> Schedule, _limits: Limits) {}
+
     /// The real time since the exploration of the test began.
     fn elapsed(&self) -> Duration;
 

@@ -1,12 +1,9 @@
 //! The reasons for which a failed execution does not count, and the tally of such executions. `set_aside.rs` decides.
 
-use crate::execution::Failure;
+use crate::{execution::Failure, seen::Seen};
 use delay_formats::numbers::{count, grouped};
 use delay_sim::wire::Schedule;
-use std::{
-    collections::{BTreeMap, HashSet},
-    hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher},
-};
+use std::collections::BTreeMap;
 
 /// Why a failure says nothing about the program.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -64,8 +61,7 @@ pub struct ExcusedFailure {
 /// All schedules of a test that have failed and were set aside.
 #[derive(Debug, Clone, Default)]
 pub struct SetAside {
-    /// The hashes of their schedules, which take far less memory in a long search than the schedules would.
-    seen: HashSet<u64>,
+    seen: Seen,
     /// By the excuse, the kind of failure, and the code address of the first unusual panic.
     failures: BTreeMap<(Excuse, Failure, Option<u32>), ExcusedFailure>,
 }
@@ -73,7 +69,7 @@ pub struct SetAside {
 impl SetAside {
     /// Counts `schedule`, unless it has run before.
     pub(crate) fn add(&mut self, excuse: Excuse, failure: Failure, panic: Option<u32>, schedule: Schedule) {
-        if !self.seen.insert(BuildHasherDefault::<DefaultHasher>::default().hash_one(&schedule)) {
+        if !self.seen.insert(&schedule) {
             return;
         }
         let new = || ExcusedFailure { excuse, schedules: 0, example: schedule.clone() };
@@ -101,7 +97,8 @@ impl SetAside {
     /// For the line of a result, such as "12 set aside (timeout, io-error)".
     pub(crate) fn summary(&self) -> Option<String> {
         let names: Vec<&str> = self.counts().into_keys().map(Excuse::name).collect();
-        (!names.is_empty()).then(|| format!("{} set aside ({})", grouped(self.seen.len() as u64), names.join(", ")))
+        (!names.is_empty())
+            .then(|| format!("{} set aside ({})", grouped(self.counts().values().sum()), names.join(", ")))
     }
 
     /// For the details, one for each excuse.

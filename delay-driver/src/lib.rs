@@ -34,6 +34,7 @@ mod random_incidents;
 mod rechecks;
 pub mod risk;
 pub mod search;
+mod seen;
 mod serial;
 mod set_aside;
 mod signature;

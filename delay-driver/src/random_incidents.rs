@@ -67,8 +67,9 @@ impl Incidents {
 
     fn is_done<R: Runner>(&self, driver: &Driver<R>) -> bool {
         let usual = SAMPLES_MIN.max(SAMPLES_PER_CALL * u64::from(self.scale.calls));
-        let has_enough = self.samples >= usual && driver.budget.is_default() && driver.conditions.have_all_held();
-        driver.budget.samples.map_or(has_enough, |samples| self.samples >= samples)
+        let next = driver.budget.incident_number(self.samples);
+        let has_enough = next > usual && driver.budget.is_default() && driver.conditions.have_all_held();
+        driver.budget.samples.map_or(has_enough, |samples| next > samples)
     }
 
     /// Takes samples until the runner's clock reaches the `deadline`.
@@ -79,10 +80,13 @@ impl Incidents {
         deadline: Duration,
     ) -> Result<(), Stop> {
         while !self.is_done(driver) && driver.runner.elapsed() < deadline && !driver.runner.is_interrupted() {
-            self.samples += 1;
             self.settings = survey.without_known_risks(&self.settings);
-            let requested = self.sample(&driver.budget, self.samples);
-            let execution = driver.run(&requested, driver.budget.limits(driver.time_left()))?;
+            let (budget, limits) = (driver.budget, driver.budget.limits(driver.time_left()));
+            let upcoming = |ahead| self.sample(&budget, budget.incident_number(self.samples + ahead));
+            driver.runner.run_ahead(&upcoming, limits);
+            let requested = upcoming(0);
+            let execution = driver.run(&requested, limits)?;
+            self.samples += 1;
             driver.faults.add(&execution);
             if driver.is_new_failure(&requested, &execution)? {
                 driver.check_default(&survey.default)?;

@@ -48,6 +48,10 @@ impl<T> Variable<T> {
     }
 }
 
+/// The part of a divided search.
+pub const SHARD: Variable<shard::Shard> =
+    Variable::new("DELAY_SHARD", |text| text.parse().map_err(|_| shard::EXPECTED.to_owned()));
+
 /// The text of a variable. An empty variable counts as not set.
 pub fn text(name: &str) -> Option<String> {
     env::var(name).ok().filter(|text| !text.is_empty())
@@ -74,7 +78,7 @@ pub fn read_all() -> Result<Overrides, ConfigError> {
         fingerprints: Variable::new("DELAY_FINGERPRINTS", |text| small_number(text, 0..=u32::MAX)).read()?,
         max_steps: MAX_STEPS.read()?,
         jobs: Variable::new("DELAY_JOBS", |text| small_number(text, 1..=JOBS_MAX)).read()?,
-        shard: Variable::new("DELAY_SHARD", |text| text.parse().map_err(|_| shard::EXPECTED.to_owned())).read()?,
+        shard: SHARD.read()?,
         checkpoint: text("DELAY_CHECKPOINT"),
         checkpoint_every_ms: Variable::new("DELAY_CHECKPOINT_EVERY", time).read()?,
         resume: Variable::new("DELAY_RESUME", switch).read()?,

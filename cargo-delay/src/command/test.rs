@@ -167,9 +167,10 @@ fn plan<'a>(
     is_provisional: bool,
 ) -> Plan<'a> {
     let TestArgs { search, runner, .. } = arguments;
-    // A delay test searches on all cores, an unchanged test on one.
+    // A delay test searches on all cores, an unchanged test on one and on those that are idle.
+    let cores = search.jobs.map_or_else(cores, |jobs| jobs as usize);
     let are_unchanged = tests.iter().all(is_unchanged);
-    let usual = if are_unchanged { search.jobs.map_or_else(cores, |jobs| jobs as usize) } else { 1 };
+    let usual = if are_unchanged { cores } else { 1 };
     // A suite that passes under `cargo test` is surveyed whole: one flaky test must not hide the others.
     let goes_on = runner.no_fail_fast || are_unchanged && !runner.fail_fast;
     let threads = runner.test_threads.map_or(usual, |threads| threads as usize);
@@ -178,6 +179,7 @@ fn plan<'a>(
         request: if runner.reach { Command::Reach } else { Command::Test },
         overrides: overrides(search, config, threads.min(tests.len())),
         threads,
+        cores,
         on_failure: if goes_on { OnFailure::GoOn } else { OnFailure::Stop },
         interrupt,
         cutoff: is_provisional.then(|| Instant::now() + optimise::PATIENCE),

@@ -5,6 +5,7 @@
 
 mod backstop;
 pub(crate) mod family;
+pub(crate) mod idle_cores;
 pub(crate) mod interrupt;
 pub(crate) mod outcome;
 mod output;
@@ -63,6 +64,8 @@ pub(crate) struct Plan<'a> {
     pub(crate) overrides: Overrides,
     /// How many tests at a time, at least 1.
     pub(crate) threads: usize,
+    /// How many cores the run may use. Tests can borrow those that have no test of their own.
+    pub(crate) cores: usize,
     /// Whether a failure ends the run.
     pub(crate) on_failure: OnFailure,
     /// Heard while tests run.
@@ -112,12 +115,17 @@ pub(crate) fn run(plan: &Plan<'_>, mut tell: impl FnMut(RunEvent) -> Result<(), 
     let scratch = scratch.map_err(|error| Error::File { path: std::env::temp_dir(), error })?;
     let control =
         Control { interrupt: plan.interrupt, halted: AtomicBool::new(false), abandoned: AtomicBool::new(false) };
-    let next = AtomicUsize::new(0);
+    let threads = plan.threads.min(plan.tests.len());
+    let (next, busy) = (AtomicUsize::new(0), &AtomicUsize::new(threads));
+    idle_cores::offer(scratch.path(), threads..plan.cores);
     let (sender, receiver) = mpsc::channel();
     thread::scope(|scope| {
-        for _ in 0..plan.threads.min(plan.tests.len()) {
+        for _ in 0..threads {
             let (sender, control, next, scratch) = (sender.clone(), &control, &next, scratch.path());
-            scope.spawn(move || work(plan, control, next, scratch, &sender));
+            scope.spawn(move || {
+                work(plan, control, next, scratch, &sender);
+                idle_cores::offer(scratch, busy.fetch_sub(1, Ordering::Relaxed) - 1..plan.cores);
+            });
         }
         drop(sender);
         let result = listen(&receiver, &mut tell);
@@ -135,6 +143,7 @@ pub(crate) fn each(tests: &[Test], request: Request, interrupt: &Interrupt) -> R
         request,
         overrides: Overrides::default(),
         threads: 1,
+        cores: 1,
         on_failure: OnFailure::GoOn,
         interrupt,
         cutoff: None,
@@ -467,6 +476,7 @@ pub(crate) mod tests {
             request: Request::Test,
             overrides: Overrides::default(),
             threads: 1,
+            cores: 1,
             on_failure: OnFailure::GoOn,
             interrupt: &interrupt,
             cutoff: None,

@@ -191,6 +191,7 @@ mod tests {
             request: Command::Test,
             overrides: Overrides::default(),
             threads: 1,
+            cores: 1,
             on_failure: OnFailure::Stop,
             interrupt: &Interrupt::default(),
             cutoff: Some(Instant::now() + patience),

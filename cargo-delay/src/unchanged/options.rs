@@ -155,14 +155,12 @@ impl UnchangedArgs {
             ("--max-states", search.max_states.is_some()),
             ("--max-cache", search.max_cache.is_some()),
             ("--fingerprints", search.fingerprints.is_some()),
-            ("--shard", search.shard.is_some()),
             ("--checkpoint", search.checkpoint.is_some()),
             ("--reach", runner.reach),
         ];
         let Some((name, _)) = options.into_iter().find(|(_, is_given)| *is_given) else {
             return Ok(());
         };
-        let instead = if name == "--shard" { "; --partition divides a run by its tests" } else { "" };
-        Err(Error::Usage(format!("{name} applies only to delay tests, not to unchanged tests{instead}")))
+        Err(Error::Usage(format!("{name} applies only to delay tests, not to unchanged tests")))
     }
 }

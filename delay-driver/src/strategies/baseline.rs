@@ -28,7 +28,7 @@ impl Strategy for Baseline {
             }
             let schedule = shared.default_with(vec![shared.capped(candidate.deviation)]);
             shared.coverage.tried.insert(candidate.place);
-            if shared.seen.insert(schedule.clone()) {
+            if shared.seen.insert(&schedule) {
                 self.running = Some(candidate.place);
                 return Some(schedule);
             }

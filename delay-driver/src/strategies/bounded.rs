@@ -95,7 +95,7 @@ impl Strategy for Bounded {
         let schedule = shared.default_with(self.pending.iter_mut().find_map(VecDeque::pop_front)?);
         self.needs_branches = true;
         shared.bounded_schedules += 1;
-        shared.seen.insert(schedule.clone());
+        shared.seen.insert(&schedule);
         Some(schedule)
     }
 

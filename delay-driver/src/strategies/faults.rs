@@ -57,7 +57,7 @@ impl Strategy for Faults {
         let turn = *self.running.insert(self.turns.pop_first()?);
         let deviation = Deviation { alternative: turn.alternative, ..self.points[turn.point].deviation.clone() };
         let schedule = shared.default_with(vec![deviation]);
-        shared.seen.insert(schedule.clone());
+        shared.seen.insert(&schedule);
         shared.bounded_schedules += 1;
         Some(schedule)
     }

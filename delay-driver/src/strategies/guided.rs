@@ -67,7 +67,7 @@ impl Strategy for Guided {
             let milestone = self.milestones.values_mut().filter(|it| it.has_offers()).min_by_key(|it| it.schedules)?;
             let offers = milestone.offers.iter_mut().find(|offers| !offers.is_empty())?;
             let schedule = offers.swap_remove(self.random.draw() as usize % offers.len());
-            if shared.seen.insert(schedule.clone()) {
+            if shared.seen.insert(&schedule) {
                 milestone.schedules += 1;
                 shared.guided_schedules += 1;
                 return Some(schedule);

@@ -4,12 +4,13 @@ use crate::{
     allowance::{self, Allowance},
     budget::{Budget, SIDE_SEARCH_SHARE},
     execution::Execution,
+    seen::Seen,
 };
 use delay_sim::wire::{
     Candidate, Deviation, Explorer, Fact, Fault, REQUEST, Relevance, Schedule, Settings, Switch, WITHIN_CALL, delay,
     mix,
 };
-use std::collections::{BTreeMap, BTreeSet, HashSet};
+use std::collections::{BTreeMap, BTreeSet};
 
 /// The most delays in a sample, unless the user sets `--max-delays`.
 const DEFAULT_DELAYS_MAX: u32 = 3;
@@ -120,8 +121,8 @@ pub(super) struct Shared {
     /// The highest alternative that a deviation may have. This limits how late a task is.
     pub(super) alternative_max: u32,
     pub(super) coverage: Coverage,
-    /// The schedules with deviations that have been handed out, so that none runs twice.
-    pub(super) seen: HashSet<Schedule>,
+    /// The schedules with deviations that have been handed out, so that they do not run twice.
+    pub(super) seen: Seen,
     /// The steps of all executions, and the fixed cost of each. Unlike time, work is the same on every machine.
     pub(super) work: u64,
     pub(super) allowance: Allowance,
@@ -153,7 +154,7 @@ impl Shared {
             max_delays: budget.max_delays.unwrap_or(DEFAULT_DELAYS_MAX),
             alternative_max: u32::MAX,
             coverage: Coverage { allows_no_delay: budget.max_delays == Some(0), ..Coverage::default() },
-            seen: HashSet::new(),
+            seen: Seen::default(),
             work: 0,
             allowance: Allowance::FULL,
             adapts_allowance: false,

@@ -93,7 +93,7 @@ impl Stratified {
             let mut schedule = Schedule::clone(&base);
             schedule.deviations.truncate(delays as usize - 1);
             schedule.deviations.push(shared.capped(deviation));
-            if shared.seen.insert(schedule.clone()) {
+            if shared.seen.insert(&schedule) {
                 place.pass += place.stride;
                 shared.coverage.tried.insert(*key);
                 return Some(schedule);

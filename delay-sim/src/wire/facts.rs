@@ -111,6 +111,9 @@ named! {
         OutOfMemory = "out-of-memory",
         /// With an [`Evaluation`] and a tab for each `sometimes!` line that it has evaluated.
         Conditions = "conditions",
+        /// It may have changed a file outside `TMPDIR`, or has bound a Unix socket, so two executions cannot run at once. Only
+        /// [`Draw::Measure`](super::Draw::Measure) looks at every path.
+        SharesFiles = "shares-files",
         /// With the caller of the panic.
         UnjoinedPanic = "unjoined-panic",
         /// It ended at something that cannot be simulated, in words.

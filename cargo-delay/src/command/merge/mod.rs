@@ -217,6 +217,9 @@ fn verdict(shards: &[(Shard, &SavedTest)]) -> Judged {
     if !expected.is_empty() {
         return (Verdict::ExpectedFailure, expected.join("\n"), None);
     }
+    if let Some(judged) = of_unchanged_test(shards) {
+        return judged;
+    }
     let risks = those(&Status::Risk(BEYOND_BOUND_RISK.to_owned()));
     match all(shards) {
         Ok((verdict, text, _)) if verdict.is_success() && !risks.is_empty() && those(&Status::Stopped).is_empty() => (
@@ -227,6 +230,23 @@ fn verdict(shards: &[(Shard, &SavedTest)]) -> Judged {
         Ok(judged) => judged,
         Err(why) => error(why),
     }
+}
+
+/// The shards of an unchanged test differ only in their random incidents. Each has a verdict of its own, and the worst one counts.
+/// Returns `None` for a delay test, whose shards have numbers to add up.
+fn of_unchanged_test(shards: &[(Shard, &SavedTest)]) -> Option<Judged> {
+    let results =
+        shards.iter().map(|(shard, test)| Some((*shard, test.finished.as_ref().filter(|it| it.covered.is_none())?)));
+    let results = results.collect::<Option<Vec<_>>>().filter(|all| all.iter().any(|(_, it)| it.summary.is_some()))?;
+    let (shard, worst) = results
+        .iter()
+        .min_by_key(|(_, it)| (!matches!(it.verdict, Verdict::Risk(_)), it.verdict == Verdict::Passed))?;
+    let details: Vec<String> = results.iter().map(|(shard, it)| by(*shard, &it.coverage)).collect();
+    Some((
+        worst.verdict.clone(),
+        details.join("\n"),
+        Some(by(*shard, worst.summary.as_ref().unwrap_or(&worst.coverage))),
+    ))
 }
 
 /// What a shard says, and which.

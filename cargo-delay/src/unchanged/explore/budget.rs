@@ -36,6 +36,7 @@ pub(super) fn resolve(flags: &Overrides, job: &Job) -> Result<(Budget, Terms), C
         max_delays: variables::MAX_DELAYS.read_unless(flags.max_delays)?,
         memory: process_memory.min(limits.test_memory()),
         seed: mix(test_name, variables::SEED.read_unless(flags.seed)?.unwrap_or(0)) >> (u64::BITS - SEED_BITS),
+        shard: variables::SHARD.read_unless(flags.shard)?.unwrap_or_default(),
         explorer: variables::EXPLORER.read_unless(flags.explorer.clone())?.as_deref().map(explorer).transpose()?,
         ..Budget::default()
     };

@@ -4,10 +4,12 @@
 
 mod attach;
 mod budget;
+mod connection;
 mod excused;
 mod finding;
 mod gateway;
 mod incident;
+mod lookahead;
 mod names;
 mod pasted_test;
 mod profile;

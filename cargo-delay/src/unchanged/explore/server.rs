@@ -1,6 +1,11 @@
 //! Has the test binary run one schedule after another.
 
-use super::{gateway::Gateway, sharing};
+use super::{
+    connection::{self, Connection},
+    gateway::Gateway,
+    lookahead::Lookahead,
+    sharing,
+};
 use crate::{
     run::{family::Family, outcome::is_sigkill},
     suite::job::{JOB_ENV, Job},
@@ -15,18 +20,17 @@ use delay_formats::{
 };
 use delay_sim::{
     access::{ACCESS_ENV, CONFINED_ENV},
-    wire::{Database, Limits, MAP_ENV, OUTPUT_ENV, Reply, Schedule},
+    wire::{Database, Fact, Limits, MAP_ENV, Schedule},
 };
 use std::{
     fs::{self, File},
-    io::{self, BufRead as _, BufReader, Read as _, Write as _},
+    io::{self, Read as _, Write as _},
     path::{Path, PathBuf},
-    process::{Child, ChildStdin, ChildStdout, Command, Stdio},
+    process::{Child, Command, Stdio},
     slice::SliceIndex,
     thread,
     time::{Duration, Instant},
 };
-use tempfile::TempDir;
 
 /// The simulator keeps Rust's prints below this. C's go past it.
 const OUTPUT_BYTES_MAX: u64 = 4 << 20;
@@ -36,11 +40,9 @@ const PROGRESS_EVERY_MS: u64 = 200;
 /// The test binary, stopped before its `main`.
 pub(super) struct Server<'a> {
     child: Child,
-    requests: ChildStdin,
-    replies: BufReader<ChildStdout>,
-    output: PathBuf,
-    /// The test's `TMPDIR`, emptied before each execution.
-    temporary: TempDir,
+    connection: Connection,
+    /// `None` once it is known that executions could disturb each other.
+    lookahead: Option<Lookahead>,
     runner: Option<String>,
     pub(super) gateway: Gateway<'a>,
     emitter: &'a Emitter,
@@ -89,19 +91,14 @@ pub(super) fn simulated(job: &Job, through: &[String], temporary: &Path) -> Comm
 
 impl<'a> Server<'a> {
     pub(super) fn start(job: &'a Job, emitter: &'a Emitter, scratch: &Path) -> io::Result<Self> {
-        let temporary = tempfile::Builder::new().prefix("").tempdir_in(scratch)?;
-        let (output, mut command) =
-            (temporary.path().with_extension("output"), simulated(job, &job.runner, temporary.path()));
-        let gateway = Gateway::new(job, output.with_extension("access"))?;
-        command.env(ACCESS_ENV, &gateway.file);
-        let mut child = command.env(OUTPUT_ENV, &output).stdin(Stdio::piped()).stdout(Stdio::piped()).spawn()?;
-        let (requests, replies) = child.stdin.take().zip(child.stdout.take()).expect("both are piped");
+        let temporary = connection::temporary_directory(scratch)?;
+        let mut command = simulated(job, &job.runner, temporary.path());
+        let gateway = Gateway::new(job, temporary.path().with_extension("access"))?;
+        let (child, connection) = Connection::open(command.env(ACCESS_ENV, &gateway.file), temporary)?;
         Ok(Self {
             child,
-            requests,
-            replies: BufReader::new(replies),
-            output,
-            temporary,
+            connection,
+            lookahead: Some(Lookahead::new(command, scratch)),
             runner: job.runner.first().cloned(),
             gateway,
             emitter,
@@ -113,10 +110,8 @@ impl<'a> Server<'a> {
     }
 
     fn execute(&mut self, schedule: &Schedule, limits: Limits) -> io::Result<Execution> {
-        if !fs::read_dir(&self.temporary).is_ok_and(|mut entries| entries.next().is_none()) {
-            // What cannot be removed shows as a difference between executions.
-            let _ = fs::remove_dir_all(&self.temporary);
-            fs::create_dir_all(&self.temporary)?;
+        if let Some(execution) = self.lookahead.as_mut().and_then(|it| it.take(schedule, limits)) {
+            return Ok(execution);
         }
         self.prepare_servers(limits.is_narrated)?;
         let output = limits.is_narrated.then(|| self.new_output()).transpose()?;
@@ -133,26 +128,8 @@ impl<'a> Server<'a> {
     }
 
     fn ask(&mut self, request: &str) -> io::Result<Execution> {
-        // If it has ended, the missing answer says more.
-        let _ = self.requests.write_all(request.as_bytes());
-        let (mut execution, mut bytes) = (Execution::default(), Vec::new());
-        while self.replies.read_until(b'\n', &mut bytes)? > 0 {
-            // `from_utf8` is quicker than the lossy conversion, and nearly all lines are valid.
-            let line = str::from_utf8(&bytes).map_or_else(|_| String::from_utf8_lossy(&bytes), Into::into);
-            match Reply::parse(line.trim_end_matches('\n')) {
-                Some(Reply::Candidate(candidate)) => execution.candidates.push(candidate),
-                Some(Reply::Swept(swept)) => execution.swept.push(swept),
-                Some(Reply::Taken(taken)) => execution.taken.push(taken),
-                Some(Reply::Event(event)) => execution.events.push(event),
-                Some(Reply::Stack(stack)) => execution.stacks.push(stack),
-                Some(Reply::Callable(callable)) => execution.callables.push(callable),
-                Some(Reply::Call(call)) => execution.calls.push(call),
-                Some(Reply::Fact(fact, text)) => drop(execution.facts.insert(fact, text)),
-                Some(Reply::Totals(totals)) => execution.totals = totals,
-                Some(Reply::Exit(status)) => return Ok(Execution { status, ..execution }),
-                None => {}
-            }
-            bytes.clear();
+        if let Some(execution) = self.connection.ask(request)? {
+            return Ok(execution);
         }
         let cause = self.runner.as_ref().map_or_else(String::new, |runner| {
             format!(". Does cargo's runner `{runner}` pass on the environment, standard input and standard output?")
@@ -180,8 +157,8 @@ impl<'a> Server<'a> {
 
     fn new_output(&self) -> io::Result<File> {
         // Truncating would make ext4 write the old contents out.
-        let _ = fs::remove_file(&self.output);
-        File::create_new(&self.output)
+        let _ = fs::remove_file(&self.connection.output);
+        File::create_new(&self.connection.output)
     }
 }
 
@@ -191,6 +168,7 @@ impl Runner for Server<'_> {
         while self.gateway.grant(&execution)? {
             execution = self.execute(schedule, limits)?;
         }
+        self.lookahead.take_if(|_| execution.has(Fact::SharesFiles) || execution.has(Fact::OutsideWork));
         let (elapsed_ms, progress) = (self.elapsed().as_millis() as u64, &mut self.progress);
         progress.executions += 1;
         progress.steps += u64::from(execution.totals.steps);
@@ -200,6 +178,12 @@ impl Runner for Server<'_> {
             self.emitter.send(Event::Progress(*progress));
         }
         Ok(execution)
+    }
+
+    fn run_ahead(&mut self, upcoming: &dyn Fn(u64) -> Schedule, limits: Limits) {
+        if let (Some(lookahead), Some(terms)) = (&mut self.lookahead, &self.terms) {
+            lookahead.begin(upcoming, limits, terms.memory_bytes);
+        }
     }
 
     fn elapsed(&self) -> Duration {

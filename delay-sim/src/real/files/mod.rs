@@ -21,7 +21,7 @@ use crate::{
         frames,
     },
     scheduler::Scheduler,
-    wire::{Fault, Rule, Settings},
+    wire::{Draw, Fact, Fault, Rule, Settings},
 };
 pub(crate) use errors::Operation;
 use inodes::Inodes;
@@ -30,6 +30,7 @@ use libc::c_char;
 use locks::Locks;
 use std::{
     collections::BTreeMap,
+    env,
     ffi::{CStr, OsStr},
     fs,
     ops::Range,
@@ -89,6 +90,20 @@ fn present_call(scheduler: &Scheduler, describe: impl FnOnce() -> [String; 2]) -
     let [text, target] = if scheduler.limits.is_narrated { describe() } else { Default::default() };
     let stack = scheduler.processes[scheduler.current].origin.stack;
     Call { host: scheduler.disk_host(), site: scheduler.user_site(frames::site()), stack, text, target }
+}
+
+/// The program is about to change `name`. The measurement of an incident notes if other executions could see that.
+///
+/// # Safety
+/// The path is null or a C string.
+unsafe fn note_shared_file(scheduler: &mut Scheduler, name: At) {
+    if scheduler.schedule.draw != Some(Draw::Measure) {
+        return;
+    }
+    let path = resolve(name).ancestors().find_map(|path| path.canonicalize().ok()).unwrap_or_default();
+    if path != Path::new("/dev/null") && !env::temp_dir().canonicalize().is_ok_and(|own| path.starts_with(own)) {
+        scheduler.facts.learn(Fact::SharesFiles, "");
+    }
 }
 
 impl Files {
@@ -155,6 +170,9 @@ impl Files {
         action: &str,
         call: impl FnOnce() -> i32,
     ) -> i32 {
+        for name in names {
+            note_shared_file(scheduler, *name);
+        }
         let host = scheduler.disk_host();
         if host == 0 && self.disk.is_clean() || !scheduler.follows(Rule::PowerCuts) {
             return call();
@@ -227,6 +245,9 @@ impl Files {
         flags: i32,
         call: impl FnOnce() -> i32,
     ) -> i32 {
+        if flags & (libc::O_ACCMODE | libc::O_CREAT) != libc::O_RDONLY {
+            note_shared_file(scheduler, name);
+        }
         if !self.records(scheduler) {
             return call();
         }
@@ -255,6 +276,7 @@ impl Files {
     /// `mode` is a C string.
     pub(crate) unsafe fn opens_stream(&mut self, scheduler: &mut Scheduler, function: &str, mode: *const c_char) {
         if CStr::from_ptr(mode).to_bytes().iter().any(|letter| b"wa+".contains(letter)) {
+            scheduler.facts.learn(Fact::SharesFiles, "");
             self.is_not_modelled(scheduler, &format!("`{function}` for writing"));
         }
     }

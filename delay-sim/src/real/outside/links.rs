@@ -161,6 +161,7 @@ fn identity(name: &str) -> Option<String> {
 impl Outside {
     /// Notes that the test has bound the real socket `fd`, so that a refusal there is part of the test. The kernel may have chosen the name.
     pub(crate) fn binds_unix(&mut self, scheduler: &mut Scheduler, fd: i32) {
+        scheduler.facts.learn(Fact::SharesFiles, "");
         // SAFETY: zeros are a valid address, and the kernel writes no more than `size` bytes of it.
         unsafe {
             let (mut bound, mut size) =

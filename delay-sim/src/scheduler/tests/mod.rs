@@ -3,7 +3,7 @@
 pub(crate) mod program;
 
 use super::Wait;
-use crate::wire::{Effect, Explorer, Fact, Fault, MILLISECOND, NEVER, Schedule, delay};
+use crate::wire::{Effect, Explorer, Fact, Fault, Incident, MILLISECOND, NEVER, Schedule, delay};
 use program::{
     Op::{self, Load, Park, Settle, Sleep, SpinUntil, Store, TickUntil, Unpark, WorkUntil, YieldUntil},
     X, Y, Z, line, run, schedule, start, switch,
@@ -49,6 +49,28 @@ fn random_numbers_depend_on_the_seed_and_not_on_the_draws_of_others() {
     };
     assert_eq!(draws(1, 0), draws(1, 5));
     assert_eq!(BTreeSet::from_iter([draws(1, 0), draws(2, 0)].concat()).len(), 4);
+}
+
+#[test]
+fn a_light_incident_has_the_turns_and_times_of_one_with_a_log() {
+    // The first thread starves the second, which then runs at once when it is woken.
+    let threads: [&[Op]; 3] = [
+        &[WorkUntil(X), Unpark(Z), Load(X), Store(Y), Sleep(0), Load(Y)],
+        &[Store(X), Park(Z, SECOND), Sleep(0), Load(Y)],
+        &[SpinUntil(Y), Sleep(0), Store(Y)],
+    ];
+    for (seed, explorer) in (0..).zip(["rr", "rtc", "ordered", "prr", "prr"]) {
+        let [light, logged] = [true, false].map(|is_light| {
+            let mut schedule = Schedule { seed, ..schedule(explorer, &[]) };
+            schedule.settings.incident = Some(Incident::default());
+            let mut scheduler = start(schedule);
+            scheduler.is_light = is_light;
+            let order = run(&mut scheduler, &threads).order;
+            assert_eq!(scheduler.history.log.entries.is_empty(), is_light);
+            (order, scheduler.turns_digest, scheduler.clock.now())
+        });
+        assert_eq!(light, logged, "{explorer}");
+    }
 }
 
 #[test]

@@ -1,0 +1,67 @@
+//! The pipes to a test binary that runs schedules, and the temporary directory of those schedules.
+
+use delay_driver::execution::Execution;
+use delay_sim::wire::{OUTPUT_ENV, Reply};
+use std::{
+    fs,
+    io::{self, BufRead as _, BufReader, Write as _},
+    path::{Path, PathBuf},
+    process::{Child, ChildStdin, ChildStdout, Command, Stdio},
+};
+use tempfile::TempDir;
+
+pub(super) struct Connection {
+    requests: ChildStdin,
+    replies: BufReader<ChildStdout>,
+    /// The file to which a narrated execution prints.
+    pub(super) output: PathBuf,
+    /// The test's `TMPDIR`.
+    temporary: TempDir,
+}
+
+/// A new directory for [`Connection::open`]. All have names of one length, so that executions have the same addresses.
+pub(super) fn temporary_directory(scratch: &Path) -> io::Result<TempDir> {
+    tempfile::Builder::new().prefix("").tempdir_in(scratch)
+}
+
+impl Connection {
+    /// Starts the test binary, which stops before its `main`. The caller has to end the child.
+    pub(super) fn open(command: &mut Command, temporary: TempDir) -> io::Result<(Child, Self)> {
+        let output = temporary.path().with_extension("output");
+        command.env("TMPDIR", temporary.path()).env(OUTPUT_ENV, &output);
+        let mut child = command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn()?;
+        let (requests, replies) = child.stdin.take().zip(child.stdout.take()).expect("both are piped");
+        Ok((child, Self { requests, replies: BufReader::new(replies), output, temporary }))
+    }
+
+    /// Empties the temporary directory, and sends a `request`. Returns `None` if the test binary has ended.
+    pub(super) fn ask(&mut self, request: &str) -> io::Result<Option<Execution>> {
+        if !fs::read_dir(&self.temporary).is_ok_and(|mut entries| entries.next().is_none()) {
+            // What cannot be removed shows as a difference between executions.
+            let _ = fs::remove_dir_all(&self.temporary);
+            fs::create_dir_all(&self.temporary)?;
+        }
+        // If it has ended, the missing answer says more.
+        let _ = self.requests.write_all(request.as_bytes());
+        let (mut execution, mut bytes) = (Execution::default(), Vec::new());
+        while self.replies.read_until(b'\n', &mut bytes)? > 0 {
+            // `from_utf8` is quicker than the lossy conversion, and nearly all lines are valid.
+            let line = str::from_utf8(&bytes).map_or_else(|_| String::from_utf8_lossy(&bytes), Into::into);
+            match Reply::parse(line.trim_end_matches('\n')) {
+                Some(Reply::Candidate(candidate)) => execution.candidates.push(candidate),
+                Some(Reply::Swept(swept)) => execution.swept.push(swept),
+                Some(Reply::Taken(taken)) => execution.taken.push(taken),
+                Some(Reply::Event(event)) => execution.events.push(event),
+                Some(Reply::Stack(stack)) => execution.stacks.push(stack),
+                Some(Reply::Callable(callable)) => execution.callables.push(callable),
+                Some(Reply::Call(call)) => execution.calls.push(call),
+                Some(Reply::Fact(fact, text)) => drop(execution.facts.insert(fact, text)),
+                Some(Reply::Totals(totals)) => execution.totals = totals,
+                Some(Reply::Exit(status)) => return Ok(Some(Execution { status, ..execution })),
+                None => {}
+            }
+            bytes.clear();
+        }
+        Ok(None)
+    }
+}
