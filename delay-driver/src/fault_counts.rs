@@ -1,7 +1,7 @@
 //! Counts the faults that the searches of a test have injected, and finds the allowed kinds that apply nowhere.
 
 use crate::execution::Execution;
-use delay_formats::numbers::grouped;
+use delay_formats::numbers::{count, grouped};
 use delay_sim::wire::{AllowedFault, Fact, Fault};
 use std::collections::BTreeMap;
 
@@ -15,7 +15,7 @@ fn remedy(fault: Fault) -> &'static str {
         Fault::Duplicate => "`duplicate` needs UDP",
         Fault::Partition | Fault::PartialPartition => "to be cut off, a server has to run on a `Node` of its own",
         Fault::Crash => "to crash, code has to send or write files on a `Node`, or run in `crash_test`",
-        Fault::Pause => "to pause, a server has to run on a `Node`",
+        Fault::Pause => "`pause` needs a server on a `Node`, and the search for the risk `outages`",
         Fault::IoError => "`io-error` needs calls on files",
     }
 }
@@ -30,11 +30,12 @@ impl FaultCounts {
         }
     }
 
-    /// Such as "faults injected: 412 partition, 380 crash".
+    /// Such as "792 faults (412 partition, 380 crash)".
     pub(crate) fn injected(&self) -> Option<String> {
         let applied = self.0.values().filter(|it| it.applies);
         let counts: Vec<_> = applied.map(|it| format!("{} {}", grouped(it.injected), it.fault)).collect();
-        (!counts.is_empty()).then(|| format!("faults injected: {}", counts.join(", ")))
+        (!counts.is_empty())
+            .then(|| format!("{} ({})", count(self.0.values().map(|it| it.injected).sum(), "fault"), counts.join(", ")))
     }
 
     /// Names the allowed kinds that have applied nowhere.

@@ -25,7 +25,7 @@ const SAMPLES_MIN: u64 = 512;
 /// The outages of a sample end once it has taken this many times the work of an execution without faults.
 const LENGTH_FACTOR: u64 = 2;
 
-/// One sample in this many is [`LONG_FACTOR`] times as long, and likewise among those. All of them take as much work as the others.
+/// One sample in this many is [`LONG_FACTOR`] times as long, and likewise among those. Together they take as much work as the others.
 const LONG_PERIOD: u64 = 8;
 const LONG_FACTOR: u64 = 4;
 
@@ -47,7 +47,6 @@ impl Incidents {
         let settings = Settings { incident: Some(Incident::default()), ..settings.clone() };
         let schedule = Schedule::new(settings.clone(), driver.budget.seed, Vec::new());
         let execution = driver.run_to_end(&Schedule { draw: Some(Draw::Measure), ..schedule })?;
-        driver.faults.add(&execution);
         let scale = execution.facts.get(&Fact::Scale).and_then(|text| text.parse::<Scale>().ok());
         let (usual_work, unknown) = (allowance::work(&execution), BTreeSet::new());
         Ok(scale.filter(|it| it.calls > 0).map(|scale| Self { settings, scale, usual_work, samples: 0, unknown }))
@@ -60,7 +59,13 @@ impl Incidents {
         // The rest of the steps is for telling a recovery from a hang.
         let steps = work.min((budget.max_steps / 2).into()) as u32;
         let most_faults = budget.max_delays.unwrap_or(u32::MAX);
-        let draw = Some(Draw::Sample(Sample { scale: self.scale, steps, most_faults, is_long: rank > 0 }));
+        let draw = Some(Draw::Sample(Sample {
+            scale: self.scale,
+            steps,
+            most_faults,
+            may_have_latency: true,
+            is_long: rank > 0,
+        }));
         let explorer = budget.explorer.or(Explorer::ALL.get(lot as usize % 8).copied()).unwrap_or(Explorer::Rr);
         Schedule { draw, ..Schedule::new(Settings { explorer, ..self.settings.clone() }, lot >> u32::BITS, Vec::new()) }
     }

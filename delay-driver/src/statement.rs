@@ -90,10 +90,10 @@ impl Statement {
         }
     }
 
-    /// Counts the injected `faults` after the first clause of a pass, and names the kinds that have applied nowhere within that clause.
+    /// Counts the injected `faults` in the first clause of a pass, and names the kinds that have applied nowhere.
     pub fn add_faults(&mut self, faults: &FaultCounts) {
         let end = self.claim.find(CLAUSE_SEPARATOR).unwrap_or(self.claim.len());
-        for (separator, text) in [(CLAUSE_SEPARATOR, faults.injected()), (", but ", faults.inert())] {
+        for (separator, text) in [(", but ", faults.inert()), (", ", faults.injected())] {
             if let Some(text) = text {
                 self.claim.insert_str(end, &format!("{separator}{text}"));
                 self.lines.push(text);
@@ -194,7 +194,9 @@ fn claim(survey: &Survey, conditions: &Conditions, set_aside: &SetAside) -> Stri
     let (total, mut races) = (count(schedules.max(1) + survey.races.schedules, "schedule"), survey.races.claims.iter());
     // The first clause is never left out, so it holds all counts of work that was skipped or discarded.
     let mut counts = vec![races.next().map_or(total.clone(), |race| format!("{race} in {total}"))];
-    counts.extend(set_aside.summary().into_iter().chain(survey.as_written.as_ref().and_then(faults_tried)));
+    // In a cluster, the single crashes are only a small part of the faults.
+    let single_faults = survey.as_written.as_ref().filter(|_| incidents.is_none()).and_then(faults_tried);
+    counts.extend(set_aside.summary().into_iter().chain(single_faults));
     let mut clauses = vec![counts.join(", ")];
     let gaps = [
         (matches!(survey.multi_thread, MultiThread::AlwaysFails(_)), "it needs its flavor"),

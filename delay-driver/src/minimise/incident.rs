@@ -1,13 +1,18 @@
 //! Makes an incident as mild as its failure allows: fewer faults, then smaller partitions and shorter outages.
 
 use super::Minimiser;
-use crate::driver::Runner;
+use crate::{budget::Budget, driver::Runner, random_incidents::Incidents};
 use delay_formats::shrink::remove_unneeded;
-use delay_sim::wire::{Disruption, Explorer, Incident, Injection, MILLISECOND, Schedule};
+use delay_sim::wire::{
+    Disruption, Draw, Explorer, Fact, Fault, Incident, Injection, MILLISECOND, Schedule, Settings, Switch,
+};
 use std::io;
 
 /// A change to one fault can make another unnecessary, so all are tried again, up to this many times.
 const ROUNDS_MAX: usize = 3;
+
+/// The most samples in one search for a milder incident.
+const SAMPLES_MAX: u64 = 100;
 
 fn with(schedule: &Schedule, injections: &[Injection]) -> Schedule {
     let mut schedule = schedule.clone();
@@ -46,8 +51,48 @@ fn milder(injection: &Injection, end: u64) -> Vec<Injection> {
 }
 
 impl<R: Runner> Minimiser<'_, R> {
-    pub(super) fn reduce_incident(&mut self, schedule: &Schedule, incident: &Incident) -> io::Result<Schedule> {
-        let (mut schedule, mut injections) = (schedule.clone(), incident.0.clone());
+    /// Leaving out latency or a fault shifts all later events away from their faults. So after shrinking the incident, this samples
+    /// new ones without latency: first without outages, so that a failure is not taken for a risk, and then with fewer faults.
+    pub(super) fn reduce_incident(&mut self, schedule: &Schedule) -> io::Result<Schedule> {
+        let smallest = self.shrink(schedule)?;
+        let execution = self.driver.run_to_end(&smallest)?;
+        let smallest = execution.resolved(&smallest);
+        let injections = smallest.settings.incident.as_ref().map_or(&[][..], |it| &it.0);
+        let (size, is_risk) = (injections.len() as u32, execution.has(Fact::HasUnstatedOutage));
+        let mild = smallest.settings.with(Switch::NoOutages);
+        let mut other = None;
+        if is_risk && injections.iter().filter_map(|it| it.disruption.fault()).all(Fault::can_be_instant) {
+            other = self.sample_failure(&mild, size)?;
+        }
+        if other.is_none() && size > 1 {
+            other = self.sample_failure(if is_risk { &smallest.settings } else { &mild }, size - 1)?;
+        }
+        other.map_or(Ok(smallest), |other| self.reduce_incident(&other))
+    }
+
+    /// Looks for the same failure among random incidents that have no latency, and at most so many `faults`.
+    fn sample_failure(&mut self, settings: &Settings, faults: u32) -> io::Result<Option<Schedule>> {
+        let Some(incidents) = Incidents::measure(self.driver, settings)? else { return Ok(None) };
+        let max_delays = Some(faults.min(self.driver.budget.max_delays.unwrap_or(u32::MAX)));
+        let budget = Budget { max_delays, explorer: Some(Explorer::Rr), ..self.driver.budget };
+        for nth in 1..=SAMPLES_MAX {
+            if self.search_time_left().is_none() {
+                break;
+            }
+            let mut requested = incidents.sample(&budget, nth);
+            if let Some(Draw::Sample(sample)) = &mut requested.draw {
+                sample.may_have_latency = false;
+            }
+            if self.still_fails(&requested)? {
+                return Ok(Some(self.driver.run_to_end(&requested)?.resolved(&requested)));
+            }
+        }
+        Ok(None)
+    }
+
+    fn shrink(&mut self, schedule: &Schedule) -> io::Result<Schedule> {
+        let (mut schedule, mut injections) =
+            (schedule.clone(), schedule.settings.incident.clone().unwrap_or_default().0);
         for _ in 0..ROUNDS_MAX {
             let before = with(&schedule, &injections);
             let mut round_robin = before.clone();
@@ -63,8 +108,7 @@ impl<R: Runner> Minimiser<'_, R> {
                 break;
             }
         }
-        let smallest = with(&schedule, &injections);
-        Ok(self.driver.run_to_end(&smallest)?.resolved(&smallest))
+        Ok(with(&schedule, &injections))
     }
 
     /// Replaces the fault at `index` with a milder one that keeps the failure. Returns whether there was one.

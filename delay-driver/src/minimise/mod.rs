@@ -82,7 +82,7 @@ pub fn confirm<R: Runner>(
         deadline: now.saturating_add(time_left).saturating_add(OVERTIME),
     };
     let schedule = match &schedule.settings.incident {
-        Some(incident) => minimiser.reduce_incident(schedule, incident)?,
+        Some(_) => minimiser.reduce_incident(schedule)?,
         None => minimiser.reduce_delays(schedule)?,
     };
     let schedule = minimiser.simplify_crashes(schedule)?;

@@ -74,8 +74,10 @@ impl Injection {
 
     /// Whether it is harsher than the faults of release 0.4, which deviations still inject.
     pub fn is_outage(&self) -> bool {
-        use Disruption::{Crash, Drop, Duplicate, NoAnswer};
-        !matches!(self.disruption, Drop | NoAnswer | Duplicate | Crash) || self.lasts > 0 || self.call == 0
+        !self.disruption.fault().is_some_and(Fault::can_be_instant)
+            || self.disruption == Disruption::PowerCut
+            || self.lasts > 0
+            || self.call == 0
     }
 }
 
@@ -176,6 +178,7 @@ record! {
         /// After this step all outages end, and no further fault comes.
         steps: u32,
         most_faults: u32,
+        may_have_latency: bool,
         /// The first outage is to outlast all waits of the program.
         is_long: bool,
     }

@@ -41,6 +41,13 @@ named! {
     }
 }
 
+impl Fault {
+    /// Whether an incident can have it without an outage.
+    pub fn can_be_instant(self) -> bool {
+        matches!(self, Self::Drop | Self::Duplicate | Self::Crash)
+    }
+}
+
 named! {
     /// A setting that is on or off.
     Switch {

@@ -2,6 +2,7 @@
 
 mod builds;
 mod causes;
+mod clusters;
 mod delay_bound;
 mod disk;
 mod exports;

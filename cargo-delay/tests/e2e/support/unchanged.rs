@@ -6,8 +6,9 @@ use std::{fs, sync::LazyLock};
 /// Depends on `delay-tokio`, so it needs no flag.
 pub(crate) static SERVICE: LazyLock<Project> = LazyLock::new(|| {
     let source = format!("package = 'delay-tokio', path = '{}/tokio'", env!("CARGO_MANIFEST_DIR"));
-    let modules = "mod bugs; mod conditions; mod correct; mod disk; mod guide; mod special;";
+    let modules = "mod bugs; mod clusters; mod conditions; mod correct; mod disk; mod guide; mod special;";
     let project = package_depending("service", &source, modules, "\ntempfile = '3'");
+    project.write("src/clusters.rs", include_str!("../../unchanged/clusters.rs"));
     project.write("src/conditions.rs", include_str!("../../unchanged/conditions.rs"));
     project.write("src/correct.rs", include_str!("../../unchanged/correct.rs"));
     project.write("src/disk.rs", include_str!("../../unchanged/disk.rs"));

@@ -26,8 +26,7 @@ fn millisecond(scheduler: &Scheduler) -> u64 {
 
 /// Whether a random incident may have one more `fault`.
 fn may_inject(scheduler: &Scheduler, fault: Fault) -> bool {
-    let can_be_instant = matches!(fault, Fault::Drop | Fault::Duplicate | Fault::Crash);
-    scheduler.budgets.has_left(fault) && (can_be_instant || scheduler.allows_outages())
+    scheduler.budgets.has_left(fault) && (fault.can_be_instant() || scheduler.allows_outages())
 }
 
 pub(crate) struct Injector {

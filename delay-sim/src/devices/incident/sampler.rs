@@ -50,7 +50,6 @@ pub(super) struct Sampler {
     gap: u64,
     /// The kind of the next fault, while it waits for a call that is an occasion for it.
     next: Option<Fault>,
-    has_begun: bool,
 }
 
 impl Sampler {
@@ -58,7 +57,7 @@ impl Sampler {
         let mut random = Stream::new(seed, "incident");
         let focuses = [Focus::All, Focus::NearWrites, Focus::Rare].into_iter().filter(|it| it.calls(sample.scale) > 0);
         let focus = random.pick(focuses).unwrap_or(Focus::All);
-        Self { gap: random.below(focus.calls(sample.scale)), sample, random, focus, next: None, has_begun: false }
+        Self { gap: random.below(focus.calls(sample.scale)), sample, random, focus, next: None }
     }
 
     /// The faults to inject at this call or soon after it. The call is an occasion for these `faults`.
@@ -75,7 +74,7 @@ impl Sampler {
             return injections;
         }
         let here = Injection::new(Disruption::Latency, hosts.name(occasion.host), occasion.at, occasion.nth);
-        if !hosts.nodes.is_empty() && !std::mem::replace(&mut self.has_begun, true) {
+        if !hosts.nodes.is_empty() && std::mem::take(&mut self.sample.may_have_latency) {
             injections.extend(self.latency(scheduler, &here));
         }
         if !self.focus.has(occasion) {

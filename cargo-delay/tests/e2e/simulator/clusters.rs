@@ -1,0 +1,49 @@
+//! Scripted faults and random incidents, on the programs of `tests/unchanged/clusters.rs`.
+
+use crate::support::unchanged::{SERVICE, explore};
+
+#[test]
+fn the_controls_of_a_node_do_what_they_say() {
+    explore("4", "clusters::scripted").ends_with(0).says(&["5 tests run: 5 passed"]);
+}
+
+#[test]
+fn random_incidents_have_each_kind_of_outage() {
+    explore("5000", "clusters::risky --deny outages").ends_with(100).says(&[
+        "closes no connection",
+        "the node stays down",
+        "the partition goes on",
+        "only the client reaches the node",
+        "the node stands still",
+        "an old datagram returns",
+        "6 failed",
+    ]);
+}
+
+#[test]
+fn an_outage_is_a_risk_until_the_test_states_its_limits() {
+    explore("100", "clusters::risky::downtime --deny risks").ends_with(0).says(&["risk `outages`", "limit_outages"]);
+    explore("30", "clusters::risky::downtime --without outages").ends_with(0).says(&["1 passed"]);
+    explore("500", "clusters::limited::overtaking").ends_with(100).says(&["overtakes another"]).does_not_say("risk `");
+    explore("60", "outlasts_the_limit keepalive_notices").ends_with(0).says(&["2 passed"]);
+}
+
+#[test]
+fn faults_that_apply_nowhere_are_named() {
+    explore("10", "partition_on_loopback").says(&["OPEN", "`partition` applied nowhere", "on a `Node`"]);
+    explore("30", "keepalive_notices --faults duplicate=1").says(&["PASS", "but `duplicate` applied nowhere"]);
+}
+
+#[test]
+fn the_count_of_faults_is_what_the_program_has_seen() {
+    SERVICE.write("losses", "");
+    let mut command = SERVICE.command(&["test", "counts_its_losses", "--samples", "20", "--jobs", "1", "-v"]);
+    command.env("LOSSES", SERVICE.path("losses"));
+    let outcome = SERVICE.outcome(command);
+    let mut losses: Vec<u32> = SERVICE.read("losses").chars().filter_map(|it| it.to_digit(10)).collect();
+    assert_eq!(losses.iter().max(), Some(&2));
+    // After the default schedule, the measurement and the incidents, the first deviation runs twice to check determinism.
+    losses.remove(23);
+    let lost: u32 = losses.iter().sum();
+    outcome.says(&["20 random incidents", &format!("{lost} faults ({lost} drop)")]);
+}
