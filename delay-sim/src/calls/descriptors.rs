@@ -68,7 +68,7 @@ wrap! {
         sim.files.locks.close(fd);
         sim.files.owners.remove(&fd);
         sim.scheduler.kernel_now().close(fd);
-        sim.made_room(close::real(fd))
+        sim.made_room(fd, close::real(fd))
     }
 
     fn dup(sim, fd: i32) -> i32 {

@@ -5,7 +5,7 @@ use crate::{
     history::races::Use,
     kernel::Object,
     machine::{errno::fail, real_time::nanoseconds},
-    real::descriptor::{events_of, is_any_ready, is_blocking, is_ready, timeout},
+    real::descriptor::{events_of, is_blocking, is_ready, timeout},
     scheduler::Wait,
     turns::Sim,
     wire::{MILLISECOND, SOCKETS},
@@ -74,7 +74,8 @@ impl Descriptor<'_> {
             return epoll_wait::real(fd, events, most, 0);
         };
         self.sim.await_any(&[(fd, libc::POLLIN)], from_milliseconds(milliseconds));
-        let real = epoll_wait::real(fd, events, most, 0).max(0) as usize;
+        let is_quiet = self.sim.outside.quiet_epolls.contains(fd, libc::POLLIN);
+        let real = if is_quiet { 0 } else { epoll_wait::real(fd, events, most, 0).max(0) as usize };
         let simulated = self.sim.scheduler.kernel_now().take_events(epoll, most as usize - real);
         for (at, &(found, data)) in (real..).zip(&simulated) {
             events.add(at).write(epoll_event { events: found, u64: data });
@@ -88,7 +89,11 @@ impl Sim {
     fn await_any(&mut self, fds: &[(i32, i16)], time: Option<u64>) -> bool {
         self.touch(SOCKETS, Use::Read);
         let deadline = time.map(|time| self.scheduler.clock.after(time));
-        while !is_any_ready(self.scheduler.kernel_now(), fds) {
+        // A program that polls in a loop may never let all processes wait.
+        if time == Some(0) {
+            self.outside.quiet_epolls.clear();
+        }
+        while !self.outside.quiet_epolls.is_any_ready(self.scheduler.kernel_now(), fds) {
             if time == Some(0) || !self.block(Wait::Io(fds.to_vec()), deadline) {
                 return false;
             }
@@ -131,7 +136,7 @@ wrap! {
             let wanted = (operation != libc::EPOLL_CTL_DEL).then(|| ((*event).events, (*event).u64));
             sim.scheduler.kernel.set_interest(epoll, fd, wanted);
         }
-        sim.delivered(result)
+        sim.delivered_on(fd, result)
     }
 
     fn epoll_wait(sim, epoll: i32, events: *mut epoll_event, most: i32, milliseconds: i32) -> i32 {

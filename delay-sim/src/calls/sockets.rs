@@ -125,7 +125,7 @@ impl Descriptor<'_> {
                 self.retry(libc::POLLIN, 0, accept)
                     .map(|new| self.sim.files.owns_socket(self.sim.scheduler, new as i32)),
             );
-            return self.sim.made_room(accepted);
+            return self.sim.made_room(fd, accepted);
         };
         let accepted = self.retry(libc::POLLIN, 0, |sim| sim.scheduler.kernel_now().accept(listener));
         answer(accepted.map(|accepted| {
@@ -236,7 +236,7 @@ wrap! {
 
     fn shutdown(sim, fd: i32, how: i32) -> i32 {
         sim.before_socket_use();
-        let Some(socket) = sim.scheduler.kernel.socket(fd) else { return sim.made_room(shutdown::real(fd, how)) };
+        let Some(socket) = sim.scheduler.kernel.socket(fd) else { return sim.made_room(fd, shutdown::real(fd, how)) };
         let result = sim.scheduler.kernel_now().shutdown(socket, how);
         sim.delivered(answer(result.map(|()| 0)))
     }

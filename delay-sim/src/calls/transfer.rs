@@ -40,6 +40,10 @@ impl<'a> Transfer<'a> {
 }
 
 impl Transfer<'_> {
+    fn has_short_io(&self) -> bool {
+        !self.sim.scheduler.has(Switch::NoShortIo) && !self.sim.scheduler.is_incident()
+    }
+
     /// The buffer to use instead of those of `message`, if the schedule moves fewer than the `available` bytes.
     ///
     /// # Safety
@@ -48,8 +52,7 @@ impl Transfer<'_> {
         let Self { fd, site, .. } = *self;
         let first = buffers::parts(message).iter().find(|part| part.iov_len > 0)?;
         let whole = first.iov_len.min(available);
-        let is_off = self.sim.scheduler.has(Switch::NoShortIo) || self.sim.scheduler.is_incident();
-        if whole < 2 || site.caller == 0 || is_off || !is_stream(fd) {
+        if whole < 2 || site.caller == 0 || !self.has_short_io() || !is_stream(fd) {
             return None;
         }
         let outcomes = match events {
@@ -98,7 +101,7 @@ impl Transfer<'_> {
                 result
             }),
         };
-        let result = self.sim.made_room(answer(result));
+        let result = self.sim.made_room(fd, answer(result));
         self.sim.polled(result)
     }
 
@@ -175,8 +178,8 @@ impl Transfer<'_> {
     pub(super) unsafe fn send(&mut self, message: &msghdr) -> isize {
         let Self { fd, flags, .. } = *self;
         self.sim.crash_point(Before::Output);
-        let (mut asked, blocks) = (*message, is_blocking(fd, flags));
-        let mut short = self.shortened(message, if blocks { 0 } else { usize::MAX }, OUT);
+        let (mut asked, is_whole) = (*message, !self.has_short_io() || is_blocking(fd, flags));
+        let mut short = self.shortened(message, if is_whole { 0 } else { usize::MAX }, OUT);
         if let Some(short) = &mut short {
             (asked.msg_iov, asked.msg_iovlen) = (short, 1);
         }
@@ -200,7 +203,7 @@ impl Transfer<'_> {
                 checked(libc::send(fd, rest.as_ptr().cast(), rest.len(), flags | libc::MSG_DONTWAIT))
             })),
         };
-        self.sim.delivered(result)
+        self.sim.delivered_on(fd, result)
     }
 
     fn send_bytes(&mut self, socket: usize, bytes: &[u8]) -> Result<isize, i32> {

@@ -23,7 +23,7 @@ pub(crate) fn is_open(fd: i32) -> bool {
     flags(fd) & libc::O_PATH == 0
 }
 
-fn has_real_events(object: Option<Object>) -> bool {
+pub(super) fn has_real_events(object: Option<Object>) -> bool {
     matches!(object, None | Some(Object::Epoll(_)))
 }
 
@@ -41,18 +41,6 @@ pub(crate) fn events_of(kernel: &Kernel, fd: i32, events: i16) -> i16 {
         unsafe { libc::poll(&raw mut asked, 1, 0) };
     }
     simulated | asked.revents
-}
-
-/// Whether the real kernel certainly has no event for any of `fds`. That is the usual case, and takes one call for all of them.
-pub(super) fn are_quiet<'a>(kernel: &Kernel, fds: impl Iterator<Item = &'a (i32, i16)>) -> bool {
-    let real = fds.filter(|(fd, _)| has_real_events(kernel.object(*fd)));
-    let mut asked: Vec<_> = real.map(|&(fd, events)| pollfd { fd, events, revents: 0 }).collect();
-    // SAFETY: it gets as many entries as there are.
-    asked.is_empty() || unsafe { libc::poll(asked.as_mut_ptr(), asked.len() as libc::nfds_t, 0) } == 0
-}
-
-pub(crate) fn is_any_ready(kernel: &Kernel, fds: &[(i32, i16)]) -> bool {
-    fds.iter().any(|(fd, events)| is_ready(kernel, *fd, *events))
 }
 
 pub(crate) fn is_ready(kernel: &Kernel, fd: i32, events: i16) -> bool {

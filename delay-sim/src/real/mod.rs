@@ -13,3 +13,4 @@ pub(crate) mod epochs;
 pub(crate) mod files;
 pub(crate) mod output;
 pub(crate) mod outside;
+mod quiet_epolls;

@@ -150,7 +150,7 @@ impl Sim {
                 self.end_outages();
             }
             if self.scheduler.has_kernel_news() {
-                self.deliver();
+                self.outside.deliver_simulated(self.scheduler);
             }
             if self.devices.servers.is_time_to_serve(self.scheduler) && self.outside.serve(self.scheduler, self.devices)
             {

@@ -36,11 +36,20 @@ impl Sim {
         result
     }
 
-    /// Passes on the result of a call that has made room, or let go of something.
-    pub(crate) fn made_room<T>(&mut self, result: T) -> T {
+    /// The same for a call on `fd`, which may be simulated.
+    pub(crate) fn delivered_on<T>(&mut self, fd: i32, result: T) -> T {
+        if self.scheduler.kernel.socket(fd).is_none() {
+            return self.delivered(result);
+        }
+        self.outside.deliver_simulated(self.scheduler);
+        result
+    }
+
+    /// Passes on the result of a call on `fd` that has made room, or let go of something.
+    pub(crate) fn made_room<T>(&mut self, fd: i32, result: T) -> T {
         self.touch(SOCKETS, Use::Write);
         self.scheduler.wake(usize::MAX, |wait| *wait == Wait::Release);
-        self.delivered(result)
+        self.delivered_on(fd, result)
     }
 
     /// Passes on the result of a call that looks for input. A thread that finds none again and again is spinning, and gives way.

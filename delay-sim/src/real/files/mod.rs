@@ -25,7 +25,7 @@ use crate::{
 };
 pub(crate) use errors::Operation;
 use inodes::Inodes;
-pub(crate) use inodes::descriptor_path;
+pub(crate) use inodes::{descriptor_path, raise_descriptor_limit};
 use libc::c_char;
 use locks::Locks;
 use std::{

@@ -14,10 +14,7 @@ mod activity;
 pub(crate) mod children;
 mod links;
 
-use super::{
-    descriptor::{are_quiet, is_any_ready, simulated_events_of},
-    driver,
-};
+use super::{descriptor::simulated_events_of, driver, quiet_epolls::QuietEpolls};
 use crate::{
     access::Access,
     devices::{
@@ -73,6 +70,7 @@ pub(crate) struct Outside {
     pub(crate) access: Access,
     /// In the order of the connections of [`Servers`].
     pub(crate) links: Vec<Link>,
+    pub(crate) quiet_epolls: QuietEpolls,
     activity: Activity,
     pub(crate) has_started_child: bool,
     /// The children that the schedule delays, each with the step of its start.
@@ -376,14 +374,20 @@ impl Outside {
 
     /// Wakes those whose descriptors are ready, or whose children have ended. Returns whether there were any.
     pub(crate) fn deliver(&mut self, scheduler: &mut Scheduler) -> bool {
+        self.quiet_epolls.clear();
+        self.deliver_simulated(scheduler)
+    }
+
+    /// The same after an event that has changed no real descriptor.
+    pub(crate) fn deliver_simulated(&mut self, scheduler: &mut Scheduler) -> bool {
         let errno = errno();
         scheduler.kernel_now();
         self.settle_children();
         let awaited = scheduler.waits().flat_map(|wait| if let Wait::Io(fds) = wait { &fds[..] } else { &[] });
-        let is_quiet = are_quiet(&scheduler.kernel, awaited);
+        let is_quiet = self.quiet_epolls.are_quiet(scheduler, awaited);
         let woken = scheduler.wake_by_kernel(usize::MAX, |kernel, wait| match wait {
             Wait::Io(fds) if is_quiet => fds.iter().any(|&(fd, events)| simulated_events_of(kernel, fd, events) != 0),
-            Wait::Io(fds) => is_any_ready(kernel, fds),
+            Wait::Io(fds) => self.quiet_epolls.is_any_ready(kernel, fds),
             Wait::Socket(socket, events) => kernel.events(Object::Socket(*socket)) & (events | ERR | HUP) != 0,
             Wait::Child(kind, id, options) => is_wait_over(*kind, *id, *options),
             _ => false,

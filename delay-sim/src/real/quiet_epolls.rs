@@ -1,0 +1,51 @@
+//! Saves most of the system calls that ask whether a real descriptor is ready.
+//!
+//! Each runtime waits in an epoll, which watches simulated sockets and a few real descriptors, such as the runtime's waker. Traffic
+//! on a simulated socket cannot make a real descriptor ready. So an incident remembers which epolls have had no real event, until
+//! the program uses a real descriptor, or until all processes wait.
+
+use super::descriptor::{has_real_events, is_ready, simulated_events_of};
+use crate::{history::table::Table, kernel::Kernel, scheduler::Scheduler};
+use libc::pollfd;
+
+/// By descriptor: the events that the real kernel was asked for in vain.
+#[derive(Default)]
+pub(crate) struct QuietEpolls(Table<u32, i16>);
+
+impl QuietEpolls {
+    pub(crate) fn clear(&mut self) {
+        self.0.clear();
+    }
+
+    pub(crate) fn contains(&self, fd: i32, events: i16) -> bool {
+        self.0.get(&fd.cast_unsigned()) == Some(&events)
+    }
+
+    /// Whether the real kernel has no event for any of `fds`. This takes at most one system call.
+    pub(super) fn are_quiet<'a>(&mut self, scheduler: &Scheduler, fds: impl Iterator<Item = &'a (i32, i16)>) -> bool {
+        let unknown =
+            fds.filter(|(fd, events)| !self.contains(*fd, *events) && has_real_events(scheduler.kernel.object(*fd)));
+        let mut asked: Vec<_> = unknown.map(|&(fd, events)| pollfd { fd, events, revents: 0 }).collect();
+        if asked.is_empty() {
+            return true;
+        }
+        // SAFETY: it gets as many entries as there are.
+        let ready = unsafe { libc::poll(asked.as_mut_ptr(), asked.len() as libc::nfds_t, 0) };
+        if ready >= 0 && scheduler.is_incident() {
+            let quiet = asked.iter().filter(|it| it.revents == 0 && scheduler.kernel.object(it.fd).is_some());
+            self.0.extend(quiet.map(|it| (it.fd.cast_unsigned(), it.events)));
+        }
+        ready == 0
+    }
+
+    /// Whether one of `fds` has one of its events, in either kernel.
+    pub(crate) fn is_any_ready(&self, kernel: &Kernel, fds: &[(i32, i16)]) -> bool {
+        fds.iter().any(|&(fd, events)| {
+            if self.contains(fd, events) {
+                simulated_events_of(kernel, fd, events) != 0
+            } else {
+                is_ready(kernel, fd, events)
+            }
+        })
+    }
+}
