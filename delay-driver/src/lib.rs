@@ -30,7 +30,7 @@ mod oracle;
 pub mod outside;
 pub mod phases;
 pub mod races;
-mod random_incidents;
+pub mod random_incidents;
 mod rechecks;
 pub mod risk;
 pub mod search;

@@ -113,7 +113,7 @@ impl Incidents {
 }
 
 /// Whether a test whose default execution is `first` may have incidents. The clock of a real server would not follow their outages.
-fn applies(first: &Execution) -> bool {
+pub fn applies(first: &Execution) -> bool {
     first.has(Fact::AllowedFaults) && first.has(Fact::UsesNetwork) && !first.has(Fact::OutsideWork)
 }
 

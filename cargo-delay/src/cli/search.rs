@@ -69,10 +69,10 @@ pub(crate) struct SearchArgs {
     /// or four times the steps of the first.
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]
     pub(crate) max_steps: Option<u64>,
-    /// How many threads search one delay test, or how many unchanged tests run at a time [default: all cores].
+    /// How many threads search one delay test, or how many cores all unchanged tests share [default: all cores].
     #[arg(short, long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=i64::from(JOBS_MAX)))]
     pub(crate) jobs: Option<u32>,
-    /// Search only one part of each delay test's schedules, such as 2/4. Other machines search the other parts.
+    /// Search only one part of each delay test's schedules, or of an unchanged test's random incidents, such as 2/4. Other machines search the other parts.
     #[arg(long, value_name = "I/N")]
     pub(crate) shard: Option<Shard>,
     /// Save the search of each delay test in this directory, so that --resume can continue it.

@@ -407,6 +407,7 @@ pub(crate) mod tests {
     /// The runs of `tests` in the order they ended.
     fn run_all(tests: &[Test], threads: usize, on_failure: OnFailure, interrupt: &Interrupt) -> Vec<(usize, TestRun)> {
         let plan = Plan {
+            cores: 1,
             tests,
             request: Request::Test,
             overrides: Overrides::default(),

@@ -382,6 +382,27 @@ mod tests {
     }
 
     #[test]
+    fn an_unchanged_test_has_the_worst_verdict_of_its_shards() {
+        for (verdicts, expected) in [
+            ([Verdict::Passed, Verdict::Passed], Status::Passed),
+            ([Verdict::Passed, Verdict::Unfinished], Status::Unfinished),
+            ([Verdict::Unfinished, Verdict::Risk("outages".to_owned())], Status::Risk("outages".to_owned())),
+        ] {
+            let reports = two(|part| {
+                let mut event = finished(verdicts[part.number() as usize - 1].clone(), Covered::default());
+                if let Event::Finished(finished) = &mut event {
+                    (finished.covered, finished.summary) = (None, Some("50 schedules".to_owned()));
+                }
+                run(vec![event], End::Success)
+            });
+            assert_eq!(
+                merged(&reports),
+                (expected, "shard 1/2: what it covered\nshard 2/2: what it covered".to_owned())
+            );
+        }
+    }
+
+    #[test]
     fn the_reports_must_be_of_one_run_and_all_of_its_shards() {
         let of = |number, of| report(shard(number, of), &["a"], || passed(shard(number, of), &[]));
         assert_eq!(fit_of(vec![of(2, 3), of(3, 3), of(1, 3)]), "");

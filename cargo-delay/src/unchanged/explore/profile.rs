@@ -1,12 +1,13 @@
-//! Asks for the optimisation of the dependencies in which a test spends its time (`build/optimise.rs`).
+//! Asks for the optimisation of the crates in which a test spends its time (`build/optimise.rs`).
 
 use super::session::Session;
 use crate::unchanged::code_map::crate_of;
-use delay_driver::execution::Execution;
+use delay_driver::{execution::Execution, random_incidents};
 use delay_sim::wire::{Addresses, Fact};
 use std::{
     collections::{BTreeMap, BTreeSet},
     fs, io,
+    time::Duration,
 };
 
 /// A crate is hot if it has this many samples, and one in [`SHARE_DIVISOR`] of all. With fewer, a search completes its work in time.
@@ -17,17 +18,31 @@ const SHARE_DIVISOR: usize = 10;
 /// its time half that of the server.
 const OUTSIDE_WORK_PER_SAMPLE: u64 = 16_000;
 
+/// Optimising tokio and the test's package takes about a minute, and makes random incidents about a fifth quicker. That pays from this
+/// budget on.
+const LONG_BUDGET: Duration = Duration::from_mins(5);
+
 impl Session<'_> {
     /// Lists the hot crates of the default execution, `first`, that are not optimised yet. Returns whether there are any.
     pub(super) fn requests_optimisation(&self, first: &Execution) -> io::Result<bool> {
-        let samples =
-            first.facts.get(&Fact::Samples).and_then(|text| text.parse::<Addresses>().ok()).unwrap_or_default().0;
         // A number of schedules has no time limit that the test could miss.
         let needs_many =
             (!first.candidates.is_empty() || first.has(Fact::HasTasks)) && self.driver.budget.samples.is_none();
-        let Some(optimised) = self.job.optimised.as_ref().filter(|_| needs_many && samples.len() >= SAMPLES_MIN) else {
-            return Ok(false);
-        };
+        let Some(optimised) = self.job.optimised.as_ref().filter(|_| needs_many) else { return Ok(false) };
+        let mut hot = self.hot_dependencies(first)?;
+        hot.extend(hot_in_incidents(first, self.driver.budget.time, &self.job.package));
+        hot.retain(|krate| !optimised.crates.contains(krate));
+        fs::create_dir_all(&optimised.list)?;
+        hot.iter().try_for_each(|krate| fs::write(optimised.list.join(krate), ""))?;
+        Ok(!hot.is_empty())
+    }
+
+    fn hot_dependencies(&self, first: &Execution) -> io::Result<BTreeSet<String>> {
+        let samples =
+            first.facts.get(&Fact::Samples).and_then(|text| text.parse::<Addresses>().ok()).unwrap_or_default().0;
+        if samples.len() < SAMPLES_MIN {
+            return Ok(BTreeSet::new());
+        }
         let (names, mut counts) = (self.names()?, BTreeMap::<String, usize>::new());
         for address in samples.iter().filter(|address| **address != 0) {
             if let Some(krate) = crate_of(&names.symbol(*address)) {
@@ -36,9 +51,29 @@ impl Session<'_> {
         }
         let beside_server = (first.outside_work() / OUTSIDE_WORK_PER_SAMPLE) as usize;
         counts.retain(|_, count| *count >= SAMPLES_MIN.max(samples.len() / SHARE_DIVISOR).max(beside_server));
-        let hot: BTreeSet<String> = counts.into_keys().filter(|krate| !optimised.crates.contains(krate)).collect();
-        fs::create_dir_all(&optimised.list)?;
-        hot.iter().try_for_each(|krate| fs::write(optimised.list.join(krate), ""))?;
-        Ok(!hot.is_empty())
+        Ok(counts.into_keys().collect())
+    }
+}
+
+/// The crates to optimise for the random incidents of a test in `package`, to which the user has given this `time`.
+fn hot_in_incidents(first: &Execution, time: Option<Duration>, package: &str) -> Vec<String> {
+    let pays = time >= Some(LONG_BUDGET) && first.has(Fact::HasNodes) && random_incidents::applies(first);
+    if pays { vec!["tokio".to_owned(), package.replace('-', "_")] } else { Vec::new() }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_long_search_of_a_cluster_has_tokio_and_its_package_optimised() {
+        let facts = [Fact::HasNodes, Fact::AllowedFaults, Fact::UsesNetwork].map(|fact| (fact, String::new())).into();
+        let cluster = Execution { facts, ..Execution::default() };
+        assert_eq!(hot_in_incidents(&cluster, Some(LONG_BUDGET), "my-raft"), ["tokio", "my_raft"]);
+        for (first, time) in
+            [(&cluster, None), (&cluster, Some(LONG_BUDGET / 2)), (&Execution::default(), Some(LONG_BUDGET))]
+        {
+            assert!(hot_in_incidents(first, time, "my-raft").is_empty());
+        }
     }
 }

@@ -29,6 +29,20 @@ fn an_outage_is_a_risk_until_the_test_states_its_limits() {
 }
 
 #[test]
+fn cores_do_not_change_a_finding() {
+    let [one, three] = [1, 3].map(|jobs| {
+        let outcome = explore("500", &format!("clusters::limited::overtaking --jobs {jobs}")).ends_with(100);
+        outcome.stderr.lines().find(|line| line.contains("random incident")).unwrap().to_owned()
+    });
+    assert_eq!(one, three);
+}
+
+#[test]
+fn shards_divide_the_random_incidents() {
+    explore("10", "keepalive_notices --shard 2/2 -v").ends_with(0).says(&[" 5 random incidents"]);
+}
+
+#[test]
 fn faults_that_apply_nowhere_are_named() {
     explore("10", "partition_on_loopback").says(&["OPEN", "`partition` applied nowhere", "on a `Node`"]);
     explore("30", "keepalive_notices --faults duplicate=1").says(&["PASS", "but `duplicate` applied nowhere"]);
@@ -36,8 +50,9 @@ fn faults_that_apply_nowhere_are_named() {
 
 #[test]
 fn the_count_of_faults_is_what_the_program_has_seen() {
+    // The program writes to this file, so none of its executions may run ahead on the second core.
     SERVICE.write("losses", "");
-    let mut command = SERVICE.command(&["test", "counts_its_losses", "--samples", "20", "--jobs", "1", "-v"]);
+    let mut command = SERVICE.command(&["test", "counts_its_losses", "--samples", "20", "--jobs", "2", "-v"]);
     command.env("LOSSES", SERVICE.path("losses"));
     let outcome = SERVICE.outcome(command);
     let mut losses: Vec<u32> = SERVICE.read("losses").chars().filter_map(|it| it.to_digit(10)).collect();
