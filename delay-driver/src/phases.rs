@@ -110,7 +110,7 @@ fn search<R: Runner>(
 }
 
 /// Whether the test leaves its flavor open, and has tasks that several threads could run. Nodes have runtimes of their own.
-fn may_use_several_threads(first: &Execution) -> bool {
+pub(crate) fn may_use_several_threads(first: &Execution) -> bool {
     let has_tasks = first.has(Fact::HasTasks) && (!first.has(Fact::HasNodes) || first.has(Fact::BodyRunsTasks));
     first.has(Fact::MayConvert) && has_tasks && !first.has(Fact::PausesTime)
 }

@@ -104,7 +104,7 @@ impl Incidents {
 }
 
 /// Whether a test whose default execution is `first` may have incidents. The clock of a real server would not follow their outages.
-fn applies(first: &Execution) -> bool {
+pub(crate) fn applies(first: &Execution) -> bool {
     first.has(Fact::AllowedFaults) && first.has(Fact::UsesNetwork) && !first.has(Fact::OutsideWork)
 }
 

@@ -1,5 +1,6 @@
 //! The strategies, the phases and the minimiser, against a fake test whose executions are logged.
 
+mod alone;
 mod conditions;
 mod fake;
 mod faults;

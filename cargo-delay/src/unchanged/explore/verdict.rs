@@ -6,11 +6,15 @@ use delay_driver::{
     execution::Execution,
     phases,
     statement::{CLAUSE_SEPARATOR, Statement},
+    strategies::alone,
     survey::{Stop, Survey},
 };
 use delay_formats::protocol::{Event, Verdict};
 use delay_sim::wire::{Fact, Settings};
-use std::{io, time::UNIX_EPOCH};
+use std::{env, io, time::UNIX_EPOCH};
+
+/// Internal, for `benches/simulator/strategies.py`: names of strategies, with commas. Each runs alone, in place of the search.
+const STRATEGIES_ENV: &str = "CARGO_DELAY_STRATEGIES";
 
 const NO_TIME: &str = "not explored: the run had no time left for this test (see --run-budget)";
 
@@ -33,6 +37,9 @@ impl Session<'_> {
             Ok(survey) => survey,
             Err(stop) => return self.stopped(stop),
         };
+        if let Ok(names) = env::var(STRATEGIES_ENV) {
+            return self.measure_strategies(&survey, &names);
+        }
         survey.accepted_races.clone_from(&self.job.policy.accepted_races);
         if self.requests_optimisation(&survey.first)? {
             self.emitter.send(Event::Postponed);
@@ -83,6 +90,16 @@ impl Session<'_> {
             Ok(()) => self.conclude(survey),
             Err(stop) => self.stopped(stop),
         }
+    }
+
+    /// Leaves the test open, and gives the number of each strategy's first failing schedule.
+    fn measure_strategies(&mut self, survey: &Survey, names: &str) -> io::Result<Ended> {
+        let mut counts = Vec::new();
+        for name in names.split(',') {
+            let found = alone::first_failure(&mut self.driver, survey, name)?;
+            counts.push(found.map_or_else(|| format!("{name}=-"), |schedules| format!("{name}={schedules}")));
+        }
+        Ok(self.inconclusive(&format!("only measured, because {STRATEGIES_ENV} is set: {}", counts.join(" "))))
     }
 
     fn stopped(&mut self, stop: Stop) -> io::Result<Ended> {
