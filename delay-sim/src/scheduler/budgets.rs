@@ -34,7 +34,11 @@ impl Budgets {
     }
 
     pub(crate) fn has_left(&self, fault: Fault) -> bool {
-        self.left.get(&fault).is_some_and(|left| *left > 0)
+        self.left(fault) > 0
+    }
+
+    pub(crate) fn left(&self, fault: Fault) -> u32 {
+        self.left.get(&fault).copied().unwrap_or(0)
     }
 
     pub(crate) fn spend(&mut self, fault: Fault) {

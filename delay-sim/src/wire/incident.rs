@@ -154,10 +154,10 @@ record! {
     Scale ':' {
         /// The calls on sockets and files at which a fault could have come.
         calls: u32,
-        /// Those of them that write to a file, or follow such a write at once.
-        calls_near_writes: u32,
-        /// Those that were among the first of their kind.
-        rare_calls: u32,
+        /// Those of them that are of a rare kind, or near a write to a file.
+        notable_calls: u32,
+        /// The messages that are their host's first after such a write.
+        announcements: u32,
         /// The time from the first of the calls to the end.
         span: u64,
         /// The shortest and the longest of the program's sleeps and timeouts, or 0.

@@ -28,6 +28,15 @@ impl Stream {
         items.into_iter().max_by_key(|_| self.draw())
     }
 
+    /// One of the `items`, each of which comes with its weight.
+    ///
+    /// # Panics
+    /// If all weights are 0.
+    pub fn weighted<T: Clone>(&mut self, items: impl IntoIterator<Item = (usize, T)>) -> T {
+        let lots = items.into_iter().flat_map(|(weight, item)| std::iter::repeat_n(item, weight));
+        self.pick(lots).expect("an item has a weight")
+    }
+
     /// A number from `least`, which is not 0, to `most`. Each doubling of `least` is equally likely.
     pub fn log_uniform(&mut self, least: u64, most: u64) -> u64 {
         let from = least << self.below(u64::from((most / least).max(1).ilog2()) + 1);

@@ -4,7 +4,7 @@
 
 use crate::{
     devices::hosts::Hosts,
-    wire::{Disruption, Fault},
+    wire::{Disruption, Fault, Scale},
 };
 use std::collections::BTreeMap;
 
@@ -52,7 +52,28 @@ impl Call {
     }
 }
 
-/// A call, and what sets it apart from the others.
+/// Sets of calls, each of which includes the later ones.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Focus {
+    All,
+    /// Rare calls, calls on files, and the calls that follow those in the same millisecond.
+    Notable,
+    /// The first message of a host after it has written to a file, such as a vote or an acknowledgement.
+    Announcements,
+}
+
+impl Focus {
+    pub(super) fn calls(self, scale: Scale) -> u64 {
+        [scale.calls, scale.notable_calls, scale.announcements][self as usize].into()
+    }
+
+    /// This focus, or all calls if the program has none in this focus.
+    pub(super) fn within(self, scale: Scale) -> Self {
+        if self.calls(scale) > 0 { self } else { Self::All }
+    }
+}
+
+/// A call, and its place in the execution.
 #[derive(Clone, Copy)]
 pub(super) struct Occasion {
     pub(super) host: usize,
@@ -60,26 +81,39 @@ pub(super) struct Occasion {
     /// The virtual millisecond, and the number of the call among those of its host in that millisecond.
     pub(super) at: u64,
     pub(super) nth: u32,
-    pub(super) is_near_write: bool,
-    pub(super) is_rare: bool,
+    /// The narrowest focus that has the call.
+    pub(super) focus: Focus,
 }
 
 #[derive(Default)]
-pub(super) struct Calls {
-    /// The last call of each host.
-    last: BTreeMap<usize, Occasion>,
-    /// Messages of one length on one link are taken to be of one kind.
-    counts: BTreeMap<(usize, Call), u32>,
+struct HostCalls {
+    /// As in the host's last [`Occasion`].
+    at: u64,
+    nth: u32,
+    wrote_at: Option<u64>,
+    has_unannounced_write: bool,
+    /// Messages of one length to one host are taken to be of one kind.
+    counts: BTreeMap<Call, u32>,
 }
+
+#[derive(Default)]
+pub(super) struct Calls(BTreeMap<usize, HostCalls>);
 
 impl Calls {
     pub(super) fn add(&mut self, host: usize, call: Call, at: u64) -> Occasion {
-        let count = *self.counts.entry((host, call)).and_modify(|count| *count += 1).or_insert(1);
-        let before = self.last.get(&host).filter(|last| last.at == at);
-        let is_near_write = call.peer().is_none() || before.is_some_and(|last| last.is_near_write);
-        let nth = before.map_or(1, |last| last.nth + 1);
-        let occasion = Occasion { host, call, at, nth, is_near_write, is_rare: count <= RARE_CALLS };
-        self.last.insert(host, occasion);
-        occasion
+        let calls = self.0.entry(host).or_default();
+        (calls.at, calls.nth) = (at, if calls.at == at { calls.nth + 1 } else { 1 });
+        if call.peer().is_none() {
+            (calls.wrote_at, calls.has_unannounced_write) = (Some(at), true);
+        }
+        let count = *calls.counts.entry(call).and_modify(|count| *count += 1).or_insert(1);
+        let focus = match call {
+            Call::Send(..) | Call::Datagram(..) if std::mem::take(&mut calls.has_unannounced_write) => {
+                Focus::Announcements
+            }
+            _ if count <= RARE_CALLS || calls.wrote_at == Some(at) => Focus::Notable,
+            _ => Focus::All,
+        };
+        Occasion { host, call, at, nth: calls.nth, focus }
     }
 }

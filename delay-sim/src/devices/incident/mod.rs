@@ -6,6 +6,7 @@
 mod calls;
 mod sampler;
 mod scale;
+mod shapes;
 
 use super::{
     hosts::Hosts,
@@ -73,8 +74,10 @@ impl Injector {
         if !faults.is_empty() {
             scheduler.budgets.applicable.extend(&faults);
             self.measurement.iter_mut().for_each(|it| it.add_call(occasion, &faults));
-            let drawn = self.sampler.iter_mut().flat_map(|it| it.draw(scheduler, hosts, occasion, &faults));
-            self.pending.extend(drawn.map(|injection| (injection, 1)));
+            if let Some(sampler) = self.sampler.as_mut().filter(|_| self.pending.is_empty()) {
+                self.pending
+                    .extend(sampler.draw(scheduler, hosts, occasion, &faults).iter().map(|it| (it.clone(), it.call)));
+            }
         }
         let is_due = |(injection, calls_left): &mut (Injection, u32)| {
             let counts = injection.call > 0 && injection.at <= at && injection.host == hosts.name(host);

@@ -1,6 +1,6 @@
 //! Measures an execution without faults, so that random incidents fit the program's traffic and its waits.
 
-use super::calls::Occasion;
+use super::calls::{Focus, Occasion};
 use crate::{
     scheduler::lateness::LONGEST,
     wire::{Fault, MILLISECOND, Scale},
@@ -20,8 +20,8 @@ impl Measurement {
     pub(super) fn add_call(&mut self, occasion: Occasion, faults: &[Fault]) {
         self.first_call_at.get_or_insert(occasion.at);
         self.scale.calls += 1;
-        self.scale.calls_near_writes += u32::from(occasion.is_near_write);
-        self.scale.rare_calls += u32::from(occasion.is_rare);
+        self.scale.notable_calls += u32::from(occasion.focus >= Focus::Notable);
+        self.scale.announcements += u32::from(occasion.focus == Focus::Announcements);
         self.scale.faults |= faults.iter().map(|fault| 1 << *fault as u32).sum::<u32>();
     }
 
