@@ -1,0 +1,43 @@
+//! The cluster as an unchanged test. The test uses only what release 0.4 has, so that release's command can run it too.
+
+#[path = "../case.rs"]
+mod case;
+#[path = "../raft.rs"]
+mod raft;
+#[path = "../workload.rs"]
+mod workload;
+
+mod platform {
+    pub use std::fs::{File, OpenOptions};
+    pub use tokio::net::{TcpListener, TcpStream};
+
+    pub fn sync_dir(dir: &std::path::Path) -> std::io::Result<()> {
+        File::open(dir)?.sync_all()
+    }
+}
+
+use case::{Case, NAMES};
+use delay_tokio::delay::{Fault, Node, faults};
+use raft::{Config, serve};
+use std::hash::{BuildHasher, RandomState};
+
+#[tokio::test]
+async fn cluster() {
+    let Case { bug, partitions, crashes } = Case::from_variables();
+    let (servers, on_elected) = (NAMES.map(|name| format!("{name}:7000")), workload::one_leader_in_a_term());
+    // The directory is kept, because the nodes outlive this function.
+    let root = tempfile::tempdir().unwrap().keep();
+    for (id, name) in (0..).zip(NAMES) {
+        let dir = root.join(name);
+        std::fs::create_dir(&dir).unwrap();
+        platform::sync_dir(&root).unwrap();
+        let config = Config { id, servers: servers.to_vec(), dir, bug, seed: 0, on_elected: on_elected.clone() };
+        Node::start(name, move || {
+            let config = Config { seed: RandomState::new().hash_one(0), ..config.clone() };
+            async move { serve(platform::TcpListener::bind("0.0.0.0:7000").await.unwrap(), config).await }
+        });
+    }
+    faults(Fault::Partition, partitions);
+    faults(Fault::Crash, crashes);
+    workload::run(&servers).await;
+}
