@@ -34,7 +34,6 @@ pub mod random;
 pub mod record;
 #[cfg(feature = "controlled")]
 pub mod select;
-pub mod shape;
 pub mod sometimes;
 #[cfg_attr(not(feature = "controlled"), path = "plain/std.rs")]
 pub mod std;

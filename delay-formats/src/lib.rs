@@ -8,6 +8,7 @@
 pub mod coverage;
 pub mod hash;
 pub mod limits;
+pub mod linearizability;
 pub mod memory;
 pub mod numbers;
 #[macro_use]
@@ -18,6 +19,7 @@ pub mod protocol;
 #[cfg(feature = "deployed")]
 pub mod recording;
 pub mod settings;
+pub mod shape;
 pub mod shrink;
 pub mod site;
 #[cfg(feature = "deployed")]

@@ -152,6 +152,12 @@ fn the_command_and_deployed_programs_have_no_engine() {
 }
 
 #[test]
+fn an_unchanged_test_checks_histories_without_an_engine() {
+    let linked = ours_in_tree(&["--package=delay-testkit", "--features=linearizability"]);
+    assert_eq!(Vec::from_iter(linked), ["delay-formats", "delay-testkit"]);
+}
+
+#[test]
 fn reports_know_every_package_that_runs_in_a_test() {
     let mut linked = ours_in_tree(&["--package=delay-test", "--features=inputs"]);
     linked.retain(|name| name != "delay-test" && name != "delay-macros");

@@ -4,6 +4,7 @@
 //! - [`operations!`] generates such races from a list of a type's operations.
 //! - `RaceLayer`, with the feature `tower`, shows `--race-requests` the requests that do not go through a socket as HTTP/1.
 //! - [`crash_test`] cuts the power during a workload, and [`faults`] allows other faults.
+//! - The module `linearizability`, with the feature of that name, checks what the clients of a service have seen.
 //! - [`sometimes!`] demands that some schedule reaches a line.
 //!
 //! Under plain `cargo test`, all calls run one after another, and no fault happens.
@@ -13,6 +14,8 @@ mod controls;
 mod crash_test;
 #[cfg(feature = "tower")]
 mod layer;
+#[cfg(feature = "linearizability")]
+pub mod linearizability;
 mod operations;
 mod race;
 mod scenario;

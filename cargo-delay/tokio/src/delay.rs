@@ -2,6 +2,8 @@
 
 #[cfg(feature = "rt-multi-thread")]
 use delay_testkit::__private::call;
+#[cfg(feature = "linearizability")]
+pub use delay_testkit::linearizability;
 pub use delay_testkit::{Fault, Progress, crash_test, explore_from_here, faults, is_explored, sometimes};
 
 /// A host with a runtime and an IP address of its own. Its name resolves to that address.

@@ -1,8 +1,7 @@
 //! The symbolic integer: comparing it, showing it, and making a plain one of it.
 
 use super::{Integer, controlled, integer::each_integer};
-use crate::shape::Shape;
-use delay_formats::{hash::PrintHasher, site::Site};
+use delay_formats::{hash::PrintHasher, shape::Shape, site::Site};
 use delay_symbolic::{Op, Term};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use std::{

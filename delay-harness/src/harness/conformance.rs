@@ -9,10 +9,8 @@
 //! Invariant: the set is closed under prefixes, and complete: it is taken from an exploration that left nothing out.
 
 use super::{body::Outcome, checker::Checker};
-use delay_api::{
-    monitor::{self, Monitor},
-    shape::Shape,
-};
+use delay_api::monitor::{self, Monitor};
+use delay_formats::shape::Shape;
 use std::{
     any::type_name,
     collections::{BTreeMap, BTreeSet},

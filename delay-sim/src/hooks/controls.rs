@@ -36,6 +36,7 @@ impl Sim {
             }
             (Control::ConditionHolds, _) => self.devices.conditions.note_condition(self.scheduler, text, true),
             (Control::ConditionIsFalse, _) => self.devices.conditions.note_condition(self.scheduler, text, false),
+            (Control::Undecided, _) => self.end(Fact::Unsupported, text),
             (Control::Settle, _) => return self.block(Wait::Idle, None),
             (Control::AddNode, None) => {
                 self.scheduler.facts.learn(Fact::HasNodes, "");

@@ -21,6 +21,8 @@ named! {
         ConditionHolds = "condition holds",
         /// The same.
         ConditionIsFalse = "condition is false",
+        /// With the reason why a check of the test cannot decide. Ends the execution without a verdict.
+        Undecided = "undecided",
         /// Waits until all other processes wait.
         Settle = "settle",
         /// The answer is false if the name is taken.

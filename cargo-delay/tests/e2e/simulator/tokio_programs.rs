@@ -104,6 +104,16 @@ fn what_cannot_be_explored_is_said() {
 }
 
 #[test]
+fn histories_are_checked_for_linearizability() {
+    explore("200", "histories:: --no-fail-fast").ends_with(100).says(&[
+        "1 passed, 1 open, 2 failed",
+        "not linearizable: Read of bob returned Value(0); allowed: Value(1) or Value(2)",
+        "Write(1), abandoned",
+        "its history is too large to check: too many calls are pending at once",
+    ]);
+}
+
+#[test]
 fn hash_orders_and_clocks_replay() {
     explore("200", "hash_order").ends_with(100);
     let trace = Project::trace("service", "service__special__hash_order");

@@ -5,8 +5,7 @@
 //! may take effect whenever it likes and tells nobody. So a call that was given up costs one configuration, and not twice as many.
 
 use super::Sequential;
-use crate::backend;
-use delay_formats::{limits, numbers::grouped};
+use crate::{limits, numbers::grouped};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// With more configurations than these, an unoptimised build may take seconds for one return.
@@ -108,10 +107,10 @@ impl<S: Sequential> Part<S> {
     }
 
     /// Keeps the configurations in which this call returned just that.
-    pub(super) fn ret(&mut self, client: &str, ret: &S::Ret) -> Result<(), Refusal> {
+    pub(super) fn ret(&mut self, client: &str, ret: &S::Ret, on_long_check: fn()) -> Result<(), Refusal> {
         let mut allowed = BTreeSet::new();
         let mut kept = Undominated::new();
-        for mut configuration in self.with_effect_of(client)? {
+        for mut configuration in self.with_effect_of(client, on_long_check)? {
             let Some(result) = configuration.results.remove(client) else {
                 crate::bug!("a call took effect without a result");
             };
@@ -146,7 +145,7 @@ impl<S: Sequential> Part<S> {
     }
 
     /// All configurations that can be reached by letting calls take effect up to that of `client`, but for dominated ones.
-    fn with_effect_of(&self, client: &str) -> Result<BTreeSet<Configuration<S>>, Refusal> {
+    fn with_effect_of(&self, client: &str, on_long_check: fn()) -> Result<BTreeSet<Configuration<S>>, Refusal> {
         let mut done = BTreeSet::new();
         let mut seen = Undominated::new();
         let mut open = Vec::new();
@@ -183,7 +182,7 @@ impl<S: Sequential> Part<S> {
                 }
             }
             if seen.count > QUICK_CONFIGURATIONS_MAX {
-                backend::allow_long_poll();
+                on_long_check();
             }
             if seen.count > limits::CONFIGURATIONS_MAX {
                 return Err(Refusal::Undecided(format!(

@@ -2,11 +2,11 @@
 
 use super::Sequential;
 use crate::shape::Shape;
-use serde::{Deserialize, Serialize};
 use std::{collections::BTreeMap, fmt, hash::Hash};
 
 /// What a call on a [`Register`] or a [`KeyValue`] returned.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[cfg_attr(feature = "deployed", derive(serde::Serialize, serde::Deserialize))]
 pub enum Returned<V> {
     /// What was read.
     Value(V),
@@ -17,7 +17,7 @@ pub enum Returned<V> {
 /// A read-write register.
 ///
 /// ```
-/// use delay_api::linearizability::{Register, RegisterOp, Returned, Sequential};
+/// # use delay_formats::linearizability::{Register, RegisterOp, Returned, Sequential};
 /// let mut register = Register::new(0);
 /// assert_eq!(register.apply(&RegisterOp::Write(7)), Returned::Done);
 /// assert_eq!(register.apply(&RegisterOp::Read), Returned::Value(7));
@@ -33,7 +33,8 @@ impl<T> Register<T> {
 }
 
 /// What a [`Register`] can be asked for.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[cfg_attr(feature = "deployed", derive(serde::Serialize, serde::Deserialize))]
 pub enum RegisterOp<T> {
     /// What it holds.
     Read,
@@ -59,7 +60,7 @@ impl<T: Clone + Ord + Hash + fmt::Debug + Send + 'static> Sequential for Registe
 /// A map from keys to values. Each key is a part of its own.
 ///
 /// ```
-/// use delay_api::linearizability::{KeyValue, KeyValueOp, Returned, Sequential};
+/// # use delay_formats::linearizability::{KeyValue, KeyValueOp, Returned, Sequential};
 /// let mut map = KeyValue::<&str, u32>::default();
 /// assert_eq!(map.apply(&KeyValueOp::Put("k", 1)), Returned::Done);
 /// assert_eq!(map.apply(&KeyValueOp::Get("k")), Returned::Value(Some(1)));
@@ -75,7 +76,8 @@ impl<K, V> Default for KeyValue<K, V> {
 }
 
 /// What a [`KeyValue`] can be asked for.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[cfg_attr(feature = "deployed", derive(serde::Serialize, serde::Deserialize))]
 pub enum KeyValueOp<K, V> {
     /// The value of a key.
     Get(K),

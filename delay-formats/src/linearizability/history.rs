@@ -1,4 +1,4 @@
-//! The calls that a monitor has heard, kept for the report of a violation.
+//! The calls that a checker has heard, kept for the report of a violation.
 //!
 //! Invariants: times count the events, so no two are equal; nothing is added after the first refused return.
 

@@ -5,7 +5,7 @@ use super::{
     history::{Call, End},
     order::Order,
 };
-use delay_formats::numbers::count;
+use crate::numbers::count;
 use std::fmt::Write as _;
 
 /// Most calls that are drawn, so that their bars fit a terminal.
