@@ -41,7 +41,7 @@ impl Sim {
             (Control::Undecided, _) => self.end(Fact::Unsupported, text),
             (Control::Settle, _) => return self.block(Wait::Idle, None),
             (Control::AddNode, None) => {
-                self.scheduler.facts.learn(Fact::HasNodes, "");
+                self.scheduler.facts.learn_item(Fact::HasNodes, text);
                 self.devices.hosts.nodes.push(text.to_owned());
                 self.devices.outages.apply(self.scheduler, &self.devices.hosts);
             }

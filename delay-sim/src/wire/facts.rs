@@ -26,6 +26,7 @@ named! {
         MayConvert = "may-convert",
         /// It pauses tokio's clock, which only `current_thread` can do.
         PausesTime = "pauses-time",
+        /// With their names, each before a tab.
         HasNodes = "has-nodes",
         /// The runtime of the test's function has run a task on that function's thread.
         BodyRunsTasks = "body-runs-tasks",
